@@ -29,7 +29,7 @@ export type NodeReplicasPorts = {
   readonly logger: Logger
   readonly options: ReplicaOptions
   /** Prepares the machine of a shard, before it gets its state. */
-  readonly prepare: (machine: Machine) => void
+  readonly prepare: (machine: Machine, shard: ShardId) => void
   readonly hosted: (shard: HostedShard) => void
   readonly dropped: (shard: HostedShard) => void
   /** Ends the work on the snapshots of a dropped replica. @returns false: ask again */
@@ -105,7 +105,7 @@ export class NodeReplicas {
 
   #start(shard: ShardRecord, id: ReplicaId): void {
     const machine = new Machine()
-    this.#ports.prepare(machine)
+    this.#ports.prepare(machine, shard.id)
     const replica = this.#load(shard.id, id, machine, shard.founders)
     replica.repairState.listed = () => {
       const members = this.meta.map.shard(shard.id)?.members

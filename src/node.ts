@@ -32,6 +32,7 @@ import { decodeFacts, encodeFacts, Reconciler } from './control/reconciler.ts'
 import { acknowledgeRecovery, noticeOf } from './control/recovery-mark.ts'
 import { UserChanges } from './control/user-changes.ts'
 import { NodeControl } from './node-control.ts'
+import { deliveryMetrics } from './node-delivery.ts'
 import { type Identified, identify } from './node-identity.ts'
 import { joinMembers, type NodeMembers } from './node-members.ts'
 import { joinMoves } from './node-moves.ts'
@@ -47,6 +48,7 @@ import { Turn } from './replica/turn.ts'
 import type { Processes } from './storage/data-dir.ts'
 import type { Disk } from './storage/disk.ts'
 import { Storage } from './storage/storage.ts'
+import { calendar } from './system/calendar.ts'
 import { sha256 } from './system/sha256.ts'
 import { stopRefusals } from './topology/can-stop.ts'
 import type { ClusterView } from './topology/cluster-view.ts'
@@ -344,13 +346,19 @@ export class Node {
     const { logger, exit } = this.#ports
     const settling = (requesters: readonly unknown[]): void =>
       this.broker.meter.settling(requesters)
+    const counters = deliveryMetrics(this.#ports.metrics, this.#clock, () =>
+      this.#replicas.shards.values(),
+    )
     return new NodeReplicas({
       storage: this.storage,
       turn: () => this.turn,
       logger,
       exit,
       options: { ...replicaOptionsOf(this.#config, settling), level: () => this.map().level },
-      prepare: machine => {
+      prepare: (machine, shard) => {
+        machine.counters = counters
+        machine.calendar = calendar
+        machine.isFull = () => this.#memory.isFull(shard) || this.turn.diskFull
         machine.observer = this.broker.meter
         machine.replyBytesMax = () => this.broker.replyBytesMax
         machine.faults = this.broker.faults
@@ -406,6 +414,7 @@ export class Node {
       memoryFull: shard => this.#memory.isFull(shard),
       process,
       sha256,
+      calendar,
       users: this.#userStore(),
       settings,
       snapshots: this.#members.rounds,

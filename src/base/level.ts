@@ -11,12 +11,15 @@ export type LevelRange = { readonly min: Level; readonly max: Level }
 export const LEVEL_FEATURES: readonly string[] = [
   'a cluster of fixed nodes, replicas and slots',
   'nodes join and leave, replicas and slots move',
+  'settings of groups and streams: leases, dead letters, delays, standing trims',
 ]
 
 /** The only level of builds that name none. */
 export const FIRST_LEVEL: Level = 1
 /** From this level on nodes join and leave, and replicas and slots move. */
 export const ELASTIC_LEVEL: Level = 2
+/** From this level on groups and streams may have settings (docs/delivery.md). */
+export const DELIVERY_LEVEL: Level = 3
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

@@ -71,6 +71,22 @@ export const limits = {
   subscriptionsPerClientMax: 1 << 18,
   /** Different channels and patterns on a node. All peers keep a list of them. */
   subscribedNamesMax: 1 << 20,
+  /** A lease, a delay, a TTL and the like: 100 years. Sums of times stay exact in a number. */
+  durationMsMax: 100 * 365 * 24 * 60 * 60 * 1000,
+  /** A time stamp that is further ahead was made by a wrong clock, and is made anew. */
+  futureMsMax: 60_000,
+  /** Failures, moved entries and deletions of one command, and of all alarms of one log entry. */
+  deliveryTasksMax: 1_000,
+  /** The bytes that these tasks copy or search. The last task may exceed it. */
+  deliveryBytesMax: 4 * MiB,
+  /** Managed groups of one stream. Its alarm looks at each of them. */
+  managedGroupsMax: 1_000,
+  /** Entries that ORDERBY has passed over in one group. */
+  heldEntriesMax: 1_000_000,
+  /** Recurring entries of one stream. A snapshot copies their list in one step. */
+  recurringEntriesMax: 10_000,
+  /** Runs of redriven entries that a stream remembers, for the same reason. */
+  redrivesMax: 10_000,
   /** Chunk of a snapshot, on disk and between nodes. */
   snapshotChunkBytes: 256 * KiB,
   /** Voters of a shard. */

@@ -32,6 +32,13 @@ export type Gauge = {
   read(): number | ReadonlyMap<string, number>
 }
 
+/** A gauge with several labels. Of samples with equal labels the last one counts. */
+export type Series = {
+  readonly name: string
+  readonly help: string
+  read(): readonly (readonly [labels: Readonly<Record<string, string>>, value: number])[]
+}
+
 export class Histogram {
   readonly name: string
   readonly help: string
@@ -59,6 +66,7 @@ export class Metrics {
   readonly counters = new Map<string, Counter>()
   readonly histograms = new Map<string, Histogram>()
   readonly gauges = new Map<string, Gauge>()
+  readonly allSeries = new Map<string, Series>()
 
   counter(name: string, help: string): Counter {
     return getOrMake(this.counters, name, () => new Counter(name, help))
@@ -70,5 +78,9 @@ export class Metrics {
 
   gauge(gauge: Gauge): void {
     this.gauges.set(gauge.name, gauge)
+  }
+
+  series(series: Series): void {
+    this.allSeries.set(series.name, series)
   }
 }

@@ -270,6 +270,8 @@ export class Dispatcher {
     if (route.kind === 'refused') return route.reply
     if (route.kind === 'wait') return this.#parking.park(request)
     const { shard } = route
+    const tooNew = this.#gate.tooNew(request)
+    if (tooNew !== null) return tooNew
     if (route.kind === 'stale')
       return this.#gate.isPaused(request) ? null : this.#readStale(request, shard)
     const grows = command.grows && command.spec.isThere?.(shard.machine.keyspace, argv) !== true
@@ -294,7 +296,8 @@ export class Dispatcher {
     // Parsing here saves a log entry for wrong arguments. Replicas parse again when they apply the entry.
     const parsed = command.spec.parse?.(argv)
     if (isError(parsed)) return this.#badArguments(command, parsed)
-    let bounded = argv
+    let bounded = this.#gate.prepared(command.spec, parsed, argv)
+    if (isError(bounded)) return this.#badArguments(command, bounded)
     if (command.spec.bounded !== undefined) {
       const bytes = Math.ceil(this.#context.settings.unreadMax / REPLY_SHARE)
       bounded = command.spec.bounded(parsed, argv, bytes) ?? argv

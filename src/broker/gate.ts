@@ -4,7 +4,11 @@
 // Every command passes `admit` before it is routed, also when it was held and is tried again. The other checks need the
 // shard or the kind of the command, and the dispatchers call them in the order of semantics.md 1.
 
+import type { Argv } from '../base/argv.ts'
+import { LEVELS } from '../base/level.ts'
 import type { Ms, ShardId } from '../base/types.ts'
+import type { CommandSpec } from '../machine/command.ts'
+import { notUpgraded } from '../machine/commands/delivery-options.ts'
 import type { ErrorReply } from '../machine/reply.ts'
 import type { Rights } from './acl/rights.ts'
 import type { Throttle } from './acl/throttle.ts'
@@ -85,6 +89,20 @@ export class Gate {
     const isBarred =
       session.subscribed && session.protocol === 2 && command.nodeCommand?.whileSubscribed !== true
     return isBarred ? refusals.subscribed(command.spec.name) : null
+  }
+
+  /** The refusal if a node of the cluster may not know the command, or null. */
+  tooNew({ command: { spec }, argv }: Request): ErrorReply | null {
+    if (spec.level === undefined) return null
+    const { level } = this.#ports.directory.map()
+    return level < LEVELS.max && spec.level(argv) > level ? notUpgraded : null
+  }
+
+  /** See `CommandFunctions.prepared`. @returns `argv` itself if nothing changes */
+  prepared(spec: CommandSpec, parsed: unknown, argv: Argv): Argv | ErrorReply {
+    const { calendar, clock } = this.#ports
+    if (spec.prepared === undefined || calendar === undefined) return argv
+    return spec.prepared(parsed, argv, calendar, clock) ?? argv
   }
 
   /** The refusal if too many commands are in flight on this node, or null. */

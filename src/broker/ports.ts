@@ -11,6 +11,7 @@ import type { ProducerMark } from '../base/producer-mark.ts'
 import type { Random } from '../base/random.ts'
 import type { Sha256 } from '../base/sha256.ts'
 import type { NodeId, ShardId } from '../base/types.ts'
+import type { Calendar } from '../machine/delivery/recurrence.ts'
 import type { Machine } from '../machine/machine.ts'
 import type { Reply } from '../machine/reply.ts'
 import type { OpenRequests } from '../replica/open-requests.ts'
@@ -123,6 +124,8 @@ export type BrokerPorts = {
   readonly process: ProcessPort
   readonly users: UserStore
   readonly sha256: Sha256
+  /** Absent: cron rules are not checked. */
+  readonly calendar?: Calendar
   /** Takes errors of the work for one client. Absent: the broker makes its own. */
   readonly faults?: Faults
   /** What CONFIG SET changes. Absent: the defaults. */

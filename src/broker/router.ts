@@ -58,7 +58,7 @@ export class Router {
 
   /** The slot of the command's keys. If it is negative, `route` and `misplaced` say what that means. */
   slotOf(command: Command, argv: Argv): number {
-    if (command.soleKey > 0) {
+    if (command.soleKey > 0 && (command.spec.moreKeys?.(argv).length ?? 0) === 0) {
       if (argv.length(command.soleKey) > limits.keyBytesMax) return KEY_TOO_LONG
       return slotOfWord(argv, command.soleKey)
     }

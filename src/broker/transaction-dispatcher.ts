@@ -81,22 +81,27 @@ export class TransactionDispatcher {
   }
 
   /** @returns why the command is not queued, or null */
-  #queue({ session, argv, command }: Request, transaction: Transaction): Reply | null {
+  #queue(request: Request, transaction: Transaction): Reply | null {
+    const { session, argv, command } = request
     const { nodeCommand, fanOut, spec } = command
     if (nodeCommand !== null && nodeCommand.run === undefined) return wrongArity(nodeCommand)
     if (command.noMulti) return refusals.notInsideMulti
     if (this.#clusterEnabled && fanOut !== null) return refusals.notInOneSlot(spec.name)
     const hasSlot = nodeCommand === null || nodeCommand.sharded === true
     const slot = hasSlot ? this.#router.slotOf(command, argv) : NO_KEYS
-    const misrouted = this.#router.refusalFor(slot, session, !command.writes)
+    const misrouted =
+      this.#router.refusalFor(slot, session, !command.writes) ?? this.#gate.tooNew(request)
     if (misrouted !== null) return misrouted
     // Redis refuses every command here. We let those that free memory pass.
     const full = this.#gate.memory(command.grows, null)
     if (full !== null) return full
-    if (transaction.isFull(argv.end - argv.start)) return refusals.transactionTooLarge
     // EXEC answers wrong arguments. The parser runs here too, so that a bug in it does not strike
     // every replica when the transaction is applied.
-    const isWrong = nodeCommand === null && isError(spec.parse?.(argv))
+    const parsed = nodeCommand === null ? spec.parse?.(argv) : undefined
+    const isWrong = isError(parsed)
+    const prepared = isWrong ? argv : this.#gate.prepared(spec, parsed, argv)
+    if (isError(prepared)) return prepared
+    if (transaction.isFull(prepared.end - prepared.start)) return refusals.transactionTooLarge
     if (nodeCommand !== null || (this.#clusterEnabled && slot === NO_KEYS)) {
       const kept = argv.copy()
       const { user } = session.account
@@ -107,7 +112,8 @@ export class TransactionDispatcher {
         () =>
           this.#lostRight(session, kept, command, user) ?? this.#runHere(session, kept, command),
       )
-    } else transaction.add(command, fanOut === 'scan' && !isWrong ? shardCursor(argv) : argv, slot)
+    } else
+      transaction.add(command, fanOut === 'scan' && !isWrong ? shardCursor(argv) : prepared, slot)
     return null
   }
 

@@ -3,10 +3,12 @@
 // The leader's replica asks for them (replica/ports.ts). Nothing here changes the state.
 
 import type { Argv } from '../base/argv.ts'
+import type { Ms } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
 import { groupOfQueue, isStreamQueue, LIST_QUEUE } from './blocking-queues.ts'
 import { type Feed, isError } from './command.ts'
 import { machineTable } from './commands/table.ts'
+import { servableOf } from './delivery/allowance.ts'
 import type { Keyspace } from './keyspace.ts'
 import type { Reply } from './reply.ts'
 
@@ -31,14 +33,16 @@ export class Blocking {
   }
 
   /** The most commands of `queue` on `key` that can be served now, or told that their wait is over. */
-  servable(key: string, queue: string): number {
+  servable(key: string, queue: string, now: Ms): number {
     const value = this.#keyspace.peek(key)
     if (queue === LIST_QUEUE) return value?.type === 'list' ? value.length : 0
     const name = groupOfQueue(queue)
     if (value?.type !== 'stream' || name === null) return Number.POSITIVE_INFINITY
     const group = value.groups.get(name)
     // Where the group is gone, all of its readers are told so.
-    return group === undefined ? Number.POSITIVE_INFINITY : value.countAfter(group.lastId)
+    return group === undefined
+      ? Number.POSITIVE_INFINITY
+      : servableOf(value, group, Math.floor(now))
   }
 
   /** Whether commands of `queue` are also answered when their key is gone. */

@@ -7,8 +7,12 @@
 //   4. record its transcript under test/conformance/.
 
 import type { Argv } from '../base/argv.ts'
+import type { Clock } from '../base/clock.ts'
+import type { Level } from '../base/level.ts'
 import type { Ms } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
+import type { DeliveryCounters } from './delivery/counters.ts'
+import type { Calendar } from './delivery/recurrence.ts'
 import type { Keyspace } from './keyspace.ts'
 import type { Prng } from './prng.ts'
 import type { ErrorReply, Reply } from './reply.ts'
@@ -56,6 +60,12 @@ export type KeySpec = {
 export type ApplyContext = {
   /** The cluster's time, which the leader wrote into the entry; for a query this node's own. Unix ms. */
   readonly now: Ms
+  /** The level of the entry (base/level.ts). From DELIVERY_LEVEL on it never falls. */
+  readonly level: Level
+  /** When the shard's leader began, Unix ms (delivery/election.ts). */
+  readonly electedAt: Ms
+  /** Only the node that proposed the entry counts; null: this is another one. */
+  readonly counters: DeliveryCounters | null
   /** False on followers, where the reply is discarded: commands skip its expensive parts. */
   readonly asked: boolean
   /** The only source of random numbers. The same on every replica while an entry is applied. */
@@ -111,6 +121,8 @@ export type CommandFacts = {
   readonly summary: string
   readonly complexity: string
   readonly tips?: readonly string[]
+  /** Positions of keys that options name, which `keys` cannot describe. The command may write to them. */
+  moreKeys?(argv: Argv): readonly number[]
   /** Which arguments are secret: logs and monitors must not show them. Absent: none. */
   readonly hides?: (args: readonly string[]) => (arg: number) => boolean
   readonly subcommands?: ReadonlyMap<string, CommandSpec>
@@ -186,6 +198,20 @@ export interface CommandFunctions<A> {
    * are the same, it returns the same. Absent: it may use all, or it returns the Argv itself and uses none.
    */
   parsedWords?(args: A, argv: Argv): number
+  /** The level that the cluster needs for these words. The broker refuses them below it. Absent: the first. */
+  level?(argv: Argv): Level
+  /** See `CommandFacts`. */
+  moreKeys?(argv: Argv): readonly number[]
+  /**
+   * The same command with what only a leader may compute, or an error; null: no change. Called before the command is
+   * proposed or queued.
+   */
+  prepared?(
+    args: A,
+    argv: Argv,
+    calendar: Calendar,
+    clock: Pick<Clock, 'now'>,
+  ): Argv | ErrorReply | null
   /**
    * The same command with a limit of about `bytes` for its reply, if it has none and the client can
    * fetch the rest later; null: no change. Called before the command is proposed, so that all replicas

@@ -7,6 +7,7 @@ import { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { type Faults, vital } from '../base/faults.ts'
+import { DELIVERY_LEVEL, FIRST_LEVEL } from '../base/level.ts'
 import { readMoveStep } from '../base/move-steps.ts'
 import { parseMultibulk, parseNext } from '../base/multibulk.ts'
 import {
@@ -14,16 +15,19 @@ import {
   PAYLOAD_HEADER_BYTES,
   PRODUCER_MARK,
   payloadCount,
+  payloadLevel,
   payloadNow,
   payloadReplyBytes,
   payloadStamp,
   readProducerMark,
 } from '../base/payload.ts'
 import { readTransaction, TRANSACTION_MARK, type Watched } from '../base/transaction.ts'
-import type { Index, Ms, Slot } from '../base/types.ts'
+import type { Index, Ms, Slot, Term } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import { type ApplyContext, type CommandSpec, isError } from './command.ts'
 import { machineTable } from './commands/table.ts'
+import type { DeliveryCounters } from './delivery/counters.ts'
+import { type Election, NO_ELECTION } from './delivery/election.ts'
 import { NO_SLOT } from './key-record.ts'
 import type { Keyspace } from './keyspace.ts'
 import { slotAt } from './moves/command-slot.ts'
@@ -72,6 +76,7 @@ export interface Surroundings {
   readonly observer: Observer | null
   /** Handles exceptions of reads in transactions; null: they propagate. */
   readonly faults: Faults | null
+  readonly counters: DeliveryCounters | null
   /** Bytes that the reply to a query may take, or all replies to a transaction. */
   readonly replyBytesMax: () => number
 }
@@ -87,6 +92,7 @@ export class EntryApplier {
   digest = 0
   /** Index of the last entry. */
   index: Index = 0
+  election: Election = NO_ELECTION
   readonly #argv = new Argv()
   /** The observer, while an entry with clients on this node is applied. */
   #observer: Observer | null = null
@@ -113,6 +119,9 @@ export class EntryApplier {
   readonly #room = new ReplyRoom()
   readonly #at: { -readonly [K in keyof ApplyContext]: ApplyContext[K] } = {
     now: 0,
+    level: FIRST_LEVEL,
+    electedAt: 0,
+    counters: null,
     asked: false,
     prng: new Prng(),
     blocks: true,
@@ -141,12 +150,17 @@ export class EntryApplier {
   }
 
   /** See `Machine.begin`. */
-  begin(payload: Buffer, index: Index, outcomes: (Reply | Wait)[] | null): void {
+  begin(payload: Buffer, index: Index, outcomes: (Reply | Wait)[] | null, term: Term): void {
     this.finish()
     const at = this.#at
     // Clocks may return fractions, but IDs are whole numbers.
     at.now = Math.max(0, Math.floor(payloadNow(payload)))
+    // A leader whose map is behind writes a lower level than its predecessor.
+    at.level = Math.max(payloadLevel(payload), this.election.term === 0 ? 0 : DELIVERY_LEVEL)
+    if (at.level >= DELIVERY_LEVEL && term !== this.election.term)
+      this.elected({ term, at: at.now })
     at.asked = outcomes !== null
+    at.counters = at.asked ? this.#surroundings.counters : null
     this.#keptAt = null
     at.prng.seed(this.digest ^ Math.imul(index, SPREAD))
     this.digest = crc32c(payload, (this.digest ^ Math.imul(index, SPREAD)) >>> 0)
@@ -159,6 +173,12 @@ export class EntryApplier {
     this.#checks = this.#ownership.mustCheck(payloadStamp(payload))
     const view = new DataView(payload.buffer, payload.byteOffset, payload.length)
     this.#entry = { payload, view, outcomes, count: payloadCount(payload) }
+  }
+
+  elected(election: Election): void {
+    this.election = election
+    this.#at.electedAt = election.at
+    this.#queries.electedAt = election.at
   }
 
   /** See `Machine.goOn`. */

@@ -7,23 +7,31 @@ import { SLOT_COUNT } from '../base/slot.ts'
 import type { Slot } from '../base/types.ts'
 import type { KeyRecord } from './key-record.ts'
 
+/** A key's record, or the alarm of a stream (delivery/alarms.ts). */
+export type Expiring = Pick<KeyRecord, 'key' | 'number' | 'slot' | 'expiry' | 'place'>
+
 /** The place of a record that never expires. */
 export const NO_PLACE = -1
 /** Keys that one search passes because they must stay. The keys below them in the heap are removed later. */
 const SPARED_MAX = 10_000
 
 /** Equal times are ordered by number, so that the order is the same on every replica. */
-function isBefore(a: KeyRecord, b: KeyRecord): boolean {
+function isBefore(a: Expiring, b: Expiring): boolean {
   return a.expiry < b.expiry || (a.expiry === b.expiry && a.number < b.number)
 }
 
 export class Expiries {
-  readonly #heap: KeyRecord[] = []
+  readonly #heap: Expiring[] = []
   /** Keys by slot. Created with the first key. */
   #counts: Int32Array | null = null
 
   get size(): number {
     return this.#heap.length
+  }
+
+  /** The earliest, or null. */
+  get first(): Expiring | null {
+    return this.#heap[0] ?? null
   }
 
   count(slot: Slot): number {
@@ -36,7 +44,7 @@ export class Expiries {
   }
 
   /** Adds `record`, or moves it after its expiry changed. The expiry is not 0. */
-  put(record: KeyRecord): void {
+  put(record: Expiring): void {
     if (record.place === NO_PLACE) {
       record.place = this.#heap.length
       this.#heap.push(record)
@@ -46,12 +54,12 @@ export class Expiries {
   }
 
   /** Removes `record` if it is here. */
-  remove(record: KeyRecord): void {
+  remove(record: Expiring): void {
     const { place } = record
     if (place === NO_PLACE) return
     record.place = NO_PLACE
     this.#add(record.slot, -1)
-    const last = this.#heap.pop() as KeyRecord
+    const last = this.#heap.pop() as Expiring
     if (last === record) return
     last.place = place
     this.#heap[place] = last
@@ -59,11 +67,11 @@ export class Expiries {
   }
 
   /** Moves `record` up or down to restore the heap order. */
-  #settle(record: KeyRecord): void {
+  #settle(record: Expiring): void {
     const heap = this.#heap
     let at = record.place
     while (at > 0) {
-      const parent = heap[(at - 1) >> 1] as KeyRecord
+      const parent = heap[(at - 1) >> 1] as Expiring
       if (!isBefore(record, parent)) break
       heap[at] = parent
       parent.place = at

@@ -8,7 +8,7 @@ import { optionAt } from '../base/read-options.ts'
 import type { CommandFacts, KeySpec } from './command.ts'
 import { parseInteger } from './integers.ts'
 
-/** The position of the command's only key, or 0 if it has several keys or no fixed position. */
+/** The position of the command's only key beside `moreKeys`, or 0 if it has several or no fixed position. */
 export function soleKey(spec: CommandFacts): number {
   const keys = spec.keys[0]
   if (keys === undefined || spec.keys.length !== 1) return 0
@@ -72,6 +72,7 @@ export function keysOf(spec: CommandFacts, argv: Argv): readonly number[] {
     if (!range.find(keys, argv)) return NONE
     for (let i = range.first; i <= range.last; i += range.step) words.push(i)
   }
+  for (const word of spec.moreKeys?.(argv) ?? NONE) words.push(word)
   return words
 }
 

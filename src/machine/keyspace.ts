@@ -21,6 +21,7 @@
 import { assert } from '../base/assert.ts'
 import { slotOfKey } from '../base/slot.ts'
 import type { Index, Ms, Slot } from '../base/types.ts'
+import { Alarms } from './delivery/alarms.ts'
 import { Expiries, NO_PLACE } from './expiries.ts'
 import { EVENT, type KeyListener } from './key-events.ts'
 import { KeyMap } from './key-map.ts'
@@ -32,7 +33,7 @@ import { type ErrorReply, wrongType } from './reply.ts'
 import { SlotKeys } from './slot-keys.ts'
 import { SlotStates } from './slot-states.ts'
 import { TouchedKeys } from './touched-keys.ts'
-import { BLOCK_ENTRIES } from './types/stream.ts'
+import { BLOCK_ENTRIES, Stream } from './types/stream.ts'
 import type { Value, ValueType } from './types/value.ts'
 import type { AnyValue, Values } from './types/value-types.ts'
 
@@ -73,6 +74,8 @@ export class Keyspace {
   #index: Index = 0
   removals = new Removals()
   states = new SlotStates()
+  /** Not part of the state. */
+  alarms = new Alarms()
   /** Slot of the last key that was found or created. Not part of the state. */
   lastSlot: Slot = NO_SLOT
   /** Called before all keys are removed. */
@@ -322,6 +325,7 @@ export class Keyspace {
     this.#order.push(record)
     this.#slots.add(record)
     if (expiry !== 0) this.#expiries.put(record)
+    if (value instanceof Stream && !value.isPlain) this.alarms.set(key, 0)
     this.#last = record
     this.lastSlot = slot
   }
@@ -352,6 +356,7 @@ export class Keyspace {
     this.#records.delete(record.key)
     this.#slots.remove(record)
     this.#expiries.remove(record)
+    this.alarms.remove(record.key)
     record.died = this.#cuts + 1
     this.#order.noteDeath(record)
     if (this.#last === record) this.#last = null
@@ -373,6 +378,7 @@ export class Keyspace {
     this.#records = new KeyMap()
     this.#slots = new SlotKeys()
     this.#expiries = new Expiries()
+    this.alarms = new Alarms()
     this.#order = new KeyOrder()
     this.#last = null
   }
@@ -457,6 +463,7 @@ export class Keyspace {
     this.#slots = other.#slots
     this.removals = other.removals
     this.states = other.states
+    this.alarms = other.alarms
     this.#expiries = other.#expiries
     this.blockEntries = other.blockEntries
     this.#last = null

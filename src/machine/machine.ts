@@ -12,11 +12,15 @@ import {
   slotsIn,
 } from '../base/slot-ownership.ts'
 import type { Watched } from '../base/transaction.ts'
-import type { Index, Ms } from '../base/types.ts'
+import type { Index, Ms, Term } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
 import { Blocking } from './blocking.ts'
 import type { CommandSpec } from './command.ts'
 import { activeExpireCommand } from './commands/active-expire.ts'
+import { AlarmClock, type AlarmSurroundings } from './delivery/alarm-clock.ts'
+import type { DeliveryCounters } from './delivery/counters.ts'
+import type { Election } from './delivery/election.ts'
+import type { Calendar } from './delivery/recurrence.ts'
 import { EntryApplier, type Surroundings } from './entry-applier.ts'
 import { Keyspace } from './keyspace.ts'
 import { Exporter } from './moves/exporter.ts'
@@ -33,9 +37,12 @@ const EXPIRED_KEYS_MAX = 500
 const EXPIRED_BYTES_MAX = 64 * 1024
 const SWEEP = moveCommand({ kind: 'sweep' })
 
-export class Machine implements Surroundings {
+export class Machine implements Surroundings, AlarmSurroundings {
   observer: Observer | null = null
   faults: Faults | null = null
+  counters: DeliveryCounters | null = null
+  calendar: Calendar | null = null
+  isFull: () => boolean = () => false
   /** Whether a leader on this node proposes to remove expired keys. They are dead either way. */
   activeExpire = true
   replyBytesMax: () => number = () => REPLY_BYTES_MAX
@@ -48,6 +55,8 @@ export class Machine implements Surroundings {
   readonly #applier = new EntryApplier(this.#ownership, this.#queries, this)
   /** The rules for commands that wait, for the leader. */
   readonly blocking = new Blocking(this.#keyspace)
+  /** What is due by time, for the leader. */
+  readonly alarms = new AlarmClock(this)
   readonly #room = new ReplyRoom()
   readonly #leaderTask = new Argv()
 
@@ -66,6 +75,14 @@ export class Machine implements Surroundings {
     return this.#applier.time
   }
 
+  get election(): Election {
+    return this.#applier.election
+  }
+
+  get nextAlarm(): Ms {
+    return this.#keyspace.alarms.next
+  }
+
   /** Number of producer sessions, those in ledgers included, and the bytes of their replies. */
   get producers(): { readonly size: number; readonly bytes: number } {
     let { size, bytes } = this.#ownership.sessions
@@ -80,9 +97,10 @@ export class Machine implements Surroundings {
    * Applies the commands of one entry in order.
    *
    * @param outcomes gets one outcome per command; null: no client on this node waits for them
+   * @param term     of the entry, from 1
    */
-  apply(payload: Buffer, index: Index, outcomes: (Reply | Wait)[] | null): void {
-    this.begin(payload, index, outcomes)
+  apply(payload: Buffer, index: Index, outcomes: (Reply | Wait)[] | null, term: Term = 1): void {
+    this.begin(payload, index, outcomes, term)
     this.goOn(Number.POSITIVE_INFINITY)
   }
 
@@ -90,8 +108,8 @@ export class Machine implements Surroundings {
    * Begins to apply an entry, whose commands `goOn` runs. Every method that reads the state applies
    * the rest of the entry first, so no reader sees half a transaction.
    */
-  begin(payload: Buffer, index: Index, outcomes: (Reply | Wait)[] | null): void {
-    this.#applier.begin(payload, index, outcomes)
+  begin(payload: Buffer, index: Index, outcomes: (Reply | Wait)[] | null, term: Term = 1): void {
+    this.#applier.begin(payload, index, outcomes, term)
   }
 
   /**
@@ -195,17 +213,24 @@ export class Machine implements Surroundings {
   /** The state as of now, read in slices while entries are applied. */
   snapshot(): SnapshotCut {
     this.#applier.finish()
-    const { digest, index } = this.#applier
-    return new SnapshotCut({ keyspace: this.#keyspace, ownership: this.#ownership, digest, index })
+    const { digest, index, election } = this.#applier
+    return new SnapshotCut({
+      keyspace: this.#keyspace,
+      ownership: this.#ownership,
+      digest,
+      index,
+      election,
+    })
   }
 
   /** Reads a snapshot's bytes. Its state replaces this one at `finish`. */
   restore(): SnapshotBuilder {
-    return new SnapshotBuilder(({ ownership, digest, index }) => {
+    return new SnapshotBuilder(({ ownership, digest, index, election }) => {
       this.#applier.finish()
       this.#ownership.become(ownership)
       this.#applier.digest = digest
       this.#applier.index = index
+      this.#applier.elected(election)
     })
   }
 

@@ -1,6 +1,7 @@
 // Runs commands that only read, also inside transactions.
 
 import { assert } from '../base/assert.ts'
+import { LEVELS } from '../base/level.ts'
 import type { Ms } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import type { ApplyContext, CommandSpec } from './command.ts'
@@ -16,6 +17,9 @@ export class Queries {
   readonly #room = new ReplyRoom()
   readonly #at: { -readonly [K in keyof ApplyContext]: ApplyContext[K] } = {
     now: 0,
+    level: LEVELS.max,
+    electedAt: 0,
+    counters: null,
     asked: true,
     prng: this.#prng,
     blocks: true,
@@ -27,6 +31,10 @@ export class Queries {
 
   constructor(keyspace: Keyspace) {
     this.#keyspace = keyspace
+  }
+
+  set electedAt(at: Ms) {
+    this.#at.electedAt = at
   }
 
   /** Valid until the next call. */

@@ -88,6 +88,13 @@ export function array(items: readonly Reply[]): Reply {
   return { kind: 'array', items }
 }
 
+/** A map from names and values. */
+export function mapOf(fields: Readonly<Record<string, Reply>>): Reply {
+  const items: Reply[] = []
+  for (const [name, value] of Object.entries(fields)) items.push(text(name), value)
+  return { kind: 'map', items }
+}
+
 // Errors that many commands share, word for word as Redis has them (semantics.md 2).
 export const wrongType = fail('WRONGTYPE Operation against a key holding the wrong kind of value')
 export const syntaxError = fail('ERR syntax error')

@@ -4,6 +4,7 @@
 //
 //   HEAD     u8 version, u32 digest, varint index, varint number of the next key, removals,
 //            since version 5: varint most entries of a stream block
+//   ELECTION varint term, varint time                 (from level 3 on; delivery/election.ts)
 //   KEY      varint number, key, u8 type, varint expiry, varint index of its last change
 //            (keys in the order of their numbers)
 //   PART     a part of the last key's value           (types/part.ts)
@@ -22,6 +23,7 @@ import { assert } from '../base/assert.ts'
 import { type Reader, Writer } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import type { Index, Ms } from '../base/types.ts'
+import { type Election, NO_ELECTION } from './delivery/election.ts'
 import { beginFrame, endFrame, FrameReader, type Frames } from './frames.ts'
 import { cutOf, type Guard, type KeyCut, type KeyRecord } from './key-record.ts'
 import { Keyspace } from './keyspace.ts'
@@ -46,6 +48,7 @@ const HEAD = 1
 const KEY = 2
 const PART = 3
 const END = 5
+const ELECTION = 10
 
 /** The complete state of a machine. */
 export type State = {
@@ -53,6 +56,7 @@ export type State = {
   readonly ownership: Ownership
   readonly digest: number
   readonly index: Index
+  readonly election: Election
 }
 
 function versionFor({ ownership, keyspace }: State): number {
@@ -82,6 +86,8 @@ export class SnapshotCut {
   readonly #version: number
   readonly #afterKeys: Required<Frames>
   #headWritten = false
+  /** null: it is written, or there is none. */
+  #election: Election | null
   /** Reused for every slice, so that a large snapshot does not create as much garbage. */
   #writer: Writer | null = null
   #ended = false
@@ -94,6 +100,7 @@ export class SnapshotCut {
     this.#removals = state.keyspace.removals.copy()
     this.#blockEntries = state.keyspace.blockEntries
     this.#version = versionFor(state)
+    this.#election = state.election.term === 0 ? null : state.election
     this.#afterKeys = cutOwnership(state.ownership)
     this.#cutNumber = state.keyspace.guard(this.#guard)
   }
@@ -135,6 +142,7 @@ export class SnapshotCut {
 
   #nextType(): number {
     if (!this.#headWritten) return HEAD
+    if (this.#election !== null) return ELECTION
     if (this.#current !== null) return PART
     // Keys that were dead before the cut are not part of this state.
     for (let record = this.#here(); record !== null; record = this.#here()) {
@@ -156,6 +164,7 @@ export class SnapshotCut {
 
   #writePayload(writer: Writer, type: number): void {
     if (type === HEAD) this.#writeHead(writer)
+    else if (type === ELECTION) this.#writeElection(writer, this.#election as Election)
     else if (type === KEY) this.#writeKey(writer, this.#here() as KeyRecord)
     else if (type === PART) this.#writePart(writer)
     else this.#writeEnd(writer)
@@ -170,6 +179,12 @@ export class SnapshotCut {
     this.#removals.write(writer)
     if (version > VERSION_WITHOUT_SETTINGS) writer.varint(this.#blockEntries)
     this.#headWritten = true
+  }
+
+  #writeElection(writer: Writer, { term, at }: Election): void {
+    writer.varint(term)
+    writer.varint(at)
+    this.#election = null
   }
 
   #writeKey(writer: Writer, record: KeyRecord): void {
@@ -212,6 +227,7 @@ export class SnapshotBuilder {
   readonly #ownership = new Ownership(this.#keyspace)
   #digest = 0
   #index: Index = 0
+  #election = NO_ELECTION
   #nextNumber = 0
   readonly #frames = new FrameReader()
   #version = VERSION
@@ -242,6 +258,7 @@ export class SnapshotBuilder {
     }
     this.#endKey()
     if (type === HEAD) this.#readHead(reader)
+    else if (type === ELECTION) this.#election = { term: reader.count(), at: reader.count() }
     else if (type === KEY) this.#readKey(reader)
     else if (type === PRODUCER) this.#readProducer(reader)
     else if (type === END) this.#readEnd(reader)
@@ -305,6 +322,7 @@ export class SnapshotBuilder {
       ownership: this.#ownership,
       digest: this.#digest,
       index: this.#index,
+      election: this.#election,
     })
   }
 }

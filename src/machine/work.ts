@@ -23,6 +23,8 @@ const ENTRY = 1
 const FIGURES = 4
 /** An element's share of the time to skip a block of a list or stream. */
 const STEP = 0.002
+/** To search a dead-letter stream and move a thousand entries. */
+const REDRIVE = 20_000
 /** To parse, add and print numbers with thousands of digits. */
 const VAST = 700
 /** Digits, or the exponent, of a number whose arithmetic takes no notable time. */
@@ -97,7 +99,10 @@ const WORK: Readonly<Record<string, Work>> = {
   // Only with ACKED: entries that are referenced stay, and the next command visits them again.
   xadd: stepped,
   xautoclaim: ({ args, size }) => Math.min(size, countOf(args) * AUTOCLAIM_LOOKS) * ENTRY,
+  'xgroup|redrive': ({ size }) => size * LOOK + REDRIVE,
   'xinfo|consumers': told,
+  'xinfo|entry': told,
+  'xinfo|settings': stepped,
   'xinfo|groups': told,
   'xinfo|stream': told,
   xpending: taken,

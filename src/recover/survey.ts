@@ -173,11 +173,11 @@ export async function replay<R>(
     writer.finish()
   }
   for await (const entries of entriesOf(log, (base?.snapshot?.index ?? 0) + 1)) {
-    for (const { index, kind, data } of entries) {
+    for (const { index, term, kind, data } of entries) {
       if (kind !== 'normal' || data.length === 0) continue
       if (skipped?.shard === shard && skipped.index === index) continue
       try {
-        machine.begin(bufferOf(data), index, null)
+        machine.begin(bufferOf(data), index, null, term)
         for (let isDone = false; !isDone; ) isDone = machine.goOn(Number.MAX_SAFE_INTEGER)
       } catch (error) {
         const name = shard === META_SHARD ? 'the meta shard' : `shard ${shard}`

@@ -113,7 +113,7 @@ export class Applier<R> {
       if (next === null) return true
       const { payload, batch } = next
       this.#open = { batch, outcomes: batch === null ? null : [] }
-      this.#machine.begin(payload, entry.index, this.#open.outcomes)
+      this.#machine.begin(payload, entry.index, this.#open.outcomes, entry.term)
     }
     if (!this.#machine.goOn(Math.max(1, this.#msMax * COMMANDS_A_MS))) return false
     const { batch, outcomes } = this.#open

@@ -18,6 +18,7 @@ import { slotOfKey } from '../base/slot.ts'
 import type { Index, Ms, Term } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import type { Raft } from '../raft/raft.ts'
+import { AlarmTimer } from './alarm-timer.ts'
 import { closeBatch, type SealedBatch } from './batch.ts'
 import { BatchLinger } from './batch-linger.ts'
 import { blockedWrite } from './blocked-write.ts'
@@ -66,6 +67,7 @@ export class OpenRequests<R> {
   readonly #reads: Reads<R>
   readonly #putBacks: PutBacks<R>
   readonly #leaderTasks: LeaderTasks<R>
+  readonly #alarms: AlarmTimer<R> | null
   readonly #deposed: DeposedLeader<R>
   #isStopped = false
 
@@ -75,6 +77,7 @@ export class OpenRequests<R> {
     machine: StateMachine<R>,
     raft: Raft,
     leadership: Leadership,
+    isAmid: () => boolean = () => false,
   ) {
     const { clock } = host
     const blocking = machine.blocking ?? null
@@ -97,6 +100,14 @@ export class OpenRequests<R> {
     this.#reads = this.#queries.rounds
     this.#putBacks = new PutBacks(blocking)
     this.#leaderTasks = new LeaderTasks(host)
+    this.#alarms =
+      machine.alarms === undefined
+        ? null
+        : new AlarmTimer(clock, machine.alarms, {
+            leadsIn: () => (leadership.isOurs && !this.#isStopped ? leadership.term : 0),
+            isAmid,
+            rang: (requester, commands) => this.#rang(requester, commands),
+          })
     this.#deposed = new DeposedLeader(
       clock,
       options.inDoubtAfter,
@@ -291,6 +302,11 @@ export class OpenRequests<R> {
     else this.#buffer.add(this.#leaderTasks.begin(), 0, argv, null)
   }
 
+  #rang(requester: Requester<R>, commands: readonly Argv[]): void {
+    for (const argv of commands) this.#buffer.add(requester, 0, argv, null)
+    this.#retry()
+  }
+
   #proposeSealed(): void {
     const buffer = this.#buffer
     for (let sealed = buffer.next(); sealed !== null; sealed = buffer.next()) {
@@ -354,6 +370,7 @@ export class OpenRequests<R> {
   applied(): void {
     this.#putBack()
     this.#retry()
+    this.#alarms?.look()
   }
 
   /** Nothing was applied: tries the waiters that are left from the turn before. */
@@ -388,6 +405,7 @@ export class OpenRequests<R> {
   /** Fails everything that is open. Nothing is taken any more. */
   stop(): void {
     this.#isStopped = true
+    this.#alarms?.stop()
     this.#deposed.stop()
     this.#buffer.failAll()
     this.#reads.failAll('moved')

@@ -37,7 +37,7 @@ export interface StateMachine<R> {
    * @param payload   the entry's data (base/payload.ts); the machine copies what it keeps
    * @param outcomes  gets one outcome for each command; null where nobody waits for replies
    */
-  begin(payload: Buffer, index: Index, outcomes: (R | Wait)[] | null): void
+  begin(payload: Buffer, index: Index, outcomes: (R | Wait)[] | null, term: Term): void
   /** Runs about `most` commands of the entry. @returns whether it is done */
   goOn(most: number): boolean
   /** A running hash over everything applied: equal index, equal digest, on every node. */
@@ -49,6 +49,8 @@ export interface StateMachine<R> {
    * once that is applied. Valid until the next call. Absent: there is never one.
    */
   leaderTask?(now: Ms): Argv | null
+  /** Absent: nothing happens by time, except in `leaderTask`. */
+  readonly alarms?: AlarmClock
   /** Bytes that one reply may take on this node; absent: it sets no bound. */
   replyBytesMax?(): number
   /** Absent: no command ever answers `Wait`. */
@@ -57,6 +59,16 @@ export interface StateMachine<R> {
   readonly ownership?: SlotOwnership
   /** Not null: `outcome` says that the command did not run, because the shard does not serve its slot. */
   refusalOf?(outcome: R | Wait): string | null
+}
+
+/** What a machine has to do at certain times, for the leader. */
+export interface AlarmClock {
+  /** Unix ms of the earliest alarm; Infinity: none is set. */
+  readonly next: Ms
+  /** Whether the leader of `term` should call `ring` at once. */
+  awaitsEntryOf(term: Term): boolean
+  /** Handles some of the alarms that are due, and may wake waiters. @returns the commands to propose, in one entry */
+  ring(now: Ms, term: Term): readonly Argv[]
 }
 
 /**
@@ -71,7 +83,7 @@ export interface Blocking<R> {
   /** How many commands had run when `key`, one of those taken last, changed. Compares with `Wait.seen`. */
   changedAt(key: string): number
   /** The most commands of `queue` on `key` that can be served now, or told that their wait is over. */
-  servable(key: string, queue: string): number
+  servable(key: string, queue: string, now: Ms): number
   /** Whether commands of `queue` are also answered when their key is gone. */
   endsWithKey(queue: string): boolean
   /** How `argv` would wait if it ran now, without any change of the state; null: it must run. */

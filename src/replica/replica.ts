@@ -74,7 +74,14 @@ export class Replica<R> {
     this.machine = machine
     this.raft = new Raft({ ...options.raft, id: options.self, applied }, log, host.random)
     this.#leadership = new Leadership(this.raft.term)
-    this.requests = new OpenRequests(host, options, machine, this.raft, this.#leadership)
+    this.requests = new OpenRequests(
+      host,
+      options,
+      machine,
+      this.raft,
+      this.#leadership,
+      () => this.isAmid,
+    )
     const { raft, requests } = this
     const ports = { shard, machine, raft, log, clock: host.clock, requests }
     this.#state = new AppliedState(ports, applied, options.applyMsMax)

@@ -79,7 +79,7 @@ export class Retries<R> {
       while (
         name === null
           ? runNext(queue, now)
-          : leads && this.#proposeNext(queue, this.#blocking.servable(queue.key, name))
+          : leads && this.#proposeNext(queue, this.#blocking.servable(queue.key, name, now))
       )
         if (!mayGoOn()) return true
       queues.ready.delete(queue)

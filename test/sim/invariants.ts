@@ -372,7 +372,7 @@ export class Invariants {
     const begin = machine.begin.bind(machine)
     const goOn = machine.goOn.bind(machine)
     let last = view.replica.applied
-    machine.begin = (payload, index, outcomes) => {
+    machine.begin = (payload, index, outcomes, term) => {
       // 14: in order, once.
       if (index <= last) fail(id, shard, `applies ${index} after ${last}`)
       last = index
@@ -380,7 +380,7 @@ export class Invariants {
       this.#expect(ledger.payload(index, crc32c(payload), id), id, shard)
       if (!this.#isMute && payloadLevel(payload) > this.maps.newest.level)
         fail(id, shard, `level-kept: entry ${index} has level ${payloadLevel(payload)}`)
-      begin(payload, index, outcomes)
+      begin(payload, index, outcomes, term)
     }
     machine.goOn = most => {
       const isDone = goOn(most)

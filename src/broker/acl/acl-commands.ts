@@ -43,6 +43,8 @@ export type AclCommand = {
   readonly isSubcommand: boolean
   readonly hasSubcommands: boolean
   readonly keys: readonly AclKeys[]
+  /** Keys that options name. They need the right to write. */
+  readonly moreKeys: CommandFacts['moreKeys']
   /** Null: it names none. Leaving a channel needs no right. */
   readonly channels: AclChannels | null
 }
@@ -94,6 +96,7 @@ export class AclCommands {
       isSubcommand,
       hasSubcommands: spec.subcommands !== undefined,
       keys: keysOf(spec),
+      moreKeys: spec.moreKeys,
       channels: CHANNELS.get(spec.name) ?? null,
     }
     this.#bySpec.set(spec, command)

@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { KeyRange } from '../../machine/keys-of.ts'
-import { type AclCommand, type AclKeys, READS } from './acl-commands.ts'
+import { type AclCommand, type AclKeys, READS, WRITES } from './acl-commands.ts'
 import { CommandRights } from './command-rights.ts'
 import { effort } from './effort.ts'
 import { NameRights } from './name-rights.ts'
@@ -13,6 +13,8 @@ export const NOTHING = -1
 export const COMMAND = 0
 
 const KEY_PREFIXES = ['', '%R~', '%W~', '~']
+
+const NO_WORDS: readonly number[] = []
 
 const range = new KeyRange()
 
@@ -62,11 +64,14 @@ export class Selector {
   /** @returns NOTHING, COMMAND, or the position of the first key or channel that is refused */
   refusedWord(command: AclCommand, argv: Argv): number {
     if (!this.commands.allow(command, argv)) return COMMAND
-    if (!this.keys.isAll)
+    if (!this.keys.isAll) {
       for (let k = 0; k < command.keys.length; k += 1) {
         const word = this.#refusedKey(command.keys[k] as AclKeys, argv)
         if (word !== NOTHING) return word
       }
+      for (const i of command.moreKeys?.(argv) ?? NO_WORDS)
+        if (!this.keys.allow(argv, i, WRITES)) return i
+    }
     if (command.channels === null || this.channels.isAll) return NOTHING
     const { arePatterns, last } = command.channels
     for (let i = 1; i < argv.count && i <= last; i += 1) {

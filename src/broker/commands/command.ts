@@ -179,11 +179,13 @@ const getKeysAndFlags: Run = (context, _session, argv) => {
   if ('kind' in found) return found
   const items: Reply[] = []
   for (const spec of found.facts.keys) {
-    const args = keysOf({ ...found.facts, keys: [spec] }, found.argv)
+    const args = keysOf({ ...found.facts, keys: [spec], moreKeys: () => [] }, found.argv)
     if (args.length === 0) return invalidArguments
     const flags = keyFlags(flagsFor(spec, found.argv))
     for (const word of args) items.push(array([bulk(Buffer.from(found.argv.bytes(word))), flags]))
   }
+  for (const word of found.facts.moreKeys?.(found.argv) ?? [])
+    items.push(array([bulk(Buffer.from(found.argv.bytes(word))), keyFlags(['RW', 'UPDATE'])]))
   return items.length === 0 ? invalidArguments : array(items)
 }
 

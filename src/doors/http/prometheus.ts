@@ -1,6 +1,6 @@
 // Metrics for Prometheus: text exposition format 0.0.4.
 
-import type { Gauge, Histogram, Metrics } from '../../base/metrics.ts'
+import type { Gauge, Histogram, Metrics, Series } from '../../base/metrics.ts'
 
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
@@ -14,6 +14,7 @@ export function prometheusText(metrics: Metrics): string {
     lines.push(`${nameOf(counter.name)} ${number(counter.value)}`)
   }
   for (const gauge of metrics.gauges.values()) writeGauge(lines, gauge)
+  for (const series of metrics.allSeries.values()) writeSeries(lines, series)
   for (const histogram of metrics.histograms.values()) writeHistogram(lines, histogram)
   lines.push('')
   return lines.join('\n')
@@ -30,6 +31,16 @@ function writeGauge(lines: string[], gauge: Gauge): void {
   const label = gauge.label ?? 'of'
   for (const [key, sample] of value)
     lines.push(`${name}{${label}="${escapeLabel(key)}"} ${number(sample)}`)
+}
+
+function writeSeries(lines: string[], { name, help, read }: Series): void {
+  head(lines, name, help, 'gauge')
+  const samples = new Map<string, number>()
+  for (const [labels, value] of read()) {
+    const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escapeLabel(text)}"`)
+    samples.set(pairs.join(','), value)
+  }
+  for (const [labels, value] of samples) lines.push(`${nameOf(name)}{${labels}} ${number(value)}`)
 }
 
 /** For Prometheus, a gauge that only rises is a counter, and quantiles are a summary. */

@@ -4,6 +4,9 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { ApplyContext, CommandSpec } from '../command.ts'
+import { settle } from '../delivery/settle.ts'
+import { stepOn } from '../delivery/step.ts'
+import { groupsChanged, upkeep } from '../delivery/upkeep.ts'
 import { clampToSafe, INT64_MAX, parseInteger } from '../integers.ts'
 import type { Keyspace } from '../keyspace.ts'
 import {
@@ -53,6 +56,11 @@ function idleHere(group: Group, at: ApplyContext): number {
  */
 function isIdleHere(group: Group, minIdle: number | bigint, at: ApplyContext): boolean {
   return minIdle <= 0 || group.ownerHere() === null || idleHere(group, at) >= minIdle
+}
+
+/** The same for claims. An entry that waits for its retry is taken only with 0, so that old loops keep the backoff. */
+function mayClaimHere(group: Group, minIdle: number | bigint, at: ApplyContext): boolean {
+  return minIdle <= 0 || (group.retryAtHere() <= at.now && isIdleHere(group, minIdle, at))
 }
 
 // --- XPENDING
@@ -159,6 +167,11 @@ function queryXpending(state: Keyspace, args: XpendingArgs, at: ApplyContext): R
 
 // --- XCLAIM
 
+/** Whether a consumer that loses an entry may have waited for room. */
+function hasPrefetch({ management }: Group): boolean {
+  return management !== null && management.settings.prefetch > 0
+}
+
 /** One XCLAIM or XAUTOCLAIM: its consumer, and the reply so far. */
 class Claim {
   readonly items: Reply[] = []
@@ -212,6 +225,8 @@ class Claim {
 type ClaimOptions = {
   force: boolean
   justId: boolean
+  /** OWNED: only entries that the consumer has already, which renews their leases. */
+  owned: boolean
   /** null: now. */
   time: number | null
   retryCount: Half | null
@@ -219,10 +234,16 @@ type ClaimOptions = {
 }
 
 /** Parses the options from word `first` on, which is the first word that is not an ID. */
-function parseClaimOptions(argv: Argv, first: number, now: number): ClaimOptions | ErrorReply {
+function parseClaimOptions(
+  argv: Argv,
+  first: number,
+  group: Group,
+  now: number,
+): ClaimOptions | ErrorReply {
   const options: ClaimOptions = {
     force: false,
     justId: false,
+    owned: false,
     time: null,
     retryCount: null,
     lastId: MIN_ID,
@@ -233,6 +254,8 @@ function parseClaimOptions(argv: Argv, first: number, now: number): ClaimOptions
       options.force = true
     } else if (argv.is(i, 'JUSTID')) {
       options.justId = true
+    } else if (group.management !== null && argv.is(i, 'OWNED')) {
+      options.owned = true
     } else if (more && (argv.is(i, 'IDLE') || argv.is(i, 'TIME') || argv.is(i, 'RETRYCOUNT'))) {
       const word = argv.upper(i)
       i += 1
@@ -265,10 +288,12 @@ function applyXclaim(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     if (id === null) break
     ids.push(id)
   }
-  const options = parseClaimOptions(argv, i, at.now)
+  const options = parseClaimOptions(argv, i, found.group, at.now)
   if ('kind' in options) return options
   const { group, stream } = found
-  if (compareIds(options.lastId, group.lastId) > 0) group.lastId = options.lastId
+  const step = stepOn(state, argv.latin1(1), stream, at)
+  const advances = compareIds(options.lastId, group.lastId) > 0
+  if (advances) group.lastId = options.lastId
   // Clients use their own clocks: an impossible time counts as now.
   const isTime = options.time !== null && options.time >= 0 && options.time <= at.now
   const time = isTime ? (options.time as number) : at.now
@@ -276,10 +301,12 @@ function applyXclaim(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   let taken = false
   for (const id of ids) {
     const isPending = group.pending.seek(id)
-    if (!stream.has(id)) {
-      if (isPending) group.removeHere(id)
+    if (options.owned && !(isPending && group.ownerHere() === claim.consumer)) continue
+    // A consumer may finish an entry that has left the stream meanwhile.
+    if (!stream.has(id) && !options.owned) {
+      if (isPending) settle(step, group, id)
     } else if (isPending) {
-      if (!isIdleHere(group, minIdle, at)) continue
+      if (!mayClaimHere(group, minIdle, at)) continue
       if (!claim.mayTake(id)) break
       claim.take(id, time, options.retryCount)
       taken = true
@@ -291,7 +318,10 @@ function applyXclaim(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     }
   }
   // A waiting XREADGROUP CLAIM must learn of entries that become due earlier than it knows.
-  if (taken && (time < at.now || group.isAwaited)) state.wake(argv.latin1(1))
+  if (taken && (time < at.now || group.isAwaited || (!options.owned && hasPrefetch(group))))
+    state.wake(step.key)
+  if (advances) groupsChanged(step)
+  upkeep(step, group)
   return array(claim.items)
 }
 
@@ -333,6 +363,7 @@ const xautoclaim = command('xautoclaim', {
     const { stream, group } = found
     const { pending } = group
     const claim = new Claim(state, args.key, found, args.consumer, args.justId, at)
+    const step = stepOn(state, args.key, stream, at)
     const dropped: Reply[] = []
     let left = args.count
     let attempts = args.count * ATTEMPTS_FACTOR
@@ -341,12 +372,13 @@ const xautoclaim = command('xautoclaim', {
       attempts -= 1
       const id = pending.id()
       if (!stream.has(id)) {
-        group.removeHere(id)
+        settle(step, group, id)
+        pending.seek(id)
         dropped.push({ kind: 'id', id })
         left -= 1
         continue
       }
-      if (isIdleHere(group, args.minIdle, at)) {
+      if (mayClaimHere(group, args.minIdle, at)) {
         if (!claim.mayTake(id)) break
         claim.take(id, at.now, null)
         left -= 1
@@ -354,6 +386,8 @@ const xautoclaim = command('xautoclaim', {
       pending.next()
     }
     const next = pending.valid ? pending.id() : MIN_ID
+    if (hasPrefetch(group)) state.wake(args.key)
+    upkeep(step, group)
     return array([{ kind: 'id', id: next }, array(claim.items), array(dropped)])
   },
 })

@@ -3,6 +3,7 @@
 import type { Argv } from '../../base/argv.ts'
 import { limits } from '../../base/limits.ts'
 import type { ApplyContext, CommandSpec } from '../command.ts'
+import { confineDeadLetters, noCompanion } from '../delivery/companions.ts'
 import { clampToSafe, parseInteger } from '../integers.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
@@ -17,7 +18,9 @@ import {
   syntaxError,
 } from '../reply.ts'
 import { dump, isDump, undump } from '../types/dump.ts'
+import { Stream } from '../types/stream.ts'
 import { deleteKey } from './deletion.ts'
+import { isUpgraded } from './delivery-options.ts'
 import { command, firstKey } from './facts.ts'
 import { expiryAt, invalidExpireTime } from './lifetime.ts'
 import { place } from './renaming.ts'
@@ -100,6 +103,10 @@ function applyRestore(state: Keyspace, args: RestoreArgs, at: ApplyContext): Rep
   if (!isDump(bytes)) return notADump
   const value = undump(bytes, at.prng)
   if (value === null) return badFormat
+  if (value instanceof Stream && !value.isPlain) {
+    if (!isUpgraded(at)) return badFormat
+    if (!confineDeadLetters(key, value)) return noCompanion
+  }
   const expiry = ttl === 0 ? 0 : expiryAt(ttl, isAbsolute ? 'PXAT' : 'PX', at.now)
   if (expiry === null) return badExpiry
   // Expired already: as if the key had been restored and had expired.

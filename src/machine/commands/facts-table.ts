@@ -34,7 +34,7 @@ xautoclaim -6 6.2.0 write fast, key 1 RW DELETE, tips nondeterministic_output
   Changes, or acquires, ownership of messages in a consumer group, as if the messages were delivered to as consumer group member.
   O(1) if COUNT is small.
 xcfgset -2 8.6.0 write fast, key 1 RW UPDATE
-  Sets the IDMP configuration parameters for a stream.
+  Sets the IDMP configuration parameters, the standing trim and the dead-letter stream of a stream.
 xclaim -6 5.0.0 write fast, key 1 RW UPDATE, tips nondeterministic_output
   Changes, or acquires, ownership of a message in a consumer group, as if the message was delivered a consumer group member.
   O(N log(P)) with N the IDs given and P the pending entries of the group.
@@ -47,6 +47,8 @@ xdelex -5 8.2.0 write fast, key 1 RW DELETE
 xgroup -2 5.0.0
   A container for consumer groups commands.
   Depends on subcommand.
+xgroup|cfgset -5 1.0.0 write, key 2 RW UPDATE
+  Sets how a consumer group hands out its entries: lease, retries, dead letters, order and limits.
 xgroup|create -5 5.0.0 write denyoom, key 2 RW INSERT
   Creates a consumer group.
 xgroup|createconsumer 5 6.2.0 write denyoom, key 2 RW INSERT
@@ -59,6 +61,9 @@ xgroup|destroy 4 5.0.0 write, key 2 RW DELETE
   O(N) where N is the number of entries in the group's pending entries list (PEL).
 xgroup|help 2 5.0.0 loading stale
   Returns helpful text about the different subcommands.
+xgroup|redrive -4 1.0.0 write, key 2 RW UPDATE
+  Gives dead letters back to the consumer group that failed them.
+  O(N) where N is the number of dead letters that it looks at, at most 10000.
 xgroup|setid -5 5.0.0 write, key 2 RW UPDATE
   Sets the last-delivered ID of a consumer group.
 xidmprecord 5 8.6.2 write denyoom fast, key 1 RW UPDATE
@@ -68,10 +73,15 @@ xinfo -2 5.0.0
   Depends on subcommand.
 xinfo|consumers 4 5.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output
   Returns a list of the consumers in a consumer group.
+xinfo|entry 4 1.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output
+  Returns the state and the history of one entry in each consumer group.
+  O(N) where N is the number of groups.
 xinfo|groups 3 5.0.0 readonly, key 2 RO ACCESS
   Returns a list of the consumer groups of a stream.
 xinfo|help 2 5.0.0 loading stale
   Returns helpful text about the different subcommands.
+xinfo|settings -3 1.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output
+  Returns the settings of a stream, or the settings and the state of a consumer group.
 xinfo|stream -3 5.0.0 readonly, key 2 RO ACCESS
   Returns information about a stream.
 xlen 2 5.0.0 readonly fast, key 1 RO
@@ -326,6 +336,12 @@ memory -2 4.0.0
 memory|usage -3 4.0.0 readonly, key 2 RO
   Estimates the bytes that a key and its value take.
   O(N) where N is the number of samples.
+slotcast.due -3 1.0.0 write, key 1 RW UPDATE
+  Does the tasks of a stream that are due.
+slotcast.forget -4 1.0.0 write, key 1 RW DELETE
+  Deletes consumers that have been silent for long.
+slotcast.plan 4 1.0.0 write, key 1 RW UPDATE
+  Sets the next occurrence of a recurring entry.
 slotcast.block-entries 2 1.0.0 write
   Sets the most entries of a stream block.
 `,

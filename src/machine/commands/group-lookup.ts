@@ -1,5 +1,6 @@
 // Finds consumer groups and consumers, with Redis' errors for missing ones.
 
+import type { Argv } from '../../base/argv.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../command.ts'
 import { EVENT } from '../key-events.ts'
@@ -26,6 +27,19 @@ export function findGroup(state: Keyspace, key: string, name: string): Found | E
   if (stream === null || group === undefined)
     return fail(`NOGROUP No such key '${shown(key)}' or consumer group '${shown(name)}'`)
   return { stream, group }
+}
+
+export const keyRequired = fail(
+  'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.',
+)
+
+/** The stream and group that words 2 and 3 of XGROUP name. */
+export function locatedGroup(state: Keyspace, argv: Argv): Found | ErrorReply {
+  const key = argv.latin1(2)
+  const stream = state.stream(key)
+  if (stream === null || isError(stream)) return stream ?? keyRequired
+  const group = stream.groups.get(argv.latin1(3))
+  return group === undefined ? noSuchGroup(key, argv.latin1(3)) : { stream, group }
 }
 
 /** The consumer that sent the command. It is created if necessary. */

@@ -1,6 +1,7 @@
 // The ways in which XREADGROUP reads one stream: claims, new entries, and the consumer's history.
 
 import type { ApplyContext } from '../command.ts'
+import type { Sieve } from '../delivery/sieve.ts'
 import { array, integer, NULL_ARRAY, type Reply } from '../reply.ts'
 import type { Consumer, Group } from '../types/group.ts'
 import { entriesReadAt, hasTombstoneFrom, increment } from '../types/lag.ts'
@@ -10,7 +11,7 @@ import { compareIds, type Half, type StreamId } from '../types/stream-id.ts'
 import type { ReadBudget } from './read-budget.ts'
 
 /** Approximate bytes of the two numbers after an entry. Constant, because the exact size depends on the time. */
-const CLAIM_NUMBERS_BYTES = 16
+export const CLAIM_NUMBERS_BYTES = 16
 
 export type Reading = {
   readonly stream: Stream
@@ -25,7 +26,7 @@ export type Reading = {
 type Claimable = { readonly entry: StreamEntry; readonly idle: number; readonly count: Half }
 
 /** An entry in a reply with CLAIM: with its idle time and number of deliveries before this one. */
-function claimReply(reply: Reply, idle: number, count: Half): Reply {
+export function claimReply(reply: Reply, idle: number, count: Half): Reply {
   return reply.kind === 'array' ? array([...reply.items, integer(idle), integer(count)]) : reply
 }
 
@@ -60,6 +61,7 @@ export function claimIdle(reading: Reading, minIdle: number): Reply[] {
     group.claim(entry.id, consumer, at.now, group.countHere())
   }
   if (found.length > 0) consumer.activeTime = at.now
+  if (at.counters !== null) at.counters.deliveries.again += found.length
   if (!at.asked) return found.map(() => NULL_ARRAY)
   return found.map(({ entry, idle, count: before }) =>
     claimReply(entryReply(entry.id, entry.bytes, entry.bounds), idle, before),
@@ -88,20 +90,28 @@ const SOME_ENTRIES: readonly Reply[] = [NULL_ARRAY]
  * Delivers entries that are new to the group.
  *
  * @param asClaim whether entries have the two numbers of claimed ones
+ * @param sieve   decides for each entry; null: all are delivered
  */
-export function deliverNew(reading: Reading, noAck: boolean, asClaim: boolean): readonly Reply[] {
+export function deliverNew(
+  reading: Reading,
+  noAck: boolean,
+  asClaim: boolean,
+  sieve: Sieve | null = null,
+): readonly Reply[] {
   const { stream, group, consumer, count, budget, at } = reading
   const entries: Reply[] = []
-  let left = Math.min(count, budget.entriesLeft)
-  if (left <= 0 || compareIds(stream.topId(), group.lastId) <= 0) return entries
+  const most = Math.min(count, budget.entriesLeft)
+  if (most <= 0 || compareIds(stream.topId(), group.lastId) <= 0) return entries
   const { asked, now } = at
   const needsBounds = asked || budget.needsBounds
-  let last: StreamId | null = null
+  let delivered = 0
   // Once the number of an entry is known and none after it was deleted, the numbers rise by one.
   let isCounted = false
   stream.after(group.lastId, entry => {
     if (budget.isSpent) return false
     const id = { ms: entry.ms, seq: entry.seq }
+    const verdict = sieve === null ? 'deliver' : sieve.judge(id, entry)
+    if (verdict === 'stop') return false
     if (isCounted) {
       group.entriesRead = increment(group.entriesRead ?? 0)
     } else {
@@ -109,7 +119,8 @@ export function deliverNew(reading: Reading, noAck: boolean, asClaim: boolean): 
       isCounted = group.entriesRead !== null && !hasTombstoneFrom(stream, id)
     }
     group.lastId = id
-    last = id
+    if (verdict === 'pass') return true
+    delivered += 1
     if (!noAck) group.deliver(id, consumer, now)
     if (needsBounds) {
       const bounds = entry.bounds()
@@ -121,11 +132,11 @@ export function deliverNew(reading: Reading, noAck: boolean, asClaim: boolean): 
     } else {
       budget.addUnread(entry.wordCount, entry.wordBytes)
     }
-    left -= 1
-    return left > 0 && !budget.isSpent
+    return delivered < most && !budget.isSpent
   })
-  if (!noAck) consumer.activeTime = now
-  return asked || last === null ? entries : SOME_ENTRIES
+  if (!noAck && (sieve === null || delivered > 0)) consumer.activeTime = now
+  if (at.counters !== null) at.counters.deliveries.first += delivered
+  return asked || delivered === 0 ? entries : SOME_ENTRIES
 }
 
 /** Delivers the consumer's pending entries after `after` again. Deleted ones are returned without fields. */

@@ -4,6 +4,9 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
+import { giveBackAll } from '../delivery/failing.ts'
+import { stepOn } from '../delivery/step.ts'
+import { groupsChanged, upkeep } from '../delivery/upkeep.ts'
 import { parseInteger } from '../integers.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
@@ -24,15 +27,13 @@ import { Stream } from '../types/stream.ts'
 import type { Half } from '../types/stream-id.ts'
 import { container } from './containers.ts'
 import { asIs, command } from './facts.ts'
-import { badSubcommand, noSuchGroup } from './group-lookup.ts'
+import { badSubcommand, keyRequired, locatedGroup } from './group-lookup.ts'
 import { xack } from './xack.ts'
 import { xackdel } from './xdelex.ts'
+import { groupSettingsCommands } from './xgroup-settings.ts'
 import { xnack } from './xnack.ts'
 import { xreadgroup } from './xreadgroup.ts'
 
-const keyRequired = fail(
-  'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.',
-)
 const busyGroup = fail('BUSYGROUP Consumer Group name already exists')
 const negativeEntriesRead = fail('ERR value for ENTRIESREAD must be positive or -1')
 
@@ -76,7 +77,11 @@ function capped(entriesRead: Half | null, stream: Stream): Half | null {
     : entriesRead
 }
 
-function applyCreate(state: Keyspace, { argv, makeStream, entriesRead }: XgroupArgs): Reply {
+function applyCreate(
+  state: Keyspace,
+  { argv, makeStream, entriesRead }: XgroupArgs,
+  at: ApplyContext,
+): Reply {
   const key = argv.latin1(2)
   const name = argv.latin1(3)
   let stream = state.stream(key)
@@ -91,58 +96,58 @@ function applyCreate(state: Keyspace, { argv, makeStream, entriesRead }: XgroupA
   }
   if (stream.groups.has(name)) return busyGroup
   stream.groups.add(name, new Group(given ?? stream.lastId, capped(entriesRead, stream)))
+  groupsChanged(stepOn(state, key, stream, at))
   state.notify(EVENT.STREAM, 'xgroup-create', key)
   return OK
 }
 
-/** The stream and group that words 2 and 3 name. */
-function located(state: Keyspace, argv: Argv): { stream: Stream; group: Group } | ErrorReply {
-  const key = argv.latin1(2)
-  const stream = state.stream(key)
-  if (!(stream instanceof Stream)) return stream ?? keyRequired
-  const group = stream.groups.get(argv.latin1(3))
-  return group === undefined ? noSuchGroup(key, argv.latin1(3)) : { stream, group }
-}
-
-function applySetid(state: Keyspace, { argv, entriesRead }: XgroupArgs): Reply {
-  const found = located(state, argv)
+function applySetid(state: Keyspace, { argv, entriesRead }: XgroupArgs, at: ApplyContext): Reply {
+  const found = locatedGroup(state, argv)
   if ('kind' in found) return found
   if (argv.count > SETID_WORDS_MAX) return badSubcommand('XGROUP', argv.latin1(1))
   const id = argv.is(4, '$') ? found.stream.lastId : parseOpenId(argv, 4)
   if (id === null) return invalidStreamId
   found.stream.groups.place(found.group, id)
   found.group.entriesRead = capped(entriesRead, found.stream)
+  groupsChanged(stepOn(state, argv.latin1(2), found.stream, at))
   state.notify(EVENT.STREAM, 'xgroup-setid', argv.latin1(2))
   return OK
 }
 
-function applyDestroy(state: Keyspace, argv: Argv): Reply {
+function applyDestroy(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const key = argv.latin1(2)
   const stream = state.stream(key)
   if (!(stream instanceof Stream)) return stream ?? keyRequired
   if (!stream.groups.delete(argv.latin1(3))) return ZERO
   // Waiting readers run again and get an error. For WATCH this is no change.
   state.wake(key)
+  groupsChanged(stepOn(state, key, stream, at))
   state.notify(EVENT.STREAM, 'xgroup-destroy', key)
   return ONE
 }
 
 function applyCreateConsumer(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
-  const found = located(state, argv)
+  const found = locatedGroup(state, argv)
   if ('kind' in found) return found
   const name = argv.latin1(4)
   if (found.group.consumer(name) !== null) return ZERO
   found.group.createConsumer(name, at.now)
+  upkeep(stepOn(state, argv.latin1(2), found.stream, at), found.group)
   state.notify(EVENT.STREAM, 'xgroup-createconsumer', argv.latin1(2))
   return ONE
 }
 
-function applyDeleteConsumer(state: Keyspace, argv: Argv): Reply {
-  const found = located(state, argv)
+function applyDeleteConsumer(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
+  const found = locatedGroup(state, argv)
   if ('kind' in found) return found
   const name = argv.latin1(4)
-  if (found.group.consumer(name) === null) return ZERO
-  const pending = found.group.deleteConsumer(name)
+  const { stream, group } = found
+  const consumer = group.consumer(name)
+  if (consumer === null) return ZERO
+  const pending = consumer.pendingCount
+  const step = stepOn(state, argv.latin1(2), stream, at)
+  if (group.management !== null) giveBackAll(step, group, consumer)
+  if (group.deleteConsumer(name) > 0) groupsChanged(step)
   state.notify(EVENT.STREAM, 'xgroup-delconsumer', argv.latin1(2))
   return integer(pending)
 }
@@ -164,6 +169,7 @@ const xgroup = container(
   'xgroup',
   [
     create,
+    ...groupSettingsCommands,
     command('xgroup|createconsumer', {
       parse: asIs,
       apply: applyCreateConsumer,
@@ -189,6 +195,11 @@ const xgroup = container(
     '    Remove the specified group.',
     'SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]',
     '    Set the current group ID and entries_read counter.',
+    'CFGSET <key> <groupname> [RESET] [<setting> <value> ...]',
+    '    Set how the group hands out entries. Settings are LEASE, MAXDELIVERIES, BACKOFF, DEADLETTER,',
+    '    ORDERBY, FILTER, MAXINFLIGHT, PREFETCH, RATE, PAUSE, CONSUMERTTL and HISTORY.',
+    'REDRIVE <key> <groupname> [COUNT <count>]',
+    '    Give dead letters back to the group.',
   ],
 )
 

@@ -1,6 +1,8 @@
 // The shorter stream commands: XLEN, XDEL, XTRIM, XSETID. The others have their own files.
 
 import type { CommandSpec } from '../command.ts'
+import { stepOn } from '../delivery/step.ts'
+import { entriesRemoved } from '../delivery/upkeep.ts'
 import { parseInteger } from '../integers.ts'
 import { EVENT } from '../key-events.ts'
 import {
@@ -69,7 +71,11 @@ const xsetid = command('xsetid', {
       if (compareIds(args.id, stream.topId()) < 0) return belowTop
       if (args.entriesAdded !== null && args.entriesAdded < stream.length) return addedBelowLength
     }
-    if (compareIds(args.id, stream.lastId) < 0) stream.setBacks += 1
+    if (compareIds(args.id, stream.lastId) < 0) {
+      stream.setBacks += 1
+      stream.delivery?.setBack(args.id)
+      if (!stream.isPlain) state.alarms.advance(args.key, 0)
+    }
     stream.lastId = args.id
     if (args.entriesAdded !== null) stream.entriesAdded = args.entriesAdded
     if (!equalIds(args.maxDeletedId, MIN_ID)) stream.maxDeletedId = args.maxDeletedId
@@ -122,13 +128,14 @@ export const streamCommands: readonly CommandSpec[] = [
       }
       return trim.finish(trimRequired) ?? { key: argv.key(1), trim }
     },
-    apply(state, args) {
+    apply(state, args, at) {
       const stream = state.stream(args.key)
       if (!(stream instanceof Stream)) return stream ?? ZERO
       const removed = args.trim.apply(stream, state.blockEntries)
       if (removed > 0) {
         state.noteChange(args.key)
         state.notify(EVENT.STREAM, 'xtrim', args.key)
+        entriesRemoved(stepOn(state, args.key, stream, at))
       }
       return integer(removed)
     },

@@ -11,6 +11,7 @@ import { expireDueKeys } from './active-expire.ts'
 import { setBlockEntries } from './block-entries.ts'
 import { claimCommands } from './claims.ts'
 import { counterCommands } from './counters.ts'
+import { alarmCommands } from './due.ts'
 import { dumpCommands } from './dump.ts'
 import { expireCommands } from './expire.ts'
 import { groupCommands } from './groups.ts'
@@ -164,6 +165,7 @@ export const COMMANDS: readonly CommandSpec[] = [
 /** All commands that entries may contain, including those that only leaders propose. */
 export const machineTable = new CommandTable([
   ...COMMANDS,
+  ...alarmCommands,
   expireDueKeys,
   setBlockEntries,
   memoryInTransactions,

@@ -46,6 +46,11 @@ export class Trim {
   /** null: not given, which means KEEPREF. */
   #policy: RefPolicy | null = null
 
+  /** Whether any of the options was given. */
+  get isGiven(): boolean {
+    return this.strategy !== 'none' || this.#policy !== null || this.#limitGiven
+  }
+
   reset(): void {
     this.strategy = 'none'
     this.approximate = false

@@ -1,7 +1,9 @@
 // XACK: removes entries from the pending ones.
 
 import type { Argv } from '../../base/argv.ts'
-import { isError } from '../command.ts'
+import { type ApplyContext, isError } from '../command.ts'
+import { acknowledge } from '../delivery/settle.ts'
+import { stepOn } from '../delivery/step.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { integer, invalidStreamId, type Reply, ZERO } from '../reply.ts'
 import { parseIds } from '../types/id-text.ts'
@@ -15,15 +17,20 @@ const ids: StreamId[] = []
  * The IDs are parsed here, because a missing key or group comes before a malformed ID. One malformed
  * ID acknowledges nothing.
  */
-function applyXack(state: Keyspace, argv: Argv): Reply {
+function applyXack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const stream = state.stream(argv.key(1))
   if (isError(stream)) return stream
   if (stream === null) state.missInWrite(argv.latin1(1))
   const group = stream?.groups.get(argv.key(2))
-  if (group === undefined) return ZERO
+  if (stream === null || group === undefined) return ZERO
   if (parseIds(argv, 3, argv.count, ids) === null) return invalidStreamId
   let count = 0
-  for (const id of ids) if (group.acknowledge(id)) count += 1
+  if (stream.isPlain) {
+    for (const id of ids) if (group.settle(id)) count += 1
+  } else {
+    const step = stepOn(state, argv.key(1), stream, at)
+    for (const id of ids) if (acknowledge(step, group, id)) count += 1
+  }
   return integer(count)
 }
 

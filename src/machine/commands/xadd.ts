@@ -4,8 +4,15 @@
 // at once.
 
 import type { Argv } from '../../base/argv.ts'
+import { DELIVERY_LEVEL, FIRST_LEVEL } from '../../base/level.ts'
 import { isStreamQueue } from '../blocking-queues.ts'
-import type { ApplyContext } from '../command.ts'
+import { type ApplyContext, isError } from '../command.ts'
+import { laterKeyOf, noCompanion } from '../delivery/companions.ts'
+import { delay } from '../delivery/delaying.ts'
+import { setEnd } from '../delivery/ending.ts'
+import { stepOn, TaskBudget } from '../delivery/step.ts'
+import { idsExhausted, targetOf } from '../delivery/target.ts'
+import { upkeep } from '../delivery/upkeep.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { type ErrorReply, fail, invalidStreamId, NULL, type Reply } from '../reply.ts'
@@ -17,19 +24,19 @@ import {
   compareIds,
   equalIds,
   type Half,
+  idAt,
   MAX_ID,
   MIN_ID,
   nextId,
   type StreamId,
 } from '../types/stream-id.ts'
+import { isUpgraded } from './delivery-options.ts'
 import { command } from './facts.ts'
 import { Trim } from './trimming.ts'
+import { acknowledgeAll, deliveryOptionAt, XaddDelivery } from './xadd-delivery.ts'
 
 const arity = fail("ERR wrong number of arguments for 'xadd' command")
 const notAboveZero = fail('ERR The ID specified in XADD must be greater than 0-0')
-const exhausted = fail(
-  'ERR The stream has exhausted the last possible ID, unable to add more items',
-)
 const notAboveTop = fail(
   'ERR The ID specified in XADD is equal or smaller than the target stream top item',
 )
@@ -54,6 +61,8 @@ class XaddArgs {
   /** IDMPAUTO: the idempotent ID is a hash of the fields. Otherwise it is the word after `producer`. */
   isAuto = false
   readonly trim = new Trim()
+  /** null: it has only options that Redis has. */
+  delivery: XaddDelivery | null = null
 }
 
 const xaddArgs = new XaddArgs()
@@ -106,6 +115,7 @@ function parseXadd(argv: Argv): XaddArgs | ErrorReply {
   args.id = null
   args.time = null
   args.producer = 0
+  args.delivery = null
   args.trim.reset()
   let i = 2
   while (i < argv.count && !isStar(argv, i)) {
@@ -125,6 +135,14 @@ function parseXadd(argv: Argv): XaddArgs | ErrorReply {
       if (fault !== null) return fault
       i += 3
     } else {
+      const option = deliveryOptionAt(argv, i)
+      if (option !== undefined) {
+        args.delivery ??= new XaddDelivery()
+        const fault = args.delivery.parse(argv, i, option)
+        if (fault !== null) return fault
+        i += option[1]
+        continue
+      }
       // The first word that is not an option is the ID.
       args.time = parseTimeWithStar(argv, i)
       if (args.time !== null) break
@@ -133,14 +151,16 @@ function parseXadd(argv: Argv): XaddArgs | ErrorReply {
       break
     }
   }
-  const fault = args.trim.finish(null)
+  const isAutomatic = args.id === null && args.time === null
+  const fault =
+    args.trim.finish(null) ?? args.delivery?.finish(isAutomatic && !args.trim.isGiven) ?? null
   if (fault !== null) return fault
-  if (args.producer > 0 && (args.id !== null || args.time !== null)) return onlyAutomatic
+  if (args.producer > 0 && !isAutomatic) return onlyAutomatic
   args.firstField = i + 1
   const words = argv.count - args.firstField
   if (words < 2 || words % 2 === 1) return arity
   if (args.id !== null && equalIds(args.id, MIN_ID)) return notAboveZero
-  if (args.id === null && args.time === null && args.producer === 0) keepOptions(argv)
+  if (isAutomatic && args.producer === 0) keepOptions(argv)
   return args
 }
 
@@ -155,8 +175,7 @@ function idFor(stream: Stream, args: XaddArgs, now: number): StreamId | null {
     }
     return args.time > last.ms ? { ms: args.time, seq: 0 } : null
   }
-  // IDs rise even if the cluster's time goes back.
-  return now > last.ms ? { ms: now, seq: 0 } : nextId(last)
+  return idAt(last, now)
 }
 
 /** Sets `iid`. */
@@ -174,9 +193,9 @@ function readIid(args: XaddArgs): void {
 }
 
 /** The ID of the entry that this producer has already added with this idempotent ID, or null. */
-function firstOf(stream: Stream, args: XaddArgs, now: number): StreamId | null {
+function firstOf(stream: Stream | null, args: XaddArgs, now: number): StreamId | null {
   readIid(args)
-  const { idempotence } = stream
+  const idempotence = stream?.idempotence ?? null
   if (idempotence === null) return null
   const producer = (args.argv as Argv).latin1(args.producer)
   const first = idempotence.find(producer, iid.bytes, iid.from, iid.to, now)
@@ -191,7 +210,7 @@ function remember(stream: Stream, args: XaddArgs, id: StreamId, now: number): vo
   stream.idempotence.remember(producer, iid.bytes, iid.from, iid.to, id, now)
 }
 
-function applyXadd(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
+function append(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
   const argv = args.argv as Argv
   const key = argv.key(1)
   let stream = state.stream(key)
@@ -205,25 +224,98 @@ function applyXadd(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
     const first = firstOf(stream, args, at.now)
     if (first !== null) return { kind: 'id', id: first }
   }
-  if (equalIds(stream.lastId, MAX_ID)) return exhausted
+  if (equalIds(stream.lastId, MAX_ID)) return idsExhausted
   const id = idFor(stream, args, at.now)
   if (id === null) return notAboveTop
   stream.append(id, argv, args.firstField, state.blockEntries)
   if (args.producer > 0) remember(stream, args, id, at.now)
+  const ttl = args.delivery?.ttl ?? null
+  if (ttl !== null) setEnd(stream, id, at.now + ttl, 'expires')
   const trimmed = args.trim.apply(stream, state.blockEntries)
   state.touch(key)
   if (state.listener !== null) {
     state.notify(EVENT.STREAM, 'xadd', key)
     if (trimmed > 0) state.notify(EVENT.STREAM, 'xtrim', key)
   }
+  if (stream.delivery !== null) upkeep(stepOn(state, key, stream, at))
   return { kind: 'id', id }
 }
 
+/** DELAY, AT or EVERY. @param key of the stream in which the entry waits */
+function appendLater(
+  state: Keyspace,
+  key: string,
+  args: XaddArgs,
+  delivery: XaddDelivery,
+  at: ApplyContext,
+): Reply {
+  const later = targetOf({ state, at, budget: new TaskBudget() }, key)
+  if (isError(later)) return later
+  const id = delay(later, delivery.delayed(args.argv as Argv, args.firstField, at.now))
+  if (isError(id)) return id
+  if (args.producer > 0) remember(later.stream, args, id, at.now)
+  upkeep(later)
+  return { kind: 'id', id }
+}
+
+/** Everything is checked before the first change, so the entry is added and its inputs are acknowledged, or neither. */
+function applyWithDelivery(
+  state: Keyspace,
+  args: XaddArgs,
+  delivery: XaddDelivery,
+  at: ApplyContext,
+): Reply {
+  // Earlier builds take the first of these options for the ID.
+  if (!isUpgraded(at)) return invalidStreamId
+  const argv = args.argv as Argv
+  const own = state.stream(argv.key(1))
+  if (isError(own)) return own
+  if (own === null && !args.makeStream) return NULL
+  const key = delivery.isDelayed ? laterKeyOf(argv.key(1)) : argv.key(1)
+  if (key === null) return noCompanion
+  const stream = delivery.isDelayed ? state.stream(key) : own
+  if (isError(stream)) return stream
+  const first = args.producer > 0 ? firstOf(stream, args, at.now) : null
+  if (first !== null) return { kind: 'id', id: first }
+  const inputs = delivery.inputs(state, argv, at)
+  if (inputs === null || isError(inputs)) return inputs ?? NULL
+  const reply = delivery.isDelayed
+    ? appendLater(state, key, args, delivery, at)
+    : append(state, args, at)
+  if (!isError(reply)) acknowledgeAll(inputs)
+  return reply
+}
+
+function applyXadd(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
+  return args.delivery === null
+    ? append(state, args, at)
+    : applyWithDelivery(state, args, args.delivery, at)
+}
+
+/** `XADD key TTL ms * field value` */
+const DELIVERY_WORDS_MIN = 7
+
+/** Its options that Redis does not have; null: none, or the command is wrong. */
+function deliveryOf(argv: Argv): XaddDelivery | null {
+  if (argv.count < DELIVERY_WORDS_MIN || isStar(argv, 2)) return null
+  const args = parseXadd(argv)
+  return isError(args) ? null : args.delivery
+}
+
+const NO_KEYS: readonly number[] = []
+
 export const xadd = command('xadd', {
   parse: parseXadd,
+  level: argv => (deliveryOf(argv) === null ? FIRST_LEVEL : DELIVERY_LEVEL),
+  moreKeys: argv => deliveryOf(argv)?.acks.map(({ keyAt }) => keyAt) ?? NO_KEYS,
+  prepared: (args, argv, calendar, clock) =>
+    args.delivery?.prepared(argv, calendar, clock.now()) ?? null,
   parsedWords: args => args.firstField,
   // Each group can give the entry to one waiter. The first waiter runs right after this command, the
   // others are retried when the entry is applied.
-  feeds: argv => [{ key: argv.latin1(1), count: 1, queue: isStreamQueue }],
+  feeds: argv =>
+    deliveryOf(argv)?.isDelayed === true
+      ? []
+      : [{ key: argv.latin1(1), count: 1, queue: isStreamQueue }],
   apply: applyXadd,
 })

@@ -4,7 +4,10 @@
 // ID removes nothing.
 
 import type { Argv } from '../../base/argv.ts'
-import { isError } from '../command.ts'
+import { type ApplyContext, isError } from '../command.ts'
+import { acknowledge } from '../delivery/settle.ts'
+import { stepOn } from '../delivery/step.ts'
+import { entriesRemoved } from '../delivery/upkeep.ts'
 import { parseInteger } from '../integers.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
@@ -84,7 +87,7 @@ function noteDeleted(state: Keyspace, key: string): void {
   state.notify(EVENT.STREAM, 'xdel', key)
 }
 
-function applyXdelex(state: Keyspace, removal: Removal): Reply {
+function applyXdelex(state: Keyspace, removal: Removal, at: ApplyContext): Reply {
   const stream = state.stream(removal.argv.latin1(1))
   if (!(stream instanceof Stream)) return stream ?? allGone(removal.count)
   const ids = idsOf(removal)
@@ -92,6 +95,7 @@ function applyXdelex(state: Keyspace, removal: Removal): Reply {
   const before = stream.length
   const items = ids.map(id => remove(stream, id, removal.policy))
   if (stream.length < before) noteDeleted(state, removal.argv.latin1(1))
+  entriesRemoved(stepOn(state, removal.argv.latin1(1), stream, at))
   return array(items)
 }
 
@@ -100,7 +104,7 @@ export const xdelex = command('xdelex', {
   apply: applyXdelex,
 })
 
-function applyXackdel(state: Keyspace, argv: Argv): Reply {
+function applyXackdel(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const stream = state.stream(argv.latin1(1))
   if (isError(stream)) return stream
   const removal = parseRemoval(argv, 3)
@@ -110,13 +114,15 @@ function applyXackdel(state: Keyspace, argv: Argv): Reply {
   const ids = idsOf(removal)
   if (ids === null) return invalidStreamId
   const before = stream.length
+  const step = stepOn(state, argv.latin1(1), stream, at)
   const items = ids.map(id => {
-    if (!group.acknowledge(id)) return GONE
+    if (!acknowledge(step, group, id)) return GONE
     // An acknowledged entry counts as removed even if the stream did not have it any more.
     return remove(stream, id, removal.policy) === KEPT ? KEPT : ONE
   })
   // For WATCH, acknowledging alone is no change.
   if (stream.length < before) noteDeleted(state, argv.latin1(1))
+  entriesRemoved(step)
   return array(items)
 }
 

@@ -3,41 +3,35 @@
 import type { Argv } from '../../base/argv.ts'
 import type { Ms } from '../../base/types.ts'
 import type { ApplyContext, CommandSpec } from '../command.ts'
+import { type Lag, lagCounter } from '../delivery/figures.ts'
 import { clampToSafe, parseInteger } from '../integers.ts'
 import type { Keyspace } from '../keyspace.ts'
 import {
   array,
   type ErrorReply,
   integer,
+  mapOf,
   NULL,
   noSuchKey,
   notInteger,
   type Reply,
-  text,
 } from '../reply.ts'
 import type { ReplyRoom } from '../reply-room.ts'
 import type { Consumer, Group } from '../types/group.ts'
 import { DURATION_DEFAULT, MAXSIZE_DEFAULT } from '../types/idempotence.ts'
-import { lagOf } from '../types/lag.ts'
 import { PENDING_COUNT } from '../types/pending.ts'
 import { entryReply, Stream } from '../types/stream.ts'
 import { type Half, MAX_ID, MIN_ID, type StreamId } from '../types/stream-id.ts'
 import { container } from './containers.ts'
 import { command, keyOfSub } from './facts.ts'
 import { badSubcommand, nameReply, noSuchGroup } from './group-lookup.ts'
+import { deliveryInfoCommands } from './xinfo-delivery.ts'
 
 /** Approximate size in a reply of a group or consumer, and of one pending entry. */
 const FIELDS_BYTES = 1024
 const ROW_BYTES = 256
 /** Entries and pending entries in FULL, unless COUNT is given. */
 const FULL_COUNT_DEFAULT = 10
-
-/** A map reply from names and values. */
-function map(fields: Readonly<Record<string, Reply>>): Reply {
-  const items: Reply[] = []
-  for (const [name, value] of Object.entries(fields)) items.push(text(name), value)
-  return { kind: 'map', items }
-}
 
 function idReply(id: StreamId): Reply {
   return { kind: 'id', id }
@@ -114,7 +108,7 @@ function pendingRows(group: Group, consumer: Consumer, count: number, room: Repl
 
 function consumerFull(group: Group, consumer: Consumer, count: number, room: ReplyRoom): Reply {
   room.item(FIELDS_BYTES)
-  return map({
+  return mapOf({
     name: nameReply(consumer.name),
     'seen-time': integer(consumer.seenTime),
     'active-time': integer(consumer.activeTime),
@@ -123,16 +117,7 @@ function consumerFull(group: Group, consumer: Consumer, count: number, room: Rep
   })
 }
 
-type CountAfter = ReturnType<Stream['counter']>
-
-function groupFull(
-  stream: Stream,
-  countAfter: CountAfter,
-  name: string,
-  group: Group,
-  count: number,
-  room: ReplyRoom,
-): Reply {
+function groupFull(lagOf: Lag, name: string, group: Group, count: number, room: ReplyRoom): Reply {
   room.item(FIELDS_BYTES)
   const { pending } = group
   const rows: Reply[] = []
@@ -149,11 +134,11 @@ function groupFull(
         integer(pending.wide(PENDING_COUNT)),
       ]),
     )
-  return map({
+  return mapOf({
     name: nameReply(name),
     'last-delivered-id': idReply(group.lastId),
     'entries-read': orNull(group.entriesRead),
-    lag: integer(lagOf(stream, group, countAfter)),
+    lag: integer(lagOf(name, group)),
     'pel-count': integer(pending.size),
     'nacked-count': integer(group.releasedCount),
     pending: array(rows),
@@ -169,20 +154,18 @@ function queryStream(state: Keyspace, args: StreamArgs, at: ApplyContext): Reply
   const { full } = args
   if (full !== null && typeof full !== 'number') return full
   if (full === null)
-    return map({
+    return mapOf({
       ...streamFields(stream, at.now),
       groups: integer(stream.groups.size),
       'first-entry': entries(stream, 1, false, at.room)[0] ?? NULL,
       'last-entry': entries(stream, 1, true, at.room)[0] ?? NULL,
     })
-  const countAfter = stream.counter()
-  return map({
+  const lagOf = lagCounter(stream)
+  return mapOf({
     ...streamFields(stream, at.now),
     entries: array(entries(stream, full, false, at.room)),
     groups: array(
-      [...stream.groups].map(([name, group]) =>
-        groupFull(stream, countAfter, name, group, full, at.room),
-      ),
+      [...stream.groups].map(([name, group]) => groupFull(lagOf, name, group, full, at.room)),
     ),
   })
 }
@@ -193,17 +176,17 @@ function queryGroups(state: Keyspace, key: string, { room }: ApplyContext): Repl
   const stream = state.stream(key)
   if (!(stream instanceof Stream)) return stream ?? noSuchKey
   const items: Reply[] = []
-  const countAfter = stream.counter()
+  const lagOf = lagCounter(stream)
   for (const [name, group] of stream.groups) {
     if (!room.item(FIELDS_BYTES)) break
     items.push(
-      map({
+      mapOf({
         name: nameReply(name),
         consumers: integer(group.consumerCount),
         pending: integer(group.pending.size),
         'last-delivered-id': idReply(group.lastId),
         'entries-read': orNull(group.entriesRead),
-        lag: integer(lagOf(stream, group, countAfter)),
+        lag: integer(lagOf(name, group)),
       }),
     )
   }
@@ -219,7 +202,7 @@ function queryConsumers(state: Keyspace, args: ConsumersArgs, at: ApplyContext):
   if (group === undefined) return noSuchGroup(args.key, args.group)
   if (!at.room.item(group.consumerCount * FIELDS_BYTES)) return NULL
   const items = group.consumersByName().map(({ name, pendingCount, seenTime, activeTime }) =>
-    map({
+    mapOf({
       name: nameReply(name),
       pending: integer(pendingCount),
       idle: integer(Math.max(0, at.now - seenTime)),
@@ -237,6 +220,7 @@ export const xinfoCommands: readonly CommandSpec[] = [
         parse: argv => ({ key: argv.latin1(2), group: argv.latin1(3) }),
         query: queryConsumers,
       }),
+      ...deliveryInfoCommands,
       command('xinfo|groups', { parse: keyOfSub, query: queryGroups }),
       command('xinfo|stream', {
         parse: argv => ({ key: argv.latin1(2), full: parseFull(argv) }),
@@ -250,6 +234,10 @@ export const xinfoCommands: readonly CommandSpec[] = [
       '    Show the stream consumer groups.',
       'STREAM <key> [FULL [COUNT <count>]',
       '    Show information about the stream.',
+      'SETTINGS <key> [<groupname>]',
+      '    Show the settings of the stream, or the settings and the state of <groupname>.',
+      'ENTRY <key> <id>',
+      '    Show the state and the history of an entry in each group.',
     ],
   ),
 ]

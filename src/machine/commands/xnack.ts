@@ -1,9 +1,23 @@
-// XNACK: releases pending entries, so that any consumer can claim them.
+// XNACK: releases pending entries, so that any consumer can claim them. In a managed group their delivery has failed
+// (delivery/failing.ts), and the options DELAY, REASON and OWNER are allowed.
 //
 // The arguments are parsed in `apply`, because a missing group comes first.
 
 import type { Argv } from '../../base/argv.ts'
-import { isError } from '../command.ts'
+import { DELIVERY_LEVEL, FIRST_LEVEL } from '../../base/level.ts'
+import { limits } from '../../base/limits.ts'
+import type { Ms } from '../../base/types.ts'
+import { type ApplyContext, isError } from '../command.ts'
+import {
+  deadLettersOf,
+  failEntry,
+  giveBack,
+  isFinal,
+  type Managed,
+  managedOf,
+} from '../delivery/failing.ts'
+import { type Step, stepOn } from '../delivery/step.ts'
+import { upkeep } from '../delivery/upkeep.ts'
 import { parseInteger } from '../integers.ts'
 import type { Keyspace } from '../keyspace.ts'
 import {
@@ -16,8 +30,10 @@ import {
 } from '../reply.ts'
 import type { Group } from '../types/group.ts'
 import { parseIds } from '../types/id-text.ts'
+import { decrement } from '../types/lag.ts'
 import { DELIVERIES_MAX, PENDING_COUNT } from '../types/pending.ts'
 import type { Half, StreamId } from '../types/stream-id.ts'
+import { isUpgraded, parseBetween } from './delivery-options.ts'
 import { asIs, command } from './facts.ts'
 import { findGroup, shown } from './group-lookup.ts'
 
@@ -26,6 +42,14 @@ const countNotPositive = fail('ERR numids must be a positive integer')
 const countMismatch = fail("ERR number of IDs doesn't match numids")
 const negativeRetries = fail('ERR Invalid RETRYCOUNT value, must be >= 0')
 const idsRequired = fail('ERR syntax error, expected IDS keyword')
+const needsSettings = fail('ERR DELAY and REASON need a group with settings')
+const ownerNeedsSettings = fail('ERR OWNER needs a group with settings')
+
+/** Each may become a dead letter, which takes some 10 µs. */
+const FAILURES_MAX = 10_000
+const tooManyFailures = fail(
+  `ERR a group with settings takes at most ${FAILURES_MAX} failures at a time`,
+)
 
 const MODES = ['SILENT', 'FAIL', 'FATAL'] as const
 type Mode = (typeof MODES)[number]
@@ -36,15 +60,33 @@ type XnackArgs = {
   /** null: depends on the mode. */
   readonly retryCount: Half | null
   readonly force: boolean
+  readonly more: More
 }
 
-function parseXnack(argv: Argv): XnackArgs | ErrorReply {
+/** The options for managed groups; null: not given. */
+type More = { delay: Ms | null; reason: string | null; owner: string | null }
+
+/** Parses the option at word i, which has a value. @returns false: it is another word */
+function parseMore(argv: Argv, i: number, more: More): boolean | ErrorReply {
+  if (argv.is(i, 'REASON')) more.reason = argv.latin1(i + 1)
+  else if (argv.is(i, 'OWNER')) more.owner = argv.latin1(i + 1)
+  else if (argv.is(i, 'DELAY')) {
+    const delay = parseBetween(argv, i + 1, 'DELAY', 0, limits.durationMsMax)
+    if (isError(delay)) return delay
+    more.delay = delay
+  } else return false
+  return true
+}
+
+/** @param knowsMore false: as builds without managed groups do */
+function parseXnack(argv: Argv, knowsMore: boolean): XnackArgs | ErrorReply {
   const mode = MODES.find(name => argv.is(3, name))
   if (mode === undefined) return badMode
   let first = 0
   let count = 0
   let retryCount: Half | null = null
   let force = false
+  const options: More = { delay: null, reason: null, owner: null }
   for (let i = 4; i < argv.count; i += 1) {
     const more = i + 1 < argv.count
     if (argv.is(i, 'IDS') && more && first === 0) {
@@ -63,34 +105,90 @@ function parseXnack(argv: Argv): XnackArgs | ErrorReply {
     } else if (argv.is(i, 'FORCE')) {
       force = true
     } else {
-      return fail(`ERR Unrecognized XNACK option '${shown(argv.latin1(i))}'`)
+      const isKnown = knowsMore && more && parseMore(argv, i, options)
+      if (isKnown === false) return fail(`ERR Unrecognized XNACK option '${shown(argv.latin1(i))}'`)
+      if (isKnown !== true) return isKnown
+      i += 1
     }
   }
   if (first === 0) return idsRequired
   const ids = parseIds(argv, first, first + count)
-  return ids === null ? invalidStreamId : { mode, ids, retryCount, force }
+  return ids === null ? invalidStreamId : { mode, ids, retryCount, force, more: options }
 }
 
 /** The delivery count of the entry under the cursor after its release. */
 function countAfter(group: Group, mode: Mode): Half {
   if (mode === 'FATAL') return DELIVERIES_MAX
   const count = group.pending.wide(PENDING_COUNT)
-  if (mode === 'FAIL' || count === 0) return count
-  return typeof count === 'number' ? count - 1 : fewer(count)
+  return mode === 'FAIL' ? count : decrement(count)
 }
 
-function fewer(count: bigint): Half {
-  const value = count - 1n
-  return value > Number.MAX_SAFE_INTEGER ? value : Number(value)
+/** The deliveries that count for an entry of a managed group; null: the command does not apply to it. */
+function deliveriesOf({ stream }: Step, group: Group, args: XnackArgs, id: StreamId): Half | null {
+  const { owner } = args.more
+  if (!group.pending.seek(id))
+    return args.force && owner === null && stream.has(id) ? (args.retryCount ?? 0) : null
+  const holder = group.ownerHere()
+  if (owner !== null && holder?.name !== owner) return null
+  const count = group.pending.wide(PENDING_COUNT)
+  return args.retryCount ?? (args.mode === 'SILENT' && holder !== null ? decrement(count) : count)
 }
 
-function applyXnack(state: Keyspace, argv: Argv): Reply {
+/** Why an entry that must become a dead letter cannot, or null. It is asked before anything changes. */
+function refusalOf(
+  step: Step,
+  managed: Managed,
+  args: XnackArgs,
+  cause: 'nack' | 'rejected',
+): ErrorReply | null {
+  if (args.ids.length > FAILURES_MAX) return tooManyFailures
+  const ends = args.ids.some(id => {
+    const deliveries = deliveriesOf(step, managed.group, args, id)
+    return (
+      deliveries !== null && isFinal(managed.management, cause, deliveries) && step.stream.has(id)
+    )
+  })
+  const target = ends ? deadLettersOf(step, managed) : null
+  return isError(target) ? target : null
+}
+
+function nackManaged(step: Step, managed: Managed, args: XnackArgs): Reply {
+  const { group } = managed
+  const { now } = step.at
+  const { delay, reason } = args.more
+  const cause = args.mode === 'FATAL' ? 'rejected' : 'nack'
+  const refusal = args.mode === 'SILENT' ? null : refusalOf(step, managed, args, cause)
+  if (refusal !== null) return refusal
+  let count = 0
+  for (const id of args.ids) {
+    const deliveries = deliveriesOf(step, group, args, id)
+    if (deliveries === null) continue
+    if (!group.pending.seek(id)) group.releaseNew(id, deliveries)
+    if (args.mode === 'SILENT') giveBack(step, group, id, deliveries, now, delay ?? 0)
+    else if (failEntry(step, managed, id, { cause, at: now, deliveries, reason, delay }) !== null)
+      continue
+    count += 1
+  }
+  upkeep(step, group)
+  return integer(count)
+}
+
+function hasMore({ delay, reason, owner }: More): boolean {
+  return delay !== null || reason !== null || owner !== null
+}
+
+function applyXnack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const key = argv.latin1(1)
   const found = findGroup(state, key, argv.latin1(2))
   if ('kind' in found) return found
-  const args = parseXnack(argv)
+  const args = parseXnack(argv, isUpgraded(at))
   if (isError(args)) return args
   const { stream, group } = found
+  const managed = managedOf(argv.latin1(2), group)
+  if (managed !== null) return nackManaged(stepOn(state, key, stream, at), managed, args)
+  const { delay, reason } = args.more
+  if (hasMore(args.more))
+    return delay === null && reason === null ? ownerNeedsSettings : needsSettings
   let released = 0
   for (const id of args.ids) {
     if (group.pending.seek(id))
@@ -105,4 +203,11 @@ function applyXnack(state: Keyspace, argv: Argv): Reply {
   return integer(released)
 }
 
-export const xnack = command('xnack', { parse: asIs, apply: applyXnack })
+export const xnack = command('xnack', {
+  parse: asIs,
+  level(argv) {
+    const args = parseXnack(argv, true)
+    return !isError(args) && hasMore(args.more) ? DELIVERY_LEVEL : FIRST_LEVEL
+  },
+  apply: applyXnack,
+})

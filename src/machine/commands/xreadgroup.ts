@@ -3,12 +3,14 @@
 // It is always a write: it advances the group, records the deliveries, and creates the consumer even if it
 // finds nothing. A waiting XREADGROUP is applied again when one of its keys is touched, or with CLAIM when
 // a pending entry has become old enough. Then it returns entries, or NOGROUP if the group or key is gone,
-// or waits again.
+// or waits again. Groups and streams with settings are read by managed-reading.ts.
 
 import { Argv } from '../../base/argv.ts'
 import { Wait } from '../../base/wait.ts'
 import { groupQueue } from '../blocking-queues.ts'
 import { type ApplyContext, isError } from '../command.ts'
+import { stepOn, TaskBudget } from '../delivery/step.ts'
+import { upkeep } from '../delivery/upkeep.ts'
 import type { Keyspace } from '../keyspace.ts'
 import {
   array,
@@ -26,6 +28,7 @@ import { equalIds, MAX_ID, type StreamId } from '../types/stream-id.ts'
 import { command } from './facts.ts'
 import { callingConsumer, nameReply, shown } from './group-lookup.ts'
 import { claimIdle, deliverNew, history, nextDue } from './group-reading.ts'
+import { claimsNothing, ManagedRead, nextIdle } from './managed-reading.ts'
 import { ReadBudget } from './read-budget.ts'
 import { parseRead, ReadArgs } from './read-options.ts'
 
@@ -66,6 +69,8 @@ type Source = {
   readonly stream: Stream
   readonly group: Group
   readonly after: After
+  /** The read stopped at the bound for its work, and goes on at once if it has to wait. */
+  isCut: boolean
 }
 
 /** Finds all streams and groups. Errors are found before anything changes. */
@@ -83,25 +88,45 @@ function findSources(state: Keyspace, args: XreadgroupArgs): Source[] | ErrorRep
       )
     const after = args.after[i] as After | ErrorReply
     if (typeof after === 'object' && 'kind' in after) return after
-    sources.push({ key, stream, group, after })
+    sources.push({ key, stream, group, after, isCut: false })
   }
   return sources
 }
 
+function hasSettings({ stream, group }: Source): boolean {
+  return group.management !== null || stream.delivery !== null
+}
+
 const NO_ENTRIES: readonly Reply[] = []
 
-/** Reads one stream. @returns null: nothing. The history of a consumer is never null, but may be empty */
+/**
+ * Reads one stream.
+ *
+ * @param tasks shared by all streams; null: none of them has settings
+ * @returns null: nothing. The history of a consumer is never null, but may be empty
+ */
 function read(
   state: Keyspace,
   source: Source,
   args: XreadgroupArgs,
   budget: ReadBudget,
+  tasks: TaskBudget | null,
   at: ApplyContext,
 ): Reply | null {
   const { stream, group, after } = source
   const consumer = callingConsumer(state, source.key, group, args.consumer, at.now)
   budget.beginStream(source.key)
   const reading = { stream, group, consumer, count: args.count, budget, at }
+  if (tasks !== null && hasSettings(source)) {
+    const step = stepOn(state, source.key, stream, at, tasks)
+    if (after === 'new') {
+      const managed = new ManagedRead(step, reading, args)
+      managed.run()
+      source.isCut = managed.isCut
+      return managed.entries.length === 0 ? null : array(managed.entries)
+    }
+    upkeep(step, group)
+  }
   if (after !== 'new') return array(history(reading, after))
   const { minIdle } = args
   const claimed = minIdle === null ? NO_ENTRIES : claimIdle(reading, minIdle)
@@ -112,13 +137,24 @@ function read(
 }
 
 /** Waits for the keys, and with CLAIM for the next pending entry that becomes old enough. */
-function waitFor(sources: readonly Source[], args: XreadgroupArgs, timeout: number): Wait {
+function waitFor(
+  sources: readonly Source[],
+  args: XreadgroupArgs,
+  timeout: number,
+  at: ApplyContext,
+): Wait {
   const { minIdle } = args
   const keys = args.keys.slice()
-  if (minIdle === null) return new Wait(keys, timeout, groupQueue(args.group))
-  let first = Number.POSITIVE_INFINITY
+  const isCut = sources.some(source => source.isCut)
+  if (minIdle === null || sources.every(({ group }) => claimsNothing(group, minIdle)))
+    return new Wait(keys, timeout, groupQueue(args.group), isCut ? at.now : 0)
+  let first = isCut ? at.now : Number.POSITIVE_INFINITY
   for (const source of sources) {
-    const due = nextDue(source, minIdle)
+    const { group } = source
+    const due =
+      group.management === null
+        ? nextDue(source, minIdle)
+        : nextIdle(group, group.consumer(args.consumer), minIdle, at.now)
     if (due === null) source.group.isAwaited = true
     else first = Math.min(first, due)
   }
@@ -142,9 +178,10 @@ function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext
   if (!Array.isArray(sources)) return sources
   const items: Reply[] = []
   const budget = new ReadBudget(args, at.taking)
+  const tasks = sources.some(hasSettings) ? new TaskBudget() : null
   for (const source of sources) {
     if (budget.isSpent) break
-    const entries = read(state, source, args, budget, at)
+    const entries = read(state, source, args, budget, tasks, at)
     if (entries === null) continue
     items.push(at.asked ? keyReply(source.key) : NULL, entries)
     if (source.group.isAwaited) {
@@ -154,7 +191,7 @@ function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext
     }
   }
   if (items.length > 0) return { kind: 'pairs', items }
-  return args.timeout === null ? NULL_ARRAY : waitFor(sources, args, args.timeout)
+  return args.timeout === null ? NULL_ARRAY : waitFor(sources, args, args.timeout, at)
 }
 
 /** A client that reads at most this many entries is expected to know their size, so its reply is not limited. */

@@ -1,7 +1,7 @@
 // What happens to moving slots after their cut: how the donor notes it, and how the target repeats it.
 //
 //   WRITE    varint time, u32 state of the random numbers, signed room for what it takes, varint most entries of a
-//            stream block, u8 flags, the command
+//            stream block, u8 flags, from level 3 on: u8 level, varint time of the election; the command
 //   OUTCOME  producer, varint epoch, varint time, varint sequence, varint slot, the reply unless the command waits
 //
 // A write has all that its effect depends on, so equal values stay equal. The writes of a transaction are noted one by
@@ -10,6 +10,7 @@
 import { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import type { Reader, Writer } from '../../base/bytes.ts'
+import { DELIVERY_LEVEL, ELASTIC_LEVEL } from '../../base/level.ts'
 import { parseMultibulk } from '../../base/multibulk.ts'
 import type { Slot } from '../../base/types.ts'
 import { Wait } from '../../base/wait.ts'
@@ -27,6 +28,7 @@ import type { Ledgers } from './ledgers.ts'
 
 const BLOCKS = 1
 const AGAIN = 2
+const LEVEL = 4
 
 const scratch = new Argv()
 const prng = new Prng()
@@ -44,7 +46,12 @@ export function noteWrite(
   writer.u32(at.prng.state)
   writer.signed(at.taking.left)
   writer.varint(blockEntries)
-  writer.u8((at.blocks ? BLOCKS : 0) | (at.again ? AGAIN : 0))
+  const hasLevel = at.level >= DELIVERY_LEVEL
+  writer.u8((at.blocks ? BLOCKS : 0) | (at.again ? AGAIN : 0) | (hasLevel ? LEVEL : 0))
+  if (hasLevel) {
+    writer.u8(at.level)
+    writer.varint(at.electedAt)
+  }
   writer.raw(argv.buffer, argv.start, argv.end)
   endFrame(writer, from)
 }
@@ -56,6 +63,8 @@ export function repeatWrite(reader: Reader, frame: Buffer, keyspace: Keyspace): 
   room.begin(Number(reader.signed()))
   const blockEntries = reader.count()
   const flags = reader.u8()
+  const [level, electedAt] =
+    (flags & LEVEL) === 0 ? [ELASTIC_LEVEL, 0] : [reader.u8(), reader.count()]
   const end = parseMultibulk(scratch, frame, frame.length - reader.left, frame.length)
   assert(end === frame.length, 'a noted command is whole')
   const spec = machineTable.find(scratch)
@@ -64,7 +73,19 @@ export function repeatWrite(reader: Reader, frame: Buffer, keyspace: Keyspace): 
   assert(!isError(args), 'a noted command is valid')
   const blocks = (flags & BLOCKS) !== 0
   const again = (flags & AGAIN) !== 0
-  const at = { now, asked: false, prng, blocks, again, kept: false, room, taking: room }
+  const at = {
+    now,
+    level,
+    electedAt,
+    counters: null,
+    asked: false,
+    prng,
+    blocks,
+    again,
+    kept: false,
+    room,
+    taking: room,
+  }
   keyspace.asSource(now, blockEntries, () => spec.apply?.(keyspace, args, at))
 }
 

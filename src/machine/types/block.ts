@@ -381,6 +381,21 @@ export function withoutEntries(block: Block, spans: readonly number[]): Block {
   return measured(bytes, block.base, head, block.count - spans.length / 2)
 }
 
+/** The block with other words for the entry `id`, which is from `at` to `end`, in a new buffer. */
+export function withEntry(block: Block, at: number, end: number, id: StreamId, argv: Argv): Block {
+  const { bytes, base, namesEnd, start } = block
+  const sameNames = hasSameNames(block, argv, 0)
+  const entry = Buffer.allocUnsafe(entryBytesMax(argv, 0, sameNames))
+  const alone = new Block(entry, base, 0, 0, 0, 0, id, id)
+  appendEntry(alone, id, argv, 0, sameNames)
+  const all = Buffer.allocUnsafeSlow(namesEnd + (at - start) + alone.end + (block.end - end))
+  let to = bytes.copy(all, 0, 0, namesEnd)
+  to += bytes.copy(all, to, start, at)
+  to += entry.copy(all, to, 0, alone.end)
+  bytes.copy(all, to, end, block.end)
+  return new Block(all, base, namesEnd, namesEnd, all.length, block.count, block.first, block.last)
+}
+
 /** A copy of the block in a buffer of `capacity` bytes, without the space of trimmed entries. */
 export function moved(block: Block, capacity: number): Block {
   const { base, namesEnd, start, end, count, first, last } = block

@@ -9,13 +9,40 @@ import { compareIds, type Half, type StreamId } from './stream-id.ts'
 /** Dropped blocks at the front before the array is compacted. */
 const DROPPED_MAX = 64
 
+/** Visits an entry. @returns false: stop */
+export type Visit = (id: StreamId, bytes: Uint8Array, bounds: readonly number[]) => unknown
+
+function bytesOf({ namesEnd, start, end }: Block): number {
+  return namesEnd + end - start
+}
+
 export class Blocks {
   /** Places before `#head` are null: their blocks were dropped. */
   #blocks: (Block | null)[]
   #head = 0
+  /** Bytes of all blocks but the last one, which grows. */
+  #sealedBytes = 0
 
   constructor(blocks: Block[] = []) {
     this.#blocks = blocks
+    for (const block of blocks.slice(0, -1)) this.#sealedBytes += bytesOf(block)
+  }
+
+  /** Encoded bytes of all entries: the same on every replica. */
+  get bytes(): number {
+    const last = this.last()
+    return this.#sealedBytes + (last === null ? 0 : bytesOf(last))
+  }
+
+  /** How many entries the oldest blocks have that must go for `bytesMax`, up to about `most`. The last block stays. */
+  countOver(bytesMax: number, most: number): number {
+    let count = 0
+    let { bytes } = this
+    for (let i = this.#head; i < this.end - 1 && bytes > bytesMax && count < most; i += 1) {
+      bytes -= bytesOf(this.at(i))
+      count += this.at(i).count
+    }
+    return count
   }
 
   get head(): number {
@@ -42,11 +69,13 @@ export class Blocks {
   }
 
   push(block: Block): void {
+    this.#sealedBytes = this.bytes
     this.#blocks.push(block)
   }
 
   /** Puts `block` in the place of block i. */
   set(i: number, block: Block): void {
+    if (i < this.end - 1) this.#sealedBytes += bytesOf(block) - bytesOf(this.at(i))
     this.#blocks[i] = block
   }
 
@@ -69,6 +98,7 @@ export class Blocks {
 
   /** Removes the first block. Compacts the array only now and then. */
   drop(): void {
+    if (this.count > 1) this.#sealedBytes -= bytesOf(this.at(this.#head))
     this.#blocks[this.#head] = null
     this.#head += 1
     if (this.#head === this.#blocks.length) {
@@ -85,6 +115,7 @@ export class Blocks {
       this.drop()
       return
     }
+    this.#sealedBytes -= bytesOf(this.at(Math.min(i, this.end - 2)))
     this.#blocks.splice(i, 1)
     if (i === this.#blocks.length) this.setLast(this.at(i - 1).frozen())
   }
@@ -93,9 +124,50 @@ export class Blocks {
   replaceFront(end: number, kept: readonly Block[]): void {
     const first = end - kept.length
     const hasLast = end === this.#blocks.length && kept.length > 0
-    for (const [k, block] of kept.entries()) this.#blocks[first + k] = block
+    for (const [k, block] of kept.entries()) this.set(first + k, block)
     for (let dropped = first - this.#head; dropped > 0; dropped -= 1) this.drop()
     if (hasLast) this.setLast(this.at(this.#blocks.length - 1).frozen())
+  }
+
+  /** See `Stream.range`. */
+  forwards(from: StreamId, to: StreamId, count: number, visit: Visit): void {
+    const cursor = new Cursor()
+    let left = count
+    for (let i = this.find(from.ms, from.seq); i < this.end; i += 1) {
+      const block = this.at(i)
+      if (isBefore(to.ms, to.seq, block.firstMs, block.firstSeq)) return
+      cursor.open(block)
+      while (cursor.next()) {
+        if (isBefore(cursor.ms, cursor.seq, from.ms, from.seq)) continue
+        if (isBefore(to.ms, to.seq, cursor.ms, cursor.seq)) return
+        const id = { ms: cursor.ms, seq: cursor.seq }
+        if (visit(id, block.bytes, cursor.bounds()) === false) return
+        left -= 1
+        if (left === 0) return
+      }
+    }
+  }
+
+  backwards(from: StreamId, to: StreamId, count: number, visit: Visit): void {
+    const cursor = new Cursor()
+    const starts: number[] = []
+    let left = count
+    for (let i = Math.min(this.find(to.ms, to.seq), this.end - 1); i >= this.head; i -= 1) {
+      const block = this.at(i)
+      if (isBefore(block.lastMs, block.lastSeq, from.ms, from.seq)) return
+      cursor.open(block)
+      // A block can only be read forwards, so collect the positions first.
+      starts.length = 0
+      while (cursor.next() && !isBefore(to.ms, to.seq, cursor.ms, cursor.seq))
+        if (!isBefore(cursor.ms, cursor.seq, from.ms, from.seq)) starts.push(cursor.at)
+      for (let k = starts.length - 1; k >= 0; k -= 1) {
+        cursor.seek(starts[k] as number)
+        const id = { ms: cursor.ms, seq: cursor.seq }
+        if (visit(id, block.bytes, cursor.bounds()) === false) return
+        left -= 1
+        if (left === 0) return
+      }
+    }
   }
 
   /** The blocks as they are now, which never change: for a cut. */

@@ -6,14 +6,20 @@
 //
 // Only entries that are still in the stream can be claimed. The others are kept apart once a search has
 // found them, so that claims on a trimmed stream do not visit them each time.
+//
+// In a managed group, entries that wait for their retry come between the two, by the end of their wait. All leases of a
+// group are equally long, so the order of delivery is also that of their ends. Such a group never calls `due`.
 
 import { assert } from '../../base/assert.ts'
 import type { Ms } from '../../base/types.ts'
+import { RETRY_BASE } from './pending.ts'
 import { highWord, lowWord, Rows, TIMED_WORDS } from './rows.ts'
-import type { Half, StreamId } from './stream-id.ts'
+import { type Half, MIN_ID, type StreamId } from './stream-id.ts'
 
 /** Added to the first word of an owned entry's key, above all bits of a time. So released entries come first. */
 const OWNED = 0x8000_0000
+
+export type Timed = { readonly id: StreamId; readonly time: Ms }
 
 export class DeliveryOrder {
   readonly #rows: Rows
@@ -79,6 +85,54 @@ export class DeliveryOrder {
     }
   }
 
+  /** Forgets which entries are gone. */
+  recall(): void {
+    if (this.#gone !== null) this.#recall(this.#gone)
+  }
+
+  /** The first released entry that may be delivered at `now`, or null. */
+  firstReady(now: Ms): StreamId | null {
+    const rows = this.#rows
+    rows.first()
+    return rows.valid && keyHere(rows) <= RETRY_BASE + now ? rows.id() : null
+  }
+
+  /** How many released entries may be delivered at `now`. */
+  countReady(now: Ms): number {
+    this.#seek(false, RETRY_BASE + now + 1)
+    return this.#rows.rank
+  }
+
+  /** The first end of a wait after `now`; Infinity: there is none. */
+  nextRetry(now: Ms): Ms {
+    const rows = this.#seek(false, RETRY_BASE + now + 1)
+    return rows.valid && timeHere(rows) === null ? keyHere(rows) - RETRY_BASE : NEVER
+  }
+
+  /** All entries that were released with a wait, by its end. */
+  retries(): StreamId[] {
+    const ids: StreamId[] = []
+    const rows = this.#seek(false, RETRY_BASE)
+    for (; rows.valid && timeHere(rows) === null; rows.next()) ids.push(rows.id())
+    return ids
+  }
+
+  /** At most `count` owned entries that were delivered from `from` to `until`, oldest first. */
+  leases(from: Ms, until: Ms, count: number): Timed[] {
+    const found: Timed[] = []
+    for (const rows = this.#seek(true, from); rows.valid && found.length < count; rows.next()) {
+      const time = timeHere(rows) as Ms
+      if (time > until) break
+      found.push({ id: rows.id(), time })
+    }
+    return found
+  }
+
+  #seek(owned: boolean, time: number): Rows {
+    this.#rows.seekTimed(first(owned, time), lowWord(time), MIN_ID)
+    return this.#rows
+  }
+
   #recall(gone: Rows): void {
     for (gone.first(); gone.valid; gone.next())
       this.#rows.placeTimed(gone.word(0), gone.word(1), gone.id())
@@ -99,6 +153,11 @@ const NEVER = Number.POSITIVE_INFINITY
 function firstTime(rows: Rows): Ms | null {
   rows.first()
   return rows.valid ? timeHere(rows) : NEVER
+}
+
+/** Both first words of the row under the cursor. For an owned entry it is above all places and waits. */
+function keyHere(rows: Rows): number {
+  return rows.word(0) * 0x1_0000_0000 + rows.word(1)
 }
 
 /** Time of the row under the cursor; null: released. */

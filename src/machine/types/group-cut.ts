@@ -3,7 +3,8 @@
 //   part     := [head] u32 count, consumer x count, u32 count, row x count
 //   head     := last ID, u8 marks, [entries read], [place of the next release],
 //               count of consumers, count of pending entries                           (first part only)
-//   marks    := bits: 1, entries read follow (else unknown); 2, a place follows (else it is 1)
+//   marks    := bits: 1, entries read follow (else unknown); 2, a place follows (else it is 1);
+//               4, the parts of management.ts follow those of the group
 //   consumer := name, seen time, active time                                           (by name)
 //   row      := ms, seq, owner, time less the time of the row before, delivery count   (by ID)
 //
@@ -21,6 +22,7 @@ import type { Half, StreamId } from './stream-id.ts'
 /** Marks of a group's head. */
 export const MARK_ENTRIES_READ = 1
 export const MARK_RELEASES = 2
+export const MARK_MANAGED = 4
 
 export type GroupFacts = {
   readonly lastId: StreamId
@@ -39,6 +41,8 @@ export class GroupCut implements Cut {
   readonly #facts: GroupFacts
   readonly #consumers: ConsumerFacts[] = []
   readonly #pending: FixedRows
+  readonly #management: Cut | null
+  #isWritten = false
   /** Position by name for each consumer's number; null: the consumers are not sorted yet. */
   #places: number[] | null = null
   #nextConsumer = 0
@@ -47,7 +51,13 @@ export class GroupCut implements Cut {
   #nextRow = 0
 
   /** @param pending rows of group.ts: ID, time, count, owner */
-  constructor(facts: GroupFacts, consumers: Iterable<ConsumerFacts>, pending: FixedRows) {
+  constructor(
+    facts: GroupFacts,
+    consumers: Iterable<ConsumerFacts>,
+    pending: FixedRows,
+    management: Cut | null,
+  ) {
+    this.#management = management
     this.#facts = facts
     this.#pending = pending
     for (const { name, number, seenTime, activeTime } of consumers)
@@ -55,6 +65,8 @@ export class GroupCut implements Cut {
   }
 
   write(writer: Writer, bytesMax: number): boolean {
+    if (this.#isWritten && this.#management !== null)
+      return this.#management.write(writer, bytesMax)
     const end = writer.length + bytesMax
     const places = this.#places ?? this.#writeHead(writer)
     this.#nextConsumer = writeItems(writer, this.#consumers, this.#nextConsumer, end, consumer => {
@@ -64,7 +76,8 @@ export class GroupCut implements Cut {
     })
     const all = this.#nextConsumer === this.#consumers.length
     this.#writeRows(writer, places, all ? end : 0)
-    return all && this.#nextChunk === this.#pending.chunks.length
+    this.#isWritten = all && this.#nextChunk === this.#pending.chunks.length
+    return this.#isWritten && this.#management === null
   }
 
   #writeHead(writer: Writer): number[] {
@@ -76,7 +89,9 @@ export class GroupCut implements Cut {
     writer.varint(lastId.ms)
     writer.varint(lastId.seq)
     writer.u8(
-      (entriesRead === null ? 0 : MARK_ENTRIES_READ) + (nextRelease > 1 ? MARK_RELEASES : 0),
+      (entriesRead === null ? 0 : MARK_ENTRIES_READ) +
+        (nextRelease > 1 ? MARK_RELEASES : 0) +
+        (this.#management === null ? 0 : MARK_MANAGED),
     )
     if (entriesRead !== null) writer.varint(entriesRead)
     if (nextRelease > 1) writer.varint(nextRelease)

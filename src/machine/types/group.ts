@@ -2,27 +2,22 @@
 //
 // A pending entry was delivered to a consumer and not acknowledged yet. The group has all of them by ID,
 // with owner, time and count. An index has them by consumer and by time (pending-index.ts). It exists while
-// commands use it or there are many pending entries. Both change only here, together.
+// commands use it, there are many pending entries, or the group is managed. Both change only here, together.
 //
 // Names are latin1 text, so that their order by code units is the order of their bytes.
 
 import { assert } from '../../base/assert.ts'
-import type { Reader } from '../../base/bytes.ts'
 import type { Ms } from '../../base/types.ts'
-import { GroupCut, MARK_ENTRIES_READ, MARK_RELEASES } from './group-cut.ts'
+import type { DeliveryOrder } from './delivery-order.ts'
+import { GroupCut } from './group-cut.ts'
 import { increment } from './lag.ts'
-import { type Builder, type Cut, flawAtEnd } from './part.ts'
-import {
-  DELIVERIES_MAX,
-  PENDING_COUNT,
-  PENDING_OWNER,
-  PENDING_TIME,
-  PENDING_WORDS,
-} from './pending.ts'
+import type { Management } from './management.ts'
+import type { Cut } from './part.ts'
+import { PENDING_COUNT, PENDING_OWNER, PENDING_TIME, PENDING_WORDS, RETRY_BASE } from './pending.ts'
 import { PendingIndex } from './pending-index.ts'
 import type { References, Referring } from './references.ts'
 import { ID_WORDS, Rows, rowsBytes, TIMED_WORDS } from './rows.ts'
-import { compareIds, type Half, type StreamId } from './stream-id.ts'
+import type { Half, StreamId } from './stream-id.ts'
 
 /** Approximate memory of a group and of a consumer, besides rows. */
 const GROUP_OVERHEAD_BYTES = 320
@@ -74,6 +69,8 @@ export class Group implements Referring {
   /** Its number in the stream's references (references.ts); 0: the stream keeps none. */
   number = 0
   references: References | null = null
+  /** null: the group is plain, and behaves as in Redis. To set it, use `Groups.manage`. */
+  management: Management | null = null
   /** null: it is built when a command needs it. Invariant: there is one from INDEXED_MIN pending entries on. */
   #index: PendingIndex | null = null
   /** Changes of the index since a command used it. */
@@ -104,6 +101,7 @@ export class Group implements Referring {
     const copy = new Group(this.lastId, this.entriesRead, this.#nextRelease, this.pending.copy())
     copy.#index = this.#index?.copy() ?? null
     copy.#released = this.#released
+    copy.management = this.management?.copy() ?? null
     copy.#numbered = this.#numbered.map(consumer => consumer?.copy() ?? null)
     copy.#freeNumbers = this.#freeNumbers.slice()
     for (const consumer of copy.#numbered)
@@ -123,6 +121,48 @@ export class Group implements Referring {
     return this.#released
   }
 
+  /** Pending entries that have an owner. */
+  get leasedCount(): number {
+    return this.pending.size - this.#released
+  }
+
+  /** Entries that ORDERBY has passed over. They are neither new nor pending. */
+  get passedCount(): number {
+    return this.management?.lanes?.passedCount ?? 0
+  }
+
+  get referenceCount(): number {
+    return this.pending.size + this.passedCount
+  }
+
+  eachReference(visit: (id: StreamId) => void): void {
+    const { pending } = this
+    for (pending.first(); pending.valid; pending.next()) visit(pending.id())
+    this.management?.lanes?.each(visit)
+  }
+
+  /** The pending entries by time. For managed groups, which always have the index. */
+  get order(): DeliveryOrder {
+    return this.#indexed().order
+  }
+
+  /** Makes the group managed, or with null plain. Then entries that waited for their retry are released at once. */
+  manage(management: Management | null): void {
+    const { order } = this
+    order.recall()
+    this.management = management
+    if (management !== null) return
+    for (const id of order.retries()) {
+      this.pending.seek(id)
+      this.releaseHere(id, this.pending.wide(PENDING_COUNT))
+    }
+  }
+
+  /** In any order. */
+  consumers(): IterableIterator<Consumer> {
+    return this.#consumers.values()
+  }
+
   consumersByName(): Consumer[] {
     return [...this.#consumers.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
   }
@@ -133,7 +173,7 @@ export class Group implements Referring {
     let bytes = GROUP_OVERHEAD_BYTES + rowsBytes(this.pending.size, PENDING_WORDS + TIMED_WORDS)
     for (const { name, pendingCount } of this.#consumers.values())
       bytes += CONSUMER_OVERHEAD_BYTES + name.length + rowsBytes(pendingCount, ID_WORDS)
-    return bytes
+    return bytes + (this.management?.memoryBytes() ?? 0)
   }
 
   /** The index, for a command that needs it. */
@@ -174,7 +214,8 @@ export class Group implements Referring {
     if (index === null) return
     const { pending } = this
     this.#unusedChanges += 1
-    if (this.#unusedChanges > UNUSED_CHANGES_MAX && pending.size < INDEXED_MIN) this.#index = null
+    const isUnused = this.#unusedChanges > UNUSED_CHANGES_MAX && pending.size < INDEXED_MIN
+    if (isUnused && this.management === null) this.#index = null
     else index.remove(id, pending.word(PENDING_OWNER), pending.wide(PENDING_TIME))
   }
 
@@ -195,7 +236,7 @@ export class Group implements Referring {
     return consumer
   }
 
-  /** Removes a consumer and its pending entries. @returns the number of those entries */
+  /** Removes a consumer and its pending entries; in a managed group it has none. @returns their number */
   deleteConsumer(name: string): number {
     const consumer = this.#consumers.get(name)
     if (consumer === undefined) return 0
@@ -231,14 +272,25 @@ export class Group implements Referring {
     return Number(this.pending.wide(PENDING_TIME))
   }
 
+  /** When the pending entry under the cursor may be delivered again, Unix ms; 0: it does not wait for a retry. */
+  retryAtHere(): Ms {
+    if (this.management === null || this.pending.word(PENDING_OWNER) !== 0) return 0
+    return Math.max(0, Number(this.pending.wide(PENDING_TIME)) - RETRY_BASE)
+  }
+
   /** Records a delivery of the entry `id` to `consumer` as its first one. */
   deliver(id: StreamId, consumer: Consumer, now: Ms): void {
     if (this.pending.place(id)) {
-      this.references?.note(id, this.number)
+      this.#becamePending(id)
       this.#giveHere(id, consumer, now, 1)
     } else {
       this.claim(id, consumer, now, 1)
     }
+  }
+
+  #becamePending(id: StreamId): void {
+    this.references?.note(id, this.number)
+    this.management?.lanes?.take(id)
   }
 
   /** Gives the entry `id`, which is under the cursor and has no owner, to `consumer`. */
@@ -277,28 +329,32 @@ export class Group implements Referring {
     pending.setWide(PENDING_COUNT, newCount)
   }
 
-  /** Releases the entry under the cursor. It becomes the last one in the order of release. */
-  releaseHere(id: StreamId, count: Half): void {
+  /**
+   * Releases the entry under the cursor.
+   *
+   * @param retryAt Unix ms until which it waits, in a managed group; 0: it becomes the last in the order of release
+   */
+  releaseHere(id: StreamId, count: Half, retryAt: Ms = 0): void {
     this.#leaveHere(id)
-    this.#setReleased(id, count)
+    this.#setReleased(id, count, retryAt)
   }
 
   /** Adds an entry that was not pending as a released one (XNACK FORCE). */
   releaseNew(id: StreamId, count: Half): void {
     const isNew = this.pending.place(id)
     assert(isNew, 'the entry was not pending')
-    this.references?.note(id, this.number)
-    this.#setReleased(id, count)
+    this.#becamePending(id)
+    this.#setReleased(id, count, 0)
   }
 
-  #setReleased(id: StreamId, count: Half): void {
+  #setReleased(id: StreamId, count: Half, retryAt: Ms): void {
     const place = Math.min(this.#nextRelease, PLACE_MAX)
     this.#released += 1
     this.pending.setWord(PENDING_OWNER, 0)
-    this.pending.setWide(PENDING_TIME, place)
+    this.pending.setWide(PENDING_TIME, retryAt === 0 ? place : RETRY_BASE + retryAt)
     this.pending.setWide(PENDING_COUNT, count)
     this.#joinIndexHere(id)
-    this.#nextRelease = place + 1
+    if (retryAt === 0) this.#nextRelease = place + 1
   }
 
   /** The delivery count of the entry under the cursor plus one, up to its maximum. */
@@ -306,18 +362,24 @@ export class Group implements Referring {
     return increment(this.pending.wide(PENDING_COUNT))
   }
 
-  /** Removes `id` from the pending entries. @returns whether it was pending */
-  acknowledge(id: StreamId): boolean {
-    if (!this.pending.seek(id)) return false
-    this.removeHere(id)
-    return true
-  }
-
-  /** Removes the entry `id`, which is under the cursor, from the pending ones. The cursor moves to the next one. */
-  removeHere(id: StreamId): void {
-    this.#leaveHere(id)
-    this.pending.remove()
+  /**
+   * The group is done with the entry `id`: it leaves the pending entries and its lane. The cursor moves to the next
+   * pending entry. Commands call delivery/settle.ts, unless the group and its stream are plain or the entry is gone.
+   *
+   * @returns whether it was pending
+   */
+  settle(id: StreamId): boolean {
+    const isPending = this.pending.seek(id)
+    if (isPending) {
+      this.#leaveHere(id)
+      this.pending.remove()
+    }
     this.references?.forget(id, this.number)
+    if (this.management !== null) {
+      this.management.lanes?.remove(id)
+      this.management.attempts.failing.delete(id)
+    }
+    return isPending
   }
 
   /** See `DeliveryOrder.due`. */
@@ -346,92 +408,11 @@ export class Group implements Referring {
   cut(): Cut {
     const { lastId, entriesRead } = this
     const facts = { lastId, entriesRead, nextRelease: this.#nextRelease }
-    return new GroupCut(facts, this.#consumers.values(), this.pending.cut())
-  }
-}
-
-/** Fewest bytes of a consumer: the name's length and two times. */
-const CONSUMER_BYTES_MIN = 17
-/** Fewest bytes of a pending entry. */
-const ROW_BYTES_MIN = 6
-
-/** Restores a group from the parts that group-cut.ts wrote. */
-export class GroupBuilder implements Builder<Group> {
-  #group: Group | null = null
-  readonly #consumers: Consumer[] = []
-  #consumersMissing = 0
-  #rowsMissing = 0
-  #nextRelease = 1
-  /** ID of the last row that was read; null: none. */
-  #last: StreamId | null = null
-
-  read(reader: Reader): string | null {
-    const group = this.#group ?? this.#readHead(reader)
-    const consumers = reader.things32(CONSUMER_BYTES_MIN)
-    let flaw: string | null = null
-    for (let i = 0; i < consumers && flaw === null; i += 1) flaw = this.#readConsumer(reader, group)
-    const rows = reader.things32(ROW_BYTES_MIN)
-    flaw ??= this.#readRows(reader, group, rows)
-    this.#consumersMissing -= consumers
-    this.#rowsMissing -= rows
-    return flaw ?? flawAtEnd(reader)
-  }
-
-  #readConsumer(reader: Reader, group: Group): string | null {
-    const name = reader.latin1()
-    if (group.consumer(name) !== null) return 'a consumer name is unique'
-    const consumer = group.createConsumer(name, reader.f64())
-    consumer.activeTime = reader.f64()
-    this.#consumers.push(consumer)
-    const isTime = consumer.seenTime >= 0 && consumer.activeTime >= -1
-    const areWhole =
-      Number.isSafeInteger(consumer.seenTime) && Number.isSafeInteger(consumer.activeTime)
-    return isTime && areWhole ? null : 'a consumer has times'
-  }
-
-  #readHead(reader: Reader): Group {
-    const ms = reader.varint()
-    const seq = reader.varint()
-    const marks = reader.u8()
-    const entriesRead = (marks & MARK_ENTRIES_READ) > 0 ? reader.varint() : null
-    const nextRelease = (marks & MARK_RELEASES) > 0 ? reader.count() : 1
-    this.#nextRelease = nextRelease
-    const group = new Group({ ms, seq }, entriesRead, nextRelease)
-    this.#consumersMissing = reader.count()
-    this.#rowsMissing = reader.count()
-    this.#group = group
-    return group
-  }
-
-  #readRows(reader: Reader, group: Group, count: number): string | null {
-    let time = 0
-    for (let i = 0; i < count; i += 1) {
-      const ms = reader.varint()
-      const id = { ms, seq: reader.varint() }
-      const owner = reader.count()
-      time += Number(reader.signed())
-      const deliveries = reader.varint()
-      if (reader.flaw !== null) return reader.flaw
-      const consumer = owner === 0 ? null : this.#consumers[owner - 1]
-      if (consumer === undefined) return 'an owner comes before its entries'
-      if (this.#last !== null && compareIds(id, this.#last) <= 0)
-        return 'pending entries have rising IDs'
-      if (!Number.isSafeInteger(time) || time < 0) return 'a pending entry has a time'
-      if (consumer === null && time >= this.#nextRelease) return 'places of release rise'
-      if (deliveries > DELIVERIES_MAX) return 'a delivery count is within its limit'
-      this.#last = id
-      group.adopt(id, consumer, time, deliveries)
-    }
-    return null
-  }
-
-  finish(): Group | string {
-    const group = this.#group
-    if (group === null) return 'a group has a head'
-    if (this.#nextRelease < 1) return 'places of release begin at 1'
-    if (group.entriesRead !== null && group.entriesRead > DELIVERIES_MAX)
-      return 'a count of entries is within its limit'
-    if (this.#consumersMissing !== 0) return 'a group has all its consumers'
-    return this.#rowsMissing === 0 ? group : 'a group has all its pending entries'
+    return new GroupCut(
+      facts,
+      this.#consumers.values(),
+      this.pending.cut(),
+      this.management?.cut() ?? null,
+    )
   }
 }

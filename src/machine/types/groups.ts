@@ -7,6 +7,7 @@
 // references give access to change one, and they tell the cuts first.
 
 import type { Group } from './group.ts'
+import type { Management } from './management.ts'
 import { References, type Referring } from './references.ts'
 import type { StreamId } from './stream-id.ts'
 
@@ -15,16 +16,36 @@ export interface GroupGuard {
   beforeGroup(group: Referring): void
 }
 
+const NONE: readonly never[] = []
+
 export class Groups {
   /** By name, in byte order if `#isInOrder`. */
   #byName = new Map<string, Group>()
   #highest = ''
   #isInOrder = true
   #references: References | null = null
+  #managed: readonly (readonly [string, Group])[] = NONE
   readonly #guards = new Set<GroupGuard>()
 
   get size(): number {
     return this.#byName.size
+  }
+
+  /** The managed groups in the byte order of their names. To change one, use `get`. */
+  get managed(): readonly (readonly [string, Group])[] {
+    return this.#managed
+  }
+
+  /** Makes a group that `get` has returned managed, or with null plain. */
+  manage(name: string, group: Group, management: Management | null): void {
+    group.manage(management)
+    this.#list(name, group.management === null ? null : group)
+  }
+
+  #list(name: string, group: Group | null): void {
+    const managed = this.#managed.filter(([other]) => other !== name)
+    if (group !== null) managed.push([name, group])
+    this.#managed = managed.sort(([a], [b]) => (a < b ? -1 : 1))
   }
 
   /** The group of that name (latin1), which the caller may change. */
@@ -59,6 +80,7 @@ export class Groups {
     else this.#isInOrder = false
     this.#byName.set(name, group)
     this.#references?.join(group)
+    if (group.management !== null) this.#list(name, group)
   }
 
   /** @returns whether the group existed */
@@ -66,13 +88,19 @@ export class Groups {
     const group = this.#byName.get(name)
     if (group === undefined) return false
     this.#references?.leave(group)
+    if (group.management !== null) this.#list(name, null)
     return this.#byName.delete(name)
   }
 
-  /** Sets the last ID delivered to `group`, which may be before the one it had. */
+  /** Sets the last ID delivered to `group`, which may be before the one it had. Held entries are forgotten. */
   place(group: Group, id: StreamId): void {
     group.lastId = id
     this.#references?.wentBack(group)
+    const { management } = group
+    if (management === null || group.passedCount === 0) return
+    this.#references?.leave(group)
+    management.lanes = management.lanes?.only(group.pending) ?? null
+    this.#references?.join(group)
   }
 
   /** Which entries the groups reference. Built at the first call. */

@@ -38,6 +38,11 @@ export function increment(value: Half): Half {
   return value < COUNT_MAX ? half(BigInt(value) + 1n) : COUNT_MAX
 }
 
+/** `value` minus one, at least 0. */
+export function decrement(value: Half): Half {
+  return typeof value === 'number' ? Math.max(0, value - 1) : half(value - 1n)
+}
+
 /** Whether an entry at or after `id` was deleted. */
 export function hasTombstoneFrom(stream: Countable, id: StreamId): boolean {
   return (

@@ -12,3 +12,5 @@ export const PENDING_OWNER = ID_WORDS + 4
 export const PENDING_WORDS = ID_WORDS + 5
 /** Largest delivery count, as in Redis. */
 export const DELIVERIES_MAX = COUNT_MAX
+/** A released entry of a managed group that waits for its retry has this plus the Unix ms in place of its place. */
+export const RETRY_BASE = 2 ** 52

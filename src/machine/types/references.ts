@@ -1,7 +1,8 @@
 // Which entries a stream's groups reference, for DELREF and ACKED.
 //
 // A group references an entry while the entry is pending in it, or is not delivered to it yet. Asking every
-// group about every entry would take too long, so this index has the groups in which each entry is pending.
+// group about every entry would take too long, so this index has the groups in which each entry is pending. An entry
+// that ORDERBY has passed over counts as pending here.
 // It is derived from the groups, so it is not part of snapshots. It is built when a command first needs it,
 // and then kept up to date.
 
@@ -24,7 +25,10 @@ export interface Referring extends Advancing {
   readonly pending: Rows
   /** Must be told when an entry becomes pending, and when it is no longer. */
   references: References | null
-  acknowledge(id: StreamId): boolean
+  readonly referenceCount: number
+  /** Visits the entries that are pending or passed over, some of them twice. */
+  eachReference(visit: (id: StreamId) => void): void
+  settle(id: StreamId): boolean
   cut(): Cut
 }
 
@@ -67,8 +71,7 @@ export class References {
     this.#groups.push(group)
     this.#alive += 1
     this.#laggard.put(group, this.#alive)
-    const { pending } = group
-    for (pending.first(); pending.valid; pending.next()) this.note(pending.id(), group.number)
+    group.eachReference(id => this.note(id, group.number))
   }
 
   /** Removes a group. Its rows are removed later. */
@@ -77,7 +80,7 @@ export class References {
     group.number = 0
     group.references = null
     this.#alive -= 1
-    this.#stale += group.pending.size
+    this.#stale += group.referenceCount
     if (this.#stale > STALE_MAX && this.#stale * 2 > this.#rows.size) this.#begin()
   }
 
@@ -172,7 +175,7 @@ export class References {
   drop(id: StreamId): void {
     for (let group = this.#pendingIn(id); group !== null; group = this.#pendingIn(id)) {
       this.#reach(group)
-      group.acknowledge(id)
+      group.settle(id)
     }
   }
 }

@@ -187,6 +187,16 @@ export class Rows {
     return this.#seekKey()
   }
 
+  /** Number of rows before the cursor. */
+  get rank(): number {
+    let count = this.#rank
+    for (let at = 0; at < this.#at; at += 1) {
+      const chunk = this.#chunks[at] as Chunk
+      count += chunk.to - chunk.from
+    }
+    return count
+  }
+
   /** Number of rows from `from` to `to`, both included. */
   countBetween(from: StreamId, to: StreamId): number {
     this.seek(from)

@@ -1,25 +1,24 @@
 // Restores a stream from the parts that stream-cut.ts wrote.
 
 import type { Reader } from '../../base/bytes.ts'
+import { limits } from '../../base/limits.ts'
 import { type Block, checked, isBefore } from './block.ts'
-import { type Group, GroupBuilder } from './group.ts'
+import type { Group } from './group.ts'
+import { GroupBuilder } from './group-builder.ts'
 import { type Idempotence, readIdempotence } from './idempotence.ts'
 import { COUNT_MAX } from './lag.ts'
 import { type Builder, flawAtEnd } from './part.ts'
 import { Stream, type StreamFacts } from './stream.ts'
 import {
   PART_BLOCKS,
+  PART_DELIVERY,
   PART_GROUP,
   PART_GROUP_NAME,
   PART_HEAD,
   PART_IDEMPOTENCE,
 } from './stream-cut.ts'
-import type { StreamId } from './stream-id.ts'
-
-function readId(reader: Reader): StreamId {
-  const ms = reader.varint()
-  return { ms, seq: reader.varint() }
-}
+import { readDelivery, type StreamDelivery } from './stream-delivery.ts'
+import { readId } from './tagged-parts.ts'
 
 /** Fewest bytes of a block: an ID and three counts. */
 const BLOCK_BYTES_MIN = 5
@@ -27,6 +26,8 @@ const BLOCK_BYTES_MIN = 5
 export class StreamBuilder implements Builder<Stream> {
   #facts: StreamFacts | null = null
   #idempotence: Idempotence | null = null
+  #delivery: StreamDelivery | null = null
+  #managedCount = 0
   #blockCount = 0
   #groupCount = 0
   readonly #blocks: Block[] = []
@@ -39,6 +40,7 @@ export class StreamBuilder implements Builder<Stream> {
     let flaw: string | null = null
     if (part === PART_HEAD && this.#facts === null) this.#readHead(reader)
     else if (part === PART_IDEMPOTENCE) flaw = this.#readIdempotence(reader)
+    else if (part === PART_DELIVERY) flaw = this.#readDelivery(reader)
     else if (part === PART_BLOCKS) flaw = this.#readBlocks(reader)
     else if (part === PART_GROUP_NAME) flaw = this.#beginGroup(reader.latin1())
     else if (part === PART_GROUP && this.#group !== null) flaw = this.#group.read(reader)
@@ -58,6 +60,13 @@ export class StreamBuilder implements Builder<Stream> {
     const idempotence = readIdempotence(reader, this.#idempotence)
     if (typeof idempotence === 'string') return idempotence
     this.#idempotence = idempotence
+    return null
+  }
+
+  #readDelivery(reader: Reader): string | null {
+    const delivery = readDelivery(reader, this.#delivery)
+    if (typeof delivery === 'string') return delivery
+    this.#delivery = delivery
     return null
   }
 
@@ -95,7 +104,8 @@ export class StreamBuilder implements Builder<Stream> {
     this.#group = null
     if (typeof group === 'string') return group
     this.#groups.push([this.#name, group])
-    return null
+    if (group.management !== null) this.#managedCount += 1
+    return this.#managedCount > limits.managedGroupsMax ? 'few groups are managed' : null
   }
 
   finish(): Stream | string {
@@ -112,6 +122,10 @@ export class StreamBuilder implements Builder<Stream> {
       isBefore(facts.lastId.ms, facts.lastId.seq, last.lastMs, last.lastSeq)
     )
       return 'no entry comes after the last ID'
-    return Stream.of(facts, this.#blocks, this.#groups, this.#idempotence)
+    const stream = Stream.of(facts, this.#blocks, this.#groups, this.#idempotence)
+    stream.delivery = this.#delivery
+    stream.delivery?.ends.removeAfter(facts.lastId)
+    stream.delivery?.redrives.dropAfter(facts.lastId)
+    return stream
   }
 }

@@ -6,6 +6,7 @@
 //   name   := 2, name                                                 (begins a group)
 //   group  := 3, a part of the group begun last
 //   idmp   := 4, a part of the idempotent producers                   (idempotence.ts; omitted without any)
+//   more   := 5, a part of stream-delivery.ts                         (omitted in a stream without it)
 //
 // Blocks are written as they are in memory, without the space of trimmed entries. So a restored follower has
 // the same blocks as its leader.
@@ -16,24 +17,22 @@ import type { GroupGuard, Groups } from './groups.ts'
 import { type Cut, cutOf, type Parts, writeItems } from './part.ts'
 import type { Referring } from './references.ts'
 import type { Half, StreamId } from './stream-id.ts'
+import { writeId } from './tagged-parts.ts'
 
 export const PART_HEAD = 0
 export const PART_BLOCKS = 1
 export const PART_GROUP_NAME = 2
 export const PART_GROUP = 3
 export const PART_IDEMPOTENCE = 4
+export const PART_DELIVERY = 5
 
 type Cuttable = {
   readonly lastId: StreamId
   readonly maxDeletedId: StreamId
   readonly entriesAdded: Half
   readonly idempotence: { cut(): Cut } | null
+  readonly delivery: { cut(): Cut } | null
   readonly groups: Groups
-}
-
-function writeId(writer: Writer, id: StreamId): void {
-  writer.varint(id.ms)
-  writer.varint(id.seq)
 }
 
 /** Writes the parts of `cut`, each after the number `kind`. */
@@ -90,6 +89,7 @@ export class StreamCut implements Cut, GroupGuard {
   *#write(stream: Cuttable, blocks: readonly Block[]): Parts {
     const { lastId, maxDeletedId, entriesAdded } = stream
     const idempotence = stream.idempotence?.cut()
+    const delivery = stream.delivery?.cut()
     const groups = this.#source.guard(this)
     const { writer } = yield
     writer.u8(PART_HEAD)
@@ -99,6 +99,7 @@ export class StreamCut implements Cut, GroupGuard {
     writer.varint(blocks.length)
     writer.varint(groups.length)
     if (idempotence !== undefined) yield* partsOfCut(PART_IDEMPOTENCE, idempotence)
+    if (delivery !== undefined) yield* partsOfCut(PART_DELIVERY, delivery)
     yield* partsOfBlocks(blocks)
     groups.sort(([a], [b]) => (a < b ? -1 : 1))
     for (const [name, group] of groups) {

@@ -45,6 +45,11 @@ export function nextId(id: StreamId): StreamId | null {
   return { ms: incrementHalf(id.ms), seq: 0 }
 }
 
+/** The ID that `*` gives after `last` at the time `now`, or null. IDs rise even if the cluster's time goes back. */
+export function idAt(last: StreamId, now: number): StreamId | null {
+  return now > last.ms ? { ms: now, seq: 0 } : nextId(last)
+}
+
 /** The previous ID, or null before 0-0. */
 export function previousId(id: StreamId): StreamId | null {
   if (id.seq !== 0) return { ms: id.ms, seq: decrementHalf(id.seq) }

@@ -16,16 +16,18 @@ import {
   isBefore,
   moved,
   namesBytesMax,
+  withEntry,
   withoutEntries,
   withoutFirst,
   writeNames,
 } from './block.ts'
-import { Blocks, idsOf } from './blocks.ts'
+import { Blocks, idsOf, type Visit } from './blocks.ts'
 import type { Group } from './group.ts'
 import { Groups } from './groups.ts'
 import type { Idempotence } from './idempotence.ts'
 import { increment } from './lag.ts'
 import { StreamCut } from './stream-cut.ts'
+import type { StreamDelivery } from './stream-delivery.ts'
 import { compareIds, type Half, MIN_ID, type StreamId } from './stream-id.ts'
 import type { Value } from './value.ts'
 
@@ -46,9 +48,6 @@ export type StreamEntry = {
   readonly bytes: Uint8Array
   readonly bounds: readonly number[]
 }
-
-/** Visits an entry. @returns false: stop */
-export type Visit = (id: StreamId, bytes: Uint8Array, bounds: readonly number[]) => unknown
 
 /** Facts of a stream besides its entries and groups. */
 export type StreamFacts = {
@@ -72,6 +71,8 @@ export class Stream implements Value {
   entriesAdded: Half = 0
   /** The idempotent producers; null: there were none. */
   idempotence: Idempotence | null = null
+  /** Standing trim, ends and redrives; null: it has used none of them. */
+  delivery: StreamDelivery | null = null
   readonly groups = new Groups()
   #length = 0
   #blocks = new Blocks()
@@ -101,6 +102,16 @@ export class Stream implements Value {
 
   get encoding(): string {
     return 'stream'
+  }
+
+  /** Whether it behaves as in Redis: neither the stream nor one of its groups has settings. */
+  get isPlain(): boolean {
+    return this.delivery === null && this.groups.managed.length === 0
+  }
+
+  /** See `Blocks.countOver`. */
+  countOver(bytesMax: number, most: number): number {
+    return this.#blocks.countOver(bytesMax, most)
   }
 
   /** Number of blocks: what XINFO calls nodes. */
@@ -232,8 +243,8 @@ export class Stream implements Value {
    */
   range(from: StreamId, to: StreamId, count: number, reverse: boolean, visit: Visit): void {
     if (this.#length === 0 || compareIds(from, to) > 0 || count <= 0) return
-    if (reverse) this.#backwards(from, to, count, visit)
-    else this.#forwards(from, to, count, visit)
+    if (reverse) this.#blocks.backwards(from, to, count, visit)
+    else this.#blocks.forwards(from, to, count, visit)
   }
 
   /**
@@ -251,46 +262,13 @@ export class Stream implements Value {
     }
   }
 
-  #forwards(from: StreamId, to: StreamId, count: number, visit: Visit): void {
-    const cursor = new Cursor()
-    let left = count
-    const blocks = this.#blocks
-    for (let i = blocks.find(from.ms, from.seq); i < blocks.end; i += 1) {
-      const block = blocks.at(i)
-      if (isBefore(to.ms, to.seq, block.firstMs, block.firstSeq)) return
-      cursor.open(block)
-      while (cursor.next()) {
-        if (isBefore(cursor.ms, cursor.seq, from.ms, from.seq)) continue
-        if (isBefore(to.ms, to.seq, cursor.ms, cursor.seq)) return
-        const id = { ms: cursor.ms, seq: cursor.seq }
-        if (visit(id, block.bytes, cursor.bounds()) === false) return
-        left -= 1
-        if (left === 0) return
-      }
-    }
-  }
-
-  #backwards(from: StreamId, to: StreamId, count: number, visit: Visit): void {
-    const cursor = new Cursor()
-    const starts: number[] = []
-    let left = count
-    const blocks = this.#blocks
-    for (let i = Math.min(blocks.find(to.ms, to.seq), blocks.end - 1); i >= blocks.head; i -= 1) {
-      const block = blocks.at(i)
-      if (isBefore(block.lastMs, block.lastSeq, from.ms, from.seq)) return
-      cursor.open(block)
-      // A block can only be read forwards, so collect the positions first.
-      starts.length = 0
-      while (cursor.next() && !isBefore(to.ms, to.seq, cursor.ms, cursor.seq))
-        if (!isBefore(cursor.ms, cursor.seq, from.ms, from.seq)) starts.push(cursor.at)
-      for (let k = starts.length - 1; k >= 0; k -= 1) {
-        cursor.seek(starts[k] as number)
-        const id = { ms: cursor.ms, seq: cursor.seq }
-        if (visit(id, block.bytes, cursor.bounds()) === false) return
-        left -= 1
-        if (left === 0) return
-      }
-    }
+  /** Gives the entry `id`, which must exist, the words of `argv` as its fields and values. */
+  rewrite(id: StreamId, argv: Argv): void {
+    const i = this.#seek(id)
+    const block = this.#blocks.at(i)
+    const { at, end } = this.#cursor
+    this.#cursor.close(block)
+    this.#blocks.set(i, withEntry(block, at, end, id, argv))
   }
 
   /** Removes an entry, as XDEL does. @returns whether it existed */
@@ -304,6 +282,7 @@ export class Stream implements Value {
     else if (at === block.start) this.#blocks.set(i, withoutFirst(block, 1))
     else this.#blocks.set(i, withoutEntries(block, [at, end]))
     this.#length -= 1
+    this.delivery?.ends.remove(id)
     if (compareIds(id, this.maxDeletedId) > 0) this.maxDeletedId = id
     return true
   }
@@ -408,6 +387,7 @@ export class Stream implements Value {
     }
     if (count > 0) bytes = Math.round((bytes * this.blockCount) / count)
     for (const [name, group] of this.groups) bytes += name.length + group.memoryBytes()
+    bytes += this.delivery?.memoryBytes() ?? 0
     return STREAM_OVERHEAD_BYTES + bytes + (this.idempotence?.memoryBytes() ?? 0)
   }
 
@@ -416,7 +396,9 @@ export class Stream implements Value {
       .frozen()
       .map(block => moved(block, block.namesEnd + block.end - block.start))
     const groups = Array.from(this.groups, ([name, group]) => [name, group.copy()] as const)
-    return Stream.of(this, blocks, groups, this.idempotence?.copy() ?? null)
+    const copy = Stream.of(this, blocks, groups, this.idempotence?.copy() ?? null)
+    copy.delivery = this.delivery?.copy() ?? null
+    return copy
   }
 
   /** The stream as of now, to be written while it changes. */

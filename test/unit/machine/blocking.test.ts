@@ -20,13 +20,13 @@ test('a group can serve as many readers as it has new entries, and all if it is 
   const { blocking } = r.machine
   r.run('XGROUP', 'CREATE', 's', 'list', '$', 'MKSTREAM')
   const queue = groupQueue('list')
-  assert.equal(blocking.servable('s', queue), 0)
+  assert.equal(blocking.servable('s', queue, 0), 0)
   r.run('XADD', 's', '1-1', 'f', 'v')
   r.run('XADD', 's', '2-1', 'f', 'v')
-  assert.equal(blocking.servable('s', queue), 2)
+  assert.equal(blocking.servable('s', queue, 0), 2)
   r.run('DEL', 's')
-  assert.equal(blocking.servable('s', queue), Number.POSITIVE_INFINITY)
-  assert.equal(blocking.servable('s', LIST_QUEUE), 0)
+  assert.equal(blocking.servable('s', queue, 0), Number.POSITIVE_INFINITY)
+  assert.equal(blocking.servable('s', LIST_QUEUE, 0), 0)
 })
 
 test('readers of a stream are answered when it is gone; pops wait on', () => {

@@ -208,7 +208,7 @@ test('look-removes: a leader that finds an expired key between entries does not 
   apply(1, entry(1000, ['RPUSH', 'l', 'a'], ['PEXPIRE', 'l', '10']))
   apply(2, entry(2000, ['XADD', 's', '1-1', 'f', 'v']))
   // Only leaders call `servable`.
-  assert.equal(leader.blocking.servable('l', 'list'), 0)
+  assert.equal(leader.blocking.servable('l', 'list', 0), 0)
   assert.equal(leader.size, follower.size)
   apply(3, entry(2001, ['XADD', 's', '1-2', 'f', 'v']))
   assert.equal(leader.digest(), follower.digest())

@@ -171,7 +171,7 @@ test('a waiter that leaves before the batch is sealed takes nothing', () => {
   assert.deepEqual(rig.entries[0], ['RPUSH l a b c', '~BLPOP l 0', 'RPUSH m d'])
   assert.deepEqual(gone.heard, [])
   assert.deepEqual(rig.client.heard, ['1=3', '2=["l","a"]', '2=1'])
-  assert.equal(rig.machine.blocking.servable('l', 'list'), 2)
+  assert.equal(rig.machine.blocking.servable('l', 'list', 0), 2)
 })
 
 test('a waiter keeps the sequence of its producer: the same request again takes nothing more', () => {
@@ -184,7 +184,7 @@ test('a waiter keeps the sequence of its producer: the same request again takes 
   rig.buffer.add(rig.client, 9, argv, producer)
   rig.settle()
   assert.deepEqual(rig.client.heard, ['1=2', '1=["l","a"]', '9=["l","a"]'])
-  assert.equal(rig.machine.blocking.servable('l', 'list'), 1)
+  assert.equal(rig.machine.blocking.servable('l', 'list', 0), 1)
 })
 
 test('a batch with a waiter is held back for one turn, even if more waiters join it', () => {

@@ -45,6 +45,9 @@ function inTransaction(r: Runner, ...words: readonly string[]): unknown {
     kept: false,
     room: new ReplyRoom(),
     taking: new ReplyRoom(),
+    level: 1,
+    electedAt: 0,
+    counters: null,
   }
   const outcome = spec.apply?.(r.machine.keyspace, spec.parse?.(argv), at)
   assert.ok(outcome !== undefined)
@@ -145,9 +148,9 @@ test('commands report the lists to which they add, and a list how many waiters i
     { key: 's', count: 1, queue: isStreamQueue },
   ])
   assert.deepEqual(feeds('NONE'), [])
-  assert.equal(r.machine.blocking.servable('l', 'list'), 0)
+  assert.equal(r.machine.blocking.servable('l', 'list', 0), 0)
   r.run('RPUSH', 'l', 'a', 'b')
   r.run('XADD', 's', '1-1', 'f', 'v')
-  assert.equal(r.machine.blocking.servable('l', 'list'), 2)
-  assert.equal(r.machine.blocking.servable('s', 'list'), 0)
+  assert.equal(r.machine.blocking.servable('l', 'list', 0), 2)
+  assert.equal(r.machine.blocking.servable('s', 'list', 0), 0)
 })

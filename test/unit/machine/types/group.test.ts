@@ -4,7 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { Writer } from '../../../../src/base/bytes.ts'
-import { type Consumer, Group, GroupBuilder } from '../../../../src/machine/types/group.ts'
+import { type Consumer, Group } from '../../../../src/machine/types/group.ts'
+import { GroupBuilder } from '../../../../src/machine/types/group-builder.ts'
 import type { Cut } from '../../../../src/machine/types/part.ts'
 import { PENDING_COUNT, PENDING_TIME } from '../../../../src/machine/types/pending.ts'
 import { formatId, MAX_ID, MIN_ID } from '../../../../src/machine/types/stream-id.ts'
@@ -102,9 +103,9 @@ function change(group: Group, { kind, id, name, now }: Step): void {
     for (let seq = 100; seq < 400; seq += 1) group.deliver({ ms: id.ms, seq }, consumer, now)
     group.lastId = { ms: id.ms, seq: 399 }
   } else if (kind === 'ack') {
-    group.acknowledge(id)
+    group.settle(id)
   } else if (kind === 'ack-run') {
-    for (let seq = 100; seq < 400; seq += 1 + (now % 3)) group.acknowledge({ ms: id.ms, seq })
+    for (let seq = 100; seq < 400; seq += 1 + (now % 3)) group.settle({ ms: id.ms, seq })
   } else if (kind === 'release') {
     if (group.pending.seek(id)) group.releaseHere(id, group.countHere())
   } else if (kind === 'release-new') {
@@ -148,7 +149,7 @@ test('a group has its index when there are many pending entries, or when it is n
       group.deliver({ ms, seq: 0 }, consumers[ms % 3] as Consumer, 1000 + ms)
   }
   const acknowledge = (from: number, to: number): void => {
-    for (let ms = from; ms < to; ms += 1) assert.ok(group.acknowledge({ ms, seq: 0 }))
+    for (let ms = from; ms < to; ms += 1) assert.ok(group.settle({ ms, seq: 0 }))
   }
   const isIndexed = (): boolean => group.oldestDelivery() !== null
   deliver(0, 10_000)
@@ -232,7 +233,7 @@ test('entries that are gone from the stream are skipped once, and visited again 
   assert.deepEqual(visited(0), [1, 2, 3, 4, 5, 6])
   assert.deepEqual(visited(0), [4, 5, 6])
   assert.equal(group.oldestDelivery(), 11, 'it is pending all the same')
-  assert.ok(group.acknowledge({ ms: 1, seq: 0 }))
+  assert.ok(group.settle({ ms: 1, seq: 0 }))
   group.seen('d', 1)
   assert.ok(group.pending.seek({ ms: 2, seq: 0 }))
   group.claim({ ms: 2, seq: 0 }, consumer, 50, 1)

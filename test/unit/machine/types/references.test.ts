@@ -180,7 +180,7 @@ test('references are up to date after any change of the groups', () => {
           group.lastId = id(Math.max(Number(group.lastId.ms), ms))
           group.deliver(id(ms), group.seen(`c${ms % 3}`, 1), 1)
         } else if (what === 'nack' && group.pending.seek(id(ms))) group.releaseHere(id(ms), 1)
-        else if (what === 'ack') group.acknowledge(id(ms))
+        else if (what === 'ack') group.settle(id(ms))
         else if (what === 'back') groups.place(group, id(ms))
         else if (what === 'destroy') groups.delete(name)
         else if (what === 'leave') group.deleteConsumer(`c${ms % 3}`)
@@ -210,7 +210,7 @@ test('pending entries of deleted groups are not referenced', () => {
     groups.delete(name)
     assert.equal(references.has(id(7)), true, name)
   }
-  groups.get('c')?.acknowledge(id(7))
+  groups.get('c')?.settle(id(7))
   assert.equal(references.has(id(7)), false)
   assert.equal(references.has(id(8)), true)
 })

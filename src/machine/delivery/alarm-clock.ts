@@ -1,0 +1,156 @@
+// The leader's look at the streams whose alarms have rung. It changes no replicated state.
+//
+// A stream with a task gets a command in the log (commands/due.ts). For any other stream the leader wakes the blocked
+// readers, which time may have served, and sets the alarm anew.
+
+import type { Argv } from '../../base/argv.ts'
+import type { Ms, Term } from '../../base/types.ts'
+import { dueCommand, forgetCommand, planCommand } from '../commands/due.ts'
+import type { Keyspace } from '../keyspace.ts'
+import type { Group } from '../types/group.ts'
+import type { Management } from '../types/management.ts'
+import type { Stream } from '../types/stream.ts'
+import type { StreamId } from '../types/stream-id.ts'
+import type { Election } from './election.ts'
+import { numberOf, readNotes } from './notes.ts'
+import { type Calendar, TIME_MAX } from './recurrence.ts'
+import { alarmAt, hasTask } from './upkeep.ts'
+
+/** Streams that one ring looks at. A managed group counts as one more. */
+const LOOKS_MAX = 500
+/** Tasks of one log entry. They take about a millisecond, for which other clients of the node wait. */
+const TASKS_MAX = 250
+/** Cron rules that one ring evaluates. One with a time zone takes up to a millisecond. */
+const PLANS_MAX = 8
+/** Names of the consumers that one ring forgets. */
+const FORGOTTEN_BYTES_MAX = 64 * 1024
+/** An alarm rings again after this time if its command was lost. */
+const LOST_MS: Ms = 1_000
+/** The same for a stream whose slot is not owned. */
+const MOVING_MS: Ms = 100
+/** Consumers are searched at most this often. */
+const FORGET_EVERY_MS: Ms = 100
+
+/** What the leader needs of its machine. */
+export interface AlarmSurroundings {
+  readonly keyspace: Keyspace
+  readonly election: Election
+  /** null: recurring entries with cron rules end after their next occurrence. */
+  readonly calendar: Calendar | null
+  /** Whether memory or disk is full. Then recurring entries wait. */
+  readonly isFull: () => boolean
+  readonly nextAlarm: Ms
+}
+
+/** What one ring has found, and may still do. */
+type Ring = {
+  readonly now: Ms
+  readonly due: string[]
+  readonly commands: Argv[]
+  looks: number
+  plans: number
+  forgotten: number
+}
+
+export class AlarmClock {
+  readonly #machine: AlarmSurroundings
+
+  constructor(machine: AlarmSurroundings) {
+    this.#machine = machine
+  }
+
+  /** Unix ms of the earliest alarm; Infinity: none is set. */
+  get next(): Ms {
+    return this.#machine.nextAlarm
+  }
+
+  /** Whether the leader of `term` should call `ring` at once: leases get more time from its first entry on. */
+  awaitsEntryOf(term: Term): boolean {
+    const { election } = this.#machine
+    return election.term !== 0 && election.term !== term && this.next !== Number.POSITIVE_INFINITY
+  }
+
+  /** @returns the commands that the leader of `term` proposes, in one entry. It rings again when they are applied */
+  ring(time: Ms, term: Term): readonly Argv[] {
+    const { keyspace, isFull } = this.#machine
+    const { alarms } = keyspace
+    const first = alarms.first
+    if (first !== null && this.awaitsEntryOf(term)) return [dueCommand(first.key, 0, false)]
+    const now = Math.floor(time)
+    const ring: Ring = { now, due: [], commands: [], looks: 0, plans: 0, forgotten: 0 }
+    for (let alarm = first; alarm !== null && alarm.expiry <= now; alarm = alarms.first) {
+      if (ring.looks >= LOOKS_MAX || ring.due.length >= TASKS_MAX) break
+      ring.looks += 1
+      if (keyspace.states.of(alarm.slot) === 'owned') this.#look(alarm.key, ring)
+      else alarms.set(alarm.key, now + MOVING_MS)
+    }
+    const tasks = Math.floor(TASKS_MAX / ring.due.length)
+    return [...ring.due.map(key => dueCommand(key, tasks, isFull())), ...ring.commands]
+  }
+
+  #look(key: string, ring: Ring): void {
+    const { keyspace, election } = this.#machine
+    const { now, commands } = ring
+    const stream = keyspace.peek(key)
+    keyspace.alarms.set(key, now + LOST_MS)
+    // The key has expired, and its removal will remove the alarm.
+    if (stream === null) return
+    if (stream.type !== 'stream') {
+      keyspace.alarms.remove(key)
+      return
+    }
+    const known = commands.length
+    ring.looks += stream.groups.managed.length
+    this.#plan(key, stream, ring)
+    for (const [name, group] of stream.groups.managed) {
+      const names = silentConsumers(group, group.management as Management, ring)
+      if (names.length > 0) commands.push(forgetCommand(key, name, names))
+    }
+    if (hasTask(stream, now, election.at)) ring.due.push(key)
+    else if (commands.length === known) {
+      // What this ring had no room for is left to the next one.
+      keyspace.alarms.set(key, Math.max(now + 1, alarmAt(stream, now, election.at)))
+      keyspace.changeNumber += 1
+      keyspace.wake(key)
+    }
+  }
+
+  #plan(key: string, stream: Stream, ring: Ring): void {
+    const ids = stream.delivery?.ends.unplanned(PLANS_MAX - ring.plans) ?? []
+    ring.plans += ids.length
+    for (const id of ids)
+      ring.commands.push(planCommand(key, id, this.#nextOf(stream, id, ring.now)))
+  }
+
+  /** The next occurrence of a cron entry, or null. It comes after the last one, also if this clock is behind. */
+  #nextOf(stream: Stream, id: StreamId, now: Ms): Ms | null {
+    const entry = stream.get(id)
+    const notes = entry === null ? undefined : readNotes(entry)?.notes
+    if (notes === undefined) return null
+    const after = Math.max(now, numberOf(notes, '@at', TIME_MAX) ?? 0)
+    return this.#machine.calendar?.next(notes.get('@rule') ?? '', after) ?? null
+  }
+}
+
+/** Consumers that CONSUMERTTL lets the group forget. If there is none, notes when there may be one. */
+function silentConsumers(group: Group, management: Management, ring: Ring): string[] {
+  const { now } = ring
+  const { consumerTtl } = management.settings
+  const names: string[] = []
+  if (consumerTtl === 0 || management.forgetsAt > now) return names
+  let next = now + consumerTtl
+  for (const { name, seenTime, pendingCount } of group.consumers()) {
+    if (ring.forgotten >= FORGOTTEN_BYTES_MAX) return names
+    const silentAt = seenTime + consumerTtl
+    if (silentAt > now) next = Math.min(next, silentAt)
+    else if (pendingCount > 0) next = Math.min(next, now + LOST_MS)
+    else {
+      names.push(name)
+      ring.forgotten += name.length + FORGOTTEN_BYTES_MAX / TASKS_MAX
+    }
+  }
+  // A search of many consumers takes long, so it is rarer.
+  const pause = Math.max(FORGET_EVERY_MS, Math.ceil(group.consumerCount / FORGET_EVERY_MS))
+  if (names.length === 0) management.forgetsAt = Math.max(next, now + pause)
+  return names
+}

@@ -1,0 +1,56 @@
+// One alarm for each stream with settings: a lower bound of the time at which the stream needs a look.
+//
+// Alarms are derived from the state, so snapshots leave them out, and replicas may differ in them. An alarm that is too
+// early costs the leader one look (alarm-clock.ts). No entry and no lease has a timer of its own.
+
+import { slotOfKey } from '../../base/slot.ts'
+import type { Ms } from '../../base/types.ts'
+import { Expiries, type Expiring, NO_PLACE } from '../expiries.ts'
+
+const NEVER = Number.POSITIVE_INFINITY
+
+export class Alarms {
+  readonly #byKey = new Map<string, Expiring>()
+  readonly #heap = new Expiries()
+  #numbers = 0
+
+  /** Unix ms of the earliest alarm; Infinity: none is set. */
+  get next(): Ms {
+    return this.#heap.first?.expiry ?? NEVER
+  }
+
+  /** The stream with the earliest alarm, or null. */
+  get first(): Expiring | null {
+    return this.#heap.first
+  }
+
+  /** Also those that are off. Every stream with a managed group has one. */
+  all(): IterableIterator<Readonly<Expiring>> {
+    return this.#byKey.values()
+  }
+
+  /** Sets the alarm of `key` (latin1) unless it is earlier already. */
+  advance(key: string, at: Ms): void {
+    if (at < (this.#byKey.get(key)?.expiry ?? NEVER)) this.set(key, at)
+  }
+
+  /** @param at Unix ms; Infinity: off */
+  set(key: string, at: Ms): void {
+    let alarm = this.#byKey.get(key)
+    if (alarm === undefined) {
+      this.#numbers += 1
+      alarm = { key, number: this.#numbers, slot: slotOfKey(key), expiry: at, place: NO_PLACE }
+      this.#byKey.set(key, alarm)
+    }
+    alarm.expiry = at
+    if (at === NEVER) this.#heap.remove(alarm)
+    else this.#heap.put(alarm)
+  }
+
+  remove(key: string): void {
+    const alarm = this.#byKey.size === 0 ? undefined : this.#byKey.get(key)
+    if (alarm === undefined) return
+    this.#heap.remove(alarm)
+    this.#byKey.delete(key)
+  }
+}

@@ -1,0 +1,167 @@
+// What happens to an entry of a managed group whose delivery has failed: it waits for a retry, or becomes a dead
+// letter. XNACK and the end of a lease both come here.
+
+import type { Ms } from '../../base/types.ts'
+import { isError } from '../command.ts'
+import type { ErrorReply } from '../reply.ts'
+import { type Attempt, attemptOf } from '../types/attempts.ts'
+import type { Consumer, Group } from '../types/group.ts'
+import { backoffAfter } from '../types/group-settings.ts'
+import { decrement } from '../types/lag.ts'
+import type { Management } from '../types/management.ts'
+import { PENDING_COUNT } from '../types/pending.ts'
+import { formatId, type Half, type StreamId } from '../types/stream-id.ts'
+import { deadLetterKeyOf, noCompanion } from './companions.ts'
+import type { FailureCause } from './counters.ts'
+import { firstLease, futureLease } from './leases.ts'
+import { withNotes } from './notes.ts'
+import { settle } from './settle.ts'
+import type { Step } from './step.ts'
+import { append, targetOf } from './target.ts'
+import { upkeep } from './upkeep.ts'
+
+/** An entry that its target has refused is tried again after this time. */
+export const REFUSED_RETRY_MS: Ms = 1_000
+
+/** A managed group that may be changed. */
+export type Managed = {
+  readonly name: string
+  readonly group: Group
+  readonly management: Management
+}
+
+/** @returns null: the group is plain */
+export function managedOf(name: string, group: Group): Managed | null {
+  return group.management === null ? null : { name, group, management: group.management }
+}
+
+export type Failure = {
+  readonly cause: FailureCause
+  /** Unix ms. The wait counts from here. */
+  readonly at: Ms
+  /** Deliveries of the entry, the failed one included. */
+  readonly deliveries: Half
+  /** null: the name of the cause. */
+  readonly reason: string | null
+  /** null: the backoff. */
+  readonly delay: Ms | null
+}
+
+export function isFinal({ settings }: Management, cause: FailureCause, deliveries: Half): boolean {
+  return (
+    cause === 'rejected' || (settings.maxDeliveries > 0 && deliveries >= settings.maxDeliveries)
+  )
+}
+
+/** The group's dead-letter stream, or why it cannot take an entry. */
+export function deadLettersOf(step: Step, { name, group }: Managed): Step | ErrorReply {
+  const key = deadLetterKeyOf(step.key, name, group)
+  const target = key === null ? noCompanion : targetOf(step, key)
+  if (isError(target) && step.at.counters !== null) step.at.counters.refused += 1
+  return target
+}
+
+/** Lets a pending entry wait until `delay` after `from`. */
+export function giveBack(
+  { state, key }: Step,
+  group: Group,
+  id: StreamId,
+  deliveries: Half,
+  from: Ms,
+  delay: Ms,
+): void {
+  group.pending.seek(id)
+  group.releaseHere(id, deliveries, delay === 0 ? 0 : from + delay)
+  state.wake(key)
+}
+
+/** Gives back all entries of a consumer. Their last deliveries do not count. */
+export function giveBackAll(step: Step, group: Group, consumer: Consumer): void {
+  const ids = group.idsOf(consumer)
+  for (ids.first(); ids.valid; ids.first()) {
+    const id = ids.id()
+    group.pending.seek(id)
+    giveBack(step, group, id, decrement(group.pending.wide(PENDING_COUNT)), step.at.now, 0)
+  }
+}
+
+/**
+ * The delivery of the pending entry `id` has failed.
+ *
+ * @returns an error if it must become a dead letter and cannot. Then nothing has changed
+ */
+export function failEntry(
+  step: Step,
+  managed: Managed,
+  id: StreamId,
+  failure: Failure,
+): ErrorReply | null {
+  const { group, management } = managed
+  const { cause, deliveries } = failure
+  const entry = step.stream.get(id)
+  const ends = entry !== null && isFinal(management, cause, deliveries)
+  const target = ends ? deadLettersOf(step, managed) : null
+  if (isError(target)) return target
+  const { counters } = step.at
+  if (counters !== null) counters.failures[cause] += 1
+  if (entry === null) {
+    settle(step, group, id)
+    return null
+  }
+  group.pending.seek(id)
+  const consumer = group.ownerHere()?.name ?? management.attempts.failing.of(id).at(-1)?.consumer
+  const attempt = attemptOf(consumer ?? '', failure.at, failure.reason ?? cause)
+  const attempts = management.attempts.fail(id, attempt)
+  if (target === null) {
+    const delay = failure.delay ?? backoffAfter(management.settings, Number(deliveries))
+    giveBack(step, group, id, deliveries, failure.at, delay)
+    return null
+  }
+  const notes = new Map([
+    ['@key', step.key],
+    ['@group', managed.name],
+    ['@id', formatId(id)],
+    ['@consumer', attempt.consumer],
+    ['@deliveries', String(deliveries)],
+    ['@at', String(step.at.now)],
+    ['@reason', attempt.reason],
+    ['@history', attempts.map(lineOf).join('\n')],
+  ])
+  append(target, withNotes(entry, notes))
+  upkeep(target)
+  settle(step, group, id, 'dead-letter')
+  if (counters !== null) counters.deadLetters += 1
+  return null
+}
+
+function lineOf({ consumer, at, reason }: Attempt): string {
+  return `${consumer} ${at} ${reason}`.replace(/[\r\n]/g, ' ')
+}
+
+/** Lets the lease of `id` begin at `time`. */
+function restamp(group: Group, id: StreamId, time: Ms): void {
+  group.pending.seek(id)
+  const owner = group.ownerHere()
+  if (owner !== null) group.claim(id, owner, time, null)
+}
+
+/** Fails the entries whose leases have ended, as far as the budget goes. */
+export function endLeases(step: Step, managed: Managed): void {
+  const { at, budget } = step
+  const { group, management } = managed
+  for (; !budget.isSpent; budget.spend()) {
+    const future = futureLease(group, management, at.now)
+    if (future !== null) {
+      restamp(group, future, at.now)
+      continue
+    }
+    const lease = firstLease(group, management, at.electedAt)
+    if (lease === null || lease.endsAt > at.now) return
+    const { id, endsAt } = lease
+    group.pending.seek(id)
+    const deliveries = group.pending.wide(PENDING_COUNT)
+    const failure = { cause: 'lease', at: endsAt, deliveries, reason: null, delay: null } as const
+    if (failEntry(step, managed, id, failure) === null) at.counters?.late(at.now - endsAt)
+    else restamp(group, id, Math.max(0, at.now + REFUSED_RETRY_MS - management.settings.lease))
+  }
+}

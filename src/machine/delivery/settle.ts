@@ -1,0 +1,35 @@
+// The only way out of a group. An entry is settled when it is acknowledged, becomes a dead letter, is passed over for
+// good, is read with NOACK, or turns out to be gone.
+//
+// Settling frees the entry's key (ORDERBY) and its place in flight. In a work queue it may remove the entry.
+
+import { attemptOf } from '../types/attempts.ts'
+import type { Group } from '../types/group.ts'
+import type { StreamId } from '../types/stream-id.ts'
+import { removeIfSettled } from './standing-trim.ts'
+import type { Step } from './step.ts'
+
+/** @param outcome what HISTORY remembers of a pending entry; null: nothing */
+export function settle(
+  step: Step,
+  group: Group,
+  id: StreamId,
+  outcome: 'acknowledged' | 'dead-letter' | null = null,
+): void {
+  const { management } = group
+  const kept = management?.settings.history ?? 0
+  if (kept > 0 && outcome !== null && group.pending.seek(id)) {
+    const attempt = attemptOf(group.ownerHere()?.name ?? '', step.at.now, outcome)
+    management?.attempts.finish(id, attempt, kept)
+  }
+  group.settle(id)
+  removeIfSettled(step, id)
+  if (management?.limitsLeases === true) step.state.wake(step.key)
+}
+
+/** @returns false: the entry is not pending, and nothing changes */
+export function acknowledge(step: Step, group: Group, id: StreamId): boolean {
+  if (!group.pending.seek(id)) return false
+  settle(step, group, id, 'acknowledged')
+  return true
+}
