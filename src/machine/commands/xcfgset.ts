@@ -69,7 +69,7 @@ function parseIdempotence(argv: Argv, i: number, settings: Settings): number | E
   return i + 2
 }
 
-/** Parses an option that Redis does not have. @returns the position after it; null: it is another word, or a repetition */
+/** Parses an option that Redis does not have. @returns the position after it; null: another word, or a repetition */
 function parseRetention(argv: Argv, i: number, settings: Settings): number | ErrorReply | null {
   const { retention } = settings
   const policy = refPolicyAt(argv, i)

@@ -132,15 +132,14 @@ function standingOf(
   if (group.pending.seek(id)) return pendingStanding(group, id, at)
   const inLane = group.management?.lanes?.stateOf(id)
   if (inLane === 'held' || inLane === 'ready') return { state: inLane }
-  const attempts = group.management?.attempts.finished.of(id) ?? []
-  const last = attempts.at(-1)
   if (compareIds(id, group.lastId) > 0) {
     const mayCome = stream.has(id) || compareIds(id, stream.lastId) > 0
     if (mayCome && stream.delivery?.redrives.isForOther(id, name) !== true) return { state: 'new' }
   }
-  if (last === undefined) return { state: 'done' }
-  const deliveries = attempts.length - (last.reason === 'dead-letter' ? 1 : 0)
-  return { state: 'done', consumer: last.consumer, deliveries, since: last.at }
+  const story = group.management?.attempts.finished.get(id)
+  const last = story?.attempts.at(-1)
+  if (story === undefined || last === undefined) return { state: 'done' }
+  return { state: 'done', consumer: last.consumer, deliveries: story.deliveries, since: last.at }
 }
 
 function entryInGroup(

@@ -111,7 +111,7 @@ export function failEntry(
   group.pending.seek(id)
   const consumer = group.ownerHere()?.name ?? management.attempts.failing.of(id).at(-1)?.consumer
   const attempt = attemptOf(consumer ?? '', failure.at, failure.reason ?? cause)
-  const attempts = management.attempts.fail(id, attempt)
+  const attempts = management.attempts.fail(id, deliveries, attempt)
   if (target === null) {
     const delay = failure.delay ?? backoffAfter(management.settings, Number(deliveries))
     giveBack(step, group, id, deliveries, failure.at, delay)

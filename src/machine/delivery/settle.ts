@@ -5,6 +5,7 @@
 
 import { attemptOf } from '../types/attempts.ts'
 import type { Group } from '../types/group.ts'
+import { PENDING_COUNT } from '../types/pending.ts'
 import type { StreamId } from '../types/stream-id.ts'
 import { removeIfSettled } from './standing-trim.ts'
 import type { Step } from './step.ts'
@@ -20,7 +21,7 @@ export function settle(
   const kept = management?.settings.history ?? 0
   if (kept > 0 && outcome !== null && group.pending.seek(id)) {
     const attempt = attemptOf(group.ownerHere()?.name ?? '', step.at.now, outcome)
-    management?.attempts.finish(id, attempt, kept)
+    management?.attempts.finish(id, group.pending.wide(PENDING_COUNT), attempt, kept)
   }
   group.settle(id)
   removeIfSettled(step, id)

@@ -4,7 +4,8 @@
 import type { Reader, Writer } from '../../base/bytes.ts'
 import { LinkedMap } from '../../base/linked-map.ts'
 import type { Ms } from '../../base/types.ts'
-import { formatId, type StreamId } from './stream-id.ts'
+import { DELIVERIES_MAX } from './pending.ts'
+import { formatId, type Half, type StreamId } from './stream-id.ts'
 import { readId, writeId } from './tagged-parts.ts'
 
 /** A consumer's name and a reason are cut at this length. */
@@ -20,7 +21,12 @@ const STORY_BYTES = 192
 export type Attempt = { readonly consumer: string; readonly at: Ms; readonly reason: string }
 
 /** The attempts of one entry, oldest first. It never changes, so cuts share it. */
-export type Story = { readonly id: StreamId; readonly attempts: readonly Attempt[] }
+export type Story = {
+  readonly id: StreamId
+  readonly attempts: readonly Attempt[]
+  /** The deliveries that counted. */
+  readonly deliveries: Half
+}
 
 /** A copy, because a slice of a string keeps the whole string in memory. */
 function shortened(text: string): string {
@@ -48,8 +54,12 @@ export class Stories {
     return this.#byId.size
   }
 
+  get(id: StreamId): Story | undefined {
+    return this.size === 0 ? undefined : this.#byId.get(formatId(id))
+  }
+
   of(id: StreamId): readonly Attempt[] {
-    return this.size === 0 ? NONE : (this.#byId.get(formatId(id))?.attempts ?? NONE)
+    return this.get(id)?.attempts ?? NONE
   }
 
   set(story: Story): void {
@@ -59,7 +69,7 @@ export class Stories {
   }
 
   delete(id: StreamId): void {
-    const story = this.size === 0 ? undefined : this.#byId.get(formatId(id))
+    const story = this.get(id)
     if (story === undefined) return
     this.#byId.delete(formatId(id))
     this.bytes -= bytesOf(story)
@@ -85,16 +95,16 @@ export class Attempts {
   readonly finished = new Stories()
 
   /** Records a failure. @returns the last failures of the entry, with this one */
-  fail(id: StreamId, attempt: Attempt): readonly Attempt[] {
+  fail(id: StreamId, deliveries: Half, attempt: Attempt): readonly Attempt[] {
     const before = this.failing.of(id)
     const attempts = [...before, attempt].slice(-FAILURES_MAX)
-    if (this.failing.bytes < BYTES_MAX) this.failing.set({ id, attempts })
+    if (this.failing.bytes < BYTES_MAX) this.failing.set({ id, attempts, deliveries })
     return attempts
   }
 
   /** Records how the entry left the group. @param kept how many finished entries are remembered */
-  finish(id: StreamId, attempt: Attempt, kept: number): void {
-    this.finished.set({ id, attempts: [...this.failing.of(id), attempt] })
+  finish(id: StreamId, deliveries: Half, attempt: Attempt, kept: number): void {
+    this.finished.set({ id, attempts: [...this.failing.of(id), attempt], deliveries })
     this.finished.keep(kept)
   }
 
@@ -106,8 +116,9 @@ export class Attempts {
   }
 }
 
-export function writeStory(writer: Writer, { id, attempts }: Story): void {
+export function writeStory(writer: Writer, { id, attempts, deliveries }: Story): void {
   writeId(writer, id)
+  writer.varint(deliveries)
   writer.varint(attempts.length)
   for (const { consumer, at, reason } of attempts) {
     writer.latin1(consumer)
@@ -119,11 +130,13 @@ export function writeStory(writer: Writer, { id, attempts }: Story): void {
 /** Reads a story into `stories`. @returns what is wrong with it, or null */
 export function readStory(reader: Reader, stories: Stories): string | null {
   const id = readId(reader)
+  const deliveries = reader.varint()
+  if (deliveries > DELIVERIES_MAX) return 'a delivery count is within its limit'
   const count = reader.count()
   if (count < 1 || count > FAILURES_MAX + 1) return 'an entry has a few attempts'
   const attempts = Array.from({ length: count }, () =>
     attemptOf(reader.latin1(), reader.count(), reader.latin1()),
   )
-  stories.set({ id, attempts })
+  stories.set({ id, attempts, deliveries })
   return null
 }
