@@ -6,6 +6,7 @@
 // the earlier commands of the transaction may have added.
 
 import type { Argv } from '../base/argv.ts'
+import { limits } from '../base/limits.ts'
 import { type CommandSpec, isError } from './command.ts'
 import { keysOf } from './keys-of.ts'
 import type { Keyspace } from './keyspace.ts'
@@ -113,6 +114,19 @@ const WORK: Readonly<Record<string, Work>> = {
   xtrim: stepped,
 }
 
+/** These do tasks (delivery/step.ts) in a stream with settings, and can do the same ones again after each other. */
+const WITH_TASKS: ReadonlySet<string> = new Set([
+  'xcfgset',
+  'xclaim',
+  'xgroup|cfgset',
+  'xgroup|create',
+  'xgroup|delconsumer',
+  'xgroup|destroy',
+  'xgroup|setid',
+  'xreadgroup',
+])
+const GIVE_SETTINGS: ReadonlySet<string> = new Set(['restore', 'xcfgset', 'xgroup|cfgset'])
+
 /** Commands that stop when the reply to the whole transaction is full. */
 const RANGES: ReadonlySet<string> = new Set(['xrange', 'xread', 'xrevrange'])
 
@@ -130,6 +144,7 @@ const OPTION_WORDS_MAX = 16
 
 /** Whether the command may visit elements that it does not name. */
 export function isSearching({ name }: CommandSpec, argv: Argv): boolean {
+  if (WITH_TASKS.has(name)) return true
   if (WORK[name] === undefined) return false
   const only = ONLY_WITH[name]
   if (only === undefined) return true
@@ -214,9 +229,11 @@ type Known = {
   bytes: number
   /** Whether it may be a number with very many digits. */
   isVast: boolean
+  /** Whether it may be a stream with settings. */
+  hasSettings: boolean
 }
 
-const NOTHING: Known = { size: 0, bytes: 0, isVast: false }
+const NOTHING: Known = { size: 0, bytes: 0, isVast: false, hasSettings: false }
 
 /** Adds up the time of the commands of one transaction. */
 export class WorkEstimate {
@@ -242,7 +259,8 @@ export class WorkEstimate {
       const isVast =
         value?.type === 'string' &&
         (value.length > DIGITS_MAX || isVastNumber(value.bytes().latin1Slice()))
-      known = { size: sizeOf(value), bytes: bytesOf(value), isVast }
+      const hasSettings = value?.type === 'stream' && !value.isPlain
+      known = { size: sizeOf(value), bytes: bytesOf(value), isVast, hasSettings }
       this.#known.set(key, known)
     }
     return known
@@ -270,11 +288,15 @@ export class WorkEstimate {
       this.total += more
     }
     if (spec.apply === undefined) return
+    const hasSettings = GIVE_SETTINGS.has(spec.name) || keys.some(each => each.hasSettings)
+    if (hasSettings && WITH_TASKS.has(spec.name))
+      this.total += Math.min(size, limits.deliveryTasksMax) * ENTRY
     // A move or copy can make the other key as large as this one, and every word may be a new element.
     for (const each of keys) {
       each.size = Math.max(size, each.size) + argv.count
       each.bytes = Math.max(bytes, each.bytes) + argv.end - argv.start
       each.isVast ||= isVast
+      each.hasSettings ||= hasSettings
     }
   }
 }

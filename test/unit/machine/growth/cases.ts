@@ -15,6 +15,8 @@ const id = (i: number, size: number): string => `${1 + some(i, size)}-0`
 export const CASES: Readonly<Record<string, readonly Ask[]>> = {
   // Streams
   xadd: [
+    i => ['XADD', 'q', 'DELAY', 60_000 + i, '*', 'k', i],
+    (i, size) => ['XADD', 'q', 'TTL', 60_000, 'ACK', 'q', 'g', id(i, size), '*', 'k', i],
     (i, size) => ['XADD', 's', `${size + 1}-${i + 1}`, 'f', 'v'],
     (i, size) => ['XADD', 's', 'MAXLEN', '~', size, `${size + 2}-${i + 1}`, 'f', 'v'],
     (i, size) => ['XADD', 's', 'DELREF', 'MAXLEN', size * 2, `${size + 3}-${i + 1}`, 'f', 'v'],
@@ -48,8 +50,10 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
   'xgroup|delconsumer': [(i, size) => ['XGROUP', 'DELCONSUMER', 's', 'crowd', `c${some(i, size)}`]],
   'xgroup|destroy': [(i, size) => ['XGROUP', 'DESTROY', 's', `g${some(i, size)}`]],
   'xgroup|setid': [(i, size) => ['XGROUP', 'SETID', 's', `g${some(i, size)}`, '5']],
+  'xgroup|cfgset': [i => ['XGROUP', 'CFGSET', 'q', 'g', 'LEASE', 60_000 + i]],
   'xgroup|help': [() => ['XGROUP', 'HELP']],
   xreadgroup: [
+    () => ['XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', 1, 'STREAMS', 'q', '>'],
     (i, size) => ['XREADGROUP', 'GROUP', `g${some(i, size)}`, 'c', 'COUNT', 1, 'STREAMS', 's', '>'],
     (i, size) => ['XREADGROUP', 'GROUP', 'crowd', `c${some(i, size)}`, 'STREAMS', 's', '0'],
     (i, size) => ['XREADGROUP', 'GROUP', 'all', 'c', 'COUNT', 3, 'STREAMS', 's', id(i, size)],
@@ -64,12 +68,16 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
     (i, size) => ['XACKDEL', 's', 'all', 'ACKED', 'IDS', 1, id(i, size)],
     (i, size) => ['XACKDEL', 's', 'crowd', 'DELREF', 'IDS', 1, id(i, size)],
   ],
-  xnack: [(i, size) => ['XNACK', 's', 'all', 'FAIL', 'IDS', 1, id(i, size)]],
+  xnack: [
+    (i, size) => ['XNACK', 's', 'all', 'FAIL', 'IDS', 1, id(i, size)],
+    (i, size) => ['XNACK', 'q', 'g', i % 2 ? 'FAIL' : 'FATAL', 'IDS', 1, id(i, size)],
+  ],
   xpending: [(i, size) => ['XPENDING', 's', 'all', id(i, size), '+', 3]],
   xclaim: [(i, size) => ['XCLAIM', 's', 'all', 'd', 0, id(i, size)]],
   xautoclaim: [(i, size) => ['XAUTOCLAIM', 's', 'all', 'd', 0, id(i, size), 'COUNT', 3]],
   'xinfo|stream': [() => ['XINFO', 'STREAM', 's'], () => ['XINFO', 'STREAM', 'i']],
   'xinfo|consumers': [(i, size) => ['XINFO', 'CONSUMERS', 's', `g${some(i, size)}`]],
+  'xinfo|settings': [() => ['XINFO', 'SETTINGS', 'q', 'g'], () => ['XINFO', 'SETTINGS', 'q']],
   'xinfo|help': [() => ['XINFO', 'HELP']],
   // Keys
   dbsize: [() => ['DBSIZE']],
@@ -179,4 +187,6 @@ export const WHOLE: Readonly<Record<string, string>> = {
   restore: 'the value that is given',
   smembers: 'the whole set',
   'xinfo|groups': 'all groups',
+  'xinfo|entry': 'all groups',
+  'xgroup|redrive': 'all groups',
 }

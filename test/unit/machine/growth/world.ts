@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { Argv } from '../../../../src/base/argv.ts'
+import { LEVELS } from '../../../../src/base/level.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../../src/base/payload.ts'
 import { writeTransaction } from '../../../../src/base/transaction.ts'
 import type { Wait } from '../../../../src/base/wait.ts'
@@ -21,7 +22,7 @@ function transaction(commands: readonly ArgvBuilder[]): Buffer {
   const parts = commands.map(words => Argv.of(...words.map(String)).buffer)
   const body = writeTransaction([], commands.length, Buffer.concat(parts))
   const payload = Buffer.concat([Buffer.alloc(PAYLOAD_HEADER_BYTES), body])
-  writePayloadHeader(payload, NOW, 1)
+  writePayloadHeader(payload, NOW, 1, 0, LEVELS.max)
   return payload
 }
 
@@ -49,6 +50,15 @@ export class World {
       's',
       '>',
     ])
+    // A work queue whose entries have ends. Half of them are leased, and the others are held back.
+    this.apply([
+      ['XGROUP', 'CREATE', 'q', 'g', '0', 'MKSTREAM'],
+      ['XGROUP', 'CFGSET', 'q', 'g', 'LEASE', 60_000, 'ORDERBY', 'k', 'HISTORY', size],
+      ['XCFGSET', 'q', 'MAXLEN', 0, 'ACKED'],
+    ])
+    this.#fill(size, i => ['XADD', 'q', 'TTL', 60_000 + i, `${i + 1}-0`, 'k', i >> 1])
+    this.#fill(size >> 1, () => ['XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', 1, 'STREAMS', 'q', '>'])
+    this.#fill(size, i => ['XADD', 'q', 'DELAY', 60_000 + i, '*', 'k', i])
     this.#fill(size, i => ['XADD', 'i', 'IDMP', `p${i}`, 'x', '*', 'f', 'v'])
     this.#fill(size, i => ['XADD', 'i', 'IDMP', 'p', `x${i}`, '*', 'f', 'v'])
     this.#fill(size, i => ['RPUSH', 'l', `e${i}`])
