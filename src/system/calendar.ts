@@ -9,10 +9,13 @@ const FIELDS = 5
 function next(rule: string, after: Ms): Ms | null {
   const words = rule.trim().split(/\s+/)
   if (words.length < FIELDS || words.length > FIELDS + 1) return null
+  const fields = words.slice(0, FIELDS).join(' ')
+  // The library would take it for a date.
+  if (fields.includes(':')) return null
   const timezone = words[FIELDS]
   try {
     const zone = timezone === undefined ? { utcOffset: 0 } : { timezone }
-    const cron = new Cron(words.slice(0, FIELDS).join(' '), { ...zone, mode: '5-part' })
+    const cron = new Cron(fields, { ...zone, mode: '5-part' })
     return cron.nextRun(new Date(after))?.getTime() ?? null
   } catch {
     // The library throws for a malformed field and for an unknown zone.

@@ -97,8 +97,8 @@ export const valueBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/keyspace.ts',
-        from: 'if (expiry !== 0) this.#expiries.put(record)\n    this.#last = record',
-        to: 'record.expiry = 0\n    this.#last = record',
+        from: 'if (expiry !== 0) this.#expiries.put(record)',
+        to: 'record.expiry = 0',
       },
     ],
     caughtBy: { seeds: '1..40' },

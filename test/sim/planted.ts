@@ -437,7 +437,7 @@ const broker: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/commands/xadd.ts',
-        from: 'return now > last.ms ? { ms: now, seq: 0 } : nextId(last)',
+        from: 'return idAt(last, now)',
         to: 'return now > last.ms ? { ms: now, seq: 0 } : null',
       },
     ],
@@ -509,8 +509,8 @@ const broker: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/commands/claims.ts',
-        from: 'if (!isIdleHere(group, minIdle, at)) continue',
-        to: 'if (!isIdleHere(group, -1, at)) continue',
+        from: 'if (!mayClaimHere(group, minIdle, at)) continue',
+        to: 'if (!mayClaimHere(group, -1, at)) continue',
       },
     ],
     caughtBy: WITHIN,

@@ -2,62 +2,26 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Argv } from '../../src/base/argv.ts'
 import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId } from '../../src/base/types.ts'
-import type { Session } from '../../src/broker/session.ts'
-import type { Reply } from '../../src/machine/reply.ts'
-import { plain } from '../unit/machine/run.ts'
 import type { Client } from './client.ts'
+import { DirectSession } from './direct-session.ts'
 import { KEY, PLAIN_KNOBS, Scenario } from './scenario.ts'
 
 const OTHER = `{${KEY}}:other`
 
 /** A connection to one node that reads its copies. */
-class Reader {
-  readonly heard: string[] = []
-  readonly #scenario: Scenario
-  readonly #node: NodeId
-  readonly #session: Session
-
+class Reader extends DirectSession {
   constructor(scenario: Scenario, node: NodeId) {
-    this.#scenario = scenario
-    this.#node = node
-    const client = {
-      answer: (_tag: number, reply: Reply) => {
-        this.heard.push(JSON.stringify(plain(reply)))
-      },
-      resume: () => {},
-      close: () => {},
-    }
-    const options = { door: 'resp', ordered: true, address: 'a:1', localAddress: 'b:1' } as const
-    const session = scenario.cluster.machine(node).node?.broker.connect(client, options)
-    assert.ok(session !== undefined)
-    this.#session = session
+    super(scenario, node)
     this.send('READONLY')
     assert.deepEqual(this.heard.splice(0), ['"+OK"'])
-  }
-
-  get id(): number {
-    return this.#session.id
-  }
-
-  send(...args: readonly string[]): void {
-    this.#scenario.until('it may ask', () => !this.#session.paused)
-    const { process, node } = this.#scenario.cluster.machine(this.#node)
-    process?.run(() => node?.broker.execute(this.#session, Argv.of(...args), 0, null))
   }
 
   /** Waits for what comes after the last entries of `KEY` and another stream. */
   wait(ms = 0): void {
     this.send('XREAD', 'BLOCK', String(ms), 'STREAMS', OTHER, KEY, '$', '$')
     assert.deepEqual(this.heard, [])
-  }
-
-  /** Waits for the answer. */
-  hear(): string {
-    this.#scenario.until('the reader is answered', () => this.heard.length > 0)
-    return this.heard.shift() ?? ''
   }
 }
 
