@@ -10,6 +10,7 @@ import { Command, InvalidArgumentError } from 'commander'
 import type { Context } from './bench-context.ts'
 import { brokersPhase } from './phase-brokers.ts'
 import { clientPhase } from './phase-client.ts'
+import { duePhase } from './phase-due.ts'
 import { groupsPhase } from './phase-groups.ts'
 import { growthPhase } from './phase-growth.ts'
 import { sessionPhase, unaryPhase } from './phase-grpc.ts'
@@ -53,6 +54,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   pubsub: pubsubPhase,
   groups: groupsPhase,
   pending: pendingPhase,
+  due: duePhase,
   growth: growthPhase,
   weight: weightPhase,
   move: movePhase,
