@@ -262,6 +262,9 @@ async function main(): Promise<void> {
     trim: undefined,
     producer: undefined,
     idempotence: undefined,
+    ttl: undefined,
+    schedule: undefined,
+    acks: [],
   })
   const loads: Load[] = [
     { name: 'empty echo, unary', run: unaryLoad(echoClient, '/bench.Echo/Echo', request) },

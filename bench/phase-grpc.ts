@@ -87,6 +87,9 @@ export async function unaryPhase(context: Context): Promise<void> {
       trim: undefined,
       producer: undefined,
       idempotence: undefined,
+      ttl: undefined,
+      schedule: undefined,
+      acks: [],
     })
     const contenders = [
       await ourContender(cluster, key, (seconds, { grpc }) =>

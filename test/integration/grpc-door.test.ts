@@ -51,6 +51,9 @@ const append = {
   trim: undefined,
   producer: undefined,
   idempotence: undefined,
+  ttl: undefined,
+  schedule: undefined,
+  acks: [],
 }
 const blocked = StreamServiceReadRequest.create({
   streams: [{ key: b('orders'), after: '$' }],
@@ -88,7 +91,7 @@ test('a typed call is a command, with its producer mark, and its reply a message
   broker.script = () => ({ kind: 'id', id: { ms: 5, seq: 1 } })
   const producer = { producerId: 'p1', epoch: 2, sequence: 3n }
   const answer = await ask(streams, streams.append, { ...append, producer })
-  assert.deepEqual(answer, { id: '5-1' })
+  assert.deepEqual(answer, { id: '5-1', waitingKey: b(''), notPending: false })
   const asked = broker.asked.at(-1)
   assert.deepEqual(asked?.args, ['XADD', 'orders', '*', 'item', '7'])
   assert.deepEqual(asked?.producer, { id: 'p1', epoch: 2, sequence: 3 })

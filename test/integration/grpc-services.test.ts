@@ -431,7 +431,7 @@ test('appends are idempotent, released entries are claimed, and references are m
       ...{ idempotence: undefined, ...more },
     })
   const { id } = await append({ idempotence })
-  assert.deepEqual(await append({ idempotence }), { id })
+  assert.deepEqual(await append({ idempotence }), { id, waitingKey: b(''), notPending: false })
   const { id: second } = await append()
   const configure = { key: orders, idempotenceDuration: seconds(7), idempotenceMaxSize: 9 }
   await ask(streams.configure, { ...configure })

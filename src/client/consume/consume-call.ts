@@ -56,7 +56,7 @@ export class ConsumeCall {
 
   add(stream: string, key: Buffer, resumeToken: Buffer): void {
     this.streams.add(stream)
-    this.#frame.add.push({ key, resumeToken, onlyNew: false })
+    this.#frame.add.push({ key, resumeToken, onlyNew: false, priority: 0 })
     this.touch()
   }
 
@@ -75,8 +75,10 @@ export class ConsumeCall {
     this.replies.add(tag)
     this.#isDirty = true
     if (action === 'ack') this.#frame.acks.push({ tag, key, ids })
-    else if (action === 'touch') this.#frame.claims.push({ tag, key, ids, minIdle: undefined })
-    else this.#frame.nacks.push({ tag, key, ids, mode: MODES[action] })
+    else if (action === 'touch')
+      this.#frame.claims.push({ tag, key, ids, minIdle: undefined, renew: false })
+    else
+      this.#frame.nacks.push({ tag, key, ids, mode: MODES[action], delay: undefined, reason: '' })
   }
 
   /** The application has finished an entry, or never got it. */

@@ -6,6 +6,7 @@
 import { Argv } from '../../../src/base/argv.ts'
 import type { Clock, Timer } from '../../../src/base/clock.ts'
 import type { Faults } from '../../../src/base/faults.ts'
+import { FIRST_LEVEL, type Level } from '../../../src/base/level.ts'
 import type { Logger } from '../../../src/base/log.ts'
 import { Metrics } from '../../../src/base/metrics.ts'
 import { fitsEntry, parseMultibulk } from '../../../src/base/multibulk.ts'
@@ -25,6 +26,7 @@ import type { Reply } from '../../../src/machine/reply.ts'
 import { Batch } from '../../../src/replica/batch.ts'
 import type { WaitingCommand } from '../../../src/replica/open-requests.ts'
 import type { FailureReason, Query, Refusal, Requester } from '../../../src/replica/ports.ts'
+import { calendar } from '../../../src/system/calendar.ts'
 import { sha256 } from '../../../src/system/sha256.ts'
 import { type NodeFacts, type ShardFacts, SlotMap } from '../../../src/topology/slot-map.ts'
 import { FakeClock } from '../../shared/clock.ts'
@@ -56,6 +58,7 @@ export class RigShard implements ReplicaPort {
   manual = false
   refusal: Refusal | null = null
   applied = 0
+  level = FIRST_LEVEL
   /** Commands that have not run yet. */
   queue: Work[] = []
   readonly #batch = new Batch<Reply>()
@@ -104,7 +107,7 @@ export class RigShard implements ReplicaPort {
     if (this.refusal !== null) return this.refusal
     if (!fitsEntry(argv)) return 'too-large'
     this.#batch.add(requester, tag, argv, producer)
-    const { payload, starts } = this.#batch.seal(this.clock.now())
+    const { payload, starts } = this.#batch.seal(this.clock.now(), 0, this.level)
     const start = starts[0] as number
     return this.#take({ requester, tag, query: null, payload, start, afterWrites: false })
   }
@@ -242,6 +245,8 @@ export type RigSettings = Partial<BrokerOptions> & {
   readonly faults?: Faults
   /** The first voters of the three shards. */
   readonly homes?: readonly NodeId[]
+  /** Of the cluster. Absent: the first. */
+  readonly level?: Level
 }
 
 /** The broker of node 1, which leads shard 1 and follows the others. */
@@ -269,7 +274,8 @@ export class Rig {
   constructor(settings: RigSettings = {}) {
     const clock = settings.clock ?? this.clock
     const clusterEnabled = settings.clusterEnabled ?? true
-    this.map = clusterEnabled
+    const { level = FIRST_LEVEL } = settings
+    const map = clusterEnabled
       ? threeShards(settings.homes)
       : new SlotMap(
           1,
@@ -277,9 +283,11 @@ export class Rig {
           [nodeFacts(1)],
           [{ id: 1, voters: [1], ranges: [{ first: 0, last: 16_383 }] }],
         )
+    this.map = map.with({ level })
     for (const id of this.map.shards.keys()) {
       const shard = new RigShard(id, clock)
       shard.isLeader = id === 1
+      shard.level = level
       this.shards.set(id, shard)
     }
     this.ports = {
@@ -319,6 +327,7 @@ export class Rig {
           done(refusal)
         },
       },
+      calendar,
       process: idleProcess,
       users: this.users,
       sha256,

@@ -92,6 +92,7 @@ const VALUES: Readonly<Record<string, JsonValue | null>> = {
   expiry: null,
   idempotence: null,
   settings: { timeout: '1' },
+  'GroupServiceConfigureRequest.settings': { lease: '1s' },
   'AdminServiceSetClusterRequest.settings': { replicas: 3 },
   'AdminServiceSetNodeStateRequest.state': 'active',
   'AdminServiceRequestSlotsRequest.nodeId': '',

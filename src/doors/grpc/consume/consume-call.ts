@@ -225,7 +225,12 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
     const replies = this.#replies.get(position)
     this.#replies.delete(position)
     if (replies === undefined || this.#ended) return
-    this.#out.settled.push({ tag: replies.tag, outcome: this.#outcomeOf(replies.kind, reply) })
+    this.#out.settled.push({
+      tag: replies.tag,
+      outcome: this.#outcomeOf(replies.kind, reply),
+      lostIds: [],
+      lease: undefined,
+    })
     this.#gather()
   }
 

@@ -154,12 +154,24 @@ export class StreamReader implements Client {
     const [, , idle, deliveries] = read.items(item)
     if (idle === undefined || deliveries === undefined) {
       const redelivered = this.#step === 'replay'
-      return { entry, redelivered, deliveriesBefore: undefined, idleBefore: undefined }
+      return {
+        entry,
+        redelivered,
+        deliveriesBefore: undefined,
+        idleBefore: undefined,
+        lease: undefined,
+      }
     }
     const idleMs = read.integer(idle)
     const deliveriesBefore = read.count(deliveries)
     const redelivered = deliveriesBefore > 0n || idleMs > 0n
-    return { entry, redelivered, deliveriesBefore, idleBefore: read.durationOf(idleMs) }
+    return {
+      entry,
+      redelivered,
+      deliveriesBefore,
+      idleBefore: read.durationOf(idleMs),
+      lease: undefined,
+    }
   }
 }
 

@@ -5,6 +5,7 @@ import type { GroupServiceService } from '../../../gen/slotcast/v1/group_service
 import type { Group } from '../../../gen/slotcast/v1/stream.ts'
 import type { Reply } from '../../../machine/reply.ts'
 import type { Mappings } from '../unary.ts'
+import { describedGroup, groupSettings } from './group-settings.ts'
 import * as read from './reading.ts'
 import {
   choice,
@@ -23,10 +24,13 @@ import {
   streams,
   value,
   waits,
+  within,
 } from './writing.ts'
 
 /** What a page of pending entries holds if the request does not say. */
 const PENDING_PAGE = 100n
+/** `XGROUP CFGSET key group` */
+const CFGSET_WORDS = 4
 
 const group = name('group')
 const consumer = name('consumer')
@@ -58,6 +62,23 @@ export const groupMappings: Mappings<GroupServiceService> = {
   destroy: {
     command: ['XGROUP', 'DESTROY', key, group],
     answer: reply => ({ destroyed: read.count(reply) > 0n }),
+  },
+  configure: {
+    command: [
+      'XGROUP',
+      'CFGSET',
+      key,
+      group,
+      flag('reset', 'RESET'),
+      within('settings', groupSettings),
+      (_, args) => (args.count > CFGSET_WORDS ? null : 'settings or reset is required'),
+    ],
+    answer: read.nothing,
+  },
+  describe: { command: ['XINFO', 'SETTINGS', key, group], answer: describedGroup },
+  redrive: {
+    command: ['XGROUP', 'REDRIVE', key, group, option('COUNT', 'count')],
+    answer: reply => ({ redriven: read.count(reply) }),
   },
   createConsumer: {
     command: ['XGROUP', 'CREATECONSUMER', key, group, consumer],
@@ -103,6 +124,9 @@ export const groupMappings: Mappings<GroupServiceService> = {
       ...countedIds,
       present('RETRYCOUNT', 'retryCount'),
       flag('force', 'FORCE'),
+      present('DELAY', 'delay'),
+      option('REASON', 'reason'),
+      option('OWNER', 'owner'),
     ],
     answer: reply => ({ released: read.count(reply) }),
   },
@@ -158,6 +182,7 @@ export const groupMappings: Mappings<GroupServiceService> = {
       present('RETRYCOUNT', 'retryCount'),
       flag('force', 'FORCE'),
       flag('justId', 'JUSTID'),
+      flag('owned', 'OWNED'),
       option('LASTID', 'lastId'),
     ],
     answer: reply => ({ entries: read.entriesOrIds(reply) }),

@@ -148,6 +148,11 @@ export function timestampOf(ms: bigint): Timestamp {
   return durationOf(ms)
 }
 
+/** Milliseconds of Unix time as a Timestamp; undefined if they are below zero, which means that there is none. */
+export function timestampIfAny(reply: Reply | undefined): Timestamp | undefined {
+  return durationIfAny(reply)
+}
+
 /** Microseconds as a Duration. */
 export function durationOfMicros(micros: bigint): Duration {
   const seconds = micros / MICROS_PER_SECOND
@@ -220,8 +225,12 @@ function bareEntry(id: Reply): StreamEntry {
 
 /** What XREAD and XREADGROUP answer: keys with their entries, or nothing. */
 export function streams(reply: Reply): StreamEntries[] {
-  const rows = reply.kind === 'array' ? reply.items.map(items) : pairs(reply)
-  return rows.map(([key, list]) => ({ key: bytes(key), entries: entries(list) }))
+  return streamRows(reply).map(([key, list]) => ({ key: bytes(key), entries: entries(list) }))
+}
+
+/** The same as rows of a key and its entries, which are not taken apart. */
+export function streamRows(reply: Reply): (readonly Reply[])[] {
+  return reply.kind === 'array' ? reply.items.map(items) : pairs(reply)
 }
 
 const EMPTY = Buffer.alloc(0)

@@ -1,8 +1,13 @@
 // StreamService as commands.
 
+import type { Retention } from '../../../gen/slotcast/v1/delivery.ts'
+import { ReferencePolicy } from '../../../gen/slotcast/v1/stream.ts'
 import type * as message from '../../../gen/slotcast/v1/stream_service.ts'
 import type { Reply } from '../../../machine/reply.ts'
 import type { Mappings } from '../unary.ts'
+import { append } from './append.ts'
+import { browse } from './browse.ts'
+import { entryLife } from './entry-life.ts'
 import { groupOf } from './group.ts'
 import * as read from './reading.ts'
 import {
@@ -23,39 +28,34 @@ import {
   trim,
   value,
   waits,
+  within,
   word,
-  writeCommand,
 } from './writing.ts'
 
-/** `IDMP producer-id idempotent-id` or `IDMPAUTO producer-id` */
-const IDEMPOTENCE: readonly Part<message.Idempotence>[] = [
-  ({ producerId }) => (producerId.length === 0 ? 'idempotence.producer_id is required' : null),
-  word(({ idempotentId }) => (idempotentId.length === 0 ? 'IDMPAUTO' : 'IDMP')),
-  value('producerId'),
-  option('', 'idempotentId'),
+/** `-1` takes a limit away. */
+const RETENTION: readonly Part<Retention>[] = [
+  'MAXLEN',
+  value('maxLength', -1),
+  'MAXAGE',
+  value('maxAge', -1),
+  'MAXBYTES',
+  value('maxBytes', -1),
+  // XCFGSET would keep the policy that the stream has.
+  word(({ references }) =>
+    references === ReferencePolicy.REFERENCE_POLICY_UNSPECIFIED ? 'KEEPREF' : '',
+  ),
+  references,
 ]
 
+const POLICIES: Readonly<Record<string, ReferencePolicy>> = {
+  KEEPREF: ReferencePolicy.REFERENCE_POLICY_KEEP,
+  DELREF: ReferencePolicy.REFERENCE_POLICY_DELETE,
+  ACKED: ReferencePolicy.REFERENCE_POLICY_ACKED,
+}
+
 export const streamMappings: Mappings<message.StreamServiceService> = {
-  append: {
-    command: [
-      'XADD',
-      key,
-      some('fields'),
-      flag('noCreate', 'NOMKSTREAM'),
-      trim('trim'),
-      ({ idempotence }, args) =>
-        idempotence === undefined ? null : writeCommand(IDEMPOTENCE, idempotence, args),
-      nonzero('id', '*'),
-      ({ fields }, args) => {
-        for (const { name, value } of fields) {
-          args.bytes(name)
-          args.bytes(value)
-        }
-        return null
-      },
-    ],
-    answer: reply => ({ id: read.text(reply) }),
-  },
+  append,
+  browse,
   range: {
     command: ['XRANGE', key, nonzero('start', '-'), nonzero('end', '+'), option('COUNT', 'count')],
     answer: reply => ({ entries: read.entries(reply) }),
@@ -105,9 +105,31 @@ export const streamMappings: Mappings<message.StreamServiceService> = {
       key,
       seconds('IDMP-DURATION', 'idempotenceDuration'),
       present('IDMP-MAXSIZE', 'idempotenceMaxSize'),
+      within('retention', RETENTION),
+      present('DEADLETTER', 'deadLetterKey'),
     ],
     answer: read.nothing,
   },
+  describe: {
+    command: ['XINFO', 'SETTINGS', key],
+    answer(reply) {
+      const found = read.named(reply)
+      return {
+        retention: {
+          maxLength: limitOf(found.get('maxlen')),
+          maxAge: read.durationIfAny(found.get('maxage')),
+          maxBytes: limitOf(found.get('maxbytes')),
+          references:
+            POLICIES[read.text(found.get('references'))] ??
+            ReferencePolicy.REFERENCE_POLICY_UNSPECIFIED,
+        },
+        deadLetterKey: read.bytes(found.get('deadletter')),
+        ends: read.count(found.get('ends')),
+        trimmedUnread: read.count(found.get('trimmed-unread')),
+      }
+    },
+  },
+  entry: { command: [required('id'), 'XINFO', 'ENTRY', key, value('id')], answer: entryLife },
   info: {
     command: [
       'XINFO',
@@ -142,6 +164,12 @@ export const streamMappings: Mappings<message.StreamServiceService> = {
       }
     },
   },
+}
+
+/** A limit; undefined if it is below zero, which means that there is none. */
+function limitOf(reply: Reply | undefined): bigint | undefined {
+  const limit = read.integer(reply)
+  return limit < 0n ? undefined : limit
 }
 
 function groupDetail(reply: Reply): message.GroupDetail {

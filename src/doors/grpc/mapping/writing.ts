@@ -133,6 +133,17 @@ export function present<F extends string>(word: string, field: F): Writer<May<F,
   }
 }
 
+/** The parts for a message in `field`, if it is present. */
+export function within<F extends string, M>(
+  field: F,
+  parts: readonly Part<M>[],
+): Writer<May<F, M>> {
+  return (request, args) => {
+    const message = request[field]
+    return message === undefined ? null : writeCommand<M>(parts, message, args)
+  }
+}
+
 /** The word for the chosen field of a oneof, and its value. Of a boolean only the word is written, if it is true. */
 export function oneof<F extends string, C extends string>(
   field: F,
@@ -284,10 +295,7 @@ const TRIM: readonly Part<TrimPolicy>[] = [
 
 /** `MAXLEN | MINID ~ | = threshold [LIMIT n] [KEEPREF | DELREF | ACKED]` */
 export function trim<F extends string>(field: F): Writer<May<F, TrimPolicy>> {
-  return (request, args) => {
-    const policy = request[field]
-    return policy === undefined ? null : writeCommand(TRIM, policy, args)
-  }
+  return within(field, TRIM)
 }
 
 /** Whether a call may wait. */

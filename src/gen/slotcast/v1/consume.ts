@@ -24,7 +24,7 @@ export const NackMode = {
   NACK_MODE_FAIL: 2,
   /**
    * NACK_MODE_FATAL - The entry cannot be processed. The delivery count is set to its maximum, 2^63 - 1, so that consumers that check the
-   * count can discard the entry.
+   * count can discard the entry. A managed group moves the entry to its dead letters instead.
    */
   NACK_MODE_FATAL: 3,
   UNRECOGNIZED: -1,
@@ -113,7 +113,8 @@ export interface ConsumeOpen {
   consumer: Buffer;
   /**
    * Claim entries that have been pending for at least this long for any consumer of the group, even while no new
-   * entries arrive. If unset, entries are never claimed.
+   * entries arrive. If unset, entries are never claimed. A managed group does not need it: it delivers failed entries
+   * again by itself.
    */
   claimMinIdle:
     | Duration
@@ -142,10 +143,16 @@ export interface ConsumeStream {
    * The token of the last ConsumedEntries received for this stream, in this call or an earlier one. The node first
    * sends the consumer's pending entries after that position, which may not have arrived. If empty, it first sends all
    * pending entries of the consumer.
+   *
+   * A managed group does not deliver in the order of IDs. With any token, it sends all pending entries of the consumer
+   * again; that renews their leases, and does not count as a delivery. Without a token, a group with a lease sends none
+   * of them: they fail when their leases end.
    */
   resumeToken: Buffer;
   /** Do not send the consumer's pending entries again. */
   onlyNew: boolean;
+  /** The stream is not read while a stream of this call with a higher priority has a backlog. */
+  priority: number;
 }
 
 /**
@@ -172,7 +179,11 @@ export interface ConsumeAck {
   ids: string[];
 }
 
-/** Releases entries, so that the next consumer to claim entries receives them first (XNACK). */
+/**
+ * Releases entries (XNACK). In a plain group, the next consumer to claim entries receives them first. A managed group
+ * delivers them again after its backoff, or moves them to its dead letters; it ignores entries that this consumer no
+ * longer has.
+ */
 export interface ConsumeNack {
   /** Same as in ConsumeAck. */
   tag: bigint;
@@ -182,6 +193,12 @@ export interface ConsumeNack {
   ids: string[];
   /** The reason for the release, which determines the delivery count. */
   mode: NackMode;
+  /** How long the entries wait before they are delivered again, instead of the group's backoff. Managed groups only. */
+  delay:
+    | Duration
+    | undefined;
+  /** Why the entries failed; the first 256 bytes are kept for the dead letter. Managed groups only. */
+  reason: string;
 }
 
 /** Transfers pending entries to this consumer and resets their idle time (XCLAIM). */
@@ -196,7 +213,14 @@ export interface ConsumeClaim {
    * Only claim entries that have been idle for at least this long. If unset, all entries are claimed. A consumer can
    * use this to keep its own entries while it is still processing them.
    */
-  minIdle: Duration | undefined;
+  minIdle:
+    | Duration
+    | undefined;
+  /**
+   * Renew leases: in a managed group, only claim entries that this consumer has now. ConsumeSettled.lost_ids lists the
+   * others. A plain group has no leases, and claims all entries.
+   */
+  renew: boolean;
 }
 
 /** A frame from the node. An empty frame is a heartbeat. */
@@ -205,7 +229,10 @@ export interface ConsumeResponse {
   opened:
     | ConsumeOpened
     | undefined;
-  /** Entries, oldest first within a stream. There is no order between streams. */
+  /**
+   * Entries, oldest first within a stream, except for redeliveries and `order_by`. There is
+   * no order between streams.
+   */
   entries: ConsumedEntries[];
   /** The results of acks, nacks and claims. */
   settled: ConsumeSettled[];
@@ -230,7 +257,7 @@ export interface ConsumeOpened {
 export interface ConsumedEntries {
   /** The stream's key. */
   key: Buffer;
-  /** The entries. */
+  /** The entries. A managed group sends its first token without entries. */
   entries: ConsumedEntry[];
   /** The position from which to resume the stream. It replaces the previous token. */
   resumeToken: Buffer;
@@ -244,12 +271,19 @@ export interface ConsumedEntry {
     | undefined;
   /** Whether the entry may have been delivered before, to this consumer or another one. */
   redelivered: boolean;
-  /** The number of earlier deliveries. Only set with `claim_min_idle`. */
+  /** The number of earlier deliveries. Set in a managed group, and with `claim_min_idle`. */
   deliveriesBefore?:
     | bigint
     | undefined;
   /** The time since the previous delivery. Only set with `claim_min_idle`. */
-  idleBefore: Duration | undefined;
+  idleBefore:
+    | Duration
+    | undefined;
+  /**
+   * How long the consumer may keep the entry without renewing it (ConsumeClaim.renew); zero means no limit. The lease
+   * began when the node read the entry. Set if and only if the group is managed and `no_ack` is not set.
+   */
+  lease: Duration | undefined;
 }
 
 /** The result of one ConsumeAck, ConsumeNack or ConsumeClaim. */
@@ -271,6 +305,10 @@ export interface ConsumeSettled {
     /** The operation failed. `INDOUBT` means that it may or may not have been executed; an ack can be repeated. */
     { $case: "error"; value: Error }
     | undefined;
+  /** After a claim with `renew`: the IDs that were not renewed, because this consumer no longer has the entries. */
+  lostIds: string[];
+  /** After a claim with `renew` in a managed group: the group's lease, which may have changed since the delivery. */
+  lease: Duration | undefined;
 }
 
 /**
@@ -644,7 +682,7 @@ export const ConsumeOpen: MessageFns<ConsumeOpen> = {
 };
 
 function createBaseConsumeStream(): ConsumeStream {
-  return { key: Buffer.alloc(0), resumeToken: Buffer.alloc(0), onlyNew: false };
+  return { key: Buffer.alloc(0), resumeToken: Buffer.alloc(0), onlyNew: false, priority: 0 };
 }
 
 export const ConsumeStream: MessageFns<ConsumeStream> = {
@@ -657,6 +695,9 @@ export const ConsumeStream: MessageFns<ConsumeStream> = {
     }
     if (message.onlyNew !== false) {
       writer.uint32(24).bool(message.onlyNew);
+    }
+    if (message.priority !== 0) {
+      writer.uint32(32).int32(message.priority);
     }
     return writer;
   },
@@ -698,6 +739,14 @@ export const ConsumeStream: MessageFns<ConsumeStream> = {
             message.onlyNew = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.priority = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -723,6 +772,7 @@ export const ConsumeStream: MessageFns<ConsumeStream> = {
         : isSet(object.only_new)
         ? globalThis.Boolean(object.only_new)
         : false,
+      priority: isSet(object.priority) ? globalThis.Number(object.priority) : 0,
     };
   },
 
@@ -737,6 +787,9 @@ export const ConsumeStream: MessageFns<ConsumeStream> = {
     if (message.onlyNew !== false) {
       obj.onlyNew = message.onlyNew;
     }
+    if (message.priority !== 0) {
+      obj.priority = Math.round(message.priority);
+    }
     return obj;
   },
 
@@ -748,6 +801,7 @@ export const ConsumeStream: MessageFns<ConsumeStream> = {
     message.key = object.key ?? Buffer.alloc(0);
     message.resumeToken = object.resumeToken ?? Buffer.alloc(0);
     message.onlyNew = object.onlyNew ?? false;
+    message.priority = object.priority ?? 0;
     return message;
   },
 };
@@ -948,7 +1002,7 @@ export const ConsumeAck: MessageFns<ConsumeAck> = {
 };
 
 function createBaseConsumeNack(): ConsumeNack {
-  return { tag: 0n, key: Buffer.alloc(0), ids: [], mode: 0 };
+  return { tag: 0n, key: Buffer.alloc(0), ids: [], mode: 0, delay: undefined, reason: "" };
 }
 
 export const ConsumeNack: MessageFns<ConsumeNack> = {
@@ -967,6 +1021,12 @@ export const ConsumeNack: MessageFns<ConsumeNack> = {
     }
     if (message.mode !== 0) {
       writer.uint32(32).int32(message.mode);
+    }
+    if (message.delay !== undefined) {
+      Duration.encode(message.delay, writer.uint32(42).fork()).join();
+    }
+    if (message.reason !== "") {
+      writer.uint32(50).string(message.reason);
     }
     return writer;
   },
@@ -1016,6 +1076,22 @@ export const ConsumeNack: MessageFns<ConsumeNack> = {
             message.mode = reader.int32() as any;
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.delay = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1034,6 +1110,8 @@ export const ConsumeNack: MessageFns<ConsumeNack> = {
       key: isSet(object.key) ? Buffer.from(bytesFromBase64(object.key)) : Buffer.alloc(0),
       ids: globalThis.Array.isArray(object?.ids) ? object.ids.map((e: any) => globalThis.String(e)) : [],
       mode: isSet(object.mode) ? nackModeFromJSON(object.mode) : 0,
+      delay: isSet(object.delay) ? Duration.fromJSON(object.delay) : undefined,
+      reason: isSet(object.reason) ? globalThis.String(object.reason) : "",
     };
   },
 
@@ -1051,6 +1129,12 @@ export const ConsumeNack: MessageFns<ConsumeNack> = {
     if (message.mode !== 0) {
       obj.mode = nackModeToJSON(message.mode);
     }
+    if (message.delay !== undefined) {
+      obj.delay = Duration.toJSON(message.delay);
+    }
+    if (message.reason !== "") {
+      obj.reason = message.reason;
+    }
     return obj;
   },
 
@@ -1063,12 +1147,16 @@ export const ConsumeNack: MessageFns<ConsumeNack> = {
     message.key = object.key ?? Buffer.alloc(0);
     message.ids = object.ids?.map((e) => e) || [];
     message.mode = object.mode ?? 0;
+    message.delay = (object.delay !== undefined && object.delay !== null)
+      ? Duration.fromPartial(object.delay)
+      : undefined;
+    message.reason = object.reason ?? "";
     return message;
   },
 };
 
 function createBaseConsumeClaim(): ConsumeClaim {
-  return { tag: 0n, key: Buffer.alloc(0), ids: [], minIdle: undefined };
+  return { tag: 0n, key: Buffer.alloc(0), ids: [], minIdle: undefined, renew: false };
 }
 
 export const ConsumeClaim: MessageFns<ConsumeClaim> = {
@@ -1087,6 +1175,9 @@ export const ConsumeClaim: MessageFns<ConsumeClaim> = {
     }
     if (message.minIdle !== undefined) {
       Duration.encode(message.minIdle, writer.uint32(34).fork()).join();
+    }
+    if (message.renew !== false) {
+      writer.uint32(40).bool(message.renew);
     }
     return writer;
   },
@@ -1136,6 +1227,14 @@ export const ConsumeClaim: MessageFns<ConsumeClaim> = {
             message.minIdle = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.renew = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1158,6 +1257,7 @@ export const ConsumeClaim: MessageFns<ConsumeClaim> = {
         : isSet(object.min_idle)
         ? Duration.fromJSON(object.min_idle)
         : undefined,
+      renew: isSet(object.renew) ? globalThis.Boolean(object.renew) : false,
     };
   },
 
@@ -1175,6 +1275,9 @@ export const ConsumeClaim: MessageFns<ConsumeClaim> = {
     if (message.minIdle !== undefined) {
       obj.minIdle = Duration.toJSON(message.minIdle);
     }
+    if (message.renew !== false) {
+      obj.renew = message.renew;
+    }
     return obj;
   },
 
@@ -1189,6 +1292,7 @@ export const ConsumeClaim: MessageFns<ConsumeClaim> = {
     message.minIdle = (object.minIdle !== undefined && object.minIdle !== null)
       ? Duration.fromPartial(object.minIdle)
       : undefined;
+    message.renew = object.renew ?? false;
     return message;
   },
 };
@@ -1537,7 +1641,7 @@ export const ConsumedEntries: MessageFns<ConsumedEntries> = {
 };
 
 function createBaseConsumedEntry(): ConsumedEntry {
-  return { entry: undefined, redelivered: false, deliveriesBefore: undefined, idleBefore: undefined };
+  return { entry: undefined, redelivered: false, deliveriesBefore: undefined, idleBefore: undefined, lease: undefined };
 }
 
 export const ConsumedEntry: MessageFns<ConsumedEntry> = {
@@ -1556,6 +1660,9 @@ export const ConsumedEntry: MessageFns<ConsumedEntry> = {
     }
     if (message.idleBefore !== undefined) {
       Duration.encode(message.idleBefore, writer.uint32(34).fork()).join();
+    }
+    if (message.lease !== undefined) {
+      Duration.encode(message.lease, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -1605,6 +1712,14 @@ export const ConsumedEntry: MessageFns<ConsumedEntry> = {
             message.idleBefore = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.lease = Duration.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1631,6 +1746,7 @@ export const ConsumedEntry: MessageFns<ConsumedEntry> = {
         : isSet(object.idle_before)
         ? Duration.fromJSON(object.idle_before)
         : undefined,
+      lease: isSet(object.lease) ? Duration.fromJSON(object.lease) : undefined,
     };
   },
 
@@ -1647,6 +1763,9 @@ export const ConsumedEntry: MessageFns<ConsumedEntry> = {
     }
     if (message.idleBefore !== undefined) {
       obj.idleBefore = Duration.toJSON(message.idleBefore);
+    }
+    if (message.lease !== undefined) {
+      obj.lease = Duration.toJSON(message.lease);
     }
     return obj;
   },
@@ -1666,12 +1785,15 @@ export const ConsumedEntry: MessageFns<ConsumedEntry> = {
     message.idleBefore = (object.idleBefore !== undefined && object.idleBefore !== null)
       ? Duration.fromPartial(object.idleBefore)
       : undefined;
+    message.lease = (object.lease !== undefined && object.lease !== null)
+      ? Duration.fromPartial(object.lease)
+      : undefined;
     return message;
   },
 };
 
 function createBaseConsumeSettled(): ConsumeSettled {
-  return { tag: 0n, outcome: undefined };
+  return { tag: 0n, outcome: undefined, lostIds: [], lease: undefined };
 }
 
 export const ConsumeSettled: MessageFns<ConsumeSettled> = {
@@ -1695,6 +1817,12 @@ export const ConsumeSettled: MessageFns<ConsumeSettled> = {
       case "error":
         Error.encode(message.outcome.value, writer.uint32(34).fork()).join();
         break;
+    }
+    for (const v of message.lostIds) {
+      writer.uint32(42).string(v!);
+    }
+    if (message.lease !== undefined) {
+      Duration.encode(message.lease, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -1744,6 +1872,22 @@ export const ConsumeSettled: MessageFns<ConsumeSettled> = {
             message.outcome = { $case: "error", value: Error.decode(reader, reader.uint32()) };
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.lostIds.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.lease = Duration.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1766,6 +1910,12 @@ export const ConsumeSettled: MessageFns<ConsumeSettled> = {
         : isSet(object.error)
         ? { $case: "error", value: Error.fromJSON(object.error) }
         : undefined,
+      lostIds: globalThis.Array.isArray(object?.lostIds)
+        ? object.lostIds.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.lost_ids)
+        ? object.lost_ids.map((e: any) => globalThis.String(e))
+        : [],
+      lease: isSet(object.lease) ? Duration.fromJSON(object.lease) : undefined,
     };
   },
 
@@ -1780,6 +1930,12 @@ export const ConsumeSettled: MessageFns<ConsumeSettled> = {
       obj.redirect = Redirect.toJSON(message.outcome.value);
     } else if (message.outcome?.$case === "error") {
       obj.error = Error.toJSON(message.outcome.value);
+    }
+    if (message.lostIds?.length) {
+      obj.lostIds = message.lostIds;
+    }
+    if (message.lease !== undefined) {
+      obj.lease = Duration.toJSON(message.lease);
     }
     return obj;
   },
@@ -1810,6 +1966,10 @@ export const ConsumeSettled: MessageFns<ConsumeSettled> = {
         break;
       }
     }
+    message.lostIds = object.lostIds?.map((e) => e) || [];
+    message.lease = (object.lease !== undefined && object.lease !== null)
+      ? Duration.fromPartial(object.lease)
+      : undefined;
     return message;
   },
 };

@@ -23,6 +23,7 @@ import {
 import { Duration } from "../../google/protobuf/duration.ts";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { ConsumeRequest, ConsumeResponse, NackMode, nackModeFromJSON, nackModeToJSON } from "./consume.ts";
+import { GroupSettings } from "./delivery.ts";
 import { Producer } from "./producer.ts";
 import {
   DeleteOutcome,
@@ -97,6 +98,80 @@ export interface GroupServiceDestroyRequest {
 export interface GroupServiceDestroyResponse {
   /** Whether the group existed. */
   destroyed: boolean;
+}
+
+/** Request message for GroupService.Configure. */
+export interface GroupServiceConfigureRequest {
+  /** The stream's key. */
+  key: Buffer;
+  /** The group's name; the group must exist. */
+  group: Buffer;
+  /** The settings to change; at least one, unless `reset` is set. */
+  settings:
+    | GroupSettings
+    | undefined;
+  /** First set all settings to their initial values. Without `settings`, this makes the group plain again. */
+  reset: boolean;
+  /** Makes retries idempotent. */
+  producer: Producer | undefined;
+}
+
+/** Response message for GroupService.Configure. */
+export interface GroupServiceConfigureResponse {
+}
+
+/** Request message for GroupService.Describe. */
+export interface GroupServiceDescribeRequest {
+  /** The stream's key. */
+  key: Buffer;
+  /** The group's name; the group must exist. */
+  group: Buffer;
+}
+
+/** Response message for GroupService.Describe. */
+export interface GroupServiceDescribeResponse {
+  /** The settings in effect. `dead_letter_key`, `order_by`, `filter` and `rate` are unset if there is none. */
+  settings:
+    | GroupSettings
+    | undefined;
+  /** Whether the group has settings. */
+  managed: boolean;
+  /** Whether the group is paused. */
+  paused: boolean;
+  /** The number of entries that the next read delivers before any new entries. */
+  ready: bigint;
+  /** The number of failed entries that wait for their retry. */
+  waiting: bigint;
+  /** The number of entries that consumers have. */
+  leased: bigint;
+  /** The number of entries that wait for an earlier entry with the same value of `order_by`. */
+  held: bigint;
+  /** The number of entries in the dead-letter stream. */
+  dead: bigint;
+  /** The age of the oldest entry that the group has not finished, by its ID; unset if there is none. */
+  oldestAge:
+    | Duration
+    | undefined;
+  /** The time until a lease, a wait or a pause ends; unset if none will. */
+  nextChange: Duration | undefined;
+}
+
+/** Request message for GroupService.Redrive. */
+export interface GroupServiceRedriveRequest {
+  /** The stream's key. */
+  key: Buffer;
+  /** The group's name; the group must exist. */
+  group: Buffer;
+  /** The maximum number of dead letters to move, at most 1,000; 0 means 100. */
+  count: number;
+  /** Makes retries idempotent. */
+  producer: Producer | undefined;
+}
+
+/** Response message for GroupService.Redrive. */
+export interface GroupServiceRedriveResponse {
+  /** The number of dead letters that were moved. They have new IDs, and their delivery count starts again. */
+  redriven: bigint;
 }
 
 /** Request message for GroupService.CreateConsumer. */
@@ -239,7 +314,17 @@ export interface GroupServiceNackRequest {
   /** Also release entries that are in the stream but not pending. */
   force: boolean;
   /** Makes retries idempotent. */
-  producer: Producer | undefined;
+  producer:
+    | Producer
+    | undefined;
+  /** How long the entries wait before they are delivered again, instead of the group's backoff. Managed groups only. */
+  delay:
+    | Duration
+    | undefined;
+  /** Why the entries failed; the first 256 bytes are kept for the dead letter. Managed groups only. */
+  reason: string;
+  /** Only release entries that this consumer has now; empty means any consumer. Managed groups only. */
+  owner: Buffer;
 }
 
 /** Response message for GroupService.Nack. */
@@ -350,7 +435,11 @@ export interface GroupServiceClaimRequest {
   /** Raises the group's last delivered ID to this ID. If empty, the value does not change. */
   lastId: string;
   /** Makes retries idempotent. */
-  producer: Producer | undefined;
+  producer:
+    | Producer
+    | undefined;
+  /** Only claim entries that the consumer has now, which renews their leases. Managed groups only, with `just_id`. */
+  owned: boolean;
 }
 
 /** Response message for GroupService.Claim. */
@@ -1020,6 +1109,722 @@ export const GroupServiceDestroyResponse: MessageFns<GroupServiceDestroyResponse
   fromPartial<I extends Exact<DeepPartial<GroupServiceDestroyResponse>, I>>(object: I): GroupServiceDestroyResponse {
     const message = createBaseGroupServiceDestroyResponse();
     message.destroyed = object.destroyed ?? false;
+    return message;
+  },
+};
+
+function createBaseGroupServiceConfigureRequest(): GroupServiceConfigureRequest {
+  return { key: Buffer.alloc(0), group: Buffer.alloc(0), settings: undefined, reset: false, producer: undefined };
+}
+
+export const GroupServiceConfigureRequest: MessageFns<GroupServiceConfigureRequest> = {
+  encode(message: GroupServiceConfigureRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key.length !== 0) {
+      writer.uint32(10).bytes(message.key);
+    }
+    if (message.group.length !== 0) {
+      writer.uint32(18).bytes(message.group);
+    }
+    if (message.settings !== undefined) {
+      GroupSettings.encode(message.settings, writer.uint32(26).fork()).join();
+    }
+    if (message.reset !== false) {
+      writer.uint32(32).bool(message.reset);
+    }
+    if (message.producer !== undefined) {
+      Producer.encode(message.producer, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GroupServiceConfigureRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGroupServiceConfigureRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.group = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.settings = GroupSettings.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.reset = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.producer = Producer.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): GroupServiceConfigureRequest {
+    return {
+      key: isSet(object.key) ? Buffer.from(bytesFromBase64(object.key)) : Buffer.alloc(0),
+      group: isSet(object.group) ? Buffer.from(bytesFromBase64(object.group)) : Buffer.alloc(0),
+      settings: isSet(object.settings) ? GroupSettings.fromJSON(object.settings) : undefined,
+      reset: isSet(object.reset) ? globalThis.Boolean(object.reset) : false,
+      producer: isSet(object.producer) ? Producer.fromJSON(object.producer) : undefined,
+    };
+  },
+
+  toJSON(message: GroupServiceConfigureRequest): unknown {
+    const obj: any = {};
+    if (message.key.length !== 0) {
+      obj.key = base64FromBytes(message.key);
+    }
+    if (message.group.length !== 0) {
+      obj.group = base64FromBytes(message.group);
+    }
+    if (message.settings !== undefined) {
+      obj.settings = GroupSettings.toJSON(message.settings);
+    }
+    if (message.reset !== false) {
+      obj.reset = message.reset;
+    }
+    if (message.producer !== undefined) {
+      obj.producer = Producer.toJSON(message.producer);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GroupServiceConfigureRequest>, I>>(base?: I): GroupServiceConfigureRequest {
+    return GroupServiceConfigureRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GroupServiceConfigureRequest>, I>>(object: I): GroupServiceConfigureRequest {
+    const message = createBaseGroupServiceConfigureRequest();
+    message.key = object.key ?? Buffer.alloc(0);
+    message.group = object.group ?? Buffer.alloc(0);
+    message.settings = (object.settings !== undefined && object.settings !== null)
+      ? GroupSettings.fromPartial(object.settings)
+      : undefined;
+    message.reset = object.reset ?? false;
+    message.producer = (object.producer !== undefined && object.producer !== null)
+      ? Producer.fromPartial(object.producer)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseGroupServiceConfigureResponse(): GroupServiceConfigureResponse {
+  return {};
+}
+
+export const GroupServiceConfigureResponse: MessageFns<GroupServiceConfigureResponse> = {
+  encode(_: GroupServiceConfigureResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GroupServiceConfigureResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGroupServiceConfigureResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): GroupServiceConfigureResponse {
+    return {};
+  },
+
+  toJSON(_: GroupServiceConfigureResponse): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GroupServiceConfigureResponse>, I>>(base?: I): GroupServiceConfigureResponse {
+    return GroupServiceConfigureResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GroupServiceConfigureResponse>, I>>(_: I): GroupServiceConfigureResponse {
+    const message = createBaseGroupServiceConfigureResponse();
+    return message;
+  },
+};
+
+function createBaseGroupServiceDescribeRequest(): GroupServiceDescribeRequest {
+  return { key: Buffer.alloc(0), group: Buffer.alloc(0) };
+}
+
+export const GroupServiceDescribeRequest: MessageFns<GroupServiceDescribeRequest> = {
+  encode(message: GroupServiceDescribeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key.length !== 0) {
+      writer.uint32(10).bytes(message.key);
+    }
+    if (message.group.length !== 0) {
+      writer.uint32(18).bytes(message.group);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GroupServiceDescribeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGroupServiceDescribeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.group = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): GroupServiceDescribeRequest {
+    return {
+      key: isSet(object.key) ? Buffer.from(bytesFromBase64(object.key)) : Buffer.alloc(0),
+      group: isSet(object.group) ? Buffer.from(bytesFromBase64(object.group)) : Buffer.alloc(0),
+    };
+  },
+
+  toJSON(message: GroupServiceDescribeRequest): unknown {
+    const obj: any = {};
+    if (message.key.length !== 0) {
+      obj.key = base64FromBytes(message.key);
+    }
+    if (message.group.length !== 0) {
+      obj.group = base64FromBytes(message.group);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GroupServiceDescribeRequest>, I>>(base?: I): GroupServiceDescribeRequest {
+    return GroupServiceDescribeRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GroupServiceDescribeRequest>, I>>(object: I): GroupServiceDescribeRequest {
+    const message = createBaseGroupServiceDescribeRequest();
+    message.key = object.key ?? Buffer.alloc(0);
+    message.group = object.group ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseGroupServiceDescribeResponse(): GroupServiceDescribeResponse {
+  return {
+    settings: undefined,
+    managed: false,
+    paused: false,
+    ready: 0n,
+    waiting: 0n,
+    leased: 0n,
+    held: 0n,
+    dead: 0n,
+    oldestAge: undefined,
+    nextChange: undefined,
+  };
+}
+
+export const GroupServiceDescribeResponse: MessageFns<GroupServiceDescribeResponse> = {
+  encode(message: GroupServiceDescribeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.settings !== undefined) {
+      GroupSettings.encode(message.settings, writer.uint32(10).fork()).join();
+    }
+    if (message.managed !== false) {
+      writer.uint32(16).bool(message.managed);
+    }
+    if (message.paused !== false) {
+      writer.uint32(24).bool(message.paused);
+    }
+    if (message.ready !== 0n) {
+      if (BigInt.asUintN(64, message.ready) !== message.ready) {
+        throw new globalThis.Error("value provided for field message.ready of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.ready);
+    }
+    if (message.waiting !== 0n) {
+      if (BigInt.asUintN(64, message.waiting) !== message.waiting) {
+        throw new globalThis.Error("value provided for field message.waiting of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.waiting);
+    }
+    if (message.leased !== 0n) {
+      if (BigInt.asUintN(64, message.leased) !== message.leased) {
+        throw new globalThis.Error("value provided for field message.leased of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.leased);
+    }
+    if (message.held !== 0n) {
+      if (BigInt.asUintN(64, message.held) !== message.held) {
+        throw new globalThis.Error("value provided for field message.held of type uint64 too large");
+      }
+      writer.uint32(56).uint64(message.held);
+    }
+    if (message.dead !== 0n) {
+      if (BigInt.asUintN(64, message.dead) !== message.dead) {
+        throw new globalThis.Error("value provided for field message.dead of type uint64 too large");
+      }
+      writer.uint32(64).uint64(message.dead);
+    }
+    if (message.oldestAge !== undefined) {
+      Duration.encode(message.oldestAge, writer.uint32(74).fork()).join();
+    }
+    if (message.nextChange !== undefined) {
+      Duration.encode(message.nextChange, writer.uint32(82).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GroupServiceDescribeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGroupServiceDescribeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.settings = GroupSettings.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.managed = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.paused = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.ready = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.waiting = reader.uint64() as bigint;
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.leased = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.held = reader.uint64() as bigint;
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.dead = reader.uint64() as bigint;
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.oldestAge = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.nextChange = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): GroupServiceDescribeResponse {
+    return {
+      settings: isSet(object.settings) ? GroupSettings.fromJSON(object.settings) : undefined,
+      managed: isSet(object.managed) ? globalThis.Boolean(object.managed) : false,
+      paused: isSet(object.paused) ? globalThis.Boolean(object.paused) : false,
+      ready: isSet(object.ready) ? BigInt(object.ready) : 0n,
+      waiting: isSet(object.waiting) ? BigInt(object.waiting) : 0n,
+      leased: isSet(object.leased) ? BigInt(object.leased) : 0n,
+      held: isSet(object.held) ? BigInt(object.held) : 0n,
+      dead: isSet(object.dead) ? BigInt(object.dead) : 0n,
+      oldestAge: isSet(object.oldestAge)
+        ? Duration.fromJSON(object.oldestAge)
+        : isSet(object.oldest_age)
+        ? Duration.fromJSON(object.oldest_age)
+        : undefined,
+      nextChange: isSet(object.nextChange)
+        ? Duration.fromJSON(object.nextChange)
+        : isSet(object.next_change)
+        ? Duration.fromJSON(object.next_change)
+        : undefined,
+    };
+  },
+
+  toJSON(message: GroupServiceDescribeResponse): unknown {
+    const obj: any = {};
+    if (message.settings !== undefined) {
+      obj.settings = GroupSettings.toJSON(message.settings);
+    }
+    if (message.managed !== false) {
+      obj.managed = message.managed;
+    }
+    if (message.paused !== false) {
+      obj.paused = message.paused;
+    }
+    if (message.ready !== 0n) {
+      obj.ready = message.ready.toString();
+    }
+    if (message.waiting !== 0n) {
+      obj.waiting = message.waiting.toString();
+    }
+    if (message.leased !== 0n) {
+      obj.leased = message.leased.toString();
+    }
+    if (message.held !== 0n) {
+      obj.held = message.held.toString();
+    }
+    if (message.dead !== 0n) {
+      obj.dead = message.dead.toString();
+    }
+    if (message.oldestAge !== undefined) {
+      obj.oldestAge = Duration.toJSON(message.oldestAge);
+    }
+    if (message.nextChange !== undefined) {
+      obj.nextChange = Duration.toJSON(message.nextChange);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GroupServiceDescribeResponse>, I>>(base?: I): GroupServiceDescribeResponse {
+    return GroupServiceDescribeResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GroupServiceDescribeResponse>, I>>(object: I): GroupServiceDescribeResponse {
+    const message = createBaseGroupServiceDescribeResponse();
+    message.settings = (object.settings !== undefined && object.settings !== null)
+      ? GroupSettings.fromPartial(object.settings)
+      : undefined;
+    message.managed = object.managed ?? false;
+    message.paused = object.paused ?? false;
+    message.ready = (object.ready !== undefined && object.ready !== null) ? BigInt(object.ready) : 0n;
+    message.waiting = (object.waiting !== undefined && object.waiting !== null) ? BigInt(object.waiting) : 0n;
+    message.leased = (object.leased !== undefined && object.leased !== null) ? BigInt(object.leased) : 0n;
+    message.held = (object.held !== undefined && object.held !== null) ? BigInt(object.held) : 0n;
+    message.dead = (object.dead !== undefined && object.dead !== null) ? BigInt(object.dead) : 0n;
+    message.oldestAge = (object.oldestAge !== undefined && object.oldestAge !== null)
+      ? Duration.fromPartial(object.oldestAge)
+      : undefined;
+    message.nextChange = (object.nextChange !== undefined && object.nextChange !== null)
+      ? Duration.fromPartial(object.nextChange)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseGroupServiceRedriveRequest(): GroupServiceRedriveRequest {
+  return { key: Buffer.alloc(0), group: Buffer.alloc(0), count: 0, producer: undefined };
+}
+
+export const GroupServiceRedriveRequest: MessageFns<GroupServiceRedriveRequest> = {
+  encode(message: GroupServiceRedriveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key.length !== 0) {
+      writer.uint32(10).bytes(message.key);
+    }
+    if (message.group.length !== 0) {
+      writer.uint32(18).bytes(message.group);
+    }
+    if (message.count !== 0) {
+      writer.uint32(24).uint32(message.count);
+    }
+    if (message.producer !== undefined) {
+      Producer.encode(message.producer, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GroupServiceRedriveRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGroupServiceRedriveRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.group = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.producer = Producer.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): GroupServiceRedriveRequest {
+    return {
+      key: isSet(object.key) ? Buffer.from(bytesFromBase64(object.key)) : Buffer.alloc(0),
+      group: isSet(object.group) ? Buffer.from(bytesFromBase64(object.group)) : Buffer.alloc(0),
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+      producer: isSet(object.producer) ? Producer.fromJSON(object.producer) : undefined,
+    };
+  },
+
+  toJSON(message: GroupServiceRedriveRequest): unknown {
+    const obj: any = {};
+    if (message.key.length !== 0) {
+      obj.key = base64FromBytes(message.key);
+    }
+    if (message.group.length !== 0) {
+      obj.group = base64FromBytes(message.group);
+    }
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    if (message.producer !== undefined) {
+      obj.producer = Producer.toJSON(message.producer);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GroupServiceRedriveRequest>, I>>(base?: I): GroupServiceRedriveRequest {
+    return GroupServiceRedriveRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GroupServiceRedriveRequest>, I>>(object: I): GroupServiceRedriveRequest {
+    const message = createBaseGroupServiceRedriveRequest();
+    message.key = object.key ?? Buffer.alloc(0);
+    message.group = object.group ?? Buffer.alloc(0);
+    message.count = object.count ?? 0;
+    message.producer = (object.producer !== undefined && object.producer !== null)
+      ? Producer.fromPartial(object.producer)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseGroupServiceRedriveResponse(): GroupServiceRedriveResponse {
+  return { redriven: 0n };
+}
+
+export const GroupServiceRedriveResponse: MessageFns<GroupServiceRedriveResponse> = {
+  encode(message: GroupServiceRedriveResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.redriven !== 0n) {
+      if (BigInt.asUintN(64, message.redriven) !== message.redriven) {
+        throw new globalThis.Error("value provided for field message.redriven of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.redriven);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GroupServiceRedriveResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGroupServiceRedriveResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.redriven = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): GroupServiceRedriveResponse {
+    return { redriven: isSet(object.redriven) ? BigInt(object.redriven) : 0n };
+  },
+
+  toJSON(message: GroupServiceRedriveResponse): unknown {
+    const obj: any = {};
+    if (message.redriven !== 0n) {
+      obj.redriven = message.redriven.toString();
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<GroupServiceRedriveResponse>, I>>(base?: I): GroupServiceRedriveResponse {
+    return GroupServiceRedriveResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GroupServiceRedriveResponse>, I>>(object: I): GroupServiceRedriveResponse {
+    const message = createBaseGroupServiceRedriveResponse();
+    message.redriven = (object.redriven !== undefined && object.redriven !== null) ? BigInt(object.redriven) : 0n;
     return message;
   },
 };
@@ -2173,6 +2978,9 @@ function createBaseGroupServiceNackRequest(): GroupServiceNackRequest {
     retryCount: undefined,
     force: false,
     producer: undefined,
+    delay: undefined,
+    reason: "",
+    owner: Buffer.alloc(0),
   };
 }
 
@@ -2201,6 +3009,15 @@ export const GroupServiceNackRequest: MessageFns<GroupServiceNackRequest> = {
     }
     if (message.producer !== undefined) {
       Producer.encode(message.producer, writer.uint32(58).fork()).join();
+    }
+    if (message.delay !== undefined) {
+      Duration.encode(message.delay, writer.uint32(66).fork()).join();
+    }
+    if (message.reason !== "") {
+      writer.uint32(74).string(message.reason);
+    }
+    if (message.owner.length !== 0) {
+      writer.uint32(82).bytes(message.owner);
     }
     return writer;
   },
@@ -2274,6 +3091,30 @@ export const GroupServiceNackRequest: MessageFns<GroupServiceNackRequest> = {
             message.producer = Producer.decode(reader, reader.uint32());
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.delay = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.owner = Buffer.from(reader.bytes());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2299,6 +3140,9 @@ export const GroupServiceNackRequest: MessageFns<GroupServiceNackRequest> = {
         : undefined,
       force: isSet(object.force) ? globalThis.Boolean(object.force) : false,
       producer: isSet(object.producer) ? Producer.fromJSON(object.producer) : undefined,
+      delay: isSet(object.delay) ? Duration.fromJSON(object.delay) : undefined,
+      reason: isSet(object.reason) ? globalThis.String(object.reason) : "",
+      owner: isSet(object.owner) ? Buffer.from(bytesFromBase64(object.owner)) : Buffer.alloc(0),
     };
   },
 
@@ -2325,6 +3169,15 @@ export const GroupServiceNackRequest: MessageFns<GroupServiceNackRequest> = {
     if (message.producer !== undefined) {
       obj.producer = Producer.toJSON(message.producer);
     }
+    if (message.delay !== undefined) {
+      obj.delay = Duration.toJSON(message.delay);
+    }
+    if (message.reason !== "") {
+      obj.reason = message.reason;
+    }
+    if (message.owner.length !== 0) {
+      obj.owner = base64FromBytes(message.owner);
+    }
     return obj;
   },
 
@@ -2344,6 +3197,11 @@ export const GroupServiceNackRequest: MessageFns<GroupServiceNackRequest> = {
     message.producer = (object.producer !== undefined && object.producer !== null)
       ? Producer.fromPartial(object.producer)
       : undefined;
+    message.delay = (object.delay !== undefined && object.delay !== null)
+      ? Duration.fromPartial(object.delay)
+      : undefined;
+    message.reason = object.reason ?? "";
+    message.owner = object.owner ?? Buffer.alloc(0);
     return message;
   },
 };
@@ -3121,6 +3979,7 @@ function createBaseGroupServiceClaimRequest(): GroupServiceClaimRequest {
     justId: false,
     lastId: "",
     producer: undefined,
+    owned: false,
   };
 }
 
@@ -3166,6 +4025,9 @@ export const GroupServiceClaimRequest: MessageFns<GroupServiceClaimRequest> = {
     }
     if (message.producer !== undefined) {
       Producer.encode(message.producer, writer.uint32(98).fork()).join();
+    }
+    if (message.owned !== false) {
+      writer.uint32(104).bool(message.owned);
     }
     return writer;
   },
@@ -3279,6 +4141,14 @@ export const GroupServiceClaimRequest: MessageFns<GroupServiceClaimRequest> = {
             message.producer = Producer.decode(reader, reader.uint32());
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.owned = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3326,6 +4196,7 @@ export const GroupServiceClaimRequest: MessageFns<GroupServiceClaimRequest> = {
         ? globalThis.String(object.last_id)
         : "",
       producer: isSet(object.producer) ? Producer.fromJSON(object.producer) : undefined,
+      owned: isSet(object.owned) ? globalThis.Boolean(object.owned) : false,
     };
   },
 
@@ -3366,6 +4237,9 @@ export const GroupServiceClaimRequest: MessageFns<GroupServiceClaimRequest> = {
     if (message.producer !== undefined) {
       obj.producer = Producer.toJSON(message.producer);
     }
+    if (message.owned !== false) {
+      obj.owned = message.owned;
+    }
     return obj;
   },
 
@@ -3404,6 +4278,7 @@ export const GroupServiceClaimRequest: MessageFns<GroupServiceClaimRequest> = {
     message.producer = (object.producer !== undefined && object.producer !== null)
       ? Producer.fromPartial(object.producer)
       : undefined;
+    message.owned = object.owned ?? false;
     return message;
   },
 };
@@ -4249,6 +5124,42 @@ export const GroupServiceService = {
       Buffer.from(GroupServiceDestroyResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GroupServiceDestroyResponse => GroupServiceDestroyResponse.decode(value),
   },
+  /** Sets how a group delivers its entries (XGROUP CFGSET). */
+  configure: {
+    path: "/slotcast.v1.GroupService/Configure" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GroupServiceConfigureRequest): Buffer =>
+      Buffer.from(GroupServiceConfigureRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GroupServiceConfigureRequest => GroupServiceConfigureRequest.decode(value),
+    responseSerialize: (value: GroupServiceConfigureResponse): Buffer =>
+      Buffer.from(GroupServiceConfigureResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GroupServiceConfigureResponse => GroupServiceConfigureResponse.decode(value),
+  },
+  /** Returns the settings and the state of a group (XINFO SETTINGS). */
+  describe: {
+    path: "/slotcast.v1.GroupService/Describe" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GroupServiceDescribeRequest): Buffer =>
+      Buffer.from(GroupServiceDescribeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GroupServiceDescribeRequest => GroupServiceDescribeRequest.decode(value),
+    responseSerialize: (value: GroupServiceDescribeResponse): Buffer =>
+      Buffer.from(GroupServiceDescribeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GroupServiceDescribeResponse => GroupServiceDescribeResponse.decode(value),
+  },
+  /** Appends the oldest dead letters of a group to its stream again, for this group only (XGROUP REDRIVE). */
+  redrive: {
+    path: "/slotcast.v1.GroupService/Redrive" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GroupServiceRedriveRequest): Buffer =>
+      Buffer.from(GroupServiceRedriveRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GroupServiceRedriveRequest => GroupServiceRedriveRequest.decode(value),
+    responseSerialize: (value: GroupServiceRedriveResponse): Buffer =>
+      Buffer.from(GroupServiceRedriveResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GroupServiceRedriveResponse => GroupServiceRedriveResponse.decode(value),
+  },
   /** Creates a consumer (XGROUP CREATECONSUMER). Reading also creates it if needed. */
   createConsumer: {
     path: "/slotcast.v1.GroupService/CreateConsumer" as const,
@@ -4313,7 +5224,10 @@ export const GroupServiceService = {
       Buffer.from(GroupServiceAckDeleteResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GroupServiceAckDeleteResponse => GroupServiceAckDeleteResponse.decode(value),
   },
-  /** Releases pending entries, so that the next consumer to claim entries receives them (XNACK). */
+  /**
+   * Releases pending entries (XNACK). In a plain group, the next consumer to claim entries receives them. A managed
+   * group delivers them again after its backoff, or moves them to its dead letters.
+   */
   nack: {
     path: "/slotcast.v1.GroupService/Nack" as const,
     requestStream: false as const,
@@ -4422,6 +5336,12 @@ export interface GroupServiceServer extends UntypedServiceImplementation {
   setId: handleUnaryCall<GroupServiceSetIdRequest, GroupServiceSetIdResponse>;
   /** Deletes a group with its consumers and pending entries (XGROUP DESTROY). */
   destroy: handleUnaryCall<GroupServiceDestroyRequest, GroupServiceDestroyResponse>;
+  /** Sets how a group delivers its entries (XGROUP CFGSET). */
+  configure: handleUnaryCall<GroupServiceConfigureRequest, GroupServiceConfigureResponse>;
+  /** Returns the settings and the state of a group (XINFO SETTINGS). */
+  describe: handleUnaryCall<GroupServiceDescribeRequest, GroupServiceDescribeResponse>;
+  /** Appends the oldest dead letters of a group to its stream again, for this group only (XGROUP REDRIVE). */
+  redrive: handleUnaryCall<GroupServiceRedriveRequest, GroupServiceRedriveResponse>;
   /** Creates a consumer (XGROUP CREATECONSUMER). Reading also creates it if needed. */
   createConsumer: handleUnaryCall<GroupServiceCreateConsumerRequest, GroupServiceCreateConsumerResponse>;
   /** Deletes a consumer and its pending entries from the group (XGROUP DELCONSUMER). */
@@ -4432,7 +5352,10 @@ export interface GroupServiceServer extends UntypedServiceImplementation {
   ack: handleUnaryCall<GroupServiceAckRequest, GroupServiceAckResponse>;
   /** Acknowledges entries and deletes them from the stream (XACKDEL). */
   ackDelete: handleUnaryCall<GroupServiceAckDeleteRequest, GroupServiceAckDeleteResponse>;
-  /** Releases pending entries, so that the next consumer to claim entries receives them (XNACK). */
+  /**
+   * Releases pending entries (XNACK). In a plain group, the next consumer to claim entries receives them. A managed
+   * group delivers them again after its backoff, or moves them to its dead letters.
+   */
   nack: handleUnaryCall<GroupServiceNackRequest, GroupServiceNackResponse>;
   /** Summarizes the pending entries of a group (XPENDING). */
   pending: handleUnaryCall<GroupServicePendingRequest, GroupServicePendingResponse>;
@@ -4506,6 +5429,54 @@ export interface GroupServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GroupServiceDestroyResponse) => void,
   ): ClientUnaryCall;
+  /** Sets how a group delivers its entries (XGROUP CFGSET). */
+  configure(
+    request: GroupServiceConfigureRequest,
+    callback: (error: ServiceError | null, response: GroupServiceConfigureResponse) => void,
+  ): ClientUnaryCall;
+  configure(
+    request: GroupServiceConfigureRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GroupServiceConfigureResponse) => void,
+  ): ClientUnaryCall;
+  configure(
+    request: GroupServiceConfigureRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GroupServiceConfigureResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the settings and the state of a group (XINFO SETTINGS). */
+  describe(
+    request: GroupServiceDescribeRequest,
+    callback: (error: ServiceError | null, response: GroupServiceDescribeResponse) => void,
+  ): ClientUnaryCall;
+  describe(
+    request: GroupServiceDescribeRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GroupServiceDescribeResponse) => void,
+  ): ClientUnaryCall;
+  describe(
+    request: GroupServiceDescribeRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GroupServiceDescribeResponse) => void,
+  ): ClientUnaryCall;
+  /** Appends the oldest dead letters of a group to its stream again, for this group only (XGROUP REDRIVE). */
+  redrive(
+    request: GroupServiceRedriveRequest,
+    callback: (error: ServiceError | null, response: GroupServiceRedriveResponse) => void,
+  ): ClientUnaryCall;
+  redrive(
+    request: GroupServiceRedriveRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GroupServiceRedriveResponse) => void,
+  ): ClientUnaryCall;
+  redrive(
+    request: GroupServiceRedriveRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GroupServiceRedriveResponse) => void,
+  ): ClientUnaryCall;
   /** Creates a consumer (XGROUP CREATECONSUMER). Reading also creates it if needed. */
   createConsumer(
     request: GroupServiceCreateConsumerRequest,
@@ -4586,7 +5557,10 @@ export interface GroupServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GroupServiceAckDeleteResponse) => void,
   ): ClientUnaryCall;
-  /** Releases pending entries, so that the next consumer to claim entries receives them (XNACK). */
+  /**
+   * Releases pending entries (XNACK). In a plain group, the next consumer to claim entries receives them. A managed
+   * group delivers them again after its backoff, or moves them to its dead letters.
+   */
   nack(
     request: GroupServiceNackRequest,
     callback: (error: ServiceError | null, response: GroupServiceNackResponse) => void,

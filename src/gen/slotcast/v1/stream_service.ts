@@ -19,6 +19,8 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Duration } from "../../google/protobuf/duration.ts";
+import { Timestamp } from "../../google/protobuf/timestamp.ts";
+import { EntryInGroup, FieldFilter, PendingReference, Recurrence, Retention } from "./delivery.ts";
 import { Producer } from "./producer.ts";
 import {
   DeleteOutcome,
@@ -64,7 +66,33 @@ export interface StreamServiceAppendRequest {
    * Append the entry only once, even if it is sent again by another client. Only allowed if the stream generates the
    * whole ID.
    */
-  idempotence: Idempotence | undefined;
+  idempotence:
+    | Idempotence
+    | undefined;
+  /** Delete the entry this long after it arrives in the stream, or move it if the stream has a `dead_letter_key`. */
+  ttl:
+    | Duration
+    | undefined;
+  /**
+   * When the entry arrives in the stream; at once if unset. Until then it waits in the stream `waiting_key` of the
+   * response. Only allowed if the stream generates the whole ID, and without `trim`.
+   */
+  schedule:
+    | //
+    /** After this time. */
+    { $case: "delay"; value: Duration }
+    | //
+    /** At this time. */
+    { $case: "at"; value: Timestamp }
+    | //
+    /** Again and again. */
+    { $case: "every"; value: Recurrence }
+    | undefined;
+  /**
+   * Append only if all of these entries are pending, and acknowledge them in the same step. At most 100, all in the
+   * slot of `key`.
+   */
+  acks: PendingReference[];
 }
 
 /**
@@ -82,8 +110,18 @@ export interface Idempotence {
 
 /** Response message for StreamService.Append. */
 export interface StreamServiceAppendResponse {
-  /** The entry's ID; empty if `no_create` was set and the stream does not exist. */
+  /** The entry's ID; empty if nothing was appended, because of `no_create` or `acks`. */
   id: string;
+  /**
+   * The stream in which the entry waits under `id`; only set with `schedule`. Deleting it there cancels it. The entry
+   * gets a new ID when it arrives.
+   */
+  waitingKey: Buffer;
+  /**
+   * Nothing was done, because an entry of `acks` is not pending. With `no_create`, the reason may also be that the
+   * stream does not exist.
+   */
+  notPending: boolean;
 }
 
 /** Request message for StreamService.Range. */
@@ -252,12 +290,90 @@ export interface StreamServiceConfigureRequest {
   idempotenceMaxSize?:
     | number
     | undefined;
-  /** Makes retries idempotent. The stream forgets all remembered appends if a value changes. */
-  producer: Producer | undefined;
+  /** Makes retries idempotent. The stream forgets all remembered appends if one of the two values above changes. */
+  producer:
+    | Producer
+    | undefined;
+  /** Replaces the stream's retention as a whole; an empty message removes all limits. If unset, it does not change. */
+  retention:
+    | Retention
+    | undefined;
+  /**
+   * The stream, in the same slot, to which entries move when their `ttl` ends; empty means that they are deleted. If
+   * unset, the value does not change.
+   */
+  deadLetterKey?: Buffer | undefined;
 }
 
 /** Response message for StreamService.Configure. */
 export interface StreamServiceConfigureResponse {
+}
+
+/** Request message for StreamService.Describe. */
+export interface StreamServiceDescribeRequest {
+  /** The stream's key; it must exist. */
+  key: Buffer;
+}
+
+/** Response message for StreamService.Describe. */
+export interface StreamServiceDescribeResponse {
+  /** The stream's retention. */
+  retention:
+    | Retention
+    | undefined;
+  /** The stream to which entries move when their `ttl` ends; empty if they are deleted. */
+  deadLetterKey: Buffer;
+  /** The number of entries that will be deleted or moved at a set time. */
+  ends: bigint;
+  /** The number of entries that the retention removed although a group still needed them. */
+  trimmedUnread: bigint;
+}
+
+/** Request message for StreamService.Entry. */
+export interface StreamServiceEntryRequest {
+  /** The stream's key; it must exist. */
+  key: Buffer;
+  /** The entry's ID; required. */
+  id: string;
+}
+
+/** Response message for StreamService.Entry. */
+export interface StreamServiceEntryResponse {
+  /** The entry's ID. */
+  id: string;
+  /** Whether the entry is in the stream. */
+  present: boolean;
+  /** When the entry will be deleted or moved; unset if it has no such time. */
+  endsAt:
+    | Timestamp
+    | undefined;
+  /** The entry's state in each group. */
+  groups: EntryInGroup[];
+}
+
+/** Request message for StreamService.Browse. */
+export interface StreamServiceBrowseRequest {
+  /** The stream's key. */
+  key: Buffer;
+  /** Only entries that match all of these filters; at most 8. */
+  filters: FieldFilter[];
+  /** Only entries after this ID; empty means from the first entry. */
+  after: string;
+  /** The maximum number of entries to return, at most 10,000; 0 means 100. */
+  pageSize: number;
+  /** `next_page_token` of the previous page. It replaces `after`. */
+  pageToken: string;
+}
+
+/** Response message for StreamService.Browse. */
+export interface StreamServiceBrowseResponse {
+  /**
+   * The entries that match, oldest first. A call examines at most 10,000 entries or about 1 MiB, so a page may be empty
+   * although more pages follow.
+   */
+  entries: StreamEntry[];
+  /** The token for the next page; empty if there was no entry left to examine. */
+  nextPageToken: string;
 }
 
 /** Request message for StreamService.Info. */
@@ -367,6 +483,9 @@ function createBaseStreamServiceAppendRequest(): StreamServiceAppendRequest {
     trim: undefined,
     producer: undefined,
     idempotence: undefined,
+    ttl: undefined,
+    schedule: undefined,
+    acks: [],
   };
 }
 
@@ -392,6 +511,23 @@ export const StreamServiceAppendRequest: MessageFns<StreamServiceAppendRequest> 
     }
     if (message.idempotence !== undefined) {
       Idempotence.encode(message.idempotence, writer.uint32(58).fork()).join();
+    }
+    if (message.ttl !== undefined) {
+      Duration.encode(message.ttl, writer.uint32(66).fork()).join();
+    }
+    switch (message.schedule?.$case) {
+      case "delay":
+        Duration.encode(message.schedule.value, writer.uint32(74).fork()).join();
+        break;
+      case "at":
+        Timestamp.encode(message.schedule.value, writer.uint32(82).fork()).join();
+        break;
+      case "every":
+        Recurrence.encode(message.schedule.value, writer.uint32(90).fork()).join();
+        break;
+    }
+    for (const v of message.acks) {
+      PendingReference.encode(v!, writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -465,6 +601,46 @@ export const StreamServiceAppendRequest: MessageFns<StreamServiceAppendRequest> 
             message.idempotence = Idempotence.decode(reader, reader.uint32());
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.ttl = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.schedule = { $case: "delay", value: Duration.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.schedule = { $case: "at", value: Timestamp.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.schedule = { $case: "every", value: Recurrence.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.acks.push(PendingReference.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -490,6 +666,15 @@ export const StreamServiceAppendRequest: MessageFns<StreamServiceAppendRequest> 
       trim: isSet(object.trim) ? TrimPolicy.fromJSON(object.trim) : undefined,
       producer: isSet(object.producer) ? Producer.fromJSON(object.producer) : undefined,
       idempotence: isSet(object.idempotence) ? Idempotence.fromJSON(object.idempotence) : undefined,
+      ttl: isSet(object.ttl) ? Duration.fromJSON(object.ttl) : undefined,
+      schedule: isSet(object.delay)
+        ? { $case: "delay", value: Duration.fromJSON(object.delay) }
+        : isSet(object.at)
+        ? { $case: "at", value: fromJsonTimestamp(object.at) }
+        : isSet(object.every)
+        ? { $case: "every", value: Recurrence.fromJSON(object.every) }
+        : undefined,
+      acks: globalThis.Array.isArray(object?.acks) ? object.acks.map((e: any) => PendingReference.fromJSON(e)) : [],
     };
   },
 
@@ -516,6 +701,19 @@ export const StreamServiceAppendRequest: MessageFns<StreamServiceAppendRequest> 
     if (message.idempotence !== undefined) {
       obj.idempotence = Idempotence.toJSON(message.idempotence);
     }
+    if (message.ttl !== undefined) {
+      obj.ttl = Duration.toJSON(message.ttl);
+    }
+    if (message.schedule?.$case === "delay") {
+      obj.delay = Duration.toJSON(message.schedule.value);
+    } else if (message.schedule?.$case === "at") {
+      obj.at = fromTimestamp(message.schedule.value).toISOString();
+    } else if (message.schedule?.$case === "every") {
+      obj.every = Recurrence.toJSON(message.schedule.value);
+    }
+    if (message.acks?.length) {
+      obj.acks = message.acks.map((e) => PendingReference.toJSON(e));
+    }
     return obj;
   },
 
@@ -537,6 +735,28 @@ export const StreamServiceAppendRequest: MessageFns<StreamServiceAppendRequest> 
     message.idempotence = (object.idempotence !== undefined && object.idempotence !== null)
       ? Idempotence.fromPartial(object.idempotence)
       : undefined;
+    message.ttl = (object.ttl !== undefined && object.ttl !== null) ? Duration.fromPartial(object.ttl) : undefined;
+    switch (object.schedule?.$case) {
+      case "delay": {
+        if (object.schedule?.value !== undefined && object.schedule?.value !== null) {
+          message.schedule = { $case: "delay", value: Duration.fromPartial(object.schedule.value) };
+        }
+        break;
+      }
+      case "at": {
+        if (object.schedule?.value !== undefined && object.schedule?.value !== null) {
+          message.schedule = { $case: "at", value: Timestamp.fromPartial(object.schedule.value) };
+        }
+        break;
+      }
+      case "every": {
+        if (object.schedule?.value !== undefined && object.schedule?.value !== null) {
+          message.schedule = { $case: "every", value: Recurrence.fromPartial(object.schedule.value) };
+        }
+        break;
+      }
+    }
+    message.acks = object.acks?.map((e) => PendingReference.fromPartial(e)) || [];
     return message;
   },
 };
@@ -635,13 +855,19 @@ export const Idempotence: MessageFns<Idempotence> = {
 };
 
 function createBaseStreamServiceAppendResponse(): StreamServiceAppendResponse {
-  return { id: "" };
+  return { id: "", waitingKey: Buffer.alloc(0), notPending: false };
 }
 
 export const StreamServiceAppendResponse: MessageFns<StreamServiceAppendResponse> = {
   encode(message: StreamServiceAppendResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.id !== "") {
       writer.uint32(10).string(message.id);
+    }
+    if (message.waitingKey.length !== 0) {
+      writer.uint32(18).bytes(message.waitingKey);
+    }
+    if (message.notPending !== false) {
+      writer.uint32(24).bool(message.notPending);
     }
     return writer;
   },
@@ -667,6 +893,22 @@ export const StreamServiceAppendResponse: MessageFns<StreamServiceAppendResponse
             message.id = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.waitingKey = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.notPending = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -680,13 +922,31 @@ export const StreamServiceAppendResponse: MessageFns<StreamServiceAppendResponse
   },
 
   fromJSON(object: any): StreamServiceAppendResponse {
-    return { id: isSet(object.id) ? globalThis.String(object.id) : "" };
+    return {
+      id: isSet(object.id) ? globalThis.String(object.id) : "",
+      waitingKey: isSet(object.waitingKey)
+        ? Buffer.from(bytesFromBase64(object.waitingKey))
+        : isSet(object.waiting_key)
+        ? Buffer.from(bytesFromBase64(object.waiting_key))
+        : Buffer.alloc(0),
+      notPending: isSet(object.notPending)
+        ? globalThis.Boolean(object.notPending)
+        : isSet(object.not_pending)
+        ? globalThis.Boolean(object.not_pending)
+        : false,
+    };
   },
 
   toJSON(message: StreamServiceAppendResponse): unknown {
     const obj: any = {};
     if (message.id !== "") {
       obj.id = message.id;
+    }
+    if (message.waitingKey.length !== 0) {
+      obj.waitingKey = base64FromBytes(message.waitingKey);
+    }
+    if (message.notPending !== false) {
+      obj.notPending = message.notPending;
     }
     return obj;
   },
@@ -697,6 +957,8 @@ export const StreamServiceAppendResponse: MessageFns<StreamServiceAppendResponse
   fromPartial<I extends Exact<DeepPartial<StreamServiceAppendResponse>, I>>(object: I): StreamServiceAppendResponse {
     const message = createBaseStreamServiceAppendResponse();
     message.id = object.id ?? "";
+    message.waitingKey = object.waitingKey ?? Buffer.alloc(0);
+    message.notPending = object.notPending ?? false;
     return message;
   },
 };
@@ -2208,7 +2470,14 @@ export const StreamServiceSetIdResponse: MessageFns<StreamServiceSetIdResponse> 
 };
 
 function createBaseStreamServiceConfigureRequest(): StreamServiceConfigureRequest {
-  return { key: Buffer.alloc(0), idempotenceDuration: undefined, idempotenceMaxSize: undefined, producer: undefined };
+  return {
+    key: Buffer.alloc(0),
+    idempotenceDuration: undefined,
+    idempotenceMaxSize: undefined,
+    producer: undefined,
+    retention: undefined,
+    deadLetterKey: undefined,
+  };
 }
 
 export const StreamServiceConfigureRequest: MessageFns<StreamServiceConfigureRequest> = {
@@ -2224,6 +2493,12 @@ export const StreamServiceConfigureRequest: MessageFns<StreamServiceConfigureReq
     }
     if (message.producer !== undefined) {
       Producer.encode(message.producer, writer.uint32(34).fork()).join();
+    }
+    if (message.retention !== undefined) {
+      Retention.encode(message.retention, writer.uint32(42).fork()).join();
+    }
+    if (message.deadLetterKey !== undefined) {
+      writer.uint32(50).bytes(message.deadLetterKey);
     }
     return writer;
   },
@@ -2273,6 +2548,22 @@ export const StreamServiceConfigureRequest: MessageFns<StreamServiceConfigureReq
             message.producer = Producer.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.retention = Retention.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.deadLetterKey = Buffer.from(reader.bytes());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2299,6 +2590,12 @@ export const StreamServiceConfigureRequest: MessageFns<StreamServiceConfigureReq
         ? globalThis.Number(object.idempotence_max_size)
         : undefined,
       producer: isSet(object.producer) ? Producer.fromJSON(object.producer) : undefined,
+      retention: isSet(object.retention) ? Retention.fromJSON(object.retention) : undefined,
+      deadLetterKey: isSet(object.deadLetterKey)
+        ? Buffer.from(bytesFromBase64(object.deadLetterKey))
+        : isSet(object.dead_letter_key)
+        ? Buffer.from(bytesFromBase64(object.dead_letter_key))
+        : undefined,
     };
   },
 
@@ -2315,6 +2612,12 @@ export const StreamServiceConfigureRequest: MessageFns<StreamServiceConfigureReq
     }
     if (message.producer !== undefined) {
       obj.producer = Producer.toJSON(message.producer);
+    }
+    if (message.retention !== undefined) {
+      obj.retention = Retention.toJSON(message.retention);
+    }
+    if (message.deadLetterKey !== undefined) {
+      obj.deadLetterKey = base64FromBytes(message.deadLetterKey);
     }
     return obj;
   },
@@ -2334,6 +2637,10 @@ export const StreamServiceConfigureRequest: MessageFns<StreamServiceConfigureReq
     message.producer = (object.producer !== undefined && object.producer !== null)
       ? Producer.fromPartial(object.producer)
       : undefined;
+    message.retention = (object.retention !== undefined && object.retention !== null)
+      ? Retention.fromPartial(object.retention)
+      : undefined;
+    message.deadLetterKey = object.deadLetterKey ?? undefined;
     return message;
   },
 };
@@ -2386,6 +2693,648 @@ export const StreamServiceConfigureResponse: MessageFns<StreamServiceConfigureRe
   },
   fromPartial<I extends Exact<DeepPartial<StreamServiceConfigureResponse>, I>>(_: I): StreamServiceConfigureResponse {
     const message = createBaseStreamServiceConfigureResponse();
+    return message;
+  },
+};
+
+function createBaseStreamServiceDescribeRequest(): StreamServiceDescribeRequest {
+  return { key: Buffer.alloc(0) };
+}
+
+export const StreamServiceDescribeRequest: MessageFns<StreamServiceDescribeRequest> = {
+  encode(message: StreamServiceDescribeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key.length !== 0) {
+      writer.uint32(10).bytes(message.key);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StreamServiceDescribeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStreamServiceDescribeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StreamServiceDescribeRequest {
+    return { key: isSet(object.key) ? Buffer.from(bytesFromBase64(object.key)) : Buffer.alloc(0) };
+  },
+
+  toJSON(message: StreamServiceDescribeRequest): unknown {
+    const obj: any = {};
+    if (message.key.length !== 0) {
+      obj.key = base64FromBytes(message.key);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<StreamServiceDescribeRequest>, I>>(base?: I): StreamServiceDescribeRequest {
+    return StreamServiceDescribeRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StreamServiceDescribeRequest>, I>>(object: I): StreamServiceDescribeRequest {
+    const message = createBaseStreamServiceDescribeRequest();
+    message.key = object.key ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseStreamServiceDescribeResponse(): StreamServiceDescribeResponse {
+  return { retention: undefined, deadLetterKey: Buffer.alloc(0), ends: 0n, trimmedUnread: 0n };
+}
+
+export const StreamServiceDescribeResponse: MessageFns<StreamServiceDescribeResponse> = {
+  encode(message: StreamServiceDescribeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.retention !== undefined) {
+      Retention.encode(message.retention, writer.uint32(10).fork()).join();
+    }
+    if (message.deadLetterKey.length !== 0) {
+      writer.uint32(18).bytes(message.deadLetterKey);
+    }
+    if (message.ends !== 0n) {
+      if (BigInt.asUintN(64, message.ends) !== message.ends) {
+        throw new globalThis.Error("value provided for field message.ends of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.ends);
+    }
+    if (message.trimmedUnread !== 0n) {
+      if (BigInt.asUintN(64, message.trimmedUnread) !== message.trimmedUnread) {
+        throw new globalThis.Error("value provided for field message.trimmedUnread of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.trimmedUnread);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StreamServiceDescribeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStreamServiceDescribeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.retention = Retention.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.deadLetterKey = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.ends = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.trimmedUnread = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StreamServiceDescribeResponse {
+    return {
+      retention: isSet(object.retention) ? Retention.fromJSON(object.retention) : undefined,
+      deadLetterKey: isSet(object.deadLetterKey)
+        ? Buffer.from(bytesFromBase64(object.deadLetterKey))
+        : isSet(object.dead_letter_key)
+        ? Buffer.from(bytesFromBase64(object.dead_letter_key))
+        : Buffer.alloc(0),
+      ends: isSet(object.ends) ? BigInt(object.ends) : 0n,
+      trimmedUnread: isSet(object.trimmedUnread)
+        ? BigInt(object.trimmedUnread)
+        : isSet(object.trimmed_unread)
+        ? BigInt(object.trimmed_unread)
+        : 0n,
+    };
+  },
+
+  toJSON(message: StreamServiceDescribeResponse): unknown {
+    const obj: any = {};
+    if (message.retention !== undefined) {
+      obj.retention = Retention.toJSON(message.retention);
+    }
+    if (message.deadLetterKey.length !== 0) {
+      obj.deadLetterKey = base64FromBytes(message.deadLetterKey);
+    }
+    if (message.ends !== 0n) {
+      obj.ends = message.ends.toString();
+    }
+    if (message.trimmedUnread !== 0n) {
+      obj.trimmedUnread = message.trimmedUnread.toString();
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<StreamServiceDescribeResponse>, I>>(base?: I): StreamServiceDescribeResponse {
+    return StreamServiceDescribeResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StreamServiceDescribeResponse>, I>>(
+    object: I,
+  ): StreamServiceDescribeResponse {
+    const message = createBaseStreamServiceDescribeResponse();
+    message.retention = (object.retention !== undefined && object.retention !== null)
+      ? Retention.fromPartial(object.retention)
+      : undefined;
+    message.deadLetterKey = object.deadLetterKey ?? Buffer.alloc(0);
+    message.ends = (object.ends !== undefined && object.ends !== null) ? BigInt(object.ends) : 0n;
+    message.trimmedUnread = (object.trimmedUnread !== undefined && object.trimmedUnread !== null)
+      ? BigInt(object.trimmedUnread)
+      : 0n;
+    return message;
+  },
+};
+
+function createBaseStreamServiceEntryRequest(): StreamServiceEntryRequest {
+  return { key: Buffer.alloc(0), id: "" };
+}
+
+export const StreamServiceEntryRequest: MessageFns<StreamServiceEntryRequest> = {
+  encode(message: StreamServiceEntryRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key.length !== 0) {
+      writer.uint32(10).bytes(message.key);
+    }
+    if (message.id !== "") {
+      writer.uint32(18).string(message.id);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StreamServiceEntryRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStreamServiceEntryRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StreamServiceEntryRequest {
+    return {
+      key: isSet(object.key) ? Buffer.from(bytesFromBase64(object.key)) : Buffer.alloc(0),
+      id: isSet(object.id) ? globalThis.String(object.id) : "",
+    };
+  },
+
+  toJSON(message: StreamServiceEntryRequest): unknown {
+    const obj: any = {};
+    if (message.key.length !== 0) {
+      obj.key = base64FromBytes(message.key);
+    }
+    if (message.id !== "") {
+      obj.id = message.id;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<StreamServiceEntryRequest>, I>>(base?: I): StreamServiceEntryRequest {
+    return StreamServiceEntryRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StreamServiceEntryRequest>, I>>(object: I): StreamServiceEntryRequest {
+    const message = createBaseStreamServiceEntryRequest();
+    message.key = object.key ?? Buffer.alloc(0);
+    message.id = object.id ?? "";
+    return message;
+  },
+};
+
+function createBaseStreamServiceEntryResponse(): StreamServiceEntryResponse {
+  return { id: "", present: false, endsAt: undefined, groups: [] };
+}
+
+export const StreamServiceEntryResponse: MessageFns<StreamServiceEntryResponse> = {
+  encode(message: StreamServiceEntryResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.present !== false) {
+      writer.uint32(16).bool(message.present);
+    }
+    if (message.endsAt !== undefined) {
+      Timestamp.encode(message.endsAt, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.groups) {
+      EntryInGroup.encode(v!, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StreamServiceEntryResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStreamServiceEntryResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.present = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.endsAt = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.groups.push(EntryInGroup.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StreamServiceEntryResponse {
+    return {
+      id: isSet(object.id) ? globalThis.String(object.id) : "",
+      present: isSet(object.present) ? globalThis.Boolean(object.present) : false,
+      endsAt: isSet(object.endsAt)
+        ? fromJsonTimestamp(object.endsAt)
+        : isSet(object.ends_at)
+        ? fromJsonTimestamp(object.ends_at)
+        : undefined,
+      groups: globalThis.Array.isArray(object?.groups) ? object.groups.map((e: any) => EntryInGroup.fromJSON(e)) : [],
+    };
+  },
+
+  toJSON(message: StreamServiceEntryResponse): unknown {
+    const obj: any = {};
+    if (message.id !== "") {
+      obj.id = message.id;
+    }
+    if (message.present !== false) {
+      obj.present = message.present;
+    }
+    if (message.endsAt !== undefined) {
+      obj.endsAt = fromTimestamp(message.endsAt).toISOString();
+    }
+    if (message.groups?.length) {
+      obj.groups = message.groups.map((e) => EntryInGroup.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<StreamServiceEntryResponse>, I>>(base?: I): StreamServiceEntryResponse {
+    return StreamServiceEntryResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StreamServiceEntryResponse>, I>>(object: I): StreamServiceEntryResponse {
+    const message = createBaseStreamServiceEntryResponse();
+    message.id = object.id ?? "";
+    message.present = object.present ?? false;
+    message.endsAt = (object.endsAt !== undefined && object.endsAt !== null)
+      ? Timestamp.fromPartial(object.endsAt)
+      : undefined;
+    message.groups = object.groups?.map((e) => EntryInGroup.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseStreamServiceBrowseRequest(): StreamServiceBrowseRequest {
+  return { key: Buffer.alloc(0), filters: [], after: "", pageSize: 0, pageToken: "" };
+}
+
+export const StreamServiceBrowseRequest: MessageFns<StreamServiceBrowseRequest> = {
+  encode(message: StreamServiceBrowseRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key.length !== 0) {
+      writer.uint32(10).bytes(message.key);
+    }
+    for (const v of message.filters) {
+      FieldFilter.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.after !== "") {
+      writer.uint32(26).string(message.after);
+    }
+    if (message.pageSize !== 0) {
+      writer.uint32(32).uint32(message.pageSize);
+    }
+    if (message.pageToken !== "") {
+      writer.uint32(42).string(message.pageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StreamServiceBrowseRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStreamServiceBrowseRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.filters.push(FieldFilter.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.after = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.pageSize = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StreamServiceBrowseRequest {
+    return {
+      key: isSet(object.key) ? Buffer.from(bytesFromBase64(object.key)) : Buffer.alloc(0),
+      filters: globalThis.Array.isArray(object?.filters) ? object.filters.map((e: any) => FieldFilter.fromJSON(e)) : [],
+      after: isSet(object.after) ? globalThis.String(object.after) : "",
+      pageSize: isSet(object.pageSize)
+        ? globalThis.Number(object.pageSize)
+        : isSet(object.page_size)
+        ? globalThis.Number(object.page_size)
+        : 0,
+      pageToken: isSet(object.pageToken)
+        ? globalThis.String(object.pageToken)
+        : isSet(object.page_token)
+        ? globalThis.String(object.page_token)
+        : "",
+    };
+  },
+
+  toJSON(message: StreamServiceBrowseRequest): unknown {
+    const obj: any = {};
+    if (message.key.length !== 0) {
+      obj.key = base64FromBytes(message.key);
+    }
+    if (message.filters?.length) {
+      obj.filters = message.filters.map((e) => FieldFilter.toJSON(e));
+    }
+    if (message.after !== "") {
+      obj.after = message.after;
+    }
+    if (message.pageSize !== 0) {
+      obj.pageSize = Math.round(message.pageSize);
+    }
+    if (message.pageToken !== "") {
+      obj.pageToken = message.pageToken;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<StreamServiceBrowseRequest>, I>>(base?: I): StreamServiceBrowseRequest {
+    return StreamServiceBrowseRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StreamServiceBrowseRequest>, I>>(object: I): StreamServiceBrowseRequest {
+    const message = createBaseStreamServiceBrowseRequest();
+    message.key = object.key ?? Buffer.alloc(0);
+    message.filters = object.filters?.map((e) => FieldFilter.fromPartial(e)) || [];
+    message.after = object.after ?? "";
+    message.pageSize = object.pageSize ?? 0;
+    message.pageToken = object.pageToken ?? "";
+    return message;
+  },
+};
+
+function createBaseStreamServiceBrowseResponse(): StreamServiceBrowseResponse {
+  return { entries: [], nextPageToken: "" };
+}
+
+export const StreamServiceBrowseResponse: MessageFns<StreamServiceBrowseResponse> = {
+  encode(message: StreamServiceBrowseResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.entries) {
+      StreamEntry.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.nextPageToken !== "") {
+      writer.uint32(18).string(message.nextPageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StreamServiceBrowseResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStreamServiceBrowseResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.entries.push(StreamEntry.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StreamServiceBrowseResponse {
+    return {
+      entries: globalThis.Array.isArray(object?.entries) ? object.entries.map((e: any) => StreamEntry.fromJSON(e)) : [],
+      nextPageToken: isSet(object.nextPageToken)
+        ? globalThis.String(object.nextPageToken)
+        : isSet(object.next_page_token)
+        ? globalThis.String(object.next_page_token)
+        : "",
+    };
+  },
+
+  toJSON(message: StreamServiceBrowseResponse): unknown {
+    const obj: any = {};
+    if (message.entries?.length) {
+      obj.entries = message.entries.map((e) => StreamEntry.toJSON(e));
+    }
+    if (message.nextPageToken !== "") {
+      obj.nextPageToken = message.nextPageToken;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<StreamServiceBrowseResponse>, I>>(base?: I): StreamServiceBrowseResponse {
+    return StreamServiceBrowseResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StreamServiceBrowseResponse>, I>>(object: I): StreamServiceBrowseResponse {
+    const message = createBaseStreamServiceBrowseResponse();
+    message.entries = object.entries?.map((e) => StreamEntry.fromPartial(e)) || [];
+    message.nextPageToken = object.nextPageToken ?? "";
     return message;
   },
 };
@@ -3489,7 +4438,7 @@ export const StreamServiceService = {
       Buffer.from(StreamServiceSetIdResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StreamServiceSetIdResponse => StreamServiceSetIdResponse.decode(value),
   },
-  /** Configures how long and how many idempotent appends a stream remembers (XCFGSET). */
+  /** Configures the retention of a stream, and how it remembers idempotent appends (XCFGSET). */
   configure: {
     path: "/slotcast.v1.StreamService/Configure" as const,
     requestStream: false as const,
@@ -3514,6 +4463,42 @@ export const StreamServiceService = {
       Buffer.from(StreamServiceInfoResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StreamServiceInfoResponse => StreamServiceInfoResponse.decode(value),
   },
+  /** Returns the retention of a stream and its effects (XINFO SETTINGS). */
+  describe: {
+    path: "/slotcast.v1.StreamService/Describe" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: StreamServiceDescribeRequest): Buffer =>
+      Buffer.from(StreamServiceDescribeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): StreamServiceDescribeRequest => StreamServiceDescribeRequest.decode(value),
+    responseSerialize: (value: StreamServiceDescribeResponse): Buffer =>
+      Buffer.from(StreamServiceDescribeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): StreamServiceDescribeResponse => StreamServiceDescribeResponse.decode(value),
+  },
+  /** Returns what has happened to one entry in each group (XINFO ENTRY). */
+  entry: {
+    path: "/slotcast.v1.StreamService/Entry" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: StreamServiceEntryRequest): Buffer =>
+      Buffer.from(StreamServiceEntryRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): StreamServiceEntryRequest => StreamServiceEntryRequest.decode(value),
+    responseSerialize: (value: StreamServiceEntryResponse): Buffer =>
+      Buffer.from(StreamServiceEntryResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): StreamServiceEntryResponse => StreamServiceEntryResponse.decode(value),
+  },
+  /** Returns the entries that match a filter, oldest first, one page at a time (XREAD). */
+  browse: {
+    path: "/slotcast.v1.StreamService/Browse" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: StreamServiceBrowseRequest): Buffer =>
+      Buffer.from(StreamServiceBrowseRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): StreamServiceBrowseRequest => StreamServiceBrowseRequest.decode(value),
+    responseSerialize: (value: StreamServiceBrowseResponse): Buffer =>
+      Buffer.from(StreamServiceBrowseResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): StreamServiceBrowseResponse => StreamServiceBrowseResponse.decode(value),
+  },
 } as const;
 
 export interface StreamServiceServer extends UntypedServiceImplementation {
@@ -3535,10 +4520,16 @@ export interface StreamServiceServer extends UntypedServiceImplementation {
   trim: handleUnaryCall<StreamServiceTrimRequest, StreamServiceTrimResponse>;
   /** Sets the last ID of a stream (XSETID). The next entry must have a higher one. */
   setId: handleUnaryCall<StreamServiceSetIdRequest, StreamServiceSetIdResponse>;
-  /** Configures how long and how many idempotent appends a stream remembers (XCFGSET). */
+  /** Configures the retention of a stream, and how it remembers idempotent appends (XCFGSET). */
   configure: handleUnaryCall<StreamServiceConfigureRequest, StreamServiceConfigureResponse>;
   /** Returns the state of a stream (XINFO STREAM). */
   info: handleUnaryCall<StreamServiceInfoRequest, StreamServiceInfoResponse>;
+  /** Returns the retention of a stream and its effects (XINFO SETTINGS). */
+  describe: handleUnaryCall<StreamServiceDescribeRequest, StreamServiceDescribeResponse>;
+  /** Returns what has happened to one entry in each group (XINFO ENTRY). */
+  entry: handleUnaryCall<StreamServiceEntryRequest, StreamServiceEntryResponse>;
+  /** Returns the entries that match a filter, oldest first, one page at a time (XREAD). */
+  browse: handleUnaryCall<StreamServiceBrowseRequest, StreamServiceBrowseResponse>;
 }
 
 export interface StreamServiceClient extends Client {
@@ -3686,7 +4677,7 @@ export interface StreamServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: StreamServiceSetIdResponse) => void,
   ): ClientUnaryCall;
-  /** Configures how long and how many idempotent appends a stream remembers (XCFGSET). */
+  /** Configures the retention of a stream, and how it remembers idempotent appends (XCFGSET). */
   configure(
     request: StreamServiceConfigureRequest,
     callback: (error: ServiceError | null, response: StreamServiceConfigureResponse) => void,
@@ -3717,6 +4708,54 @@ export interface StreamServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: StreamServiceInfoResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the retention of a stream and its effects (XINFO SETTINGS). */
+  describe(
+    request: StreamServiceDescribeRequest,
+    callback: (error: ServiceError | null, response: StreamServiceDescribeResponse) => void,
+  ): ClientUnaryCall;
+  describe(
+    request: StreamServiceDescribeRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: StreamServiceDescribeResponse) => void,
+  ): ClientUnaryCall;
+  describe(
+    request: StreamServiceDescribeRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: StreamServiceDescribeResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns what has happened to one entry in each group (XINFO ENTRY). */
+  entry(
+    request: StreamServiceEntryRequest,
+    callback: (error: ServiceError | null, response: StreamServiceEntryResponse) => void,
+  ): ClientUnaryCall;
+  entry(
+    request: StreamServiceEntryRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: StreamServiceEntryResponse) => void,
+  ): ClientUnaryCall;
+  entry(
+    request: StreamServiceEntryRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: StreamServiceEntryResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the entries that match a filter, oldest first, one page at a time (XREAD). */
+  browse(
+    request: StreamServiceBrowseRequest,
+    callback: (error: ServiceError | null, response: StreamServiceBrowseResponse) => void,
+  ): ClientUnaryCall;
+  browse(
+    request: StreamServiceBrowseRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: StreamServiceBrowseResponse) => void,
+  ): ClientUnaryCall;
+  browse(
+    request: StreamServiceBrowseRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: StreamServiceBrowseResponse) => void,
   ): ClientUnaryCall;
 }
 
@@ -3749,6 +4788,39 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
 type KeysOfUnion<T> = T extends T ? keyof T : never;
 export type Exact<P, I extends P> = P extends Builtin ? P
   : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
+
+function toTimestamp(date: Date): Timestamp {
+  const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
+  const nanos = (date.getTime() % 1_000) * 1_000_000;
+  return { seconds, nanos };
+}
+
+function fromTimestamp(t: Timestamp): Date {
+  let millis = (globalThis.Number(t.seconds.toString()) || 0) * 1_000;
+  millis += (t.nanos || 0) / 1_000_000;
+  return new globalThis.Date(millis);
+}
+
+const timestampFractionRegex = /:\d{2}\.\d+/;
+
+function fromJsonTimestamp(o: any): Timestamp {
+  if (o instanceof globalThis.Date) {
+    return toTimestamp(o);
+  } else if (typeof o === "string") {
+    // Date only keeps milliseconds, and parses longer fractions in an engine-specific way,
+    // so parse the fractional seconds ourselves and give Date only the whole seconds
+    const fraction = timestampFractionRegex.exec(o);
+    if (fraction === null) {
+      return toTimestamp(new globalThis.Date(o));
+    }
+    const fractionNanos = Number(fraction[0].slice(4, 13).padEnd(9, "0"));
+    const wholeSeconds = new globalThis.Date(o.replace(fraction[0], fraction[0].slice(0, 3)));
+    const timestamp = toTimestamp(new globalThis.Date(wholeSeconds.getTime() + Math.trunc(fractionNanos / 1_000_000)));
+    return { ...timestamp, nanos: (timestamp.nanos ?? 0) + (fractionNanos % 1_000_000) };
+  } else {
+    return Timestamp.fromJSON(o);
+  }
+}
 
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;

@@ -33,8 +33,9 @@ test('entries are read from packed and from plain fields', () => {
     assert.deepEqual(answer(streamMappings.range, array([reply])), { entries: [told] })
   }
   assert.deepEqual(answer(streamMappings.reverseRange, NULL_ARRAY), { entries: [] })
-  assert.deepEqual(answer(streamMappings.append, id(1, 1)), { id: '1-1' })
-  assert.deepEqual(answer(streamMappings.append, NULL), { id: '' })
+  const atOnce = { waitingKey: b(''), notPending: false }
+  assert.deepEqual(answer(streamMappings.append, id(1, 1)), { id: '1-1', ...atOnce })
+  assert.deepEqual(answer(streamMappings.append, NULL, { acks: [] }), { id: '', ...atOnce })
 })
 
 test('streams are read from pairs and from arrays, and a null reply has none', () => {
