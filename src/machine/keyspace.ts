@@ -211,6 +211,11 @@ export class Keyspace {
     return (this.#find(key)?.value ?? null) as AnyValue | null
   }
 
+  /** The same, also if the key has expired. `peek` would remove such a key while an entry is applied. */
+  inspect(key: string): AnyValue | null {
+    return (this.#records.get(key)?.value ?? null) as AnyValue | null
+  }
+
   /** The stream at `key`, null if there is no key, or WRONGTYPE. */
   stream(key: string): Values['stream'] | ErrorReply | null {
     return this.#typed(key, 'stream')

@@ -139,8 +139,12 @@ export function deliverNew(
   return asked || delivered === 0 ? entries : SOME_ENTRIES
 }
 
-/** Delivers the consumer's pending entries after `after` again. Deleted ones are returned without fields. */
-export function history(reading: Reading, after: StreamId): Reply[] {
+/**
+ * Delivers the consumer's pending entries after `after` again. Deleted ones are returned without fields.
+ *
+ * @param counts false: their delivery counts stay as they are
+ */
+export function history(reading: Reading, after: StreamId, counts: boolean): Reply[] {
   const { stream, group, consumer, count, budget, at } = reading
   const entries: Reply[] = []
   const ids = group.idsOf(consumer)
@@ -152,7 +156,7 @@ export function history(reading: Reading, after: StreamId): Reply[] {
     budget.add(id, entry?.bounds ?? null)
     if (entry !== null) {
       group.pending.seek(id)
-      group.claim(id, consumer, at.now, group.countHere())
+      group.claim(id, consumer, at.now, counts ? group.countHere() : null)
     }
     if (at.asked)
       entries.push(

@@ -26,6 +26,8 @@ export class ReadArgs<A> {
   group = ''
   consumer = ''
   noAck = false
+  /** In a managed group, reading the consumer's pending entries does not count as a delivery. */
+  resumes = false
   /** Ms since the last delivery of pending entries to claim; null: claims none. */
   minIdle: number | null = null
   readonly keys: string[] = []
@@ -39,6 +41,7 @@ export class ReadArgs<A> {
     this.timeout = null
     this.hasGroup = false
     this.noAck = false
+    this.resumes = false
     this.minIdle = null
     this.keys.length = 0
     this.after.length = 0
@@ -99,6 +102,10 @@ function parseOption<A>(
   if (argv.is(i, 'NOACK')) {
     args.noAck = true
     return isGroup ? i : onlyForGroups('NOACK')
+  }
+  if (isGroup && argv.is(i, 'RESUME')) {
+    args.resumes = true
+    return i
   }
   for (const { name, field, parse } of NUMBERS) {
     if (!argv.is(i, name)) continue

@@ -6,6 +6,8 @@
 // or waits again. Groups and streams with settings are read by managed-reading.ts.
 
 import { Argv } from '../../base/argv.ts'
+import { DELIVERY_LEVEL, FIRST_LEVEL } from '../../base/level.ts'
+import { optionAt } from '../../base/read-options.ts'
 import { Wait } from '../../base/wait.ts'
 import { groupQueue } from '../blocking-queues.ts'
 import { type ApplyContext, isError } from '../command.ts'
@@ -127,7 +129,8 @@ function read(
     }
     upkeep(step, group)
   }
-  if (after !== 'new') return array(history(reading, after))
+  if (after !== 'new')
+    return array(history(reading, after, !args.resumes || group.management === null))
   const { minIdle } = args
   const claimed = minIdle === null ? NO_ENTRIES : claimIdle(reading, minIdle)
   reading.count -= claimed.length
@@ -214,6 +217,10 @@ function bounded(args: XreadgroupArgs, argv: Argv, bytes: number): Argv | null {
 
 export const xreadgroup = command('xreadgroup', {
   parse: argv => parseRead(argv, FORM, readArgs),
+  level: argv =>
+    optionAt(argv, 'RESUME', optionAt(argv, 'STREAMS', argv.count)) > 0
+      ? DELIVERY_LEVEL
+      : FIRST_LEVEL,
   bounded,
   apply: applyXreadgroup,
 })
