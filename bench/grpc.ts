@@ -64,6 +64,10 @@ class InstantBroker implements BrokerPort<BrokerClient> {
 
   assume(): void {}
 
+  managedGroup(): null {
+    return null
+  }
+
   connect(client: BrokerClient): BrokerClient {
     return client
   }

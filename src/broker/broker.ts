@@ -7,6 +7,7 @@
 import type { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
 import { Faults } from '../base/faults.ts'
+import { slotOfKey } from '../base/slot.ts'
 import type { NodeId, ShardId } from '../base/types.ts'
 import type { CommandSpec } from '../machine/command.ts'
 import { COMMANDS } from '../machine/commands/table.ts'
@@ -32,6 +33,7 @@ import { Dispatcher } from './dispatcher.ts'
 import { Gate } from './gate.ts'
 import { HeldCommands } from './held-commands.ts'
 import { KeyspaceEvents } from './keyspace-events.ts'
+import { type ManagedGroup, managedGroupIn } from './managed-group.ts'
 import { Parking } from './parking.ts'
 import { Pause } from './pause.ts'
 import type { BrokerPorts, ProducerMark, Shard } from './ports.ts'
@@ -255,6 +257,12 @@ export class Broker {
   /** The client is gone: its waits end, and it gets no more replies. */
   disconnect(session: Session): void {
     this.#sessions.disconnect(session)
+  }
+
+  /** A group with settings, from this node's replica. Names are latin1 text. @returns null: there is none here */
+  managedGroup(key: string, group: string): ManagedGroup | null {
+    const shard = this.#router.replicaOf(slotOfKey(key))
+    return shard === undefined ? null : managedGroupIn(shard.machine.keyspace, key, group)
   }
 
   /** Calls `listener` at the end of each turn: doors write what they gathered, once a socket. */

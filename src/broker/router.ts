@@ -85,10 +85,7 @@ export class Router {
 
   /** The same for a slot that is not misplaced. @returns null: no replica on this node serves it */
   routeHere(slot: number, session: Session, mayLag: boolean): Route | null {
-    const owner = this.#clusterEnabled
-      ? this.#ports.directory.map().ownerOf(slot)
-      : this.#onlyShard()
-    const shard = owner === UNASSIGNED ? undefined : this.#ports.shard(owner)
+    const shard = this.replicaOf(slot)
     if (shard?.replica.isLeader === true) {
       if (slot >= 0 && shard.replica.requests.slots?.serves(slot) === false) return MOVING
       if (this.#leader?.shard !== shard) this.#leader = { kind: 'leader', shard }
@@ -99,6 +96,14 @@ export class Router {
       return this.#stale
     }
     return null
+  }
+
+  /** This node's replica of the shard that owns `slot`, if it has one. */
+  replicaOf(slot: number): Shard | undefined {
+    const owner = this.#clusterEnabled
+      ? this.#ports.directory.map().ownerOf(slot)
+      : this.#onlyShard()
+    return owner === UNASSIGNED ? undefined : this.#ports.shard(owner)
   }
 
   /** Whether this copy has the keys of `slot`. The map may be ahead of it, or behind. */

@@ -8,6 +8,7 @@ import type { Epoch, NodeId, ShardId, Slot } from '../base/types.ts'
 import type { Access } from '../broker/acl/access.ts'
 import type { Account } from '../broker/acl/account.ts'
 import type { ByteBudget } from '../broker/byte-budget.ts'
+import type { ManagedGroup } from '../broker/managed-group.ts'
 import type { OutputLimits } from '../broker/output-limits.ts'
 import type { ProducerMark } from '../broker/ports.ts'
 import type { Client, SessionOptions } from '../broker/session.ts'
@@ -59,6 +60,8 @@ export interface BrokerPort<S = unknown> {
   disconnect(session: S): void
   /** How many bytes the session's client has not read yet. Beyond a limit it is cut off. */
   leaves(session: S, bytes: number): void
+  /** Changes nothing, so it may be called within `answer`. @returns null: plain, missing, or not on this node */
+  managedGroup(key: string, group: string): ManagedGroup | null
   /** Calls `listener` at the end of each turn. */
   onFlush(listener: () => void): void
   map(): MapView

@@ -5,6 +5,7 @@
 // or the client takes no answers.
 
 import { status as codes } from '@grpc/grpc-js'
+import type { ManagedGroup } from '../../../broker/managed-group.ts'
 import type { Client, SessionOptions } from '../../../broker/session.ts'
 import type {
   ConsumedEntries,
@@ -20,9 +21,11 @@ import { failureOf } from '../failure.ts'
 import * as read from '../mapping/reading.ts'
 import { keyFault } from '../mapping/writing.ts'
 import { Credit, NO_SHARE } from './credit.ts'
+import { Priorities } from './priorities.ts'
 import {
   type GroupCommand,
   groupCommandsOf,
+  lostIds,
   type Opened,
   openedBy,
   tokenOf,
@@ -41,7 +44,12 @@ const IN_DOUBT_DELAY = { seconds: 0n, nanos: 100_000_000 }
 
 export type ConsumeTools = Pick<StreamTools, 'broker' | 'args' | 'nodeName' | 'gathered'>
 
-type Unsettled = { readonly tag: bigint; readonly kind: GroupCommand['kind'] }
+type Unsettled = {
+  readonly tag: bigint
+  readonly kind: GroupCommand['kind']
+  /** Of a claim with `renew`: the key in latin1, and the IDs. */
+  readonly renews: { readonly name: string; readonly ids: readonly string[] } | null
+}
 
 export class ConsumeCall implements Client, ClientStream, ReaderHost {
   readonly #channel: Call<ConsumeRequest, ConsumeResponse>
@@ -51,6 +59,7 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
   readonly #session: unknown
   readonly #credit = new Credit()
   readonly #readers = new Map<string, StreamReader>()
+  readonly #priorities = new Priorities()
   /** Readers without a command in flight, the one that has waited longest first. */
   #idle: StreamReader[] = []
   #opened: Opened | null = null
@@ -157,14 +166,19 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
       }
     }
     const { credit } = frame
-    if (credit !== undefined) this.#credit.add(Number(credit.entries), Number(credit.bytes))
+    if (credit !== undefined) {
+      this.#credit.add(Number(credit.entries), Number(credit.bytes))
+      // Entries may have come while they had no credit.
+      for (const reader of this.#idle) reader.isDrained = false
+    }
     const commands = groupCommandsOf(frame)
     if (typeof commands === 'string') return commands
     for (const command of commands) this.#commands.push(command)
     return null
   }
 
-  #add({ key, resumeToken, onlyNew }: ConsumeStream): string | null {
+  #add(stream: ConsumeStream): string | null {
+    const { key, resumeToken } = stream
     const opened = this.#opened
     const name = Buffer.from(key).toString('latin1')
     const fault = keyFault(key)
@@ -174,14 +188,18 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
     const token = tokenOf(resumeToken)
     if (token === null) return 'add: the resume token is none of ours'
     const { broker } = this.#tools
-    const from = { token, onlyNew }
-    const reader = new StreamReader(this, broker, this.#options, opened.manner, key, from)
+    const reader = new StreamReader(this, broker, this.#options, opened.manner, stream, token)
     this.#readers.set(name, reader)
+    this.#priorities.add(reader)
     this.#idle.push(reader)
     return null
   }
 
   // Entries from the readers.
+
+  began(found: ConsumedEntries): void {
+    this.#out.entries.push(found)
+  }
 
   brought(reader: StreamReader, found: ConsumedEntries, bytes: number): void {
     this.#credit.settle(reader.share, found.entries.length, bytes)
@@ -212,7 +230,8 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
 
   /** Ends a reader. */
   #drop(reader: StreamReader): void {
-    if (!this.#readers.delete(reader.key.toString('latin1'))) return
+    if (!this.#readers.delete(reader.name)) return
+    this.#priorities.delete(reader)
     this.#credit.settle(reader.share, 0, 0)
     reader.share = NO_SHARE
     this.#idle = this.#idle.filter(other => other !== reader)
@@ -225,11 +244,13 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
     const replies = this.#replies.get(position)
     this.#replies.delete(position)
     if (replies === undefined || this.#ended) return
+    const renews = reply.kind === 'error' ? null : replies.renews
+    const managed = renews && this.#managed(renews.name)
     this.#out.settled.push({
       tag: replies.tag,
       outcome: this.#outcomeOf(replies.kind, reply),
-      lostIds: [],
-      lease: undefined,
+      lostIds: renews === null ? [] : lostIds(renews.ids, reply),
+      lease: managed === null ? undefined : read.durationOf(BigInt(managed.leaseMs)),
     })
     this.#gather()
   }
@@ -251,6 +272,10 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
     this.flush()
   }
 
+  #managed(name: string): ManagedGroup | null {
+    return this.#tools.broker.managedGroup(name, this.#opened?.manner.groupName ?? '')
+  }
+
   #outcomeOf(kind: Unsettled['kind'], reply: Reply): ConsumeSettled['outcome'] {
     if (reply.kind === 'error')
       return failureOf(this.#tools.broker, reply, kind === 'ack' ? IN_DOUBT_DELAY : undefined)
@@ -270,8 +295,13 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
       done += 1
       this.#position += 1
       const position = this.#position
-      this.#replies.set(position, { tag: command.message.tag, kind: command.kind })
-      const fault = writeGroupCommand(args, command, manner)
+      const { kind, message } = command
+      const name = kind === 'ack' ? null : message.key.toString('latin1')
+      const isRenewal = name !== null && kind === 'claim' && message.renew
+      const renews = isRenewal ? { name, ids: message.ids } : null
+      this.#replies.set(position, { tag: message.tag, kind, renews })
+      const isManaged = name !== null && this.#managed(name) !== null
+      const fault = writeGroupCommand(args, command, manner, isManaged)
       if (fault !== null) this.answer(position, { kind: 'error', text: `ERR ${fault}` })
       else if (!broker.execute(this.#session, args.argv, position, null)) this.#held = true
     }
@@ -302,17 +332,26 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
   #ask(): void {
     if (this.#leaving !== null || this.#full) return
     const { args } = this.#tools
+    const { floor } = this.#priorities
     const waiting = this.#idle
+    let passed: StreamReader[] = []
     this.#idle = []
     for (const [i, reader] of waiting.entries()) {
+      // A replay does not wait for higher priorities, because its entries are leased already.
+      if (reader.isLive && reader.priority < floor) {
+        passed.push(reader)
+        continue
+      }
       const share = reader.needsCredit ? this.#credit.take(this.#readers.size) : NO_SHARE
       if (share === null) {
-        this.#idle = waiting.slice(i).concat(this.#idle)
-        return
+        passed = passed.concat(waiting.slice(i))
+        break
       }
-      const rest = waiting.length - i - 1
-      reader.ask(args, share, rest > this.#credit.entries ? ROTATE_MS : 0)
+      const rest = passed.length + waiting.length - i - 1
+      const waitMs = rest > this.#credit.entries ? ROTATE_MS : 0
+      reader.ask(args, share, this.#priorities.mayWait(reader) ? waitMs : null)
     }
+    if (passed.length > 0) this.#idle = passed.concat(this.#idle)
   }
 
   #send(): void {

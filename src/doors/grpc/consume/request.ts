@@ -8,12 +8,26 @@ import {
   type ConsumeRequest,
   NackMode,
 } from '../../../gen/slotcast/v1/consume.ts'
+import type { Reply } from '../../../machine/reply.ts'
 import type { ArgvBuilder } from '../argv-builder.ts'
 import { heartbeatOf } from '../heartbeat.ts'
-import { keyFault, milliseconds, nameFault } from '../mapping/writing.ts'
+import * as read from '../mapping/reading.ts'
+import {
+  keyFault,
+  milliseconds,
+  nameFault,
+  option,
+  type Part,
+  present,
+  writeCommand,
+} from '../mapping/writing.ts'
 import type { Manner } from './stream-reader.ts'
 
 const TOKEN = /^\d{1,20}-\d{1,20}$/
+const NACK_OPTIONS: readonly Part<ConsumeNack>[] = [
+  present('DELAY', 'delay'),
+  option('REASON', 'reason'),
+]
 
 /** An ack, a nack or a claim: each becomes one command on the group. */
 export type GroupCommand =
@@ -35,6 +49,7 @@ export function openedBy(open: ConsumeOpen): Opened | string {
   return {
     manner: {
       ...{ group, consumer, noAck },
+      groupName: group.toString('latin1'),
       claimMinIdle: claimMinIdle ?? null,
       createFrom: createFrom ?? null,
     },
@@ -64,25 +79,43 @@ export function groupCommandsOf(frame: ConsumeRequest): GroupCommand[] | string 
   return commands
 }
 
-/** Writes `command` for the broker. @returns what is wrong with it, or null */
+/**
+ * Writes `command` for the broker. In a managed group, nacks and renewals concern only entries that the consumer has:
+ * one that has lost its lease must not disturb the next one.
+ *
+ * @returns what is wrong with it, or null
+ */
 export function writeGroupCommand(
   args: ArgvBuilder,
-  command: GroupCommand,
-  manner: Manner,
+  { kind, message }: GroupCommand,
+  { group, consumer }: Manner,
+  isManaged: boolean,
 ): string | null {
-  const { kind, message } = command
   args.begin()
   const name = kind === 'ack' ? 'XACK' : kind === 'nack' ? 'XNACK' : 'XCLAIM'
-  args.add(name, message.key, manner.group)
+  args.add(name, message.key, group)
   if (kind === 'nack') args.add(modeOf(message.mode), 'IDS', message.ids.length)
   else if (kind === 'claim') {
     const minIdle = message.minIdle === undefined ? 0n : milliseconds(message.minIdle)
     if (minIdle === null) return 'min_idle is negative or malformed'
-    args.add(manner.consumer, minIdle)
+    args.add(consumer, minIdle)
   }
   for (const id of message.ids) args.text(id)
-  if (kind === 'claim') args.text('JUSTID')
+  if (kind === 'claim') {
+    args.text('JUSTID')
+    if (message.renew && isManaged) args.text('OWNED')
+  } else if (kind === 'nack') {
+    const fault = writeCommand(NACK_OPTIONS, message, args)
+    if (fault !== null) return fault
+    if (isManaged) args.add('OWNER', consumer)
+  }
   return args.finish()
+}
+
+/** Those of `ids` that are not in the reply of XCLAIM with JUSTID. */
+export function lostIds(ids: readonly string[], reply: Reply): string[] {
+  const claimed = new Set(read.items(reply).map(read.text))
+  return ids.filter(id => !claimed.has(id.includes('-') ? id : `${id}-0`))
 }
 
 function modeOf(mode: NackMode): string {

@@ -1,16 +1,11 @@
 // GroupService.Consume at its node: credit, replay, and how streams and the call end.
 
 import assert from 'node:assert/strict'
-import { EventEmitter } from 'node:events'
 import { afterEach, test } from 'node:test'
 import { ArgvBuilder } from '../../../../src/doors/grpc/argv-builder.ts'
 import type { ClientStream } from '../../../../src/doors/grpc/client-stream.ts'
 import { ConsumeCall, type ConsumeTools } from '../../../../src/doors/grpc/consume/consume-call.ts'
-import {
-  ConsumeRequest,
-  type ConsumeResponse,
-  type DeepPartial,
-} from '../../../../src/gen/slotcast/v1/consume.ts'
+import { ConsumeRequest, type DeepPartial } from '../../../../src/gen/slotcast/v1/consume.ts'
 import {
   array,
   bulk,
@@ -19,55 +14,8 @@ import {
   NULL_ARRAY,
   type Reply,
 } from '../../../../src/machine/reply.ts'
-import type { Refusal } from '../../../../src/net/grpc-message.ts'
+import { FakeChannel } from './consume-channel.ts'
 import { FakeBroker } from './fake-broker.ts'
-
-class FakeChannel extends EventEmitter {
-  readonly address = 'c:1'
-  readonly frames: ConsumeResponse[] = []
-  room = true
-  paused = false
-  ended = false
-  failure: Refusal | null = null
-
-  write(frame: ConsumeResponse): boolean {
-    this.frames.push(frame)
-    return this.room
-  }
-
-  end(refusal?: Refusal): void {
-    if (refusal === undefined) this.ended = true
-    else this.failure = refusal
-  }
-
-  pause(): void {
-    this.paused = true
-  }
-
-  resume(): void {
-    this.paused = false
-  }
-
-  /** Entries that came, as `key:id`, those that may have come before with a `*`. */
-  get entries(): string[] {
-    return this.frames.flatMap(({ entries }) =>
-      entries.flatMap(({ key, entries: found }) =>
-        found.map(({ entry, redelivered }) => `${key}:${entry?.id}${redelivered ? '*' : ''}`),
-      ),
-    )
-  }
-
-  get ends(): string[] {
-    return this.frames.flatMap(({ ended }) =>
-      ended.map(({ key, reason }) => `${key}:${reason?.$case}:${reason?.value.text}`),
-    )
-  }
-
-  token(key: string): string {
-    const found = this.frames.flatMap(({ entries }) => entries)
-    return found.findLast(each => each.key.toString() === key)?.resumeToken.toString() ?? ''
-  }
-}
 
 type Frame = DeepPartial<ConsumeRequest>
 

@@ -79,6 +79,10 @@ export class FakeBroker implements BrokerPort<FakeSession> {
 
   assume(): void {}
 
+  managedGroup(): null {
+    return null
+  }
+
   watchUsers(): () => void {
     return () => {}
   }
