@@ -5,7 +5,15 @@ import { status as codes, type ServiceError } from '@grpc/grpc-js'
 import { OperationalError } from '../../base/errors.ts'
 import { addressOf } from '../../client/routes/slot-cache.ts'
 import type { Topology } from '../../gen/slotcast/v1/topology.ts'
-import { askTopology, asOperational, call, type Method, PROBE_MS, topologyOf } from './calls.ts'
+import {
+  askTopology,
+  asOperational,
+  call,
+  type Method,
+  PROBE_MS,
+  redirected,
+  topologyOf,
+} from './calls.ts'
 
 /** Longer than a node waits for the meta shard. */
 const ANSWER_MS = 8_000
@@ -46,6 +54,11 @@ export class AnyNode {
   /** @throws OperationalError as `run` */
   ask<Q, R>(method: Method<Q, R>, request: NoInfer<Q>): Promise<R> {
     return this.run(address => call(address, method, request, ANSWER_MS))
+  }
+
+  /** The same for a call about a key, which its leader answers. A write needs a producer, since it may be repeated. */
+  askLeader<Q, R>(method: Method<Q, R>, request: NoInfer<Q>): Promise<R> {
+    return this.run(address => redirected(address, at => call(at, method, request, ANSWER_MS)))
   }
 
   /**

@@ -15,6 +15,7 @@ import { type Access, type AccessFlags, accessOf } from '../access-flags.ts'
 export const CALL_MS = 5_000
 /** Timeout for a node that accepts a connection and does not answer. */
 export const PROBE_MS = 1_000
+const REDIRECTS_MAX = 5
 
 /** For all calls of this process. */
 let access: Access = {}
@@ -84,6 +85,26 @@ export async function call<Q, R>(
       (error, value) => (error === null && value !== undefined ? resolve(value) : reject(error)),
     )
   }).finally(() => client.close())
+}
+
+/**
+ * Makes a call at `address`, and then at the nodes to which it is redirected.
+ *
+ * @throws what `ask` throws. The last redirect is thrown after REDIRECTS_MAX of them
+ */
+export async function redirected<R>(
+  address: string,
+  ask: (address: string) => Promise<R>,
+): Promise<R> {
+  for (let hop = 0, at = address; ; hop += 1) {
+    try {
+      return await ask(at)
+    } catch (error) {
+      const moved = /^(?:MOVED|ASK) \d+ (\S+)$/.exec((error as ServiceError).details ?? '')?.[1]
+      if (moved === undefined || hop === REDIRECTS_MAX) throw error
+      at = moved
+    }
+  }
 }
 
 export function asOperational(address: string, error: unknown): OperationalError {

@@ -9,8 +9,9 @@ import { slotOfKey } from '../../client/key-slot.ts'
 import { AdminServiceService } from '../../gen/slotcast/v1/admin_service.ts'
 import type { Reply } from '../../gen/slotcast/v1/reply.ts'
 import { AnyNode } from './any-node.ts'
-import { asOperational, CALL_MS, call, executeAt, topologyOf } from './calls.ts'
+import { asOperational, CALL_MS, call, executeAt, redirected, topologyOf } from './calls.ts'
 import { CLUSTER_COMMANDS } from './cluster-commands.ts'
+import { DELIVERY_COMMANDS } from './delivery-commands.ts'
 import type { ControlCommand, ControlFlags } from './flags.ts'
 import { MOVE_COMMANDS } from './move-commands.ts'
 import { NODE_COMMANDS } from './node-commands.ts'
@@ -26,8 +27,6 @@ import {
   type UserState,
 } from './print.ts'
 import { ifServed, shardsOf, survey } from './survey.ts'
-
-const REDIRECTS_MAX = 5
 
 const OPEN_TO_ALL =
   'no password is set: everybody who can reach a node can read, change and delete all data (node.security.open)'
@@ -46,6 +45,7 @@ export const CONTROL_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   recovery,
   exec,
   ...CLUSTER_COMMANDS,
+  ...DELIVERY_COMMANDS,
   ...MOVE_COMMANDS,
   ...NODE_COMMANDS,
 }
@@ -198,19 +198,15 @@ async function askMapLeader(
 }
 
 async function exec(flags: ControlFlags, args: string[]): Promise<void> {
-  let address = flags.address
-  for (let hop = 0; ; hop += 1) {
-    try {
-      const reply = await executeAt(address, args)
-      show(flags, reply, () => printReply(reply))
-      if (reply.kind?.$case === 'error') process.exitCode = 1
-      return
-    } catch (error) {
-      const moved = /^(?:MOVED|ASK) \d+ (\S+)$/.exec((error as ServiceError).details ?? '')?.[1]
-      if (moved === undefined || hop === REDIRECTS_MAX) throw asOperational(address, error)
-      address = moved
-    }
-  }
+  let asked = flags.address
+  const reply = await redirected(asked, address => {
+    asked = address
+    return executeAt(address, args)
+  }).catch(error => {
+    throw asOperational(asked, error)
+  })
+  show(flags, reply, () => printReply(reply))
+  if (reply.kind?.$case === 'error') process.exitCode = 1
 }
 
 /** Maps as objects, numbers and texts as they are. */

@@ -82,6 +82,22 @@ const COMMANDS: readonly (readonly [args: string, text: string, ...flags: Flag[]
     ['--apply', 'raise the level now'],
   ],
   ['users', 'users on each node: what they use of their quotas, and what was refused'],
+  [
+    'group <stream> <group>',
+    'the settings of a consumer group, and how many entries are in each state',
+  ],
+  [
+    'dead-letters <stream> <group>',
+    'the dead letters of a group, oldest first, with reason and history',
+    ['--count <n>', 'how many (default: 20)'],
+    ['--after <id>', 'only those after this one'],
+  ],
+  ['entry <stream> <id>', 'what has happened to an entry in each group'],
+  [
+    'redrive <stream> <group>',
+    'give dead letters back to their group',
+    ['--count <n>', 'only the oldest n (default: all)'],
+  ],
   ['topology', 'the whole map as JSON'],
   ['keyslot <key>', 'slot of a key, and who serves it'],
   ['readmit <node>', 'take back a node that lost its data directory: docs/operating.md'],

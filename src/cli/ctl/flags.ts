@@ -19,6 +19,8 @@ export type ControlFlags = AccessFlags & {
   readonly keepSlots?: boolean
   readonly hold?: boolean
   readonly release?: boolean
+  readonly count?: string
+  readonly after?: string
 }
 
 export type ControlCommand = (flags: ControlFlags, args: string[]) => Promise<void>

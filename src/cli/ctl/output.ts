@@ -1,6 +1,7 @@
 // The result of a command of `slotcast ctl`: text or JSON on standard output, and the exit code.
 
 import { OperationalError } from '../../base/errors.ts'
+import { safeJson } from './untrusted.ts'
 
 /** The cluster has a problem, or does not allow this now. */
 export const EXIT_UNHEALTHY = 10
@@ -16,7 +17,7 @@ export function refuse(text: string): never {
 
 /** @param indent 0: one line */
 export function toJson(value: unknown, indent = 2): string {
-  return JSON.stringify(
+  const json = JSON.stringify(
     value,
     (_, item: unknown) => {
       if (typeof item === 'bigint') return Number(item)
@@ -28,4 +29,5 @@ export function toJson(value: unknown, indent = 2): string {
     },
     indent,
   )
+  return safeJson(json)
 }

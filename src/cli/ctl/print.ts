@@ -10,6 +10,7 @@ import type {
 import type { Reply } from '../../gen/slotcast/v1/reply.ts'
 import type { Shard } from '../../gen/slotcast/v1/topology.ts'
 import { countSlots, rangesText } from '../../topology/slot-ranges.ts'
+import { safeJson } from './untrusted.ts'
 import { bytesText } from './values.ts'
 
 /** `ctl slots` shows all ranges. */
@@ -150,7 +151,7 @@ export function printReply(reply: Reply, indent = ''): string {
     case 'integer':
       return `(integer) ${kind.value}`
     case 'bulk':
-      return JSON.stringify(Buffer.from(kind.value).toString())
+      return safeJson(JSON.stringify(Buffer.from(kind.value).toString()))
     case 'error':
       return `(error) ${kind.value.text}`
     case 'array':
