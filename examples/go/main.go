@@ -27,6 +27,8 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "example.com/slotcast/gen/slotcastv1"
 	"example.com/slotcast/slotcast"
@@ -217,15 +219,42 @@ func publish(client *slotcast.Client, channel, value string) {
 	}
 }
 
-func handle(key string, consumed *pb.ConsumedEntry, ack func() (uint64, error)) {
-	id, value := consumed.Entry.Id, string(consumed.Entry.Fields[0].Value)
-	tell("entry", event{"key": key, "id": id, "value": value, "redelivered": consumed.Redelivered})
-	count, err := ack()
-	if err != nil {
-		fail(err)
+// configure lets the broker deliver an entry again if its consumer dies or nacks it. After the third failure it is
+// a dead letter.
+func configure(client *slotcast.Client, keys []string, group string) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	wait := &pb.Backoff{Min: durationpb.New(100 * time.Millisecond), Max: durationpb.New(5 * time.Second)}
+	settings := &pb.GroupSettings{Lease: durationpb.New(10 * time.Second), MaxDeliveries: proto.Uint32(3), Backoff: wait}
+	for _, key := range keys {
+		if err := client.Configure(ctx, key, group, settings); err != nil {
+			fail(err)
+		}
+	}
+}
+
+func handle(d *slotcast.Delivery) {
+	fields := map[string]string{}
+	for _, field := range d.Entry.Fields {
+		fields[string(field.Name)] = string(field.Value)
+	}
+	key, id, deliveries := d.Key, d.Entry.Id, d.GetDeliveriesBefore()+1
+	value, hasValue := fields["value"]
+	if !hasValue {
+		if _, err := d.Nack("it has no value"); err != nil {
+			fail(err)
+		}
+		tell("nacked", event{"key": key, "id": id, "deliveries": deliveries})
 		return
 	}
-	tell("settled", event{"key": key, "id": id, "count": count})
+	tell("entry", event{"key": key, "id": id, "deliveries": deliveries, "value": value, "redelivered": d.Redelivered})
+	workMs, _ := strconv.Atoi(fields["work_ms"])
+	time.Sleep(time.Duration(workMs) * time.Millisecond)
+	count, err := d.Ack()
+	if err != nil {
+		fail(err)
+	}
+	tell("settled", event{"key": key, "id": id, "deliveries": deliveries, "count": count})
 }
 
 func hear(heard *pb.SubscribeEvent) {
@@ -251,12 +280,12 @@ func main() {
 	addresses, conn := strings.Split(os.Args[1], ","), connections()
 	findCluster(addresses, conn)
 	client := slotcast.NewClient(producer, addresses, conn)
+	configure(client, keys, os.Args[4])
 
 	ctx, end := context.WithCancel(context.Background())
 	var listening, working sync.WaitGroup
 	listening.Go(func() {
-		from := "0"
-		open := &pb.ConsumeOpen{Group: []byte(os.Args[4]), Consumer: []byte("go"), CreateFrom: &from}
+		open := &pb.ConsumeOpen{Group: []byte(os.Args[4]), Consumer: []byte("go")}
 		if err := client.Consume(ctx, keys, open, credit, handle); err != context.Canceled {
 			fail(err)
 		}

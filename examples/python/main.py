@@ -25,12 +25,19 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent / "gen"))
 
 from slotcast.v1.cluster_service_pb2 import GetTopologyRequest  # noqa: E402
 from slotcast.v1.cluster_service_pb2_grpc import ClusterServiceStub  # noqa: E402
+from slotcast.v1.consume_pb2 import ConsumedEntry  # noqa: E402
 from slotcast_client import IN_DOUBT, Consumer, Slotcast, Subscriber  # noqa: E402
 
 AT_ONCE = 256
 MESSAGES_A_SECOND = 20
 FIRST_ANSWER_S = 5
 DRAIN_S = 5
+# The broker delivers an entry again if its consumer dies or nacks it. After the third failure it is a dead letter.
+SETTINGS = {
+    "lease": {"seconds": 10},
+    "max_deliveries": 3,
+    "backoff": {"min": {"nanos": 100_000_000}, "max": {"seconds": 5}},
+}
 COUNTED = ("appended", "settled", "published", "message")
 told: Counter[str] = Counter()
 
@@ -109,15 +116,26 @@ async def publish_all(client: Slotcast, channels: list[bytes], stop: asyncio.Eve
 
 
 async def consume_all(consumer: Consumer) -> None:
-    async for key, consumed in consumer:
-        name, entry_id = key.decode(), consumed.entry.id
-        value = consumed.entry.fields[0].value.decode()
-        tell("entry", key=name, id=entry_id, value=value, redelivered=consumed.redelivered)
+    room = asyncio.Semaphore(AT_ONCE)
 
-        def settled(done: asyncio.Future, key: str = name, id: str = entry_id) -> None:
-            tell("settled", key=key, id=id, count=done.result())
+    async def handle(key: bytes, consumed: ConsumedEntry) -> None:
+        fields = {field.name: field.value for field in consumed.entry.fields}
+        about = {"key": key.decode(), "id": consumed.entry.id, "deliveries": consumed.deliveries_before + 1}
+        try:
+            if b"value" not in fields:
+                await consumer.nack(key, consumed.entry.id, "it has no value")
+                return tell("nacked", **about)
+            tell("entry", **about, value=fields[b"value"].decode(), redelivered=consumed.redelivered)
+            work_ms = fields.get(b"work_ms", b"")
+            await asyncio.sleep(int(work_ms) / 1000 if work_ms.isdigit() else 0)
+            tell("settled", **about, count=await consumer.ack(key, consumed.entry.id))
+        finally:
+            room.release()
 
-        consumer.ack(key, entry_id).add_done_callback(settled)
+    async with asyncio.TaskGroup() as tasks:
+        async for key, consumed in consumer:
+            await room.acquire()
+            tasks.create_task(handle(key, consumed))
 
 
 async def hear_all(subscriber: Subscriber) -> None:
@@ -150,9 +168,10 @@ async def main(addresses: str, streams: str, channels: str, group: str, rate: st
         task.add_done_callback(complain)
         return task
 
-    options = {"group": group.encode(), "consumer": b"python", "create_from": "0"}
+    options = {"group": group.encode(), "consumer": b"python"}
     async with Slotcast(addresses.split(","), credentials(), login()) as client:
         await find_cluster(client, addresses.split(","))
+        await asyncio.gather(*(client.configure(key, group.encode(), **SETTINGS) for key in keys))
         async with Consumer(client, keys, **options) as consumer, Subscriber(client, names) as subscriber:
             listening = [start(consume_all(consumer)), start(hear_all(subscriber))]
             working = [

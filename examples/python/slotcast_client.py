@@ -17,6 +17,8 @@ from google.protobuf.duration_pb2 import Duration
 from google.rpc.error_details_pb2 import RetryInfo
 from google.rpc.status_pb2 import Status
 from slotcast.v1.consume_pb2 import ConsumeAck, ConsumedEntry, ConsumeRequest, ConsumeResponse, ConsumeSettled
+from slotcast.v1.group_service_pb2 import GroupServiceConfigureRequest, GroupServiceCreateRequest
+from slotcast.v1.group_service_pb2 import GroupServiceNackRequest
 from slotcast.v1.group_service_pb2_grpc import GroupServiceStub
 from slotcast.v1.producer_pb2 import Producer
 from slotcast.v1.pubsub_pb2 import SUBSCRIPTION_KIND_SHARDED, SubscribeRequest, SubscribeResponse
@@ -30,6 +32,7 @@ from slotcast.v1.topology_pb2 import SlotMoved
 PATIENCE_S = 30.0  # a call is tried so long
 TRY_S = 2.0  # one attempt of it; a node that is paused answers nothing
 HEARTBEAT = Duration(seconds=1)  # a node is heard so often; one that is silent for two of them is given up
+RENEW_S = 1.0  # leases are renewed so often, so a group's lease should be at least three times as long
 # Large frames; and a node that was away for long is dialled each second, not each two minutes.
 CHANNEL_OPTIONS = [("grpc.max_receive_message_length", 2**26), ("grpc.max_reconnect_backoff_ms", 1000)]
 # How a call ends of which nobody knows whether it was done: without an answer, or with INDOUBT.
@@ -80,16 +83,31 @@ class Slotcast:
 
     async def append(self, key: bytes, fields: Mapping[bytes, bytes]) -> str:
         """Appends an entry, once however often it must be sent. Returns its ID."""
-        self._mark.sequence += 1
-        request = StreamServiceAppendRequest(key=key, producer=self._mark)
+        request = StreamServiceAppendRequest(key=key, producer=self._next_mark())
         for name, value in fields.items():
             request.fields.add(name=name, value=value)
         return (await self._ask(key, StreamServiceStub, "Append", request)).id
+
+    async def configure(self, key: bytes, group: bytes, **settings) -> None:
+        """Creates a stream and its group if needed, and replaces the group's settings: the fields of GroupSettings."""
+        create = GroupServiceCreateRequest(key=key, group=group, start_id="0", create_stream=True)
+        try:
+            await self._ask(key, GroupServiceStub, "Create", create)
+        except grpc.aio.AioRpcError as error:
+            # After an attempt in doubt the error is that doubt. Then Configure tells whether the group exists.
+            if error.code().name not in IN_DOUBT | {"ALREADY_EXISTS"}:
+                raise
+        request = GroupServiceConfigureRequest(key=key, group=group, settings=settings, reset=True)
+        await self._ask(key, GroupServiceStub, "Configure", request)
 
     async def publish(self, channel: bytes, payload: bytes) -> int:
         """Publishes on a sharded channel; fails IN_DOUBT rather than do it twice. Returns how many heard."""
         request = PublishRequest(publication={"channel": channel, "payload": payload, "sharded": True})
         return (await self._ask(channel, PubSubServiceStub, "Publish", request, is_marked=False)).receivers
+
+    def _next_mark(self) -> Producer:
+        self._mark.sequence += 1
+        return self._mark  # a request copies it
 
     async def _ask(self, name: bytes, stub: Callable, method: str, request, *, is_marked: bool = True):
         """One call to whoever leads the name's slot; follows redirects, waits out elections."""
@@ -225,7 +243,8 @@ class _Placed:
 
 class Consumer(_Placed):
     """A consumer of a group, over streams on all nodes; iterates over keys, each with a ConsumedEntry.
-    `credit` is how many entries a node may send ahead; the options are the fields of ConsumeOpen."""
+    `credit` is how many entries a node may send ahead; the options are the fields of ConsumeOpen.
+    In a group with a lease, each entry is renewed from its arrival until its `ack` or `nack`."""
 
     def __init__(self, client: Slotcast, keys: Sequence[bytes], *, credit: int = 512, **options):
         opening = ConsumeRequest(open={**options, "heartbeat": HEARTBEAT}, credit={"entries": credit})
@@ -234,9 +253,15 @@ class Consumer(_Placed):
         self._tags = itertools.count(1)
         self._acks: dict[int, tuple[ConsumeAck, asyncio.Future]] = {}
         self._acking: set[tuple[bytes, str]] = set()
+        self._leased: dict[bytes, set[str]] = {key: set() for key in keys}
+
+    async def __aenter__(self):
+        self._renewing = asyncio.create_task(self._renew())
+        return await super().__aenter__()
 
     async def __aexit__(self, *_: object) -> None:
         """Waits for what is acknowledged to be settled, then hangs up."""
+        self._renewing.cancel()
         if self._acks:
             await asyncio.wait([settled for _, settled in self._acks.values()], timeout=PATIENCE_S)
         await super().__aexit__()
@@ -251,8 +276,26 @@ class Consumer(_Placed):
         ack, settled = ConsumeAck(tag=next(self._tags), key=key, ids=[entry_id]), asyncio.Future()
         self._acks[ack.tag] = ack, settled
         self._acking.add((key, entry_id))
+        self._leased[key].discard(entry_id)
         self._send(ack)
         return settled
+
+    async def nack(self, key: bytes, entry_id: str, reason: str) -> int:
+        """An entry of a group with settings has failed. It comes again after the backoff, or becomes a dead letter.
+        Returns 1, or 0 if this consumer had lost it."""
+        self._leased[key].discard(entry_id)
+        group, owner, mark = self._opening.open.group, self._opening.open.consumer, self._client._next_mark()
+        request = GroupServiceNackRequest(key=key, group=group, owner=owner, reason=reason, producer=mark)
+        request.ids.append(entry_id)
+        return (await self._client._ask(key, GroupServiceStub, "Nack", request)).released
+
+    async def _renew(self) -> None:
+        """A renewal that fails is not repeated: the next one follows soon."""
+        while True:
+            await asyncio.sleep(RENEW_S)
+            for key, call in self._homes.items():
+                if self._leased[key]:
+                    call.frame.claims.add(key=key, ids=self._leased[key], renew=True)
 
     def _send(self, ack: ConsumeAck) -> None:
         """Sends an ack to where its stream is consumed; while that is nowhere, placing it will."""
@@ -268,10 +311,13 @@ class Consumer(_Placed):
         for batch in frame.entries:
             self._tries[batch.key], self._tokens[batch.key] = 0, batch.resume_token
             for consumed in batch.entries:
-                if (batch.key, consumed.entry.id) in self._acking:
-                    call.frame.credit.entries += 1  # done with; its ack is under way
-                else:
-                    await self._found.put((call, batch.key, consumed))
+                entry_id, leased = consumed.entry.id, self._leased[batch.key]
+                if entry_id in leased or (batch.key, entry_id) in self._acking:
+                    call.frame.credit.entries += 1  # a new call sends again what this consumer has
+                    continue
+                if consumed.HasField("lease"):
+                    leased.add(entry_id)
+                await self._found.put((call, batch.key, consumed))
         for settled in frame.settled:
             if settled.tag in self._acks:  # else it was sent twice, and settled before
                 self._settle(settled, *self._acks[settled.tag])

@@ -16,6 +16,7 @@ import { checkChannels, checkStreams } from './check.ts'
 import { type Fault, KILLED, PAUSED, STOPPED } from './fault.ts'
 import type { Language } from './languages/language.ts'
 import { LANGUAGES } from './languages.ts'
+import { checkLeases } from './leases.ts'
 import { namesOfShards } from './names.ts'
 import { Program } from './program.ts'
 
@@ -78,6 +79,7 @@ async function scenario(
   const program = new Program(language.name, [...language.command, ...args], streams, channels)
   try {
     await program.until('work on everything', RECOVERY_MS_MAX, movedOn(program))
+    await checkLeases(cluster, program, GROUP, RECOVERY_MS_MAX)
     const since = performance.now()
     for (const [i, fault] of FAULTS.entries()) {
       const key = streams[(i * NAMES_A_SHARD) % streams.length] ?? ''

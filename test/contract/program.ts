@@ -17,6 +17,8 @@ type Told = {
   readonly id: string
   readonly value: string
   readonly redelivered: boolean
+  /** Of an entry, with this one. */
+  readonly deliveries: number
   /** Of an ack: how many entries were still pending, 1 or 0. Of what was published: how many received it. */
   readonly count: number
   readonly redirects: number
@@ -114,6 +116,7 @@ export class Program {
         return 'a failure'
       case 'appended':
       case 'entry':
+      case 'nacked':
       case 'settled':
         return this.#ofStream(told)
       case 'subscribed':
@@ -125,11 +128,12 @@ export class Program {
     }
   }
 
-  #ofStream({ event, key, id, value, redelivered, count }: Told): string | null {
+  #ofStream({ event, key, id, value, redelivered, deliveries, count }: Told): string | null {
     const scenario = this.streams.get(key)
     if (scenario === undefined) return 'a stream that is none of its'
     if (event === 'appended') scenario.appended.set(value, id)
     else if (event === 'entry') scenario.take(id, redelivered)
+    else if (event === 'nacked') scenario.nacked.push(deliveries)
     else scenario.settle(id, count)
     return null
   }

@@ -12,6 +12,8 @@ export class StreamScenario {
   readonly acknowledged = new Map<string, number>()
   /** IDs whose acks were settled. */
   readonly settled = new Set<string>()
+  /** The delivery count of each entry that was nacked. */
+  readonly nacked: number[] = []
 
   take(id: string, redelivered: boolean): void {
     this.processed.set(id, (this.processed.get(id) ?? 0) + 1)

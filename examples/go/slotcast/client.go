@@ -23,6 +23,7 @@ import (
 )
 
 const heartbeat = time.Second // a node is heard so often; one that is silent for two of them is given up
+const renewal = time.Second   // leases are renewed so often, so a lease should be at least three times as long
 
 // InDoubt is how a call ends of which nobody knows whether it was done.
 var InDoubt = []codes.Code{codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.Unknown}
@@ -77,6 +78,18 @@ func (c *Client) Call(ctx context.Context, name, method string, request, answer 
 			return cmp.Or(doubt, err)
 		}
 	}
+}
+
+// Configure creates a stream and its group if needed, and replaces the group's settings.
+func (c *Client) Configure(ctx context.Context, key, group string, settings *pb.GroupSettings) error {
+	create := &pb.GroupServiceCreateRequest{Key: []byte(key), Group: []byte(group), StartId: "0", CreateStream: true}
+	err := c.Call(ctx, key, pb.GroupService_Create_FullMethodName, create, &pb.GroupServiceCreateResponse{})
+	// After an attempt in doubt the error is that doubt. Then the next call tells whether the group exists.
+	if code := status.Code(err); err != nil && code != codes.AlreadyExists && !slices.Contains(InDoubt, code) {
+		return err
+	}
+	request := &pb.GroupServiceConfigureRequest{Key: create.Key, Group: create.Group, Settings: settings, Reset_: true}
+	return c.Call(ctx, key, pb.GroupService_Configure_FullMethodName, request, &pb.GroupServiceConfigureResponse{})
 }
 
 // detail is what a failed call tells of a kind, or nil.
@@ -222,10 +235,39 @@ func (p *placed[Q, R]) talk(c *call[Q], hangUp context.CancelFunc) {
 	}
 }
 
+// Delivery is an entry that this consumer has. Ack and Nack return 1, or 0 if the consumer no longer had it.
+type Delivery struct {
+	*pb.ConsumedEntry
+	Key string
+	Ack func() (uint64, error)
+	// Nack needs a group with settings. The entry comes again after the backoff, or becomes a dead letter.
+	Nack func(reason string) (uint64, error)
+}
+
+// renew renews the leases of what is in hand. A renewal that fails is not repeated: the next one follows soon.
+func renew(ctx context.Context, p *placed[pb.ConsumeRequest, pb.ConsumeResponse], inHand *sync.Map) {
+	for rest(ctx, 0, durationpb.New(renewal)) {
+		ids := map[string][]string{}
+		for _, each := range inHand.Range {
+			if d := each.(*Delivery); d.Lease != nil {
+				ids[d.Key] = append(ids[d.Key], d.Entry.Id)
+			}
+		}
+		for key := range ids {
+			p.mu.Lock()
+			home := p.homes[key]
+			p.mu.Unlock()
+			if home != nil {
+				go home.send(&pb.ConsumeRequest{Claims: []*pb.ConsumeClaim{{Key: []byte(key), Ids: ids[key], Renew: true}}})
+			}
+		}
+	}
+}
+
 // Consume consumes streams of all nodes as one of a group. Each entry is handled in a goroutine of its own, of a
-// node at most credit at once; its ack returns 1, or 0 if it was done with before. It goes on until ctx ends.
+// node at most credit at once. Its lease is renewed until handle returns. It goes on until ctx ends.
 func (c *Client) Consume(ctx context.Context, keys []string, open *pb.ConsumeOpen, credit uint64,
-	handle func(key string, entry *pb.ConsumedEntry, ack func() (uint64, error))) error {
+	handle func(*Delivery)) error {
 	open.Heartbeat = durationpb.New(heartbeat)
 	opening := &pb.ConsumeRequest{Open: open, Credit: &pb.ConsumeCredit{Entries: credit}}
 	method := pb.GroupService_Consume_FullMethodName
@@ -235,7 +277,7 @@ func (c *Client) Consume(ctx context.Context, keys []string, open *pb.ConsumeOpe
 		return &pb.ConsumeRequest{Add: []*pb.ConsumeStream{{Key: []byte(key), ResumeToken: tokens[key]}}}
 	}
 	var tags atomic.Uint64
-	var acks, inHand sync.Map // channels by tag; what is handled
+	var acks, inHand sync.Map // channels by tag; deliveries by key and ID
 	ack := func(from *call[pb.ConsumeRequest], key, id string) (uint64, error) {
 		tag, settled, ids := tags.Add(1), make(chan *pb.ConsumeSettled, 1), []string{id}
 		acks.Store(tag, settled)
@@ -254,16 +296,27 @@ func (c *Client) Consume(ctx context.Context, keys []string, open *pb.ConsumeOpe
 		err := c.Call(p.ctx, key, pb.GroupService_Ack_FullMethodName, again, answer)
 		return answer.Acknowledged, err
 	}
+	nack := func(key, id, reason string) (uint64, error) {
+		inHand.Delete([2]string{key, id}) // it may come again at once
+		request := &pb.GroupServiceNackRequest{Key: []byte(key), Group: open.Group, Ids: []string{id}}
+		request.Reason, request.Owner = reason, open.Consumer
+		answer := &pb.GroupServiceNackResponse{}
+		err := c.Call(p.ctx, key, pb.GroupService_Nack_FullMethodName, request, answer)
+		return answer.Released, err
+	}
 	p.take = func(from *call[pb.ConsumeRequest], frame *pb.ConsumeResponse) {
 		for _, batch := range frame.Entries {
 			key := string(batch.Key)
 			tokens[key] = batch.ResumeToken
 			for _, entry := range batch.Entries {
-				_, isInHand := inHand.LoadOrStore(key+entry.Entry.Id, true)
+				id, d := entry.Entry.Id, &Delivery{ConsumedEntry: entry, Key: key}
+				d.Ack = func() (uint64, error) { return ack(from, key, id) }
+				d.Nack = func(reason string) (uint64, error) { return nack(key, id, reason) }
+				_, isInHand := inHand.LoadOrStore([2]string{key, id}, d) // a new call sends it again
 				go func() {
 					if !isInHand {
-						handle(key, entry, func() (uint64, error) { return ack(from, key, entry.Entry.Id) })
-						inHand.Delete(key + entry.Entry.Id)
+						handle(d)
+						inHand.CompareAndDelete([2]string{key, id}, d)
 					}
 					from.send(&pb.ConsumeRequest{Credit: &pb.ConsumeCredit{Entries: 1}})
 				}()
@@ -278,6 +331,9 @@ func (c *Client) Consume(ctx context.Context, keys []string, open *pb.ConsumeOpe
 			p.ended(from, string(end.Key), end.GetRedirect().GetMoved(), end.GetError())
 		}
 	}
+	renewing, end := context.WithCancel(ctx)
+	defer end()
+	go renew(renewing, p, &inHand)
 	return p.run(ctx, keys)
 }
 

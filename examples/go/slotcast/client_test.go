@@ -244,9 +244,9 @@ func TestAStreamOutlivesASilentNode(t *testing.T) {
 	consuming, end := context.WithCancel(ctx)
 	settled := make(chan uint64, 2)
 	ended := make(chan error, 1)
-	handle := func(_ string, _ *pb.ConsumedEntry, ack func() (uint64, error)) {
+	handle := func(d *Delivery) {
 		time.Sleep(50 * time.Millisecond) // the second delivery comes meanwhile
-		count, err := ack()
+		count, err := d.Ack()
 		if err != nil {
 			t.Error(err)
 		}

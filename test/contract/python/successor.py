@@ -1,4 +1,4 @@
-"""One of two consumers of a group: the first leaves all that it is given, the second takes it over.
+"""One of two consumers of a group: the first leaves all that it is given, the second gets it when the leases end.
 
     successor.py ADDRESS[,ADDRESS...] STREAM[,STREAM...] GROUP leave|take
 """
@@ -14,7 +14,7 @@ sys.path[:0] = [str(EXAMPLE), str(EXAMPLE / "gen")]
 from slotcast_client import Consumer, Slotcast  # noqa: E402
 
 ENTRIES = 40
-CLAIM_MIN_IDLE = {"nanos": 300_000_000}
+SETTINGS = {"lease": {"seconds": 3}, "backoff": {}}
 
 
 def tell(event: str, **values: object) -> None:
@@ -23,11 +23,11 @@ def tell(event: str, **values: object) -> None:
 
 async def main(addresses: str, streams: str, group: str, what: str) -> None:
     keys = [key.encode() for key in streams.split(",")]
-    options = {"group": group.encode(), "consumer": what.encode(), "create_from": "0"}
-    if what == "take":
-        options["claim_min_idle"] = CLAIM_MIN_IDLE
+    options = {"group": group.encode(), "consumer": what.encode()}
     async with Slotcast(addresses.split(",")) as client:
         if what == "leave":
+            for key in keys:
+                await client.configure(key, group.encode(), **SETTINGS)
             for number in range(ENTRIES):
                 key, value = keys[number % len(keys)], f"entry-{number}"
                 entry_id = await client.append(key, {b"value": value.encode()})

@@ -16,7 +16,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.*;
 import slotcast.v1.*;
 import slotcast.v1.Consume.*;
-import slotcast.v1.GroupServiceOuterClass.GroupServiceAckRequest;
+import slotcast.v1.Delivery.GroupSettings;
+import slotcast.v1.GroupServiceOuterClass.*;
 import slotcast.v1.ProducerOuterClass.Producer;
 import slotcast.v1.Pubsub.*;
 import slotcast.v1.PubsubService.*;
@@ -34,6 +35,7 @@ public final class Slotcast implements AutoCloseable {
   private static final long BACKOFF_MS = 50, BACKOFF_MS_MAX = 1_000; // pauses are drawn from 0 to these
   private static final Duration HEARTBEAT = Duration.newBuilder().setSeconds(1).build();
   private static final long SILENCE_MS_MAX = 2_000; // two heartbeats; then a node is given up
+  private static final long RENEW_MS = 1_000; // leases are renewed so often; one should be three times as long
   private static final SlotMoved NOWHERE = SlotMoved.getDefaultInstance();
   private static final Error NO_ERROR = Error.getDefaultInstance();
   /** How many redirects were followed. */
@@ -63,10 +65,25 @@ public final class Slotcast implements AutoCloseable {
 
   /** Appends an entry, once however often it must be sent. @return its ID */
   public String append(ByteString key, Iterable<Field> fields) throws InterruptedException {
-    var mark = producer.get().setSequence(producer.get().getSequence() + 1).build();
-    var request = StreamServiceAppendRequest.newBuilder().setKey(key).addAllFields(fields).setProducer(mark);
+    var request = StreamServiceAppendRequest.newBuilder().setKey(key).addAllFields(fields).setProducer(mark());
     return ask(key, StreamServiceGrpc.getAppendMethod(), request.build(), true).getId();
   }
+
+  /** Creates a stream and its group if needed, and replaces the group's settings. */
+  public void configure(ByteString key, ByteString group, GroupSettings settings) throws InterruptedException {
+    var create = GroupServiceCreateRequest.newBuilder().setKey(key).setGroup(group).setStartId("0");
+    try {
+      ask(key, GroupServiceGrpc.getCreateMethod(), create.setCreateStream(true).build(), true);
+    } catch (StatusRuntimeException error) {
+      // After an attempt in doubt the error is that doubt. Then the next call tells whether the group exists.
+      var code = error.getStatus().getCode();
+      if (code != ALREADY_EXISTS && !IN_DOUBT.contains(code)) throw error;
+    }
+    var request = GroupServiceConfigureRequest.newBuilder().setKey(key).setGroup(group).setSettings(settings);
+    ask(key, GroupServiceGrpc.getConfigureMethod(), request.setReset(true).build(), true);
+  }
+
+  private Producer mark() { return producer.get().setSequence(producer.get().getSequence() + 1).build(); }
 
   /** Publishes on a sharded channel; fails IN_DOUBT rather than do it twice. @return how many received it */
   public long publish(ByteString channel, ByteString payload) throws InterruptedException {
@@ -233,11 +250,13 @@ public final class Slotcast implements AutoCloseable {
 
   public record Entry(ByteString key, ConsumedEntry consumed) {}
 
-  /** One consumer of a group over streams on all nodes. */
+  /** One consumer of a group over streams on all nodes. It renews each lease until `ack` or `nack`. */
   public static final class Consumer extends Placed<ConsumeRequest, ConsumeResponse, Entry> {
     private static final ConsumeCredit ONE = ConsumeCredit.newBuilder().setEntries(1).build();
     private static final ConsumeRequest ONE_MORE = ConsumeRequest.newBuilder().setCredit(ONE).build();
-    private final ByteString group;
+    private final ByteString group, name;
+    private final Future<?> renewing;
+    private final Map<ByteString, Set<String>> leased = new ConcurrentHashMap<>();
     private final Map<ByteString, ByteString> tokens = new ConcurrentHashMap<>();
     private final Set<List<Object>> acking = ConcurrentHashMap.newKeySet();
     /** @param credit how many entries a node may send ahead */
@@ -245,7 +264,35 @@ public final class Slotcast implements AutoCloseable {
       super(client, GroupServiceGrpc.getConsumeMethod(), ConsumeRequest.newBuilder()
           .setOpen(open.setHeartbeat(HEARTBEAT)).setCredit(ONE.toBuilder().setEntries(credit)).build());
       group = open.getGroup();
+      name = open.getConsumer();
+      keys.forEach(key -> leased.put(key, ConcurrentHashMap.newKeySet()));
+      renewing = client.timer.scheduleWithFixedDelay(this::renew, RENEW_MS, RENEW_MS, MILLISECONDS);
       keys.forEach(this::place);
+    }
+
+    @Override public void close() {
+      renewing.cancel(false);
+      super.close();
+    }
+
+    /** A renewal that fails is not repeated: the next one follows soon. */
+    private void renew() {
+      homes.forEach((key, call) -> {
+        var claim = ConsumeClaim.newBuilder().setKey(key).setRenew(true).addAllIds(new ArrayList<>(leased.get(key)));
+        if (claim.getIdsCount() > 0) send(call, ConsumeRequest.newBuilder().addClaims(claim).build());
+      });
+    }
+
+    /**
+     * An entry of a group with settings has failed. It comes again after the backoff, or becomes a dead letter.
+     * @return 1, or 0 if this consumer had lost it
+     */
+    public long nack(Entry entry, String reason) throws InterruptedException {
+      var id = entry.consumed.getEntry().getId();
+      var nack = GroupServiceNackRequest.newBuilder().setGroup(group).setKey(entry.key).addIds(id);
+      nack.setReason(reason).setOwner(name).setProducer(client.mark());
+      leased.get(entry.key).remove(id);
+      return client.ask(entry.key, GroupServiceGrpc.getNackMethod(), nack.build(), true).getReleased();
     }
 
     /** The entry is done with; sent again until that is settled. @return 1, or 0 if it was before */
@@ -253,6 +300,7 @@ public final class Slotcast implements AutoCloseable {
       var id = entry.consumed.getEntry().getId();
       var ack = GroupServiceAckRequest.newBuilder().setGroup(group).setKey(entry.key).addIds(id);
       acking.add(List.of(entry.key, id));
+      leased.get(entry.key).remove(id);
       try {
         return client.ask(entry.key, GroupServiceGrpc.getAckMethod(), ack.build(), true).getAcknowledged();
       } finally {
@@ -270,9 +318,13 @@ public final class Slotcast implements AutoCloseable {
         var key = batch.getKey();
         tries.remove(key);
         tokens.put(key, batch.getResumeToken());
-        for (var each : batch.getEntriesList())
-          if (acking.contains(List.of(key, each.getEntry().getId()))) send(call, ONE_MORE); // done with
+        for (var each : batch.getEntriesList()) {
+          var id = each.getEntry().getId();
+          // A new call sends again what this consumer has.
+          var isKnown = acking.contains(List.of(key, id)) || (each.hasLease() && !leased.get(key).add(id));
+          if (isKnown) send(call, ONE_MORE);
           else found.add(() -> { send(call, ONE_MORE); return new Entry(key, each); });
+        }
       }
       for (var it : frame.getEndedList()) placeAnew(it.getKey(), it.getRedirect().getMoved(), it.getError());
     }

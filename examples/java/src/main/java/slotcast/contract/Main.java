@@ -13,6 +13,7 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Duration;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.Metadata;
 import io.grpc.StatusRuntimeException;
@@ -23,6 +24,7 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Callable;
@@ -38,6 +40,8 @@ import slotcast.client.Slotcast;
 import slotcast.v1.ClusterServiceGrpc;
 import slotcast.v1.ClusterServiceOuterClass.GetTopologyRequest;
 import slotcast.v1.Consume.ConsumeOpen;
+import slotcast.v1.Delivery.Backoff;
+import slotcast.v1.Delivery.GroupSettings;
 import slotcast.v1.Stream.Field;
 
 public final class Main {
@@ -48,12 +52,20 @@ public final class Main {
   private static final long FIRST_ANSWER_S = 5;
   private static final long DRAIN_S = 5;
   private static final ByteString FIELD = ByteString.copyFromUtf8("value");
+  /** The broker delivers an entry again if its consumer dies or nacks it. After the third failure it is dead. */
+  private static final GroupSettings SETTINGS = GroupSettings.newBuilder()
+      .setLease(Duration.newBuilder().setSeconds(10))
+      .setMaxDeliveries(3)
+      .setBackoff(Backoff.newBuilder()
+          .setMin(Duration.newBuilder().setNanos(100_000_000))
+          .setMax(Duration.newBuilder().setSeconds(5)))
+      .build();
   /** How often each event was told. */
   private static final ConcurrentHashMap<String, Long> TOLD = new ConcurrentHashMap<>();
 
   private final ExecutorService threads = Executors.newCachedThreadPool();
-  /** When all its threads are busy, the thread that consumes acknowledges itself. */
-  private final ExecutorService acks = new ThreadPoolExecutor(AT_ONCE, AT_ONCE, 1, SECONDS,
+  /** When all its threads are busy, the thread that consumes does the work itself. */
+  private final ExecutorService workers = new ThreadPoolExecutor(AT_ONCE, AT_ONCE, 1, SECONDS,
       new ArrayBlockingQueue<>(CREDIT), new ThreadPoolExecutor.CallerRunsPolicy());
   private final Slotcast client;
   private final List<ByteString> streams;
@@ -126,8 +138,8 @@ public final class Main {
 
   private void run(ByteString group) throws IOException, InterruptedException {
     var lines = new BufferedReader(new InputStreamReader(System.in));
-    var open = ConsumeOpen.newBuilder().setGroup(group).setCreateFrom("0");
-    open.setConsumer(ByteString.copyFromUtf8("java"));
+    for (var key : streams) client.configure(key, group, SETTINGS);
+    var open = ConsumeOpen.newBuilder().setGroup(group).setConsumer(ByteString.copyFromUtf8("java"));
     try (var consumer = new Slotcast.Consumer(client, streams, open, CREDIT);
         var subscriber = new Slotcast.Subscriber(client, channels)) {
       start(threads, () -> consume(consumer));
@@ -146,8 +158,8 @@ public final class Main {
           count("settled") < count("appended") && System.nanoTime() < end; ) Thread.sleep(50);
       threads.shutdownNow();
       threads.awaitTermination(1, SECONDS);
-      acks.shutdown();
-      acks.awaitTermination(SETTLE_S_MAX, SECONDS);
+      workers.shutdown();
+      workers.awaitTermination(SETTLE_S_MAX, SECONDS);
     }
   }
 
@@ -222,16 +234,28 @@ public final class Main {
   private Void consume(Slotcast.Consumer consumer) throws InterruptedException {
     while (true) {
       var entry = consumer.next();
-      var key = entry.key().toStringUtf8();
-      var found = entry.consumed();
-      var id = found.getEntry().getId();
-      var value = found.getEntry().getFields(0).getValue().toStringUtf8();
-      tell("entry", "key", key, "id", id, "value", value, "redelivered", found.getRedelivered());
-      start(acks, () -> {
-        tell("settled", "key", key, "id", id, "count", consumer.ack(entry));
-        return null;
-      });
+      start(workers, () -> handle(consumer, entry));
     }
+  }
+
+  private Void handle(Slotcast.Consumer consumer, Slotcast.Entry entry) throws InterruptedException {
+    var key = entry.key().toStringUtf8();
+    var found = entry.consumed();
+    var id = found.getEntry().getId();
+    var deliveries = found.getDeliveriesBefore() + 1;
+    var fields = new HashMap<String, String>();
+    for (var field : found.getEntry().getFieldsList())
+      fields.put(field.getName().toStringUtf8(), field.getValue().toStringUtf8());
+    if (!fields.containsKey("value")) {
+      consumer.nack(entry, "it has no value");
+      tell("nacked", "key", key, "id", id, "deliveries", deliveries);
+      return null;
+    }
+    tell("entry", "key", key, "id", id, "deliveries", deliveries, "value", fields.get("value"),
+        "redelivered", found.getRedelivered());
+    if (fields.getOrDefault("work_ms", "").matches("\\d{1,9}")) Thread.sleep(Long.parseLong(fields.get("work_ms")));
+    tell("settled", "key", key, "id", id, "deliveries", deliveries, "count", consumer.ack(entry));
+    return null;
   }
 
   private Void listen(Slotcast.Subscriber subscriber) throws InterruptedException {
