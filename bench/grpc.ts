@@ -64,6 +64,10 @@ class InstantBroker implements BrokerPort<BrokerClient> {
 
   assume(): void {}
 
+  managedGroup(): null {
+    return null
+  }
+
   connect(client: BrokerClient): BrokerClient {
     return client
   }
@@ -262,6 +266,9 @@ async function main(): Promise<void> {
     trim: undefined,
     producer: undefined,
     idempotence: undefined,
+    ttl: undefined,
+    schedule: undefined,
+    acks: [],
   })
   const loads: Load[] = [
     { name: 'empty echo, unary', run: unaryLoad(echoClient, '/bench.Echo/Echo', request) },
