@@ -22,11 +22,13 @@ import {
   NULL,
   NULL_ARRAY,
   type Reply,
+  syntaxError,
 } from '../reply.ts'
 import type { Group } from '../types/group.ts'
 import { parseId } from '../types/id-text.ts'
 import type { Stream } from '../types/stream.ts'
 import { equalIds, MAX_ID, type StreamId } from '../types/stream-id.ts'
+import { isUpgraded } from './delivery-options.ts'
 import { command } from './facts.ts'
 import { callingConsumer, nameReply, shown } from './group-lookup.ts'
 import { claimIdle, deliverNew, history, nextDue } from './group-reading.ts'
@@ -177,6 +179,7 @@ function keyReply(key: string): Reply {
 }
 
 function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext): Reply | Wait {
+  if (args.resumes && !isUpgraded(at)) return syntaxError
   const sources = findSources(state, args)
   if (!Array.isArray(sources)) return sources
   const items: Reply[] = []
