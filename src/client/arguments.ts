@@ -39,6 +39,19 @@ export function checkList(streams: readonly string[]): void {
   if (!Array.isArray(streams)) throw new UsageError('streams must be an array of names')
 }
 
+/** @throws UsageError unless `value` is absent, or a whole number from `least` on */
+export function checkWhole(name: string, value: number | undefined, least = 0): void {
+  if (value !== undefined && !(Number.isSafeInteger(value) && value >= least))
+    throw new UsageError(`${name} must be a whole number from ${least} on, not ${value}`)
+}
+
+/** A misspelled setting would otherwise be ignored. @throws UsageError if `given` has a name that is not `known` */
+export function checkNames(given: object, known: readonly string[]): void {
+  for (const name of Object.keys(given))
+    if (!known.includes(name))
+      throw new UsageError(`there is no setting ${name}, only ${known.join(', ')}`)
+}
+
 /** Also true for arrays of another realm, as in a test runner, where `instanceof` fails. */
 function isBytes(word: unknown): word is Uint8Array {
   return (word as Uint8Array | null | undefined)?.BYTES_PER_ELEMENT === 1

@@ -3,10 +3,13 @@
 import { wrongWords } from './arguments.ts'
 import { factsOf } from './command-facts.ts'
 import { type ConsumeOptions, Consumer } from './consume/consumer.ts'
+import type { Entry, Fields } from './entry.ts'
 import { DeadlineError } from './errors.ts'
 import type { CallOptions, ExecuteOptions, Executor } from './executor.ts'
 import { slotOfKey } from './key-slot.ts'
 import { type ClientOptions, type ClientSettings, settingsOf } from './options.ts'
+import { Relay, type RelayOptions } from './relay.ts'
+import { type RequestOptions, Requests } from './request/requests.ts'
 import type { ClusterMap } from './routes/cluster-map.ts'
 import { SeedSurvey } from './routes/seed-survey.ts'
 import { Call, type Word } from './session/call.ts'
@@ -44,6 +47,7 @@ export class Client implements Executor {
   readonly #settings: ClientSettings
   readonly #dispatcher: Dispatcher
   readonly #clusterMap: ClusterMap
+  readonly #requests: Requests
   readonly #readers = new Set<{ stop(): Promise<void> }>()
 
   /** Made by `connect`. */
@@ -74,6 +78,7 @@ export class Client implements Executor {
     this.keys = new Keys(this)
     this.sets = new Sets(this)
     this.strings = new Strings(this)
+    this.#requests = new Requests(this, this.streams, settings)
   }
 
   /** Waits for the first slot map: from the node that is asked first or, soon after, from any seed. */
@@ -132,9 +137,26 @@ export class Client implements Executor {
   consume(options: ConsumeOptions): Consumer {
     // If the signal is aborted already, the consumer ends before it is added here.
     const ended = (): void => queueMicrotask(() => this.#readers.delete(consumer))
-    const consumer = new Consumer(this.#clusterMap, this.#settings, options, ended)
+    const consumer = new Consumer(this, this.#clusterMap, this.#settings, options, ended)
     this.#readers.add(consumer)
     return consumer
+  }
+
+  /**
+   * Appends a request to a stream, and waits for the `reply` of a consumer.
+   *
+   * @returns the reply
+   * @throws NoReplyError after `timeoutMs`; the errors of `streams.append`
+   */
+  request(key: Word, fields: Fields, options: RequestOptions = {}): Promise<Entry> {
+    return this.#requests.send(key, fields, options)
+  }
+
+  /** Copies the entries of a stream to a stream in any slot, until it is stopped. */
+  relay(options: RelayOptions): Relay {
+    const relay: Relay = new Relay(this, options, () => this.#readers.delete(relay))
+    this.#readers.add(relay)
+    return relay
   }
 
   /**
@@ -170,9 +192,10 @@ export class Client implements Executor {
     return this.#dispatcher.stats
   }
 
-  /** Stops subscriptions and consumers, which settles their acks. Calls without an answer fail. */
+  /** Stops subscriptions, relays and consumers, which settles their acks. Calls and requests without an answer fail. */
   async close(): Promise<void> {
     await Promise.all([...this.#readers].map(reader => reader.stop()))
+    await this.#requests.close()
     this.#dispatcher.close()
   }
 }

@@ -66,6 +66,21 @@ export function streamsOf(value: Value): { key: Buffer; entries: Entry[] }[] {
   return found
 }
 
+/** A map, or an array of names and values, by name. */
+export function namedOf(value: Value | undefined): Pairs {
+  return new Pairs(itemsOf(value))
+}
+
+/** A byte string as text; null stays null. */
+export function textOf(value: Value | undefined): string | null {
+  return value === null || value === undefined ? null : String(value)
+}
+
+/** A number for which the node says -1 if there is none. */
+export function optionalOf(value: Value | undefined): number | null {
+  return Number(value) < 0 ? null : Number(value)
+}
+
 export function itemsOf(value: Value | undefined): readonly Value[] {
   if (value instanceof Pairs) return value.items
   if (!Array.isArray(value)) throw new ProtocolError('an answer is no array')

@@ -91,6 +91,15 @@ export class SlowSubscriberError extends SlotcastError {
   }
 }
 
+/** A request was appended, but no reply came in time. The service may have processed it. */
+export class NoReplyError extends SlotcastError {
+  override readonly name = 'NoReplyError'
+
+  constructor(timeoutMs: number) {
+    super('NOREPLY', `no reply came within ${timeoutMs} ms`, false)
+  }
+}
+
 /** The client, or this part of it, was closed. */
 export class ClosedError extends SlotcastError {
   override readonly name = 'ClosedError'

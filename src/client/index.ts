@@ -3,7 +3,7 @@
 // biome-ignore-start lint/performance/noBarrelFile: the door of the package
 export { Client, connect } from './client.ts'
 export { type ConsumeEvent, type ConsumeOptions, Consumer } from './consume/consumer.ts'
-export { Delivery, type NackMode } from './consume/delivery.ts'
+export { Delivery, type NackMode, type NackOptions } from './consume/delivery.ts'
 export { Entry, type Fields } from './entry.ts'
 export {
   AbortedError,
@@ -11,6 +11,7 @@ export {
   DeadlineError,
   FencedError,
   InDoubtError,
+  NoReplyError,
   ProtocolError,
   QueueFullError,
   ReplyError,
@@ -21,6 +22,8 @@ export {
 export type { CallOptions, ExecuteOptions } from './executor.ts'
 export type { ClientOptions } from './options.ts'
 export type { Carrier, Propagator } from './propagator.ts'
+export { Relay, type RelayOptions } from './relay.ts'
+export type { RequestOptions } from './request/requests.ts'
 export type { Word } from './session/call.ts'
 export { ErrorValue, Pairs, type Value } from './session/value.ts'
 export { type ChannelKind, type Gap, type GapReason, Message } from './subscribe/message.ts'
@@ -33,6 +36,10 @@ export type {
 export { Subscription } from './subscribe/subscription.ts'
 export type { TailEntry, TailOptions } from './tail.ts'
 export type { TlsOptions } from './tls.ts'
+export type { Ack, AppendOptions } from './typed/append-options.ts'
+export type { DeadLetter } from './typed/dead-letter.ts'
+export type { EntryEvent, EntryLife, EntryState } from './typed/entry-life.ts'
+export type { GroupDescription, GroupSettings } from './typed/group-settings.ts'
 export type { Publication, PublishOptions, PublishOutcome } from './typed/publish.ts'
-export type { AppendOptions } from './typed/streams.ts'
+export type { StreamDescription, StreamSettings } from './typed/stream-settings.ts'
 // biome-ignore-end lint/performance/noBarrelFile: the door of the package

@@ -26,6 +26,8 @@ export type ClientOptions = AccessOptions & {
   readonly silenceMs?: number
   /** Retries a second, in addition to a tenth of the successful calls. Default: 200. */
   readonly retriesPerSecond?: number
+  /** The streams that receive the replies to `request` have keys that begin with this. Default: `replies:`. */
+  readonly replyPrefix?: string
   /** Passes the trace context on with entries. */
   readonly propagator?: Propagator
 }
@@ -71,6 +73,7 @@ export function settingsOf(options: ClientOptions): ClientSettings {
     maxInFlight: positive('maxInFlight', options.maxInFlight ?? 1_024),
     silenceMs: positive('silenceMs', options.silenceMs ?? 2_000),
     retriesPerSecond: positive('retriesPerSecond', options.retriesPerSecond ?? 200),
+    replyPrefix: options.replyPrefix ?? 'replies:',
     propagator: options.propagator ?? null,
   }
 }

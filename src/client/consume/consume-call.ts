@@ -10,7 +10,9 @@ import {
 } from '../../gen/slotcast/v1/consume.ts'
 import { GroupServiceService } from '../../gen/slotcast/v1/group_service.ts'
 import { BeatingCall } from '../session/beating-call.ts'
+import { durationOf } from './duration.ts'
 import type { Batch } from './ledger.ts'
+import type { Stream, StreamCall } from './stream.ts'
 
 export interface ConsumeCallHost {
   /** The end of a turn: streams and acks may be added to the frame. */
@@ -20,10 +22,10 @@ export interface ConsumeCallHost {
   broke(call: ConsumeCall, reason: Error): void
 }
 
-export class ConsumeCall {
+export class ConsumeCall implements StreamCall {
   readonly address: string
-  /** Streams that this call serves. */
-  readonly streams = new Set<string>()
+  /** Streams whose acks are sent on this call. They are read only after `add`. */
+  readonly streams = new Set<Stream>()
   /** Tags of acks, nacks and claims without a result. */
   readonly replies = new Set<bigint>()
   /** Entries that the node may send, and those that the application has not finished. */
@@ -54,9 +56,17 @@ export class ConsumeCall {
     this.#frame = { ...ConsumeRequest.fromPartial({}), open }
   }
 
-  add(stream: string, key: Buffer, resumeToken: Buffer): void {
-    this.streams.add(stream)
-    this.#frame.add.push({ key, resumeToken, onlyNew: false, priority: 0 })
+  /** Begins to read a stream. */
+  add({ key, token, priority }: Stream): void {
+    // The node adds the streams of a frame before it removes any.
+    if (this.#frame.remove.includes(key)) this.#write()
+    this.#frame.add.push({ key, resumeToken: token, onlyNew: false, priority })
+    this.touch()
+  }
+
+  /** Ends reading a stream. */
+  remove({ key }: Stream): void {
+    this.#frame.remove.push(key)
     this.touch()
   }
 
@@ -71,14 +81,17 @@ export class ConsumeCall {
     this.#isDirty = true
   }
 
-  tell(tag: bigint, key: Buffer, { action, ids }: Batch): void {
+  tell(tag: bigint, key: Buffer, { action, ids, failure }: Batch): void {
     this.replies.add(tag)
     this.#isDirty = true
     if (action === 'ack') this.#frame.acks.push({ tag, key, ids })
     else if (action === 'touch')
-      this.#frame.claims.push({ tag, key, ids, minIdle: undefined, renew: false })
-    else
-      this.#frame.nacks.push({ tag, key, ids, mode: MODES[action], delay: undefined, reason: '' })
+      this.#frame.claims.push({ tag, key, ids, minIdle: undefined, renew: true })
+    else {
+      const { delayMs, reason = '' } = failure
+      const delay = delayMs === undefined ? undefined : durationOf(delayMs)
+      this.#frame.nacks.push({ tag, key, ids, mode: MODES[action], delay, reason })
+    }
   }
 
   /** The application has finished an entry, or never got it. */
@@ -101,11 +114,14 @@ export class ConsumeCall {
       this.#isScheduled = false
       if (this.#call.isOver) return
       this.#host.gather(this)
-      if (!this.#isDirty) return
-      this.#call.write(this.#frame)
-      this.#frame = ConsumeRequest.fromPartial({}) as ConsumeRequest
-      this.#isDirty = false
+      if (this.#isDirty) this.#write()
     })
+  }
+
+  #write(): void {
+    this.#call.write(this.#frame)
+    this.#frame = ConsumeRequest.fromPartial({}) as ConsumeRequest
+    this.#isDirty = false
   }
 
   close(): void {

@@ -1,20 +1,32 @@
-// Acks, nacks and touches without a result. They are gathered by stream for a turn, and sent on the call that serves
+// Acks, nacks and renewals without a result. They are gathered by stream for a turn, and sent on the call that serves
 // the stream. They are sent again when that call breaks or the result is in doubt. Repeating them is safe.
 
+import { getOrMake } from '../../base/get-or-make.ts'
 import type { ConsumeSettled } from '../../gen/slotcast/v1/consume.ts'
 import { ReplyError } from '../errors.ts'
-import type { AckAction } from './delivery.ts'
+import type { AckAction, Failure } from './delivery.ts'
+import { msOf } from './duration.ts'
+import type { Stream } from './stream.ts'
 
 /** Delay before something that a node refused is sent again. */
 const AGAIN_MS = 50
 /** Most IDs of one item, which is one command at the node. */
 const IDS_MAX = 256
+const NO_FAILURE: Failure = {}
+
+export type Renewed = {
+  /** Entries that the consumer does not have any more. */
+  readonly lostIds: readonly string[]
+  /** The group's lease now. null: the group is plain. */
+  readonly leaseMs: number | null
+}
 
 export type Batch = {
-  readonly stream: string
+  readonly stream: Stream
   readonly action: AckAction
+  readonly failure: Failure
   readonly ids: string[]
-  readonly resolve: ((done: boolean) => void)[]
+  readonly resolve: ((done: boolean, settled: ConsumeSettled) => void)[]
   readonly reject: ((error: Error) => void)[]
   /** Milliseconds of `performance.now()`. */
   dueAt: number
@@ -22,7 +34,7 @@ export type Batch = {
 
 export class Ledger {
   /** By stream, in the order of the calls. */
-  readonly #unsent = new Map<string, Batch[]>()
+  readonly #unsent = new Map<Stream, Batch[]>()
   readonly #sent = new Map<bigint, Batch>()
   #tag = 0n
   /** Acks that removed an entry from the pending list. */
@@ -36,20 +48,20 @@ export class Ledger {
     return this.#unsent.size > 0
   }
 
-  add(stream: string, action: AckAction, id: string): Promise<boolean> {
-    const batches = this.#of(stream)
-    let batch = batches.at(-1)
+  add(stream: Stream, action: AckAction, id: string, failure = NO_FAILURE): Promise<boolean> {
+    let batch = this.#unsent.get(stream)?.at(-1)
     if (
       batch === undefined ||
       batch.action !== action ||
+      batch.failure.delayMs !== failure.delayMs ||
+      batch.failure.reason !== failure.reason ||
       batch.dueAt > 0 ||
       batch.ids.length >= IDS_MAX
-    ) {
-      batch = { stream, action, ids: [], resolve: [], reject: [], dueAt: 0 }
-      batches.push(batch)
-    }
+    )
+      batch = this.#begin(stream, action, failure, [])
     const { ids, resolve, reject } = batch
     ids.push(id)
+    if (action !== 'touch' && stream.isManaged) stream.ending.add(id)
     const settled = new Promise<boolean>((done, failed) => {
       resolve.push(done)
       reject.push(failed)
@@ -59,8 +71,39 @@ export class Ledger {
     return settled
   }
 
+  /**
+   * Renews leases.
+   *
+   * @param ids at least one
+   * @param done called once, while the frame with the last result is read. null: the node has refused, or the consumer
+   *   has ended.
+   */
+  renew(stream: Stream, ids: readonly string[], done: (result: Renewed | null) => void): void {
+    const lostIds: string[] = []
+    let open = Math.ceil(ids.length / IDS_MAX)
+    for (let from = 0; from < ids.length; from += IDS_MAX) {
+      const batch = this.#begin(stream, 'touch', NO_FAILURE, ids.slice(from, from + IDS_MAX))
+      batch.resolve.push((_done, { lostIds: some, lease }) => {
+        for (const id of some) lostIds.push(id)
+        open -= 1
+        if (open === 0) done({ lostIds, leaseMs: lease === undefined ? null : msOf(lease) })
+      })
+      batch.reject.push(() => {
+        if (open > 0) done(null)
+        open = 0
+      })
+    }
+  }
+
+  #begin(stream: Stream, action: AckAction, failure: Failure, ids: string[]): Batch {
+    const batch = { stream, action, failure, ids, resolve: [], reject: [], dueAt: 0 }
+    this.#of(stream).push(batch)
+    stream.call?.schedule()
+    return batch
+  }
+
   /** Takes the due items of a stream, to send them under tags. */
-  take(stream: string, now: number): { readonly tag: bigint; readonly batch: Batch }[] {
+  take(stream: Stream, now: number): { readonly tag: bigint; readonly batch: Batch }[] {
     const batches = this.#unsent.get(stream) ?? []
     const due = batches.filter(batch => batch.dueAt <= now)
     const rest = batches.filter(batch => batch.dueAt > now)
@@ -73,24 +116,36 @@ export class Ledger {
     })
   }
 
-  settle({ tag, outcome }: ConsumeSettled): void {
+  /** @returns the stream of an item that the node could not serve, and that will be sent again; else null */
+  settle(settled: ConsumeSettled): Stream | null {
+    const { tag, outcome } = settled
     const batch = this.#sent.get(tag)
-    if (batch === undefined || outcome === undefined) return
+    if (batch === undefined || outcome === undefined) return null
     if (outcome.$case === 'count') {
-      this.#sent.delete(tag)
+      this.#close(tag, batch)
       const count = Number(outcome.value)
       if (batch.action === 'ack') this.acked += count
       // If only some of the IDs were pending, the answer does not say which.
-      for (const resolve of batch.resolve) resolve(count === batch.ids.length)
-      return
+      for (const resolve of batch.resolve) resolve(count === batch.ids.length, settled)
+      return null
     }
     const again = outcome.$case === 'redirect' || isPassing(outcome.value)
     if (again) this.repeat(tag, performance.now() + AGAIN_MS)
     else {
-      this.#sent.delete(tag)
+      this.#close(tag, batch)
       const error = new ReplyError(outcome.value.text)
       for (const reject of batch.reject) reject(error)
     }
+    return again ? batch.stream : null
+  }
+
+  #close(tag: bigint, { stream, action, ids }: Batch): void {
+    this.#sent.delete(tag)
+    if (action !== 'touch' && stream.ending.size > 0) for (const id of ids) stream.ending.delete(id)
+  }
+
+  isNack(tag: bigint): boolean {
+    return this.#sent.get(tag)?.action.startsWith('nack') === true
   }
 
   /** The call on which an item was sent has ended. */
@@ -110,13 +165,8 @@ export class Ledger {
     for (const { reject } of all) for (const failed of reject) failed(error)
   }
 
-  #of(stream: string): Batch[] {
-    let batches = this.#unsent.get(stream)
-    if (batches === undefined) {
-      batches = []
-      this.#unsent.set(stream, batches)
-    }
-    return batches
+  #of(stream: Stream): Batch[] {
+    return getOrMake(this.#unsent, stream, () => [])
   }
 }
 

@@ -3,6 +3,7 @@
 import type { ConsumeOpen } from '../../gen/slotcast/v1/consume.ts'
 import { checkList } from '../arguments.ts'
 import { UsageError } from '../errors.ts'
+import { durationOf } from './duration.ts'
 
 export type ConsumeEvent =
   /** A node serves a stream from now on. `resumed`: it was served before, by this node or another. */
@@ -18,12 +19,26 @@ export type ConsumeEvent =
   | { readonly type: 'broken'; readonly node: string; readonly reason: string }
   /** An entry may have been delivered before. */
   | { readonly type: 'redelivered'; readonly stream: string; readonly id: string }
+  /** The consumer no longer has an entry that the application works on. `delivery.signal` is aborted. */
+  | {
+      readonly type: 'lost'
+      readonly stream: string
+      readonly id: string
+      readonly reason: LossReason
+    }
+
+/** `lease`: it could not be renewed. `hold`: `maxHoldMs` has passed. `stop`: the consumer has stopped. */
+export type LossReason = 'lease' | 'hold' | 'stop'
 
 export type ConsumeOptions = {
   readonly group: string
   /** A consumer with the same name gets its pending entries again. Two at the same time share them. */
   readonly consumer: string
   readonly streams: readonly string[]
+  /** By stream: entries of a stream with a higher number come first. Default: 0. */
+  readonly priorities?: Readonly<Record<string, number>>
+  /** How long the lease of an entry is renewed after the application got it. Default: ten leases. */
+  readonly maxHoldMs?: number
   /** Most entries that the application has, or that are on their way. Default: 256. */
   readonly credit?: number
   /** About the most bytes of these. The last entry may exceed it. Default: no limit. */
@@ -36,7 +51,7 @@ export type ConsumeOptions = {
   readonly createFrom?: string | null
   /** Interval of the node's heartbeats, 100 to 60,000. Default: 1,000. */
   readonly heartbeatMs?: number
-  /** How long `stop` waits for the results of acks. Default: 5,000. */
+  /** How long `stop` waits for the entries of managed groups, and then for the results of acks. Default: 5,000. */
   readonly stopMs?: number
   /** Stops the consumer. */
   readonly signal?: AbortSignal
@@ -50,6 +65,8 @@ export type ConsumePlan = {
   readonly creditBytes: number
   readonly heartbeatMs: number
   readonly stopMs: number
+  /** null: ten leases. */
+  readonly maxHoldMs: number | null
 }
 
 export function planOf(options: ConsumeOptions): ConsumePlan {
@@ -62,6 +79,13 @@ export function planOf(options: ConsumeOptions): ConsumePlan {
   const { createFrom = '0', creditBytes } = options
   if (creditBytes !== undefined && !(creditBytes >= 1))
     throw new UsageError('creditBytes must be at least 1')
+  const { priorities = {}, maxHoldMs = null } = options
+  if (maxHoldMs !== null && !(maxHoldMs >= 0)) throw new UsageError('maxHoldMs must be at least 0')
+  for (const [stream, priority] of Object.entries(priorities)) {
+    if (!streams.includes(stream)) throw new UsageError(`priorities: ${stream} is not in streams`)
+    if (priority !== (priority | 0))
+      throw new UsageError(`priorities: ${priority} is not a whole number of 32 bits`)
+  }
   return {
     open: {
       group: Buffer.from(group),
@@ -75,9 +99,6 @@ export function planOf(options: ConsumeOptions): ConsumePlan {
     creditBytes: Math.floor(creditBytes ?? 0),
     heartbeatMs,
     stopMs: options.stopMs ?? 5_000,
+    maxHoldMs,
   }
-}
-
-function durationOf(ms: number): { seconds: bigint; nanos: number } {
-  return { seconds: BigInt(Math.floor(ms / 1_000)), nanos: Math.round((ms % 1_000) * 1e6) }
 }

@@ -1,9 +1,20 @@
 // Consumer groups, without `consume`.
 
-import { type Entry, entriesOf, itemsOf, streamsOf } from '../entry.ts'
+import { checkWhole } from '../arguments.ts'
+import { type Entry, entriesOf, itemsOf, namedOf, streamsOf } from '../entry.ts'
 import { ReplyError } from '../errors.ts'
 import type { CallOptions, Executor } from '../executor.ts'
 import type { Word } from '../session/call.ts'
+import { type DeadLetter, deadLetterOf } from './dead-letter.ts'
+import {
+  type GroupDescription,
+  type GroupSettings,
+  groupDescriptionOf,
+  groupSettingWords,
+} from './group-settings.ts'
+
+/** Dead letters that one command gives back. */
+const REDRIVE_COUNT = 100
 
 export type Pending = {
   readonly id: string
@@ -32,6 +43,73 @@ export class Groups {
       if (error instanceof ReplyError && error.code === 'BUSYGROUP') return false
       throw error
     }
+  }
+
+  /**
+   * Changes how a group hands out its entries. Settings that are absent stay as they are; with `reset` they return to
+   * their defaults. A group that does not exist is created first, with its stream.
+   *
+   * @param options `createFrom`: as `from` of `create`; null: the group must exist (ReplyError). Default: `0`.
+   */
+  async configure(
+    key: Word,
+    group: Word,
+    settings: GroupSettings,
+    options: CallOptions & { readonly reset?: boolean; readonly createFrom?: string | null } = {},
+  ): Promise<void> {
+    const { reset = false, createFrom = '0' } = options
+    const args = ['XGROUP', 'CFGSET', key, group, ...groupSettingWords(settings, reset)]
+    if (createFrom !== null) await this.create(key, group, createFrom, options)
+    await this.#executor.execute(args, options)
+  }
+
+  /** The settings of a group, and how many entries it has in each state. */
+  async describe(key: Word, group: Word, options: CallOptions = {}): Promise<GroupDescription> {
+    const args = ['XINFO', 'SETTINGS', key, group]
+    return groupDescriptionOf(await this.#executor.execute(args, options))
+  }
+
+  /**
+   * The entries of the group's dead-letter stream, oldest first. If groups share that stream, these include theirs.
+   *
+   * @param options `count`: at most so many, default 100. `after`: the `id` of the last one of an earlier call.
+   */
+  async deadLetters(
+    key: Word,
+    group: Word,
+    options: CallOptions & { readonly count?: number; readonly after?: string } = {},
+  ): Promise<DeadLetter[]> {
+    const { count = 100, after } = options
+    const asBytes = { ...options, as: 'bytes' } as const
+    const settings = await this.#executor.execute(['XINFO', 'SETTINGS', key, group], asBytes)
+    const letters = namedOf(settings).get('deadletter') as Buffer | null
+    if (letters === null) return []
+    const args = ['XRANGE', letters, after === undefined ? '-' : `(${after}`, '+', 'COUNT', count]
+    return entriesOf(await this.#executor.execute(args, asBytes)).map(deadLetterOf)
+  }
+
+  /**
+   * Gives dead letters back to the group that failed them, oldest first. No other group receives them.
+   *
+   * @param options `count`: at most so many. Default: as many as there are now, so that the call ends although entries
+   *   fail again.
+   * @returns how many
+   */
+  async redrive(
+    key: Word,
+    group: Word,
+    options: CallOptions & { readonly count?: number } = {},
+  ): Promise<number> {
+    checkWhole('count', options.count)
+    const most = options.count ?? (await this.describe(key, group, options)).dead
+    let done = 0
+    while (done < most) {
+      const args = ['XGROUP', 'REDRIVE', key, group, 'COUNT', Math.min(REDRIVE_COUNT, most - done)]
+      const count = Number(await this.#executor.execute(args, options))
+      if (count === 0) break
+      done += count
+    }
+    return done
   }
 
   async destroy(key: Word, group: Word, options: CallOptions = {}): Promise<boolean> {

@@ -1,4 +1,4 @@
-// Streams: append, read, trim.
+// Streams: append, read, trim, retention.
 
 import { type Entry, entriesOf, type Fields, wordsOf } from '../entry.ts'
 import { UsageError } from '../errors.ts'
@@ -6,18 +6,14 @@ import type { CallOptions, ExecuteOptions, Executor } from '../executor.ts'
 import type { Propagator } from '../propagator.ts'
 import type { Word } from '../session/call.ts'
 import type { Value } from '../session/value.ts'
-
-export type AppendOptions = CallOptions & {
-  /** Default: `*`, the node makes the ID. */
-  readonly id?: string
-  /** Keeps about this many of the newest entries. */
-  readonly maxLength?: number
-  /**
-   * An idempotent ID of the entry. An entry with the same ID of this producer is not appended again, also after the
-   * producer was restarted. Only with the option `producer`.
-   */
-  readonly dedupe?: string
-}
+import { type Ack, type AppendOptions, addDeliveryWords, laterKeyOf } from './append-options.ts'
+import { type EntryLife, lifeOf } from './entry-life.ts'
+import {
+  type StreamDescription,
+  type StreamSettings,
+  streamDescriptionOf,
+  streamSettingWords,
+} from './stream-settings.ts'
 
 export type RangeOptions = CallOptions & { readonly count?: number }
 
@@ -43,8 +39,28 @@ export class Streams {
     this.#dedupe = dedupe
   }
 
-  /** Appends an entry. @returns its ID */
-  append(key: Word, fields: Fields, options: AppendOptions = {}): Promise<string> {
+  /**
+   * Appends an entry.
+   *
+   * @returns its ID. With `delayMs`, `at` or `every` it is the ID under which the entry waits, for `cancel`.
+   */
+  append(key: Word, fields: Fields, options?: AppendOptions & { acks?: never }): Promise<string>
+  /**
+   * Appends an entry and acknowledges `acks` in one step, if all of them are pending. Their streams must be in the slot
+   * of `key` (ReplyError `CROSSSLOT`).
+   *
+   * @returns the ID; null: one of them was not pending, and nothing was done
+   */
+  append(
+    key: Word,
+    fields: Fields,
+    options: AppendOptions & { readonly acks: readonly Ack[] },
+  ): Promise<string | null>
+  append(
+    key: Word,
+    fields: Fields,
+    options: AppendOptions & { readonly acks?: readonly Ack[] } = {},
+  ): Promise<string | null> {
     const args: Word[] = ['XADD', key]
     if (options.dedupe !== undefined) {
       if (this.#producerId === null || options.id !== undefined)
@@ -54,6 +70,7 @@ export class Streams {
       args.push('IDMP', this.#producerId, options.dedupe)
     }
     if (options.maxLength !== undefined) args.push('MAXLEN', '~', options.maxLength)
+    addDeliveryWords(args, options)
     args.push(options.id ?? '*')
     if (Array.isArray(fields)) for (const word of wordsOf(fields)) args.push(word)
     else for (const name in fields) args.push(name, (fields as Record<string, Word>)[name] as Word)
@@ -66,7 +83,32 @@ export class Streams {
       options.dedupe === undefined
         ? this.#executor.execute(args, options)
         : this.#dedupe(args, key, options)
-    return done as Promise<string>
+    return done as Promise<string | null>
+  }
+
+  /**
+   * Cancels an entry that was appended with `delayMs`, `at` or `every`.
+   *
+   * @param id what `append` returned
+   * @returns false: it does not wait any more
+   */
+  async cancel(key: Word, id: string, options: CallOptions = {}): Promise<boolean> {
+    return (await this.delete(laterKeyOf(key), [id], options)) === 1
+  }
+
+  /** Changes the retention of a stream, which must exist. Settings that are absent stay as they are. */
+  async configure(key: Word, settings: StreamSettings, options: CallOptions = {}): Promise<void> {
+    await this.#executor.execute(['XCFGSET', key, ...streamSettingWords(settings)], options)
+  }
+
+  /** The retention of a stream, which must exist. */
+  async describe(key: Word, options: CallOptions = {}): Promise<StreamDescription> {
+    return streamDescriptionOf(await this.#executor.execute(['XINFO', 'SETTINGS', key], options))
+  }
+
+  /** The life of one entry: whether it is in the stream, and its state and failures in each group. */
+  async entry(key: Word, id: string, options: CallOptions = {}): Promise<EntryLife> {
+    return lifeOf(await this.#executor.execute(['XINFO', 'ENTRY', key, id], options))
   }
 
   /** Sets how long and how many IDs of `dedupe` the stream keeps for each producer. A change drops all of them. */

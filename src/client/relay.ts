@@ -1,0 +1,179 @@
+// Copies the entries of a stream to a stream in any slot. No step can change two slots, so the relay appends first and
+// acknowledges afterwards, and the target recognises an entry that is appended again.
+//
+// All relays of a group use one consumer name, and begin with its oldest pending entries. So a relay continues where
+// another was killed, without waiting for a lease.
+
+import { setMaxListeners } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Entry, entriesOf, namedOf, streamsOf } from './entry.ts'
+import { InDoubtError, ReplyError, SlotcastError, UsageError } from './errors.ts'
+import type { Executor } from './executor.ts'
+import { fullJitter } from './routes/backoff.ts'
+import type { Word } from './session/call.ts'
+import type { Value } from './session/value.ts'
+import { Groups } from './typed/groups.ts'
+
+const CONSUMER = 'relay'
+/** Entries of one round. A stream remembers 100 idempotent IDs by default, and a repeated round must find its own. */
+const COUNT = 50
+const ROUND_BYTES = 1024 * 1024
+const BLOCK_MS = 5_000
+const AGAIN_BASE_MS = 100
+const AGAIN_CAP_MS = 2_000
+/** How long `stop` lets a round go on. */
+const STOP_MS = 5_000
+const ID_NOT_HIGHER = 'equal or smaller than the target stream top item'
+
+export type RelayOptions = {
+  readonly from: string
+  readonly to: string
+  /** The group of `from` that has the relay's position. It is created at `0`. Default: `relay:<to>`. */
+  readonly group?: string
+  /**
+   * Entries keep their IDs, so the target refuses a repeated one for ever. Nothing else may append to the target, and
+   * the group must have no lease and no `orderBy`. Entries are appended one at a time. Default: false, the target
+   * recognises a repeated entry within its window of idempotent IDs (`streams.configureDedupe`).
+   */
+  readonly keepIds?: boolean
+  /** Stops the relay. */
+  readonly signal?: AbortSignal
+  /** Called for an error after which the relay tries again. */
+  readonly onRetry?: (error: SlotcastError) => void
+}
+
+export class Relay {
+  /** Resolves when the relay was stopped. Rejects with an error that another attempt would meet too. */
+  readonly done: Promise<void>
+  readonly #executor: Executor
+  readonly #groups: Groups
+  readonly #options: RelayOptions
+  readonly #group: string
+  /** Ends the wait for entries. */
+  readonly #stop = new AbortController()
+  /** Ends a round. */
+  readonly #abort = new AbortController()
+  readonly #ended: Promise<void>
+  #relayed = 0
+
+  /** Made by `client.relay`. */
+  constructor(executor: Executor, options: RelayOptions, ended: () => void) {
+    const { from, to, group = `relay:${to}`, signal } = options
+    if (!from || !to || from === to || !group)
+      throw new UsageError('a relay needs two different streams, and a group with a name')
+    this.#executor = executor
+    this.#groups = new Groups(executor)
+    this.#options = options
+    this.#group = group
+    // A round has a call, and so a listener, for each entry.
+    setMaxListeners(COUNT, this.#abort.signal)
+    const stop = (): void => void this.stop()
+    signal?.addEventListener('abort', stop, { once: true })
+    if (signal?.aborted === true) this.#stop.abort()
+    const running = this.#run()
+    this.#ended = running.then(ended, ended)
+    // A promise of its own, so that an error that the application ignores is an unhandled rejection.
+    this.done = running.finally(() => signal?.removeEventListener('abort', stop))
+  }
+
+  /** Entries that this relay has acknowledged in the source. */
+  get relayed(): number {
+    return this.#relayed
+  }
+
+  /** Ends the relay after its round, or after 5 s. The next relay repeats what is not acknowledged. Never fails. */
+  async stop(): Promise<void> {
+    this.#stop.abort()
+    const timer = setTimeout(() => this.#abort.abort(), STOP_MS)
+    await this.#ended
+    clearTimeout(timer)
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#stop
+    let isPrepared = false
+    let failures = 0
+    while (!signal.aborted) {
+      try {
+        if (isPrepared) await this.#round()
+        else await this.#prepare()
+        isPrepared = true
+        failures = 0
+      } catch (error) {
+        if (signal.aborted) return
+        if (!isPassing(error)) throw error
+        this.#options.onRetry?.(error)
+        const waitMs = fullJitter(failures, AGAIN_BASE_MS, AGAIN_CAP_MS, Math.random)
+        failures += 1
+        await sleep(waitMs, null, { signal }).catch(() => {})
+      }
+    }
+  }
+
+  async #prepare(): Promise<void> {
+    const { from, keepIds } = this.#options
+    const { signal } = this.#stop
+    await this.#groups.create(from, this.#group, '0', { signal })
+    if (keepIds !== true) return
+    const { settings } = await this.#groups.describe(from, this.#group, { signal })
+    if (settings.leaseMs > 0 || settings.orderBy !== null)
+      throw new UsageError(
+        'keepIds needs a group without leaseMs and orderBy: they change the order',
+      )
+  }
+
+  async #round(): Promise<void> {
+    const { from, keepIds = false } = this.#options
+    let entries = await this.#read('0')
+    if (entries.length === 0) {
+      entries = await this.#read('>', 'BLOCK', BLOCK_MS)
+      // Another relay may have earlier entries. The next round reads all pending ones in order.
+      if (keepIds || entries.length === 0) return
+    }
+    // An entry without fields was removed from the source.
+    const present = entries.filter(({ fields }) => fields.length > 0)
+    // After a refused append, a later one would make its ID unusable.
+    if (keepIds) for (const entry of present) await this.#appendWithId(entry)
+    else await Promise.all(present.map(entry => this.#appendOnce(entry)))
+    const ids = entries.map(({ id }) => id)
+    const count = await this.#groups.ack(from, this.#group, ids, { signal: this.#abort.signal })
+    this.#relayed += count
+  }
+
+  async #read(id: string, ...more: Word[]): Promise<Entry[]> {
+    const args = ['XREADGROUP', 'GROUP', this.#group, CONSUMER, 'COUNT', COUNT, ...more]
+    const all = [...args, 'MAXSIZE', ROUND_BYTES, 'STREAMS', this.#options.from, id]
+    // The next round finds what a lost answer had, so the shard need not keep it.
+    const options = { as: 'bytes', marked: false, signal: this.#stop.signal } as const
+    return streamsOf(await this.#executor.execute(all, options))[0]?.entries ?? []
+  }
+
+  #appendOnce({ id, fields }: Entry): Promise<unknown> {
+    const { from, to } = this.#options
+    return this.#send(['XADD', to, 'IDMP', `${from}/${this.#group}`, id, '*', ...fields])
+  }
+
+  async #appendWithId({ id, fields }: Entry): Promise<void> {
+    const { to } = this.#options
+    try {
+      await this.#send(['XADD', to, id, ...fields])
+    } catch (error) {
+      if (!(error instanceof ReplyError && error.message.includes(ID_NOT_HIGHER))) throw error
+      if (entriesOf(await this.#send(['XRANGE', to, id, id])).length > 0) return
+      const info = namedOf(await this.#send(['XINFO', 'STREAM', to]))
+      // If the target has removed entries, this may have been one of them.
+      if (info.get('entries-added') === info.get('length'))
+        throw new UsageError(`keepIds: ${to} has an entry after ${id} from another writer`)
+    }
+  }
+
+  #send(args: readonly Word[]): Promise<Value> {
+    return this.#executor.execute(args, { as: 'bytes', signal: this.#abort.signal })
+  }
+}
+
+/** Memory becomes free when consumers drain the target. */
+function isPassing(error: unknown): error is SlotcastError {
+  if (!(error instanceof SlotcastError)) return false
+  return error.retryable || error instanceof InDoubtError || error.code === 'OOM'
+}
