@@ -1,6 +1,7 @@
 // What every example begins with: its arguments, a client, and names that no other run has.
 
 import { readFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, connect } from 'slotcast/client'
 
 const HOUR_MS = 3_600_000
@@ -9,8 +10,12 @@ const AT_ONCE = 100
 export type Run = {
   readonly client: Client
   readonly count: number
-  /** Runs beside each other, and after one that was killed, do not see each other's data. */
-  name(base: string): string
+  /**
+   * Runs beside each other, and after one that was killed, do not see each other's data.
+   *
+   * @param companion what the broker adds to the key for a stream of its own, such as `later`
+   */
+  name(base: string, companion?: string): string
   /** Deletes what was named. */
   end(): Promise<void>
 }
@@ -27,9 +32,11 @@ export async function begin(usualCount: number): Promise<Run> {
   return {
     client,
     count: Number(text),
-    name(base) {
-      names.push(`${base}:${run}`)
-      return `${base}:${run}`
+    name(base, companion) {
+      const key = `${base}:${run}`
+      names.push(key)
+      if (companion !== undefined) names.push(`{${key}}:${companion}`)
+      return key
     },
     async end() {
       clearInterval(timer)
@@ -45,6 +52,11 @@ export async function each(count: number, work: (i: number) => Promise<unknown>)
     const length = Math.min(AT_ONCE, count - from)
     await Promise.all(Array.from({ length }, (_, i) => work(from + i)))
   }
+}
+
+/** Waits until `holds`. */
+export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
+  while (!(await holds())) await sleep(20)
 }
 
 const run = `${Date.now().toString(36)}-${process.pid}`

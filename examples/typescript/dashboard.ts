@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { begin, each } from './begin.ts'
 
 const { client, count, name, end } = await begin(500)
-const streams = ['events:web', 'events:shop', 'events:billing'].map(name)
+const streams = ['events:web', 'events:shop', 'events:billing'].map(base => name(base))
 
 async function view(viewer: string): Promise<void> {
   let seen = 0

@@ -1,45 +1,40 @@
-// Sensors write measurements, workers store and acknowledge them; one worker dies with some in its hands, and a
-// reclaimer stores those.
+// Sensors write measurements, and a worker stores them. Another worker dies with some of them. Their leases end, and
+// the broker delivers them again: the program has no code that looks for dead workers.
 //
 //   bin/node examples/typescript/sensor-pipeline.ts [address] [number of measurements]
 
 import { begin, each } from './begin.ts'
 
 const { client, count, name, end } = await begin(500)
-const streams = ['sensor:{a}', 'sensor:{b}', 'sensor:{c}'].map(name)
-const plan = { group: 'store', streams, credit: 50 }
-const stored = new Map<string, string>()
-const allStored = new AbortController()
+const streams = ['sensor:{a}', 'sensor:{b}', 'sensor:{c}'].map(base => name(base))
 
-async function store(worker: string, claimMinIdleMs?: number): Promise<void> {
-  const idle = claimMinIdleMs === undefined ? {} : { claimMinIdleMs }
-  const { signal } = allStored
-  for await (const found of client.consume({ ...plan, ...idle, consumer: worker, signal })) {
-    // Storing twice is harmless: the place is made of stream and ID.
-    stored.set(`${found.stream} ${found.id}`, worker)
-    await found.ack()
-    if (stored.size === count) allStored.abort()
-  }
+for (const stream of streams) {
+  // The group also forgets the name of a dead worker.
+  const settings = { leaseMs: 500, backoffMs: [0, 0], consumerTtlMs: 60_000 } as const
+  await client.groups.configure(stream, 'store', settings)
+  await client.streams.configure(stream, { maxAgeMs: 3_600_000 })
 }
-
-/** Takes some and never says anything again. */
-async function die(): Promise<void> {
-  const most = Math.min(20, count)
-  let taken = 0
-  if (most > 0)
-    for await (const _found of client.consume({ ...plan, consumer: 'mortal' })) {
-      taken += 1
-      if (taken === most) break
-    }
-  console.log(`one worker died with ${taken} measurements`)
-}
-
-const measuring = each(count, i =>
+await each(count, i =>
   client.streams.append(streams[i % streams.length] as string, { celsius: 20 + (i % 7) }),
 )
-// It is alone until then, so it gets as many as it takes.
-await die()
-if (count === 0) allStored.abort()
-await Promise.all([measuring, store('worker-1'), store('reclaimer', 1_000)])
-console.log(`${count} measured, ${stored.size} stored`)
+
+// For the broker, a worker that reads and is never heard of again is the same as one that was killed.
+const taken = new Set<string>()
+for (const stream of streams)
+  for (const { id } of await client.groups.read(stream, 'store', 'mortal', { count: 7 }))
+    taken.add(`${stream} ${id}`)
+console.log(`one worker died with ${taken.size} measurements`)
+
+const stored = new Set<string>()
+let rescued = 0
+if (count > 0)
+  for await (const found of client.consume({ group: 'store', consumer: 'worker', streams })) {
+    // Storing twice is harmless: the place is made of stream and ID.
+    const place = `${found.stream} ${found.id}`
+    stored.add(place)
+    if (taken.delete(place)) rescued += 1
+    void found.ack()
+    if (stored.size === count) break
+  }
+console.log(`${count} measured, ${stored.size} stored, ${rescued} of them after their lease ended`)
 await end()

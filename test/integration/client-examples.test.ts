@@ -14,9 +14,32 @@ const FOLDER = join(import.meta.dirname, '../../examples/typescript')
 const LAUNCHER = join(import.meta.dirname, '../../bin/node')
 const TIMEOUT_MS = 180_000
 
+/** How many numbers below `count` leave `rest` when they are divided by `step`. */
+const every = (step: number, rest: number, count: number) => Math.ceil((count - rest) / step)
+
 /** What each says of a count: all of it must stand there. */
 const EXAMPLES: Readonly<Record<string, (count: number) => readonly string[]>> = {
-  'email-workers': count => [`${count} mails written, ${count} sent`],
+  'email-workers': count => {
+    const dead = every(100, 7, count)
+    const retried = every(10, 3, count)
+    return [
+      `${count} mails written, ${count - dead} sent, ${retried} retried, ${dead} dead letters`,
+    ]
+  },
+  reminders: count => {
+    const cancelled = every(5, 4, count)
+    return [`${count} reminders set, ${cancelled} cancelled, ${count - cancelled} delivered`]
+  },
+  'customer-order': count => [
+    `${count} events, ${count} booked, ${every(7, 6, count)} retried, 0 out of order`,
+  ],
+  saga: count => {
+    const cancelled = every(4, 3, count)
+    return [
+      `${Math.min(5, count)} late results refused`,
+      `${count} orders, ${count} reserved, ${count - cancelled} shipped, ${cancelled} cancelled`,
+    ]
+  },
   dashboard: count => [
     `left screen saw ${count} events`,
     `right screen saw ${count} events`,
@@ -24,8 +47,8 @@ const EXAMPLES: Readonly<Record<string, (count: number) => readonly string[]>> =
     `${count} events written`,
   ],
   'sensor-pipeline': count => [
-    `one worker died with ${Math.min(20, count)} measurements`,
-    `${count} measured, ${count} stored`,
+    `one worker died with ${Math.min(21, count)} measurements`,
+    `${count} measured, ${count} stored, ${Math.min(21, count)} of them after their lease ended`,
   ],
   'circular-queue': count => [`${count} turns, 4 jobs in the ring`],
 }
