@@ -1,4 +1,4 @@
-// What README.md shows at a prompt is what a new user sees after `npm start`.
+// What README.md and docs/delivery.md show at a prompt is what a new user sees after `npm start`.
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { freePortBase } from '../shared/ports.ts'
+import { checkDeliveryPage } from './delivery-page.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
 const README = readFileSync(join(import.meta.dirname, '../../README.md'), 'utf8')
@@ -22,6 +23,17 @@ after(async () => {
   await cluster?.ended
   rmSync(folder, { recursive: true, force: true })
 })
+
+let starting: Promise<number> | null = null
+/** Starts the cluster once. @returns its port base */
+function started(): Promise<number> {
+  starting ??= freePortBase(3).then(async base => {
+    cluster = new SlotcastProcess(['dev', '--data-dir', folder, '--port-base', `${base}`])
+    await cluster.line(/^ready/)
+    return base
+  })
+  return starting
+}
 
 /** The commands at the prompts of a block, each with the answer shown below it. */
 function exchanges(block: string): { command: string; answer: string }[] {
@@ -53,9 +65,7 @@ test('the commands at the prompts of README answer as it shows', {
 }, async () => {
   const blocks = [...README.matchAll(/^```console\n\$ redis-cli -c -p (\d+)\n[\s\S]*?^```$/gm)]
   assert.ok(blocks.length > 0, 'README shows redis-cli')
-  const base = await freePortBase(3)
-  cluster = new SlotcastProcess(['dev', '--data-dir', folder, '--port-base', `${base}`])
-  await cluster.line(/^ready/)
+  const base = await started()
   for (const [block, port] of blocks) {
     const shown = exchanges(block.replace(/^```.*\n?/gm, ''))
     assert.ok(shown.length > 0, 'the block has commands')
@@ -74,4 +84,13 @@ test('the commands at the prompts of README answer as it shows', {
       assert.equal(stdout, ports(answer.replace(ID, id => ids.get(id) ?? id)), command)
     }
   }
+})
+
+test('the command lines of docs/delivery.md answer as it shows, also a second time', {
+  skip,
+  timeout: 180_000,
+}, async () => {
+  const base = await started()
+  await checkDeliveryPage(base + 1)
+  await checkDeliveryPage(base + 1)
 })
