@@ -22,13 +22,15 @@ import { Connection, listOf } from '../chaos/connection.ts'
 import { eventually } from '../shared/until.ts'
 
 /** A renewal may be two thirds of this late. */
-const LEASE_MS = 1_500
+const LEASE_MS = 2_000
 const HOUR_MS = 3_600_000
+const PATIENT = { connectMs: 30_000, deadlineMs: 60_000 }
 const LONG = { timeout: 120_000 }
 
 let cluster: LocalCluster
 let seeds: string[]
 let client: Client
+const requesters: Client[] = []
 let release: () => void = () => {}
 let scenario: Promise<void>
 
@@ -38,7 +40,7 @@ before(async () => {
       cluster = started
       await cluster.awaitHome()
       seeds = cluster.nodes.map(({ number }) => cluster.grpcAddress(number))
-      client = await connect({ seeds })
+      client = await connect({ seeds, ...PATIENT })
       resolve()
       await new Promise<void>(done => {
         release = done
@@ -49,7 +51,7 @@ before(async () => {
 })
 
 after(async () => {
-  await client.close()
+  await Promise.all([client, ...requesters].map(one => one.close()))
   release()
   await scenario
 })
@@ -62,6 +64,12 @@ async function fill(key: string, settings: GroupSettings, count: number): Promis
 
 function consume(key: string, consumer: string, more: Partial<ConsumeOptions> = {}): Consumer {
   return client.consume({ group: 'g', consumer, streams: [key], ...more })
+}
+
+async function requesterWith(replyPrefix: string): Promise<Client> {
+  const requester = await connect({ seeds, replyPrefix, ...PATIENT })
+  requesters.push(requester)
+  return requester
 }
 
 const next = async (consumer: Consumer) => (await consumer.next()).value as Delivery
@@ -77,6 +85,8 @@ async function reasonsOf(key: string, id: string): Promise<string[]> {
 
 /** Tests that mostly wait, and so run at the same time. */
 const together = new Map<string, () => Promise<void>>()
+/** The same for tests whose leases must not end. They do not run beside those that make load. */
+const leasing = new Map<string, () => Promise<void>>()
 
 // Settings and appends.
 
@@ -173,14 +183,14 @@ together.set(
 
 // Consumers of managed groups.
 
-together.set(
+leasing.set(
   'a handler that takes several leases keeps its entry, and those in the queue',
   async () => {
     await fill('slow', { leaseMs: LEASE_MS, maxDeliveries: 1 }, 300)
     const worker = consume('slow', 'worker', { credit: 300 })
     const first = await next(worker)
-    await eventually(async () => (await stateOf('slow')).leased === 300)
-    await sleep(3 * LEASE_MS)
+    await eventually(() => stateOf('slow').then(({ leased, dead }) => leased + dead === 300))
+    await sleep(2.5 * LEASE_MS)
     const { leased, dead } = await stateOf('slow')
     assert.deepEqual([leased, dead, first.signal.aborted], [300, 0, false])
     assert.equal(await first.ack(), true)
@@ -188,7 +198,7 @@ together.set(
   },
 )
 
-together.set(
+leasing.set(
   'a handler that hangs loses its entry, and its queue goes to others uncounted',
   async () => {
     const ids = await fill('hang', { leaseMs: LEASE_MS }, 5)
@@ -218,11 +228,11 @@ together.set(
   },
 )
 
-together.set('an entry that expires while it is leased can be finished', async () => {
+leasing.set('an entry that expires while it is leased can be finished', async () => {
   await fill('expiring', { leaseMs: LEASE_MS }, 0)
   const worker = consume('expiring', 'worker')
   const coming = next(worker)
-  await client.streams.append('expiring', { n: 0 }, { ttlMs: 2 * LEASE_MS })
+  await client.streams.append('expiring', { n: 0 }, { ttlMs: 1.5 * LEASE_MS })
   const delivery = await coming
   await eventually(async () => (await client.streams.length('expiring')) === 0)
   await sleep(LEASE_MS)
@@ -273,7 +283,7 @@ together.set('a redrive of all dead letters ends although they fail again', asyn
   await rejecting
 })
 
-together.set(
+leasing.set(
   'of two workers that forward the same entries, one result each is appended',
   async () => {
     await fill('{two}:in', { leaseMs: LEASE_MS }, 20)
@@ -300,7 +310,7 @@ together.set(
 
 together.set('a consumer that stops lets a handler finish, and gives back the rest', async () => {
   const ids = await fill('stop', { leaseMs: HOUR_MS }, 6)
-  const worker = consume('stop', 'worker', { credit: 5, stopMs: 2_000 })
+  const worker = consume('stop', 'worker', { credit: 5, stopMs: 3_000 })
   const [finished, unfinished] = [await next(worker), await next(worker)]
   await eventually(async () => (await stateOf('stop')).leased === 5)
   // Like an entry that the node read for the consumer, and that never arrived.
@@ -348,7 +358,7 @@ async function keysOf(prefix: string): Promise<string[]> {
 together.set(
   'each request gets its own reply, and the stream of replies is trimmed and deleted',
   async () => {
-    const requester = await connect({ seeds, replyPrefix: 'mine:' })
+    const requester = await requesterWith('mine:')
     await fill('squares', {}, 0)
     const service = consume('squares', 'service')
     const serving = (async () => {
@@ -379,11 +389,14 @@ together.set(
 together.set(
   'a request without a reply ends and expires, and a late reply creates no key',
   async () => {
-    const requester = await connect({ seeds, replyPrefix: 'gone:' })
+    const requester = await requesterWith('gone:')
     await fill('silent', {}, 1)
-    await assert.rejects(requester.request('silent', { n: 1 }, { timeoutMs: 2_000 }), {
-      code: 'NOREPLY',
-    })
+    // A timeout that ends before the request is appended has another code.
+    let code = ''
+    for (let timeoutMs = 200; code !== 'NOREPLY'; timeoutMs *= 2) {
+      code = await requester.request('silent', { n: 1 }, { timeoutMs }).catch(error => error.code)
+      assert.match(code, /^(NOREPLY|INDOUBT|DEADLINE)$/)
+    }
     await eventually(async () => (await client.streams.length('silent')) === 1)
     const service = consume('silent', 'service')
     const plain = await next(service)
@@ -442,8 +455,12 @@ together.set('a relay that cannot keep the IDs ends, and acknowledges nothing', 
   await assert.rejects(client.relay(options).done, /without leaseMs/)
 })
 
-describe('while all nodes run', { concurrency: true, ...LONG }, () => {
+describe('while all nodes run', { concurrency: true }, () => {
   for (const [name, run] of together) test(name, LONG, run)
+})
+
+describe('while leases run', { concurrency: true }, () => {
+  for (const [name, run] of leasing) test(name, LONG, run)
 })
 
 // This comes last: an election extends the leases of the other tests.
@@ -455,7 +472,7 @@ describe('a leader is killed', LONG, () => {
     const worker = consume(key, 'worker', { credit: 4 })
     const working = await next(worker)
     await eventually(async () => (await stateOf(key)).leased === 4)
-    const requester = await connect({ seeds, replyPrefix: '{kill}:' })
+    const requester = await requesterWith('{kill}:')
     const service = consume('{kill}:ask', 'service')
     const answer = requester.request('{kill}:ask', { n: 1 }, { timeoutMs: 60_000 })
     const request = await next(service)
