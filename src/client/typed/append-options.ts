@@ -23,7 +23,7 @@ export type AppendOptions = CallOptions & {
   readonly at?: Date | number
   /**
    * The entry arrives again and again. `rule` is an interval in ms (at least 100), or five cron fields with an optional
-   * time zone: `0 9 * * 1-5 Europe/Berlin`. It replaces the stream's rule with the same `name`.
+   * time zone (default UTC): `0 9 * * 1-5 Europe/Berlin`. It replaces the stream's rule with the same `name`.
    */
   readonly every?: { readonly name: string; readonly rule: string | number }
 }

@@ -15,6 +15,8 @@ import {
 
 /** Dead letters that one command gives back. */
 const REDRIVE_COUNT = 100
+/** Dead letters that one command searches, if they have 16 KiB each. It searches 10,000 small ones. */
+const REDRIVE_SEARCHED = 1_000
 
 export type Pending = {
   readonly id: string
@@ -101,12 +103,15 @@ export class Groups {
     options: CallOptions & { readonly count?: number } = {},
   ): Promise<number> {
     checkWhole('count', options.count)
-    const most = options.count ?? (await this.describe(key, group, options)).dead
+    const { dead } = await this.describe(key, group, options)
+    const most = Math.min(dead, options.count ?? dead)
     let done = 0
-    while (done < most) {
+    // A command also returns 0 if its part of the stream has only the dead letters of other groups.
+    let searches = Math.ceil(dead / REDRIVE_SEARCHED)
+    while (done < most && searches > 0) {
       const args = ['XGROUP', 'REDRIVE', key, group, 'COUNT', Math.min(REDRIVE_COUNT, most - done)]
       const count = Number(await this.#executor.execute(args, options))
-      if (count === 0) break
+      if (count === 0) searches -= 1
       done += count
     }
     return done
