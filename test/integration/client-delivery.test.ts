@@ -467,6 +467,7 @@ describe('while leases run', { concurrency: true }, () => {
 describe('a leader is killed', LONG, () => {
   test('a handler keeps its entry, and a relay and a request go on', async () => {
     const key = '{kill}:work'
+    await Promise.all(upTo(2_000).map(n => client.streams.append('feed', { n })))
     await fill(key, { leaseMs: LEASE_MS, maxDeliveries: 1 }, 4)
     // All credit is in use, so the consumer does not read.
     const worker = consume(key, 'worker', { credit: 4 })
@@ -477,7 +478,7 @@ describe('a leader is killed', LONG, () => {
     const answer = requester.request('{kill}:ask', { n: 1 }, { timeoutMs: 60_000 })
     const request = await next(service)
     const relay = client.relay({ from: 'feed', to: '{kill}:copy' })
-    await Promise.all(upTo(2_000).map(n => client.streams.append('feed', { n })))
+    await eventually(() => relay.relayed > 0)
     await cluster.node(await cluster.leaderOf(key)).kill()
     await request.reply({ n: 2 })
     assert.equal((await answer).get('n'), '2')
