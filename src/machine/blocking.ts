@@ -8,6 +8,7 @@ import type { Wait } from '../base/wait.ts'
 import { groupOfQueue, isStreamQueue, LIST_QUEUE } from './blocking-queues.ts'
 import { type Feed, isError } from './command.ts'
 import { machineTable } from './commands/table.ts'
+import { readerOf } from './commands/xreadgroup.ts'
 import { servableOf } from './delivery/allowance.ts'
 import type { Keyspace } from './keyspace.ts'
 import type { Reply } from './reply.ts'
@@ -43,6 +44,17 @@ export class Blocking {
     return group === undefined
       ? Number.POSITIVE_INFINITY
       : servableOf(value, group, Math.floor(now))
+  }
+
+  /** Whether `argv` reads `key` for a consumer that is at its PREFETCH. Any change of that touches the key. */
+  withholds(key: string, argv: Argv): boolean {
+    const value = this.#keyspace.peek(key)
+    if (value?.type !== 'stream' || value.groups.managed.length === 0) return false
+    const reader = readerOf(argv)
+    const group = reader === null ? undefined : value.groups.get(reader.group)
+    if (reader === null || group === undefined) return false
+    const prefetch = group.management?.settings.prefetch ?? 0
+    return prefetch > 0 && (group.consumer(reader.consumer)?.pendingCount ?? 0) >= prefetch
   }
 
   /** Whether commands of `queue` are also answered when their key is gone. */

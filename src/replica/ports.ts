@@ -84,6 +84,8 @@ export interface Blocking<R> {
   changedAt(key: string): number
   /** The most commands of `queue` on `key` that can be served now, or told that their wait is over. */
   servable(key: string, queue: string, now: Ms): number
+  /** Whether `key` has nothing for the waiting command `argv`, although it may have for others of its queue. */
+  withholds(key: string, argv: Argv): boolean
   /** Whether commands of `queue` are also answered when their key is gone. */
   endsWithKey(queue: string): boolean
   /** How `argv` would wait if it ran now, without any change of the state; null: it must run. */

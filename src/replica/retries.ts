@@ -111,7 +111,8 @@ export class Retries<R> {
     }
     if (queue.inFlight >= most) return false
     const waiter = queue.nextUntried()
-    if (waiter?.write) this.#propose(waiter, waiter.write)
+    if (waiter?.write && this.#blocking?.withholds(queue.key, waiter.write.argv) !== true)
+      this.#propose(waiter, waiter.write)
     return waiter !== null
   }
 

@@ -66,6 +66,26 @@ test('a retry that is due costs one read, however many readers wait', () => {
   assert.equal(leaderOf(scenario).commands - before, 1)
 })
 
+test('readers that PREFETCH holds back cost no read when another one gets room', () => {
+  const { scenario, admin } = withGroup('prefetch', 'PREFETCH 1')
+  const readers = Array.from({ length: 30 }, () => new Caller(scenario))
+  for (let i = 1; i <= 100; i += 1) admin.ask(`XADD ${KEY} ${i}-0 n 1`)
+  for (const [i, reader] of readers.entries()) {
+    reader.ask(`XREADGROUP GROUP g r${i} ${READ}`)
+    reader.begin(`XREADGROUP GROUP g r${i} BLOCK 0 ${i % 2 ? 'CLAIM 60000 ' : ''}${READ}`)
+  }
+  scenario.pass(100)
+  const before = leaderOf(scenario).commands
+  assert.equal(admin.ask(`XACK ${KEY} g 29-0`), '1')
+  assert.match(readers[28]?.hear() ?? '', /"31-0"/)
+  assert.equal(admin.ask(`XACK ${KEY} g 30-0`), '1')
+  assert.match(readers[29]?.hear() ?? '', /"32-0"/)
+  scenario.pass(100)
+  assert.equal(leaderOf(scenario).commands - before, 4)
+  assert.equal(admin.ask(`XGROUP CFGSET ${KEY} g PREFETCH 2`), OK)
+  for (const reader of readers.slice(0, 28)) assert.match(reader.hear(), /"\d+-0"/)
+})
+
 test('the alarm of a lease that was acknowledged costs no log entry', () => {
   const { scenario, admin } = withGroup('quiet', 'LEASE 500')
   admin.ask(`XADD ${KEY} 1-0 n 1`)

@@ -218,6 +218,12 @@ function bounded(args: XreadgroupArgs, argv: Argv, bytes: number): Argv | null {
   return bound
 }
 
+/** Group and consumer, valid until the next command is parsed. @returns null: `argv` is no valid XREADGROUP */
+export function readerOf(argv: Argv): Pick<XreadgroupArgs, 'group' | 'consumer'> | null {
+  const args = argv.is(0, 'XREADGROUP') ? parseRead(argv, FORM, readArgs) : null
+  return isError(args) ? null : args
+}
+
 export const xreadgroup = command('xreadgroup', {
   parse: argv => parseRead(argv, FORM, readArgs),
   level: argv =>
