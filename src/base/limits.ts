@@ -85,7 +85,9 @@ export const limits = {
   heldEntriesMax: 1_000_000,
   /** Recurring entries of one stream. A snapshot copies their list in one step. */
   recurringEntriesMax: 10_000,
-  /** Runs of redriven entries that a stream remembers, for the same reason. */
+  /** The fields of a recurring entry in wire format. Each occurrence copies them twice, without a request. */
+  recurringBytesMax: 1 * MiB,
+  /** Runs of redriven entries that a stream remembers. A snapshot copies their list in one step. */
   redrivesMax: 10_000,
   /** Chunk of a snapshot, on disk and between nodes. */
   snapshotChunkBytes: 256 * KiB,

@@ -330,7 +330,7 @@ export class Keyspace {
     this.#order.push(record)
     this.#slots.add(record)
     if (expiry !== 0) this.#expiries.put(record)
-    if (value instanceof Stream && !value.isPlain) this.alarms.set(key, 0)
+    if (value instanceof Stream && !value.isPlain) this.alarms.adopt(key, value)
     this.#last = record
     this.lastSlot = slot
   }

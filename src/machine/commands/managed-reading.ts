@@ -30,7 +30,7 @@ type Options = { readonly group: string; readonly noAck: boolean; readonly minId
 
 export class ManagedRead {
   readonly entries: Reply[] = []
-  /** The budget for tasks was spent, so there may be more for the reader. */
+  /** There may be more for the reader at once, mostly because the budget for tasks was spent. */
   isCut = false
   readonly #step: Step
   readonly #reading: Reading
@@ -60,13 +60,14 @@ export class ManagedRead {
     const sieve = new Sieve(step, this.#options.group, group, noAck)
     this.#add(deliverNew({ ...reading, count: this.#left }, noAck, minIdle !== null, sieve))
     sieve.end()
-    this.isCut ||= sieve.isCut
     if (managed !== null) {
       const { management } = managed
       const count = known + sieve.count
       management.debt = afterDeliveries(management.debt, management.settings, at.now, count)
     }
     upkeep(step, group)
+    // Dead letters may have taken the room for the reply.
+    this.isCut ||= sieve.isCut || at.taking.isSpent
   }
 
   #add(entries: readonly Reply[]): void {
@@ -78,7 +79,7 @@ export class ManagedRead {
   #deliverKnown({ group, management }: Managed): void {
     const { now } = this.#step.at
     const { minIdle } = this.#options
-    const most = Math.min(this.#left, this.#reading.budget.entriesLeft)
+    const most = Math.min(this.#left, this.#reading.budget.entriesMax)
     // They are found first, so that an entry which this read delivers is not claimed as well.
     const idle = minIdle === null ? [] : group.order.leases(0, now - minIdle, most)
     let next = 0

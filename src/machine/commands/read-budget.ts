@@ -10,6 +10,8 @@ import type { ReadArgs } from './read-options.ts'
 
 /** `*2`, `*n` and their line ends. */
 const HEADS_BYTES = 4 + 4
+/** No entry takes less. */
+const ENTRY_BYTES_MIN = 16
 
 function bulkBytes(length: number): number {
   return 1 + String(length).length + 2 + length + 2
@@ -37,6 +39,11 @@ export class ReadBudget {
   get isSpent(): boolean {
     if (this.#room?.isSpent === true) return true
     return this.entriesLeft <= 0 || (this.#entries > 0 && this.#bytes >= this.#maxSize)
+  }
+
+  /** The most entries that both limits may still allow. */
+  get entriesMax(): number {
+    return Math.min(this.entriesLeft, Math.ceil(this.#maxSize / ENTRY_BYTES_MIN))
   }
 
   /** Adds a stream's key. */

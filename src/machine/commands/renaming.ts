@@ -2,10 +2,12 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { CommandSpec } from '../command.ts'
+import { confineDeadLetters, noCompanion } from '../delivery/companions.ts'
 import { parseInteger } from '../integers.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { fail, noSuchKey, notInteger, OK, ONE, type Reply, syntaxError, ZERO } from '../reply.ts'
+import { Stream } from '../types/stream.ts'
 import type { Value } from '../types/value.ts'
 import { command } from './facts.ts'
 
@@ -76,7 +78,9 @@ export const renamingCommands: readonly CommandSpec[] = [
       const value = state.value(from)
       if (value === null) state.miss(from)
       if (value === null || (!replaces && state.has(to))) return ZERO
-      place(state, to, value.copy(), state.expiry(from))
+      const copy = value.copy()
+      if (copy instanceof Stream && !confineDeadLetters(to, copy)) return noCompanion
+      place(state, to, copy, state.expiry(from))
       state.notify(EVENT.GENERIC, 'copy_to', to)
       return ONE
     },

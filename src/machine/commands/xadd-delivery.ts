@@ -36,6 +36,7 @@ const badName = fail(`ERR the name of EVERY must have 1 to ${TEXT_BYTES_MAX} byt
 const badRule = fail(
   `ERR the rule of EVERY must be at least ${INTERVAL_MIN} ms, or five cron fields and perhaps a time zone, with a time to come`,
 )
+const tooLarge = fail(`ERR a recurring entry has at most ${limits.recurringBytesMax} bytes`)
 const firstAlone = fail('ERR syntax error, FIRST needs EVERY')
 const notPlain = fail('ERR syntax error, DELAY, AT and EVERY need the ID * and no trimming option')
 
@@ -121,6 +122,12 @@ export class XaddDelivery {
     if (argv.count + 2 > limits.argsMax) return null
     const words = Array.from({ length: argv.count }, (_, i) => argv.bytes(i))
     return Argv.from([...words.slice(0, 2), 'FIRST', String(first), ...words.slice(2)])
+  }
+
+  /** Checks the fields. Commands with equal options share this object, so `parse` cannot. */
+  refusalOf(argv: Argv, firstField: number): ErrorReply | null {
+    const bytes = argv.end - argv.from(firstField)
+    return this.#every !== null && bytes > limits.recurringBytesMax ? tooLarge : null
   }
 
   /** The entry of a command with DELAY, AT or EVERY. */

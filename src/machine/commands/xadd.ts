@@ -268,6 +268,8 @@ function applyWithDelivery(
   // Earlier builds take the first of these options for the ID.
   if (!isUpgraded(at)) return invalidStreamId
   const argv = args.argv as Argv
+  const refusal = delivery.refusalOf(argv, args.firstField)
+  if (refusal !== null) return refusal
   const own = state.stream(argv.key(1))
   if (isError(own)) return own
   if (own === null && !args.makeStream) return NULL

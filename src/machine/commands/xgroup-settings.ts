@@ -35,6 +35,9 @@ const REDRIVE_COUNT_DEFAULT = 100
 const ECHO_MAX = 128
 
 const orderInUse = fail('ERR ORDERBY can only change while nothing is pending')
+const nameTooLong = fail(
+  `ERR the name of a group with settings has at most ${limits.keyBytesMax} bytes`,
+)
 const tooManyManaged = fail(
   `ERR a stream has at most ${limits.managedGroupsMax} groups with settings`,
 )
@@ -124,6 +127,7 @@ function refusalOf(
   const orderBy = group.management?.settings.orderBy ?? ''
   if ((settings?.orderBy ?? '') !== orderBy && group.referenceCount > 0) return orderInUse
   if (settings === null) return null
+  if (name.length > limits.keyBytesMax) return nameTooLong
   const { deadLetter, maxDeliveries } = settings
   if (deadLetter !== '' && deadLetter === key) return ownDeadLetter
   if (deadLetter === '' && maxDeliveries > 0 && companionOf(key, `dead:${name}`) === null)
@@ -171,6 +175,7 @@ function applyChange(state: Keyspace, change: Change, at: ApplyContext): Reply {
   if (management !== null && pause !== null)
     management.pausedUntil = pauseEnd(management, pause, at.now)
   stream.groups.manage(name, group, management)
+  if (management !== null) state.alarms.managed.add(key)
   state.alarms.advance(key, at.now)
   state.wake(key)
   state.notify(EVENT.STREAM, 'xgroup-cfgset', key)

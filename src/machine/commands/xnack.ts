@@ -28,11 +28,11 @@ import {
   notInteger,
   type Reply,
 } from '../reply.ts'
-import type { Group } from '../types/group.ts'
+import type { Consumer, Group } from '../types/group.ts'
 import { parseIds } from '../types/id-text.ts'
 import { decrement } from '../types/lag.ts'
 import { DELIVERIES_MAX, PENDING_COUNT } from '../types/pending.ts'
-import type { Half, StreamId } from '../types/stream-id.ts'
+import { formatId, type Half, type StreamId } from '../types/stream-id.ts'
 import { isUpgraded, parseBetween } from './delivery-options.ts'
 import { asIs, command } from './facts.ts'
 import { findGroup, shown } from './group-lookup.ts'
@@ -47,9 +47,9 @@ const ownerNeedsSettings = fail('ERR OWNER needs a group with settings')
 
 /** Each may become a dead letter, which takes some 10 µs. */
 const FAILURES_MAX = 10_000
-const tooManyFailures = fail(
-  `ERR a group with settings takes at most ${FAILURES_MAX} failures at a time`,
-)
+/** Each dead letter repeats the names of its stream and its group. */
+const NAMES_BYTES_MAX = 64 * 1024 * 1024
+const transactionFull = fail('ERR this transaction has no room for more dead letters')
 
 const MODES = ['SILENT', 'FAIL', 'FATAL'] as const
 type Mode = (typeof MODES)[number]
@@ -123,13 +123,23 @@ function countAfter(group: Group, mode: Mode): Half {
   return mode === 'FAIL' ? count : decrement(count)
 }
 
-/** The deliveries that count for an entry of a managed group; null: the command does not apply to it. */
-function deliveriesOf({ stream }: Step, group: Group, args: XnackArgs, id: StreamId): Half | null {
+/** The arguments for a managed group, with the consumer of OWNER. It is looked up once, because a name may be long. */
+type Nack = XnackArgs & { readonly owner: Consumer | 'any' | 'unknown' }
+
+function nackOf(group: Group, args: XnackArgs): Nack {
   const { owner } = args.more
+  // With FORCE each repetition of an ID would make another dead letter.
+  const repeats = args.force && args.mode !== 'SILENT' && args.ids.length <= FAILURES_MAX
+  const ids = repeats ? [...new Map(args.ids.map(id => [formatId(id), id])).values()] : args.ids
+  return { ...args, ids, owner: owner === null ? 'any' : (group.consumer(owner) ?? 'unknown') }
+}
+
+/** The deliveries that count for an entry of a managed group; null: the command does not apply to it. */
+function deliveriesOf({ stream }: Step, group: Group, args: Nack, id: StreamId): Half | null {
   if (!group.pending.seek(id))
-    return args.force && owner === null && stream.has(id) ? (args.retryCount ?? 0) : null
+    return args.force && args.owner === 'any' && stream.has(id) ? (args.retryCount ?? 0) : null
   const holder = group.ownerHere()
-  if (owner !== null && holder?.name !== owner) return null
+  if (args.owner !== 'any' && holder !== args.owner) return null
   const count = group.pending.wide(PENDING_COUNT)
   return args.retryCount ?? (args.mode === 'SILENT' && holder !== null ? decrement(count) : count)
 }
@@ -138,21 +148,25 @@ function deliveriesOf({ stream }: Step, group: Group, args: XnackArgs, id: Strea
 function refusalOf(
   step: Step,
   managed: Managed,
-  args: XnackArgs,
+  args: Nack,
   cause: 'nack' | 'rejected',
 ): ErrorReply | null {
-  if (args.ids.length > FAILURES_MAX) return tooManyFailures
+  const namesBytes = step.key.length + managed.name.length
+  const most = Math.min(FAILURES_MAX, Math.floor(NAMES_BYTES_MAX / namesBytes))
+  if (args.ids.length > most)
+    return fail(`ERR a group with settings takes at most ${most} failures at a time`)
   const ends = args.ids.some(id => {
     const deliveries = deliveriesOf(step, managed.group, args, id)
     return (
       deliveries !== null && isFinal(managed.management, cause, deliveries) && step.stream.has(id)
     )
   })
+  if (ends && step.at.taking.isSpent) return transactionFull
   const target = ends ? deadLettersOf(step, managed) : null
   return isError(target) ? target : null
 }
 
-function nackManaged(step: Step, managed: Managed, args: XnackArgs): Reply {
+function nackManaged(step: Step, managed: Managed, args: Nack): Reply {
   const { group } = managed
   const { now } = step.at
   const { delay, reason } = args.more
@@ -185,7 +199,8 @@ function applyXnack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   if (isError(args)) return args
   const { stream, group } = found
   const managed = managedOf(argv.latin1(2), group)
-  if (managed !== null) return nackManaged(stepOn(state, key, stream, at), managed, args)
+  if (managed !== null)
+    return nackManaged(stepOn(state, key, stream, at), managed, nackOf(group, args))
   const { delay, reason } = args.more
   if (hasMore(args.more))
     return delay === null && reason === null ? ownerNeedsSettings : needsSettings

@@ -6,10 +6,13 @@
 import { slotOfKey } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
 import { Expiries, type Expiring, NO_PLACE } from '../expiries.ts'
+import type { Stream } from '../types/stream.ts'
 
 const NEVER = Number.POSITIVE_INFINITY
 
 export class Alarms {
+  /** Keys of the streams that have or had a managed group, for metrics. Each of them has an alarm, which may be off. */
+  readonly managed = new Set<string>()
   readonly #byKey = new Map<string, Expiring>()
   readonly #heap = new Expiries()
   #numbers = 0
@@ -24,9 +27,10 @@ export class Alarms {
     return this.#heap.first
   }
 
-  /** Also those that are off. Every stream with a managed group has one. */
-  all(): IterableIterator<Readonly<Expiring>> {
-    return this.#byKey.values()
+  /** A stream with settings has appeared under `key`: it needs a look at once. */
+  adopt(key: string, { groups }: Stream): void {
+    this.set(key, 0)
+    if (groups.managed.length > 0) this.managed.add(key)
   }
 
   /** Sets the alarm of `key` (latin1) unless it is earlier already. */
@@ -52,5 +56,6 @@ export class Alarms {
     if (alarm === undefined) return
     this.#heap.remove(alarm)
     this.#byKey.delete(key)
+    this.managed.delete(key)
   }
 }

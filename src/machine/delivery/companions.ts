@@ -33,8 +33,8 @@ export function deadLetterKeyOf(key: string, name: string, group: Group): string
 }
 
 /**
- * Replaces the dead-letter keys of a restored stream by companions of `key`, unless they are some. Nobody has checked
- * their slot, or the client's right to write to them.
+ * Replaces the dead-letter keys of a restored or copied stream by companions of `key`, unless they are some. Nobody has
+ * checked their slot, or the client's right to write to them.
  *
  * @returns false: one must be replaced, and `key` has no companions
  */

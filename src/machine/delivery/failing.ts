@@ -127,7 +127,10 @@ export function failEntry(
     ['@reason', attempt.reason],
     ['@history', attempts.map(lineOf).join('\n')],
   ])
-  append(target, withNotes(entry, notes))
+  const letter = withNotes(entry, notes)
+  // The entry stays in its stream, so a transaction could copy it again and again.
+  step.at.taking.entry(letter.bounds)
+  append(target, letter)
   upkeep(target)
   settle(step, group, id, 'dead-letter')
   if (counters !== null) counters.deadLetters += 1

@@ -1,5 +1,6 @@
 // How a group stands, for XINFO and for metrics.
 
+import { slotOfKey } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../keyspace.ts'
 import type { Group } from '../types/group.ts'
@@ -73,8 +74,8 @@ export type GroupReport = GroupFigures & {
 /** At most `count` managed groups of the slots that the shard owns, those of the oldest streams first. */
 export function reportGroups(state: Keyspace, now: Ms, count: number): GroupReport[] {
   const reports: GroupReport[] = []
-  for (const { key, slot } of state.alarms.all()) {
-    const stream = state.states.hides(slot) ? null : state.peek(key)
+  for (const key of state.alarms.managed) {
+    const stream = state.states.hides(slotOfKey(key)) ? null : state.peek(key)
     if (stream?.type !== 'stream' || stream.groups.managed.length === 0) continue
     const lagOfGroup = lagCounter(stream)
     for (const [name, group] of stream.groups.managed) {

@@ -104,7 +104,9 @@ export class Attempts {
 
   /** Records how the entry left the group. @param kept how many finished entries are remembered */
   finish(id: StreamId, deliveries: Half, attempt: Attempt, kept: number): void {
-    this.finished.set({ id, attempts: [...this.failing.of(id), attempt], deliveries })
+    // A client's dump may have one failure more.
+    const attempts = [...this.failing.of(id).slice(-FAILURES_MAX), attempt]
+    this.finished.set({ id, attempts, deliveries })
     this.finished.keep(kept)
   }
 

@@ -73,19 +73,20 @@ export class Redrives {
       compareIds(last, id) <= 0
         ? 0
         : countAfter(compareIds(after, id) > 0 ? after : id) - countAfter(last)
-    /** At i: the entries of the redrives from i on. */
-    const from = new Array<number>(all.length + 1).fill(0)
+    /** At n: the entries of the last n redrives. It grows as far as a group lags. */
+    const ofLast = [0]
+    /** Of those redrives, the newest first. */
     const byGroup = new Map<string, Redrive[]>()
-    for (let i = all.length - 1; i >= 0; i -= 1) {
-      const redrive = all[i] as Redrive
-      from[i] = (from[i + 1] as number) + countIn(redrive, redrive.after)
-      getOrMake(byGroup, redrive.group, () => []).push(redrive)
-    }
     return (group, id) => {
       const i = this.#find(id)
       const first = all[i]
       if (first === undefined) return 0
-      let count = countIn(first, id) + (from[i + 1] as number)
+      for (let n = ofLast.length; n <= all.length - i; n += 1) {
+        const redrive = all[all.length - n] as Redrive
+        ofLast.push((ofLast[n - 1] as number) + countIn(redrive, redrive.after))
+        getOrMake(byGroup, redrive.group, () => []).push(redrive)
+      }
+      let count = countIn(first, id) + (ofLast[all.length - i - 1] as number)
       for (const own of byGroup.get(group) ?? []) count -= countIn(own, id)
       return count
     }

@@ -104,7 +104,9 @@ export class StreamBuilder implements Builder<Stream> {
     this.#group = null
     if (typeof group === 'string') return group
     this.#groups.push([this.#name, group])
-    if (group.management !== null) this.#managedCount += 1
+    if (group.management === null) return null
+    if (this.#name.length > limits.keyBytesMax) return 'a managed group has a short name'
+    this.#managedCount += 1
     return this.#managedCount > limits.managedGroupsMax ? 'few groups are managed' : null
   }
 

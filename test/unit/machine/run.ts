@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { Argv } from '../../../src/base/argv.ts'
+import { FIRST_LEVEL, type Level } from '../../../src/base/level.ts'
 import {
   PAYLOAD_HEADER_BYTES,
   PRODUCER_MARK,
@@ -18,11 +19,15 @@ export type Word = string | number | Uint8Array
 
 /** The payload of an entry with the given commands. */
 export function entry(now: number, ...commands: readonly (readonly Word[])[]): Buffer {
+  return entryAt(FIRST_LEVEL, now, commands)
+}
+
+export function entryAt(level: Level, now: number, commands: readonly (readonly Word[])[]): Buffer {
   const parts: Buffer[] = [Buffer.alloc(PAYLOAD_HEADER_BYTES)]
   for (const words of commands)
     parts.push(Argv.of(...words.map(w => (typeof w === 'number' ? String(w) : w))).buffer)
   const payload = Buffer.concat(parts)
-  writePayloadHeader(payload, now, commands.length)
+  writePayloadHeader(payload, now, commands.length, 0, level)
   return payload
 }
 
@@ -77,6 +82,12 @@ export class Runner {
   machine = new Machine()
   index = 0
   now = 1000
+  readonly level: Level
+
+  /** @param level of its entries */
+  constructor(level = FIRST_LEVEL) {
+    this.level = level
+  }
 
   /** Runs one command as the broker would. @returns its reply */
   run(...words: readonly Word[]): unknown {
@@ -101,7 +112,7 @@ export class Runner {
     }
     this.index += 1
     const outcomes: (Reply | Wait)[] = []
-    this.machine.apply(entry(this.now, words), this.index, outcomes)
+    this.machine.apply(entryAt(this.level, this.now, [words]), this.index, outcomes)
     assert.equal(outcomes.length, 1)
     return outcomes[0] as Reply | Wait
   }
