@@ -54,6 +54,7 @@ export class ManagedRead {
     endEntries(step, 'expiries')
     const allowed = Math.min(reading.count, allowanceOf(group, consumer, at.now))
     this.#left = allowed
+    const leased = group.leasedCount
     if (managed !== null) this.#deliverKnown(managed)
     else if (minIdle !== null) this.#add(claimIdle(reading, minIdle))
     const known = this.entries.length
@@ -64,10 +65,14 @@ export class ManagedRead {
       const { management } = managed
       const count = known + sieve.count
       management.debt = afterDeliveries(management.debt, management.settings, at.now, count)
+      // A consumer that has lost an entry to this one may wait for room.
+      if (management.settings.prefetch > 0 && group.leasedCount < leased + count)
+        step.state.wake(step.key)
     }
+    const { length } = step.stream
     upkeep(step, group)
-    // Dead letters may have taken the room for the reply.
-    this.isCut ||= sieve.isCut || at.taking.isSpent
+    // Dead letters may have taken the room for the reply, and DELREF may have freed a key or a place in flight.
+    this.isCut ||= sieve.isCut || at.taking.isSpent || step.stream.length < length
   }
 
   #add(entries: readonly Reply[]): void {
