@@ -27,7 +27,7 @@ import { Wait } from '../base/wait.ts'
 import { type ApplyContext, type CommandSpec, isError } from './command.ts'
 import { machineTable } from './commands/table.ts'
 import type { DeliveryCounters } from './delivery/counters.ts'
-import { type Election, NO_ELECTION } from './delivery/election.ts'
+import { type Election, isOutdated, NO_ELECTION } from './delivery/election.ts'
 import { NO_SLOT } from './key-record.ts'
 import type { Keyspace } from './keyspace.ts'
 import { slotAt } from './moves/command-slot.ts'
@@ -157,7 +157,7 @@ export class EntryApplier {
     at.now = Math.max(0, Math.floor(payloadNow(payload)))
     // A leader whose map is behind writes a lower level than its predecessor.
     at.level = Math.max(payloadLevel(payload), this.election.term === 0 ? 0 : DELIVERY_LEVEL)
-    if (at.level >= DELIVERY_LEVEL && term !== this.election.term)
+    if (at.level >= DELIVERY_LEVEL && isOutdated(this.election, term, at.now))
       this.elected({ term, at: at.now })
     at.asked = outcomes !== null
     at.counters = at.asked ? this.#surroundings.counters : null

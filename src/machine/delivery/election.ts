@@ -2,6 +2,7 @@
 //
 // It is replicated state from DELIVERY_LEVEL on: every replica sees the same term and time in an entry.
 
+import { limits } from '../../base/limits.ts'
 import type { Ms, Term } from '../../base/types.ts'
 
 export type Election = {
@@ -12,3 +13,8 @@ export type Election = {
 }
 
 export const NO_ELECTION: Election = { term: 0, at: 0 }
+
+/** Whether an entry replaces `election`: it has another term, or shows that a wrong clock has stamped the election. */
+export function isOutdated(election: Election, term: Term, now: Ms): boolean {
+  return term !== election.term || election.at > now + limits.futureMsMax
+}
