@@ -121,18 +121,20 @@ function read(
   const consumer = callingConsumer(state, source.key, group, args.consumer, at.now)
   budget.beginStream(source.key)
   const reading = { stream, group, consumer, count: args.count, budget, at }
-  if (tasks !== null && hasSettings(source)) {
-    const step = stepOn(state, source.key, stream, at, tasks)
-    if (after === 'new') {
-      const managed = new ManagedRead(step, reading, args)
-      managed.run()
-      source.isCut = managed.isCut
-      return managed.entries.length === 0 ? null : array(managed.entries)
-    }
-    upkeep(step, group)
+  const step =
+    tasks !== null && hasSettings(source) ? stepOn(state, source.key, stream, at, tasks) : null
+  if (after !== 'new') {
+    const entries = history(reading, after, !args.resumes || group.management === null)
+    // A lease from before an election ends earlier once it is renewed.
+    if (step !== null) upkeep(step, group)
+    return array(entries)
   }
-  if (after !== 'new')
-    return array(history(reading, after, !args.resumes || group.management === null))
+  if (step !== null) {
+    const managed = new ManagedRead(step, reading, args)
+    managed.run()
+    source.isCut = managed.isCut
+    return managed.entries.length === 0 ? null : array(managed.entries)
+  }
   const { minIdle } = args
   const claimed = minIdle === null ? NO_ENTRIES : claimIdle(reading, minIdle)
   reading.count -= claimed.length
