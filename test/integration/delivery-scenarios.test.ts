@@ -1,0 +1,19 @@
+// The scenarios of delivery on a cluster of three, several at a time.
+
+import { test } from 'node:test'
+import { LocalCluster } from '../chaos/cluster.ts'
+import { BASIC_SCENARIOS } from '../delivery/basic-scenarios.ts'
+import { playOnCluster } from '../delivery/cluster-stage.ts'
+import { EDGE_SCENARIOS } from '../delivery/edge-scenarios.ts'
+
+test('the scenarios of delivery hold on a cluster', { concurrency: 12 }, t =>
+  LocalCluster.run({}, async cluster => {
+    // An election lets leases end later.
+    await cluster.awaitHome()
+    await Promise.all(
+      [...BASIC_SCENARIOS, ...EDGE_SCENARIOS].map(scenario =>
+        t.test(scenario.name, () => playOnCluster(cluster, scenario)),
+      ),
+    )
+  }),
+)
