@@ -115,9 +115,38 @@ const moves = fc.oneof(
 )
 const read = words(
   maybe('COUNT', fc.constantFrom('1', '2', '9')),
-  fc.constantFrom<ArgvBuilder>([], [], ['NOACK']),
+  fc.constantFrom<ArgvBuilder>([], [], [], ['NOACK'], ['NOACK'], ['RESUME']),
   fc.constantFrom<ArgvBuilder>([], [], ['BLOCK', '100']),
   fc.constantFrom<ArgvBuilder>([], [], ['CLAIM', '0'], ['CLAIM', '20']),
+)
+
+const span = fc.constantFrom('0', '3', '10', '40')
+const few = fc.constantFrom('0', '1', '2', '5')
+const groupSetting = fc.oneof(
+  { weight: 3, arbitrary: words('LEASE', span) },
+  words(fc.constantFrom('MAXDELIVERIES', 'MAXINFLIGHT', 'PREFETCH', 'HISTORY'), few),
+  words('MAXDELIVERIES', '1'),
+  words('BACKOFF', fc.constantFrom<ArgvBuilder>(['0', '0'], ['2', '20'])),
+  words('DEADLETTER', stream),
+  words('ORDERBY', fc.constantFrom('f', 'f', 'g', '')),
+  words('FILTER', fc.constantFrom<ArgvBuilder>(['f', '[a-c]'], ['f', '*1*'], ['', ''])),
+  words('RATE', fc.constantFrom<ArgvBuilder>(['3', '10'], ['1', '7'], ['0', '0'])),
+  words('PAUSE', fc.constantFrom('-1', '0', '0', '10')),
+  words('CONSUMERTTL', span),
+)
+const streamSetting = fc.oneof(
+  words('IDMP-DURATION', fc.constantFrom('1', '100'), 'IDMP-MAXSIZE', '3'),
+  words('MAXLEN', fc.constantFrom('-1', '0', '3', '30'), policy),
+  words('MAXLEN', '0', 'ACKED'),
+  words('MAXAGE', fc.constantFrom('-1', '30', '500'), policy),
+  words('MAXBYTES', fc.constantFrom('-1', '300', '9000')),
+  words('DEADLETTER', stream),
+)
+/** When an entry arrives. */
+const arrival = fc.oneof(
+  words('DELAY', span),
+  words('AT', fc.integer({ min: 1000, max: 1400 }).map(String)),
+  words('EVERY', consumer, fc.constantFrom('100', '130', '* * * * *', '0 9 * * 1 Asia/Tokyo')),
 )
 
 /** By full name, without the words of the name. */
@@ -200,6 +229,9 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
       { weight: 2, arbitrary: words('IDMP', consumer, digit, '*', fields) },
       { weight: 1, arbitrary: words('IDMPAUTO', consumer, '*', fields) },
       { weight: 1, arbitrary: words('NOMKSTREAM', '*', fields) },
+      { weight: 2, arbitrary: words('TTL', span, '*', fields) },
+      { weight: 2, arbitrary: words(maybe('TTL', span), arrival, '*', fields) },
+      { weight: 1, arbitrary: words('ACK', stream, group, id, '*', fields) },
       {
         weight: 1,
         arbitrary: words(
@@ -218,7 +250,7 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
     maybe('COUNT', fc.constantFrom('1', '3')),
     fc.constantFrom<ArgvBuilder>([], ['JUSTID']),
   ),
-  xcfgset: words(stream, 'IDMP-DURATION', fc.constantFrom('1', '100'), 'IDMP-MAXSIZE', '3'),
+  xcfgset: words(stream, streamSetting),
   xclaim: words(
     stream,
     group,
@@ -229,6 +261,7 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
       [],
       ['FORCE'],
       ['JUSTID'],
+      ['JUSTID', 'OWNED'],
       ['IDLE', '9'],
       ['TIME', '1010', 'RETRYCOUNT', '3'],
       ['FORCE', 'LASTID', '@0'],
@@ -236,6 +269,14 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   ),
   xdel: words(stream, ids),
   xdelex: words(stream, policy, 'IDS', counted1),
+  'xgroup|cfgset': words(
+    stream,
+    group,
+    fc.oneof(
+      { weight: 6, arbitrary: words(groupSetting, maybe(groupSetting), maybe(groupSetting)) },
+      words('RESET', maybe(groupSetting)),
+    ),
+  ),
   'xgroup|create': words(
     stream,
     group,
@@ -246,6 +287,7 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xgroup|createconsumer': words(stream, group, consumer),
   'xgroup|delconsumer': words(stream, group, consumer),
   'xgroup|destroy': words(stream, group),
+  'xgroup|redrive': words(stream, group, maybe('COUNT', '1')),
   'xgroup|setid': words(
     stream,
     group,
@@ -260,6 +302,7 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
     'IDS',
     counted1,
     fc.constantFrom<ArgvBuilder>([], ['FORCE'], ['RETRYCOUNT', '4']),
+    fc.constantFrom<ArgvBuilder>([], [], [], ['DELAY', '5'], ['REASON', 'why'], ['OWNER', 'ann']),
   ),
   xreadgroup: words(
     'GROUP',
@@ -285,6 +328,9 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
 const OWN_WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'slotcast.block-entries': fc.constantFrom<ArgvBuilder>(['0'], ['1'], ['3'], ['100']),
   'slotcast.bury': some(any),
+  'slotcast.due': words(stream, few, maybe('FULL')),
+  'slotcast.forget': words(stream, group, some(consumer)),
+  'slotcast.plan': words(fc.constantFrom('{s}:later', 's'), id, fc.constantFrom('-1', '1200')),
 }
 
 /** Reads. In transactions they are in the log. */
@@ -320,7 +366,9 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   ttl: words(any),
   type: words(any),
   'xinfo|consumers': words(stream, group),
+  'xinfo|entry': words(stream, id),
   'xinfo|groups': words(stream),
+  'xinfo|settings': words(stream, maybe(group)),
   'xinfo|stream': words(stream, fc.constantFrom<ArgvBuilder>([], ['FULL'])),
   xlen: words(stream),
   xpending: words(stream, group, fc.oneof(fc.constant<ArgvBuilder>([]), words('-', '+', '9'))),
@@ -339,6 +387,8 @@ const OFTEN: Readonly<Record<string, number>> = {
   xadd: 24,
   xreadgroup: 12,
   'xgroup|create': 8,
+  'xgroup|cfgset': 8,
+  xcfgset: 4,
   rpush: 8,
   sadd: 8,
   set: 4,
@@ -386,7 +436,7 @@ function dumpOf(machine: Machine, key: string, now: number): Word {
 
 /** Replaces the placeholders in `words` by data of `machine`. */
 export function filled(machine: Machine, all: ArgvBuilder, now: number): Word[] {
-  const key = all[0] === 'xgroup' ? all[2] : all[1]
+  const key = all[0] === 'xgroup' || all[0] === 'xinfo' ? all[2] : all[1]
   let known: string[] | null = null
   return all.map(word => {
     if (word.startsWith('%')) return dumpOf(machine, word.slice(1), now)

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
+import { LEVELS } from '../../src/base/level.ts'
 import type { Value } from '../../src/machine/types/value.ts'
 import { plain, Runner, snapshotBytes } from '../unit/machine/run.ts'
 import { type ArgvBuilder, filled, writes } from './arguments.ts'
@@ -32,10 +33,10 @@ test('a copy equals its original, and both change independently', () => {
   fc.assert(
     fc.property(history, history, history, fc.boolean(), (before, here, there, isCut) => {
       // A snapshot makes a value copy what it changes, so equal ones are taken where that must not be.
-      const still = new Runner()
-      const original = new Runner()
-      const copy = new Runner()
-      const alone = [new Runner(), new Runner()] as const
+      const still = new Runner(LEVELS.max)
+      const original = new Runner(LEVELS.max)
+      const copy = new Runner(LEVELS.max)
+      const alone = [new Runner(LEVELS.max), new Runner(LEVELS.max)] as const
       for (const args of before) play(args, [still, original, copy, ...alone])
       const reader = isCut ? original.machine.snapshot() : null
       const chunks = [Buffer.from(reader?.next(1) ?? [])]

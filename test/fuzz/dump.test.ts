@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { crc32c } from '../../src/base/crc32c.ts'
+import { LEVELS } from '../../src/base/level.ts'
 import type { Keyspace } from '../../src/machine/keyspace.ts'
 import type { Value } from '../../src/machine/types/value.ts'
 import { plain, Runner, restored, snapshotBytes } from '../unit/machine/run.ts'
@@ -42,6 +43,7 @@ function shown(r: Runner, key: string): unknown {
   return [
     r.run('XRANGE', key, '-', '+'),
     r.run('XINFO', 'STREAM', key),
+    r.run('XINFO', 'SETTINGS', key),
     r.run('XINFO', 'STREAM', key, 'FULL', 'COUNT', 0),
     ...groups.flatMap(group => [
       r.run('XPENDING', key, String(group[1]), '-', '+', 1000),
@@ -105,8 +107,12 @@ test('a value restored from its dump is equal', () => {
   const types = new Set<unknown>()
   fc.assert(
     fc.property(history, all => {
-      const r = new Runner()
-      play(r, all)
+      const r = new Runner(LEVELS.max)
+      // RESTORE replaces the name of a dead-letter stream, which the user may have no right to write.
+      play(
+        r,
+        all.filter(words => !words.includes('DEADLETTER')),
+      )
       for (const key of KEYS) {
         const dump = dumpAt(r, key)
         if (dump === null) continue
@@ -136,7 +142,7 @@ test('a forged dump is refused, or makes a consistent value', () => {
       }),
       fc.array(fc.oneof(writes, reads), { minLength: 20, maxLength: 20, size: 'max' }),
       (all, changes, later) => {
-        const r = new Runner()
+        const r = new Runner(LEVELS.max)
         play(r, all)
         const dumps = KEYS.flatMap(key => {
           const dump = dumpAt(r, key)
@@ -147,7 +153,7 @@ test('a forged dump is refused, or makes a consistent value', () => {
         for (const [i, few] of changes.entries()) {
           const bytes = changed(dumps[i % dumps.length] as Buffer, few)
           const key = KEYS[i % KEYS.length] as string
-          const other = new Runner()
+          const other = new Runner(LEVELS.max)
           other.now = r.now
           const answer = String(other.run('RESTORE', key, 0, bytes))
           answers.set(answer, (answers.get(answer) ?? 0) + 1)

@@ -4,13 +4,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
+import { LEVELS } from '../../src/base/level.ts'
 import type { Wait } from '../../src/base/wait.ts'
 import { isError } from '../../src/machine/command.ts'
 import { COMMANDS, machineTable } from '../../src/machine/commands/table.ts'
 import { keysOf } from '../../src/machine/keys-of.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import type { Reply } from '../../src/machine/reply.ts'
-import { entry, plain, restored, snapshotBytes, type Word } from '../unit/machine/run.ts'
+import { entryAt, plain, restored, snapshotBytes, type Word } from '../unit/machine/run.ts'
 
 const names = COMMANDS.flatMap(spec =>
   spec.subcommands === undefined
@@ -48,6 +49,8 @@ const OPTIONS = [
   'ACKED',
   'IDS',
   'IDMP',
+  ...'TTL DELAY AT EVERY ACK RESET LEASE BACKOFF DEADLETTER ORDERBY FILTER RATE PAUSE'.split(' '),
+  ...'MAXAGE MAXBYTES FAIL FATAL REASON OWNER OWNED'.split(' '),
 ]
 const IDS = [
   '*',
@@ -101,8 +104,8 @@ test('any arguments get a reply, and the replicas stay equal', () => {
         }
         index += 1
         const outcomes: (Reply | Wait)[] = []
-        leader.apply(entry(1000, words), index, outcomes)
-        follower.apply(entry(1000, words), index, null)
+        leader.apply(entryAt(LEVELS.max, 1000, [words]), index, outcomes)
+        follower.apply(entryAt(LEVELS.max, 1000, [words]), index, null)
         for (const outcome of outcomes) plain(outcome)
       }
       const bytes = snapshotBytes(leader)

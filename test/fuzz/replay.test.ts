@@ -10,6 +10,7 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
+import { LEVELS } from '../../src/base/level.ts'
 import { AGAIN_MARK, PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../src/base/payload.ts'
 import { type Watched, writeTransaction } from '../../src/base/transaction.ts'
 import { Wait } from '../../src/base/wait.ts'
@@ -17,6 +18,7 @@ import { isError } from '../../src/machine/command.ts'
 import { machineTable } from '../../src/machine/commands/table.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import type { Reply } from '../../src/machine/reply.ts'
+import { calendar } from '../../src/system/calendar.ts'
 import {
   markOf,
   plain,
@@ -56,6 +58,8 @@ type Step =
   | { readonly kind: 'entry'; readonly items: readonly (readonly [Item, Session | null])[] }
   /** A leader task. */
   | { readonly kind: 'chore' }
+  /** The leader rings its alarms, or a new term begins. */
+  | { readonly kind: 'alarm' | 'election' }
   /** The time changes, also backwards, as with a new leader. */
   | { readonly kind: 'time'; readonly by: number }
   /** A query to the leader. */
@@ -99,6 +103,12 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('chore' as const) }) },
   {
+    weight: 2,
+    arbitrary: fc.record({
+      kind: fc.constantFrom(...Array<'alarm'>(40).fill('alarm'), 'election' as const),
+    }),
+  },
+  {
     weight: 4,
     arbitrary: fc.record({
       kind: fc.constant('time' as const),
@@ -116,6 +126,7 @@ const BEGINNING: readonly Step[] = [
   ['xadd', 's', '*', 'f', 'v'],
   ['xgroup', 'create', 's', 'g', '0'],
   ['xgroup', 'create', 's', 'h', '$'],
+  ['xgroup', 'cfgset', 's', 'h', 'LEASE', '10', 'MAXDELIVERIES', '2', 'BACKOFF', '2', '20'],
   ['xadd', 's', 'IDMP', 'ann', '1', '*', 'f', 'v'],
 ].map(words => ({ kind: 'entry', items: [[{ kind: 'one', words }, null]] }))
 
@@ -193,10 +204,17 @@ function ask(machine: Machine, words: readonly Word[], now: number): Reply | Wai
 /** Turns steps into entries, using the state of the leader. */
 class Log {
   readonly entries: Buffer[] = []
+  /** Of each entry. */
+  readonly terms: number[] = []
   readonly asked: Asked[] = []
   readonly leader = new Machine()
   now = 1000
   readonly #known = new Map<string, Watched>()
+  #term = 1
+
+  constructor() {
+    this.leader.calendar = calendar
+  }
 
   /** @returns the leader's replies, or null if nothing was applied */
   play(next: Step): (Reply | Wait)[] | null {
@@ -216,6 +234,11 @@ class Log {
       const argv = this.leader.leaderTask(this.now)
       return argv === null ? null : this.#apply([argv.buffer.subarray(argv.start, argv.end)])
     }
+    if (next.kind !== 'entry') {
+      if (next.kind === 'election') this.#term += 1
+      const all = this.leader.alarms.ring(this.now, this.#term)
+      return this.#apply(all.map(argv => argv.buffer.subarray(argv.start, argv.end)))
+    }
     const played: Word[][] = []
     const parts = next.items.map(([one, from]) => {
       const bytes = this.#bytes(one, played)
@@ -230,10 +253,11 @@ class Log {
 
   #apply(parts: readonly Buffer[]): (Reply | Wait)[] {
     const payload = Buffer.concat([Buffer.alloc(PAYLOAD_HEADER_BYTES), ...parts])
-    writePayloadHeader(payload, this.now, parts.length)
+    writePayloadHeader(payload, this.now, parts.length, 0, LEVELS.max)
     this.entries.push(payload)
+    this.terms.push(this.#term)
     const outcomes: (Reply | Wait)[] = []
-    this.leader.apply(payload, this.entries.length, outcomes)
+    this.leader.apply(payload, this.entries.length, outcomes, this.#term)
     this.leader.blocking.takeReadyKeys()
     return outcomes
   }
@@ -320,7 +344,7 @@ function check(steps: readonly Step[], reading: Reading): void {
   const follower = new Machine()
   const states = new Map<number, number>()
   for (const [i, payload] of log.entries.entries()) {
-    follower.apply(payload, i + 1, null)
+    follower.apply(payload, i + 1, null, log.terms[i])
     if ((i + 1) % reading.again === 0) states.set(i + 1, follower.checksum())
   }
   assert.equal(follower.digest(), leader.digest(), 'the digest of the whole log')
@@ -329,7 +353,7 @@ function check(steps: readonly Step[], reading: Reading): void {
   let successor = restored(bytes, 1000)
   for (let index = at + 1; index <= log.entries.length; index += 1) {
     const outcomes: (Reply | Wait)[] = []
-    successor.apply(log.entries[index - 1] as Buffer, index, outcomes)
+    successor.apply(log.entries[index - 1] as Buffer, index, outcomes, log.terms[index - 1])
     const [step, answer] = answers.get(index) ?? assert.fail('every entry was played')
     assert.deepEqual(shown(step, outcomes), answer, `outcomes of entry ${index}`)
     for (const { after, now, words, answer: said } of log.asked)

@@ -9,6 +9,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { Argv } from '../../src/base/argv.ts'
+import { LEVELS } from '../../src/base/level.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../src/base/payload.ts'
 import { writeTransaction } from '../../src/base/transaction.ts'
 import type { Wait } from '../../src/base/wait.ts'
@@ -18,7 +19,7 @@ import type { Reply } from '../../src/machine/reply.ts'
 import { Prng } from '../sim/prng.ts'
 import { markOf, plain, restored, snapshotBytes } from '../unit/machine/run.ts'
 
-const { SLOTCAST_REPLICA_LOGS = '40', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_REPLICA_LOGS = '50', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 1000
 /** Number of commands that a failure prints. */
 const SHOWN = 80
@@ -126,6 +127,35 @@ const GROUPS: Family = {
   reads: STREAMS.reads,
 }
 
+/** Groups and streams with settings meet all other commands on streams. */
+const DELIVERY: Family = {
+  basics: [
+    ...STREAMS.basics,
+    d =>
+      `XGROUP CFGSET s ${d.group} ${d.of(['LEASE 2 BACKOFF 0 3', 'ORDERBY f', 'MAXDELIVERIES 2 HISTORY 3'])}`,
+    d => `slotcast.due ${d.of(['s', 's', '{s}:later'])} ${d.of(['1', '250'])}`,
+  ],
+  others: [
+    ...STREAMS.others,
+    d =>
+      `XGROUP CFGSET s ${d.group} ${d.of(['RESET', 'FILTER f v', 'RATE 2 3', 'PAUSE 2', 'PREFETCH 2'])}`,
+    d =>
+      `XADD s ${d.of(['TTL 3', 'DELAY 2', 'TTL 2 DELAY 1', 'EVERY a 100'])} * f ${d.of(['v', 'w'])}`,
+    d => `XADD s ACK s ${d.group} ${d.id} * f w`,
+    d => `XNACK s ${d.group} ${d.of(['FAIL', 'FATAL'])} IDS 2 ${d.id} ${d.id}`,
+    d => `XGROUP REDRIVE s ${d.group} COUNT 2`,
+    d =>
+      `XCFGSET s ${d.of(['MAXLEN 0', 'MAXLEN 3', 'MAXLEN -1', 'MAXAGE 5', 'MAXBYTES 200'])} ${d.policy}`,
+    d => d.of(['XCFGSET s DEADLETTER {s}x', 'DEL {s}x', 'SET {s}x 1', 'XTRIM {s}:later MAXLEN 1']),
+  ],
+  reads: [
+    ...STREAMS.reads,
+    () => 'XINFO SETTINGS s',
+    d => `XINFO SETTINGS s ${d.group}`,
+    d => `XINFO ENTRY s ${d.id}`,
+  ],
+}
+
 const LISTS_AND_SETS: Family = {
   basics: [
     d => `RPUSH ${d.of(['l', 'm'])} ${d.values}`,
@@ -187,7 +217,7 @@ function commandOf(line: string): Buffer {
 
 function entryOf(now: number, command: Buffer): Buffer {
   const payload = Buffer.concat([Buffer.alloc(PAYLOAD_HEADER_BYTES), command])
-  writePayloadHeader(payload, now, 1)
+  writePayloadHeader(payload, now, 1, 0, LEVELS.max)
   return payload
 }
 
@@ -200,7 +230,14 @@ function apply(machine: Machine, payload: Buffer, index: number): unknown {
 function check(log: number): void {
   const random = new Prng(`${SLOTCAST_SEED}/${log}`)
   const draw = new Draw(random)
-  const { basics, others, reads } = draw.of([STREAMS, GROUPS, LISTS_AND_SETS, STRINGS])
+  const { basics, others, reads } = draw.of([
+    STREAMS,
+    GROUPS,
+    DELIVERY,
+    DELIVERY,
+    LISTS_AND_SETS,
+    STRINGS,
+  ])
   const deck = [
     ...basics.flatMap(make => Array<Make>(draw.of([1, 4, 8])).fill(make)),
     ...others.flatMap(make => Array<Make>(draw.of([0, 0, 0, 1, 8])).fill(make)),

@@ -8,6 +8,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
+import { LEVELS } from '../../src/base/level.ts'
 import type { MoveStep } from '../../src/base/move-steps.ts'
 import { AGAIN_MARK } from '../../src/base/payload.ts'
 import { slotOfKey } from '../../src/base/slot.ts'
@@ -21,7 +22,7 @@ import { Machine } from '../../src/machine/machine.ts'
 import { Prng as EntryPrng } from '../../src/machine/prng.ts'
 import { NULL_ARRAY, OK, type Reply } from '../../src/machine/reply.ts'
 import { Prng } from '../sim/prng.ts'
-import { markOf, plain, restored, type Word } from '../unit/machine/run.ts'
+import { markOf, plain, restored, snapshotBytes, type Word } from '../unit/machine/run.ts'
 import { Move, rangesOfTags, Shard, wire } from '../unit/machine/shard.ts'
 import { type ArgvBuilder, filled, KEYS, reads, writes } from './arguments.ts'
 
@@ -132,8 +133,8 @@ function broken({ there }: Watch): Watched {
 
 class World {
   readonly #random: Prng
-  readonly #model = new Shard()
-  readonly #shards = [new FollowedShard(), new FollowedShard()] as const
+  readonly #model = new Shard(LEVELS.max)
+  readonly #shards = [new FollowedShard(LEVELS.max), new FollowedShard(LEVELS.max)] as const
   readonly #ofProducers: Request[] = []
   readonly #watches: (Watch & { tag: string })[] = []
   readonly #moves = this.#moveForever()
@@ -158,6 +159,8 @@ class World {
       if (random.chance(0.003)) this.#mergeLedgers(shard)
       if (random.chance(0.2)) shard.readSnapshot(random.pick([1, 300, 1 << 16]))
       if (random.chance(0.05)) this.#expire(shard)
+      if (random.chance(0.2)) this.#ring(shard)
+      if (random.chance(0.002)) this.#catchUp(shard)
       if (random.chance(0.05)) shard.step({ kind: 'sweep' })
       if (random.chance(0.05)) assert.ok(!shard.step(random.pick(shard.steps)), 'an old step')
       if (random.chance(0.01)) shard.apply([wire(blockEntriesWords(random.pick([1, 3, 100])))])
@@ -256,9 +259,37 @@ class World {
     )
   }
 
+  #ring(shard: FollowedShard): void {
+    const commands = shard.machine.alarms.ring(shard.now, 1).map(argv => argv.buffer)
+    if (commands.length === 0) return
+    seen.add('alarm')
+    shard.apply(commands, shard.machine.ownership.stamp)
+    this.#model.apply([wire(blockEntriesWords(shard.machine.keyspace.blockEntries)), ...commands])
+  }
+
+  /** A shard's alarms miss nothing in its slots, also in those that it has imported. */
+  #catchUp(shard: FollowedShard): void {
+    this.#passTime(2000)
+    while (shard.machine.alarms.next <= shard.now) this.#ring(shard)
+    const missed = restored(snapshotBytes(this.#model.machine)).alarms.ring(shard.now, 1)
+    // A consumer whose last lease has just ended is forgotten a second later.
+    const keys = missed
+      .filter(argv => argv.latin1(0) !== 'slotcast.forget')
+      .map(argv => argv.latin1(1))
+    assert.deepEqual(
+      keys.filter(key => shard.stateOf(key) === 'owned'),
+      [],
+      'streams with tasks',
+    )
+  }
+
   #flush(shard: FollowedShard): void {
     const [outcome] = shard.apply([wire(['FLUSHALL'])], shard.machine.ownership.stamp)
-    if (outcome === OK) this.#model.run('DEL', ...keysOfTags(shard.visibleTags))
+    if (outcome !== OK) return
+    const companions = shard.visibleTags.flatMap(
+      tag => this.#model.run('KEYS', `{${tag}}*:*`) as string[],
+    )
+    this.#model.run('DEL', ...keysOfTags(shard.visibleTags), ...companions)
   }
 
   #compare(shard: FollowedShard): void {
@@ -324,7 +355,7 @@ function keysOfTags(tags: readonly string[]): string[] {
 test(`shards whose slots move equal one machine, ${SLOTCAST_MOVE_LOGS} times`, () => {
   for (let log = 0; log < Number(SLOTCAST_MOVE_LOGS); log += 1) new World(log).play()
   const wanted =
-    'take,drop,lift,discard,fenced,importing,leaving,foreign,wait,broken,snapshot copying,snapshot whole'
+    'take,drop,lift,discard,fenced,importing,leaving,foreign,wait,alarm,broken,snapshot copying,snapshot whole'
   assert.deepEqual(
     wanted.split(',').filter(event => !seen.has(event)),
     [],

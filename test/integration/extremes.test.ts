@@ -12,7 +12,7 @@ import { CommandServiceClient } from '../../src/gen/slotcast/v1/command_service.
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
 import { Prng } from '../sim/prng.ts'
-import { commandsOf, extremesOf, LEFT_OUT, send } from './extremes.ts'
+import { commandsOf, extremesOf, LEFT_OUT, optionExtremes, send } from './extremes.ts'
 
 const { SLOTCAST_EXTREMES = '1', SLOTCAST_SEED = '1' } = process.env
 const STANDALONE = { enabled: false, shards: 1, replicas_per_shard: 1 }
@@ -65,9 +65,10 @@ async function tryAll(cluster: LocalCluster, count: number): Promise<readonly st
   const watching = bystander.run()
   const prng = new Prng(`extremes ${SLOTCAST_SEED}`)
   const slow: string[] = []
-  for (const command of await commandsOf(connection)) {
-    if (LEFT_OUT.test(command.name)) continue
-    for (const request of extremesOf(command, prng, count)) {
+  const commands = (await commandsOf(connection)).filter(({ name }) => !LEFT_OUT.test(name))
+  const batches = commands.map(command => extremesOf(command, prng, count))
+  for (const batch of [...batches, optionExtremes(prng, count)]) {
+    for (const request of batch) {
       // What the engine collects, and what is left of the request before, strikes once.
       let least = Number.POSITIVE_INFINITY
       for (let tries = 0; tries < TRIES && least > STALL_MS_MAX; tries += 1) {

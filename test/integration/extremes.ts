@@ -73,6 +73,44 @@ export function* extremesOf(command: Command, prng: Prng, count: number): Genera
   }
 }
 
+/** Settings and options, with `#` in the place of an extreme. */
+const OPTIONS = [
+  'XGROUP CFGSET {d} g FILTER f #',
+  'XGROUP CFGSET {d} g ORDERBY # LEASE 1',
+  'XGROUP CFGSET {d} g LEASE # BACKOFF # # RATE # # HISTORY #',
+  'XNACK {d} g FATAL IDS 1 1-0 REASON #',
+  'XADD {d} EVERY name # * f v',
+  'XADD {d} EVERY # 100 * f #',
+  'XADD {d} TTL # DELAY # * f v',
+  'XCFGSET {d} MAXLEN # MAXBYTES # ACKED',
+]
+const GROUP_AT_WORK = [
+  // The first reply ends a request.
+  'CLIENT REPLY OFF',
+  'DEL {d} {d}:later {d}:dead:g',
+  'XGROUP CREATE {d} g 0 MKSTREAM',
+  'XGROUP CFGSET {d} g MAXDELIVERIES 1',
+  ...Array<string>(200).fill(`XADD {d} 1-* f ${'a'.repeat(4 * KiB)}`),
+  'XREADGROUP GROUP g c COUNT 1 STREAMS {d} >',
+]
+
+/** Each option of delivery with `count` of the extremes, or all, between two reads of a managed group. */
+export function* optionExtremes(prng: Prng, count: number): Generator<Request> {
+  const names = Object.keys(WORDS).filter(name => count > 12 || name !== 'longest value')
+  for (const option of OPTIONS)
+    for (const name of prng.shuffle(names).slice(0, count)) {
+      const word = WORDS[name]?.() ?? ''
+      const lines = [
+        ...GROUP_AT_WORK,
+        option,
+        'XREADGROUP GROUP g c STREAMS {d} >',
+        'CLIENT REPLY ON',
+      ]
+      const all = lines.map(line => encoded(line.split(' ').map(one => (one === '#' ? word : one))))
+      yield { label: `${option} with ${name}`, bytes: Buffer.concat(all) }
+    }
+}
+
 /** They end the node or hold up all clients, which is what they are for. */
 export const LEFT_OUT = /^(shutdown|debug|client\|pause|quit|flushall|flushdb)$/
 const ANSWER_MS = 300

@@ -23,6 +23,10 @@ export class Shard extends Runner {
   /** For the headers of its entries. */
   replyBytes = 0
 
+  constructor(level = ELASTIC_LEVEL) {
+    super(level)
+  }
+
   /** @param ranges its slots; null: it does not know them */
   static owning(ranges: Ranges | null): Shard {
     const shard = new Shard()
@@ -33,7 +37,7 @@ export class Shard extends Runner {
   /** Applies one entry. */
   apply(commands: readonly Buffer[], stamp = 0): (Reply | Wait)[] {
     const payload = Buffer.concat([Buffer.alloc(PAYLOAD_HEADER_BYTES), ...commands])
-    writePayloadHeader(payload, this.now, commands.length, this.replyBytes, ELASTIC_LEVEL, stamp)
+    writePayloadHeader(payload, this.now, commands.length, this.replyBytes, this.level, stamp)
     this.index += 1
     return this.applyPayload(payload)
   }
