@@ -9,6 +9,7 @@ import fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
 import { Wait } from '../../src/base/wait.ts'
 import { MachineTarget } from './machine-target.ts'
+import { ManagedNeighbours, withNeighbours, withoutNeighbour } from './managed-neighbours.ts'
 import { changing, growing, withConsumers } from './random-commands.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
 import { toWire, type Wire } from './wire.ts'
@@ -122,13 +123,15 @@ suite('random commands are answered as Redis 7.0 answers them', {
   async function compare(
     random: readonly ArgvBuilder[],
     hidden: ReadonlySet<string>,
+    neighbours: ManagedNeighbours | null = null,
   ): Promise<void> {
-    const commands = [...withConsumers(random), ...ENDING]
+    const plainOnes = [...withConsumers(random), ...ENDING]
+    const commands = neighbours === null ? plainOnes : withNeighbours(plainOnes)
     const [, ...theirs] = await redis.askAll([['FLUSHALL'], ...commands])
-    const mine = ours(commands)
+    const mine = neighbours?.replies(commands) ?? ours(commands)
     for (const [i, args] of commands.entries()) {
-      const want = comparable(args, theirs[i] as Wire, hidden)
-      const got = comparable(args, mine[i] as Wire, hidden)
+      const want = comparable(args, withoutNeighbour(theirs[i] as Wire), hidden)
+      const got = comparable(args, withoutNeighbour(mine[i] as Wire), hidden)
       assert.deepEqual(withoutUnknownLag(got, want), want, args.join(' '))
     }
   }
@@ -144,4 +147,17 @@ suite('random commands are answered as Redis 7.0 answers them', {
       fc.asyncProperty(changing, commands => compare(commands, COUNTERS)),
       { seed: 2, numRuns: 400 },
     ))
+
+  test('with a managed group beside the plain ones', async () => {
+    const neighbours = new ManagedNeighbours()
+    for (const [lists, hidden] of [
+      [growing, new Set<string>()],
+      [changing, COUNTERS],
+    ] as const)
+      await fc.assert(
+        fc.asyncProperty(lists, commands => compare(commands, hidden, neighbours)),
+        { seed: 3, numRuns: 200 },
+      )
+    assert.ok(neighbours.deadLetters > 0)
+  })
 })
