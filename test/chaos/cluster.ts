@@ -23,12 +23,15 @@ import type { TrialPaths } from '../../src/cli/trial-paths.ts'
 import { doubleKeys } from '../shared/log-lines.ts'
 import { freePortBase } from '../shared/ports.ts'
 import { Connection, listOf, type Plain, Refused } from './connection.ts'
+import { Switchboard } from './switchboard.ts'
 
 const MAIN = join(import.meta.dirname, '../../src/main.ts')
 const POLL_MS = 50
 /** Far over what is promised: machines that test are busy. */
 const READY_MS_MAX = 60_000
 const LOG_LINES_SHOWN = 30
+/** Offset of the ports at which nodes listen whose peer ports the switchboard has. */
+const BEHIND_SWITCHBOARD = 400
 
 type Ended = { readonly code: number | null; readonly signal: NodeJS.Signals | null }
 
@@ -46,6 +49,8 @@ export type ClusterOptions = {
   readonly dataDirs?: Readonly<Record<number, string>>
   /** The nodes also serve clients with TLS. The tests themselves connect without it. */
   readonly tls?: TrialPaths | null
+  /** The links between the founders lead through `switchboard`. */
+  readonly hasSwitchboard?: boolean
 }
 
 export class LocalNode {
@@ -125,6 +130,7 @@ export class LocalNode {
 export class LocalCluster {
   readonly directory: string
   readonly nodes: LocalNode[] = []
+  readonly switchboard = new Switchboard()
   readonly #options: ClusterOptions
   readonly #base: number
   #isOver = false
@@ -152,7 +158,7 @@ export class LocalCluster {
   /** @param membership the options by which the node finds the others */
   #add(membership: object): LocalNode {
     const { directory } = this
-    const { dataDirs, heapMiB, peer, tls } = this.#options
+    const { dataDirs, hasSwitchboard, heapMiB, peer, tls } = this.#options
     const number = this.nodes.length + 1
     const dataDir = dataDirs?.[number] ?? join(directory, `n${number}`)
     const door = (offset: number) => ({ listen: `127.0.0.1:${this.#base + offset + number}` })
@@ -161,7 +167,7 @@ export class LocalCluster {
       data_dir: dataDir,
       resp: door(0),
       grpc: door(100),
-      peer: { ...door(200), ...peer?.(number, directory) },
+      peer: { ...door(hasSwitchboard ? BEHIND_SWITCHBOARD : 200), ...peer?.(number, directory) },
       admin: door(300),
       ...membership,
       ...(tls && { tls: tlsSettings(tls) }),
@@ -182,6 +188,12 @@ export class LocalCluster {
     const base = await freePortBase(options.nodes ?? 3)
     const cluster = new LocalCluster(directory, base, options)
     try {
+      for (const { number } of options.hasSwitchboard ? cluster.nodes : [])
+        await cluster.switchboard.serve(
+          number,
+          cluster.peerPort(number),
+          base + BEHIND_SWITCHBOARD + number,
+        )
       for (const node of cluster.nodes) node.start(options.main)
       await cluster.awaitReady()
       await scenario(cluster)
@@ -337,6 +349,7 @@ export class LocalCluster {
 
   async #end(): Promise<void> {
     this.#isOver = true
+    this.switchboard.close()
     for (const node of this.nodes) {
       if (!node.isRunning) continue
       node.signal('SIGCONT')

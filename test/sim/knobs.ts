@@ -46,6 +46,7 @@ export type Part =
   | 'sets'
   | 'strings'
   | 'accounts'
+  | 'jobs'
   | 'anyone'
   | 'flushes'
 
@@ -184,7 +185,7 @@ function drawCluster(seed: Prng): Knobs {
       refusal: prng.logBetween(200, 50_000),
     },
     actors: drawActors(seed.fork('actors')),
-    workloads: drawCast(seed.fork('cast')),
+    workloads: withJobs(drawCast(seed.fork('cast')), seed.fork('jobs')),
     writers: prng.between(2, 4),
     consumers: prng.between(2, 4),
     padding: prng.pick([0, 100, 2_000, 12_000]),
@@ -213,6 +214,13 @@ function drawCast(prng: Prng): ReadonlySet<Part> {
   if (prng.chance(1 / 12)) return new Set<Part>(['anyone', 'flushes'])
   const some = prng.shuffle(OTHER_PARTS).slice(0, prng.between(2, 3))
   return new Set(prng.chance(0.3) ? [...some, prng.pick(STREAM_PARTS)] : some)
+}
+
+/** Share of the seeds that have jobs beside their other actors. */
+const WITH_JOBS = 0.15
+
+function withJobs(cast: ReadonlySet<Part>, prng: Prng): ReadonlySet<Part> {
+  return prng.chance(WITH_JOBS) && !cast.has('flushes') ? new Set([...cast, 'jobs']) : cast
 }
 
 function drawRaft(prng: Prng): Knobs['raft'] {

@@ -6,6 +6,7 @@
 // are for. `npm run sim -- --planted` shows them all.
 
 import type { Planted } from './planted-bug.ts'
+import { deliveryBugs } from './planted-delivery.ts'
 import { memberBugs } from './planted-members.ts'
 import { moveBugs } from './planted-moves.ts'
 import { userBugs } from './planted-users.ts'
@@ -550,4 +551,5 @@ export const PLANTED: readonly Planted[] = [
   ...valueBugs,
   ...moveBugs,
   ...memberBugs,
+  ...deliveryBugs,
 ]

@@ -22,6 +22,7 @@ import { Cluster } from './cluster.ts'
 import { askAll, readAll } from './final-reads.ts'
 import { Counts } from './findings.ts'
 import { groupTask } from './group-actors.ts'
+import { JobEnding } from './job-ending.ts'
 import { drawKnobs, formatKnobs, type Knobs } from './knobs.ts'
 import { CALM } from './links.ts'
 import { Nemesis } from './nemesis.ts'
@@ -291,10 +292,23 @@ class Run {
       20_000,
       () => this.#unanswered() ?? (this.#operator === null ? uneven() : null),
     )
+    this.#endJobs()
     this.#await(WORK_WITHIN, 200_000, () => work() ?? uneven())
     const succeeded = this.#succeeded()
     if (succeeded < SUCCESSES_MIN || succeeded === before)
       throw new Error(`only ${succeeded} operations succeeded, ${succeeded - before} after healing`)
+  }
+
+  #endJobs(): void {
+    const { jobs } = this.#workloads
+    if (!jobs?.isOpen) return
+    const ending = new JobEnding(this.#cluster, this.#prng.fork('last worker'), jobs)
+    this.#violations.push(...ending.check(() => this.#clockSlack()))
+  }
+
+  /** Leaders with drifting clocks may be this far apart by now, in ms. */
+  #clockSlack(): number {
+    return 20 + this.#knobs.drift * 2 * (this.#scheduler.now / 1000)
   }
 
   #succeeded(): number {
@@ -333,8 +347,7 @@ class Run {
     askAll(this.#cluster, this.#prng.fork('last'), this.#workloads.questions())
     this.#cluster.invariants.compareStates(this.#whole())
     const clocksJump = this.#knobs.faults.has('clock-jump')
-    // Leaders with drifting clocks may be this far apart by the end of a run.
-    const slack = 20 + this.#knobs.drift * 2 * (this.#scheduler.now / 1000)
+    const slack = this.#clockSlack()
     const anomalies = [
       ...checkLog(this.#history.filter(isLogOp), {
         wakeWithin: this.#isCalm() ? WAKE_WITHIN_MS : null,

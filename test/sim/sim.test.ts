@@ -33,6 +33,8 @@ const MUST_HAPPEN = [
   'moves committed under faults',
   'moves aborted',
   'imports with keys',
+  'jobs finished',
+  'jobs delivered again',
 ]
 
 function explain(result: RunResult): string {

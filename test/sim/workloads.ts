@@ -9,6 +9,7 @@ import type { Cluster } from './cluster.ts'
 import { Families } from './family.ts'
 import { type Keys, type Question, questionOf } from './final-reads.ts'
 import { Consumer } from './group-actors.ts'
+import { Foreman, JobSite, JobWorker, JobWriter } from './job-actors.ts'
 import type { Knobs } from './knobs.ts'
 import { Follower, Reader, Trimmer, Writer } from './log-actors.ts'
 import type { Crashing } from './nemesis.ts'
@@ -26,6 +27,8 @@ export class Workloads {
   readonly keys: Keys
   readonly families = new Families()
   readonly stage: Stage
+  /** Null: the run has no jobs. */
+  readonly jobs: JobSite | null = null
   readonly #prng: Prng
   /** By value: how many entries its writer found when it added it. */
   readonly #numbers = new Map<string, number>()
@@ -67,6 +70,7 @@ export class Workloads {
     if (workloads.has('anyone'))
       for (const producer of [null, null, 'anyone'])
         this.actors.push(new Anyone(...this.#next(), cluster, producer, workloads.has('flushes')))
+    if (workloads.has('jobs')) this.jobs = this.#castJobs(knobs)
   }
 
   #next(): [Stage, Prng, number] {
@@ -128,6 +132,19 @@ export class Workloads {
       this.crashing.push(receiver)
     }
     return office
+  }
+
+  #castJobs({ consumers }: Knobs): JobSite {
+    const site = new JobSite(this.#prng.fork('job site'))
+    this.actors.push(new Foreman(...this.#next(), site, null))
+    for (const producer of [null, 'jobs'])
+      this.actors.push(new JobWriter(...this.#next(), site, producer))
+    for (let i = 0; i < consumers; i += 1) {
+      const worker = new JobWorker(...this.#next(), site, i % 2 === 0 ? `worker-${i}` : null)
+      this.actors.push(worker)
+      this.crashing.push(worker)
+    }
+    return site
   }
 
   #castAccounts(): void {

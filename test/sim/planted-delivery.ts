@@ -1,0 +1,69 @@
+// Planted bugs in leases, alarms and order per key.
+
+import type { Planted } from './planted-bug.ts'
+
+const SEEDS = { seeds: '1..100' }
+const MODEL = { tests: 'test/fuzz/delivery-model.test.ts' }
+
+export const deliveryBugs: readonly Planted[] = [
+  {
+    name: 'lease-ends-early',
+    what: 'a lease ends after a quarter of its time',
+    edits: [
+      {
+        file: 'src/machine/delivery/leases.ts',
+        from: 'since + settings.lease,',
+        to: 'since + Math.ceil(settings.lease / 4),',
+      },
+    ],
+    caughtBy: SEEDS,
+  },
+  {
+    name: 'time-wakes-nobody',
+    what: 'a blocked reader sleeps through the end of a backoff',
+    edits: [{ file: 'src/machine/delivery/alarm-clock.ts', from: 'keyspace.wake(key)', to: '' }],
+    caughtBy: SEEDS,
+  },
+  {
+    name: 'result-without-input',
+    what: '`XADD … ACK` appends although its input is not pending',
+    edits: [
+      {
+        file: 'src/machine/commands/xadd-delivery.ts',
+        from: ' || !group.pending.seek(id)) return null',
+        to: ') return null',
+      },
+    ],
+    caughtBy: SEEDS,
+  },
+  {
+    name: 'alarms-not-restored',
+    what: 'a stream from a snapshot has no alarm',
+    edits: [{ file: 'src/machine/keyspace.ts', from: 'this.alarms = other.alarms', to: '' }],
+    caughtBy: { tests: 'test/unit/machine/delivery-bounds.test.ts' },
+  },
+  {
+    name: 'held-entry-overtakes',
+    what: 'an entry is ready while an earlier one of its key is pending',
+    edits: [
+      {
+        file: 'src/machine/delivery/sieve.ts',
+        from: "lanes.add(id, hash, 'held')",
+        to: "lanes.add(id, hash, 'ready')",
+      },
+    ],
+    caughtBy: SEEDS,
+  },
+  {
+    name: 'no-grace-after-election',
+    what: 'leases that nobody could renew end right after an election',
+    edits: [
+      {
+        file: 'src/machine/delivery/leases.ts',
+        from: 'electedAt + ELECTION_GRACE_MS',
+        to: 'electedAt',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+]
