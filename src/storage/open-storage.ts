@@ -161,6 +161,9 @@ function reconcile(log: ShardLog, snapshots: SnapshotStore, logger: Logger): voi
   } else if (isStateLost) {
     log.clear()
     log.setDamaged(log.damaged)
+  } else if (snapshot !== null && snapshot.meta.index > log.lastIndex()) {
+    // Entries before the snapshot's last one are missing. Raft needs a log that reaches the snapshot.
+    log.setSnapshot(snapshot, true)
   }
   const kept = log.state.snapshot
   snapshots.keepOnly(shard, kept?.filed === true ? kept.meta : null)

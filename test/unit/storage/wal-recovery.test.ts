@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { segmentName } from '../../../src/storage/segment.ts'
+import type { ShardLog } from '../../../src/storage/shard-log.ts'
 import { append, contentOf, entries, entry, Rig } from './rig.ts'
 
 function walPath(number: number): string {
@@ -237,4 +238,32 @@ test('old segments are removed only when damage to the newer one would be notice
     rig.write(append(2, entries(3 + more, 1, 1)))
   }
   assert.equal(rig.disk.paths().includes(walPath(1)), false)
+})
+
+test('log-ends-before-its-snapshot: a log whose copy in a new segment is damaged goes on after its snapshot', () => {
+  const rig = new Rig()
+  rig.open()
+  rig.write(append(9, entries(1, 2, 1)))
+  rig.snapshot(9, 2, Buffer.from('state'))
+  for (let i = 1; rig.disk.paths().includes(walPath(1)); i += 1) {
+    rig.write(append(1, entries(i, 1, 1, 300)))
+    rig.snapshot(1, i, Buffer.from('state'))
+    rig.storage.compact(1, i)
+  }
+  rig.write(append(2, entries(1, 1, 1)))
+  rig.disk.kill()
+  for (const path of rig.disk.paths().filter(each => each.endsWith('.wal'))) {
+    const bytes = rig.disk.bytes(path)
+    const at = bytes.indexOf('e1.1e2.1')
+    if (at >= 0) rig.disk.plant(path, bytes.fill(0xab, at, at + 1))
+  }
+  const extent = (log: ShardLog) => [
+    log.damage,
+    log.firstIndex(),
+    log.lastIndex(),
+    log.hardState.commit,
+  ]
+  assert.deepEqual(extent(rig.open().shard(9)), ['lost', 3, 2, 2])
+  rig.write()
+  assert.deepEqual(extent(rig.restart().shard(9)), ['lost', 3, 2, 2])
 })
