@@ -224,6 +224,14 @@ export class Cluster implements World {
     )
   }
 
+  /** A new node asks those with lower numbers. If all of them are removed, it is restarted to ask the members. */
+  redirectJoins(): void {
+    const [lowest = 0] = this.members
+    if (lowest <= this.knobs.nodes || this.map.nodes.has(lowest)) return
+    this.crash(lowest, 'kill')
+    this.start(lowest, [...this.map.nodes.keys()])
+  }
+
   /** Carries the requests of a joining node to a member, and the answers back. */
   #joinRequests(joining: Process): JoinPorts['ask'] {
     return ({ port }, request, done) => {

@@ -83,3 +83,22 @@ test('a node readmitted at level 1 has the same record, byte for byte, after a s
   writer.finish()
   assert.equal(JSON.stringify(restored.map.nodes.get(1)), JSON.stringify(applied.map.nodes.get(1)))
 })
+
+test('nobody-left-to-ask: a new node whose only address is that of a removed node is given others', () => {
+  const scenario = new ElasticScenario('nobody left to ask', { nodes: 1, replicas: 1 })
+  const { cluster } = scenario
+  const late = cluster.addMachine().id
+  scenario.join()
+  scenario.meta({
+    kind: 'STATE',
+    node: 1,
+    state: 'draining',
+    reason: 'test',
+    removeWhenEmpty: true,
+  })
+  scenario.until('n1 is removed', () => scenario.map.removed.has(1))
+  scenario.pass(1_000)
+  cluster.start(late)
+  cluster.redirectJoins()
+  scenario.until('it is active', () => scenario.map.nodes.get(late)?.state === 'active')
+})

@@ -11,7 +11,7 @@
 // A run is one synchronous call. Whatever goes wrong ends it with a line that
 // says what, and the story of the last events.
 
-import type { NodeId } from '../../src/base/types.ts'
+import type { NodeId, ShardId } from '../../src/base/types.ts'
 import type { Operation } from '../checkers/history.ts'
 import { checkLog } from '../checkers/log-checker.ts'
 import { checkOwnership } from '../checkers/ownership-checker.ts'
@@ -244,7 +244,7 @@ class Run {
       }
     }
     network.heal(this.#cluster.nodes.filter(node => !broken.includes(node)))
-    const from = (scheduler.now + CALM_AFTER) / 1000
+    this.#cluster.redirectJoins()
     const { stage } = this.#workloads
     if (broken.length > 0) {
       this.#calmUntil = scheduler.now / 1000
@@ -253,7 +253,19 @@ class Run {
     // Where a client sends many at once, an answer waits for those before it. Who asks a node
     // that is cut off waits until that one gives up.
     if (this.#knobs.actors.depth === 1 && !isAnyCutOff)
-      stage.calmFrom = Math.min(stage.calmFrom, from)
+      scheduler.after(CALM_AFTER, 0, 'calm', () => this.#calmOnceLed())
+  }
+
+  /** An election that began before the healing may run until its timeout. */
+  #calmOnceLed(): void {
+    const { scheduler, machines, map } = this.#cluster
+    const { stage } = this.#workloads
+    const replicas = machines.flatMap(({ node }) => [...(node?.replicas() ?? [])])
+    const isLed = (id: ShardId): boolean =>
+      replicas.some(each => each.shard === id && each.isLeader)
+    if ([...map.shards.keys()].every(isLed))
+      stage.calmFrom = Math.min(stage.calmFrom, scheduler.now / 1000)
+    else scheduler.after(CALM_AFTER, 0, 'calm', () => this.#calmOnceLed())
   }
 
   /** Nodes that must work again. */
