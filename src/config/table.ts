@@ -107,7 +107,7 @@ export const OPTIONS = {
     kind: 'integer',
     default: 2,
     range: [1, 100],
-    doc: 'A leader sends a heartbeat this often, in ticks. An idle node may wait for a quarter of the election timeout.',
+    doc: 'A leader sends a heartbeat this often, in ticks. An idle node may wait for half of the election timeout.',
   },
   'cluster.raft.election_ticks': {
     kind: 'integer',

@@ -40,28 +40,26 @@ export class Balancer {
   readonly #ports: BalancerPorts
   /** When the link to a peer was first seen up, in monotonic ms. Peers whose link is down are absent. */
   readonly #upSince = new Map<NodeId, Ms>()
+  /** Monotonic. */
+  #dueAt: Ms
   #stopped = false
 
   constructor(ports: BalancerPorts) {
     this.#ports = ports
-    this.#again()
+    this.#dueAt = ports.clock.monotonic() + EVERY_MS
   }
 
-  /** Runs at the end of every turn, because a peer may restart within a second. */
+  /** Runs at the end of every turn, because a peer may restart within a second. A timer would wake an idle node. */
   look(): void {
     for (const peer of this.#upSince.keys()) if (!this.#ports.isUp(peer)) this.#upSince.delete(peer)
+    const now = this.#ports.clock.monotonic()
+    if (this.#stopped || now < this.#dueAt) return
+    this.#dueAt = now + EVERY_MS
+    this.#balance()
   }
 
   stop(): void {
     this.#stopped = true
-  }
-
-  #again(): void {
-    this.#ports.clock.after(EVERY_MS, () => {
-      if (this.#stopped) return
-      this.#balance()
-      this.#again()
-    })
   }
 
   #balance(): void {

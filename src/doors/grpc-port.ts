@@ -86,17 +86,12 @@ export class GrpcPort<C> {
 
   /** Begins to listen. `done` gets null and the bound port, or why there is none. */
   listen(done: (error: Error | null, port: number) => void): void {
-    const { host, port, failed, pingMs = 0, silenceMs = Number.POSITIVE_INFINITY } = this.#options
+    const { host, port, failed } = this.#options
     const refused = (error: Error): void => done(error, 0)
     this.#listener.once('error', refused)
     this.#listener.listen({ host, port }, () => {
       this.#listener.off('error', refused)
       this.#listener.on('error', failed)
-      if (silenceMs < Number.POSITIVE_INFINITY) {
-        // What came while this process itself was busy is read first.
-        const look = (): unknown => setImmediate(() => this.#lookForBytes(silenceMs))
-        this.#watch = setInterval(look, (silenceMs - pingMs) / LOOKS).unref()
-      }
       const address = this.#listener.address()
       done(null, typeof address === 'object' && address !== null ? address.port : port)
     })
@@ -147,6 +142,7 @@ export class GrpcPort<C> {
     })
     const connection = { client, socket, session, bytes: 0, heardAt: performance.now() }
     this.#connections.add(connection)
+    if (this.#connections.size === 1) this.#beginWatch()
     socket.once('close', () => {
       this.#connections.delete(connection)
       left(client)
@@ -154,8 +150,18 @@ export class GrpcPort<C> {
     })
   }
 
+  /** The timer runs only while there are connections, since it wakes an idle node. */
+  #beginWatch(): void {
+    const { pingMs = 0, silenceMs = Number.POSITIVE_INFINITY } = this.#options
+    if (silenceMs === Number.POSITIVE_INFINITY) return
+    // What came while this process itself was busy is read first.
+    const look = (): unknown => setImmediate(() => this.#lookForBytes(silenceMs))
+    this.#watch = setInterval(look, (silenceMs - pingMs) / LOOKS).unref()
+  }
+
   #lookIfEmpty(): void {
     if (this.#connections.size > 0) return
+    if (this.#watch !== null) clearInterval(this.#watch)
     const done = this.#onEmpty
     this.#onEmpty = null
     done?.()

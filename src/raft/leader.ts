@@ -70,7 +70,7 @@ export function takeRead(core: Core, from: NodeId, context: Uint8Array): void {
 }
 
 /** Advances the clock of a leader by one tick: heartbeats, the quorum check, and the timeout of a transfer. */
-export function tickLeader(core: Core): void {
+export function tickLeader(core: Core, isLast: boolean): void {
   core.heartbeatElapsed += 1
   core.electionElapsed += 1
   if (core.electionElapsed >= core.options.electionTicks) {
@@ -78,8 +78,8 @@ export function tickLeader(core: Core): void {
     if (core.options.checkQuorum && !checkQuorum(core)) return
     core.transferee = NO_NODE
   }
-  if (core.heartbeatElapsed >= core.options.heartbeatTicks) {
-    core.heartbeatElapsed = 0
+  if (isLast && core.heartbeatElapsed >= core.options.heartbeatTicks) {
+    core.heartbeatElapsed %= core.options.heartbeatTicks
     broadcastHeartbeat(core)
   }
 }

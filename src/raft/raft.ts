@@ -137,11 +137,12 @@ export class Raft {
    * @param isReluctant whether another node should be elected if possible: this one waits one more election
    *   timeout before it campaigns
    * @param stretch factor for the election timeout, for disks that take longer than that to write a vote
+   * @param isLast false: another tick follows at once. Heartbeats wait for it, so that they are sent once
    */
-  tick(isReluctant = false, stretch = 1): void {
+  tick(isReluctant = false, stretch = 1, isLast = true): void {
     const core = this.#core
     core.log.retryFetch()
-    if (core.role === 'leader') tickLeader(core)
+    if (core.role === 'leader') tickLeader(core, isLast)
     else tickElection(core, isReluctant, stretch)
   }
 
@@ -157,6 +158,13 @@ export class Raft {
     const { heartbeatTicks } = options
     if (role === 'leader') return heartbeatTicks % 2 === 0
     return leader !== NO_NODE && electionElapsed <= 2 * heartbeatTicks
+  }
+
+  /** Ticks since this follower heard its leader. 0: it leads. Infinite: it knows no leader. */
+  get silence(): number {
+    const { role, leader, electionElapsed } = this.#core
+    if (role === 'leader') return 0
+    return leader === NO_NODE ? Number.POSITIVE_INFINITY : electionElapsed
   }
 
   /** Makes heartbeats due when `ticks`, which counts on, is a multiple of their interval: for all shards at once. */

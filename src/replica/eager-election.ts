@@ -60,8 +60,9 @@ export class EagerElection {
    *
    * @param isReluctant this node is not fit to lead
    * @param isVoting    the term or the vote waits for the disk
+   * @param isLast      no further tick follows at once
    */
-  tick(isReluctant: boolean, isVoting: boolean): void {
+  tick(isReluctant: boolean, isVoting: boolean, isLast = true): void {
     const { term, leader } = this.#raft
     if (leader !== NO_NODE) {
       this.#underWay = Number.POSITIVE_INFINITY
@@ -76,7 +77,7 @@ export class EagerElection {
       this.#voteTicks = 0
     }
     this.#term = term
-    this.#raft.tick(isReluctant, this.#stretch)
+    this.#raft.tick(isReluctant, this.#stretch, isLast)
   }
 
   #lengthen(): void {

@@ -12,6 +12,7 @@ import type { Message } from '../raft/message.ts'
 import type { Outbox } from './outbox.ts'
 import type { CoalescedHeartbeats } from './ports.ts'
 import type { Replica } from './replica.ts'
+import { IDLE_TICKS_MAX } from './tick-plan.ts'
 
 type Member = Pick<Replica<unknown>, 'receive' | 'hearsOnly' | 'raft'>
 
@@ -37,6 +38,11 @@ export class Heartbeats {
   readonly #replicas: ReadonlyMap<ShardId, Member>
   /** For each peer whose link works: the pairs whose heartbeats are to be answered, with their terms. */
   readonly #answers = new Map<NodeId, Map<number, Term>>()
+  /** For each peer: the last answers, and the tick at which they left. */
+  readonly #last = new Map<
+    NodeId,
+    { readonly answered: readonly number[]; readonly tick: number }
+  >()
 
   constructor(self: NodeId, outbox: Outbox, replicas: ReadonlyMap<ShardId, Member>) {
     this.#self = self
@@ -50,6 +56,7 @@ export class Heartbeats {
 
   unlinked(peer: NodeId): void {
     this.#answers.delete(peer)
+    this.#last.delete(peer)
   }
 
   /** Sends a heartbeat to a follower that has all entries of its leader. */
@@ -95,13 +102,26 @@ export class Heartbeats {
     }
   }
 
-  /** Sends the answers that wait. */
-  answer(): void {
+  /**
+   * Sends the answers that wait.
+   *
+   * @param isSleepy this node sleeps from now on. Then recent answers are repeated. Otherwise a heartbeat that comes
+   *   just after this call would leave its leader without an answer for two sleeps, and the leader would step down
+   */
+  answer(tick: number, isSleepy: boolean): void {
     for (const [peer, answers] of this.#answers) {
-      if (answers.size === 0) continue
+      const isNew = answers.size > 0
+      if (isNew) {
+        const answered: number[] = []
+        for (const [pair, term] of answers) answered.push(pair, term)
+        this.#last.set(peer, { answered, tick })
+        answers.clear()
+      }
+      const last = this.#last.get(peer)
+      if (last === undefined || !(isNew || (isSleepy && tick - last.tick <= IDLE_TICKS_MAX)))
+        continue
       const { answered } = this.#outbox.heartbeatsTo(peer)
-      for (const [pair, term] of answers) answered.push(pair, term)
-      answers.clear()
+      for (const number of last.answered) answered.push(number)
     }
   }
 }

@@ -249,10 +249,11 @@ export class Replica<R> {
     return this.#persistence.unwritten()
   }
 
-  tick(): void {
+  /** @param isLast no further tick follows in this turn */
+  tick(isLast = true): void {
     this.repairState.tick()
     if (this.isDamaged) return
-    this.#eagerElection.tick(!this.#host.isFit, this.#persistence.holds)
+    this.#eagerElection.tick(!this.#host.isFit, this.#persistence.holds, isLast)
     this.requests.tick()
   }
 
@@ -308,6 +309,11 @@ export class Replica<R> {
   /** Whether several ticks may come at once. */
   get isSteady(): boolean {
     return !this.isDamaged && this.requests.size === 0 && this.raft.isSteady
+  }
+
+  /** See `Raft.silence`. Infinite also while this replica is damaged or has open requests. */
+  get silence(): number {
+    return this.isDamaged || this.requests.size > 0 ? Number.POSITIVE_INFINITY : this.raft.silence
   }
 
   /** Whether there is work for a turn. */

@@ -27,7 +27,7 @@ const TRANSFERS_MAX = 2
 const STALLED_MS: Ms = 10_000
 /** Chunks without an acknowledgement for so long are sent again, because the link may have lost them. */
 const RESEND_MS: Ms = 1_000
-/** Copies make up for a pause of so long. An idle node has a turn more often. */
+/** Copies make up for a pause of so long. A node that sends has a turn more often. */
 const BURST_MS: Ms = 200
 /** The log that is kept for a copy is long if it is larger than the copy, and than so many times `logBytes`. */
 const LOGS_KEPT_MAX = 4
@@ -122,6 +122,10 @@ export class SnapshotSender {
     for (const transfer of this.#transfers)
       if (transfer.shard === shard) index = Math.min(index, transfer.meta.index)
     return index
+  }
+
+  get isBusy(): boolean {
+    return this.#transfers.length > 0
   }
 
   isSending(shard: ShardId, to: NodeId): boolean {

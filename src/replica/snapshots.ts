@@ -9,7 +9,7 @@ import type { Replica } from './replica.ts'
 import type { SnapshotReceiver } from './snapshot-receiver.ts'
 import type { SnapshotSender } from './snapshot-sender.ts'
 import type { SnapshotTaker, Subject } from './snapshot-taker.ts'
-import type { SnapshotTraffic } from './turn.ts'
+import type { SnapshotTraffic } from './traffic.ts'
 
 type Held = Subject & Pick<Replica<unknown>, 'id' | 'offerSnapshot' | 'receive' | 'raft' | 'damage'>
 
@@ -36,6 +36,10 @@ export class Snapshots implements SnapshotTraffic {
     this.#receiver = receiver
     this.#repairs = repairs
     this.#replicas = replicas
+  }
+
+  get isBusy(): boolean {
+    return this.#sender.isBusy
   }
 
   slice(): void {

@@ -165,6 +165,11 @@ export class StatusExchange {
     replica.repairState.hear(from, standing)
   }
 
+  /** Whether `from` is known to lead all of these shards. */
+  knowsLeads(from: NodeId, leads: readonly Lead[]): boolean {
+    return leads.every(({ shard }) => this.#ports.leaders.of(shard) === from)
+  }
+
   /** Takes what `from` leads, after Raft's messages of the same envelope. */
   receiveLeads(from: NodeId, leads: readonly Lead[]): void {
     for (const lead of leads) {

@@ -10,7 +10,7 @@
 // beside the leader's own write; acknowledgements and votes leave after it.
 
 import { assert } from '../base/assert.ts'
-import type { Clock } from '../base/clock.ts'
+import type { Clock, Timer } from '../base/clock.ts'
 import type { Logger } from '../base/log.ts'
 import type { Counter, Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
@@ -21,10 +21,11 @@ import { GroupCommit } from './group-commit.ts'
 import { Heartbeats } from './heartbeats.ts'
 import type { Host, PersistWork } from './host.ts'
 import { Outbox } from './outbox.ts'
-import type { Envelope, Network, NetworkListener, SnapshotAck, SnapshotChunk } from './ports.ts'
+import type { Envelope, Network, NetworkListener } from './ports.ts'
 import type { Replica } from './replica.ts'
 import { type Member, StatusExchange, type StatusPorts } from './status-exchange.ts'
 import { REST_TICKS, TickPlan } from './tick-plan.ts'
+import { hasOnlyMessages, isRoutine, type PubSubTraffic, type SnapshotTraffic } from './traffic.ts'
 
 /** The part of a replica that the turn uses. */
 type Driven = Member &
@@ -35,6 +36,7 @@ type Driven = Member &
     | 'hearsOnly'
     | 'isReady'
     | 'isSteady'
+    | 'silence'
     | 'peerDown'
     | 'peerUnreachable'
     | 'submit'
@@ -44,30 +46,6 @@ type Driven = Member &
     | 'unwritten'
     | 'stop'
   >
-
-/** What streams snapshots, as the turn sees it (snapshots.ts). */
-export interface SnapshotTraffic {
-  /** A slice of whatever is being taken or sent. */
-  slice(): void
-  /** Streams the state that `message` speaks of to its receiver, and then the message. */
-  send(shard: ShardId, message: Message): void
-  receive(from: NodeId, shard: ShardId, message: Message): void
-  receiveChunk(from: NodeId, chunk: SnapshotChunk): void
-  receiveAck(from: NodeId, ack: SnapshotAck): void
-  peerLost(peer: NodeId): void
-}
-
-/** What brokers tell each other of pub/sub, as the turn sees it: bytes that ride in its envelopes. */
-export interface PubSubTraffic {
-  /** The end of a turn: hands out what gathered for each peer. */
-  collect(room: (to: NodeId) => number, send: (to: NodeId, bytes: Buffer) => void): void
-  receive(from: NodeId, bytes: Buffer): void
-  up(peer: NodeId): void
-  /** The link broke, or the peer is `gone`. */
-  down(peer: NodeId, gone: boolean): void
-  /** Bytes for `peer` were lost on this side. */
-  undelivered(peer: NodeId): void
-}
 
 export type TurnPorts = StatusPorts & {
   readonly random: Random
@@ -100,8 +78,8 @@ export class Turn implements Host, NetworkListener {
   readonly #commit: GroupCommit
   readonly #status: StatusExchange
   readonly #heartbeats: Heartbeats
-  /** What peers sent since the last turn, in order. */
-  readonly #inbox: { from: NodeId; envelope: Envelope }[] = []
+  /** What peers sent since the last turn, in order. With `heardAt` it has waited, and its status is taken. */
+  readonly #inbox: { from: NodeId; envelope: Envelope; heardAt: Ms | null }[] = []
   readonly #flushListeners: (() => void)[] = []
   /** Null until `useSnapshots`. */
   #snapshots: SnapshotTraffic | null = null
@@ -126,6 +104,7 @@ export class Turn implements Host, NetworkListener {
   /** Ticks that the replicas have had. */
   ticks = 0
   readonly #plan: TickPlan
+  #timer: Timer
   readonly #turns: Counter
   readonly #messages: Counter
 
@@ -161,7 +140,7 @@ export class Turn implements Host, NetworkListener {
     )
     this.#status = new StatusExchange(ports, this.outbox, this.#replicas, options.announceTicks)
     this.#heartbeats = new Heartbeats(options.self, this.outbox, this.#replicas)
-    clock.after(options.tickMs, () => this.#onTick())
+    this.#timer = clock.after(options.tickMs, () => this.#onTick())
   }
 
   get diskFull(): boolean {
@@ -231,7 +210,18 @@ export class Turn implements Host, NetworkListener {
   // ── called by the network ───────────────────────────────────────────────────
 
   receive(from: NodeId, envelope: Envelope): void {
-    this.#inbox.push({ from, envelope })
+    if (
+      this.#plan.isAsleep &&
+      isRoutine(envelope) &&
+      this.#status.knowsLeads(from, envelope.leads)
+    ) {
+      // The rest waits for the next turn.
+      const heardAt = this.clock.monotonic()
+      this.#status.receive(from, envelope, heardAt)
+      this.#inbox.push({ from, envelope, heardAt })
+      return
+    }
+    this.#inbox.push({ from, envelope, heardAt: null })
     if (hasOnlyMessages(envelope)) this.#runSoon()
     else this.schedule()
   }
@@ -279,8 +269,11 @@ export class Turn implements Host, NetworkListener {
   }
 
   persist(work: PersistWork): void {
-    this.#plan.worked()
     this.#commit.add(work)
+    if (!this.#plan.worked()) return
+    // Ticks show whether the disk is slow.
+    this.#timer.cancel()
+    this.#timer = this.clock.after(this.#plan.wake(this.clock.monotonic()), () => this.#onTick())
   }
 
   send(shard: ShardId, message: Message): void {
@@ -353,8 +346,11 @@ export class Turn implements Host, NetworkListener {
   /** Chooses the replicas that the stages of this turn are for. Most have nothing to do between two ticks. */
   #choose(): void {
     this.#active.length = 0
+    // Only leaders propose anything by themselves, so an idle node leaves the others out.
+    const isForAll = this.#isSweep && !this.#plan.isAsleep
     for (const replica of this.#replicas.values())
-      if (this.#isSweep || replica.isReady) this.#active.push(replica)
+      if (isForAll || (this.#isSweep && replica.isLeader) || replica.isReady)
+        this.#active.push(replica)
     this.#isSweep = false
   }
 
@@ -364,11 +360,13 @@ export class Turn implements Host, NetworkListener {
   }
 
   #emptyInbox(): void {
-    const now = this.#inbox.length > 0 ? this.clock.monotonic() : 0
-    for (const { from, envelope } of this.#inbox) {
+    const { isAsleep } = this.#plan
+    const now = this.#inbox.length > 0 || isAsleep ? this.clock.monotonic() : 0
+    for (const { from, envelope, heardAt } of this.#inbox) {
       const { messages, heartbeats, leads, pubsub, chunks, acks } = envelope
       this.#messages.add(messages.length)
-      this.#status.receive(from, envelope, now)
+      if (isAsleep) this.#catchUp(heardAt ?? now)
+      if (heardAt === null) this.#status.receive(from, envelope, now)
       for (const { shard, message } of messages) this.#deliver(from, shard, message)
       if (heartbeats) this.#heartbeats.receive(from, heartbeats)
       this.#status.receiveLeads(from, leads)
@@ -378,6 +376,7 @@ export class Turn implements Host, NetworkListener {
       for (const ack of acks) this.#snapshots?.receiveAck(from, ack)
     }
     this.#inbox.length = 0
+    if (isAsleep) this.#catchUp(now)
   }
 
   /** A snapshot message counts only if its data came before (snapshots.ts). */
@@ -388,15 +387,25 @@ export class Turn implements Host, NetworkListener {
     } else this.#replicas.get(shard)?.receive(message)
   }
 
+  /** Gives the replicas the ticks of a sleep up to `now`. Heartbeats and their answers wait for the timer. */
+  #catchUp(now: Ms): void {
+    for (let left = this.#plan.passed(now); left > 0; left -= 1) {
+      this.ticks += 1
+      for (const replica of this.#replicas.values()) replica.tick(false)
+    }
+  }
+
   #tickReplicas(): void {
     for (; this.#ticksDue > 0; this.#ticksDue -= 1) {
       this.ticks += 1
-      if (this.ticks % REST_TICKS === 0) {
+      const isLast = this.#ticksDue === 1
+      const isAsleep = this.#plan.isAsleep
+      if (isAsleep ? isLast : this.ticks % REST_TICKS === 0) {
         this.#isDue = true
         this.#isSweep = true
-        this.#heartbeats.answer()
+        this.#heartbeats.answer(this.ticks, isAsleep)
       }
-      for (const replica of this.#replicas.values()) replica.tick()
+      for (const replica of this.#replicas.values()) replica.tick(isLast)
     }
   }
 
@@ -429,6 +438,8 @@ export class Turn implements Host, NetworkListener {
 
   #onTick(): void {
     if (this.#isStopped) return
+    // Heartbeats that have waited show how long the next sleep may be.
+    if (this.#plan.isAsleep) this.#emptyInbox()
     const now = this.clock.monotonic()
     const { planned, elapsed, due } = this.#plan.fired(now)
     this.#ticksDue = due
@@ -438,7 +449,8 @@ export class Turn implements Host, NetworkListener {
     this.#commit.tick(now, () =>
       [...this.#replicas.values()].flatMap(replica => replica.unwritten() ?? []),
     )
-    this.clock.after(this.#plan.next(this.ticks + due, this.#isAtRest()), () => this.#onTick())
+    const delay = this.#plan.next(this.ticks + due, this.#isAtRest(), () => this.#silence() + due)
+    this.#timer = this.clock.after(delay, () => this.#onTick())
     this.#runSoon()
   }
 
@@ -447,6 +459,15 @@ export class Turn implements Host, NetworkListener {
     if (this.diskBusy || !this.isFit) return false
     for (const replica of this.#replicas.values()) if (!replica.isSteady) return false
     return this.#replicas.size > 0
+  }
+
+  /** The most ticks since a replica heard its leader. Infinite: this node must not sleep. */
+  #silence(): number {
+    const isBusy = this.diskBusy || this.#snapshots?.isBusy === true
+    if (isBusy || !this.isFit || this.#replicas.size === 0) return Number.POSITIVE_INFINITY
+    let most = 0
+    for (const { silence } of this.#replicas.values()) most = Math.max(most, silence)
+    return most
   }
 
   /** The network did not take an envelope. */
@@ -460,13 +481,6 @@ export class Turn implements Host, NetworkListener {
     const next = this.outbox.to(peer)
     if (next.facts.length === 0) next.facts = envelope.facts
   }
-}
-
-/** Whether an envelope concerns nobody but Raft. Raft then tells whether there is work for a turn. */
-function hasOnlyMessages(envelope: Envelope): boolean {
-  const { chunks, acks, leads, standings, facts, pubsub, condition } = envelope
-  const others = chunks.length + acks.length + leads.length + standings.length
-  return others + facts.length + pubsub.length === 0 && condition === null && !envelope.moves
 }
 
 function bufferOf(bytes: Uint8Array): Buffer {

@@ -33,7 +33,9 @@ function setUp(upFor: number | null, lag: number | null, isWelcome = true) {
   /** Lets the balancer look twice, `upFor` apart: it knows only how long it has seen a link up. */
   const pass = (): void => {
     clock.advance(EVERY_MS)
+    balancer.look()
     clock.advance(Math.max(EVERY_MS, upFor ?? 0))
+    balancer.look()
   }
   return { balancer, transfers, pass }
 }

@@ -7,14 +7,15 @@ import type { Message } from '../../../src/raft/message.ts'
 import type { Envelope } from '../../../src/replica/ports.ts'
 import type { Replica } from '../../../src/replica/replica.ts'
 import { message } from '../raft/lone.ts'
+import { OPTIONS } from './replica-rig.ts'
 import { EMPTY, TICK_MS, TurnRig } from './turn-rig.ts'
 
 class Pair extends TurnRig {
   /** Whole turns. */
   turns = 0
 
-  constructor() {
-    super()
+  constructor(electionTicks?: number) {
+    super(electionTicks)
     this.turn.onFlush(() => {
       this.turns += 1
     })
@@ -174,4 +175,48 @@ test('a heartbeat with news is handled as a message', () => {
   const replica = rig.add(3, [1, 2])
   rig.hear({ heartbeats: { sent: [3, 1, 7], answered: [] } })
   assert.equal(replica.damage, 'lost', 'the leader counts on entries that are not here')
+})
+
+const ELECTION_TICKS = 20
+const SLEEP_TICKS = ELECTION_TICKS / 2
+const BEAT = { heartbeats: { sent: [1, 1, 0], answered: [] } }
+
+/** A follower that has just woken, and sleeps again. */
+function asleep(): { readonly rig: Pair; readonly replica: Replica<Reply> } {
+  const rig = new Pair(ELECTION_TICKS)
+  const raft = { ...OPTIONS.raft, electionTicks: ELECTION_TICKS }
+  const replica = rig.add(1, [1, 2], { ...OPTIONS, raft })
+  for (let ms = 0; ms < 5 * ELECTION_TICKS * TICK_MS; ms += 1) rig.hear(BEAT)
+  for (const { turns } = rig; rig.turns === turns; ) rig.hear(BEAT)
+  rig.take(2)
+  return { rig, replica }
+}
+
+test('an idle follower takes a heartbeat at its next timer, and counts only the ticks after it as silence', () => {
+  const { rig, replica } = asleep()
+  const { ticks } = rig.turn
+  rig.pass(2.5 * TICK_MS)
+  rig.hear(BEAT)
+  assert.equal(rig.turn.ticks, ticks)
+  rig.pass((SLEEP_TICKS - 2) * TICK_MS)
+  assert.deepEqual([rig.turn.ticks - ticks, replica.silence], [SLEEP_TICKS, SLEEP_TICKS - 2])
+})
+
+test('an idle follower repeats its answer if the next heartbeat is late, but not for ever', () => {
+  const { rig } = asleep()
+  const answers = (): number[] => rig.take(2).flatMap(each => each.heartbeats?.answered ?? [])
+  rig.pass((SLEEP_TICKS - 0.5) * TICK_MS)
+  rig.hear(BEAT)
+  rig.pass(TICK_MS)
+  assert.deepEqual(answers(), [1, 1])
+  rig.pass(SLEEP_TICKS * TICK_MS)
+  assert.deepEqual(answers(), [1, 1])
+  rig.pass(SLEEP_TICKS * TICK_MS)
+  assert.deepEqual(answers(), [])
+})
+
+test('an idle node learns of a new leader at once', () => {
+  const { rig } = asleep()
+  rig.hear({ leads: [{ shard: 7, term: 1, applied: 0, digest: 0, acknowledged: [] }] })
+  assert.equal(rig.leaders.of(7), 2)
 })

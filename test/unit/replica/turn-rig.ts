@@ -53,7 +53,7 @@ export class TurnRig implements Network {
   isOpen = true
   #tag = 0
 
-  constructor() {
+  constructor(electionTicks = OPTIONS.raft.electionTicks) {
     const { clock } = this
     const random = new Prng('turn')
     const { options, logger, metrics } = new StorageRig()
@@ -68,7 +68,7 @@ export class TurnRig implements Network {
       diskFull: () => this.storage.full,
       shut: () => false,
     }
-    this.conditions = new Conditions({ clock, logger, metrics }, signs, OPTIONS.raft.electionTicks)
+    this.conditions = new Conditions({ clock, logger, metrics }, signs, electionTicks)
     this.clusterClock = new ClusterClock(clock, logger, metrics, () => 0)
     this.turn = new Turn(
       {
@@ -86,7 +86,7 @@ export class TurnRig implements Network {
           clock.kill()
         },
       },
-      { self: 1, tickMs: TICK_MS, electionTicks: OPTIONS.raft.electionTicks, announceTicks: 10 },
+      { self: 1, tickMs: TICK_MS, electionTicks, announceTicks: 10 },
     )
     this.disk.faults.before = operation => {
       if (operation === 'sync' || operation === 'write') this.trace.push('disk')
