@@ -134,8 +134,10 @@ function nameSources() {
       return place
     }
   }
-  Error.prepareStackTrace = (error, frames) =>
-    [error, ...frames.map(frame => `    at ${frame}`)].join('\n').replace(places, origin)
+  const plain = (error, frames) => [error, ...frames.map(frame => `    at ${frame}`)].join('\n')
+  const named = stack => stack.replace(places, origin)
+  // A node takes the two steps apart (src/system/stacks.ts).
+  Error.prepareStackTrace = Object.assign((error, frames) => named(plain(error, frames)), { plain, named })
 }
 
 enableCompileCache()

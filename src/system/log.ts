@@ -4,6 +4,7 @@ import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js'
 import { pino } from 'pino'
 import type { LogFields, Logger } from '../base/log.ts'
 import type { LogLevel } from '../config/config.ts'
+import { deferSourceNames } from './stacks.ts'
 
 export type SystemLog = {
   readonly logger: Logger
@@ -22,6 +23,7 @@ export type SystemLog = {
  */
 export function makeLog(level: LogLevel, name: string): SystemLog {
   let node = name
+  const named = deferSourceNames()
   const destination = pino.destination({ dest: 1, sync: true })
   const root = pino(
     {
@@ -30,6 +32,7 @@ export function makeLog(level: LogLevel, name: string): SystemLog {
       base: null,
       mixin: () => ({ node }),
       timestamp: pino.stdTimeFunctions.isoTime,
+      serializers: { stack: stack => (typeof stack === 'string' ? named(stack) : stack) },
       formatters: { level: label => ({ level: label }) },
     },
     destination,

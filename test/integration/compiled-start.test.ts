@@ -69,6 +69,19 @@ test('an edited file is seen at the next start, also with its old size and time'
   assert.equal(statSync(join(compiled, 'list.json')).ctimeMs, ctimeMs, 'compiled again')
 })
 
+test('stall-at-the-first-socket-error: a node names the sources of a stack only when it logs it', async () => {
+  const main = `import { makeLog } from ${JSON.stringify(join(PROJECT, 'src/system/log.ts'))}
+const { logger } = makeLog('info', 'n1')
+const { stack = '' } = new Error('where')
+console.log(stack.split('\\n')[1])
+logger.error({ stack }, 'a bug')
+`
+  writeFileSync(join(path, 'src/main.ts'), main)
+  const lines = (await start()).split('\n')
+  assert.match(lines.find(line => line.startsWith('    at ')) ?? '', /dist.program.main-/)
+  assert.match(lines.find(line => line.includes('a bug')) ?? '', /src.main.ts:3:/)
+})
+
 test('damaged files are compiled again', async () => {
   await start()
   for (const name of readdirSync(compiled)) {
