@@ -328,7 +328,7 @@ export class Broker {
 
   /** The node calls it when the slot map or a leader changed. */
   topologyChanged(): void {
-    this.#parking.retry()
+    this.#parking.changed()
     this.#guard(() => this.#channels.changed(), 'sharded channels')
     for (const listener of this.#topologyListeners) this.#guard(listener, 'topology')
   }

@@ -216,6 +216,21 @@ test('a shard without a leader is answered with CLUSTERDOWN, for unordered sessi
   assert.deepEqual(unordered.heard, ['CLUSTERDOWN The cluster is down'])
 })
 
+test('the advice with CLUSTERDOWN grows with the time since the leader was lost', () => {
+  const rig = new Rig()
+  const client = rig.client(false, 'grpc')
+  rig.leaders.delete(2)
+  const adviceAfter = (ms: number): unknown => {
+    rig.clock.advance(ms)
+    const reply = client.ask('XLEN', TWO)
+    return reply.kind === 'error' && reply.retryMs
+  }
+  rig.broker.topologyChanged()
+  assert.deepEqual([1, 29, 2_000].map(adviceAfter), [5, 30, 100])
+  rig.broker.topologyChanged()
+  assert.equal(adviceAfter(1), 5)
+})
+
 test('a standalone node answers neither CROSSSLOT nor MOVED', () => {
   const client = new Rig({ clusterEnabled: false }).client()
   assert.deepEqual(client.ask('DEL', ONE, TWO, THREE), { kind: 'integer', value: 0 })
