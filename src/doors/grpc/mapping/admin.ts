@@ -167,7 +167,7 @@ export const adminMappings: Mappings<AdminServiceService> = {
   },
   lastSnapshots: { command: ['LASTSAVE'], answer: reply => ({ time: read.secondsOf(reply) }) },
   readmitNode: {
-    command: ['CLUSTER', 'READMIT', value('nodeId')],
+    command: [required('nodeId'), 'CLUSTER', 'READMIT', value('nodeId')],
     answer: read.nothing,
     alone: () => true,
   },

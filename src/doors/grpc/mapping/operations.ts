@@ -104,6 +104,8 @@ export const operationMappings = {
     some('ranges'),
     ({ shardId, nodeId }) =>
       (shardId === 0) === (nodeId === '') ? 'either shard_id or node_id is required' : null,
+    // The command would take a number for a shard.
+    ({ nodeId }) => (/^\d+$/.test(nodeId) ? 'node_id is a name, such as n4' : null),
     'MOVE-SLOTS',
     word(({ ranges }) => ranges.map(({ first, last }) => `${first}-${last}`).join(',')),
     word(({ shardId, nodeId }) => nodeId || String(shardId)),

@@ -172,6 +172,9 @@ test('the cluster is operated with SLOTCAST', () => {
     { ranges, nodeId: 'n4', shardId: 2 },
     'fault: either shard_id or node_id is required',
   )
+  // node-taken-for-shard
+  admin('requestSlots', { ranges, nodeId: '2' }, 'fault: node_id is a name, such as n4')
+  admin('readmitNode', {}, 'fault: node_id is required')
   admin('setBalance', { stop: true }, 'SLOTCAST REBALANCE STOP')
   admin('setCluster', {}, 'fault: settings is empty')
   const settings = { replicas: 5, copyRate: 4096n, replaceAfter: minute, autoBalance: false }
