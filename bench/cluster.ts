@@ -2,6 +2,7 @@
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { flagsFor, machineMemory } from '../src/config/memory-plan.ts'
 import { freePortBase, pause, Service } from './processes.ts'
 import { ask } from './redis.ts'
 
@@ -9,6 +10,8 @@ import { ask } from './redis.ts'
 const COMPILED = join(import.meta.dirname, '../bin/start.mjs')
 /** Under Node.js' tools, such as a profiler, which then name the sources. */
 const SOURCE = join(import.meta.dirname, '../src/main.ts')
+/** For a `LocalCluster` whose nodes run as those of `npm start` do. */
+export const AS_STARTED = { main: COMPILED, flags: flagsFor(machineMemory(), null) }
 const READY_SECONDS = 60
 const LEADER_ATTEMPTS = 50
 export const NODES = 3

@@ -11,10 +11,12 @@ import type { Context } from './bench-context.ts'
 import { brokersPhase } from './phase-brokers.ts'
 import { clientPhase } from './phase-client.ts'
 import { duePhase } from './phase-due.ts'
+import { elasticPhase } from './phase-elastic.ts'
 import { groupsPhase } from './phase-groups.ts'
 import { growthPhase } from './phase-growth.ts'
 import { sessionPhase, unaryPhase } from './phase-grpc.ts'
 import { handoffPhase } from './phase-handoff.ts'
+import { idlePhase } from './phase-idle.ts'
 import { MILLION_PHASES, millionPhase } from './phase-million.ts'
 import { movePhase } from './phase-move.ts'
 import { pendingPhase } from './phase-pending.ts'
@@ -58,6 +60,8 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   growth: growthPhase,
   weight: weightPhase,
   move: movePhase,
+  elastic: elasticPhase,
+  idle: idlePhase,
 }
 const NAMES: readonly string[] = [...Object.keys(PHASES), ...MILLION_PHASES]
 

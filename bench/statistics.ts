@@ -22,3 +22,8 @@ export function medianOf(values: readonly number[]): number {
 export function ratios(own: readonly number[], other: readonly number[]): number[] {
   return own.map((value, i) => value / (other[i] ?? Number.NaN))
 }
+
+/** @param part of the values are at most the result; above 0, at most 1 */
+export function quantileOf(values: readonly number[], part: number): number {
+  return values.toSorted((a, b) => a - b)[Math.ceil(values.length * part) - 1] ?? Number.NaN
+}

@@ -43,8 +43,12 @@ export type ClusterOptions = {
   readonly settings?: Record<string, unknown>
   /** Further options of a node under `node.peer:`. */
   readonly peer?: (node: number, directory: string) => Record<string, unknown>
+  /** Of the Node.js that runs the nodes. */
+  readonly flags?: readonly string[]
   /** How large the heap of each node may become; absent: as the engine decides. */
   readonly heapMiB?: number
+  /** Where the cluster's directory is made; absent: among the temporary files. */
+  readonly parent?: string
   /** Data directories that are not below the cluster's own. */
   readonly dataDirs?: Readonly<Record<number, string>>
   /** The nodes also serve clients with TLS. The tests themselves connect without it. */
@@ -62,8 +66,8 @@ export class LocalNode {
   #child: ChildProcess | null = null
   #ended: Promise<Ended> = Promise.resolve({ code: null, signal: null })
 
-  constructor(number: number, directory: string, dataDir: string, heapMiB?: number) {
-    this.#flags = heapMiB === undefined ? [] : [`--max-old-space-size=${heapMiB}`]
+  constructor(number: number, directory: string, dataDir: string, flags: readonly string[]) {
+    this.#flags = flags
     this.number = number
     this.dataDir = dataDir
     this.logPath = join(directory, `n${number}.log`)
@@ -77,6 +81,11 @@ export class LocalNode {
 
   get isRunning(): boolean {
     return this.#child !== null
+  }
+
+  /** 0: it does not run. */
+  get pid(): number {
+    return this.#child?.pid ?? 0
   }
 
   /** What the node printed since it was first started. */
@@ -147,18 +156,18 @@ export class LocalCluster {
   }
 
   /** Starts one more node, which joins by `token`. */
-  join(token: string): LocalNode {
+  join(token: string, main = MAIN): LocalNode {
     const running = this.nodes.filter(({ isRunning }) => isRunning)
     const addresses = running.map(({ number }) => `127.0.0.1:${this.peerPort(number)}`)
     const node = this.#add({ join: addresses.join(), join_token: token })
-    node.start()
+    node.start(main)
     return node
   }
 
   /** @param membership the options by which the node finds the others */
   #add(membership: object): LocalNode {
     const { directory } = this
-    const { dataDirs, hasSwitchboard, heapMiB, peer, tls } = this.#options
+    const { dataDirs, flags = [], hasSwitchboard, heapMiB, peer, tls } = this.#options
     const number = this.nodes.length + 1
     const dataDir = dataDirs?.[number] ?? join(directory, `n${number}`)
     const door = (offset: number) => ({ listen: `127.0.0.1:${this.#base + offset + number}` })
@@ -173,7 +182,8 @@ export class LocalCluster {
       ...(tls && { tls: tlsSettings(tls) }),
     }
     writeFileSync(join(directory, `n${number}.yaml`), stringify({ node }))
-    const added = new LocalNode(number, directory, dataDir, heapMiB)
+    const heap = heapMiB === undefined ? [] : [`--max-old-space-size=${heapMiB}`]
+    const added = new LocalNode(number, directory, dataDir, [...flags, ...heap])
     this.nodes.push(added)
     return added
   }
@@ -183,7 +193,7 @@ export class LocalCluster {
     options: ClusterOptions,
     scenario: (cluster: LocalCluster) => Promise<void>,
   ): Promise<void> {
-    const directory = mkdtempSync(join(tmpdir(), 'slotcast-chaos-'))
+    const directory = mkdtempSync(join(options.parent ?? tmpdir(), 'slotcast-chaos-'))
     mkdirSync(directory, { recursive: true })
     const base = await freePortBase(options.nodes ?? 3)
     const cluster = new LocalCluster(directory, base, options)
@@ -205,6 +215,11 @@ export class LocalCluster {
       await cluster.#end()
     }
     rmSync(directory, { recursive: true, force: true })
+  }
+
+  /** The program with which the first nodes started. */
+  get main(): string {
+    return this.#options.main ?? MAIN
   }
 
   /** The story has ended: nobody will answer any more. */

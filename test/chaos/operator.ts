@@ -12,12 +12,16 @@ import { Connection, listOf, Refused, textOf } from './connection.ts'
 const MAIN = join(import.meta.dirname, '../../src/main.ts')
 const run = promisify(execFile)
 
-/** What `slotcast` prints, on either output, and its exit code. */
-export async function slotcast(
-  ...args: string[]
-): Promise<{ readonly text: string; readonly code: number }> {
+/** What a program prints, on either output, and its exit code. */
+type Outcome = { readonly text: string; readonly code: number }
+
+export function slotcast(...args: string[]): Promise<Outcome> {
+  return runProgram(MAIN, args)
+}
+
+export async function runProgram(main: string, args: readonly string[]): Promise<Outcome> {
   try {
-    const { stdout } = await run(process.execPath, [MAIN, ...args])
+    const { stdout } = await run(process.execPath, [main, ...args])
     return { text: stdout, code: 0 }
   } catch (error) {
     const { stdout, stderr, code } = error as { stdout: string; stderr: string; code: number }

@@ -8,8 +8,7 @@ import { type Client, connect, InDoubtError } from '../../src/client/index.ts'
 import { until } from '../shared/until.ts'
 
 const GROUP = 'workers'
-/** Between two writes of one writer. */
-const PAUSE_MS = 10
+/** Between two publications, unless the writers are slower. */
 const PUBLISH_MS = 50
 const BLOCK_MS = 500
 const DRAIN_MS = 60_000
@@ -20,6 +19,7 @@ type Read = [stream: string, entries: [id: string, fields: string[]][]][] | null
 export class SteadyLoad {
   readonly #client: Client
   readonly #ports: readonly number[]
+  readonly #pauseMs: number
   readonly #redis: Cluster[] = []
   /** How many entries each stream has acknowledged. Their values count from 0. */
   readonly #written = new Map<string, number>()
@@ -39,18 +39,23 @@ export class SteadyLoad {
    */
   expectsKill = false
 
-  private constructor(client: Client, ports: readonly number[]) {
+  private constructor(client: Client, ports: readonly number[], pauseMs: number) {
+    this.#pauseMs = pauseMs
     this.#client = client
     this.#ports = ports
   }
 
-  /** @param tags each has two streams and a channel in its slot */
+  /**
+   * @param tags    each has two streams and a channel in its slot
+   * @param pauseMs between two writes of one writer
+   */
   static async start(
     seeds: readonly string[],
     respPorts: readonly number[],
     tags: readonly string[],
+    pauseMs: number,
   ): Promise<SteadyLoad> {
-    const load = new SteadyLoad(await connect({ seeds }), respPorts)
+    const load = new SteadyLoad(await connect({ seeds }), respPorts, pauseMs)
     await load.#startOwn(tags.map(tag => `{${tag}}:own`))
     await load.#startRedis(tags.map(tag => `{${tag}}:redis`))
     await load.#startChannels(tags.map(tag => `{${tag}}:news`))
@@ -143,7 +148,7 @@ export class SteadyLoad {
         await append(stream, String(n))
         this.latencies.push(performance.now() - since)
         this.#written.set(stream, n + 1)
-        await sleep(PAUSE_MS)
+        await sleep(this.#pauseMs)
       }
     }
     this.#writers.push(this.#guard(`writer of ${stream}`, write))
@@ -169,7 +174,7 @@ export class SteadyLoad {
     const publishAll = async (): Promise<void> => {
       while (this.#isWriting) {
         this.#published += 1
-        await Promise.all([...channels.map(publish), sleep(PUBLISH_MS)])
+        await Promise.all([...channels.map(publish), sleep(Math.max(PUBLISH_MS, this.#pauseMs))])
       }
     }
     this.#writers.push(this.#guard('publisher', publishAll))
