@@ -11,6 +11,7 @@ import { ElasticScenario } from './elastic-scenario.ts'
 import { MOVING, MoveScenario, SOURCE } from './move-scenario.ts'
 import { configOf } from './node-config.ts'
 import { PLAIN_KNOBS } from './scenario.ts'
+import { openWork } from './unsettled.ts'
 
 test('a node that is removed before its learner is reported leaves the meta shard', () => {
   const scenario = new ElasticScenario('unreported learner')
@@ -101,4 +102,16 @@ test('nobody-left-to-ask: a new node whose only address is that of a removed nod
   cluster.start(late)
   cluster.redirectJoins()
   scenario.until('it is active', () => scenario.map.nodes.get(late)?.state === 'active')
+})
+
+test('two-clocks-two-plans: placement has settled when the controller has no step, whatever another node plans', () => {
+  const scenario = new ElasticScenario('two clocks', { nodes: 2, shards: 2, replicas: 1 })
+  const { cluster } = scenario
+  cluster.machine(1).clock.offset = -939_000
+  scenario.pass(5_000)
+  scenario.meta({ kind: 'CHANGE', shard: 2, add: 1, remove: 2, reason: 'test' })
+  scenario.pass(5_000)
+  const plans = [1, 2].map(id => scenario.node(id).control.plan(null).steps.length)
+  assert.deepEqual([plans, scenario.leaderOf(META_SHARD)], [[0, 1], 1])
+  assert.equal(openWork(cluster, [1, 2]), null)
 })

@@ -2,7 +2,7 @@
 
 import { ELASTIC_LEVEL } from '../../src/base/level.ts'
 import { nodeOf } from '../../src/base/replica-id.ts'
-import type { NodeId, ShardId } from '../../src/base/types.ts'
+import { META_SHARD, type NodeId, type ShardId } from '../../src/base/types.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import type { Node } from '../../src/node.ts'
 import { membersOf } from '../../src/raft/membership.ts'
@@ -42,14 +42,16 @@ export function openWork(cluster: Cluster, nodes: readonly NodeId[]): string | n
   if (map.level < ELASTIC_LEVEL) return null
   const record = openRecord(map, nodes)
   if (record !== null) return `work-ends: ${record}`
-  let last: Node | null = null
+  let planner: Node | null = null
   for (const id of nodes) {
-    last = cluster.machine(id).node
-    if (last?.map().version !== map.version) return `n${id} lacks version ${map.version} of the map`
-    const left = leftover(last, map)
+    const { node } = cluster.machine(id)
+    if (node?.map().version !== map.version) return `n${id} lacks version ${map.version} of the map`
+    const left = leftover(node, map)
     if (left !== null) return `no-leftovers: n${id} ${left}`
+    // Only the controller's plan counts. Two nodes whose clocks are far apart may disagree on which shards rest.
+    if (planner === null || node.leaders.of(META_SHARD) === id) planner = node
   }
-  return last === null ? null : openPlan(last, map)
+  return planner === null ? null : openPlan(planner, map)
 }
 
 function openRecord(map: SlotMap, nodes: readonly NodeId[]): string | null {
