@@ -290,6 +290,8 @@ export class Replica<R> {
   /** The process of `peer` is gone. If it led, this replica looks for a new leader now. */
   peerDown(peer: NodeId): void {
     this.peerUnreachable(peer)
+    // Otherwise the shard would take no writes until the transfer has timed out.
+    if (nodeOf(this.raft.status().transferee) === peer) this.transferLeader(nodeOf(this.id))
     const { leader } = this.raft
     if (nodeOf(leader) !== peer || this.#isStopped) return
     this.raft.forgetLeader()

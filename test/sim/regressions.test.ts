@@ -680,3 +680,20 @@ function handOver(scenario: Scenario, node: NodeId): void {
   const to = scenario.cluster.nodes.find(each => each !== node) ?? 0
   replicaOf(scenario, node)?.transferLeader(to)
 }
+
+test('transfer-to-a-dead-node: writes go on as soon as the end of its process is known', () => {
+  const scenario = new Scenario('transfer to a dead node')
+  const client = scenario.client()
+  scenario.add(client)
+  const leader = scenario.leader()
+  const [successor = 0] = scenario.followers()
+  const { process, node } = scenario.cluster.machine(leader)
+  process?.run(() => {
+    for (const replica of node?.replicas() ?? []) if (replica.isLeader) replica.transferLeader(successor)
+  })
+  scenario.cluster.crash(successor, 'kill')
+  const from = scenario.scheduler.now
+  scenario.add(client)
+  const waitedMs = (scenario.scheduler.now - from) / 1000
+  assert.ok(waitedMs < 200, `the write waited ${waitedMs} virtual ms`)
+})
