@@ -39,6 +39,7 @@ export function parseInteger(argv: Argv, i: number): number | bigint | null {
 /** The same for text with one character per byte. */
 export function integerOf(text: string): number | bigint | null {
   if (!STRICT.test(text)) return null
+  if (text.length <= SAFE_DIGITS) return Number(text)
   const value = BigInt(text)
   if (value < INT64_MIN || value > INT64_MAX) return null
   const near = Number(value)

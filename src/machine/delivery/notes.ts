@@ -22,8 +22,8 @@ function bufferOf(bytes: Uint8Array): Buffer {
 }
 
 /** The words of `argv` from `first` on. */
-export function fieldsOf(argv: Argv, first: number): Fields {
-  return { bytes: argv.buffer, bounds: Array.from(argv.bounds.subarray(first * 2, argv.count * 2)) }
+export function fieldsOf({ buffer, bounds, count }: Argv, first: number): Fields {
+  return { bytes: buffer, bounds: Array.from(bounds.subarray(first * 2, count * 2)) }
 }
 
 /** The position in `bounds` of the value of the first field called `name` (latin1), or -1. */
@@ -52,9 +52,11 @@ export function areEqual(a: Fields, b: Fields): boolean {
   return true
 }
 
-/** The fields as `Stream.append` takes them, without a copy of their bytes. */
+/** A new one for each entry would take a quarter of the time to move it. */
+const argv = new Argv()
+
+/** The fields as `Stream.append` takes them, without a copy of their bytes. Valid until the next call. */
 export function asArgv({ bytes, bounds }: Fields): Argv {
-  const argv = new Argv()
   argv.buffer = bufferOf(bytes)
   argv.reset(bounds.length / 2)
   for (let i = 0; i < bounds.length; i += 2) argv.push(bounds[i] as number, bounds[i + 1] as number)
