@@ -11,7 +11,7 @@ import type { AlarmClock, Requester } from './ports.ts'
 /** The longest sleep: the cluster's time may jump meanwhile. */
 const SLEEP_MAX: Ms = 1_000
 /** The least time between the end of one ring and the next. */
-const PAUSE_MS: Ms = 1
+const PAUSE_MS: Ms = 2
 
 /** What the timer needs of its replica. */
 export interface AlarmHost<R> {

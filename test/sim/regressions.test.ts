@@ -689,7 +689,8 @@ test('transfer-to-a-dead-node: writes go on as soon as the end of its process is
   const [successor = 0] = scenario.followers()
   const { process, node } = scenario.cluster.machine(leader)
   process?.run(() => {
-    for (const replica of node?.replicas() ?? []) if (replica.isLeader) replica.transferLeader(successor)
+    for (const replica of node?.replicas() ?? [])
+      if (replica.isLeader) replica.transferLeader(successor)
   })
   scenario.cluster.crash(successor, 'kill')
   const from = scenario.scheduler.now

@@ -284,7 +284,9 @@ function applyWithDelivery(
   const reply = delivery.isDelayed
     ? appendLater(state, key, args, delivery, at)
     : append(state, args, at)
-  if (!isError(reply)) acknowledgeAll(inputs)
+  if (isError(reply)) return reply
+  acknowledgeAll(inputs)
+  state.alarms.noteAdded(Number(delivery.isDelayed) + Number(delivery.ttl !== null))
   return reply
 }
 

@@ -4,6 +4,7 @@
 // readers, which time may have served, and sets the alarm anew.
 
 import type { Argv } from '../../base/argv.ts'
+import { limits } from '../../base/limits.ts'
 import type { Ms, Term } from '../../base/types.ts'
 import { dueCommand, forgetCommand, planCommand } from '../commands/due.ts'
 import type { Keyspace } from '../keyspace.ts'
@@ -14,12 +15,15 @@ import type { StreamId } from '../types/stream-id.ts'
 import type { Election } from './election.ts'
 import { numberOf, readNotes } from './notes.ts'
 import { type Calendar, TIME_MAX } from './recurrence.ts'
-import { alarmAt, hasTask } from './upkeep.ts'
+import { alarmAt, taskAt } from './upkeep.ts'
 
 /** Streams that one ring looks at. A managed group counts as one more. */
 const LOOKS_MAX = 500
-/** Tasks of one log entry. They take about a millisecond, for which other clients of the node wait. */
-const TASKS_MAX = 250
+/** Streams with tasks in one log entry. The same for consumers that are forgotten. */
+const NAMED_MAX = 250
+/** Tasks that are later than this are a backlog. Its steps are small, because other clients wait for each. */
+const BACKLOG_MS: Ms = 250
+const BACKLOG_TASKS = 100
 /** Cron rules that one ring evaluates. One with a time zone takes up to a millisecond. */
 const PLANS_MAX = 8
 /** Names of the consumers that one ring forgets. */
@@ -47,6 +51,8 @@ type Ring = {
   readonly now: Ms
   readonly due: string[]
   readonly commands: Argv[]
+  /** One of the streams has no backlog. */
+  isPunctual: boolean
   looks: number
   plans: number
   forgotten: number
@@ -77,14 +83,24 @@ export class AlarmClock {
     const first = alarms.first
     if (first !== null && this.awaitsEntryOf(term)) return [dueCommand(first.key, 0, false)]
     const now = Math.floor(time)
-    const ring: Ring = { now, due: [], commands: [], looks: 0, plans: 0, forgotten: 0 }
+    const ring: Ring = {
+      now,
+      due: [],
+      commands: [],
+      isPunctual: false,
+      looks: 0,
+      plans: 0,
+      forgotten: 0,
+    }
     for (let alarm = first; alarm !== null && alarm.expiry <= now; alarm = alarms.first) {
-      if (ring.looks >= LOOKS_MAX || ring.due.length >= TASKS_MAX) break
+      if (ring.looks >= LOOKS_MAX || ring.due.length >= NAMED_MAX) break
       ring.looks += 1
       if (keyspace.states.of(alarm.slot) === 'owned') this.#look(alarm.key, ring)
       else alarms.set(alarm.key, now + MOVING_MS)
     }
-    const tasks = Math.floor(TASKS_MAX / ring.due.length)
+    // Ends that were added since the last ring count too, so that producers cannot outrun their removal.
+    const wanted = alarms.takeAdded() + (ring.isPunctual ? limits.deliveryTasksMax : BACKLOG_TASKS)
+    const tasks = Math.floor(Math.min(wanted, limits.deliveryTasksMax) / ring.due.length) || 1
     return [...ring.due.map(key => dueCommand(key, tasks, isFull())), ...ring.commands]
   }
 
@@ -106,8 +122,11 @@ export class AlarmClock {
       const names = silentConsumers(group, group.management as Management, ring)
       if (names.length > 0) commands.push(forgetCommand(key, name, names))
     }
-    if (hasTask(stream, now, election.at)) ring.due.push(key)
-    else if (commands.length === known) {
+    const dueAt = taskAt(stream, now, election.at)
+    if (dueAt <= now) {
+      ring.due.push(key)
+      ring.isPunctual ||= now - dueAt <= BACKLOG_MS
+    } else if (commands.length === known) {
       // What this ring had no room for is left to the next one.
       keyspace.alarms.set(key, Math.max(now + 1, alarmAt(stream, now, election.at)))
       keyspace.changeNumber += 1
@@ -146,7 +165,7 @@ function silentConsumers(group: Group, management: Management, ring: Ring): stri
     else if (pendingCount > 0) next = Math.min(next, now + LOST_MS)
     else {
       names.push(name)
-      ring.forgotten += name.length + FORGOTTEN_BYTES_MAX / TASKS_MAX
+      ring.forgotten += name.length + FORGOTTEN_BYTES_MAX / NAMED_MAX
     }
   }
   // A search of many consumers takes long, so it is rarer.

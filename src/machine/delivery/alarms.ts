@@ -16,6 +16,7 @@ export class Alarms {
   readonly #byKey = new Map<string, Expiring>()
   readonly #heap = new Expiries()
   #numbers = 0
+  #added = 0
 
   /** Unix ms of the earliest alarm; Infinity: none is set. */
   get next(): Ms {
@@ -31,6 +32,18 @@ export class Alarms {
   adopt(key: string, { groups }: Stream): void {
     this.set(key, 0)
     if (groups.managed.length > 0) this.managed.add(key)
+  }
+
+  /** A client has added an entry with an end, which will be `tasks` tasks. */
+  noteAdded(tasks: number): void {
+    this.#added += tasks
+  }
+
+  /** The tasks that were added since the last call. */
+  takeAdded(): number {
+    const added = this.#added
+    this.#added = 0
+    return added
   }
 
   /** Sets the alarm of `key` (latin1) unless it is earlier already. */

@@ -55,10 +55,12 @@ function streamAlarmAt(stream: Stream, now: Ms): Ms {
   return isUnplanned ? 0 : streamTaskAt(stream, now)
 }
 
-/** Whether `slotcast.due` would do something at `now`. */
-export function hasTask(stream: Stream, now: Ms, electedAt: Ms): boolean {
-  if (streamTaskAt(stream, now) <= now) return true
-  return stream.groups.managed.some(([, group]) => groupTaskAt(group, now, electedAt) <= now)
+/** From when on `slotcast.due` has something to do; Infinity: never. */
+export function taskAt(stream: Stream, now: Ms, electedAt: Ms): Ms {
+  let first = streamTaskAt(stream, now)
+  for (const [, group] of stream.groups.managed)
+    first = Math.min(first, groupTaskAt(group, now, electedAt))
+  return first
 }
 
 /** The exact time of the alarm; Infinity: the stream needs none. */
