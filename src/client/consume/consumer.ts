@@ -199,6 +199,11 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
       held.renewal = stream.renewals
       return false
     }
+    // Its TTL has ended, or it was trimmed. It has no fields, and would stay pending in a plain group.
+    if (found.entry?.deleted === true) {
+      void this.#ledger.add(stream, 'ack', id)
+      return false
+    }
     if (this.#stopped === null && (this.#calls.isReading || !stream.isManaged)) return true
     if (!this.#plan.open.noAck) void this.#ledger.add(stream, 'nack-silent', id)
     return false

@@ -139,3 +139,21 @@ test('nacks have their modes, a touch is a claim, and both are sent again when t
     assert.equal(consumer.acked, 0)
   })
 })
+
+test('a pending entry that was deleted is acknowledged, and not handed out', async () => {
+  await PlayedCluster.run(1, async cluster => {
+    const node = cluster.node(1)
+    const consumer = (await cluster.client()).consume(plain)
+    await until(() => node.consumed.length === 1, 'it began')
+    deliver(node, ['1-0'])
+    await consumer.next()
+    const entries = ['1-0', '2-0'].map(id => ({ entry: { id, deleted: true }, redelivered: true }))
+    say(node, { entries: [{ key: KEY, entries, resumeToken: Buffer.from('t') }] })
+    deliver(node, ['3-0'])
+    assert.equal((await consumer.next()).value?.id, '3-0')
+    const acked = () => node.consumed.flatMap(({ acks }) => acks.flatMap(({ ids }) => ids))
+    await until(() => acked().length > 0, 'the ack')
+    // The application still works on 1-0.
+    assert.deepEqual(acked(), ['2-0'])
+  })
+})
