@@ -94,8 +94,13 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
       this.#plan.maxHoldMs,
     )
     this.#timer = setInterval(() => this.#tick(), TICK_MS)
-    this.#unlisten = clusterMap.onTopology(() => this.#calls.assign())
-    options.signal?.addEventListener('abort', () => void this.stop(), { once: true })
+    const unlisten = clusterMap.onTopology(() => this.#calls.assign())
+    const stop = (): void => void this.stop()
+    options.signal?.addEventListener('abort', stop, { once: true })
+    this.#unlisten = () => {
+      unlisten()
+      options.signal?.removeEventListener('abort', stop)
+    }
     if (options.signal?.aborted === true) void this.stop()
     else this.#calls.assign()
   }
@@ -107,7 +112,8 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
 
   [Symbol.asyncIterator](): AsyncIterator<Delivery, void, void> {
     return {
-      next: () => this.next(),
+      // A loop does not call `return` after an error of `next`.
+      next: () => this.next().catch(error => this.stop().then(() => Promise.reject(error))),
       return: async () => {
         await this.stop()
         return { done: true, value: undefined }

@@ -1,6 +1,7 @@
 // A consumer against simulated nodes: credit, acks, and what happens to them when a call breaks.
 
 import assert from 'node:assert/strict'
+import { getEventListeners } from 'node:events'
 import { test } from 'node:test'
 import { UsageError } from '../../../src/client/errors.ts'
 import {
@@ -155,5 +156,22 @@ test('a pending entry that was deleted is acknowledged, and not handed out', asy
     await until(() => acked().length > 0, 'the ack')
     // The application still works on 1-0.
     assert.deepEqual(acked(), ['2-0'])
+  })
+})
+
+test('a loop that ends with an error of one stream stops its consumer', async () => {
+  await PlayedCluster.run(1, async cluster => {
+    const node = cluster.node(1)
+    const { signal } = new AbortController()
+    const consumer = (await cluster.client()).consume({ ...plain, streams: ['s', 't'], signal })
+    await until(() => node.consumed.length === 1, 'it began')
+    const value = { code: 'NOGROUP', text: 'NOGROUP it is gone' }
+    say(node, { ended: [{ key: Buffer.from('t'), reason: { $case: 'error', value } }] })
+    await assert.rejects(async () => {
+      for await (const delivery of consumer) delivery.release()
+    }, /NOGROUP/)
+    const removed = () => node.consumed.flatMap(({ remove }) => remove.map(String))
+    await until(() => removed().includes('s'), 'the end of the other stream')
+    assert.deepEqual(getEventListeners(signal, 'abort'), [])
   })
 })
