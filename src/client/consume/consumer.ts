@@ -90,6 +90,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
       {
         drop: (stream, entries, reason) => this.#drop(stream, entries, reason),
         stalled: () => this.#stalled(),
+        fail: error => this.#fail(error),
       },
       this.#plan.maxHoldMs,
     )

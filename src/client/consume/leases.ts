@@ -1,6 +1,7 @@
 // Renews the leases of the entries that a consumer has. All entries of a stream are renewed together, at each third of
 // the lease, so an entry that is finished within that time usually costs nothing.
 
+import { ReplyError } from '../errors.ts'
 import type { Ledger, Renewed } from './ledger.ts'
 import type { LossReason } from './options.ts'
 import type { Held, Stream } from './stream.ts'
@@ -16,6 +17,8 @@ export interface LeaseHost {
   drop(stream: Stream, entries: readonly Held[], reason: LossReason): void
   /** The application has not finished an entry, or has not taken one, for `maxHoldMs`. */
   stalled(): void
+  /** The user may not renew leases. */
+  fail(error: Error): void
 }
 
 export class Leases {
@@ -62,9 +65,10 @@ export class Leases {
     this.#host.stalled()
   }
 
-  #renewed(stream: Stream, result: Renewed | null, sentAt: number): void {
+  #renewed(stream: Stream, result: Renewed | Error, sentAt: number): void {
     stream.isRenewing = false
-    if (result === null) return
+    if (result instanceof ReplyError && result.code === 'NOPERM') this.#host.fail(result)
+    if (result instanceof Error) return
     this.#learn(stream, result.leaseMs, sentAt)
     const lost: Held[] = []
     for (const id of result.lostIds) {

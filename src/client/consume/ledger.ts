@@ -75,10 +75,10 @@ export class Ledger {
    * Renews leases.
    *
    * @param ids at least one
-   * @param done called once, while the frame with the last result is read. null: the node has refused, or the consumer
-   *   has ended.
+   * @param done called once, while the frame with the last result is read. An error: the node has refused, or the
+   *   consumer has ended.
    */
-  renew(stream: Stream, ids: readonly string[], done: (result: Renewed | null) => void): void {
+  renew(stream: Stream, ids: readonly string[], done: (result: Renewed | Error) => void): void {
     const lostIds: string[] = []
     let open = Math.ceil(ids.length / IDS_MAX)
     for (let from = 0; from < ids.length; from += IDS_MAX) {
@@ -88,8 +88,8 @@ export class Ledger {
         open -= 1
         if (open === 0) done({ lostIds, leaseMs: lease === undefined ? null : msOf(lease) })
       })
-      batch.reject.push(() => {
-        if (open > 0) done(null)
+      batch.reject.push(error => {
+        if (open > 0) done(error)
         open = 0
       })
     }

@@ -23,8 +23,8 @@ export async function giveBackStrays(
   signal: AbortSignal,
 ): Promise<void> {
   // This renewal follows the last read in the shard's log. Its result also says whether the group is managed.
-  const renewed = await new Promise<Renewed | null>(done => ledger.renew(stream, [NO_ID], done))
-  if (renewed === null || renewed.leaseMs === null) return
+  const renewed = await new Promise<Renewed | Error>(done => ledger.renew(stream, [NO_ID], done))
+  if (renewed instanceof Error || renewed.leaseMs === null) return
   const known = new Set([...stream.held.keys(), ...stream.lapsing.keys(), ...stream.ending])
   try {
     for (let from = '-'; ; ) {

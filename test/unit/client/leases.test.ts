@@ -69,6 +69,28 @@ test('leases are renewed as soon as a broken call is replaced', async () => {
   })
 })
 
+test('a consumer without the right to renew fails, and does not let its leases end unnoticed', async () => {
+  await PlayedCluster.run(1, async cluster => {
+    const node = cluster.node(1)
+    const consumer = (await cluster.client()).consume(options)
+    await begun(node)
+    say(node, entries(['1-0'], SHORT))
+    await next(consumer)
+    let fault = ''
+    consumer.next().catch(error => {
+      fault = error.code
+    })
+    // Other errors may pass before the next renewal.
+    for (const [i, code] of ['ERR', 'NOPERM'].entries()) {
+      await until(() => claims(node).length > i, 'the renewal')
+      assert.equal(fault, '')
+      const outcome = { $case: 'error', value: { code, text: `${code} not XCLAIM` } } as const
+      say(node, { settled: [{ tag: claims(node)[i]?.tag ?? 0n, outcome }] })
+    }
+    await until(() => fault === 'NOPERM', 'the error')
+  })
+})
+
 test('a lost entry leaves the queue or has its signal aborted, unless it has arrived again', async () => {
   await PlayedCluster.run(1, async cluster => {
     const node = cluster.node(1)
