@@ -28,11 +28,11 @@ const ID_NOT_HIGHER = 'equal or smaller than the target stream top item'
 export type RelayOptions = {
   readonly from: string
   readonly to: string
-  /** The group of `from` that has the relay's position. It is created at `0`. Default: `relay:<to>`. */
+  /** The group of `from` with the relay's position; it has no lease. It is created at `0`. Default: `relay:<to>`. */
   readonly group?: string
   /**
    * Entries keep their IDs, so the target refuses a repeated one for ever. Nothing else may append to the target, and
-   * the group must have no lease and no `orderBy`. Entries are appended one at a time. Default: false, the target
+   * the group must have no `orderBy`. Entries are appended one at a time. Default: false, the target
    * recognises a repeated entry within its window of idempotent IDs (`streams.configureDedupe`).
    */
   readonly keepIds?: boolean
@@ -114,12 +114,12 @@ export class Relay {
     const { from, keepIds } = this.#options
     const { signal } = this.#stop
     await this.#groups.create(from, this.#group, '0', { signal })
-    if (keepIds !== true) return
     const { settings } = await this.#groups.describe(from, this.#group, { signal })
-    if (settings.leaseMs > 0 || settings.orderBy !== null)
-      throw new UsageError(
-        'keepIds needs a group without leaseMs and orderBy: they change the order',
-      )
+    // An entry whose lease has ended comes again after later ones, when the target has forgotten it.
+    if (settings.leaseMs > 0)
+      throw new UsageError('a relay needs a group without leaseMs: it would repeat entries')
+    if (keepIds === true && settings.orderBy !== null)
+      throw new UsageError('keepIds needs a group without orderBy: it changes the order')
   }
 
   async #round(): Promise<void> {

@@ -455,6 +455,17 @@ together.set('a relay that cannot keep the IDs ends, and acknowledges nothing', 
   await assert.rejects(client.relay(options).done, /without leaseMs/)
 })
 
+together.set('a relay refuses a group with a lease, which would repeat entries', async () => {
+  await fill('leased-outbox', { leaseMs: HOUR_MS }, 1)
+  const relay = client.relay({ from: 'leased-outbox', to: 'leased-inbox', group: 'g' })
+  let fault = ''
+  relay.done.catch(error => {
+    fault = error.message
+  })
+  await eventually(() => fault !== '' || relay.relayed > 0)
+  assert.match(fault, /without leaseMs/)
+})
+
 describe('while all nodes run', { concurrency: true }, () => {
   for (const [name, run] of together) test(name, LONG, run)
 })
