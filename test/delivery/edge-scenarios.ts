@@ -183,6 +183,18 @@ const LEASES: readonly Scenario[] = [
       await s.is('XLEN {q}:out', 1)
     },
   },
+  {
+    name: 'an XADD that IDMP recognises still acknowledges its input',
+    settings: 'LEASE 60000',
+    entries: 2,
+    async play(s) {
+      await s.is('read a', '1-0 2-0')
+      const first = await s.is('XADD {q}:out IDMP p 1 ACK q g 1-0 * r 1', T)
+      await s.is('XADD {q}:out IDMP p 1 ACK q g 2-0 * r 1', first)
+      await s.is('XPENDING q g', NOTHING_PENDING)
+      await s.is('XLEN {q}:out', 1)
+    },
+  },
 ]
 
 const GATES: readonly Scenario[] = [

@@ -278,8 +278,12 @@ function applyWithDelivery(
   const stream = delivery.isDelayed ? state.stream(key) : own
   if (isError(stream)) return stream
   const first = args.producer > 0 ? firstOf(stream, args, at.now) : null
-  if (first !== null) return { kind: 'id', id: first }
   const inputs = delivery.inputs(state, argv, at)
+  if (first !== null) {
+    // The result exists. An input that repeats an earlier one would otherwise stay pending, and fail.
+    if (inputs !== null && !isError(inputs)) acknowledgeAll(inputs)
+    return { kind: 'id', id: first }
+  }
   if (inputs === null || isError(inputs)) return inputs ?? NULL
   const reply = delivery.isDelayed
     ? appendLater(state, key, args, delivery, at)
