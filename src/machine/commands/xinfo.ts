@@ -234,10 +234,6 @@ export const xinfoCommands: readonly CommandSpec[] = [
       '    Show the stream consumer groups.',
       'STREAM <key> [FULL [COUNT <count>]',
       '    Show information about the stream.',
-      'SETTINGS <key> [<groupname>]',
-      '    Show the settings of the stream, or the settings and the state of <groupname>.',
-      'ENTRY <key> <id>',
-      '    Show the state and the history of an entry in each group.',
     ],
   ),
 ]
