@@ -134,6 +134,8 @@ async function main(): Promise<void> {
     if (!(error instanceof OperationalError)) throw error
     process.stderr.write(`slotcast: ${error.message}\n`)
     process.exitCode = 1
+    // The channel to a supervisor would keep a node alive that was refused its start.
+    process.channel?.unref()
   }
 }
 

@@ -76,8 +76,10 @@ test('rolling-restart-of-two-builds', {
       const node = cluster.node(3)
       await node.terminate()
       node.start(earlier)
-      assert.equal((await node.ended()).code, 1)
-      assert.match(node.log, /slotcast: .*this build (reads|knows)/)
+      const isRefused = () => /slotcast: .*this build (reads|knows)/.test(node.log)
+      await until(isRefused, 'the refusal of the earlier build', WITHIN_MS, 50)
+      // The build of level 2 does not end after it (test/integration/refused-start.test.ts).
+      if (node.isRunning) await node.kill()
       node.start()
       await cluster.awaitReady()
     }
