@@ -1,4 +1,4 @@
-// Whatever commands came before, a worker that acknowledges everything gets its group to the end of the stream.
+// A worker that acknowledges everything gets its group to the end of the stream, after any earlier commands.
 //
 // The model leaves out commands such as SETID, XCLAIM with FORCE and trims with DELREF. Here they may leave no entry
 // held for ever, and none in a work queue.

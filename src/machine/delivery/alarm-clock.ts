@@ -98,7 +98,7 @@ export class AlarmClock {
       if (keyspace.states.of(alarm.slot) === 'owned') this.#look(alarm.key, ring)
       else alarms.set(alarm.key, now + MOVING_MS)
     }
-    // Ends that were added since the last ring count too, so that producers cannot outrun their removal.
+    // Ends that were added since the last ring count too, so that the steps grow with the producers' rate.
     const wanted = alarms.takeAdded() + (ring.isPunctual ? limits.deliveryTasksMax : BACKLOG_TASKS)
     const tasks = Math.floor(Math.min(wanted, limits.deliveryTasksMax) / ring.due.length) || 1
     return [...ring.due.map(key => dueCommand(key, tasks, isFull())), ...ring.commands]
@@ -127,7 +127,7 @@ export class AlarmClock {
       ring.due.push(key)
       ring.isPunctual ||= now - dueAt <= BACKLOG_MS
     } else if (commands.length === known) {
-      // What this ring had no room for is left to the next one.
+      // The next ring does the work that this one had no room for.
       keyspace.alarms.set(key, Math.max(now + 1, alarmAt(stream, now, election.at)))
       keyspace.changeNumber += 1
       keyspace.wake(key)

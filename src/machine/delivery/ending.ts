@@ -19,7 +19,7 @@ import { upkeep } from './upkeep.ts'
 /** The longest wait of a delayed entry that its stream has refused. It waits as long as it is late. */
 const REFUSED_WAIT_MAX: Ms = 60_000
 
-/** Which ends a command handles. A node without room skips no occurrence, but lets recurring entries wait. */
+/** Which ends a command handles. With `no-growth` recurring entries wait, because memory or disk is full. */
 export type Reach = 'expiries' | 'no-growth' | 'all'
 
 export function deliveryOf(stream: Stream): StreamDelivery {

@@ -71,7 +71,7 @@ export type GroupReport = GroupFigures & {
   readonly lag: number
 }
 
-/** At most `count` managed groups of the slots that the shard owns, those of the oldest streams first. */
+/** At most `count` managed groups of the slots that the shard owns, in no particular order. */
 export function reportGroups(state: Keyspace, now: Ms, count: number): GroupReport[] {
   const reports: GroupReport[] = []
   for (const key of state.alarms.managed) {

@@ -1,7 +1,9 @@
-// The only way out of a group. An entry is settled when it is acknowledged, becomes a dead letter, is passed over for
+// The way out of a group. An entry is settled when it is acknowledged, becomes a dead letter, is passed over for
 // good, is read with NOACK, or turns out to be gone.
 //
 // Settling frees the entry's key (ORDERBY) and its place in flight. In a work queue it may remove the entry.
+// DELREF, and XACK in a stream without settings, call `Group.settle` directly. DELCONSUMER in a plain group drops its
+// entries as Redis does, and a sweep follows (upkeep.ts).
 
 import { attemptOf } from '../types/attempts.ts'
 import type { Group } from '../types/group.ts'
