@@ -9,6 +9,11 @@
 #
 #   docker compose --profile grow up --build
 #
+# The profile `monitoring` adds Prometheus with the alerts (port 9090) and Grafana with the dashboard (port 3000), to
+# try them out: docs/monitoring.md.
+#
+#   docker compose --profile monitoring up --build
+#
 # Nodes dial each other by service name, and recognise each other by a secret that the first start makes. Clients are
 # sent to 127.0.0.1, where the ports are, and need no password, unless a new cluster begins with SLOTCAST_PASSWORD.
 # Begin with one if others share your network and Docker is older than 28: their machines can reach ports on 127.0.0.1
@@ -140,6 +145,28 @@ services:
       - ${SLOTCAST_PUBLISH:-127.0.0.1}:7305:7305
       - ${SLOTCAST_PUBLISH:-127.0.0.1}:7405:7405
     volumes: ["data-5:/var/lib/slotcast", "secrets:/etc/slotcast:ro"]
+  prometheus:
+    image: prom/prometheus:v3.5.0
+    profiles: [monitoring]
+    depends_on:
+      secrets:
+        condition: service_completed_successfully
+    # Only the user of the nodes may read the password. The samples end with the container.
+    user: "1000:1000"
+    command: [--config.file=/etc/prometheus/prometheus.yaml, --storage.tsdb.path=/tmp/prometheus]
+    ports: ["127.0.0.1:9090:9090"]
+    volumes: ["./cluster/monitoring:/etc/prometheus:ro", "secrets:/etc/slotcast:ro"]
+  grafana:
+    image: grafana/grafana:12.1.0
+    profiles: [monitoring]
+    environment:
+      GF_AUTH_ANONYMOUS_ENABLED: "true"
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/slotcast.json
+    ports: ["127.0.0.1:3000:3000"]
+    volumes:
+      - ./cluster/monitoring/dashboard.json:/etc/grafana/dashboards/slotcast.json:ro
+      - ./cluster/monitoring/grafana-dashboards.yaml:/etc/grafana/provisioning/dashboards/slotcast.yaml:ro
+      - ./cluster/monitoring/grafana-datasource.yaml:/etc/grafana/provisioning/datasources/slotcast.yaml:ro
 
 volumes:
   data-1:

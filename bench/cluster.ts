@@ -20,22 +20,30 @@ const PORT_OFFSETS = [0, 100, 200, 300].flatMap(door => [door + 1, door + 2, doo
 
 export type Leader = { readonly node: number; readonly resp: number; readonly grpc: number }
 
+type Options = {
+  /** Flags of the Node.js that runs the nodes. */
+  readonly nodeOptions?: string
+  /** False: one shard with three replicas. */
+  readonly hasSlots?: boolean
+}
+
 export class Cluster {
   readonly dataDir: string
   readonly portBase: number
   readonly #nodeOptions: string
+  readonly #hasSlots: boolean
   #service: Service
 
-  private constructor(dataDir: string, portBase: number, nodeOptions: string) {
+  private constructor(dataDir: string, portBase: number, options: Options) {
     this.dataDir = dataDir
     this.portBase = portBase
-    this.#nodeOptions = nodeOptions
+    this.#nodeOptions = options.nodeOptions ?? ''
+    this.#hasSlots = options.hasSlots ?? true
     this.#service = this.#start()
   }
 
-  /** @param nodeOptions flags of the Node.js that runs the nodes */
-  static async start(dataDir: string, nodeOptions = ''): Promise<Cluster> {
-    const cluster = new Cluster(dataDir, await freePortBase(PORT_OFFSETS), nodeOptions)
+  static async start(dataDir: string, options: Options = {}): Promise<Cluster> {
+    const cluster = new Cluster(dataDir, await freePortBase(PORT_OFFSETS), options)
     await cluster.#untilReady()
     return cluster
   }
@@ -52,6 +60,7 @@ export class Cluster {
     const place = ['--data-dir', this.dataDir, '--port-base', String(this.portBase)]
     const main = this.#nodeOptions === '' ? COMPILED : SOURCE
     const args = [main, 'dev', '--nodes', String(NODES), ...place, '--no-restart']
+    if (!this.#hasSlots) args.push('--no-slots')
     const env =
       this.#nodeOptions === '' ? process.env : { ...process.env, NODE_OPTIONS: this.#nodeOptions }
     return new Service('slotcast', process.execPath, args, { env })
@@ -76,12 +85,12 @@ export class Cluster {
     return this.portBase + node
   }
 
-  /** A node leads the shard of a key if it does not redirect a command for the key. */
+  /** A node leads the shard of a key if it does not redirect a command for the key. Without slots, ROLE says so. */
   async leaderOf(key: string): Promise<Leader> {
     for (let attempt = 0; attempt < LEADER_ATTEMPTS; attempt += 1) {
       for (let node = 1; node <= NODES; node += 1) {
-        const answer = await ask(this.respPort(node), ['EXISTS', key])
-        if (answer.startsWith(':')) {
+        const answer = await ask(this.respPort(node), this.#hasSlots ? ['EXISTS', key] : ['ROLE'])
+        if (answer.startsWith(this.#hasSlots ? ':' : '*3\r\n$6\r\nmaster')) {
           return { node, resp: this.respPort(node), grpc: this.portBase + 100 + node }
         }
       }

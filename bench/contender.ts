@@ -68,8 +68,8 @@ async function turn(contender: Contender, seconds: number): Promise<Round> {
       contender.hold()
       return round
     } catch (error) {
-      // redis-benchmark ends when a leader moves: the round begins again.
-      if (attempt === ATTEMPTS || !(error as Error).message.includes('MOVED')) throw error
+      // A load ends when a leader moves: the round begins again.
+      if (attempt === ATTEMPTS || !/MOVED|READONLY/.test((error as Error).message)) throw error
     }
   }
 }

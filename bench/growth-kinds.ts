@@ -23,6 +23,8 @@ const some = (i: number, size: number): number => 1 + ((i * 7_919) % size)
 
 const S = '{growth}stream'
 const L = '{growth}list'
+const Z = '{growth}zset'
+const H = '{growth}hash'
 const M = '{growth}set'
 const K = '{growth}key'
 
@@ -98,6 +100,33 @@ const set: Kind = {
   },
 }
 
+const sortedSet: Kind = {
+  name: 'sorted set',
+  key: Z,
+  element: i => ['ZADD', Z, i, `member-${i}`],
+  probes: {
+    'ZADD of a new one': (i, size) => ['ZADD', Z, some(i, size), `new-${i}`],
+    ZINCRBY: (i, size) => ['ZINCRBY', Z, 1000, `member-${some(i, size)}`],
+    ZSCORE: (i, size) => ['ZSCORE', Z, `member-${some(i, size)}`],
+    ZRANK: (i, size) => ['ZRANK', Z, `member-${some(i, size)}`],
+    'ZRANGEBYSCORE of 10': (i, size) => ['ZRANGEBYSCORE', Z, some(i, size), '+inf', 'LIMIT', 0, 10],
+    ZPOPMIN: () => ['ZPOPMIN', Z],
+  },
+}
+
+const hash: Kind = {
+  name: 'hash',
+  key: H,
+  element: i => ['HSET', H, `field-${i}`, i],
+  probes: {
+    'HSET of a new one': i => ['HSET', H, `new-${i}`, i],
+    'HSET again': (i, size) => ['HSET', H, `field-${some(i, size)}`, i],
+    HGET: (i, size) => ['HGET', H, `field-${some(i, size)}`],
+    HINCRBY: (i, size) => ['HINCRBY', H, `field-${some(i, size)}`, 1],
+    HRANDFIELD: () => ['HRANDFIELD', H],
+  },
+}
+
 const keys: Kind = {
   name: 'keys',
   key: `${K}0`,
@@ -116,4 +145,4 @@ const keys: Kind = {
   },
 }
 
-export const KINDS: readonly Kind[] = [stream, list, set, keys]
+export const KINDS: readonly Kind[] = [stream, list, set, hash, sortedSet, keys]

@@ -6,6 +6,7 @@
 // Client and door are two processes, as in life. Printed: calls a second, and the
 // door's CPU a call, which is what counts where cores are shared.
 
+import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
@@ -21,7 +22,7 @@ import { Faults } from '../src/base/faults.ts'
 import { Metrics } from '../src/base/metrics.ts'
 import { ByteBudget } from '../src/broker/byte-budget.ts'
 import { OUTPUT_LIMITS } from '../src/broker/output-limits.ts'
-import type { Client as BrokerClient } from '../src/broker/session.ts'
+import type { Client as BrokerClient } from '../src/broker/session-client.ts'
 import type { BrokerPort } from '../src/doors/broker-port.ts'
 import { GrpcDoor } from '../src/doors/grpc/server.ts'
 import { SessionRequest } from '../src/gen/slotcast/v1/command_service.ts'
@@ -60,7 +61,9 @@ class InstantBroker implements BrokerPort<BrokerClient> {
   readonly faults = new Faults({ clock: systemClock, logger: quiet, metrics: new Metrics() })
   readonly #view = { epoch: 1, clusterId: '', nodes: new Map(), shards: new Map() }
 
+  readonly self = { id: 1, mode: 'cluster' } as const
   readonly access = openAccess
+  readonly forwarder = { execute: () => assert.fail('gRPC forwards nothing') }
 
   assume(): void {}
 

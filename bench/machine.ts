@@ -158,3 +158,10 @@ applied('XADD, XREADGROUP and XACK in turn', index =>
     return Argv.of('XACK', 'work', 'group', id)
   }),
 )
+applied('ZADD and ZPOPMIN in turn, at 2,560 members', index =>
+  Array.from({ length: BATCH }, (_, i) => {
+    const job = index * BATCH + i
+    const adds = index < 10 || i % 2 === 0
+    return adds ? Argv.of('ZADD', 'due', `${NOW + job}`, `${job}`) : Argv.of('ZPOPMIN', 'due')
+  }),
+)

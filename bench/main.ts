@@ -9,7 +9,9 @@ import { join } from 'node:path'
 import { Command, InvalidArgumentError } from 'commander'
 import type { Context } from './bench-context.ts'
 import { brokersPhase } from './phase-brokers.ts'
+import { bullmqPhase } from './phase-bullmq.ts'
 import { clientPhase } from './phase-client.ts'
+import { consolePhase } from './phase-console.ts'
 import { duePhase } from './phase-due.ts'
 import { elasticPhase } from './phase-elastic.ts'
 import { groupsPhase } from './phase-groups.ts'
@@ -55,6 +57,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   handoff: handoffPhase,
   pubsub: pubsubPhase,
   groups: groupsPhase,
+  bullmq: bullmqPhase,
   pending: pendingPhase,
   due: duePhase,
   growth: growthPhase,
@@ -62,6 +65,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   move: movePhase,
   elastic: elasticPhase,
   idle: idlePhase,
+  console: consolePhase,
 }
 const NAMES: readonly string[] = [...Object.keys(PHASES), ...MILLION_PHASES]
 

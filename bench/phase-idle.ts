@@ -1,16 +1,14 @@
 // The CPU time of three nodes with 16 shards and no clients: right after the start, and later.
 
-import { readdirSync, readFileSync } from 'node:fs'
 import { LocalCluster } from '../test/chaos/cluster.ts'
 import type { Context } from './bench-context.ts'
 import { AS_STARTED } from './cluster.ts'
-import { pause } from './processes.ts'
+import { cpuMs, pause } from './processes.ts'
 import { makeRow, most } from './report.ts'
 
 const SHARDS = 16
 /** Leaders go to their homes first. */
 const SETTLE_SECONDS = 5
-const NS_PER_MS = 1e6
 
 export async function idlePhase({ directory, plan, row }: Context): Promise<void> {
   const options = { ...AS_STARTED, parent: directory, settings: { shards: SHARDS } }
@@ -30,12 +28,4 @@ export async function idlePhase({ directory, plan, row }: Context): Promise<void
       row(makeRow({ phase: 'idle', what, unit: '% of a core', ours, judged: ours, bound: most(3) }))
     }
   })
-}
-
-/** Of all threads, by the scheduler's own count. `cpuSeconds` is too coarse for an idle process. */
-function cpuMs(pid: number): number {
-  const ns = readdirSync(`/proc/${pid}/task`).map(thread =>
-    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'latin1'), 10),
-  )
-  return ns.reduce((sum, each) => sum + each, 0) / NS_PER_MS
 }

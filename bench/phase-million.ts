@@ -21,7 +21,7 @@ const SETTLE_SECONDS = 30
 const SNAPSHOT_RATE = 20_000
 const SNAPSHOT_SECONDS_MAX = 120
 const PROBE_MS = 500
-const LOOP_DELAY = 'nodejs_eventloop_delay_seconds{quantile="1"}'
+const LOOP_DELAY = 'nodejs_eventloop_lag_max_seconds'
 
 export const MILLION_PHASES = ['memory', 'stall', 'restart'] as const
 
@@ -58,7 +58,7 @@ async function fill(context: Context, cluster: Cluster): Promise<number[]> {
 
 async function memory(context: Context, cluster: Cluster, ours: readonly number[]): Promise<void> {
   const leader = await cluster.leaderOf(KEY)
-  const heaps = await cluster.metric('nodejs_heap_used_bytes')
+  const heaps = await cluster.metric('nodejs_heap_size_used_bytes')
   const buffers = await cluster.metric('nodejs_array_buffers_bytes')
   const server = await RedisServer.start()
   try {

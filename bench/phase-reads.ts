@@ -44,6 +44,12 @@ export async function readsPhase(context: Context): Promise<void> {
     await race(`XRANGE of ${FEW}`, stream, range(FEW), READ_BOUND)
     await race(`XRANGE of ${MANY}`, stream, range(MANY), null)
     await race(`LRANGE of ${FEW}`, list, ['LRANGE', 'bench-reads', '0', `${FEW - 1}`], READ_BOUND)
+    await race(
+      'HGET',
+      ['HSET', 'bench-fields', 'field', VALUE],
+      ['HGET', 'bench-fields', 'field'],
+      READ_BOUND,
+    )
   } finally {
     await cluster.stop()
   }

@@ -41,6 +41,30 @@ const elements =
   (pipe: Pipe, count: number): Promise<void> =>
     fillBy(pipe, 0, count, () => command('LPUSH', KEY, value))
 
+/** Hashes as BullMQ keeps them for jobs that are done. Redis has listpacks for these. */
+const jobs = (pipe: Pipe, count: number): Promise<void> =>
+  fillBy(pipe, 0, count, i => {
+    const at = 1_700_000_000_000 + i
+    const data = `{"to":"user${i}@example.com"}`
+    const added = {
+      name: 'send',
+      data,
+      opts: '{"attempts":3}',
+      timestamp: at,
+      delay: 0,
+      priority: 0,
+    }
+    const done = { processedOn: at + 5, ats: 1, finishedOn: at + 9, returnvalue: 'null' }
+    return command('HSET', `{${KEY}}${i}`, ...Object.entries({ ...added, ...done }).flat())
+  })
+
+/** Members of 10 bytes with times as their scores. */
+const schedules = (pipe: Pipe, count: number): Promise<void> =>
+  fillBy(pipe, 0, count, i => {
+    const pair = (k: number) => [1_700_000_000_000 + i + k, `${i + k}`.padStart(10, 'm')]
+    return command('ZADD', `{${KEY}}${i}`, ...Array.from({ length: 10 }, (_, k) => pair(k)).flat())
+  })
+
 const KINDS: readonly Kind[] = [
   { what: 'an entry of a stream', most: 1.1, isOneKey: true, fill: entries },
   { what: 'a pending entry', most: 1.2, isOneKey: true, before: entries, fill: deliver },
@@ -62,6 +86,26 @@ const KINDS: readonly Kind[] = [
     isOneKey: true,
     fill: (pipe, count) => fillBy(pipe, 0, count, i => command('SADD', KEY, `member-${i}`)),
   },
+  {
+    what: 'a field of 10 bytes with a value of 16 in a large hash',
+    most: 1,
+    isOneKey: true,
+    fill: (pipe, count) =>
+      fillBy(pipe, 0, count, i =>
+        command('HSET', KEY, `${i}`.padStart(10, 'f'), `${i}`.padStart(16, 'v')),
+      ),
+  },
+  {
+    what: 'a member of 10 bytes of a large sorted set',
+    most: 1,
+    isOneKey: true,
+    fill: (pipe, count) =>
+      fillBy(pipe, 0, count, i =>
+        command('ZADD', KEY, (i * 7_919) % count, `${i}`.padStart(10, 'm')),
+      ),
+  },
+  { what: 'a key with a sorted set of ten members', isOneKey: false, fill: schedules },
+  { what: 'a key with a hash of ten fields', isOneKey: false, fill: jobs },
   {
     what: 'a key with a string',
     isOneKey: false,

@@ -204,3 +204,11 @@ export function isInstalled(program: string): boolean {
     }
   })
 }
+
+/** Of all threads, by the scheduler's own count. `cpuSeconds` is too coarse for an idle process. */
+export function cpuMs(pid: number): number {
+  const ns = readdirSync(`/proc/${pid}/task`).map(thread =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'latin1'), 10),
+  )
+  return ns.reduce((sum, each) => sum + each, 0) / 1e6
+}

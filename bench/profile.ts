@@ -3,7 +3,7 @@
 //   bin/node bench/profile.ts [connections] [pipeline] [seconds] [what]     50 64 5 xadd
 //
 // What: xadd, session (XADD over gRPC), lpush, rpop, lrange, xrange, set, get, publish (one subscriber on another
-// node).
+// node), bullmq (a command is a job that is added and done).
 //
 // The profiles begin after a warm-up, so that compiling is not in them. The files
 // are left in the working directory, for the browser's own tools.
@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { sessionProtocol } from '../src/cli/bench/grpc.ts'
 import { redisDrive, VALUE_BYTES } from './bench-context.ts'
+import { bullmqDrives } from './bullmq.ts'
 import { Cluster, type Leader, NODES } from './cluster.ts'
 import type { Driven } from './contender.ts'
 import { OUR_LOAD, ourLoad } from './phase-brokers.ts'
@@ -140,7 +141,7 @@ const COMMANDS: Readonly<Record<string, { args: string[]; fill?: string[] }>> = 
 function commands(what: string, clients: number, pipeline: number): Drive {
   const { args, fill } = COMMANDS[what] ?? {}
   if (args === undefined)
-    throw new Error(`one of ${Object.keys(COMMANDS).join(', ')}, session, publish`)
+    throw new Error(`one of ${Object.keys(COMMANDS).join(', ')}, session, publish, bullmq`)
   const drive = redisDrive(args, clients, pipeline)
   let isFilled = fill === undefined
   return async (seconds, { resp: port }) => {
@@ -171,7 +172,15 @@ function publishing(cluster: Cluster, clients: number, pipeline: number): Drive 
   }
 }
 
+async function jobs(seconds: number, { resp }: Leader): Promise<Driven> {
+  const { add, work } = await bullmqDrives()
+  const added = await add(seconds / 2, resp)
+  const done = await work(seconds / 2, resp)
+  return { commands: done.commands, seconds: added.seconds + done.seconds }
+}
+
 function driveOf(what: string, cluster: Cluster, clients: number, pipeline: number): Drive {
+  if (what === 'bullmq') return jobs
   if (what === 'publish') return publishing(cluster, clients, pipeline)
   return what === 'session' ? sessions(clients, pipeline) : commands(what, clients, pipeline)
 }
@@ -186,9 +195,10 @@ function counters(cluster: Cluster): Promise<number[][]> {
 async function main(): Promise<void> {
   const [clients = 50, pipeline = 64, seconds = 5] = process.argv.slice(2, 5).map(Number)
   const directory = mkdtempSync(join(tmpdir(), 'slotcast-profile-'))
-  const cluster = await Cluster.start(directory, '--inspect=127.0.0.1:0')
+  const what = process.argv[5] ?? 'xadd'
+  const options = { nodeOptions: '--inspect=127.0.0.1:0', hasSlots: what !== 'bullmq' }
+  const cluster = await Cluster.start(directory, options)
   try {
-    const what = process.argv[5] ?? 'xadd'
     const drive = driveOf(what, cluster, clients, pipeline)
     // Twice: the first tells redis-benchmark how many commands that is.
     await drive(WARM_UP_SECONDS, await cluster.leaderOf(KEY))

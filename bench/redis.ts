@@ -3,6 +3,10 @@
 import { connect } from 'node:net'
 import { freePortBase, isInstalled, run, Service } from './processes.ts'
 
+/** redis-benchmark replaces this word with one of RANDOM_NUMBERS numbers. */
+export const RANDOM = '__rand_int__'
+const RANDOM_NUMBERS = 1_000_000
+
 const START_SECONDS = 10
 
 export const hasRedis = (): boolean => isInstalled('redis-server') && isInstalled('redis-benchmark')
@@ -16,11 +20,11 @@ export class RedisServer {
     this.port = port
   }
 
-  /** Nothing on disk: the fastest it can be. */
-  static async start(): Promise<RedisServer> {
+  /** Nothing on disk, which is the fastest it can be, unless `more` options say otherwise. */
+  static async start(more: readonly string[] = []): Promise<RedisServer> {
     const port = await freePortBase([0])
     const args = ['--port', String(port), '--bind', '127.0.0.1', '--save', '', '--appendonly', 'no']
-    const service = new Service('redis-server', 'redis-server', args)
+    const service = new Service('redis-server', 'redis-server', [...args, ...more])
     await service.until(() => ask(port, ['PING']).then(isPong, () => false), START_SECONDS)
     return new RedisServer(service, port)
   }
@@ -57,6 +61,7 @@ export async function redisBenchmark(
 ): Promise<{ perSecond: number; p50Ms: number }> {
   const { port, command, clients, pipeline, count } = load
   const flags = ['-h', '127.0.0.1', '-p', port, '-c', clients, '-P', pipeline, '-n', count, '--csv']
+  if (command.some(word => word.includes(RANDOM))) flags.push('-r', RANDOM_NUMBERS)
   const out = await run('redis-benchmark', [...flags.map(String), ...command])
   const lines = out.trim().split('\n')
   const cells = (lines.at(-1) ?? '').split('","').map(cell => cell.replaceAll('"', ''))

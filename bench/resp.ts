@@ -15,6 +15,7 @@ import { Encoder } from '../src/doors/resp/encoder.ts'
 import { Machine } from '../src/machine/machine.ts'
 import type { Reply } from '../src/machine/reply.ts'
 import type { Requester } from '../src/replica/ports.ts'
+import { luaPort } from '../src/system/lua.ts'
 import { sha256 } from '../src/system/sha256.ts'
 import { SlotMap } from '../src/topology/slot-map.ts'
 import { idleProcess } from '../test/shared/idle-process.ts'
@@ -35,6 +36,7 @@ const chunk = Buffer.concat(
 class AnswersLater implements ReplicaPort {
   readonly shard = 1
   readonly leader = 1
+  readonly term = 1
   readonly isLeader = true
   readonly isDamaged = false
   isVoter = true
@@ -123,6 +125,7 @@ function makeBroker(): { broker: Broker; replica: AnswersLater } {
     process: idleProcess,
     users: new MemoryUsers(),
     sha256,
+    lua: luaPort,
   })
   return { broker, replica }
 }

@@ -4,7 +4,12 @@
 // So the first start compiles them into dist/program, with the packages that they use. Later starts do so again if
 // any file that was read or written has changed since. If anything fails, the sources run as they are.
 
-import {
+import { enableCompileCache, SourceMap } from 'node:module'
+import { join, relative, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+
+// An `import` reads all properties of a built-in module, which for this one loads 30 others.
+const {
   accessSync,
   constants,
   existsSync,
@@ -15,13 +20,12 @@ import {
   rmSync,
   statSync,
   writeFileSync,
-} from 'node:fs'
-import { enableCompileCache, SourceMap } from 'node:module'
-import { join, relative, resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
+} = process.getBuiltinModule('node:fs')
 
 const root = resolve(import.meta.dirname, '..')
-const directory = join(root, 'dist/program')
+/** `ctl` is compiled apart from the other commands, so that it checks and loads only the files that it needs. */
+const isCtl = process.argv[2] === 'ctl'
+const directory = join(root, isCtl ? 'dist/ctl' : 'dist/program')
 /** The path of the compiled main file, and the state of each file that was read or written. */
 const listPath = join(directory, 'list.json')
 /** How long the files of earlier versions are kept. Running nodes need them to name the lines of an error. */
@@ -54,8 +58,9 @@ async function compile() {
     mkdirSync(directory, { recursive: true })
     // Where nothing can be written, every start would compile in vain.
     accessSync(directory, constants.W_OK)
-    const { buildSync } = await import('esbuild')
-    const { metafile, outputFiles } = buildSync({
+    const { build, stop } = await import('esbuild')
+    const consoleInputs = []
+    const { metafile, outputFiles } = await build({
       absWorkingDir: root,
       entryPoints: ['src/main.ts'],
       outdir: directory,
@@ -76,14 +81,16 @@ async function compile() {
       banner: {
         js: "import { createRequire as $require } from 'node:module'; const require = $require(import.meta.url);",
       },
+      plugins: [isCtl ? onlyCtl() : embeddedConsole(consoleInputs)],
       sourcemap: 'linked',
       sourcesContent: false,
       metafile: true,
       write: false,
       logLevel: 'silent',
-    })
+    }).finally(stop)
     for (const { path, contents } of outputFiles) replace(path, contents)
-    const inputs = ['bin/start.mjs', ...Object.keys(metafile.inputs)]
+    const files = Object.keys(metafile.inputs).filter(path => !path.startsWith('light:'))
+    const inputs = ['bin/start.mjs', ...consoleInputs, ...files]
     const outputs = Object.keys(metafile.outputs)
     const main = outputs.find(path => metafile.outputs[path].entryPoint === 'src/main.ts')
     // Of a file that changes meanwhile, either text may have been compiled.
@@ -96,6 +103,41 @@ async function compile() {
   } catch {
     return null
   }
+}
+
+/**
+ * Replaces the module that compiles the web console by its result, so that a node needs neither sources nor compiler.
+ *
+ * @param inputs gets the paths of the console's sources
+ */
+function embeddedConsole(inputs) {
+  const embed = async ({ path }) => {
+    const bundle = await (await import(pathToFileURL(path).href)).bundleConsole()
+    inputs.push(...bundle.inputs)
+    return { contents: `export const consoleFiles = async () => (${JSON.stringify(bundle.files)})` }
+  }
+  return { name: 'console', setup: build => build.onLoad({ filter: /console-bundle\.ts$/ }, embed) }
+}
+
+/** Leaves out what `ctl` does not need (docs/decisions/0022). */
+function onlyCtl() {
+  const isOwn = importer => /[/\\]cli[/\\](ctl|completion)[/\\]/.test(importer)
+  const setup = build => {
+    // The code of the other commands.
+    build.onResolve({ filter: /\.ts$/ }, ({ kind, importer }) =>
+      kind === 'dynamic-import' && !isOwn(importer) ? { external: true } : null,
+    )
+    build.onResolve({ filter: /^(node:|@grpc.grpc-js$)/ }, ({ path, kind }) =>
+      kind === 'import-statement' ? { path, namespace: 'light' } : null,
+    )
+    build.onLoad({ filter: /./, namespace: 'light' }, ({ path }) => ({
+      contents: path.startsWith('node:')
+        ? `module.exports = process.getBuiltinModule('${path}')`
+        : // src/gen makes client classes with it, which `ctl` does not use.
+          'export const makeGenericClientConstructor = () => null, Client = null',
+    }))
+  }
+  return { name: 'ctl', setup }
 }
 
 /** Writes a file in one step, since others may read or write it at the same time. */

@@ -8,6 +8,7 @@ COPY bin ./bin
 COPY src ./src
 # The first start compiles.
 RUN node bin/start.mjs --version && test -f dist/program/list.json \
+  && node bin/start.mjs ctl --help && test -f dist/ctl/list.json \
   && rm -r node_modules/esbuild node_modules/@esbuild
 
 FROM node:24-bookworm-slim

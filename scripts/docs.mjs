@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { clientCommands } from './docs/client-commands.ts'
 import { commandsPage } from './docs/commands-page.ts'
+import { openApi } from '../src/api/openapi.ts'
 import { configurationPage } from '../src/config/page.ts'
 import { errorsPage } from './docs/errors-page.ts'
 
@@ -10,6 +11,7 @@ const pages = [
   ['docs/configuration.md', configurationPage],
   ['docs/commands.md', commandsPage],
   ['docs/errors.md', errorsPage],
+  ['docs/openapi.json', () => `${JSON.stringify(openApi(), null, 2)}\n`],
   ['src/client/command-table.ts', clientCommands],
 ]
 

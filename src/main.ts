@@ -1,4 +1,4 @@
-// The command line: `slotcast dev`, `join`, `node`, `ctl`, `bench`, `verify`, `recover`.
+// The command line: `slotcast dev`, `join`, `node`, `ctl`, `bench`, `verify`, `recover`, `completion`.
 //
 // The larger commands are loaded on demand, which keeps the start fast. An operational error ends with one line on
 // standard error and exit code 1.
@@ -9,6 +9,7 @@ import { OperationalError } from './base/errors.ts'
 import { VERSION } from './base/version.ts'
 import { addAccessFlags } from './cli/access-flags.ts'
 import { addBenchCommand } from './cli/bench/bench.ts'
+import { addCompletionCommand } from './cli/completion/command.ts'
 import { addControlCommands } from './cli/ctl/ctl.ts'
 import type { JoinFlags } from './cli/join.ts'
 import { configurationHelp } from './config/page.ts'
@@ -34,6 +35,11 @@ function debugOption(): Option {
     .preset('yes')
 }
 
+function noSlotsOption(): Option {
+  const help = 'one shard on all nodes, for plain and Sentinel clients of Redis'
+  return new Option('--no-slots', help).conflicts('cluster')
+}
+
 function collect(value: string, previous: readonly string[]): string[] {
   return [...previous, value]
 }
@@ -45,6 +51,7 @@ type DevFlags = {
   host: string
   restart: boolean
   cluster?: boolean
+  slots: boolean
   enableDebugCommand?: string
   tls?: boolean
 }
@@ -71,9 +78,11 @@ function makeProgram(): Command {
     .addOption(debugOption())
     .option('--tls', 'serve clients with TLS, by certificates made for it in the data directory')
     .option('--cluster', 'with one node: show slots and redirects to clients, and let nodes join')
+    .addOption(noSlotsOption())
     .action(async (flags: DevFlags) => {
       const { Supervisor } = await import('./cli/supervisor.ts')
-      await new Supervisor({ ...flags, cluster: flags.cluster ?? flags.nodes > 1 }).run()
+      const cluster = flags.cluster ?? (flags.slots && flags.nodes > 1)
+      await new Supervisor({ ...flags, cluster }).run()
       // An IPC channel to a parent would keep this process alive.
       if (process.connected) process.disconnect()
     })
@@ -95,7 +104,7 @@ function makeProgram(): Command {
     .description('run one node')
     .option('--config <file>', 'YAML file, may be repeated; later ones win', collect, [])
     .addOption(debugOption())
-    .addHelpText('after', configurationHelp())
+    .addHelpText('after', configurationHelp)
     .action(async (flags: { config: readonly string[]; enableDebugCommand?: string }) => {
       const { loadConfig } = await import('./config/config.ts')
       const { giveHeap, machineMemory } = await import('./config/memory-plan.ts')
@@ -128,6 +137,7 @@ async function main(): Promise<void> {
   addRecoverCommand(program)
   addControlCommands(program)
   addBenchCommand(program)
+  addCompletionCommand(program)
   try {
     await program.parseAsync()
   } catch (error) {

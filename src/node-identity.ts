@@ -2,6 +2,7 @@
 
 import { OperationalError } from './base/errors.ts'
 import { knowsLevel, LEVELS, levelsText } from './base/level.ts'
+import { modeOf } from './base/mode.ts'
 import type { Roster } from './base/roster.ts'
 import type { NodeConfig } from './config/config.ts'
 import { asOperationalError, type Disk } from './storage/disk.ts'
@@ -44,10 +45,15 @@ function belongingOf(disk: Disk, directory: string): Belonging {
   }
 }
 
-function misfitOf({ name, enabled, level }: Roster, cluster: NodeConfig['cluster']): string | null {
+function misfitOf(roster: Roster, cluster: NodeConfig['cluster']): string | null {
+  const { name, enabled, founders, level } = roster
   if (name !== cluster.name) return `belongs to cluster "${name}", not to "${cluster.name}"`
   if (enabled !== cluster.enabled)
     return `was made with cluster.enabled ${enabled}, which cannot change`
+  if (modeOf(enabled, founders.length === 1) !== cluster.mode)
+    return cluster.mode === 'standalone'
+      ? 'belongs to a cluster without slots, and cannot become standalone: give node.seeds or node.join'
+      : 'belongs to a standalone node, which cannot get other nodes'
   if (!knowsLevel(LEVELS, level))
     return `belongs to a cluster of level ${level}, and this build knows ${levelsText(LEVELS)}`
   return null

@@ -68,12 +68,14 @@ export function replicaOptionsOf(
       disableConfChangeValidation: false,
       disableProposalForwarding: true,
       stepDownOnRemoval: true,
+      commitInVotes: true,
     },
     applyMsMax: raft.applyMsMax,
     openBytesMax: raft.uncommittedBytesMax,
     openReadsMax: OPEN_READS_MAX,
     inDoubtAfter: raft.electionTicks * raft.tickMs,
     campaignWithin: CAMPAIGN_WITHIN_MS,
+    redeliversPops: cluster.mode === 'no-slots' && cluster.redeliverPops,
     ...(settling === undefined ? {} : { settling }),
   }
 }
@@ -81,6 +83,9 @@ export function replicaOptionsOf(
 export function brokerOptionsOf({ cluster, node }: NodeConfig): BrokerOptions {
   return {
     clusterEnabled: cluster.enabled,
+    ...(cluster.mode === 'no-slots' && {
+      noSlots: { sentinelName: cluster.sentinelName, forwardsWrites: cluster.forwardWrites },
+    }),
     replicaPortOffset: cluster.replicaPortOffset,
     version: VERSION,
     sessionInFlightMax: SESSION_IN_FLIGHT_MAX,
@@ -107,6 +112,7 @@ export function settingsOf(
     clientsMax: cluster.limits.connectionsMax,
     slowerThanMicros: node.slowLog.slowerThanMicros,
     slowLogLengthMax: node.slowLog.lengthMax,
+    ...node.queues,
     protectedMode: !node.security.open,
     logLevel: REDIS_LOG_LEVELS[node.log.level],
   })

@@ -3,12 +3,7 @@
 // Everything that a node needs of the outside world comes in by ports, so the same
 // function starts a production process and a node of the simulator.
 
-import type { Clock } from './base/clock.ts'
-import { type Faults, vitalClock } from './base/faults.ts'
-import type { Logger } from './base/log.ts'
-import type { Metrics } from './base/metrics.ts'
-import type { ProcessPort } from './base/process.ts'
-import type { Random } from './base/random.ts'
+import { vitalClock } from './base/faults.ts'
 import type { JoinAnswer, JoinRequest } from './base/roster.ts'
 import { META_SHARD, type NodeId } from './base/types.ts'
 import { firstUserRules } from './broker/acl/first-user.ts'
@@ -17,7 +12,7 @@ import { NodeMemory } from './broker/node-memory.ts'
 import type { UserStore } from './broker/ports.ts'
 import { trafficOf } from './broker/pubsub/traffic.ts'
 import type { RuntimeSettings } from './broker/runtime-settings.ts'
-import type { LogLevel, NodeConfig } from './config/config.ts'
+import type { NodeConfig } from './config/config.ts'
 import { exposedAddress, isOpenToNodes } from './config/exposure.ts'
 import { ApplyLog } from './control/apply-log.ts'
 import { Balancer } from './control/balancer.ts'
@@ -26,55 +21,35 @@ import { Health } from './control/health.ts'
 import { LeaderLog } from './control/leader-log.ts'
 import type { MapPorts } from './control/map-leader.ts'
 import type { Moves } from './control/moves/moves.ts'
-import type { PeerRuns } from './control/peer-runs.ts'
 import { type Applicant, readmit } from './control/readmission.ts'
 import { decodeFacts, encodeFacts, Reconciler } from './control/reconciler.ts'
 import { acknowledgeRecovery, noticeOf } from './control/recovery-mark.ts'
 import { UserChanges } from './control/user-changes.ts'
 import { NodeControl } from './node-control.ts'
 import { deliveryMetrics } from './node-delivery.ts'
+import { branched, peerLinks } from './node-forwarding.ts'
 import { type Identified, identify } from './node-identity.ts'
 import { joinMembers, type NodeMembers } from './node-members.ts'
 import { joinMoves } from './node-moves.ts'
 import { brokerOptionsOf, factsOf, replicaOptionsOf, settingsOf } from './node-options.ts'
 import { NodePeers } from './node-peers.ts'
+import type { NodePorts } from './node-ports.ts'
 import { NodeReplicas } from './node-replicas.ts'
+import { countRedeliveredPops, hearingMarks, sendMarks } from './node-reply-marks.ts'
 import { ClusterClock } from './replica/cluster-clock.ts'
 import { Conditions } from './replica/conditions.ts'
 import { Leaders } from './replica/leaders.ts'
-import type { Network, NetworkListener } from './replica/ports.ts'
+import type { Network } from './replica/ports.ts'
 import type { Replica } from './replica/replica.ts'
 import { Turn } from './replica/turn.ts'
-import type { Processes } from './storage/data-dir.ts'
-import type { Disk } from './storage/disk.ts'
 import { Storage } from './storage/storage.ts'
 import { calendar } from './system/calendar.ts'
+import { luaPort } from './system/lua.ts'
 import { sha256 } from './system/sha256.ts'
 import { stopRefusals } from './topology/can-stop.ts'
 import type { ClusterView } from './topology/cluster-view.ts'
 import { mayLead, stays } from './topology/map-queries.ts'
 import type { NodeFacts, SlotMap } from './topology/slot-map.ts'
-
-export type NodePorts = {
-  readonly clock: Clock
-  readonly random: Random
-  readonly disk: Disk
-  readonly logger: Logger
-  readonly metrics: Metrics
-  readonly network: (listener: NetworkListener, identity: PeerRuns) => Network
-  /** For the lock of the data directory. */
-  readonly processes: Processes
-  readonly process: ProcessPort
-  /** Takes errors thrown by the work for one client. Absent: they are logged and counted. */
-  readonly faults?: Faults
-  readonly setLogLevel?: (level: LogLevel) => void
-  /** Stops the node in order, as a signal would. Absent: clients cannot stop it. */
-  readonly shutdown?: () => void
-  /** Ends the process in order, because the cluster has no place for it. May be called again. Absent: `exit`. */
-  readonly dismissed?: (code: number, reason: string) => void
-  /** Ends the process. Does not return in production. */
-  readonly exit: (code: number, reason: string) => void
-}
 
 /** A leader tells its peers what it leads at least once in so many ticks. */
 const ANNOUNCE_TICKS = 10
@@ -88,6 +63,7 @@ export class Node {
   readonly storage: Storage
   readonly turn: Turn
   readonly leaders: Leaders
+  readonly leaderLog: LeaderLog
   readonly facts: NodeFacts
   readonly moves: Moves
   readonly control: NodeControl
@@ -124,13 +100,14 @@ export class Node {
     this.facts = factsOf(config, this.storage.dataDir.incarnation)
     this.control = this.#makeControl()
     this.#peers = this.#makePeers({ config, roster })
-    const leaderLog = new LeaderLog({
+    this.leaderLog = new LeaderLog({
       clock,
       logger,
       self: node.id,
       lastHeard: peer => this.turn.lastHeard(peer),
+      takeover: shard => this.#replicas.all.get(shard)?.takeover,
     })
-    this.leaders = new Leaders((shard, leader, term) => leaderLog.changed(shard, leader, term))
+    this.leaders = new Leaders(this.leaderLog.changed.bind(this.leaderLog))
     this.#conditions = this.#makeConditions(ports)
     this.turn = this.#makeTurn()
     const applyLog = new ApplyLog(clock, logger, this.#replicas.all)
@@ -144,6 +121,7 @@ export class Node {
     })
     this.broker = this.#makeBroker(settings)
     this.turn.usePubSub(trafficOf(this.broker.pubsub, this.broker.faults))
+    this.broker.forwarder.peers.links = peerLinks(this.#network, this.control.levelsOf)
     const members = roster.founders
     this.#replicas.hostMeta(members, this.#peers.runs.isEmptied)
     this.#reconciler = this.#makeReconciler(members)
@@ -153,6 +131,7 @@ export class Node {
       map: () => this.map(),
       replica: id => this.#replicas.all.get(id),
       isWelcome: peer => this.#conditions.isWelcome(peer),
+      isSteady: !cluster.enabled,
     })
     this.#handover = new Handover({
       ...leading,
@@ -171,14 +150,14 @@ export class Node {
     this.turn.onFlush(() => this.#peers.runs.roster.look())
     this.turn.onFlush(() => this.control.look())
     this.moves = joinMoves(this, this.#ports, this.#replicas.shards, this.#memory)
-    this.turn.onFlush(() => this.broker.flush())
+    this.turn.onFlush(() => this.#sendReplies())
     this.turn.onFlush(() => this.#memory.look())
-    this.turn.onFlush(() => leaderLog.flush())
     this.turn.onFlush(() => applyLog.flush())
     this.turn.onFlush(() => this.#handover.look())
     this.turn.onFlush(() => this.#balancer.look())
     this.#replicas.look()
     this.#reconciler.look()
+    this.broker.queues.start()
   }
 
   /** Answers a node that asks to join (control/admissions.ts). */
@@ -215,6 +194,13 @@ export class Node {
     return this.#health.awaited
   }
 
+  /** Without slots: tells whether this node serves and leads, once a majority has confirmed it. */
+  leads(done: (leads: boolean) => void): void {
+    const view = this.broker.noSlots?.view
+    if (this.ready() !== null || view === undefined) done(this.ready() === null)
+    else view.confirm(leader => done(leader === this.facts.id))
+  }
+
   view(): ClusterView {
     return this.#members.reports.view()
   }
@@ -247,12 +233,19 @@ export class Node {
     this.#stopping = true
     this.#balancer.stop()
     this.control.stop()
+    this.broker.queues.stop()
     const isBusy = (): boolean => [...this.replicas()].some(replica => replica.open > 0)
     this.#handover.stop(isBusy, () => {
       this.turn.stop()
       this.storage.close()
       done()
     })
+  }
+
+  #sendReplies(): void {
+    this.broker.flush()
+    if (this.#config.cluster.enabled) return
+    sendMarks(this.#network, this.#replicas.shards, this.broker.forwarder.peers)
   }
 
   #makeControl(): NodeControl {
@@ -316,6 +309,8 @@ export class Node {
   #makeTurn(): Turn {
     const { clock, random, logger, metrics, exit, network } = this.#ports
     const { node, cluster } = this.#config
+    const peers = () => this.broker.forwarder.peers
+    countRedeliveredPops(metrics, this.#replicas.shards)
     return new Turn(
       {
         clock,
@@ -329,7 +324,8 @@ export class Node {
         conditions: this.#conditions,
         reports: () => this.#members.reports,
         network: listener => {
-          this.#network = network(listener, this.#peers.runs)
+          const all = hearingMarks(branched(listener, peers), this.#replicas.shards)
+          this.#network = network(all, this.#peers.runs)
           return this.#network
         },
       },
@@ -343,22 +339,26 @@ export class Node {
   }
 
   #makeReplicas(): NodeReplicas {
-    const { logger, exit } = this.#ports
+    const { logger, exit, tracer } = this.#ports
     const settling = (requesters: readonly unknown[]): void =>
       this.broker.meter.settling(requesters)
-    const counters = deliveryMetrics(this.#ports.metrics, this.#clock, () =>
-      this.#replicas.shards.values(),
-    )
+    const counters = deliveryMetrics(this.#ports.metrics)
     return new NodeReplicas({
       storage: this.storage,
       turn: () => this.turn,
       logger,
       exit,
-      options: { ...replicaOptionsOf(this.#config, settling), level: () => this.map().level },
+      options: {
+        ...replicaOptionsOf(this.#config, settling),
+        level: () => this.map().level,
+        isTraced: Boolean(tracer),
+      },
       prepare: (machine, shard) => {
         machine.counters = counters
         machine.calendar = calendar
+        machine.scriptPorts = this.broker.scriptPorts
         machine.isFull = () => this.#memory.isFull(shard) || this.turn.diskFull
+        machine.keyspace.shared.lookups = this.broker.lookups
         machine.observer = this.broker.meter
         machine.replyBytesMax = () => this.broker.replyBytesMax
         machine.faults = this.broker.faults
@@ -395,7 +395,7 @@ export class Node {
   }
 
   #makeBroker(settings: RuntimeSettings): Broker {
-    const { random, logger, metrics, process, shutdown, faults } = this.#ports
+    const { random, logger, metrics, process, shutdown, faults, tracer = null } = this.#ports
     const self = this.#config.node.id
     return new Broker({
       clock: this.#clock,
@@ -414,13 +414,16 @@ export class Node {
       memoryFull: shard => this.#memory.isFull(shard),
       process,
       sha256,
+      lua: luaPort,
       calendar,
+      tracer,
       users: this.#userStore(),
       settings,
       snapshots: this.#members.rounds,
       schedule: () => this.turn.schedule(),
       ...(shutdown === undefined ? {} : { shutdown }),
       ...(faults === undefined ? {} : { faults }),
+      disk: this.storage,
       operations: this,
       readmit: (name, done) => this.readmit(name, done),
       recovery: {

@@ -11,8 +11,10 @@ import type { LoadedConfig, NodeConfig } from './config/config.ts'
 import { formatAddress, printableSettings } from './config/config.ts'
 import { refuseExposedStart } from './config/exposure.ts'
 import { machineMemory } from './config/memory-plan.ts'
+import { measureShards } from './control/shard-metrics.ts'
 import { Descriptors } from './doors/descriptors.ts'
 import { GrpcDoor } from './doors/grpc/server.ts'
+import { prometheusText } from './doors/http/prometheus.ts'
 import { HttpDoor } from './doors/http/server.ts'
 import { PeerDoor } from './doors/peer/server.ts'
 import { RESP_LIMITS, RespDoor } from './doors/resp/server.ts'
@@ -22,11 +24,12 @@ import { onceJoined } from './serve-join.ts'
 import { NodeDisk } from './storage/node-disk.ts'
 import { EXIT_OPERATIONAL, exitWith, handleUncaught } from './system/exit.ts'
 import { makeLog, type SystemLog, silenceGrpc } from './system/log.ts'
-import { measureProcess } from './system/metrics.ts'
+import { measureDisk, measureProcess } from './system/metrics.ts'
 import { systemClock, systemProcesses, systemRandom } from './system/ports.ts'
 import { makeProcessPort, openFilesMax, tuneMemory } from './system/process.ts'
 import { describeListener } from './system/processes.ts'
 import { onceRunnerIsGone } from './system/runner.ts'
+import { openTracer, type SystemTracer } from './system/tracer.ts'
 import type { Address, SlotMap } from './topology/slot-map.ts'
 
 /** Longest time for a stop. Container engines and the supervisor kill a node after five seconds. */
@@ -78,7 +81,16 @@ export function serveNode({ config, settings }: LoadedConfig): void {
   let faults: Faults | null = null
   handleUncaught(log, () => faults)
   silenceGrpc()
-  const ownProcess = makeProcessPort(memoryBytes)
+  const metrics = new Metrics()
+  const reports = {
+    log: log.recent,
+    config: () => `${JSON.stringify(printableSettings(settings), null, 2)}\n`,
+    metrics: () => prometheusText(metrics),
+  }
+  const ownProcess: ProcessPort = {
+    ...makeProcessPort(memoryBytes),
+    report: part => reports[part](),
+  }
   log.logger.info(
     {
       pid: process.pid,
@@ -90,9 +102,8 @@ export function serveNode({ config, settings }: LoadedConfig): void {
     'starting',
   )
   log.logger.info(printableSettings(settings), 'effective configuration')
-  const metrics = new Metrics()
-  measureProcess(metrics)
   const openFiles = openFilesMax()
+  measureProcess(metrics, openFiles)
   const withTls = Math.floor((memoryBytes * TLS_SHARE) / TLS_CONNECTION_BYTES)
   const descriptors = new Descriptors(openFiles, config.node.tls === null ? undefined : withTls)
   const tls = openTls(config, log.logger, metrics, descriptors)
@@ -118,6 +129,7 @@ function runNode(config: NodeConfig, parts: ProcessParts, opened: (node: Node) =
   // Until the node has started, there is nothing to stop in order.
   let dismissed = (code: number, reason: string): void => exitWith(log, code, reason)
   let stop: Stop = () => {}
+  const tracer = openTracer(config, log.logger)
   const node: Node = startNode(
     {
       clock: systemClock,
@@ -127,6 +139,7 @@ function runNode(config: NodeConfig, parts: ProcessParts, opened: (node: Node) =
       metrics,
       processes: systemProcesses,
       process: ownProcess,
+      tracer,
       setLogLevel: log.setLevel,
       shutdown: () => stop('SHUTDOWN'),
       exit: (code, reason) => exitWith(log, code, reason),
@@ -150,6 +163,7 @@ function runNode(config: NodeConfig, parts: ProcessParts, opened: (node: Node) =
     config,
   )
   if (peerDoor === null) throw new Error('the node asked for no network')
+  measureNode(metrics, node, config)
   const doors = makeDoors(config, node, peerDoor, metrics, log, descriptors, tls)
   openInTurn(doors, error => {
     if (error !== null) exitWith(log, EXIT_OPERATIONAL, error.message)
@@ -158,8 +172,18 @@ function runNode(config: NodeConfig, parts: ProcessParts, opened: (node: Node) =
     // Node.js writes the cache at exit, but a node may be killed.
     flushCompileCache()
   })
-  stop = stopOnSignal(node, doors, log)
+  stop = stopOnSignal(node, doors, log, tracer)
   dismissed = (code, reason) => setTimeout(() => stop(reason, code), DISMISSED_MS)
+}
+
+function measureNode(metrics: Metrics, node: Node, config: NodeConfig): void {
+  metrics.series({
+    name: 'node_info',
+    help: 'Name of this node, as logs and the label peer have it.',
+    read: () => [[{ name: `n${node.facts.id}` }, 1]],
+  })
+  measureShards(metrics, node)
+  measureDisk(metrics, config.node.dataDir, config.cluster.storage.diskReserveBytes)
 }
 
 /** Reports what the start waits for, to the supervisor at each change and to the log after a while. */
@@ -201,6 +225,7 @@ function makeDoors(
     logger,
     ready: () => node.ready(),
     canStop: () => node.canStop(),
+    leads: done => node.leads(done),
     ailments: () => [...node.ailments(), ...tls.ailments()],
     topology: () => topologyOf(node.map(), broker),
     broker: broker,
@@ -299,7 +324,12 @@ function namingHolder(error: OperationalError, listen: Address): OperationalErro
  *
  * @returns the same function, for other reasons
  */
-function stopOnSignal(node: Node, doors: readonly Opening[], log: SystemLog): Stop {
+function stopOnSignal(
+  node: Node,
+  doors: readonly Opening[],
+  log: SystemLog,
+  tracer: SystemTracer | null,
+): Stop {
   let stopping = false
   const stop = (why: string, code = 0): void => {
     if (stopping) return
@@ -312,6 +342,7 @@ function stopOnSignal(node: Node, doors: readonly Opening[], log: SystemLog): St
       process.exit(0)
     }
     setTimeout(leave, STOP_MS_MAX)
+    tracer?.flush()
     node.stop(() => {
       let open = doors.length
       for (const door of doors) {

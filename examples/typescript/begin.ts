@@ -61,7 +61,8 @@ export async function until(holds: () => boolean | Promise<boolean>): Promise<vo
 
 const run = `${Date.now().toString(36)}-${process.pid}`
 
-async function connectTo(seed: string): Promise<Client> {
+/** Without a cluster there the process ends with one line. */
+export async function connectTo(seed: string): Promise<Client> {
   try {
     // For TLS, this names the file with the authority that signs the nodes' certificates.
     const {

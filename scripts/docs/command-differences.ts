@@ -1,20 +1,33 @@
 // How commands differ from Redis, for docs/commands.md.
 
+import { MONITORS_MAX } from '../../src/broker/monitors.ts'
 import { limits } from '../../src/base/limits.ts'
 import { REPLICAOF_OLD_WORD } from '../../src/broker/redis-words.ts'
 
+const COMBINED = 'It is refused if it would go through too many members ([semantics.md](semantics.md#sorted-sets)).'
 const ALL_SHARDS = 'Runs on every shard that the node leads, and returns one combined reply.'
+const NO_RDB =
+  'Always refused, so `redis-cli --rdb` and `--replica` end with an error that says what to use instead.'
 const CLUSTER_ITSELF =
-  'Refused in a cluster, as in Redis Cluster. A standalone node has no replicas to choose from.'
+  'Refused in a cluster, as in Redis Cluster. A standalone node has no replicas to choose from. Without slots, use `SENTINEL FAILOVER`.'
 const SNAPSHOTS =
   'Not needed for durability: every write is on disk before its reply. It writes a snapshot of each shard with changes, which shortens the log and the next start.'
 
 const DRAINS = 'Allowed when the memory is full, because workers use it to drain queues.'
 
-const NO_SCRIPTS =
-  'There are no scripts and no functions. This command succeeds for clients that always call it first. `EVAL`, `FCALL` and similar commands are unknown.'
+const NO_FUNCTIONS =
+  'There are no functions. This command succeeds for clients that always call it first. `FCALL` and the other subcommands are unknown.'
+const SCRIPTS =
+  'Every replica runs the script. It is stopped by a bound on its work, not by time. In a cluster all keys that it uses must have the slot of its `KEYS` ([scripts.md](scripts.md)).'
+const ALL_LED =
+  'Concerns all shards that this node leads. Scripts are part of their state, and outlast restarts and changes of the leader.'
 const PUT_BACK =
   'If the client has left in the meantime, the elements are put back at their end of the list (decisions/0004).'
+
+const ADDED_BACK =
+  'If the client has left in the meantime, the members are put back, unless they were added again (decisions/0004).'
+
+const SORTS = `Reads at most ${limits.sortReadsMax} elements and keys, which together must fit a reply. ALPHA compares bytes, whatever the locale is. With a BY pattern that names no key, a set is sorted alphabetically. In a cluster a pattern needs the hash tag of the sorted key before its \`*\`, as in Redis 7.4.`
 
 const ANSWERED =
   'Claims only as many entries as fit into one reply. The next call claims the rest.'
@@ -24,9 +37,26 @@ export const DIFFERENCES: ReadonlyMap<string, string> = new Map([
   ['blpop', PUT_BACK],
   ['brpop', PUT_BACK],
   ['blmpop', PUT_BACK],
+  ['bzpopmin', ADDED_BACK],
+  ['bzpopmax', ADDED_BACK],
+  ['bzmpop', ADDED_BACK],
   ['dbsize', ALL_SHARDS],
   ['keys', ALL_SHARDS],
   ['randomkey', ALL_SHARDS],
+  ['zrandmember', 'With a negative count it returns at most 1048576 members, as SRANDMEMBER does.'],
+  ['zadd', 'A score of -0 is stored as 0, as in the small sorted sets of Redis.'],
+  ...['sunion', 'sinter', 'sdiff', 'zunion', 'zinter', 'zdiff'].flatMap(name => [[name, COMBINED] as const, [`${name}store`, COMBINED] as const]),
+  ['bitfield', 'It takes at most 4096 operations. It needs the rights to read and to write its key, even with only `GET`.'],
+  ['sintercard', COMBINED],
+  ['zintercard', COMBINED],
+  ['zrangestore', COMBINED],
+  ['hrandfield', 'With a negative count it returns at most 1048576 fields, as SRANDMEMBER does.'],
+  [
+    'hscan',
+    'A cursor is the same on every replica, so a scan continues after a failover. One call returns whole pages of up to 64 fields, or all of a small hash.',
+  ],
+  ['sort', SORTS],
+  ['sort_ro', SORTS],
   [
     'srandmember',
     'With a negative count, which may repeat members, it returns at most 1048576 of them. Otherwise the size of the reply would have no limit.',
@@ -69,11 +99,11 @@ export const DIFFERENCES: ReadonlyMap<string, string> = new Map([
   ],
   [
     'dump',
-    `The format differs from that of Redis, so dumps cannot be exchanged with Redis. A value of more than ${limits.valueBytesMax} bytes is refused, because no command could restore it.`,
+    `Hashes and sorted sets have the format of Redis, which restores them. Other types have a format of their own. A value of more than ${limits.valueBytesMax} bytes is refused, because no command could restore it.`,
   ],
   [
     'restore',
-    'Accepts only dumps of Slotcast. FREQ is checked and ignored. An expiry time above 64 bits is refused, while Redis treats it as expired.',
+    'Accepts dumps of Slotcast, and those of Redis up to 8.4 of strings, lists, sets, sorted sets, and hashes without expiring fields. Compressed strings may together stand for as many bytes as a value may have. FREQ is checked and ignored. An expiry time above 64 bits is refused, while Redis treats it as expired.',
   ],
   [
     'xread',
@@ -182,8 +212,15 @@ export const DIFFERENCES: ReadonlyMap<string, string> = new Map([
     'debug',
     'Only with `--enable-debug-command`. RELOAD and LOADAOF write each shard that the node leads as a snapshot, load it again and compare. Subcommands that crash the server are missing.',
   ],
-  ['script|flush', NO_SCRIPTS],
-  ['function|flush', NO_SCRIPTS],
+  ['eval', SCRIPTS],
+  ['evalsha', SCRIPTS],
+  ['eval_ro', SCRIPTS],
+  ['evalsha_ro', SCRIPTS],
+  ['script|load', ALL_LED],
+  ['script|exists', ALL_LED],
+  ['script|flush', ALL_LED],
+  ['script|kill', 'Always answers `NOTBUSY`: a node answers no command while a script runs.'],
+  ['function|flush', NO_FUNCTIONS],
   ['save', `${SNAPSHOTS} The reply comes when they are on disk. Other clients are served meanwhile.`],
   ['bgsave', SNAPSHOTS],
   ['bgrewriteaof', `${SNAPSHOTS} The log itself is never rewritten.`],
@@ -195,12 +232,23 @@ export const DIFFERENCES: ReadonlyMap<string, string> = new Map([
     'shutdown',
     'Leaderships are handed to other nodes first. NOSAVE, NOW and FORCE have no effect, because every acknowledged write is on disk. A supervisor (`slotcast dev`, a container engine) may restart the node. ABORT never finds a shutdown in progress.',
   ],
+  [
+    'monitor',
+    `Shows the commands that this node runs or hands to a shard that it serves, from all protocols and from other nodes that forward them. To see a whole cluster, monitor each node. A command is shown before it is committed, also if it fails then, as a transaction does whose watched key has changed. An argument is cut after 4 KiB, a command after 16 KiB, and a transaction after 256 KiB. A node takes ${MONITORS_MAX} monitors, on RESP only. They have the output limits of the class \`pubsub\`, and are closed when their user loses the right.`,
+  ],
+  ['sync', NO_RDB],
+  ['psync', NO_RDB],
+  ['replconf', NO_RDB],
   ['failover', CLUSTER_ITSELF],
+  [
+    'sentinel|get-master-addr-by-name',
+    '`SENTINEL` exists only in a cluster without slots, on the port of every node, and for any name ([no-slots.md](no-slots.md)). Only `SENTINEL FAILOVER` is an administrative command.',
+  ],
   ['replicaof', CLUSTER_ITSELF],
   [REPLICAOF_OLD_WORD, CLUSTER_ITSELF],
   [
     'role',
-    'A node leads some shards and follows others. It reports itself as a leader if it leads any, and lists no replicas. See `CLUSTER SHARDS`.',
+    'A node leads some shards and follows others. It reports itself as a leader if it leads any, and lists no replicas. See `CLUSTER SHARDS`. Without slots it answers as in Redis ([no-slots.md](no-slots.md)).',
   ],
   [
     'asking',
@@ -251,6 +299,6 @@ export const DIFFERENCES: ReadonlyMap<string, string> = new Map([
     'Redis has no SLOTCAST. [scaling.md](scaling.md#the-same-from-programs) has the arguments of its subcommands.',
   ],
   ['flushall', `${ALL_SHARDS} ASYNC and SYNC do the same, which is always fast.`],
-  ['flushdb', `${ALL_SHARDS} There is one database.`],
-  ['select', 'There is one database, as in Redis Cluster.'],
+  ['flushdb', ALL_SHARDS],
+  ['select', 'A cluster with slots has one database, as in Redis Cluster. Without slots there are sixteen.'],
 ])

@@ -8,6 +8,8 @@ declare global {
   interface Buffer {
     /** The decoder that Node uses for toString('latin1'), without its argument checks. */
     latin1Slice(start?: number, end?: number): string
+    /** The encoder behind write(text, 'latin1'). @returns the number of bytes written */
+    latin1Write(text: string, offset: number, length: number): number
   }
 }
 
@@ -37,6 +39,8 @@ export class Argv {
   /** Where the command, as a RESP array of bulk strings, begins and ends in `buffer`. */
   start = 0
   end = 0
+  /** The database in which the command runs (database.ts). */
+  database = 0
   /** Argument 1, if `key` was asked for it; null: it was not. */
   #first: string | null = null
 
@@ -161,6 +165,7 @@ export class Argv {
     this.buffer.copy(copy.buffer, 0, this.start, this.end)
     copy.start = 0
     copy.end = this.end - this.start
+    copy.database = this.database
     return copy
   }
 }

@@ -65,6 +65,36 @@ export const ERROR_TABLE = {
     retry: 'elsewhere',
     advice: 'The node leads no shard. Ask other nodes.',
   },
+  MASTERDOWN: {
+    word: 'MASTERDOWN',
+    grpc: 'UNAVAILABLE',
+    retry: 'elsewhere',
+    advice: 'A follower without slots reaches no leader. The command has had no effect.',
+  },
+  INPROG: {
+    word: 'INPROG',
+    grpc: 'UNAVAILABLE',
+    retry: 'later',
+    advice: 'SENTINEL FAILOVER came during an election.',
+  },
+  NOGOODSLAVE: {
+    word: 'NOGOODSLAVE',
+    grpc: 'FAILED_PRECONDITION',
+    retry: 'later',
+    advice: 'SENTINEL FAILOVER found no follower that is up and active.',
+  },
+  NOQUORUM: {
+    word: 'NOQUORUM',
+    grpc: 'UNAVAILABLE',
+    retry: 'later',
+    advice: 'This node reaches too few others to elect a leader.',
+  },
+  NOTBUSY: {
+    word: 'NOTBUSY',
+    grpc: 'FAILED_PRECONDITION',
+    retry: 'useless',
+    advice: 'SCRIPT KILL finds no script, because a script stops by itself.',
+  },
   CLUSTERDOWN: {
     word: 'CLUSTERDOWN',
     grpc: 'UNAVAILABLE',
@@ -121,6 +151,12 @@ export const ERROR_TABLE = {
     grpc: 'FAILED_PRECONDITION',
     retry: 'useless',
     advice: 'The key holds another type.',
+  },
+  NOSCRIPT: {
+    word: 'NOSCRIPT',
+    grpc: 'NOT_FOUND',
+    retry: 'useless',
+    advice: 'No script has this SHA-1. Nothing has run. Send its text.',
   },
   NOGROUP: {
     word: 'NOGROUP',
@@ -237,7 +273,7 @@ export const ERROR_TABLE = {
     text: 'ERR This instance has cluster support disabled',
     grpc: 'UNIMPLEMENTED',
     retry: 'useless',
-    advice: 'The node runs standalone.',
+    advice: 'The node runs standalone, or in a cluster without slots.',
   },
   DEBUG_DISABLED: {
     word: 'ERR',

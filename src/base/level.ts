@@ -12,6 +12,8 @@ export const LEVEL_FEATURES: readonly string[] = [
   'a cluster of fixed nodes, replicas and slots',
   'nodes join and leave, replicas and slots move',
   'settings of groups and streams: leases, dead letters, delays, standing trims',
+  'nodes forward commands to each other',
+  'hashes, sorted sets, scripts, sixteen databases',
 ]
 
 /** The only level of builds that name none. */
@@ -20,6 +22,10 @@ export const FIRST_LEVEL: Level = 1
 export const ELASTIC_LEVEL: Level = 2
 /** From this level on groups and streams may have settings (docs/delivery.md). */
 export const DELIVERY_LEVEL: Level = 3
+/** Builds that know this level take forwarded commands. Nothing is stored, so the cluster need not have it yet. */
+export const FORWARDING_LEVEL: Level = 4
+/** From this level on there are hashes, sorted sets, scripts, and more databases than one. */
+export const SCRIPTING_LEVEL: Level = 5
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

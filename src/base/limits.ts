@@ -38,6 +38,19 @@ export const limits = {
    * Meanwhile the shard serves no other client on any replica.
    */
   transactionWorkMsMax: 1_000,
+  /**
+   * Members that one ZUNION, ZINTER, ZDIFF, their kin for sets or ZRANGESTORE copies or looks up. It takes about
+   * as long as the longest transaction. Replicas refuse by it, so it changes only with a level.
+   */
+  combinedMembersMax: 500_000,
+  /** The bytes of these members. */
+  combinedBytesMax: 64 * MiB,
+  /** Keys that one SUNION, SINTER or SDIFF names. 200,000 of them held a node for over 100 ms. */
+  combinedSetsMax: 50_000,
+  /** Elements and keys that one SORT reads. So many take about half a second. It changes only with a level. */
+  sortReadsMax: 250_000,
+  /** Operations of one BITFIELD. They take about 10 ms. */
+  bitFieldsMax: 4096,
   /** Keys that one session watches. Every replica looks each of them up when it applies EXEC. */
   watchedKeysMax: 4096,
   /** Size of the watched keys with their metadata. They are sent with the transaction. */
@@ -89,8 +102,15 @@ export const limits = {
   recurringBytesMax: 1 * MiB,
   /** Runs of redriven entries that a stream remembers. A snapshot copies their list in one step. */
   redrivesMax: 10_000,
+  /** The texts of SCRIPT LOAD that a shard keeps, and a node's cache. Every snapshot has them. */
+  loadedScriptsBytesMax: 32 * MiB,
+  /** The texts of EVAL that are kept for EVALSHA, as in Redis, and their bytes. */
+  evaluatedScriptsMax: 500,
+  evaluatedScriptsBytesMax: 16 * MiB,
   /** Chunk of a snapshot, on disk and between nodes. */
   snapshotChunkBytes: 256 * KiB,
+  /** A forwarded command, or its reply. The largest command fits, and so does the stream entry that it adds. */
+  forwardedBytesMax: 34 * MiB,
   /** Voters of a shard. */
   votersMax: 7,
   /** Shards of a cluster. */

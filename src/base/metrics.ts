@@ -7,16 +7,21 @@ import { getOrMake } from './get-or-make.ts'
 
 /** Upper bounds in seconds; the last bucket is +Inf. */
 const SECONDS_BOUNDS: readonly number[] = [
-  0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5,
+  0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
 ]
+
+/** Label names and their values. A value may be any text. */
+export type Labels = Readonly<Record<string, string>>
 
 export class Counter {
   value = 0
   readonly name: string
   readonly help: string
-  constructor(name: string, help: string) {
+  readonly labels: Labels
+  constructor(name: string, help: string, labels: Labels = {}) {
     this.name = name
     this.help = help
+    this.labels = labels
   }
   add(amount = 1): void {
     this.value += amount
@@ -32,32 +37,37 @@ export type Gauge = {
   read(): number | ReadonlyMap<string, number>
 }
 
-/** A gauge with several labels. Of samples with equal labels the last one counts. */
+/**
+ * Samples with several labels, computed at each scrape. They are counters if the name ends in `_total`,
+ * otherwise gauges. Of samples with equal labels the last one counts.
+ */
 export type Series = {
   readonly name: string
   readonly help: string
-  read(): readonly (readonly [labels: Readonly<Record<string, string>>, value: number])[]
+  read(): readonly (readonly [labels: Labels, value: number])[]
 }
 
 export class Histogram {
   readonly name: string
   readonly help: string
-  readonly bounds: readonly number[]
+  readonly labels: Labels
+  readonly bounds = SECONDS_BOUNDS
   readonly buckets: number[]
   sum = 0
   count = 0
-  constructor(name: string, help: string, bounds: readonly number[] = SECONDS_BOUNDS) {
+  constructor(name: string, help: string, labels: Labels = {}) {
     this.name = name
     this.help = help
-    this.bounds = bounds
-    this.buckets = new Array<number>(bounds.length + 1).fill(0)
+    this.labels = labels
+    this.buckets = new Array<number>(this.bounds.length + 1).fill(0)
   }
-  observe(value: number): void {
+  /** @param times how many observations it stands for */
+  observe(value: number, times = 1): void {
     let i = 0
     while (i < this.bounds.length && value > (this.bounds[i] as number)) i += 1
-    this.buckets[i] = (this.buckets[i] as number) + 1
-    this.sum += value
-    this.count += 1
+    this.buckets[i] = (this.buckets[i] as number) + times
+    this.sum += value * times
+    this.count += times
   }
 }
 
@@ -68,12 +78,14 @@ export class Metrics {
   readonly gauges = new Map<string, Gauge>()
   readonly allSeries = new Map<string, Series>()
 
-  counter(name: string, help: string): Counter {
-    return getOrMake(this.counters, name, () => new Counter(name, help))
+  /** The counter with this name and these labels. It is kept for ever, so labels must have few values. */
+  counter(name: string, help: string, labels?: Labels): Counter {
+    return getOrMake(this.counters, keyOf(name, labels), () => new Counter(name, help, labels))
   }
 
-  histogram(name: string, help: string): Histogram {
-    return getOrMake(this.histograms, name, () => new Histogram(name, help))
+  /** The histogram of seconds with this name and these labels. It is kept for ever, too. */
+  histogram(name: string, help: string, labels?: Labels): Histogram {
+    return getOrMake(this.histograms, keyOf(name, labels), () => new Histogram(name, help, labels))
   }
 
   gauge(gauge: Gauge): void {
@@ -83,4 +95,8 @@ export class Metrics {
   series(series: Series): void {
     this.allSeries.set(series.name, series)
   }
+}
+
+function keyOf(name: string, labels: Labels | undefined): string {
+  return labels === undefined ? name : name + JSON.stringify(labels)
 }

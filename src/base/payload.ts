@@ -22,6 +22,8 @@
 // A command that has waited and runs again comes after `~`. It keeps waiting where a first run would fail
 // because of a key of another type.
 //
+// From level 5 on, the mark of a database (database.ts) may stand last, directly before the wire form.
+//
 // The meta shard uses the same header with its own commands.
 
 import { isTextAt } from './ascii.ts'

@@ -17,6 +17,9 @@ export type ProcessMemory = {
 /** Seconds since the start. */
 export type ProcessCpu = { readonly user: number; readonly system: number }
 
+/** The last lines of the log, the configuration as JSON without its secrets, and the metrics for Prometheus. */
+export type ProcessReport = 'log' | 'config' | 'metrics'
+
 export interface ProcessPort {
   readonly pid: number
   /** `Linux 6.1.0 x86_64`. */
@@ -42,4 +45,6 @@ export interface ProcessPort {
   growFreely(isFree: boolean): void
   /** Blocks the whole process. */
   stall(ms: Ms): void
+  /** Text for a bug report. Absent: the node has no process of its own. */
+  report?(part: ProcessReport): string
 }

@@ -1,14 +1,15 @@
 // A transaction in a log entry. The batch counts it as one command; the machine executes each of its commands.
 //
 //   '&' | u8 version | u16 watches | u32 commands | u32 bytes of what follows   (little-endian)
-//   watches  x ( u8 whether the key existed | f64 index | u32 length | key )
-//   commands x command in wire format
+//   watches  x ( u8 database * 2 + whether the key existed | f64 index | u32 length | key )
+//   commands x command in wire format, after the mark of its database if that is not 0
 //
 // A watch holds the state of a key after entry `index`. Every replica checks whether the key has changed
 // since when it applies the transaction. In a payload a transaction takes the place of a command, after
 // the mark of a producer session if it has one.
 
 import { assert } from './assert.ts'
+import { bareKey, databaseOf, qualifiedKey } from './database.ts'
 import type { Index } from './types.ts'
 
 /** First byte of a transaction. */
@@ -20,7 +21,7 @@ export const WATCH_FIXED_BYTES = 13
 
 /** State of a watched key, as the session saw it. */
 export type Watched = {
-  /** As latin1. */
+  /** As latin1, qualified (database.ts). */
   readonly key: string
   /** The last entry that was applied at that time. */
   readonly index: Index
@@ -33,7 +34,7 @@ export function writeTransaction(
   commands: Uint8Array,
 ): Buffer {
   let watchBytes = 0
-  for (const { key } of watches) watchBytes += WATCH_FIXED_BYTES + key.length
+  for (const { key } of watches) watchBytes += WATCH_FIXED_BYTES + bareKey(key).length
   const bytes = Buffer.allocUnsafe(HEAD_BYTES + watchBytes + commands.length)
   bytes[0] = TRANSACTION_MARK
   bytes[1] = VERSION
@@ -41,8 +42,9 @@ export function writeTransaction(
   bytes.writeUInt32LE(count, 4)
   bytes.writeUInt32LE(watchBytes + commands.length, 8)
   let at = HEAD_BYTES
-  for (const { key, index, existed } of watches) {
-    bytes[at] = existed ? 1 : 0
+  for (const { key: qualified, index, existed } of watches) {
+    const key = bareKey(qualified)
+    bytes[at] = databaseOf(qualified) * 2 + (existed ? 1 : 0)
     bytes.writeDoubleLE(index, at + 1)
     bytes.writeUInt32LE(key.length, at + 9)
     bytes.write(key, at + WATCH_FIXED_BYTES, 'latin1')
@@ -71,10 +73,11 @@ export function readTransaction(payload: Buffer, from: number): TransactionHead 
   for (let left = payload.readUInt16LE(from + 2); left > 0; left -= 1) {
     const keyAt = at + WATCH_FIXED_BYTES
     const keyEnd = keyAt + payload.readUInt32LE(at + 9)
+    const flags = payload[at] as number
     watches.push({
-      key: payload.latin1Slice(keyAt, keyEnd),
+      key: qualifiedKey(flags >> 1, payload.latin1Slice(keyAt, keyEnd)),
       index: payload.readDoubleLE(at + 1),
-      existed: payload[at] === 1,
+      existed: (flags & 1) === 1,
     })
     at = keyEnd
   }

@@ -1,10 +1,11 @@
 // What a blocking command answers when there is nothing for it yet.
 
+import { type Database, qualifiedKey } from './database.ts'
 import type { Ms } from './types.ts'
 
 export class Wait {
-  /** Keys whose change may serve the command, as latin1 text. */
-  readonly keys: readonly string[]
+  /** Keys whose change may serve the command, as latin1 text. After `madeIn` they are qualified (database.ts). */
+  keys: readonly string[]
   /** How long to wait at most, counted from the first call; 0: without end. */
   readonly timeout: Ms
   /**
@@ -22,5 +23,11 @@ export class Wait {
     this.timeout = timeout
     this.queue = queue
     this.dueAt = dueAt
+  }
+
+  /** The machine calls it once, before the wait leaves it. */
+  madeIn(database: Database, seen: number): void {
+    this.seen = seen
+    if (database !== 0) this.keys = this.keys.map(key => qualifiedKey(database, key))
   }
 }

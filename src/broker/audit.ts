@@ -37,6 +37,8 @@ type Told = {
     readonly user: string
     readonly address: string
     readonly door: string
+    /** The node that has forwarded the command. */
+    readonly via?: string
     readonly command: readonly string[]
   }
 }
@@ -151,6 +153,7 @@ function entryOf({ account, address, options }: Session, facts: CommandFacts, ar
       user: shown(account.user?.name ?? ''),
       address,
       door: options.door,
+      ...(options.via !== undefined && { via: `n${options.via}` }),
       command: command.map(shown),
     },
   }

@@ -2,6 +2,7 @@
 
 import type { Ms } from '../base/types.ts'
 import type { CommandTable } from '../machine/commands/table.ts'
+import type { Lookups } from '../machine/keyspace-shared.ts'
 import type { AclCommands } from './acl/acl-commands.ts'
 import type { AclLog } from './acl/acl-log.ts'
 import type { Logins } from './acl/logins.ts'
@@ -10,19 +11,25 @@ import type { Throttle } from './acl/throttle.ts'
 import type { UserEditor } from './acl/user-editor.ts'
 import type { Users } from './acl/users.ts'
 import type { Audit } from './audit.ts'
+import type { ForwarderPort } from './forwarding/port.ts'
 import type { KeyspaceEvents } from './keyspace-events.ts'
+import type { Monitors } from './monitors.ts'
+import type { NoSlots } from './no-slots/no-slots.ts'
 import type { Pause } from './pause.ts'
 import type { BrokerPorts, Shard } from './ports.ts'
 import type { PubSub } from './pubsub/pubsub.ts'
+import type { Queues } from './queues/queues.ts'
 import type { RuntimeSettings } from './runtime-settings.ts'
+import type { Scripts } from './scripts/scripts.ts'
 import type { Session } from './session.ts'
 import type { ArgumentRing } from './stats/argument-ring.ts'
 import type { ErrorCounts } from './stats/error-counts.ts'
 import type { Rate } from './stats/rates.ts'
+import type { ReplyTimes } from './stats/reply-times.ts'
 import type { WorkMeter } from './stats/work-meter.ts'
 
 /** Counts since the start or CONFIG RESETSTAT, for INFO. */
-export type Tally = {
+export type Tally = Lookups & {
   connections: number
   commands: number
   errors: number
@@ -33,11 +40,21 @@ export type Tally = {
 }
 
 export function newTally(): Tally {
-  return { connections: 0, commands: 0, errors: 0, refused: 0, bytesIn: 0, bytesOut: 0 }
+  return {
+    connections: 0,
+    commands: 0,
+    errors: 0,
+    refused: 0,
+    bytesIn: 0,
+    bytesOut: 0,
+    keyHits: 0,
+    keyMisses: 0,
+  }
 }
 
 export interface BrokerContext {
   readonly ports: BrokerPorts
+  /** Those of clients, without those of forwarded commands. */
   readonly sessions: ReadonlyMap<number, Session>
   /** All commands, the machine's and the node's. */
   readonly commands: CommandTable
@@ -55,10 +72,19 @@ export interface BrokerContext {
   readonly aclLog: AclLog
   readonly settings: RuntimeSettings
   readonly meter: WorkMeter
+  readonly readTimes: ReplyTimes
+  readonly writeTimes: ReplyTimes
   readonly args: ArgumentRing
   readonly pause: Pause
+  readonly monitors: Monitors
   readonly pubsub: PubSub
   readonly keyspaceEvents: KeyspaceEvents
+  readonly queues: Queues
+  readonly scripts: Scripts
+  /** Runs commands on other nodes. */
+  readonly forwarder: ForwarderPort
+  /** Null: there are slots, or the node is standalone. */
+  readonly noSlots: NoSlots | null
   /** Commands in a second. */
   readonly commandRate: Rate
   /** The highest `used_memory` that was read. */

@@ -6,12 +6,17 @@
 
 import type { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
+import type { Database } from '../base/database.ts'
 import { Faults } from '../base/faults.ts'
+import { type Mode, modeOf } from '../base/mode.ts'
 import { slotOfKey } from '../base/slot.ts'
+import type { Tracer } from '../base/tracing.ts'
 import type { NodeId, ShardId } from '../base/types.ts'
 import type { CommandSpec } from '../machine/command.ts'
 import { COMMANDS } from '../machine/commands/table.ts'
+import type { Lookups } from '../machine/keyspace-shared.ts'
 import type { Reply } from '../machine/reply.ts'
+import type { ScriptPorts } from '../machine/scripts/ports.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
 import { Access } from './acl/access.ts'
 import type { Account } from './acl/account.ts'
@@ -30,24 +35,33 @@ import { CommandIndex } from './command-index.ts'
 import { clientLine } from './commands/client-line.ts'
 import { NODE_COMMANDS } from './commands/table.ts'
 import { Dispatcher } from './dispatcher.ts'
+import { Forwarder } from './forwarding/forwarder.ts'
 import { Gate } from './gate.ts'
 import { HeldCommands } from './held-commands.ts'
 import { KeyspaceEvents } from './keyspace-events.ts'
 import { type ManagedGroup, managedGroupIn } from './managed-group.ts'
+import { Monitors } from './monitors.ts'
+import { NoSlots } from './no-slots/no-slots.ts'
 import { Parking } from './parking.ts'
 import { Pause } from './pause.ts'
 import type { BrokerPorts, ProducerMark, Shard } from './ports.ts'
 import { PubSub } from './pubsub/pubsub.ts'
+import { Queues } from './queues/queues.ts'
 import { SILENT } from './reply-queue.ts'
 import { Request } from './request.ts'
 import { Router } from './router.ts'
 import { RuntimeSettings } from './runtime-settings.ts'
-import type { Client, Session, SessionOptions } from './session.ts'
+import { Scripts } from './scripts/scripts.ts'
+import type { Session } from './session.ts'
+import type { Client } from './session-client.ts'
+import type { SessionOptions } from './session-options.ts'
 import { Sessions } from './sessions.ts'
 import { ArgumentRing } from './stats/argument-ring.ts'
 import { exposeMetrics } from './stats/broker-metrics.ts'
 import { ErrorCounts } from './stats/error-counts.ts'
 import { Rate } from './stats/rates.ts'
+import { ReplyTimes } from './stats/reply-times.ts'
+import { Tracing } from './stats/tracing.ts'
 import { WorkMeter } from './stats/work-meter.ts'
 
 /** Larger commands count among the bytes that the node keeps for clients, until they are answered. */
@@ -65,6 +79,7 @@ export class Broker {
   readonly #sessions: Sessions
   readonly #users: Users
   readonly #standing: Standing
+  readonly #tracing: Tracing | null
   /** Logins and rights, for doors whose clients log in with each request. */
   readonly access: Access
   /** What CONFIG SET changes. Doors read it too. */
@@ -77,6 +92,10 @@ export class Broker {
   readonly pubsub: PubSub
   /** The node connects it with its shards. */
   readonly keyspaceEvents: KeyspaceEvents
+  /** Runs commands on any node. The node connects it with its peers. */
+  readonly forwarder: Forwarder
+  /** The node starts and stops its history. */
+  readonly queues: Queues
   readonly #flushListeners: (() => void)[] = []
   readonly #topologyListeners = new Set<() => void>()
   readonly #userListeners = new Set<() => void>()
@@ -92,9 +111,14 @@ export class Broker {
     this.#context.ports.users.settle()
     this.#refreshUsers()
     if (!this.#standing.flush()) return
+    this.#context.monitors.judge()
     for (const listener of this.#userListeners) this.#guard(listener, 'users')
   }
   readonly #onKeyspaceEvents = () => this.keyspaceEvents.flush()
+  readonly #onScripts = () => this.#context.scripts.audience.flush()
+  readonly #ledShards = () => this.#shards().filter(({ replica }) => replica.isLeader)
+  readonly #onLeader = () => this.#context.noSlots?.look()
+  readonly #wake = (session: Session) => this.#sessions.wake(session)
   readonly #onHeld = () => this.#held.release()
   readonly #dispatch = (request: Request) => this.#dispatcher.take(request)
   /** For the next command. Null while a command is dispatched, or when it was held with its request. */
@@ -106,35 +130,35 @@ export class Broker {
     this.settings = ports.settings ?? new RuntimeSettings()
     this.meter = new WorkMeter(clock, this.settings)
     this.pubsub = new PubSub({ clock, logger, metrics, random, schedule, self })
-    this.keyspaceEvents = new KeyspaceEvents(this.pubsub, this.settings)
+    this.keyspaceEvents = new KeyspaceEvents(
+      this.pubsub,
+      this.settings,
+      ports.options.noSlots !== undefined,
+    )
     const index = new CommandIndex(commands, NODE_COMMANDS)
-    const byId = new Map<number, Session>()
-    const wake = (session: Session): void => this.#sessions.wake(session)
+    this.#tracing = ports.tracer ? this.#makeTracing(ports, ports.tracer, index) : null
+    const maps = { byId: new Map<number, Session>(), clients: new Map<number, Session>() }
+    const router = new Router(ports)
+    const { faults, settings } = this
     const startedAt = clock.monotonic()
-    const aclLog = new AclLog(this.settings.aclLogLengthMax)
-    this.settings.onChange(() => {
-      this.meter.slowLog.lengthMax = this.settings.slowLogLengthMax
-      aclLog.lengthMax = this.settings.aclLogLengthMax
-    })
-    const users = new Users({
-      ...ports,
-      store: ports.users,
-      commands: index.acl,
-      settings: this.settings,
-    })
+    const aclLog = this.#makeAclLog()
+    const users = new Users({ ...ports, store: ports.users, commands: index.acl, settings })
+    this.forwarder = new Forwarder({ ...ports, faults, index, router, users, broker: this })
     const audit = new Audit(clock, logger)
-    const logins = new Logins(clock, metrics, users, aclLog, audit, wake)
-    const throttle = this.#throttle(ports, users, logins, byId)
+    const logins = new Logins(clock, metrics, users, aclLog, audit, this.#wake)
+    const throttle = this.#throttle(ports, users, logins, maps.byId)
     const describe = (session: Session): string => clientLine(this.#context, session)
     const rights = new Rights(clock, metrics, users, aclLog, describe)
     this.#users = users
     this.access = new Access(users, logins, rights, throttle, index)
-    this.#context = {
+    const counts = { tally: newTally(), writeTimes: new ReplyTimes(ports, 'write') }
+    this.queues = new Queues({ ...counts, ports, settings, faults, ledShards: this.#ledShards })
+    const parts = {
+      ...counts,
       ports,
-      sessions: byId,
+      sessions: maps.clients,
       commands: index.table,
       aclCommands: index.acl,
-      tally: newTally(),
       errorCounts: new ErrorCounts(),
       users,
       logins,
@@ -145,35 +169,70 @@ export class Broker {
       aclLog,
       settings: this.settings,
       meter: this.meter,
+      readTimes: new ReplyTimes(ports, 'read'),
       args: new ArgumentRing(),
-      pause: new Pause(clock, wake),
+      pause: new Pause(clock, this.#wake),
+      monitors: this.#makeMonitors(ports),
       pubsub: this.pubsub,
       keyspaceEvents: this.keyspaceEvents,
+      forwarder: this.forwarder,
+      noSlots: this.#makeNoSlots(ports, maps.clients),
       commandRate: new Rate(startedAt),
       peak: { bytes: 0 },
       startedAt,
       shards: () => this.#shards(),
-      ledShards: () => this.#shards().filter(({ replica }) => replica.isLeader),
-      kill: (session, reason) => this.#sessions.kill(session, reason),
+      ledShards: this.#ledShards,
+      queues: this.queues,
+      kill: (session: Session, reason: string) => this.#sessions.kill(session, reason),
     }
-    const gate = new Gate(ports, rights, throttle, this.#context.pause, this.settings)
-    const router = new Router(ports)
+    this.#context = { ...parts, scripts: new Scripts(parts, index, this.#wake) }
+    const gate = new Gate(ports, rights, throttle, parts.pause, settings, this.#context.scripts)
     this.#router = router
     this.#channels = new ChannelOwners(ports, router, this.pubsub)
-    this.#parking = new Parking(clock, wake)
-    this.#held = new HeldCommands({ clock, wake, isMoving: slot => router.isMoving(slot) })
+    this.#parking = new Parking(clock, this.#wake)
+    this.#held = new HeldCommands({ clock, wake: this.#wake, isMoving: s => router.isMoving(s) })
     this.#dispatcher = new Dispatcher(this.#context, index, router, gate, this.#parking, this.#held)
-    this.#standing = new Standing({ sessions: byId, index, rights, kill: this.#context.kill })
-    this.#sessions = new Sessions(
-      this.#context,
-      byId,
-      gate,
-      router,
-      this.faults,
-      this.#standing,
-      () => this.flush(),
-    )
+    this.#standing = new Standing({ sessions: maps.byId, index, rights, kill: parts.kill })
+    const flush = (): void => this.flush()
+    this.#sessions = new Sessions(this.#context, maps, gate, router, faults, this.#standing, flush)
     exposeMetrics(this.#context, this.#sessions, gate)
+  }
+
+  /** Its length follows the settings, and so does that of the slow log. */
+  #makeAclLog(): AclLog {
+    const aclLog = new AclLog(this.settings.aclLogLengthMax)
+    this.settings.onChange(() => {
+      this.meter.slowLog.lengthMax = this.settings.slowLogLengthMax
+      aclLog.lengthMax = this.settings.aclLogLengthMax
+    })
+    return aclLog
+  }
+
+  #makeNoSlots(ports: BrokerPorts, sessions: ReadonlyMap<number, Session>): NoSlots | null {
+    const { noSlots } = ports.options
+    if (noSlots === undefined) return null
+    const kill = (session: Session, reason: string): void => this.#sessions.kill(session, reason)
+    const { pubsub, forwarder } = this
+    return new NoSlots({ ports, pubsub, forwarder, sessions, kill, wake: this.#wake }, noSlots)
+  }
+
+  /** Null: there are slots, or the node is standalone. */
+  get noSlots(): NoSlots | null {
+    return this.#context.noSlots
+  }
+
+  #makeMonitors({ clock }: BrokerPorts): Monitors {
+    return new Monitors({
+      clock,
+      allows: (account, args) => this.access.allows(account, args),
+      kill: (session, reason) => this.#sessions.kill(session, reason),
+      flush: () => this.#sessions.wantFlush(),
+    })
+  }
+
+  #makeTracing({ clock, random }: BrokerPorts, tracer: Tracer, index: CommandIndex): Tracing {
+    const wantFlush = (): void => this.#sessions.wantFlush()
+    return new Tracing({ clock, random, tracer, index, wantFlush })
   }
 
   #throttle(
@@ -187,6 +246,16 @@ export class Broker {
       pause: (session, ms) => logins.punish(session, ms),
       cut: (session, reason) => this.#sessions.cut(session, reason),
     })
+  }
+
+  /** The machines count in it. */
+  get lookups(): Lookups {
+    return this.#context.tally
+  }
+
+  /** What the machines of this node need to run scripts. */
+  get scriptPorts(): ScriptPorts {
+    return this.#context.scripts.ports
   }
 
   /** Bytes that clients sent and the node keeps. */
@@ -204,9 +273,17 @@ export class Broker {
   }
 
   /** `session` acts for `account` from now on, whose client is at `address`. */
-  assume(session: Session, account: Account, address: string): void {
+  assume(
+    session: Session,
+    account: Account,
+    address: string,
+    traceparent = '',
+    database: Database = 0,
+  ): void {
+    session.database = database
     session.account = account
     session.address = address
+    session.traceparent = traceparent
   }
 
   /**
@@ -219,6 +296,7 @@ export class Broker {
   execute(session: Session, argv: Argv, tag: number, producer: ProducerMark | null): boolean {
     assert(!session.ordered || !session.paused, 'a command came from a paused session')
     const position = this.#sessions.enqueue(session, tag)
+    this.#tracing?.begin(session, position, argv)
     const bytes = argv.end - argv.start
     if (bytes > SMALL_COMMAND_BYTES) {
       session.charge(position, bytes + argv.count * ARGUMENT_BYTES)
@@ -260,9 +338,11 @@ export class Broker {
   }
 
   /** A group with settings, from this node's replica. Names are latin1 text. @returns null: there is none here */
-  managedGroup(key: string, group: string): ManagedGroup | null {
+  managedGroup(key: string, group: string, database: Database): ManagedGroup | null {
     const shard = this.#router.replicaOf(slotOfKey(key))
-    return shard === undefined ? null : managedGroupIn(shard.machine.keyspace, key, group)
+    return shard === undefined
+      ? null
+      : managedGroupIn(shard.machine.keyspace.database(database), key, group)
   }
 
   /** Calls `listener` at the end of each turn: doors write what they gathered, once a socket. */
@@ -280,10 +360,15 @@ export class Broker {
     const now = this.#context.ports.clock.monotonic()
     this.#guard(this.#onUsers, 'users')
     this.#guard(this.#onKeyspaceEvents, 'keyspace events')
+    this.#guard(this.#onLeader, 'a change of the leader')
+    this.#guard(this.#onScripts, 'messages of scripts')
     this.#context.commandRate.look(now, this.#context.tally.commands)
+    this.#context.readTimes.flush()
+    this.#context.writeTimes.flush()
     this.#guard(this.#onHeld, 'held commands')
     this.#sessions.flush(now)
     for (const listener of this.#flushListeners) this.#guard(listener, 'flush')
+    this.#tracing?.flush()
   }
 
   /** Calls code that works for clients. A bug in it does not end the turn. */
@@ -298,6 +383,11 @@ export class Broker {
   /** Bytes that one reply may take: half of what all clients may leave unread. */
   get replyBytesMax(): number {
     return this.unread.max / 2
+  }
+
+  get self(): { readonly id: NodeId; readonly mode: Mode } {
+    const { self, options } = this.#context.ports
+    return { id: self, mode: modeOf(options.clusterEnabled, options.noSlots === undefined) }
   }
 
   map(): SlotMap {
@@ -329,6 +419,7 @@ export class Broker {
   /** The node calls it when the slot map or a leader changed. */
   topologyChanged(): void {
     this.#parking.changed()
+    this.#guard(() => this.queues.trackers(), 'queues')
     this.#guard(() => this.#channels.changed(), 'sharded channels')
     for (const listener of this.#topologyListeners) this.#guard(listener, 'topology')
   }

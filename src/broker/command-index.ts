@@ -7,9 +7,11 @@ import { assert } from '../base/assert.ts'
 import { limits } from '../base/limits.ts'
 import { optionAt } from '../base/read-options.ts'
 import { type CommandFacts, type CommandSpec, isError } from '../machine/command.ts'
+import { isEval } from '../machine/commands/scripts.ts'
 import { CommandTable } from '../machine/commands/table.ts'
 import { soleKey } from '../machine/keys-of.ts'
 import type { ErrorReply } from '../machine/reply.ts'
+import { COPYING } from '../machine/work.ts'
 import { type AclCommand, AclCommands } from './acl/acl-commands.ts'
 import { type FanOut, fanOutOf } from './fan-out-reply.ts'
 import type { NodeCommand } from './node-command.ts'
@@ -28,6 +30,8 @@ const AUDITED: ReadonlyMap<string, number> = new Map([
   ['config|set', 4],
   ['flushall', 1],
   ['flushdb', 1],
+  ['monitor', 1],
+  ['sentinel|failover', 3],
   ['shutdown', 1],
   ['slotcast|activate', 3],
   ['slotcast|cancel', 3],
@@ -40,6 +44,7 @@ const AUDITED: ReadonlyMap<string, number> = new Map([
   ['slotcast|token', 2],
   ['slotcast|transfer', 4],
   ['slotcast|upgrade', 3],
+  ['swapdb', 3],
 ])
 
 /** They only give up what the client has. If they were refused, a pool would hand on a connection within MULTI. */
@@ -51,14 +56,17 @@ export type Command = {
   readonly nodeCommand: NodeCommand | null
   /** How the replies of all shards that this node leads become one; null: the command goes to one shard. */
   readonly fanOut: FanOut | null
+  /** It goes through the log. */
   readonly writes: boolean
+  /** EVAL or its like. */
+  readonly isScript: boolean
   /** Adds data, so it is refused when memory or the disk is full. */
   readonly grows: boolean
   /** Whether it may wait: never, with the option BLOCK, or always. */
   readonly blocks: 'never' | 'option' | 'always'
   /** An ordered session runs it only after all earlier commands are answered. */
   readonly barrier: boolean
-  /** Adds as many bytes as the value of its first key has. */
+  /** Adds about as many bytes as it reads. */
   readonly copies: boolean
   /** Its keys are sharded channels. */
   readonly sharded: boolean
@@ -91,9 +99,10 @@ function commandOf(spec: CommandSpec, nodeCommand: NodeCommand | null, acl: AclC
     spec,
     nodeCommand,
     fanOut,
-    writes: spec.apply !== undefined,
+    writes: spec.apply !== undefined || isEval(spec),
+    isScript: isEval(spec),
     grows: spec.flags.includes('denyoom'),
-    copies: spec.name === 'copy',
+    copies: COPYING.has(spec.name),
     blocks: blocksOf(spec),
     barrier: fanOut !== null || nodeCommand?.barrier === true,
     sharded: nodeCommand?.sharded === true,

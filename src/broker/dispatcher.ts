@@ -7,24 +7,25 @@
 
 import type { Argv } from '../base/argv.ts'
 import type { Counter } from '../base/metrics.ts'
-import type { Ms } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import { type CommandFacts, isError } from '../machine/command.ts'
 import { wrongArity } from '../machine/commands/table.ts'
-import { keysOf } from '../machine/keys-of.ts'
+import type { Keyspace } from '../machine/keyspace.ts'
 import { Machine } from '../machine/machine.ts'
 import { type ErrorReply, NULL_ARRAY, OK, type Reply, syntaxError } from '../machine/reply.ts'
-import { copiedBytes } from '../machine/work.ts'
+import { copiedBytes, SLOW_READS } from '../machine/work.ts'
 import type { Query } from '../replica/ports.ts'
 import { NO_KEYS } from '../topology/route.ts'
 import type { BrokerContext } from './broker-context.ts'
 import { type Command, type CommandIndex, mayWait } from './command-index.ts'
 import { FanOutDispatcher } from './fan-out-dispatcher.ts'
+import type { FanOut } from './fan-out-reply.ts'
 import type { Gate } from './gate.ts'
 import type { HeldCommands } from './held-commands.ts'
+import { FollowerDispatcher, HERE } from './no-slots/follower-dispatcher.ts'
 import { LATER, NO_POSITION, type NodeCommand } from './node-command.ts'
 import type { Parking } from './parking.ts'
-import type { Shard } from './ports.ts'
+import type { MachinePort, Shard } from './ports.ts'
 import { ReadQuery } from './read-query.ts'
 import * as refusals from './refusals.ts'
 import { AUDITED, SILENT } from './reply-queue.ts'
@@ -33,7 +34,7 @@ import type { Router } from './router.ts'
 import type { Session } from './session.ts'
 import { textsOf } from './stats/slow-log.ts'
 import { mustHoldExec, TransactionDispatcher } from './transaction-dispatcher.ts'
-import { Watch } from './watch.ts'
+import { watchQuery } from './watch-query.ts'
 
 /** The reply to one write may take this part of `unreadMax`, unless the command has a lower limit. */
 const REPLY_SHARE = 4
@@ -47,6 +48,8 @@ export class Dispatcher {
   readonly #held: HeldCommands
   readonly #transactions: TransactionDispatcher
   readonly #fanOut: FanOutDispatcher
+  /** Null: there are slots, or the node is standalone. */
+  readonly #follower: FollowerDispatcher | null
   readonly #refusals: Counter
   /** Answers the commands without keys. */
   #emptyMachine: Machine | null = null
@@ -77,6 +80,8 @@ export class Dispatcher {
       (session, argv, command) => this.#runHere(session, argv, command),
     )
     this.#fanOut = new FanOutDispatcher(context)
+    this.#follower =
+      context.noSlots && new FollowerDispatcher(context.noSlots, gate, router, context.scripts)
     this.#refusals = context.ports.metrics.counter(
       'broker_refused_total',
       'Commands that the broker refused',
@@ -123,16 +128,20 @@ export class Dispatcher {
     session.lastCommand = command.spec.name
     const denied = this.#gate.admit(request)
     if (denied !== null) return this.#denied(request, denied)
-    const barred = this.#gate.barred(request)
-    if (barred !== null) return this.#redirect(request) ?? barred
+    const barred = this.#gate.barred(request) ?? this.#follower?.barred(request) ?? null
+    if (barred !== null) return this.#barred(request, barred)
     if (transaction !== null && command.nodeCommand?.immediate !== true) {
       this.#audit(request)
-      return this.#gate.isPaused(request) ? null : this.#transactions.queue(request, transaction)
+      if (this.#gate.isPaused(request)) return null
+      const queued = this.#follower?.queue(request, transaction) ?? HERE
+      return queued === HERE ? this.#transactions.queue(request, transaction) : queued
     }
     if (mustHold(session, command)) {
       request.hold()
       return null
     }
+    const elsewhere = this.#follower === null ? HERE : this.#follower.take(request)
+    if (elsewhere !== HERE) return elsewhere
     const shardWork = command.nodeCommand?.shardWork
     if (shardWork === 'exec') return this.#exec(request)
     if (shardWork === 'watch') {
@@ -143,12 +152,21 @@ export class Dispatcher {
     }
     const overload = this.#gate.overload(request)
     if (overload !== null) return overload
-    if (command.fanOut !== null) {
-      if (command.writes && this.#router.isMoving(NO_KEYS)) return this.#hold(request, NO_KEYS)
-      this.#audit(request)
-      return this.#gate.isPaused(request) ? null : this.#fanOut.take(request, command.fanOut)
-    }
-    return this.#toShard(request)
+    return command.fanOut === null ? this.#toShard(request) : this.#toAll(request, command.fanOut)
+  }
+
+  /** A command about all keys of this node. */
+  #toAll(request: Request, fanOut: FanOut): Reply | null {
+    const { command } = request
+    const wrong = this.#gate.needsDatabases(request)
+    if (wrong !== null) return this.#badArguments(command, wrong)
+    const tooNew = this.#gate.tooNew(request)
+    if (tooNew !== null) return tooNew
+    if (command.writes && this.#router.isMoving(NO_KEYS)) return this.#hold(request, NO_KEYS)
+    this.#audit(request)
+    if (this.#gate.isPaused(request)) return null
+    this.#show(request)
+    return this.#fanOut.take(request, fanOut)
   }
 
   /** The log tells how the command ends, if it is one of those that are audited. */
@@ -156,6 +174,24 @@ export class Dispatcher {
     if (argv.count < command.auditedFrom) return
     session.replies.mark(position, AUDITED)
     this.#context.audit.begin(session, position, command.spec, argv)
+  }
+
+  /** The command runs here, or goes to its shard now. */
+  #show({ session, command, argv }: Request): void {
+    const { monitors } = this.#context
+    if (monitors.isWatched) monitors.show(session, command.spec, argv)
+  }
+
+  /** The same for a command that has run. A monitor gets the reply to its own command before the line. */
+  #showDone(request: Request, isAnswered: boolean): void {
+    if (request.session.isMonitor && isAnswered) request.session.holdMessages()
+    this.#show(request)
+  }
+
+  #barred(request: Request, barred: ErrorReply): Reply {
+    const { transaction } = request.session
+    if (transaction !== null) transaction.dirty = true
+    return this.#redirect(request) ?? barred
   }
 
   /** The client may not run this command, or not now. A transaction cannot go on without it. */
@@ -200,7 +236,9 @@ export class Dispatcher {
     this.#found = null
     const reply = this.#transactions.exec(request)
     // The commands of the transaction are measured where they run.
-    if (request.session.held === null) this.#context.meter.stop(request.command.spec, -1, reply)
+    if (request.session.held !== null) return reply
+    this.#context.meter.stop(request.command.spec, -1, reply)
+    this.#showDone(request, reply !== null)
     return reply
   }
 
@@ -221,6 +259,7 @@ export class Dispatcher {
     if (this.#gate.isPaused(request)) return null
     if (command.run === undefined) return wrongArity(command)
     const reply = this.#run(session, argv, request.command, command, position)
+    this.#showDone(request, reply !== LATER)
     if (reply === LATER) return null
     if (reply === null) session.replies.mark(position, SILENT)
     else if (request.command.heardInSilence) session.replies.unmark(position, SILENT)
@@ -262,28 +301,59 @@ export class Dispatcher {
   #toShard(request: Request): Reply | null {
     const { session, argv, command, position } = request
     const slot = this.#router.slotOf(command, argv)
-    if (slot === NO_KEYS) return this.#keyless(session, argv, command)
+    if (slot === NO_KEYS && command.isScript) {
+      if (this.#context.ports.options.clusterEnabled) return this.#scriptHere(request, null)
+    } else if (slot === NO_KEYS) {
+      this.#show(request)
+      return this.#keyless(session, argv, command)
+    }
     if (slot >= 0) session.replies.markSlot(position, slot)
-    const route = this.#router.route(slot, session, !command.writes)
+    const route = this.#router.route(slot, session, !command.writes || this.#mayLag(request, slot))
     if (route.kind === 'moving' || (!session.ordered && this.#held.has(slot)))
       return this.#hold(request, slot)
     if (route.kind === 'refused') return route.reply
     if (route.kind === 'wait') return this.#parking.park(request)
     const { shard } = route
+    const wrong = this.#gate.needsDatabases(request)
+    if (wrong !== null) return this.#badArguments(command, wrong)
     const tooNew = this.#gate.tooNew(request)
     if (tooNew !== null) return tooNew
+    if (route.kind === 'stale' && command.isScript) return this.#scriptHere(request, shard)
     if (route.kind === 'stale')
       return this.#gate.isPaused(request) ? null : this.#readStale(request, shard)
-    const grows = command.grows && command.spec.isThere?.(shard.machine.keyspace, argv) !== true
+    const grows = command.grows && command.spec.isThere?.(keyspaceOf(shard, argv), argv) !== true
     const full = this.#gate.memory(grows, shard.replica.shard)
     if (full !== null) return full
     if (this.#gate.isPaused(request)) return null
-    if (command.copies) {
-      const bytes = copiedBytes(shard.machine.keyspace, argv)
+    if (command.isScript && this.#context.scripts.pace.holds(request)) return null
+    if (command.copies || command.spec.expands !== undefined) {
+      const bytes =
+        command.spec.expands?.(argv) ?? copiedBytes(keyspaceOf(shard, argv), command.spec, argv)
       const refusal = this.#gate.adds(session, position, bytes)
       if (refusal !== null) return refusal
     }
+    this.#show(request)
     return command.writes ? this.#propose(request, shard, grows) : this.#read(request, shard)
+  }
+
+  /** Whether it is a script that a follower's copy may run. */
+  #mayLag({ session, command, argv }: Request, slot: number): boolean {
+    if (!command.isScript || !session.readonly) return false
+    const shard = this.#router.replicaOf(Math.max(0, slot))
+    return this.#context.scripts.onlyReads(command.spec, argv, shard)
+  }
+
+  /** A script outside the log. @param shard a follower's copy; null: the script has no keys */
+  #scriptHere(request: Request, shard: Shard | null): Reply | null {
+    const { session, argv, command } = request
+    if (this.#gate.isPaused(request) || this.#context.scripts.pace.holds(request)) return null
+    // It may publish, and subscribers can read what was written before.
+    if (shard === null && session.ordered && session.unanswered > 1) {
+      request.hold()
+      return null
+    }
+    this.#show(request)
+    return this.#keyless(session, argv, command, shard?.machine)
   }
 
   /** The command waits until its slot has changed its shard. */
@@ -296,14 +366,18 @@ export class Dispatcher {
     // Parsing here saves a log entry for wrong arguments. Replicas parse again when they apply the entry.
     const parsed = command.spec.parse?.(argv)
     if (isError(parsed)) return this.#badArguments(command, parsed)
-    let bounded = this.#gate.prepared(command.spec, parsed, argv)
+    let bounded = command.isScript
+      ? this.#context.scripts.proposal(session, command.spec, argv, shard)
+      : this.#gate.prepared(command.spec, parsed, argv)
     if (isError(bounded)) return this.#badArguments(command, bounded)
     if (command.spec.bounded !== undefined) {
       const bytes = Math.ceil(this.#context.settings.unreadMax / REPLY_SHARE)
       bounded = command.spec.bounded(parsed, argv, bytes) ?? argv
     }
+    bounded.database = argv.database
     if (mayWait(command, argv)) session.markWait(position, shard.replica.requests, command.spec)
     const producer = session.account.owned(request.producer)
+    this.#context.writeTimes.begin(session.replies, position)
     const refusal = shard.replica.requests.propose(session, position, bounded, producer, grows)
     return refusal === null ? null : this.#router.replicaRefusal(request, refusal)
   }
@@ -318,15 +392,21 @@ export class Dispatcher {
     const afterWrites = session.ordered && session.unanswered - 1 > session.reads
     session.markRead(position)
     if (mayWait(command, argv)) session.markWait(position, replica.requests, command.spec)
+    this.#context.readTimes.begin(session.replies, position)
     const refusal = replica.requests.read(session, position, query, afterWrites)
     return refusal === null ? null : this.#router.replicaRefusal(request, refusal)
   }
 
   #readStale(request: Request, shard: Shard): Reply | null {
-    const { replica } = shard
     const { session, argv, command, position } = request
+    const { pace } = this.#context.scripts
+    const isSlow = SLOW_READS.has(command.spec.name)
+    if (isSlow && pace.holds(request)) return null
+    this.#show(request)
+    const { replica } = shard
     const query = this.#query(request, shard)
     if (isError(query)) return this.#badArguments(command, query)
+    if (isSlow) return pace.timed(() => this.#runNow(query))
     if (!mayWait(command, argv)) return this.#runNow(query)
     session.markWait(position, replica.requests, command.spec)
     const refusal = replica.requests.readStale(session, position, query)
@@ -336,34 +416,26 @@ export class Dispatcher {
   #query(request: Request, shard: Shard): Query<Reply> | ErrorReply {
     const { session, argv } = request
     const { spec, nodeCommand } = request.command
-    if (nodeCommand?.shardWork === 'watch') return this.#watch(request, shard)
+    if (nodeCommand?.shardWork === 'watch') return watchQuery(request, shard, this.#context.meter)
     const parsed = spec.parse?.(argv)
     if (isError(parsed)) return parsed
     if (spec.query === undefined) return syntaxError
     return new ReadQuery(spec, shard.machine, parsed, this.#context, session, argv)
   }
 
-  /** WATCH reads what the keys are now, for EXEC to compare. */
-  #watch({ session, argv, position, command }: Request, { replica, machine }: Shard): Query<Reply> {
-    session.watch ??= new Watch()
-    const { watch } = session
-    watch.ask(session.replies.slot(position), replica.shard)
-    const keys = keysOf(command.spec, argv).map(arg => argv.latin1(arg))
-    const run = (now: Ms): Reply => {
-      this.#context.meter.stop(command.spec, -1, null)
-      const known = keys.map(key => machine.watch(key, now))
-      return watch.note(known) ? OK : refusals.tooManyWatched
-    }
-    return { run: now => session.replyOf(() => run(now)) }
-  }
-
-  /** A command without keys (HELP), or with wrong arguments. It needs no replica. */
-  #keyless(session: Session, argv: Argv, command: Command): Reply {
+  /** A command without keys (HELP), or with wrong arguments. It needs no replica, unless it is a script. */
+  #keyless(session: Session, argv: Argv, command: Command, copy?: MachinePort): Reply {
     const { spec } = command
     const parsed = spec.parse?.(argv)
     if (isError(parsed)) return this.#badArguments(command, parsed)
-    if (spec.query === undefined) return syntaxError
     this.#emptyMachine ??= new Machine()
+    if (command.isScript) {
+      const { scripts } = this.#context
+      this.#found = null
+      this.#emptyMachine.scriptPorts = scripts.ports
+      return scripts.runHere(session, spec, argv, copy ?? this.#emptyMachine)
+    }
+    if (spec.query === undefined) return syntaxError
     return this.#runNow(
       new ReadQuery(spec, this.#emptyMachine, parsed, this.#context, session, argv),
     )
@@ -393,6 +465,10 @@ function mustHold(session: Session, command: Command): boolean {
   if (command.nodeCommand?.shardWork === 'exec') return mustHoldExec(session)
   if (command.writes) return session.reads > 0 || command.fanOut !== null || command.copies
   return command.barrier
+}
+
+function keyspaceOf({ machine }: Shard, { database }: Argv): Keyspace {
+  return machine.keyspace.database(database)
 }
 
 /** Nothing else is read from a client whom protected mode shuts out, as in Redis. */

@@ -3,7 +3,7 @@
 import { isError } from '../machine/command.ts'
 import { array, integer, NULL, OK, type Reply } from '../machine/reply.ts'
 import type { FailureReason, Requester } from '../replica/ports.ts'
-import { inDoubt, overloaded } from './refusals.ts'
+import { inDoubt, leaderChanged } from './refusals.ts'
 import type { Session } from './session.ts'
 
 /** How the replies of several shards become one; `scan` asks one shard after the other. */
@@ -16,6 +16,7 @@ const FAN_OUTS: ReadonlyMap<string, FanOut> = new Map([
   ['flushdb', 'ok'],
   ['randomkey', 'any'],
   ['scan', 'scan'],
+  ['swapdb', 'ok'],
 ])
 
 export function fanOutOf(name: string): FanOut | null {
@@ -72,7 +73,7 @@ export class FanOutReply implements Requester<Reply> {
   }
 
   fail(tag: number, why: FailureReason): void {
-    this.answer(tag, why === 'in-doubt' ? inDoubt : overloaded)
+    this.answer(tag, why === 'in-doubt' ? inDoubt : leaderChanged)
   }
 
   #done(): void {

@@ -5,20 +5,23 @@
 // shard or the kind of the command, and the dispatchers call them in the order of semantics.md 1.
 
 import type { Argv } from '../base/argv.ts'
-import { LEVELS } from '../base/level.ts'
+import { FIRST_LEVEL, LEVELS, SCRIPTING_LEVEL } from '../base/level.ts'
 import type { Ms, ShardId } from '../base/types.ts'
 import type { CommandSpec } from '../machine/command.ts'
 import { notUpgraded } from '../machine/commands/delivery-options.ts'
+import { isEval } from '../machine/commands/scripts.ts'
+import { outOfMemory } from '../machine/refusals.ts'
 import type { ErrorReply } from '../machine/reply.ts'
 import type { Rights } from './acl/rights.ts'
 import type { Throttle } from './acl/throttle.ts'
-import { mayWait } from './command-index.ts'
+import { type Command, mayWait } from './command-index.ts'
 import { GARBAGE_SHARE_MAX, usedBytes } from './memory-limit.ts'
 import type { Pause } from './pause.ts'
 import type { BrokerPorts } from './ports.ts'
 import * as refusals from './refusals.ts'
 import type { Request } from './request.ts'
 import type { RuntimeSettings } from './runtime-settings.ts'
+import type { Scripts } from './scripts/scripts.ts'
 import type { Session } from './session.ts'
 
 /** Up to this many added bytes in flight, the memory in use is not measured. */
@@ -34,6 +37,7 @@ export class Gate {
   readonly throttle: Throttle
   readonly #pause: Pause
   readonly #settings: RuntimeSettings
+  readonly #scripts: Pick<Scripts, 'onlyReads'>
   /** Bytes that unanswered commands add. */
   readonly adding = { bytes: 0 }
   #collectNotBefore: Ms = 0
@@ -46,7 +50,9 @@ export class Gate {
     throttle: Throttle,
     pause: Pause,
     settings: RuntimeSettings,
+    scripts: Pick<Scripts, 'onlyReads'>,
   ) {
+    this.#scripts = scripts
     this.#ports = ports
     this.rights = rights
     this.throttle = throttle
@@ -85,6 +91,7 @@ export class Gate {
 
   /** The refusal if the state of the session does not allow the command, or null. */
   barred({ session, command }: Request): ErrorReply | null {
+    if (session.isMonitor && usesKeyspace(command)) return refusals.monitoring
     // A RESP2 client with subscriptions cannot tell replies from messages.
     const isBarred =
       session.subscribed && session.protocol === 2 && command.nodeCommand?.whileSubscribed !== true
@@ -93,9 +100,18 @@ export class Gate {
 
   /** The refusal if a node of the cluster may not know the command, or null. */
   tooNew({ command: { spec }, argv }: Request): ErrorReply | null {
-    if (spec.level === undefined) return null
+    if (spec.level === undefined && argv.database === 0) return null
     const { level } = this.#ports.directory.map()
-    return level < LEVELS.max && spec.level(argv) > level ? notUpgraded : null
+    if (level >= LEVELS.max) return null
+    const needed = argv.database === 0 ? FIRST_LEVEL : SCRIPTING_LEVEL
+    return Math.max(needed, spec.level?.(argv) ?? needed) > level ? notUpgraded : null
+  }
+
+  /** The error if the command needs more than one database and this is a cluster, or null. */
+  needsDatabases({ command: { spec }, argv }: Request): ErrorReply | null {
+    return spec.withSlots !== undefined && this.#ports.options.clusterEnabled
+      ? spec.withSlots(argv)
+      : null
   }
 
   /** See `CommandFunctions.prepared`. @returns `argv` itself if nothing changes */
@@ -117,7 +133,7 @@ export class Gate {
    * @param shard the shard that it would add to; null: not known yet, or none
    */
   memory(grows: boolean, shard: ShardId | null): ErrorReply | null {
-    return grows && this.#ports.memoryFull(shard) ? refusals.outOfMemory : null
+    return grows && this.#ports.memoryFull(shard) ? outOfMemory : null
   }
 
   /**
@@ -129,7 +145,7 @@ export class Gate {
   adds(session: Session, position: number, bytes: number): ErrorReply | null {
     if (!this.hasRoom(bytes)) {
       this.#collect()
-      return refusals.outOfMemory
+      return outOfMemory
     }
     if (bytes > 0) session.adds(position, bytes)
     return null
@@ -154,16 +170,32 @@ export class Gate {
   /** CLIENT PAUSE: holds the request until the pause ends, if the pause concerns it. @returns whether it does */
   isPaused(request: Request): boolean {
     const { scope } = this.#pause
-    if (scope === 'none' || (scope === 'write' && !isWrite(request))) return false
+    if (scope === 'none' || (scope === 'write' && !this.#isWrite(request))) return false
     // It came before the pause, like a command in flight.
     if (request.isSetAside) return false
     request.hold()
     this.#pause.add(request.session)
     return true
   }
+
+  #isWrite({ command: { spec, nodeCommand }, session: { transaction }, argv }: Request): boolean {
+    if (nodeCommand?.shardWork !== 'exec')
+      return this.#changes(spec, argv) || LIKE_WRITES.has(spec.name)
+    if (transaction?.hasScripts !== true) return transaction?.writes === true
+    let changes = false
+    transaction.forShard((each, words) => {
+      changes = this.#changes(each, words)
+      return !changes
+    })
+    return changes
+  }
+
+  #changes(spec: CommandSpec, argv: Argv): boolean {
+    return isEval(spec) ? !this.#scripts.onlyReads(spec, argv) : spec.apply !== undefined
+  }
 }
 
-function isWrite({ command: { writes, spec, nodeCommand }, session }: Request): boolean {
-  if (nodeCommand?.shardWork === 'exec') return session.transaction?.writes === true
-  return writes || LIKE_WRITES.has(spec.name)
+/** Their replies would come between the lines of MONITOR, in no order. */
+function usesKeyspace({ writes, spec }: Command): boolean {
+  return writes || spec.flags.includes('readonly') || LIKE_WRITES.has(spec.name)
 }

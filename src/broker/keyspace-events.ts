@@ -1,9 +1,11 @@
 // Keyspace notifications: events of keys, published on channels of this node.
 //
 // Each node publishes the events of the shards that it leads, to its own subscribers only, as Redis Cluster does.
+// Without slots a follower publishes them too, as a Redis replica does.
 // Events are collected while a turn applies entries and published at its end. So a client that changes a key it listens
 // to gets the event after its reply. If the setting is off, none of this code runs.
 
+import type { Database } from '../base/database.ts'
 import { EVENT, type KeyListener } from '../machine/key-events.ts'
 import type { Shard } from './ports.ts'
 import type { PubSub } from './pubsub/pubsub.ts'
@@ -11,8 +13,6 @@ import type { RuntimeSettings } from './runtime-settings.ts'
 
 const KEYSPACE = 1 << 0
 const KEYEVENT = 1 << 1
-const HASH = 1 << 6
-const ZSET = 1 << 7
 const EVICTED = 1 << 9
 const MODULE = 1 << 13
 
@@ -22,8 +22,8 @@ const CLASSES: readonly (readonly [string, number])[] = [
   ['$', EVENT.STRING],
   ['l', EVENT.LIST],
   ['s', EVENT.SET],
-  ['h', HASH],
-  ['z', ZSET],
+  ['h', EVENT.HASH],
+  ['z', EVENT.ZSET],
   ['x', EVENT.EXPIRED],
   ['e', EVICTED],
   ['t', EVENT.STREAM],
@@ -61,11 +61,12 @@ export class KeyspaceEvents {
   readonly #pubsub: PubSub
   readonly #settings: RuntimeSettings
   readonly #shards = new Set<Shard>()
+  readonly #atFollowers: boolean
   flags = 0
-  /** Event and key in turn. */
-  #gathered: string[] = []
+  #gathered: { readonly event: string; readonly key: string; readonly database: Database }[] = []
 
-  constructor(pubsub: PubSub, settings: RuntimeSettings) {
+  constructor(pubsub: PubSub, settings: RuntimeSettings, atFollowers = false) {
+    this.#atFollowers = atFollowers
     this.#pubsub = pubsub
     this.#settings = settings
     settings.onChange(() => this.#changed())
@@ -74,21 +75,22 @@ export class KeyspaceEvents {
   /** This node has a replica of `shard` from now on. */
   attach(shard: Shard): void {
     this.#shards.add(shard)
-    if (this.flags !== 0) shard.machine.keyspace.listener = this.#listenerOf(shard)
+    if (this.flags !== 0) shard.machine.keyspace.shared.listener = this.#listenerOf(shard)
   }
 
   detach(shard: Shard): void {
     this.#shards.delete(shard)
   }
 
-  /** Collects the events of one shard while this node leads it. */
+  /** Collects the events of one shard. */
   #listenerOf(shard: Shard): KeyListener {
     const { channels, patterns } = this.#pubsub.subscriptions
     return {
       classes: this.flags,
-      heard: (event, key) => {
+      heard: (event, key, database) => {
         const isWanted = channels.size > 0 || patterns.size > 0
-        if (isWanted && shard.replica.isLeader) this.#gathered.push(event, key)
+        if (isWanted && (this.#atFollowers || shard.replica.isLeader))
+          this.#gathered.push({ event, key, database })
       },
     }
   }
@@ -98,11 +100,11 @@ export class KeyspaceEvents {
     if (this.#gathered.length === 0) return
     const gathered = this.#gathered
     this.#gathered = []
-    for (let i = 0; i < gathered.length; i += 2) {
-      const event = gathered[i] as string
-      const key = gathered[i + 1] as string
-      if ((this.flags & KEYSPACE) !== 0) this.#pubsub.publishHere(`__keyspace@0__:${key}`, event)
-      if ((this.flags & KEYEVENT) !== 0) this.#pubsub.publishHere(`__keyevent@0__:${event}`, key)
+    for (const { event, key, database } of gathered) {
+      if ((this.flags & KEYSPACE) !== 0)
+        this.#pubsub.publishHere(`__keyspace@${database}__:${key}`, event)
+      if ((this.flags & KEYEVENT) !== 0)
+        this.#pubsub.publishHere(`__keyevent@${database}__:${event}`, key)
     }
   }
 
@@ -111,6 +113,6 @@ export class KeyspaceEvents {
     if (keyEvents === this.flags) return
     this.flags = keyEvents
     for (const shard of this.#shards)
-      shard.machine.keyspace.listener = keyEvents === 0 ? null : this.#listenerOf(shard)
+      shard.machine.keyspace.shared.listener = keyEvents === 0 ? null : this.#listenerOf(shard)
   }
 }

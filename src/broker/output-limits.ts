@@ -17,7 +17,7 @@ export type OutputLimit = {
 export type OutputLimits = {
   readonly normal: OutputLimit
   readonly replica: OutputLimit
-  /** Clients with subscriptions. */
+  /** Clients with subscriptions, and monitors. */
   readonly pubsub: OutputLimit
 }
 

@@ -10,8 +10,10 @@ import type { ProcessPort } from '../base/process.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
 import type { Random } from '../base/random.ts'
 import type { Sha256 } from '../base/sha256.ts'
+import type { Tracer } from '../base/tracing.ts'
 import type { NodeId, ShardId } from '../base/types.ts'
 import type { Calendar } from '../machine/delivery/recurrence.ts'
+import type { LuaPort } from '../machine/lua/port.ts'
 import type { Machine } from '../machine/machine.ts'
 import type { Reply } from '../machine/reply.ts'
 import type { OpenRequests } from '../replica/open-requests.ts'
@@ -27,21 +29,35 @@ export type { ProducerMark }
 /** One shard's replica on this node. */
 export type ReplicaPort = Pick<
   Replica<Reply>,
-  'shard' | 'leader' | 'isLeader' | 'isDamaged' | 'isVoter' | 'applied' | 'commit' | 'followersAt'
+  | 'shard'
+  | 'leader'
+  | 'term'
+  | 'isLeader'
+  | 'isDamaged'
+  | 'isVoter'
+  | 'applied'
+  | 'commit'
+  | 'followersAt'
 > & {
   readonly requests: Pick<
     OpenRequests<Reply>,
     'propose' | 'read' | 'readStale' | 'blockingKeys' | 'forget' | 'unblock' | 'waitOf'
   > &
     // Absent: its slots never move.
-    Partial<Pick<OpenRequests<Reply>, 'slots' | 'adopt'>>
+    Partial<Pick<OpenRequests<Reply>, 'slots' | 'adopt'>> &
+    // Absent: no write waits.
+    Partial<Pick<OpenRequests<Reply>, 'blockedOn'>>
 }
 
 /** A shard's state, as the broker reads it. */
 export type MachinePort = Pick<
   Machine,
   | 'keyspace'
+  | 'size'
   | 'producers'
+  | 'scripts'
+  | 'evaluate'
+  | 'isFull'
   | 'query'
   | 'replyBytesMax'
   | 'watch'
@@ -89,8 +105,10 @@ export interface Directory {
 }
 
 export type BrokerOptions = {
-  /** False: the node looks like a standalone Redis, with one shard and no redirects. */
+  /** False: the node looks like a Redis without Cluster. There is one shard, and a command may have any keys. */
   readonly clusterEnabled: boolean
+  /** Present if that one shard has replicas on several nodes (docs/no-slots.md). */
+  readonly noSlots?: { readonly sentinelName: string; readonly forwardsWrites: boolean }
   /** Added to a node's RESP port to get the port for followers (`CLUSTER SLOTS`); 0: there is none. */
   readonly replicaPortOffset: number
   /** Slotcast's own version. */
@@ -124,16 +142,21 @@ export type BrokerPorts = {
   readonly process: ProcessPort
   readonly users: UserStore
   readonly sha256: Sha256
+  readonly lua: LuaPort
   /** Absent: cron rules are not checked. */
   readonly calendar?: Calendar
   /** Takes errors of the work for one client. Absent: the broker makes its own. */
   readonly faults?: Faults
+  /** Absent or null: no command is traced. */
+  readonly tracer?: Tracer | null
   /** What CONFIG SET changes. Absent: the defaults. */
   readonly settings?: RuntimeSettings
   /** Asks for a turn, which sends what waits for other nodes. Absent: there are no other nodes. */
   readonly schedule?: () => void
   /** Absent: there is no disk. */
   readonly snapshots?: SnapshotsPort
+  /** Bytes of its log and snapshots, and those that can be written before it is full. Absent: there is no disk. */
+  readonly disk?: { readonly usedBytes: number; readonly freeBytes: number }
   /** Stops this node in order. Absent: SHUTDOWN is refused. */
   readonly shutdown?: () => void
   /**

@@ -4,6 +4,7 @@
 // first run.
 
 import type { Argv } from '../base/argv.ts'
+import type { Database } from '../base/database.ts'
 import type { Ms } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import type { CommandSpec } from '../machine/command.ts'
@@ -34,6 +35,7 @@ export class ReadQuery implements Query<Reply> {
   readonly #sender: Reader
   /** Place of the arguments in the ring; -1: they are not kept. */
   readonly #argsAt: number
+  readonly #database: Database
   readonly #wordCount: number
   readonly #room: ReplyRoom | null
 
@@ -60,6 +62,7 @@ export class ReadQuery implements Query<Reply> {
     this.#sender = sender
     this.#argsAt = watch?.meter.logs === true ? watch.args.put(argv) : -1
     this.#wordCount = argv.count
+    this.#database = argv.database
   }
 
   /** Its slot has moved: it runs on `machine` from now on. */
@@ -76,17 +79,20 @@ export class ReadQuery implements Query<Reply> {
   }
 
   #run(now: Ms): Reply | Wait {
-    const { noTouch } = this.#sender
-    if (this.#watch === null)
-      return this.#machine.query(this.#spec, this.#args, now, noTouch, this.#room)
+    if (this.#watch === null) return this.#query(now)
     const { meter } = this.#watch
     const since = meter.start(this.#spec)
-    const outcome = this.#machine.query(this.#spec, this.#args, now, noTouch, this.#room)
+    const outcome = this.#query(now)
     if (outcome instanceof Wait) return outcome
     const tooLong = meter.stop(this.#spec, since, outcome)
     if (tooLong >= 0)
       meter.note(this.#spec, tooLong, this.#loggedArgs(), this.#wordCount, this.#sender)
     return outcome
+  }
+
+  #query(now: Ms): Reply | Wait {
+    const { noTouch } = this.#sender
+    return this.#machine.query(this.#spec, this.#args, now, noTouch, this.#room, this.#database)
   }
 
   /** The name alone if the arguments are overwritten. */

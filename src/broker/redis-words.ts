@@ -23,3 +23,11 @@ export const REPLICAOF_OLD_WORD = 'slaveof'
 /** INFO's fields about failover and replication ids. */
 export const FAILOVER_STATE_FIELD = 'master_failover_state'
 export const REPLICATION_ID_FIELD = 'master_replid'
+/** Sentinel's subcommands that have such a word. */
+export const LEADER_ADDRESS_WORD = 'get-master-addr-by-name'
+export const LEADERS_WORD = 'masters'
+/** Sentinel's channel for a new leader. */
+export const SWITCH_CHANNEL = '+switch-master'
+/** The error of a read at a follower that reaches no leader. */
+export const LEADER_DOWN_TEXT =
+  "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."

@@ -7,7 +7,7 @@ import type { Epoch, ShardId, Slot } from '../base/types.ts'
 import { type ErrorReply, fail } from '../machine/reply.ts'
 import type { DoorName } from '../topology/route.ts'
 import type { NodeFacts } from '../topology/slot-map.ts'
-import { UNBLOCKED_TEXT } from './redis-words.ts'
+import { LEADER_DOWN_TEXT, UNBLOCKED_TEXT } from './redis-words.ts'
 
 export const crossSlot = fail("CROSSSLOT Keys in request don't hash to the same slot")
 /** RESP2 clients with subscriptions cannot tell a reply from a message. */
@@ -16,6 +16,9 @@ export function subscribed(name: string): ErrorReply {
     `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
   )
 }
+
+/** Redis counts a client that has sent MONITOR among its replicas. */
+export const monitoring = fail("ERR Replica can't interact with the keyspace")
 
 /** Redis' protected mode. */
 export const protectedMode = fail(
@@ -43,10 +46,12 @@ export const slotNotServed = fail('CLUSTERDOWN Hash slot not served')
 export const clusterDown = fail('CLUSTERDOWN The cluster is down')
 /** A standalone node that has not won its own election yet. */
 export const loading = fail('LOADING The node does not lead its shard yet')
-export const outOfMemory = fail("OOM command not allowed when used memory > 'maxmemory'.")
-export const diskFull = fail(
-  'MISCONF The disk of this node is full. Commands that add data are refused; reads, acknowledgements and trims go on.',
-)
+/** The command has had no effect, because this node has stopped leading. */
+export const leaderChanged = fail('TRYAGAIN This node does not lead any more')
+/** Without slots: a read at a follower that reaches no leader. */
+export const leaderDown = fail(LEADER_DOWN_TEXT)
+export const waitAtFollower = fail('ERR WAIT cannot be used with replica instances.')
+export const hasNoSlots = fail('ERR This cluster has no slots: its one shard has all keys')
 export const overloaded = fail('TRYAGAIN Too many commands are in flight, try again')
 export const slotIsMoving = fail('TRYAGAIN The slot is moving to another shard, try again')
 export const closedBefore = fail('TRYAGAIN The session was closed before the command began')
@@ -55,12 +60,7 @@ export const inDoubt = fail(
 )
 export const unblocked = fail(UNBLOCKED_TEXT)
 export const unblockedByClient = fail('UNBLOCKED client unblocked via CLIENT UNBLOCK')
-export const keyTooLong = fail(`ERR key is longer than ${limits.keyBytesMax} bytes`)
 export const emptyCommand = fail('ERR empty command')
-/** Replicas read commands within these limits only. */
-export const commandTooLarge = fail(
-  `ERR the command is too large: it may have ${limits.argsMax} arguments, ${limits.valueBytesMax} bytes in each, and ${limits.commandBytesMax} bytes in all`,
-)
 export const clusterDisabled = fail('ERR This instance has cluster support disabled')
 export const nestedMulti = fail('ERR MULTI calls can not be nested')
 export const execWithoutMulti = fail('ERR EXEC without MULTI')
@@ -85,7 +85,7 @@ export const transactionTooLong = fail(
 export const tooManyWatched = fail(
   `ERR more than ${limits.watchedKeysMax} keys or ${limits.watchedBytesMax} bytes are watched`,
 )
-/** A write to all keys at a node that leads no shard. */
+/** A write at a follower without slots, or a write to all keys at a node that leads no shard. */
 export const readOnlyReplica = fail("READONLY You can't write against a read only replica.")
 
 /** @param argsMax the most arguments of the command, its name included */

@@ -7,6 +7,7 @@
 import { assert } from '../base/assert.ts'
 import type { Slot } from '../base/types.ts'
 import type { Reply } from '../machine/reply.ts'
+import type { CommandTrace } from './stats/command-trace.ts'
 
 /** Low bits of a position's marks: the slot plus one; 0: no slot. */
 const SLOT_BITS = 0x7fff
@@ -22,6 +23,13 @@ export const EXECS = 0x4_0000
 export const CHARGED = 0x8_0000
 /** The audit log tells how the command ends. */
 export const AUDITED = 0x10_0000
+/** It has a trace. */
+export const TRACED = 0x20_0000
+/** The time until its reply is measured. */
+export const TIMED = 0x100_0000
+
+/** Is called when a timed command has its reply. */
+export type Stopwatch = () => void
 
 /** Positions of an ordered session wrap here, to stay small integers. Far fewer are in use at a time. */
 const POSITION_MASK = 0x3fff_ffff
@@ -39,6 +47,10 @@ export class ReplyQueue {
   /** Ordered: the oldest position and the next new one. Unordered: `#tail` positions were used so far. */
   #head = 0
   #tail = 0
+  /** Of the few positions that are timed. */
+  #stopwatches: Map<number, Stopwatch> | null = null
+  /** Of the positions that are traced. */
+  #traces: Map<number, CommandTrace> | null = null
   /** Positions in use. Those with an early reply count too. */
   count = 0
 
@@ -81,6 +93,38 @@ export class ReplyQueue {
     this.#marks[at] = (this.#marks[at] as number) & ~bits
   }
 
+  time(position: number, stopwatch: Stopwatch): void {
+    this.mark(position, TIMED)
+    this.#stopwatches ??= new Map()
+    this.#stopwatches.set(position, stopwatch)
+  }
+
+  /** A timed command has its reply. @param hasWaited it waited for data, so its time says nothing about the node */
+  stopTiming(position: number, hasWaited: boolean): void {
+    if (!hasWaited) this.#stopwatches?.get(position)?.()
+    this.#stopwatches?.delete(position)
+  }
+
+  trace(position: number, trace: CommandTrace): void {
+    this.mark(position, TRACED)
+    this.#traces ??= new Map()
+    this.#traces.set(position, trace)
+  }
+
+  traceOf(position: number): CommandTrace | undefined {
+    return (this.marks(position) & TRACED) === 0 ? undefined : this.#traces?.get(position)
+  }
+
+  traceAnswer(position: number, reply: Reply): void {
+    this.traceOf(position)?.answered(reply, this.slot(position))
+  }
+
+  /** The client has left: ends the traces of its open commands. */
+  endTraces(): void {
+    for (const trace of this.#traces?.values() ?? []) trace.end()
+    this.#traces = null
+  }
+
   markSlot(position: number, slot: Slot): void {
     this.mark(position, slot + 1)
   }
@@ -106,6 +150,10 @@ export class ReplyQueue {
 
   /** Frees `position` after its reply. */
   close(position: number): void {
+    if (this.#traces !== null) {
+      this.#traces.get(position)?.end()
+      this.#traces.delete(position)
+    }
     this.count -= 1
     if (this.#ordered) {
       assert(position === this.#head, 'a reply was sent before its turn')

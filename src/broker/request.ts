@@ -33,6 +33,7 @@ export class Request implements HeldCommand {
   begin(session: Session, argv: Argv, position: number, producer: ProducerMark | null): void {
     this.session = session
     this.argv = argv
+    argv.database = session.transaction?.database ?? session.database
     this.position = position
     this.producer = producer
     this.isRetry = false

@@ -6,6 +6,7 @@ import { limits } from '../base/limits.ts'
 import type { Counter } from '../base/metrics.ts'
 import { NO_NODE, type ShardId, type Slot } from '../base/types.ts'
 import { keysOf } from '../machine/keys-of.ts'
+import { commandTooLarge, diskFull, keyTooLong } from '../machine/refusals.ts'
 import type { ErrorReply } from '../machine/reply.ts'
 import type { Refusal } from '../replica/ports.ts'
 import type { SlotGate } from '../replica/slot-gate.ts'
@@ -39,6 +40,7 @@ const MOVING: Route = { kind: 'moving' }
 export class Router {
   readonly #ports: BrokerPorts
   readonly #clusterEnabled: boolean
+  readonly #isStandalone: boolean
   readonly #redirects: Counter
   /** The last routes, to be used again. */
   #leader: { readonly kind: 'leader'; readonly shard: Shard } | null = null
@@ -50,6 +52,7 @@ export class Router {
   constructor(ports: BrokerPorts) {
     this.#ports = ports
     this.#clusterEnabled = ports.options.clusterEnabled
+    this.#isStandalone = !this.#clusterEnabled && ports.options.noSlots === undefined
     this.#redirects = ports.metrics.counter(
       'broker_redirects_total',
       'Commands answered with MOVED',
@@ -69,7 +72,7 @@ export class Router {
 
   /** The refusal of a slot that `slotOf` gave and that no shard can own, or null. */
   misplaced(slot: number): ErrorReply | null {
-    if (slot === KEY_TOO_LONG) return refusals.keyTooLong
+    if (slot === KEY_TOO_LONG) return keyTooLong
     return slot === CROSS_SLOT && this.#clusterEnabled ? refusals.crossSlot : null
   }
 
@@ -100,10 +103,13 @@ export class Router {
 
   /** This node's replica of the shard that owns `slot`, if it has one. */
   replicaOf(slot: number): Shard | undefined {
-    const owner = this.#clusterEnabled
-      ? this.#ports.directory.map().ownerOf(slot)
-      : this.#onlyShard()
+    const owner = this.ownerOf(slot)
     return owner === UNASSIGNED ? undefined : this.#ports.shard(owner)
+  }
+
+  /** Without slots one shard has all keys, so `slot` may be negative. @returns UNASSIGNED: there is none */
+  ownerOf(slot: number): ShardId {
+    return this.#clusterEnabled ? this.#ports.directory.map().ownerOf(slot) : this.#onlyShard()
   }
 
   /** Whether this copy has the keys of `slot`. The map may be ahead of it, or behind. */
@@ -156,20 +162,20 @@ export class Router {
     return route.kind === 'refused' ? route.reply : null
   }
 
-  /** Whether this node leads the shard that owns `slot`. Without a cluster it always does. */
+  /** Whether this node leads the shard that owns `slot`. A standalone node always does. */
   leads(slot: Slot): boolean {
-    if (!this.#clusterEnabled) return true
+    if (this.#isStandalone) return true
     const { directory, self, shard } = this.#ports
-    const owner = directory.map().ownerOf(slot)
+    const owner = this.ownerOf(slot)
     return directory.leaderOf(owner) === self && shard(owner)?.replica.isLeader === true
   }
 
   /** This node does not serve `slot`. */
   #elsewhere(slot: number, door: DoorName): Route {
-    if (!this.#clusterEnabled) return refused(refusals.loading)
-    if (this.isMoving(slot)) return MOVING
+    if (this.#isStandalone) return refused(refusals.loading)
+    if (this.#clusterEnabled && this.isMoving(slot)) return MOVING
     const { directory, self } = this.#ports
-    const owner = directory.map().ownerOf(slot)
+    const owner = this.ownerOf(slot)
     const leader = directory.leaderOf(owner)
     // If the directory names this node, which does not serve yet, no other node does.
     const mayServeSoon = leader === self || leader === NO_NODE
@@ -177,30 +183,32 @@ export class Router {
   }
 
   /**
-   * The reply for a command that this node does not serve: MOVED, or CLUSTERDOWN if nobody does.
+   * The reply for a command that this node does not serve: MOVED, or CLUSTERDOWN if nobody does. Without slots, RESP
+   * clients know no MOVED.
    *
    * @param slot NO_KEYS: unknown
    * @param door the door that the client came through: MOVED names the same one at the leader
    */
   redirect(slot: number, door: DoorName): ErrorReply {
-    if (!this.#clusterEnabled) return refusals.loading
-    if (slot === NO_KEYS) return refusals.clusterDown
+    if (this.#isStandalone) return refusals.loading
+    if (!this.#clusterEnabled && door === 'resp') return refusals.leaderChanged
+    if (this.#clusterEnabled && slot === NO_KEYS) return refusals.clusterDown
     const { directory } = this.#ports
     const map = directory.map()
-    const shard = map.ownerOf(slot)
+    const shard = this.ownerOf(slot)
     if (shard === UNASSIGNED) return refusals.slotNotServed
     const leader = map.nodes.get(directory.leaderOf(shard))
     if (leader === undefined) return refusals.clusterDown
     this.#redirects.add()
-    return refusals.moved(slot, map.epoch, shard, leader, door)
+    return refusals.moved(Math.max(slot, 0), map.epoch, shard, leader, door)
   }
 
   /** The reply for a command that its replica did not take. */
   replicaRefusal({ session, position }: Request, refusal: Refusal): ErrorReply {
     if (refusal === 'not-leader')
       return this.redirect(session.replies.slot(position), session.options.door)
-    if (refusal === 'too-large') return refusals.commandTooLarge
-    return refusal === 'disk-full' ? refusals.diskFull : refusals.overloaded
+    if (refusal === 'too-large') return commandTooLarge
+    return refusal === 'disk-full' ? diskFull : refusals.overloaded
   }
 
   /** Lets go of the last routes, which would keep the state of a dropped replica in memory. */
@@ -209,7 +217,7 @@ export class Router {
     this.#stale = null
   }
 
-  /** The only shard of a standalone node. */
+  /** The only shard, if there are no slots. */
   #onlyShard(): ShardId {
     const map = this.#ports.directory.map()
     if (map !== this.#soleMap) {

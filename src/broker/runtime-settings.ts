@@ -55,6 +55,10 @@ export class RuntimeSettings {
   keyEvents = 0
   /** Values of parameters that have no effect here, by name. */
   idle: ReadonlyMap<string, string> = new Map()
+  /** How long entries wait before their group is stuck (docs/queues.md). */
+  stuckAfter: Ms = 30_000
+  /** Groups with metrics of their own, and as many streams and lists. */
+  seriesMax = 1_000
   readonly #listeners: (() => void)[] = []
 
   /** @param first values at the start, where they are not the defaults */

@@ -3,56 +3,37 @@
 // Replicas answer the session by position. It passes the replies on to its door, in an ordered session in the order of
 // the commands. The broker owns all fields. Doors read `protocol` and count bytes.
 
+import type { Database } from '../base/database.ts'
 import type { Ms } from '../base/types.ts'
 import type { CommandFacts } from '../machine/command.ts'
-import { bulk, type ErrorReply, integer, type Reply, text } from '../machine/reply.ts'
+import type { ErrorReply, Reply } from '../machine/reply.ts'
 import { replyBytes } from '../machine/reply-room.ts'
 import type { FailureReason, MovedWait, Requester } from '../replica/ports.ts'
-import type { DoorName } from '../topology/route.ts'
 import type { Account } from './acl/account.ts'
 import type { ByteBudget, Share } from './byte-budget.ts'
 import type { ReplicaPort } from './ports.ts'
 import type { Publication } from './pubsub/publication.ts'
-import type { Moved, Subscriber, Subscriptions } from './pubsub/subscriber.ts'
-import { AUDITED, CHARGED, EXECS, READS, ReplyQueue, SILENT, WAITS } from './reply-queue.ts'
+import {
+  type Moved,
+  type Subscriber,
+  type Subscriptions,
+  sunsubscribed,
+} from './pubsub/subscriber.ts'
+import {
+  AUDITED,
+  CHARGED,
+  EXECS,
+  READS,
+  ReplyQueue,
+  SILENT,
+  TIMED,
+  TRACED,
+  WAITS,
+} from './reply-queue.ts'
+import type { Client } from './session-client.ts'
+import type { SessionOptions } from './session-options.ts'
 import type { Transaction } from './transaction.ts'
 import type { Watch } from './watch.ts'
-
-/**
- * The door's end of a session. Its methods may call the broker. Commands that they execute run at the end of the turn.
- * Sessions that they disconnect get no more replies and are cleaned up then.
- */
-export interface Client {
-  /** Called once for each `execute`, in ordered sessions in the order of the calls. */
-  answer(tag: number, reply: Reply): void
-  /** A command is done whose reply the client does not want (CLIENT REPLY). */
-  unheard?(): void
-  /** A bug prevented a reply: end the connection or the call at once. Absent: there is nothing to end. */
-  broken?(): void
-  /** The session takes commands again after `execute` returned false. It may execute at once. */
-  resume(): void
-  /** The broker ends the session (QUIT, CLIENT KILL): send the replies so far, then close and disconnect. */
-  close(reason: string): void
-  /** A message that the session subscribed to. Absent: this client cannot get messages. */
-  deliver?(publication: Publication): void
-  /**
-   * A subscription to a sharded channel ended because the channel moved. Absent: `push` tells the client in Redis'
-   * words.
-   */
-  moved?(notice: Moved): void
-  /** Sends something that is no reply to a command. */
-  push?(reply: Reply): void
-  /** Keeps messages until `releaseMessages`, so that they come after the reply that is given meanwhile. */
-  holdMessages?(): void
-  releaseMessages?(): void
-  /** Bytes in the door's buffers: received and incomplete, and not yet sent. Absent: the door does not count them. */
-  buffers?(): { readonly input: number; readonly output: number }
-  /**
-   * Ends the session at once, without the replies that are still missing, because the node holds too much for it. It
-   * may be called within `execute`. Absent: the session is closed.
-   */
-  cut?(reason: string): void
-}
 
 /** A command that may not run yet. */
 export interface HeldCommand {
@@ -65,22 +46,6 @@ export interface HeldCommand {
 /** What can end a command's wait: a replica, or another part of the broker. */
 export type WaitEnder = Pick<ReplicaPort['requests'], 'forget' | 'unblock'> &
   Partial<Pick<ReplicaPort['requests'], 'waitOf'>>
-
-export type SessionOptions = {
-  readonly door: DoorName
-  /** Replies come in the order of the commands. */
-  readonly ordered: boolean
-  /** Remote `host:port`. */
-  readonly address: string
-  readonly localAddress: string
-  /** The user of the client. Absent: the one that its certificate names, or nobody yet. */
-  readonly account?: Account
-  /**
-   * The common name of the client's certificate, which the node's CA has signed (`node.tls.ca`). Absent or null: it has
-   * shown none.
-   */
-  readonly certificateUser?: string | null
-}
 
 /** Callbacks from a session to the broker. */
 export interface SessionOwner {
@@ -137,8 +102,12 @@ export class Session implements Requester<Reply>, Subscriber {
   isSurplus = false
   /** Remote `host:port`. A session that serves many clients has that of the last one. */
   address: string
+  /** See `SessionOptions`. It changes with the address. */
+  traceparent: string
   /** The version of RESP. A reply is encoded in the version that holds when it is given. */
   protocol: 2 | 3 = 2
+  /** Changed by SELECT. A session that serves many clients has that of the last one. */
+  database: Database
   name = ''
   libName = ''
   libVersion = ''
@@ -146,6 +115,8 @@ export class Session implements Requester<Reply>, Subscriber {
   readonly = false
   noEvict = false
   noTouch = false
+  /** It has sent MONITOR. `Monitors` sets it. */
+  isMonitor = false
   /** CLIENT REPLY: `all` until ON; `next`: for the next command. */
   silence: 'none' | 'next' | 'all' = 'none'
   /** Null: the session is not between MULTI and EXEC. */
@@ -209,6 +180,8 @@ export class Session implements Requester<Reply>, Subscriber {
     this.client = client
     this.options = options
     this.address = options.address
+    this.traceparent = options.traceparent ?? ''
+    this.database = options.database ?? 0
     this.ordered = options.ordered
     this.#owner = owner
     this.replies = new ReplyQueue(options.ordered)
@@ -346,6 +319,8 @@ export class Session implements Requester<Reply>, Subscriber {
     const marks = this.replies.marks(position)
     if ((marks & READS) !== 0) this.reads -= 1
     if ((marks & AUDITED) !== 0) this.#owner.audited(this, position, reply)
+    if ((marks & TIMED) !== 0) this.replies.stopTiming(position, this.blocked.has(position))
+    if ((marks & TRACED) !== 0) this.replies.traceAnswer(position, reply)
     if ((marks & WAITS) !== 0) {
       if (this.waits.get(position)) this.account.usage.waits -= 1
       this.waits.delete(position)
@@ -403,7 +378,12 @@ export class Session implements Requester<Reply>, Subscriber {
   /** For replicas: the command at `position` found no data and waits. */
   blocks(position: number): void {
     this.blocked.add(position)
+    this.reaches(position, 'wait')
     if (this.isJudgedLate) this.#owner.waitsLate(this)
+  }
+
+  reaches(position: number, stage: 'commit' | 'apply' | 'wait'): void {
+    this.replies.traceOf(position)?.enter(stage)
   }
 
   follows(position: number, moved: MovedWait<Reply>): boolean {
@@ -423,6 +403,7 @@ export class Session implements Requester<Reply>, Subscriber {
     const tag = this.replies.tag(position)
     const silent = (this.replies.marks(position) & SILENT) !== 0
     this.replies.close(position)
+    if (this.closed) return
     const { callbacks } = this.#owner
     callbacks.depth += 1
     try {
@@ -471,10 +452,4 @@ export class Session implements Requester<Reply>, Subscriber {
   close(reason: string): void {
     this.tell(client => client.close(reason))
   }
-}
-
-/** What Redis sends when a sharded channel moves to another node. */
-function sunsubscribed({ channel, left }: Moved): Reply {
-  const name = bulk(Buffer.from(channel, 'latin1'))
-  return { kind: 'pushes', pushes: [[text('sunsubscribe'), name, integer(left)]] }
 }

@@ -16,7 +16,9 @@ import type { Gate } from './gate.ts'
 import { ReadQuery } from './read-query.ts'
 import { closedBefore, inDoubt, unblocked, unblockedByClient } from './refusals.ts'
 import type { Router } from './router.ts'
-import { type Client, Session, type SessionOptions, type SessionOwner } from './session.ts'
+import { Session, type SessionOwner } from './session.ts'
+import type { Client } from './session-client.ts'
+import type { SessionOptions } from './session-options.ts'
 
 /** Expected bytes of the replies that a session waits for. Beyond, it is paused. */
 const OWED_BYTES_MAX = 4 * 1024 * 1024
@@ -26,6 +28,7 @@ const IDLE_LOOK_MS: Ms = 1_000
 export class Sessions implements SessionOwner {
   readonly #context: BrokerContext
   readonly #byId: Map<number, Session>
+  readonly #clients: Map<number, Session>
   readonly #gate: Gate
   readonly #router: Router
   readonly #faults: Faults
@@ -51,12 +54,12 @@ export class Sessions implements SessionOwner {
   #now: Ms
 
   /**
-   * @param byId  also what `context` shows of the sessions
+   * @param maps  all sessions, and those that `context` shows
    * @param flush ends a turn that the node did not begin (`Broker.flush`)
    */
   constructor(
     context: BrokerContext,
-    byId: Map<number, Session>,
+    maps: { readonly byId: Map<number, Session>; readonly clients: Map<number, Session> },
     gate: Gate,
     router: Router,
     faults: Faults,
@@ -64,7 +67,8 @@ export class Sessions implements SessionOwner {
     flush: () => void,
   ) {
     this.#context = context
-    this.#byId = byId
+    this.#byId = maps.byId
+    this.#clients = maps.clients
     this.#gate = gate
     this.adding = gate.adding
     this.#router = router
@@ -99,12 +103,15 @@ export class Sessions implements SessionOwner {
 
   open(client: Client, options: SessionOptions): Session {
     this.#lastId += 1
-    this.#tally.connections += 1
     this.#now = this.#context.ports.clock.monotonic()
     const { address, certificateUser } = options
     const account = options.account ?? this.#context.users.accountOf(address, certificateUser)
     const session = new Session(this.#lastId, client, options, account, this, this.#now)
     this.#byId.set(session.id, session)
+    if (options.via === undefined) {
+      this.#clients.set(session.id, session)
+      this.#tally.connections += 1
+    }
     if (account.hasQuotas) this.#context.throttle.connected(session)
     return session
   }
@@ -131,17 +138,20 @@ export class Sessions implements SessionOwner {
     session.closed = true
     session.leave()
     this.#byId.delete(session.id)
+    this.#clients.delete(session.id)
     if (this.callbacks.depth === 0) {
       this.#cleanUp(session)
       return
     }
     this.#leaving.push(session)
-    this.#wantFlush()
+    this.wantFlush()
   }
 
   #cleanUp(session: Session): void {
-    const { pause, pubsub, audit } = this.#context
+    const { pause, pubsub, audit, monitors } = this.#context
+    if (session.isMonitor) monitors.remove(session)
     audit.left(session)
+    session.replies.endTraces()
     session.received.close()
     session.unread.close()
     session.held = null
@@ -182,7 +192,7 @@ export class Sessions implements SessionOwner {
       session.waking = true
       this.#waking.push(session)
     }
-    this.#wantFlush()
+    this.wantFlush()
   }
 
   /** The end of a turn. */
@@ -227,7 +237,8 @@ export class Sessions implements SessionOwner {
     if (this.mayContinue(session)) session.client.resume()
   }
 
-  #wantFlush(): void {
+  /** Lets the doors write soon, also if no turn runs. */
+  wantFlush(): void {
     if (this.#isFlushWanted) return
     this.#isFlushWanted = true
     if (this.#isFlushScheduled) return
@@ -246,7 +257,7 @@ export class Sessions implements SessionOwner {
 
   waitsLate(session: Session): void {
     this.#standing.waitsLate(session)
-    this.#wantFlush()
+    this.wantFlush()
   }
 
   cut(session: Session, reason: string): void {
@@ -274,7 +285,7 @@ export class Sessions implements SessionOwner {
       for (const item of reply.items) if (item.kind === 'error') this.#countError(item)
     }
     if (session.paused) this.wake(session)
-    else if (!this.#isFlushWanted) this.#wantFlush()
+    else if (!this.#isFlushWanted) this.wantFlush()
   }
 
   #countError(reply: ErrorReply): void {
@@ -340,7 +351,8 @@ export class Sessions implements SessionOwner {
       if (idleSecondsMax === 0) return
       const lastAt = clock.monotonic() - idleSecondsMax * 1000
       for (const session of [...this.#byId.values()]) {
-        const isIdle = session.unanswered === 0 && !session.subscribed && session.lastAt < lastAt
+        const listens = session.subscribed || session.isMonitor
+        const isIdle = session.unanswered === 0 && !listens && session.lastAt < lastAt
         if (isIdle && session.options.door === 'resp') this.kill(session, 'idle for too long')
       }
       this.#watchIdle()

@@ -5,8 +5,9 @@
 
 import type { Argv } from '../base/argv.ts'
 import { isError } from '../machine/command.ts'
+import { parseSelect } from '../machine/commands/databases.ts'
 import { wrongArity } from '../machine/commands/table.ts'
-import { EMPTY_ARRAY, type ErrorReply, NULL_ARRAY, type Reply } from '../machine/reply.ts'
+import { EMPTY_ARRAY, type ErrorReply, NULL_ARRAY, QUEUED, type Reply } from '../machine/reply.ts'
 import { joinSlots, NO_KEYS } from '../topology/route.ts'
 import { UNASSIGNED } from '../topology/slot-map.ts'
 import type { User } from './acl/user.ts'
@@ -26,8 +27,6 @@ import type { Transaction } from './transaction.ts'
 import { transactionQuery } from './transaction-query.ts'
 import { TransactionReply } from './transaction-reply.ts'
 import type { Watch } from './watch.ts'
-
-const QUEUED: Reply = { kind: 'simple', text: 'QUEUED' }
 
 /** Whether EXEC has to wait for the replies to earlier commands. */
 export function mustHoldExec(session: Session): boolean {
@@ -86,11 +85,14 @@ export class TransactionDispatcher {
     const { nodeCommand, fanOut, spec } = command
     if (nodeCommand !== null && nodeCommand.run === undefined) return wrongArity(nodeCommand)
     if (command.noMulti) return refusals.notInsideMulti
-    if (this.#clusterEnabled && fanOut !== null) return refusals.notInOneSlot(spec.name)
+    const wrong = this.#gate.needsDatabases(request)
+    if (this.#clusterEnabled && fanOut !== null && wrong === null)
+      return refusals.notInOneSlot(spec.name)
     const hasSlot = nodeCommand === null || nodeCommand.sharded === true
     const slot = hasSlot ? this.#router.slotOf(command, argv) : NO_KEYS
     const misrouted =
-      this.#router.refusalFor(slot, session, !command.writes) ?? this.#gate.tooNew(request)
+      this.#router.refusalFor(slot, session, !command.writes) ??
+      (wrong === null && nodeCommand === null ? this.#gate.tooNew(request) : null)
     if (misrouted !== null) return misrouted
     // Redis refuses every command here. We let those that free memory pass.
     const full = this.#gate.memory(command.grows, null)
@@ -102,18 +104,27 @@ export class TransactionDispatcher {
     const prepared = isWrong ? argv : this.#gate.prepared(spec, parsed, argv)
     if (isError(prepared)) return prepared
     if (transaction.isFull(prepared.end - prepared.start)) return refusals.transactionTooLarge
-    if (nodeCommand !== null || (this.#clusterEnabled && slot === NO_KEYS)) {
+    // No replica parses the words of EVAL.
+    const error = wrong ?? (isWrong && command.isScript ? parsed : null)
+    if (nodeCommand !== null || error !== null || (this.#clusterEnabled && slot === NO_KEYS)) {
       const kept = argv.copy()
       const { user } = session.account
+      const selected = spec.name === 'select' ? parseSelect(argv, this.#clusterEnabled) : null
       transaction.addHere(
         spec,
-        argv.end - argv.start,
+        kept,
         slot,
         () =>
-          this.#lostRight(session, kept, command, user) ?? this.#runHere(session, kept, command),
+          this.#lostRight(session, kept, command, user) ??
+          error ??
+          this.#runHere(session, kept, command),
+        isError(selected) ? null : selected,
       )
-    } else
-      transaction.add(command, fanOut === 'scan' && !isWrong ? shardCursor(argv) : prepared, slot)
+      return null
+    }
+    const queued = fanOut === 'scan' && !isWrong ? shardCursor(argv) : prepared
+    queued.database = argv.database
+    transaction.add(command, queued, slot)
     return null
   }
 
@@ -141,7 +152,7 @@ export class TransactionDispatcher {
     const { user, isUnrestricted } = session.account
     const isAsked = !dirty && !isUnrestricted && user !== judgedFor
     const allowed = isAsked
-      ? transaction.without((spec, argv) =>
+      ? transaction.without(session.database, (spec, argv) =>
           this.#lostRight(session, argv, this.#commands.of(spec), judgedFor),
         )
       : transaction
@@ -168,10 +179,12 @@ export class TransactionDispatcher {
       transaction.shardCount > 0 || watch !== null
         ? this.#router.route(slot, session, !transaction.writes)
         : this.#router.routeChannel(slot, session.options.door)
-    if (route === null)
+    if (route === null) {
+      this.#show(session, transaction)
       return new TransactionReply(session, transaction.steps, UNASSIGNED).complete(EMPTY_ARRAY)
+    }
     if (route.kind === 'refused')
-      return this.#clusterEnabled ? route.reply : refusals.abortedBy(route.reply)
+      return route.reply === refusals.loading ? refusals.abortedBy(route.reply) : route.reply
     if (route.kind === 'wait') return this.#parking.park(request)
     if (route.kind === 'moving') return this.#held.hold(request, slot)
     const { shard } = route
@@ -189,6 +202,11 @@ export class TransactionDispatcher {
     return this.#atLeader(request, transaction, watch, shard)
   }
 
+  #show(session: Session, transaction: Transaction): void {
+    const { monitors } = this.#context
+    if (monitors.isWatched) monitors.showQueued(session, transaction)
+  }
+
   #atLeader(
     request: Request,
     transaction: Transaction,
@@ -199,6 +217,8 @@ export class TransactionDispatcher {
     const producer = session.account.owned(request.producer)
     const { replica } = shard
     const { steps, writes, grows, hereCount } = transaction
+    const sealed = writes ? this.#sealed(session, transaction, watch, shard) : null
+    if (writes && sealed === null) return refusals.abortedBy(refusals.transactionTooLarge)
     const isMixed = hereCount > 0 || steps.some(({ spec }) => spec.name === 'scan')
     const requester = isMixed ? new TransactionReply(session, steps, replica.shard) : session
     // The node's own commands may change the session, so it takes no other command until they have run.
@@ -209,25 +229,41 @@ export class TransactionDispatcher {
     session.recount()
     session.charge(position, transaction.memoryBytes)
     if (session.closed) return EMPTY_ARRAY
-    const refusal = writes
-      ? replica.requests.propose(requester, position, transaction.sealed(watch), producer, grows)
-      : replica.requests.read(
-          requester,
-          position,
-          {
-            ...transactionQuery(session, transaction, watch, shard.machine, this.#context.meter),
-            slot: session.replies.slot(position),
-          },
-          afterWrites,
-        )
+    this.#show(session, transaction)
+    const times = writes ? this.#context.writeTimes : this.#context.readTimes
+    times.begin(session.replies, position)
+    const refusal =
+      sealed !== null
+        ? replica.requests.propose(requester, position, sealed, producer, grows)
+        : replica.requests.read(
+            requester,
+            position,
+            {
+              ...transactionQuery(session, transaction, watch, shard.machine, this.#context.meter),
+              slot: session.replies.slot(position),
+            },
+            afterWrites,
+          )
     if (refusal === null) return null
     const reply = this.#router.replicaRefusal(request, refusal)
-    const isRedirect = refusal === 'not-leader' && this.#clusterEnabled
+    const isRedirect = refusal === 'not-leader' && reply !== refusals.loading
     return isRedirect ? reply : refusals.abortedBy(reply)
+  }
+
+  /** The transaction as a command of the log; null: its scripts make it too large. */
+  #sealed(
+    session: Session,
+    transaction: Transaction,
+    watch: Watch | null,
+    shard: Shard,
+  ): Argv | null {
+    if (!transaction.hasScripts) return transaction.sealed(watch)
+    return this.#context.scripts.runsOf(session, transaction, shard)?.sealed(watch) ?? null
   }
 
   #readStale(session: Session, transaction: Transaction, watch: Watch | null, shard: Shard): Reply {
     const { meter } = this.#context
+    this.#show(session, transaction)
     const query = transactionQuery(session, transaction, watch, shard.machine, meter)
     const reply = new TransactionReply(session, transaction.steps, shard.replica.shard)
     return reply.complete(query.run(this.#context.ports.clock.now()))

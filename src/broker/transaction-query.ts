@@ -27,7 +27,9 @@ export function transactionQuery(
     transaction.forShard((spec, argv) => {
       const since = meter.start(spec)
       const args = spec.query === undefined ? syntaxError : spec.parse?.(argv)
-      const outcome = isError(args) ? args : machine.query(spec, args, now, false, room)
+      const outcome = isError(args)
+        ? args
+        : machine.query(spec, args, now, false, room, argv.database)
       const reply = outcome instanceof Wait ? NULL_ARRAY : outcome
       const tooLong = meter.stop(spec, since, reply)
       if (tooLong >= 0) meter.note(spec, tooLong, textsOf(argv), argv.count, session)

@@ -2,13 +2,20 @@
 //
 // Commands for the shard are copied back to back into one buffer, which EXEC proposes as one command. Commands that the
 // node answers itself are functions. They run after the others, and their replies go to their places
-// (transaction-reply.ts).
+// (transaction-reply.ts). SELECT is one of them, so each command for the shard is marked with its database when it is
+// queued.
 
 import { Argv } from '../base/argv.ts'
+import {
+  DATABASE_MARK_BYTES,
+  type Database,
+  parseMarked,
+  writeDatabaseMark,
+} from '../base/database.ts'
 import { limits } from '../base/limits.ts'
-import { parseMultibulk } from '../base/multibulk.ts'
 import { writeTransaction } from '../base/transaction.ts'
 import type { CommandSpec } from '../machine/command.ts'
+import { isEval } from '../machine/commands/scripts.ts'
 import type { ErrorReply, Reply } from '../machine/reply.ts'
 import { ADDED_BYTES_MAX, GrowthEstimate, isSearching, WorkEstimate } from '../machine/work.ts'
 import { joinSlots, NO_KEYS } from '../topology/route.ts'
@@ -31,6 +38,10 @@ export type Step = {
   readonly spec: CommandSpec
   /** Answers it on this node. Null: it goes to the shard. */
   readonly runHere: (() => Reply) | null
+  /** Of a command that this node runs. Absent: it goes to the shard, or is refused. */
+  readonly argv?: Argv
+  /** It is a valid SELECT. `argv.database` is the one that it selects. */
+  readonly selects?: boolean
 }
 
 /** What a transaction asks of a command for the shard (`Command` in command-index.ts). */
@@ -42,14 +53,20 @@ type ShardCommand = {
 
 export class Transaction {
   readonly steps: Step[] = []
+  /** The database of the next command; null: that of the session, because no SELECT is queued. */
+  database: Database | null = null
   /** Whose rights all commands had when they were queued; null: nobody's, or those of several. */
   judgedFor: User | null = null
+  /** It has the client's own words as commands for the shard, and EXEC sends them to the leader (no-slots/). */
+  isForwarded = false
   /** A command was refused, so EXEC refuses them all. */
   dirty = false
   /** The slot of all keys so far, or NO_KEYS, or CROSS_SLOT. */
   slot: number = NO_KEYS
   writes = false
   grows = false
+  /** Some commands for the shard are EVAL or its like. */
+  hasScripts = false
   /** Some commands read more than the keys they name, so EXEC estimates their work first (`isTooLong`). */
   searches = false
   /** Bytes that its COPY commands add, as estimated by `isTooLong`. */
@@ -87,50 +104,87 @@ export class Transaction {
   /** Queues a command for the shard. Its bytes are copied. */
   add({ spec, writes, grows }: ShardCommand, argv: Argv, slot: number): void {
     const length = argv.end - argv.start
-    this.#reserve(length)
+    this.#reserve(length + DATABASE_MARK_BYTES)
+    this.#used = writeDatabaseMark(this.#bytes, this.#used, argv.database)
     argv.buffer.copy(this.#bytes, this.#used, argv.start, argv.end)
     this.#used += length
     this.slot = joinSlots(this.slot, slot)
     if (writes) this.writes = true
     if (grows) this.grows = true
+    if (isEval(spec)) this.hasScripts = true
     if (!this.searches && isSearching(spec, argv)) this.searches = true
     this.steps.push({ spec, runHere: null })
   }
 
-  /** Queues a command of `bytes` that the node answers itself. */
-  addHere(spec: CommandSpec, bytes: number, slot: number, runHere: () => Reply): void {
+  /** Queues a command that the node answers itself. It keeps `argv`. */
+  addHere(
+    spec: CommandSpec,
+    argv: Argv,
+    slot: number,
+    runHere: () => Reply,
+    selected: Database | null = null,
+  ): void {
     this.slot = joinSlots(this.slot, slot)
     this.hereCount += 1
-    this.#hereBytes += bytes
-    this.steps.push({ spec, runHere })
+    this.#hereBytes += argv.end - argv.start
+    if (selected !== null) this.database = argv.database = selected
+    this.steps.push({ spec, runHere, argv, selects: selected !== null })
   }
 
   /**
-   * The same transaction, in which an error takes the place of some commands for the shard.
+   * The same transaction, in which an error takes the place of some commands for the shard, or of a SELECT.
    *
+   * @param first   the database of the session
    * @param errorOf the error, or null: the command stays
    */
-  without(errorOf: (spec: CommandSpec, argv: Argv) => ErrorReply | null): Transaction {
+  without(
+    first: Database,
+    errorOf: (spec: CommandSpec, argv: Argv) => ErrorReply | null,
+  ): Transaction {
     const rest = new Transaction()
     const argv = new Argv()
     let at = 0
+    let database = first
     for (const step of this.steps) {
       const { spec, runHere } = step
       if (runHere !== null) {
-        rest.steps.push(step)
+        const select = step.selects === true ? step.argv : undefined
+        const refusal = select === undefined ? null : errorOf(spec, select)
+        if (select !== undefined && refusal === null) database = select.database
+        rest.steps.push(refusal === null ? step : { spec, runHere: () => refusal })
         continue
       }
-      at = parseMultibulk(argv, this.#bytes, at, this.#used)
+      at = parseMarked(argv, this.#bytes, at, this.#used)
+      argv.database = database
       const error = errorOf(spec, argv)
       const grows = spec.flags.includes('denyoom')
-      if (error === null)
-        rest.add({ spec, writes: spec.apply !== undefined, grows }, argv, this.slot)
-      else rest.addHere(spec, 0, this.slot, () => error)
+      const writes = spec.apply !== undefined || isEval(spec)
+      if (error === null) rest.add({ spec, writes, grows }, argv, this.slot)
+      else {
+        rest.hereCount += 1
+        rest.steps.push({ spec, runHere: () => error })
+      }
     }
     rest.hereCount += this.hereCount
     rest.#hereBytes = this.#hereBytes
     rest.slot = this.slot
     return rest
+  }
+
+  /**
+   * The commands for the shard, with others in place of its scripts.
+   *
+   * @returns null: `runOf` has returned null, or they are too large together
+   */
+  withScripts(runOf: (spec: CommandSpec, argv: Argv) => Argv | null): Transaction | null {
+    const other = new Transaction()
+    this.forShard((spec, asked) => {
+      const argv = isEval(spec) ? runOf(spec, asked) : asked
+      if (argv === null || other.isFull(argv.end - argv.start)) return false
+      other.add({ spec, writes: true, grows: false }, argv, this.slot)
+      return true
+    })
+    return other.shardCount === this.shardCount ? other : null
   }
 
   /** The commands for the shard as one command of the log (base/transaction.ts). */
@@ -148,8 +202,19 @@ export class Transaction {
     let at = 0
     for (const { spec, runHere } of this.steps) {
       if (runHere !== null) continue
-      at = parseMultibulk(argv, this.#bytes, at, this.#used)
+      at = parseMarked(argv, this.#bytes, at, this.#used)
       if (visit(spec, argv) === false) return
+    }
+  }
+
+  /** The same for all commands that will run, in their order. */
+  forAll(visit: (spec: CommandSpec, argv: Argv) => boolean): void {
+    const parsed = new Argv()
+    let at = 0
+    for (const { spec, runHere, argv } of this.steps) {
+      if (runHere === null) at = parseMarked(parsed, this.#bytes, at, this.#used)
+      const words = runHere === null ? parsed : argv
+      if (words !== undefined && !visit(spec, words)) return
     }
   }
 

@@ -7,13 +7,18 @@ import { OperationalError } from '../base/errors.ts'
 import type { TlsOptions } from '../client/tls.ts'
 import { addTlsFlags, type TlsFlags, tlsOf } from './tls-flags.ts'
 
-export type AccessFlags = TlsFlags & { readonly user?: string; readonly passwordFile?: string }
+export type AccessFlags = TlsFlags & {
+  readonly user?: string
+  readonly passwordFile?: string | undefined
+}
 
 /** As in the options of a client. Without `tls` there is no TLS, and without a password no login. */
 export type Access = {
   readonly tls?: TlsOptions
   readonly username?: string
   readonly password?: string
+  /** Absent: 0. */
+  readonly database?: number
 }
 
 export function addAccessFlags(command: Command): Command {

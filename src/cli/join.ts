@@ -17,7 +17,7 @@ import { AdminServiceService } from '../gen/slotcast/v1/admin_service.ts'
 import { makeDirectories, NodeDisk } from '../storage/node-disk.ts'
 import { readBelonging } from '../storage/roster-file.ts'
 import { onceRunnerIsGone } from '../system/runner.ts'
-import type { AccessFlags } from './access-flags.ts'
+import { type AccessFlags, accessOf } from './access-flags.ts'
 import { AnyNode } from './ctl/any-node.ts'
 import { asOperational, connectAs } from './ctl/calls.ts'
 import { commonEnvironment, DOOR_NAMES, LOCAL_NODES_MAX } from './local-cluster.ts'
@@ -46,7 +46,9 @@ const FOUNDING_MS = 30_000
 const LOOK_MS = 100
 
 /** Resolves when the node was stopped or removed. @throws OperationalError when it cannot join, or fails */
-export async function joinLocally(flags: JoinFlags): Promise<void> {
+export async function joinLocally(given: JoinFlags): Promise<void> {
+  // SLOTCAST_ADDRESS may name several nodes for `ctl`.
+  const flags = { ...given, address: given.address.split(',', 1)[0] as string }
   process.stdout.on('error', () => {})
   const address = parseAddress(flags.address)
   if (address instanceof Error) throw new OperationalError('CONFIG', `--address ${address.message}`)
@@ -64,7 +66,7 @@ export async function joinLocally(flags: JoinFlags): Promise<void> {
 }
 
 async function rosterOf(member: LocalMember): Promise<Roster> {
-  if (!member.config.cluster.enabled)
+  if (member.config.cluster.mode === 'standalone')
     throw new OperationalError(
       'CONFIG',
       'no node can join a standalone node: begin with `npm start -- --nodes 1 --cluster` and a new --data-dir',
@@ -141,7 +143,7 @@ async function claimPorts(config: NodeConfig): Promise<Socket | null> {
 async function createToken({ config }: LocalMember, flags: JoinFlags): Promise<string> {
   // That of `npm start -- --tls` signs nodes and clients.
   const cacert = config.node.tls?.paths.ca
-  connectAs(cacert ? { cacert, ...flags } : flags)
+  await connectAs(accessOf(cacert ? { cacert, ...flags } : flags), [flags.address])
   try {
     const cluster = await AnyNode.at(flags.address)
     return (await cluster.ask(AdminServiceService.createToken, { uses: 1, ttl: undefined })).token

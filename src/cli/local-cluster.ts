@@ -18,7 +18,7 @@ export type LocalClusterOptions = {
   readonly dataDir: string
   readonly portBase: number
   readonly host: string
-  /** False: a standalone node, without slots and redirects. */
+  /** False: no slots and no redirects. One node is then standalone. */
   readonly cluster: boolean
   /** Allows DEBUG, as `node.enable_debug_command` does. Absent: the environment decides; the default is `no`. */
   readonly enableDebugCommand?: string
@@ -155,7 +155,7 @@ export class LocalCluster {
         name: 'dev',
         enabled: cluster,
         shards: cluster ? Math.min(Math.max(nodes, SHARDS_MIN), SHARDS_MAX) : 1,
-        replicas_per_shard: cluster && nodes >= 3 ? 3 : 1,
+        replicas_per_shard: !cluster && nodes >= 5 ? 5 : nodes >= 3 ? 3 : 1,
         replica_port_offset: cluster && nodes >= 3 ? REPLICA_PORT_OFFSET : 0,
       },
     })

@@ -196,21 +196,32 @@ function clusterOf({ dataDir }: LocalNode): string | null {
 
 /** Finds the options with which data was created, by trying which of them give its fingerprint. */
 function howMade({ options }: LocalCluster, environment: Environment, made: string): string {
-  const others = Array.from({ length: LOCAL_NODES_MAX }, (_, i) => ({
-    nodes: i + 1,
-    cluster: true,
-  }))
-  const found = [{ nodes: 1, cluster: false }, ...others].find(
+  const choices = [true, false].flatMap(cluster =>
+    Array.from({ length: LOCAL_NODES_MAX }, (_, i) => ({ nodes: i + 1, cluster })),
+  )
+  const found = choices.find(
     choice => fingerprintOf({ ...options, ...choice, portBase: 1 }, environment) === made,
   )
   const advice = 'use another --data-dir, or delete it'
   if (found === undefined) {
     return `${options.dataDir} was made with other settings of the cluster (SLOTCAST_CLUSTER_...); use those again, ${advice}`
   }
-  const { nodes, cluster } = found
-  const flag =
-    nodes > 1 || options.nodes > 1 ? '' : cluster ? ' with --cluster' : ' without --cluster'
+  const { nodes } = found
+  const flag = flagOf(found, options)
   return `${options.dataDir} was made with ${nodes} node${nodes > 1 ? 's' : ''}${flag}; ${advice}`
+}
+
+/** The flag in which the start that made the data differs from this one. */
+function flagOf(
+  made: Pick<LocalClusterOptions, 'nodes' | 'cluster'>,
+  now: LocalClusterOptions,
+): string {
+  if (made.nodes === 1) {
+    if (now.nodes > 1) return ''
+    return made.cluster ? ' with --cluster' : ' without --cluster'
+  }
+  if (!made.cluster) return ' with --no-slots'
+  return now.cluster || now.nodes === 1 ? '' : ' without --no-slots'
 }
 
 /** Null: the options are invalid. */

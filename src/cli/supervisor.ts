@@ -7,7 +7,7 @@ import type { ChildProcess } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { OperationalError } from '../base/errors.ts'
 import { EXIT_REMOVED } from '../base/roster.ts'
-import { type Environment, formatAddress } from '../config/config.ts'
+import { type Environment, formatAddress, type NodeConfig } from '../config/config.ts'
 import { environmentName } from '../config/table.ts'
 import { onceRunnerIsGone } from '../system/runner.ts'
 import { LocalCluster, type LocalClusterOptions, type LocalNode } from './local-cluster.ts'
@@ -117,10 +117,13 @@ export class Supervisor {
     const flags = [
       ...(this.#options.cluster ? ['-c'] : []),
       ...(ca === undefined ? [] : ['--tls', '--cacert', ca]),
-      ...(this.#hasPassword ? ['--askpass'] : []),
+      ...(this.#config.node.security.password === null ? [] : ['--askpass']),
     ]
+    const { admin } = (this.#children[0] as Child).advertise
+    say(`console: ${ca === undefined ? 'http' : 'https'}://${admin}/`)
+    const command = this.#config.cluster.mode === 'no-slots' ? ' ROLE' : ''
     say(
-      `ready: ${count} node${count > 1 ? 's' : ''} after ${seconds} s; try: ${['redis-cli', ...flags].join(' ')} -p ${resp.port}`,
+      `ready: ${count} node${count > 1 ? 's' : ''} after ${seconds} s; try: ${['redis-cli', ...flags].join(' ')} -p ${resp.port}${command}`,
     )
     if (ca === undefined) return
     const seed = formatAddress(grpc)
@@ -128,9 +131,8 @@ export class Supervisor {
     say(`slotcast ctl status --address ${seed} --cacert ${ca}`)
   }
 
-  get #hasPassword(): boolean {
-    const config = this.#cluster.configOf(this.#children[0] as Child, this.#environment)
-    return config.node.security.password !== null
+  get #config(): NodeConfig {
+    return this.#cluster.configOf(this.#children[0] as Child, this.#environment)
   }
 
   #start(child: Child): void {

@@ -19,6 +19,7 @@ import type { ChannelName, SubscribeOptions } from './subscribe/options.ts'
 import { Subscription } from './subscribe/subscription.ts'
 import { type TailEntry, type TailOptions, tail } from './tail.ts'
 import { Groups } from './typed/groups.ts'
+import { Hashes } from './typed/hashes.ts'
 import { Keys } from './typed/keys.ts'
 import { Lists } from './typed/lists.ts'
 import {
@@ -29,6 +30,7 @@ import {
   publishBatch,
 } from './typed/publish.ts'
 import { Sets } from './typed/sets.ts'
+import { SortedSets } from './typed/sorted-sets.ts'
 import { Streams } from './typed/streams.ts'
 import { Strings } from './typed/strings.ts'
 
@@ -42,7 +44,9 @@ export class Client implements Executor {
   readonly groups: Groups
   readonly lists: Lists
   readonly keys: Keys
+  readonly hashes: Hashes
   readonly sets: Sets
+  readonly sortedSets: SortedSets
   readonly strings: Strings
   readonly #settings: ClientSettings
   readonly #dispatcher: Dispatcher
@@ -76,7 +80,9 @@ export class Client implements Executor {
     this.groups = new Groups(this)
     this.lists = new Lists(this)
     this.keys = new Keys(this)
+    this.hashes = new Hashes(this)
     this.sets = new Sets(this)
+    this.sortedSets = new SortedSets(this)
     this.strings = new Strings(this)
     this.#requests = new Requests(this, this.streams, settings)
   }

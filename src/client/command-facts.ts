@@ -8,7 +8,7 @@ import type { Word } from './session/call.ts'
 /** Commands that write and return stored data of any size. */
 const BULKY = new Set(
   `BLMOVE BLMOVEM BLMPOP BLPOP BRPOP BRPOPLPUSH GETDEL GETEX GETSET LMOVE LMOVEM LMPOP LPOP RPOP RPOPLPUSH SET SPOP
-  XAUTOCLAIM XCLAIM XREADGROUP`.split(/\s+/),
+  XAUTOCLAIM XCLAIM XREADGROUP BZMPOP BZPOPMAX BZPOPMIN ZMPOP ZPOPMAX ZPOPMIN`.split(/\s+/),
 )
 const LOWER_A = 0x61
 const DEFAULT: CommandRow = {}

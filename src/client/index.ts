@@ -41,5 +41,6 @@ export type { DeadLetter } from './typed/dead-letter.ts'
 export type { EntryEvent, EntryLife, EntryState } from './typed/entry-life.ts'
 export type { GroupDescription, GroupSettings } from './typed/group-settings.ts'
 export type { Publication, PublishOptions, PublishOutcome } from './typed/publish.ts'
+export type { ScoredMember, ScoreRange } from './typed/sorted-sets.ts'
 export type { StreamDescription, StreamSettings } from './typed/stream-settings.ts'
 // biome-ignore-end lint/performance/noBarrelFile: the door of the package

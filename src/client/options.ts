@@ -1,7 +1,9 @@
 // The options of a client. Times are in milliseconds.
 
 import { randomBytes } from 'node:crypto'
-import type { ChannelCredentials } from '@grpc/grpc-js'
+import { type ChannelCredentials, credentials } from '@grpc/grpc-js'
+import { DATABASE_COUNT, DATABASE_METADATA, isDatabase } from '../base/database.ts'
+import { MetadataCredentials } from '../net/metadata-credentials.ts'
 import { type AccessOptions, credentialsOf } from './credentials.ts'
 import { UsageError } from './errors.ts'
 import type { Propagator } from './propagator.ts'
@@ -14,6 +16,8 @@ export type ClientOptions = AccessOptions & {
    * start of this id. Writes under a lower epoch are refused from then on.
    */
   readonly producer?: { readonly id: string; readonly epoch: number }
+  /** The database of all calls, 0 to 15. A cluster with slots has only 0. Default: 0. */
+  readonly database?: number
   /** How long `connect` waits for a node that is ready. Default: 1,500. */
   readonly connectMs?: number
   /** How long a call may take with all of its retries. Default: 10,000. */
@@ -34,7 +38,7 @@ export type ClientOptions = AccessOptions & {
 
 /** The options with their defaults. */
 export type ClientSettings = Required<
-  Omit<ClientOptions, 'producer' | 'propagator' | keyof AccessOptions>
+  Omit<ClientOptions, 'producer' | 'propagator' | 'database' | keyof AccessOptions>
 > & {
   readonly credentials: ChannelCredentials | null
   readonly propagator: Propagator | null
@@ -63,7 +67,7 @@ export function settingsOf(options: ClientOptions): ClientSettings {
   }
   return {
     seeds,
-    credentials: credentialsOf(options),
+    credentials: inDatabase(credentialsOf(options), options.database ?? 0),
     producerId: producer?.id ?? randomBytes(RANDOM_ID_BYTES).toString('base64url'),
     producerEpoch: producer?.epoch ?? 1,
     isNamed: producer !== undefined,
@@ -76,6 +80,15 @@ export function settingsOf(options: ClientOptions): ClientSettings {
     replyPrefix: options.replyPrefix ?? 'replies:',
     propagator: options.propagator ?? null,
   }
+}
+
+/** The same credentials, with which each call names `database`. */
+function inDatabase(given: ChannelCredentials | null, database: number): ChannelCredentials | null {
+  if (!Number.isInteger(database) || !isDatabase(database))
+    throw new UsageError(`database must be 0 to ${DATABASE_COUNT - 1}`)
+  if (database === 0) return given
+  const connection = given ?? credentials.createInsecure()
+  return new MetadataCredentials(connection, DATABASE_METADATA, () => String(database))
 }
 
 /** @returns NaN: there is none */

@@ -9,9 +9,11 @@ import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { OperationalError } from '../base/errors.ts'
 import { limits } from '../base/limits.ts'
+import { type Mode, modeOf } from '../base/mode.ts'
 import type { NodeId } from '../base/types.ts'
 import type { Address } from '../topology/slot-map.ts'
 import { type JoinConfig, joinConfigFrom, tokenFrom } from './join.ts'
+import { isNumber } from './option.ts'
 import { type PeerLockConfig, peerLockFrom } from './peer-lock.ts'
 import { secretOf } from './secret.ts'
 import { type ConfigSource, readEnvironment, readYaml } from './sources.ts'
@@ -75,7 +77,10 @@ export type NodeConfig = {
     /** Absent: the node is a founder. */
     readonly join?: JoinConfig
     readonly log: { readonly level: LogLevel }
+    /** An empty endpoint, and a ratio of null: config/tracing.ts decides. */
+    readonly tracing: { readonly endpoint: string; readonly sampleRatio: number | null }
     readonly slowLog: { readonly slowerThanMicros: number; readonly lengthMax: number }
+    readonly queues: { readonly stuckAfter: number; readonly seriesMax: number }
     /** Null: clients connect without TLS. */
     readonly tls: TlsConfig | null
     /** Allows DEBUG to no clients, to all clients, or to clients on the same machine. */
@@ -83,8 +88,12 @@ export type NodeConfig = {
   }
   readonly cluster: {
     readonly name: string
-    /** False: standalone, one shard, no redirects. */
+    /** False: one shard, and no slots for Redis clients. */
     readonly enabled: boolean
+    readonly mode: Mode
+    readonly sentinelName: string
+    readonly forwardWrites: boolean
+    readonly redeliverPops: boolean
     /** Lets nodes join at this one. Absent: only tokens of the meta shard do. */
     readonly joinToken?: string
     readonly shards: number
@@ -150,7 +159,7 @@ export function printableSettings(settings: Settings): Record<string, unknown> {
     if (isAddress(value)) printable[key] = formatAddress(value)
     else if (OPTIONS[key].kind === 'secret') printable[key] = value === '' ? '' : '(hidden)'
     else if (key === 'node.seeds') printable[key] = settings[key].map(formatSeed)
-    else printable[key] = value === null && OPTIONS[key].kind === 'integer' ? 'auto' : value
+    else printable[key] = value === null && isNumber(OPTIONS[key]) ? 'auto' : value
   }
   return printable
 }
@@ -249,6 +258,14 @@ function nodeConfigFrom(settings: Settings, faults: string[]): NodeConfig {
       seeds,
       ...(join === null ? {} : { join }),
       log: { level: settings['node.log.level'] },
+      queues: {
+        stuckAfter: settings['node.queues.stuck_after_ms'],
+        seriesMax: settings['node.queues.series_max'],
+      },
+      tracing: {
+        endpoint: settings['node.tracing.endpoint'],
+        sampleRatio: settings['node.tracing.sample_ratio'],
+      },
       slowLog: {
         slowerThanMicros: settings['node.slow_log.slower_than_us'],
         lengthMax: settings['node.slow_log.length_max'],
@@ -257,7 +274,7 @@ function nodeConfigFrom(settings: Settings, faults: string[]): NodeConfig {
       debugCommands: settings['node.enable_debug_command'],
     },
     cluster: {
-      ...clusterConfigFrom(settings, seeds.length),
+      ...clusterConfigFrom(settings, seeds.length, join !== null),
       ...(joinToken === null ? {} : { joinToken }),
     },
     fingerprint: fingerprintOf(settings, seeds),
@@ -291,13 +308,21 @@ function addressOf(address: Address): Address {
   return { host: address.host, port: address.port }
 }
 
-function clusterConfigFrom(settings: Settings, nodes: number): NodeConfig['cluster'] {
+function clusterConfigFrom(
+  settings: Settings,
+  nodes: number,
+  joins: boolean,
+): NodeConfig['cluster'] {
   const enabled = settings['cluster.enabled']
   const shardsAuto = enabled ? Math.min(Math.max(nodes, SHARDS_AUTO_MIN), SHARDS_AUTO_MAX) : 1
-  const replicasAuto = enabled && nodes >= 3 ? 3 : 1
+  const replicasAuto = !enabled && nodes >= 5 ? 5 : nodes >= 3 ? 3 : 1
   return {
     name: settings['cluster.name'],
     enabled,
+    mode: modeOf(enabled, nodes <= 1 && !joins),
+    forwardWrites: settings['cluster.forward_writes'],
+    redeliverPops: settings['cluster.redeliver_pops'],
+    sentinelName: settings['cluster.sentinel_name'],
     shards: settings['cluster.shards'] || shardsAuto,
     replicasPerShard: settings['cluster.replicas_per_shard'] || replicasAuto,
     replicaPortOffset: enabled ? settings['cluster.replica_port_offset'] : 0,
@@ -328,14 +353,16 @@ function checkRelations({ node, cluster }: NodeConfig, faults: string[]): void {
     faults.push(`cluster.replicas_per_shard ${replicasPerShard} is even`)
   }
   const isFounder = node.join === undefined
-  if (!isFounder && !cluster.enabled) faults.push('node.join needs cluster.enabled true')
   if (isFounder && replicasPerShard > node.seeds.length) {
     faults.push(
       `cluster.replicas_per_shard ${replicasPerShard} needs as many node.seeds, there are ${node.seeds.length}`,
     )
   }
-  if (!cluster.enabled && (node.seeds.length > 1 || cluster.shards > 1)) {
-    faults.push('cluster.enabled false allows one seed and one shard')
+  if (!cluster.enabled && cluster.shards > 1) faults.push('cluster.enabled false allows one shard')
+  if (cluster.enabled && cluster.forwardWrites)
+    faults.push('cluster.forward_writes needs cluster.enabled false')
+  if (!cluster.enabled && isFounder && node.seeds.length === 2) {
+    faults.push('cluster.enabled false needs one seed, or at least three: two survive no failure')
   }
   if (isFounder && !node.seeds.some(seed => seed.id === node.id)) {
     faults.push(`node.seeds does not name this node, ${node.name}`)

@@ -1,6 +1,7 @@
 // Prints the table of options, for docs/configuration.md and for `slotcast node --help`.
 
-import { environmentName, OPTION_KEYS, OPTIONS, type Option } from './table.ts'
+import type { Option } from './option.ts'
+import { environmentName, OPTION_KEYS, OPTIONS } from './table.ts'
 
 const INTRODUCTION = `# Configuration
 
@@ -59,6 +60,8 @@ function describe(option: Option): string {
   switch (option.kind) {
     case 'integer':
       return `integer, ${option.range[0]}..${option.range[1]}, default ${option.default ?? 'auto'}.`
+    case 'fraction':
+      return 'number, 0..1, default auto.'
     case 'flag':
       return `true or false, default ${option.default}.`
     case 'choice':

@@ -9,44 +9,7 @@
 // so they can be changed node by node while the cluster runs.
 
 import { limits } from '../base/limits.ts'
-
-type Common = {
-  /** Whole sentences, for docs/configuration.md. */
-  readonly doc: string
-  /** Equal on all nodes that found a cluster. */
-  readonly agreed?: true
-  /** Keeps strangers out. Given as an empty text it is a fault: that comes from a variable that is not set. */
-  readonly guards?: true
-}
-
-export type Option = Common &
-  (
-    | {
-        readonly kind: 'integer'
-        /** Null: `auto`, as the doc explains. */
-        readonly default: number | null
-        readonly range: readonly [number, number]
-      }
-    | { readonly kind: 'flag'; readonly default: boolean }
-    | {
-        readonly kind: 'text'
-        readonly default: string
-        readonly shape?: RegExp
-      }
-    /** Text that is not shown anywhere: not in the log, not in errors. */
-    | { readonly kind: 'secret'; readonly default: '' }
-    | { readonly kind: 'choice'; readonly default: string; readonly choices: readonly string[] }
-    /** `host:port` or `[v6]:port`. Null: derived from the listen address. */
-    | { readonly kind: 'address'; readonly default: string | null }
-    /** `n1=host:port, n2=host:port`, in YAML also a list. Empty: this node alone. */
-    | { readonly kind: 'seeds'; readonly default: null }
-    /** `host:port, host:port` or `wait`, in YAML also a list. */
-    | { readonly kind: 'members'; readonly default: null }
-    /** `https://a.example, http://localhost:*` or `*`, in YAML also a list. Empty: none. */
-    | { readonly kind: 'origins'; readonly default: null }
-    /** `broker.example, *.example`, in YAML also a list. Empty: none. */
-    | { readonly kind: 'names'; readonly default: null }
-  )
+import type { Option } from './option.ts'
 
 const KiB = 1024
 const MiB = 1024 * KiB
@@ -64,21 +27,37 @@ export const OPTIONS = {
     kind: 'flag',
     default: true,
     agreed: true,
-    doc: 'Whether clients see slots and redirects. False makes a standalone node: one shard, one replica, `cluster_enabled:0`, no CROSSSLOT.',
+    doc: 'Whether clients see slots and redirects. False: one shard, `cluster_enabled:0`, no CROSSSLOT. With one seed that is a standalone node. With three or more it is a cluster without slots, whose leader clients find as with Redis Sentinel ([no-slots.md](no-slots.md)).',
+  },
+  'cluster.sentinel_name': {
+    kind: 'text',
+    default: 'mymaster',
+    shape: /^[!-~]{1,128}$/,
+    doc: 'Without slots: the name under which `SENTINEL MASTERS` lists the leader. redis-py looks its service name up in that list. All other commands of Sentinel answer for any name.',
+  },
+  'cluster.forward_writes': {
+    kind: 'flag',
+    default: false,
+    doc: 'Without slots: a follower passes the writes of RESP clients on to the leader, and does not answer `READONLY`. It is for clients that know one address, which may lead to any node.',
+  },
+  'cluster.redeliver_pops': {
+    kind: 'flag',
+    default: true,
+    doc: 'Without slots: a new leader puts back what `BLPOP`, `BRPOP` and the other blocking pops took, unless it knows that the last leader wrote the reply. Few cases then lose an element, and a failover may deliver twice what was popped just before it. False: it is never delivered twice, and is lost with its reply ([no-slots.md](no-slots.md#blocking-pops)).',
   },
   'cluster.shards': {
     kind: 'integer',
     default: 0,
     range: [0, limits.shardsMax],
     agreed: true,
-    doc: 'Number of shards (Raft groups) that share the 16,384 slots. 0: as many as there are seeds, at least 3 and at most 16; 1 for a standalone node.',
+    doc: 'Number of shards (Raft groups) that share the 16,384 slots. 0: as many as there are seeds, at least 3 and at most 16; 1 if `cluster.enabled` is false.',
   },
   'cluster.replicas_per_shard': {
     kind: 'integer',
     default: 0,
     range: [0, limits.votersMax],
     agreed: true,
-    doc: 'Replicas of each shard, an odd number. Three survive the loss of one node, five the loss of two. 0: 3 if there are at least three seeds, otherwise 1.',
+    doc: 'Replicas of each shard, an odd number. Three survive the loss of one node, five the loss of two. 0: 3 if there are at least three seeds, otherwise 1; without slots, 5 if there are at least five.',
   },
   'cluster.join_token': {
     kind: 'secret',
@@ -444,6 +423,18 @@ export const OPTIONS = {
     range: [0, 100_000],
     doc: 'Entries of the slow log. The oldest are removed first. `CONFIG SET slowlog-max-len` changes it until the node stops.',
   },
+  'node.queues.stuck_after_ms': {
+    kind: 'integer',
+    default: 30_000,
+    range: [1, 2 ** 31 - 1],
+    doc: 'How long entries wait for a consumer before their group counts as stuck ([queues.md](queues.md#findings)). `CONFIG SET stuck-after-ms` changes it until the node stops.',
+  },
+  'node.queues.series_max': {
+    kind: 'integer',
+    default: 1_000,
+    range: [1, 10_000],
+    doc: 'Groups with metrics of their own on this node, and as many streams and lists. `CONFIG SET queue-series-max` changes it until the node stops.',
+  },
   'node.enable_debug_command': {
     kind: 'choice',
     default: 'no',
@@ -461,6 +452,17 @@ export const OPTIONS = {
     default: 'info',
     choices: ['debug', 'info', 'warn', 'error'],
     doc: 'Least severe level that is logged. The log has one JSON object per line on standard output.',
+  },
+  'node.tracing.endpoint': {
+    kind: 'text',
+    default: '',
+    shape: /^https?:\/\/(?:[\w.-]+|\[[\da-f:]+\])(?::\d{1,5})?(?:\/[\w./-]*)?$/,
+    doc: 'An OpenTelemetry collector that takes OTLP over HTTP, such as `http://collector:4318`. It switches on traces of commands (docs/tracing.md). Empty: `OTEL_EXPORTER_OTLP_ENDPOINT`, and without that no traces.',
+  },
+  'node.tracing.sample_ratio': {
+    kind: 'fraction',
+    default: null,
+    doc: 'Share of the commands that are traced, of those without a trace context of their client. `auto`: `OTEL_TRACES_SAMPLER_ARG`, and without that 1.',
   },
 } as const satisfies Record<string, Option>
 

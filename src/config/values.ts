@@ -2,7 +2,8 @@
 
 import type { NodeId } from '../base/types.ts'
 import type { Address } from '../topology/slot-map.ts'
-import type { OPTIONS, Option, OptionKey } from './table.ts'
+import type { Option } from './option.ts'
+import type { OPTIONS, OptionKey } from './table.ts'
 
 /** A node that founds the cluster, and where its peers dial it. */
 export type Seed = Address & {
@@ -11,7 +12,7 @@ export type Seed = Address & {
   readonly name: string
 }
 
-type Read<O> = O extends { kind: 'integer' }
+type Read<O> = O extends { kind: 'integer' | 'fraction' }
   ? number | (O extends { default: null } ? null : never)
   : O extends { kind: 'flag' }
     ? boolean
@@ -42,6 +43,8 @@ export function parseOption(option: Option, raw: unknown): Value | Error {
     case 'integer':
       if (option.default === null && (raw === null || raw === 'auto')) return null
       return parseInteger(raw, option.range)
+    case 'fraction':
+      return raw === null || raw === 'auto' ? null : parseFraction(raw)
     case 'flag':
       if (raw === true || raw === 'true') return true
       if (raw === false || raw === 'false') return false
@@ -69,6 +72,12 @@ export function parseOption(option: Option, raw: unknown): Value | Error {
     case 'names':
       return parseTexts(raw, hostNameOf, HOST_NAME_WORDS)
   }
+}
+
+function parseFraction(raw: unknown): number | Error {
+  const value = typeof raw === 'string' && raw.trim() !== '' ? Number(raw) : raw
+  const fits = typeof value === 'number' && value >= 0 && value <= 1
+  return fits ? value : new Error(`is no number from 0 to 1: ${show(raw)}`)
 }
 
 function parseInteger(raw: unknown, [least, most]: readonly [number, number]): number | Error {

@@ -1,6 +1,7 @@
 // A member answers a node that asks to join (docs/membership.md).
 
 import type { Logger } from '../base/log.ts'
+import { modeOf } from '../base/mode.ts'
 import { isSameAddress, type JoinAnswer, type JoinRequest, removalOf } from '../base/roster.ts'
 import type { Sha256 } from '../base/sha256.ts'
 import { type Ms, NO_NODE, type NodeId } from '../base/types.ts'
@@ -75,12 +76,13 @@ export class Admissions {
 
   /** Null: the meta shard decides. */
   #answerHere(request: JoinRequest): JoinAnswer | null {
-    const { name, enabled, epoch } = this.#ports.identity.roster.current
+    const { name, enabled, founders, epoch } = this.#ports.identity.roster.current
     const map = this.#ports.map()
     const { cluster, node, incarnation, peer } = request
     if (cluster !== name)
       return { kind: 'refused', reason: `cluster.name is "${name}" in this cluster` }
-    if (!enabled) return { kind: 'refused', reason: 'that node is standalone (cluster.enabled)' }
+    if (modeOf(enabled, founders.length === 1) === 'standalone')
+      return { kind: 'refused', reason: 'that node is standalone (cluster.enabled)' }
     if (map.epoch === 0 || map.epoch < epoch)
       return { kind: 'later', reason: 'that node waits for the map' }
     const removal = this.#removal(request)

@@ -8,15 +8,17 @@
 
 import type { Clock } from '../base/clock.ts'
 import type { Ms, NodeId, ShardId } from '../base/types.ts'
+import type { HandoverReason, Takeover } from '../replica/takeover.ts'
 import { homeOf, mayLead, plannedVoters } from '../topology/map-queries.ts'
 import type { ShardRecord, SlotMap } from '../topology/slot-map.ts'
 
 /** A replica as the balancer sees it. */
 export interface Led {
   readonly isLeader: boolean
+  readonly takeover: Pick<Takeover, 'leadsSince'>
   /** Number of entries that `peer` is behind, or null when it is not replicating normally. */
   lagOf(peer: NodeId): number | null
-  transferLeader(to: NodeId): void
+  transferLeader(to: NodeId, reason: HandoverReason): void
 }
 
 export type BalancerPorts = {
@@ -28,6 +30,8 @@ export type BalancerPorts = {
   readonly isUp: (peer: NodeId) => boolean
   /** Whether `peer` is at least as fit to lead as this node, and not slow. */
   readonly isWelcome: (peer: NodeId) => boolean
+  /** Only an operator moves a leader. Without slots a move spreads no load, and closes all connections. */
+  readonly isSteady?: boolean
 }
 
 const EVERY_MS: Ms = 1_000
@@ -73,7 +77,10 @@ export class Balancer {
     for (const shard of map.shards.values()) {
       const led = replica(shard.id)
       if (led?.isLeader !== true || !this.#canTake(shard, led, homeOf(shard))) continue
-      led.transferLeader(homeOf(shard))
+      // A shard also returns to a home that an operator chose long ago.
+      const isOrdered = shard.isPinned && shard.changedAt >= led.takeover.leadsSince
+      if (this.#ports.isSteady === true && !isOrdered) continue
+      led.transferLeader(homeOf(shard), isOrdered ? 'operator' : 'balance')
       return
     }
   }
@@ -83,7 +90,7 @@ export class Balancer {
     if (led?.isLeader !== true) return
     const able = shard.voters.filter(node => this.#canTake(shard, led, node))
     const successor = able.includes(homeOf(shard)) ? homeOf(shard) : able[shard.id % able.length]
-    if (successor !== undefined) led.transferLeader(successor)
+    if (successor !== undefined) led.transferLeader(successor, 'node-state')
   }
 
   #canTake(shard: ShardRecord, led: Led, node: NodeId): boolean {

@@ -9,6 +9,7 @@ import type { Logger } from '../base/log.ts'
 import { nodeOf, type ReplicaId } from '../base/replica-id.ts'
 import { type Index, type Ms, NO_NODE, type NodeId, type ShardId } from '../base/types.ts'
 import { CONDITIONS, type Conditions } from '../replica/conditions.ts'
+import type { HandoverReason } from '../replica/takeover.ts'
 
 type Follower = {
   readonly learner: boolean
@@ -30,7 +31,7 @@ export interface Leading {
       readonly progress: ReadonlyMap<ReplicaId, Follower>
     }
   }
-  transferLeader(to: NodeId): void
+  transferLeader(to: NodeId, reason: HandoverReason): void
 }
 
 export type HandoverPorts = {
@@ -93,7 +94,7 @@ export class Handover {
       const pause = tried === undefined ? patience : Math.min(tried.pause * 2, patience * PAUSE_MAX)
       this.#tried.set(replica.shard, { successor, at: now, pause })
       shards.push(replica.shard)
-      replica.transferLeader(successor)
+      replica.transferLeader(successor, 'unfit')
     }
     if (shards.length === 0) return
     const fields = { condition: conditions.own, shards: shards.join() }
@@ -155,7 +156,7 @@ export class Handover {
       const { transferee } = replica.raft.status()
       if (transferee !== NO_NODE && this.#ports.isUp(nodeOf(transferee))) continue
       const successor = this.#successors(replica)[0]
-      if (successor !== undefined) replica.transferLeader(successor)
+      if (successor !== undefined) replica.transferLeader(successor, 'stop')
     }
   }
 

@@ -1,115 +1,101 @@
-// Logs each change of a shard's leader, with the time that the shard had none.
+// Logs and counts each change of a shard's leader, with the reason and the time that the shard had none.
 //
-// Every node logs the changes that it learns of. When a node that leads many shards dies, they all change at
-// once. Then there is one line for each new leader, and never more than a few lines per second.
+// Only the new leader does it. So the logs of all nodes together have one line for each change.
 
-import { type Clock, isoTime } from '../base/clock.ts'
+import type { Clock } from '../base/clock.ts'
+import { getOrMake } from '../base/get-or-make.ts'
 import type { Logger } from '../base/log.ts'
 import { type Ms, NO_NODE, type NodeId, type ShardId, type Term } from '../base/types.ts'
+import { HANDOVER_REASONS, type Takeover } from '../replica/takeover.ts'
+
+export const LEADER_REASONS = [
+  'first-election',
+  'restart',
+  'leader-gone',
+  'leader-silent',
+  'lost-quorum',
+  ...HANDOVER_REASONS,
+] as const
+type Reason = (typeof LEADER_REASONS)[number]
+
+/** Changes of one shard's leader to this node, by their kind. */
+export type LeaderChanges = { start: number; failure: number; handover: number }
 
 export type LeaderLogPorts = {
-  readonly clock: Clock
+  readonly clock: Pick<Clock, 'monotonic'>
   readonly logger: Logger
   readonly self: NodeId
   /** Monotonic time of the last message from `peer`, or of the end of its process. Null: never heard. */
   readonly lastHeard: (peer: NodeId) => Ms | null
+  /** Of the shard's replica on this node. */
+  readonly takeover: (
+    shard: ShardId,
+  ) => Pick<Takeover, 'startedAt' | 'isFirst' | 'handoverOf'> | undefined
 }
 
-type Known = {
-  leader: NodeId
-  term: Term
-  /** The last known leader. */
-  previous: NodeId
-  /** Monotonic time since which there is no leader. Null: there is one, or there never was. */
-  lostAt: Ms | null
-}
-
-type News = {
-  readonly shard: ShardId
-  readonly leader: string
+/** The last known leader of a shard. */
+type Last = {
+  readonly leader: NodeId
   readonly term: Term
-  /** ISO 8601. */
-  readonly since: string
-  readonly previous?: string
-  readonly leaderlessMs?: number
+  /** Since when (monotonic) and why it leads no more. Null: it leads, as far as this node knows. */
+  loss: { readonly at: Ms; readonly reason: Reason } | null
 }
-
-/** Changes within this time are logged together. */
-const GATHER_MS: Ms = 100
-const EVERY_MS: Ms = 1_000
-/** With more changes than this, there is one line per leader instead of one per shard. */
-const LINES_MAX = 8
 
 export class LeaderLog {
   readonly #ports: LeaderLogPorts
-  readonly #known = new Map<ShardId, Known>()
-  readonly #news = new Map<ShardId, News>()
-  #dueAt: Ms = 0
-  #toldAt: Ms = Number.NEGATIVE_INFINITY
+  readonly #last = new Map<ShardId, Last>()
+  readonly #changes = new Map<ShardId, LeaderChanges>()
 
   constructor(ports: LeaderLogPorts) {
     this.#ports = ports
   }
 
-  /** @param leader NO_NODE: this node knows of no leader */
-  changed(shard: ShardId, leader: NodeId, term: Term): void {
-    const known = this.#known.get(shard)
+  /** Since the start of this process. */
+  changesOf(shard: ShardId): LeaderChanges {
+    return getOrMake(this.#changes, shard, () => ({ start: 0, failure: 0, handover: 0 }))
+  }
+
+  /**
+   * @param leader NO_NODE: this node knows of no leader
+   * @param isGone the process of the former leader has ended
+   */
+  changed(shard: ShardId, leader: NodeId, term: Term, isGone = false): void {
+    const last = this.#last.get(shard)
     if (leader === NO_NODE) {
-      if (known === undefined || known.leader === NO_NODE) return
-      known.leader = NO_NODE
-      known.lostAt = this.#lastHeard(known.previous)
+      if (last !== undefined) last.loss ??= this.#lossOf(last.leader, isGone)
       return
     }
-    if (known?.leader === leader && known.term === term) return
-    const { clock } = this.#ports
-    const now = clock.monotonic()
-    const news: News = {
+    this.#last.set(shard, { leader, term, loss: null })
+    if (leader === this.#ports.self && last?.term !== term) this.#tell(shard, term, last)
+  }
+
+  #tell(shard: ShardId, term: Term, last: Last | undefined): void {
+    const { clock, logger, self } = this.#ports
+    const takeover = this.#ports.takeover(shard)
+    if (takeover === undefined) return
+    const start: Last['loss'] = {
+      at: takeover.startedAt,
+      reason: takeover.isFirst ? 'first-election' : 'restart',
+    }
+    const loss = last === undefined ? start : (last.loss ?? this.#lossOf(last.leader, false))
+    const handover = takeover.handoverOf(term)
+    const kind = handover !== null ? 'handover' : last === undefined ? 'start' : 'failure'
+    this.changesOf(shard)[kind] += 1
+    const fields = {
       shard,
-      leader: `n${leader}`,
+      leader: `n${self}`,
       term,
-      since: isoTime(clock.now()),
+      ...(last !== undefined && { previous: `n${last.leader}` }),
+      reason: handover ?? loss.reason,
+      leaderlessMs: Math.round(clock.monotonic() - loss.at),
     }
-    if (known === undefined) {
-      this.#known.set(shard, { leader, term, previous: leader, lostAt: null })
-      this.#tellSoon(news, now)
-      return
-    }
-    const lostAt = known.lostAt ?? this.#lastHeard(known.previous)
-    const leaderlessMs = Math.round(now - lostAt)
-    this.#tellSoon({ ...news, previous: `n${known.previous}`, leaderlessMs }, now)
-    Object.assign(known, { leader, term, previous: leader, lostAt: null })
+    logger[kind === 'failure' ? 'warn' : 'info'](fields, 'the shard has a new leader')
   }
 
-  /** Writes the lines that are due. Runs at the end of every turn. */
-  flush(): void {
-    if (this.#news.size === 0) return
-    const now = this.#ports.clock.monotonic()
-    if (now < this.#dueAt) return
-    const { logger } = this.#ports
-    const news = [...this.#news.values()]
-    this.#news.clear()
-    this.#toldAt = now
-    if (news.length <= LINES_MAX) {
-      for (const fields of news) logger.info(fields, 'the shard has a new leader')
-      return
-    }
-    for (const leader of new Set(news.map(one => one.leader))) {
-      const led = news.filter(one => one.leader === leader)
-      const leaderlessMs = led.reduce((most, one) => Math.max(most, one.leaderlessMs ?? 0), 0)
-      const shards = led.map(({ shard }) => shard).join()
-      const fields = { leader, count: led.length, shards, since: led[0]?.since, leaderlessMs }
-      logger.info(fields, 'many shards have a new leader')
-    }
-  }
-
-  #tellSoon(news: News, now: Ms): void {
-    if (this.#news.size === 0) this.#dueAt = Math.max(now + GATHER_MS, this.#toldAt + EVERY_MS)
-    this.#news.set(news.shard, news)
-  }
-
-  #lastHeard(peer: NodeId): Ms {
+  #lossOf(leader: NodeId, isGone: boolean): NonNullable<Last['loss']> {
     const { clock, self, lastHeard } = this.#ports
-    const heard = peer === self ? null : lastHeard(peer)
-    return heard ?? clock.monotonic()
+    if (leader === self) return { at: clock.monotonic(), reason: 'lost-quorum' }
+    const at = lastHeard(leader) ?? clock.monotonic()
+    return { at, reason: isGone ? 'leader-gone' : 'leader-silent' }
   }
 }

@@ -13,7 +13,10 @@ export type MemberChangesPorts = {
   readonly clock: Clock
   readonly logger: Logger
   readonly map: () => SlotMap
-  readonly replicas: ReadonlyMap<ShardId, Pick<Replica<unknown>, 'raft' | 'isStopped'>>
+  readonly replicas: ReadonlyMap<
+    ShardId,
+    Pick<Replica<unknown>, 'raft' | 'isStopped' | 'transferLeader'>
+  >
   readonly isUp: (peer: NodeId) => boolean
   readonly schedule: () => void
   readonly ask: AskMeta
@@ -71,6 +74,7 @@ export class MemberChanges {
     const known = this.#led.get(shard)
     if (known?.term === replica.raft.term) return known
     const membership = new Membership(replica.raft, {
+      handOver: node => replica.transferLeader(node, 'replica-move'),
       ...this.#ports,
       report: ({ voters, learners }, index, ended) =>
         this.#report(shard, { voters, learners, index }, ended),

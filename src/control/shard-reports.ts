@@ -101,16 +101,19 @@ export class ShardReports implements Reports {
     const map = this.#ports.map()
     const now = clock.monotonic()
     const silent = new Map<NodeId, Ms>()
+    const late = new Set<NodeId>()
     for (const node of map.nodes.keys()) {
       const ms = now - (lastHeard(node) ?? this.#startedAt)
       if (node !== self && (!isUp(node) || ms > validMs)) silent.set(node, ms)
+      if (node !== self && ms > validMs / 2) late.add(node)
     }
     const shards = new Map<ShardId, ShardView>()
     for (const shard of map.allShards()) {
       const view = this.#viewOf(shard, now)
       if (view !== null && !silent.has(view.leader)) shards.set(shard.id, view)
     }
-    return { shards, silent, freeBytes: new Map(this.#freeBytes).set(self, this.freeBytes()) }
+    const freeBytes = new Map(this.#freeBytes).set(self, this.freeBytes())
+    return { shards, silent, late, freeBytes }
   }
 
   #viewOf(shard: ShardRecord, now: Ms): ShardView | null {

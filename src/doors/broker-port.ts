@@ -3,15 +3,19 @@
 // The broker implements it; tests and benchmarks have a fake.
 
 import type { Argv } from '../base/argv.ts'
+import type { Database } from '../base/database.ts'
 import type { Faults } from '../base/faults.ts'
+import type { Mode } from '../base/mode.ts'
 import type { Epoch, NodeId, ShardId, Slot } from '../base/types.ts'
 import type { Access } from '../broker/acl/access.ts'
 import type { Account } from '../broker/acl/account.ts'
 import type { ByteBudget } from '../broker/byte-budget.ts'
+import type { ForwarderPort } from '../broker/forwarding/port.ts'
 import type { ManagedGroup } from '../broker/managed-group.ts'
 import type { OutputLimits } from '../broker/output-limits.ts'
 import type { ProducerMark } from '../broker/ports.ts'
-import type { Client, SessionOptions } from '../broker/session.ts'
+import type { Client } from '../broker/session-client.ts'
+import type { SessionOptions } from '../broker/session-options.ts'
 
 type Address = { readonly host: string; readonly port: number }
 
@@ -39,7 +43,10 @@ export type MapView = {
   >
 }
 
-export type AccessPort = Pick<Access, 'isLoading' | 'identify' | 'exceeds' | 'refusal' | 'allows'>
+export type AccessPort = Pick<
+  Access,
+  'isLoading' | 'identify' | 'exceeds' | 'refusal' | 'allows' | 'allowsSomeKey' | 'isConfined'
+>
 
 /** `S` is the broker's session, which is opaque to the door. */
 export interface BrokerPort<S = unknown> {
@@ -49,11 +56,21 @@ export interface BrokerPort<S = unknown> {
   readonly faults: Faults
   /** `unreadMax`: bytes that all clients may leave unread. */
   readonly settings: { readonly outputLimits: OutputLimits; readonly unreadMax: number }
+  /** This node. */
+  readonly self: { readonly id: NodeId; readonly mode: Mode }
   /** Logins and rights. */
   readonly access: AccessPort
+  /** Runs commands on any node. */
+  readonly forwarder: ForwarderPort
   connect(client: Client, options: SessionOptions): S
   /** `session` acts for `account` from now on, whose client is at `address`. */
-  assume(session: S, account: Account, address: string): void
+  assume(
+    session: S,
+    account: Account,
+    address: string,
+    traceparent?: string,
+    database?: Database,
+  ): void
   /** Copies what it keeps of `argv`. @returns false: it takes no more commands until `resume` */
   execute(session: S, argv: Argv, tag: number, producer: ProducerMark | null): boolean
   /** Its unanswered commands end without an answer. */
@@ -61,7 +78,7 @@ export interface BrokerPort<S = unknown> {
   /** How many bytes the session's client has not read yet. Beyond a limit it is cut off. */
   leaves(session: S, bytes: number): void
   /** Changes nothing, so it may be called within `answer`. @returns null: plain, missing, or not on this node */
-  managedGroup(key: string, group: string): ManagedGroup | null
+  managedGroup(key: string, group: string, database: Database): ManagedGroup | null
   /** Calls `listener` at the end of each turn. */
   onFlush(listener: () => void): void
   map(): MapView

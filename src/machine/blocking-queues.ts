@@ -1,6 +1,7 @@
 // Names of the queues on a key in which blocked writes wait.
 //
 //   list          BLPOP, BLMOVE and their like: they need a list with elements
+//   zset          BZPOPMIN and its like: they need a sorted set with members
 //   group NAME    XREADGROUP: it needs entries that are new to the group
 //   (empty)       XREADGROUP with CLAIM: any change may serve it
 //
@@ -9,6 +10,7 @@
 const GROUP = 'group '
 
 export const LIST_QUEUE = 'list'
+export const ZSET_QUEUE = 'zset'
 
 export function groupQueue(group: string): string {
   return GROUP + group

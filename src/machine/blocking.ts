@@ -1,17 +1,20 @@
 // The rules of blocking commands: which changes may serve those that wait, and how many of them.
 //
-// The leader's replica asks for them (replica/ports.ts). Nothing here changes the state.
+// The leader's replica asks for them (replica/ports.ts). Nothing here changes the state. All keys are qualified
+// (base/database.ts).
 
 import type { Argv } from '../base/argv.ts'
+import { bareKey, databaseOf, qualifiedKey } from '../base/database.ts'
 import type { Ms } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
-import { groupOfQueue, isStreamQueue, LIST_QUEUE } from './blocking-queues.ts'
-import { type Feed, isError } from './command.ts'
+import { groupOfQueue, isStreamQueue, LIST_QUEUE, ZSET_QUEUE } from './blocking-queues.ts'
+import { type CommandSpec, type Feed, isError } from './command.ts'
 import { machineTable } from './commands/table.ts'
 import { readerOf } from './commands/xreadgroup.ts'
 import { servableOf } from './delivery/allowance.ts'
 import type { Keyspace } from './keyspace.ts'
 import type { Reply } from './reply.ts'
+import type { AnyValue } from './types/value-types.ts'
 
 const NO_FEEDS: readonly Feed[] = []
 const NO_COMMANDS: readonly Argv[] = []
@@ -23,20 +26,25 @@ export class Blocking {
     this.#keyspace = keyspace
   }
 
+  #peek(key: string): AnyValue | null {
+    return this.#keyspace.database(databaseOf(key)).peek(bareKey(key))
+  }
+
   /** Keys (latin1) that changed since the last call in a way that may end a wait; `all`: any key may have. */
   takeReadyKeys(): readonly string[] | 'all' {
-    return this.#keyspace.touched.take()
+    return this.#keyspace.shared.touched.take()
   }
 
   /** How many commands had run when `key`, one of those taken last, changed. Compares with `Wait.seen`. */
   changedAt(key: string): number {
-    return this.#keyspace.touched.changeOf(key)
+    return this.#keyspace.shared.touched.changeOf(key)
   }
 
   /** The most commands of `queue` on `key` that can be served now, or told that their wait is over. */
   servable(key: string, queue: string, now: Ms): number {
-    const value = this.#keyspace.peek(key)
+    const value = this.#peek(key)
     if (queue === LIST_QUEUE) return value?.type === 'list' ? value.length : 0
+    if (queue === ZSET_QUEUE) return value?.type === 'zset' ? value.size : 0
     const name = groupOfQueue(queue)
     if (value?.type !== 'stream' || name === null) return Number.POSITIVE_INFINITY
     const group = value.groups.get(name)
@@ -48,7 +56,7 @@ export class Blocking {
 
   /** Whether `argv` reads `key` for a consumer that is at its PREFETCH. Any change of that touches the key. */
   withholds(key: string, argv: Argv): boolean {
-    const value = this.#keyspace.peek(key)
+    const value = this.#peek(key)
     if (value?.type !== 'stream' || value.groups.managed.length === 0) return false
     const reader = readerOf(argv)
     const group = reader === null ? undefined : value.groups.get(reader.group)
@@ -69,17 +77,19 @@ export class Blocking {
     const spec = machineTable.find(argv)
     if (isError(spec) || spec.waits === undefined) return null
     const args = spec.parse?.(argv)
-    const wait = isError(args) ? null : spec.waits(this.#keyspace, args)
-    if (wait !== null) wait.seen = this.#keyspace.changeNumber
+    const wait = isError(args) ? null : spec.waits(this.#keyspace.database(argv.database), args)
+    wait?.madeIn(argv.database, this.#keyspace.shared.changeNumber)
     return wait
   }
 
-  /** What `argv` adds to lists and streams if it is not refused. */
+  /** What `argv` adds to lists, sorted sets and streams if it is not refused. */
   feeds(argv: Argv): readonly Feed[] {
     // What a transaction adds is handed out once it is applied as a whole.
     if (argv.count === 0) return NO_FEEDS
     const spec = machineTable.find(argv)
-    return isError(spec) ? NO_FEEDS : (spec.feeds?.(argv) ?? NO_FEEDS)
+    const feeds = isError(spec) ? NO_FEEDS : (spec.feeds?.(argv) ?? NO_FEEDS)
+    if (argv.database === 0) return feeds
+    return feeds.map(feed => ({ ...feed, key: qualifiedKey(argv.database, feed.key) }))
   }
 
   /** The commands that put back what `argv` took, by its reply, for a client that had left. */
@@ -87,6 +97,18 @@ export class Blocking {
     const spec = machineTable.find(argv)
     if (isError(spec) || spec.putsBack === undefined) return NO_COMMANDS
     const args = spec.parse?.(argv)
-    return isError(args) ? NO_COMMANDS : spec.putsBack(args, reply)
+    return isError(args) ? NO_COMMANDS : putBackCommands(spec, args, reply, argv)
   }
+}
+
+/** The commands that put back what a pop took, in the database of that pop. */
+export function putBackCommands(
+  spec: CommandSpec,
+  args: unknown,
+  reply: Reply,
+  { database }: Argv,
+): readonly Argv[] {
+  const commands = spec.putsBack?.(args, reply) ?? NO_COMMANDS
+  for (const command of commands) command.database = database
+  return commands
 }

@@ -37,6 +37,7 @@ export type CommandFlag =
   | 'touches_arbitrary_keys'
   | 'pubsub'
   | 'may_replicate'
+  | 'no_mandatory_keys'
 
 /** How one key specification finds its keys (Redis' "key specs"). */
 export type KeySpec = {
@@ -111,6 +112,9 @@ export type CommandFacts = {
     | 'list'
     | 'set'
     | 'string'
+    | 'bitmap'
+    | 'hash'
+    | 'sorted-set'
     | 'generic'
     | 'connection'
     | 'server'
@@ -159,6 +163,9 @@ const GROUP_CATEGORIES: Readonly<Partial<Record<CommandFacts['group'], string>>>
   list: 'list',
   set: 'set',
   string: 'string',
+  bitmap: 'bitmap',
+  hash: 'hash',
+  'sorted-set': 'sortedset',
   connection: 'connection',
   transactions: 'transaction',
   scripting: 'scripting',
@@ -178,7 +185,11 @@ export function categoriesOf(facts: CommandFacts): readonly string[] {
   all.add(flags.includes('fast') ? 'fast' : 'slow')
   if (subcommands === undefined) all.add(GROUP_CATEGORIES[group] ?? '')
   for (const flag of flags) for (const category of FLAG_CATEGORIES[flag] ?? []) all.add(category)
-  if (group === 'generic' && (all.has('read') || all.has('write'))) all.add('keyspace')
+  // SORT has the categories of the types that it reads instead.
+  if (group === 'generic' && !all.has('list') && (all.has('read') || all.has('write')))
+    all.add('keyspace')
+  // The right to read gives no right to run scripts.
+  if (group === 'scripting') all.delete('read')
   return CATEGORIES.filter(category => all.has(category))
 }
 
@@ -200,6 +211,8 @@ export interface CommandFunctions<A> {
   parsedWords?(args: A, argv: Argv): number
   /** The level that the cluster needs for these words. The broker refuses them below it. Absent: the first. */
   level?(argv: Argv): Level
+  /** The error for these words where there are slots, and so only one database; null or absent: it may run. */
+  withSlots?(argv: Argv): ErrorReply | null
   /** See `CommandFacts`. */
   moreKeys?(argv: Argv): readonly number[]
   /**
@@ -218,16 +231,23 @@ export interface CommandFunctions<A> {
    * see the limit.
    */
   bounded?(args: A, argv: Argv, bytes: number): Argv | null
-  /** Changes the state. Runs on every replica, so it must be deterministic: time and random numbers come from `at`. */
+  /**
+   * Changes the state, which is the selected database. Runs on every replica, so it must be deterministic: time and
+   * random numbers come from `at`.
+   */
   apply?(state: Keyspace, args: A, at: ApplyContext): Reply | Wait
   /**
    * How it would wait if it ran now; null: it would be answered, or change something. The leader may then let it wait
    * without a log entry.
    */
   waits?(state: Keyspace, args: A): Wait | null
+  /** Positions of patterns that name keys to read. A user needs the right to read all keys for them. */
+  keyPatterns?(argv: Argv): readonly number[]
+  /** Most bytes that it adds although they are not among its words, such as the zeros before an offset. */
+  expands?(argv: Argv): number
   /** Whether what it adds exists already: then it is allowed when memory or disk is full. Changes nothing. */
   isThere?(state: Keyspace, argv: Argv): boolean
-  /** The lists and streams to which it adds data unless it fails. Commands that wait for them run right after it. */
+  /** The keys to which it adds data unless it fails. Commands that wait for them run right after it. */
   feeds?(argv: Argv): readonly Feed[]
   /** Commands that return what it removed, by its reply; absent: nothing is lost if its client has left. */
   putsBack?(args: A, reply: Reply): readonly Argv[]

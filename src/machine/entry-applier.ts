@@ -6,10 +6,17 @@
 import { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
+import {
+  bareKey,
+  DATABASE_MARK,
+  DATABASE_MARK_BYTES,
+  databaseOf,
+  parseMarked,
+} from '../base/database.ts'
 import { type Faults, vital } from '../base/faults.ts'
 import { DELIVERY_LEVEL, FIRST_LEVEL } from '../base/level.ts'
 import { readMoveStep } from '../base/move-steps.ts'
-import { parseMultibulk, parseNext } from '../base/multibulk.ts'
+import { parseNext } from '../base/multibulk.ts'
 import {
   AGAIN_MARK,
   PAYLOAD_HEADER_BYTES,
@@ -24,7 +31,10 @@ import {
 import { readTransaction, TRANSACTION_MARK, type Watched } from '../base/transaction.ts'
 import type { Index, Ms, Slot, Term } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
+import { putBackCommands } from './blocking.ts'
 import { type ApplyContext, type CommandSpec, isError } from './command.ts'
+import { CommandRunner, SPREAD } from './command-runner.ts'
+import { runScript } from './commands/scripts.ts'
 import { machineTable } from './commands/table.ts'
 import type { DeliveryCounters } from './delivery/counters.ts'
 import { type Election, isOutdated, NO_ELECTION } from './delivery/election.ts'
@@ -36,12 +46,15 @@ import { applyStep } from './moves/steps.ts'
 import type { Observer } from './observer.ts'
 import { Prng } from './prng.ts'
 import type { Queries } from './queries.ts'
-import { array, EMPTY_ARRAY, fail, internalError, NULL_ARRAY, type Reply } from './reply.ts'
+import { fail, internalError, NULL_ARRAY, type Reply } from './reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './reply-room.ts'
+import type { ScriptPorts } from './scripts/ports.ts'
+import { askedCommand, termsOf } from './scripts/script-run.ts'
+import { ScriptRunner } from './scripts/script-runner.ts'
+import { transactionSpent } from './scripts/shared-work.ts'
 import { isKnown, type ProducerSessions, type ProducerState, sequenceTooLarge } from './sessions.ts'
-
-/** Spreads an index over 32 bits (2^32 / golden ratio). */
-const SPREAD = 0x9e3779b1
+import { TransactionRun, type TransactionSteps } from './transaction-run.ts'
+import { SLOW_WRITES } from './work.ts'
 
 /** Words of a subcommand's name. */
 const NAME_WORDS_MAX = 2
@@ -58,18 +71,6 @@ type Entry = {
   readonly count: number
 }
 
-/** The transaction that is being applied. */
-type Transaction = {
-  readonly at: ApplyContext
-  readonly replies: Reply[]
-  /** Commands still to run, and where the next one begins. */
-  left: number
-  position: number
-  readonly end: number
-  /** Keeps its reply for the producer that sent it; null: no producer. */
-  keep: ((reply: Reply) => void) | null
-}
-
 /** Settings and tools that the node provides. Not part of the state. */
 export interface Surroundings {
   /** Sees the commands of entries for which this node has clients; null: none. */
@@ -77,11 +78,18 @@ export interface Surroundings {
   /** Handles exceptions of reads in transactions; null: they propagate. */
   readonly faults: Faults | null
   readonly counters: DeliveryCounters | null
+  /** Null: nobody keeps what blocking pops take. */
+  readonly popListener: { popped(position: number, commands: readonly Argv[]): void } | null
+  /** Null: no entry has a script. */
+  readonly scriptPorts: ScriptPorts | null
   /** Bytes that the reply to a query may take, or all replies to a transaction. */
   readonly replyBytesMax: () => number
 }
 
-export class EntryApplier {
+export class EntryApplier implements TransactionSteps {
+  readonly runner: CommandRunner
+  readonly scripts: ScriptRunner
+  /** Database 0. */
   readonly #keyspace: Keyspace
   readonly #queries: Queries
   readonly #surroundings: Surroundings
@@ -89,7 +97,6 @@ export class EntryApplier {
   /** Whether the slot of each command must be checked, because the stamp of the entry is not the shard's. */
   #checks = false
   // The state beside keys and ownership. A snapshot replaces it.
-  digest = 0
   /** Index of the last entry. */
   index: Index = 0
   election: Election = NO_ELECTION
@@ -98,7 +105,9 @@ export class EntryApplier {
   #observer: Observer | null = null
   /** The entry that is being applied, or that waits for `goOn`. */
   #entry: Entry | null = null
-  #transaction: Transaction | null = null
+  #transaction: TransactionRun | null = null
+  /** Whether this call of `goOn`, or the last one, has run a script or another command that may take as long. */
+  mustPause = false
   /** The command in `#argv`, if the next one may be parsed by comparing it with this one; null: it may not. */
   #spec: CommandSpec | null = null
   /** What its `parse` returned. */
@@ -136,6 +145,8 @@ export class EntryApplier {
   constructor(ownership: Ownership, queries: Queries, surroundings: Surroundings) {
     this.#ownership = ownership
     this.#keyspace = ownership.keyspace
+    this.runner = new CommandRunner(ownership, queries)
+    this.scripts = new ScriptRunner(this.runner, surroundings)
     this.#queries = queries
     this.#surroundings = surroundings
   }
@@ -162,12 +173,14 @@ export class EntryApplier {
     at.asked = outcomes !== null
     at.counters = at.asked ? this.#surroundings.counters : null
     this.#keptAt = null
-    at.prng.seed(this.digest ^ Math.imul(index, SPREAD))
-    this.digest = crc32c(payload, (this.digest ^ Math.imul(index, SPREAD)) >>> 0)
+    at.prng.seed(this.runner.digest ^ Math.imul(index, SPREAD))
+    this.runner.digest = crc32c(payload, (this.runner.digest ^ Math.imul(index, SPREAD)) >>> 0)
     this.index = index
     this.#observer = outcomes === null ? null : this.#surroundings.observer
     this.#observer?.entry()
     this.#position = 0
+    this.mustPause = false
+    this.scripts.beginEntry()
     this.#end = PAYLOAD_HEADER_BYTES
     this.#takenBytesMax = payloadReplyBytes(payload) || REPLY_BYTES_MAX
     this.#checks = this.#ownership.mustCheck(payloadStamp(payload))
@@ -187,11 +200,13 @@ export class EntryApplier {
     if (entry === null) return true
     const { payload, outcomes, count } = entry
     if (this.#position > 0 || this.#transaction !== null) this.#observer?.resumed()
-    this.#keyspace.begin(this.#at.now, this.index)
+    this.#keyspace.shared.begin(this.#at.now, this.index)
+    this.#keyspace.shared.isAsked = outcomes !== null
     // Others may have called `parse` since, which may use the same object for all its results.
     this.#spec = null
+    this.mustPause = false
     for (let left = most; this.#position < count; this.#position += 1) {
-      if (left <= 0) return this.#pause()
+      if (left <= 0 || this.mustPause) return this.#pause()
       const from = this.#end
       let outcome: Reply | Wait | null = null
       if (this.#transaction === null) {
@@ -202,10 +217,11 @@ export class EntryApplier {
             : this.#applyOne(payload, from, this.#at)
       }
       if (outcome === null) {
-        const transaction = this.#transaction as unknown as Transaction
-        left = this.#runTransaction(payload, transaction, left)
-        if (transaction.left > 0) return this.#pause()
-        outcome = this.#endTransaction(transaction)
+        const transaction = this.#transaction as unknown as TransactionRun
+        left = transaction.run(this, left)
+        if (!transaction.isDone) return this.#pause()
+        this.#transaction = null
+        outcome = transaction.end()
       } else {
         left -= 1
       }
@@ -214,21 +230,34 @@ export class EntryApplier {
     this.#observer?.entryDone()
     this.#entry = null
     assert(this.#end === payload.length, 'an entry ends with its last command')
-    this.#keyspace.rest()
-    this.digest =
-      (this.digest ^ Math.imul(this.#keyspace.stored + this.#ownership.epoch, SPREAD)) >>> 0
+    this.#keyspace.shared.rest()
+    let sum = this.#ownership.epoch
+    for (const { stored } of this.#keyspace.databases) sum += stored
+    this.runner.digest = (this.runner.digest ^ Math.imul(sum, SPREAD)) >>> 0
     return true
   }
 
   #pause(): false {
     this.#observer?.paused()
-    this.#keyspace.rest()
+    this.#keyspace.shared.rest()
     return false
   }
 
   /** Applies the rest of the current entry. An exception is vital: callers that only read must not catch it. */
   finish(): void {
-    if (this.#entry === null) return
+    while (this.#entry !== null) this.#goOnVitally()
+  }
+
+  /**
+   * The same for a reader that needs no index. It stops after a script outside a transaction: the state between two
+   * commands is one that clients may see, and the other scripts of the entry could take minutes.
+   */
+  reachCommand(): void {
+    while (this.#entry !== null && (!this.mustPause || this.#transaction !== null))
+      this.#goOnVitally()
+  }
+
+  #goOnVitally(): void {
     try {
       this.goOn(Number.POSITIVE_INFINITY)
     } catch (error) {
@@ -236,10 +265,14 @@ export class EntryApplier {
     }
   }
 
-  #parse(payload: Buffer, position: number): void {
+  /** Parses a command of the entry into `#argv`, and selects its database. @returns where it ends */
+  parseAt(position: number): number {
+    const { payload } = this.#entry as Entry
     this.#spec = null
-    const end = parseMultibulk(this.#argv, payload, position, payload.length)
+    const end = parseMarked(this.#argv, payload, position, payload.length)
     assert(end > 0 && this.#argv.count > 0, () => `command at ${position} is broken: ${end}`)
+    this.runner.select(this.#argv.database)
+    return end
   }
 
   /** Skips the command or transaction that begins at `position`. */
@@ -248,8 +281,7 @@ export class EntryApplier {
       this.#end = readTransaction(payload, position).end
       return
     }
-    this.#parse(payload, payload[position] === AGAIN_MARK ? position + 1 : position)
-    this.#end = this.#argv.end
+    this.#end = this.parseAt(payload[position] === AGAIN_MARK ? position + 1 : position)
   }
 
   /** Skips the command at `from` with its producer's mark, if its slot is not served here. @returns why, or null */
@@ -278,8 +310,10 @@ export class EntryApplier {
       return this.#beginTransaction(payload, position, { ...at, blocks: false })
     }
     at.taking.begin(this.#takenBytesMax)
-    if (this.#spec !== null) {
-      const same = parseNext(this.#argv, (this.#entry as Entry).view, position)
+    const database = mark === DATABASE_MARK ? payload[position + 1] : 0
+    if (this.#spec !== null && database === this.#argv.database) {
+      const from = database === 0 ? position : position + DATABASE_MARK_BYTES
+      const same = parseNext(this.#argv, (this.#entry as Entry).view, from)
       const isLike = same >= this.#parsedWords
       this.#unlike = isLike ? 0 : Math.min(this.#unlike + 1, UNLIKE_MAX)
       this.#toParse = this.#unlike
@@ -290,29 +324,51 @@ export class EntryApplier {
         return this.#execute(at)
       }
     }
-    if (mark !== AGAIN_MARK) {
-      this.#parse(payload, position)
-      this.#end = this.#argv.end
-      return this.#execute(at)
-    }
-    this.#parse(payload, position + 1)
-    this.#end = this.#argv.end
-    return this.#execute({ ...at, again: true })
+    const isAgain = mark === AGAIN_MARK
+    this.#end = this.parseAt(isAgain ? position + 1 : position)
+    return this.#execute(isAgain ? { ...at, again: true } : at)
   }
 
   /** Runs the command in `#argv`, which must be a write. */
   #execute(at: ApplyContext): Reply | Wait {
     const spec = machineTable.find(this.#argv)
     if (isError(spec)) return this.#applyStep() ?? spec
-    if (spec.apply === undefined) return notAWrite
+    if (spec.apply === undefined) return this.#executeScript(spec, at)
     const observer = this.#observer
     if (observer !== null) observer.begin(spec, this.#position)
     const args = spec.parse === undefined ? undefined : spec.parse(this.#argv)
-    const outcome = isError(args) ? args : this.#change(spec, args, at)
+    let outcome: Reply | Wait
+    if (isError(args)) outcome = args
+    else if (spec.putsBack === undefined) outcome = this.runner.change(spec, args, this.#argv, at)
+    else outcome = this.#pop(spec, args, at)
     if (observer !== null) observer.end(this.#argv, outcome)
+    if (SLOW_WRITES.has(spec.name)) this.mustPause = true
     if (this.#toParse > 0) this.#toParse -= 1
     else this.#noteParsed(spec, args)
     return outcome
+  }
+
+  /** Runs the blocking pop in `#argv`. For a listener the reply is made on every replica. */
+  #pop(spec: CommandSpec, args: unknown, at: ApplyContext): Reply | Wait {
+    const listener = at.blocks && !at.kept ? this.#surroundings.popListener : null
+    if (listener === null) return this.runner.change(spec, args, this.#argv, at)
+    const outcome = this.runner.change(spec, args, this.#argv, { ...at, asked: true })
+    const commands = outcome instanceof Wait ? [] : putBackCommands(spec, args, outcome, this.#argv)
+    if (commands.length > 0) listener.popped(this.#position, commands)
+    return outcome
+  }
+
+  /** Runs the command in `#argv` if it is one of those for scripts. */
+  #executeScript(spec: CommandSpec, at: ApplyContext): Reply {
+    if (spec !== runScript) return this.scripts.change(spec, this.#argv) ?? notAWrite
+    const observer = this.#observer
+    observer?.begin(askedCommand(termsOf(this.#argv)), this.#position)
+    const isHeard = (this.#entry as Entry).outcomes !== null
+    const shared = this.#transaction?.meetScript() ?? null
+    const reply = this.scripts.apply(this.#argv, at, isHeard, shared)
+    observer?.end(this.#argv, reply)
+    this.mustPause = true
+    return reply
   }
 
   /** The next command may be parsed by comparing it with the one in `#argv`. A short one is parsed as quickly. */
@@ -330,64 +386,27 @@ export class EntryApplier {
   #executeLike(spec: CommandSpec, at: ApplyContext): Reply | Wait {
     const observer = this.#observer
     if (observer !== null) observer.begin(spec, this.#position)
-    const outcome = this.#change(spec, this.#args, at)
+    const outcome = this.runner.change(spec, this.#args, this.#argv, at)
     if (observer !== null) observer.end(this.#argv, outcome)
     return outcome
   }
 
-  #change(spec: CommandSpec, args: unknown, at: ApplyContext): Reply | Wait {
-    assert(spec.apply !== undefined, () => `${spec.name} changes nothing`)
-    this.#keyspace.changeNumber += 1
-    this.#ownership.exporter?.beforeWrite(spec, this.#argv, at)
-    const outcome = spec.apply(this.#keyspace, args, at)
-    if (outcome instanceof Wait) outcome.seen = this.#keyspace.changeNumber
-    else if (outcome.kind === 'id') this.digest = mixId(this.digest, outcome.id.ms, outcome.id.seq)
-    return outcome
-  }
-
-  /**
-   * Begins a transaction: its commands run with no others between them, and each sees the changes of
-   * those before it. A failed command does not undo the others.
-   *
-   * @returns the null array if a watched key changed, and then no command runs; null: the commands are to run
-   */
+  /** @returns the null array if a watched key changed, and then no command runs; null: the commands are to run */
   #beginTransaction(payload: Buffer, from: number, at: ApplyContext): Reply | null {
-    const { watches, count, start, end } = readTransaction(payload, from)
-    this.#end = end
-    if (this.hasChanged(watches, at.now)) return NULL_ARRAY
+    const head = readTransaction(payload, from)
+    this.#end = head.end
+    if (this.hasChanged(head.watches, at.now)) return NULL_ARRAY
     // A reply that is kept must be equal on all replicas, whatever their own limits are.
     this.#room.begin(at.kept ? REPLY_BYTES_MAX : this.#surroundings.replyBytesMax())
-    this.#transaction = { at, replies: [], left: count, position: start, end, keep: null }
+    this.#transaction = new TransactionRun(head, at)
     return null
   }
 
-  /** Runs at most `most` commands. @returns how many fewer it ran */
-  #runTransaction(payload: Buffer, transaction: Transaction, most: number): number {
-    const { at, replies } = transaction
-    let more = most
-    for (; transaction.left > 0 && more > 0; more -= 1) {
-      this.#parse(payload, transaction.position)
-      transaction.position = this.#argv.end
-      transaction.left -= 1
-      const reply = this.#executeInTransaction(at)
-      if (at.asked) replies.push(reply)
-    }
-    return more
-  }
-
-  /** @returns all replies. Those to a producer are kept as well */
-  #endTransaction({ at, replies, position, end, keep }: Transaction): Reply {
-    this.#transaction = null
-    assert(position === end, 'a transaction ends with its last command')
-    const reply = at.asked ? array(replies) : EMPTY_ARRAY
-    keep?.(reply)
-    return reply
-  }
-
-  /** Runs the command in `#argv`, which may also be a read. It never waits. */
-  #executeInTransaction(at: ApplyContext): Reply {
+  runParsed(at: ApplyContext): Reply {
     const spec = machineTable.find(this.#argv)
     if (isError(spec)) return spec
+    if (this.#transaction?.scriptWork?.admits(this.runner.keyspace, spec, this.#argv) === false)
+      return transactionSpent
     let outcome: Reply | Wait
     if (spec.query === undefined) {
       outcome = this.#execute(at)
@@ -400,7 +419,6 @@ export class EntryApplier {
       if (observer !== null) observer.begin(spec, this.#position)
       outcome = this.#readInTransaction(spec, at)
       if (observer !== null) observer.end(this.#argv, outcome)
-      this.#keyspace.begin(at.now, this.index)
     }
     return outcome instanceof Wait ? NULL_ARRAY : outcome
   }
@@ -408,9 +426,7 @@ export class EntryApplier {
   /** A read that throws has changed nothing: the client gets an error, and the transaction continues. */
   #readInTransaction(spec: CommandSpec, at: ApplyContext): Reply | Wait {
     try {
-      const args = spec.parse === undefined ? undefined : spec.parse(this.#argv)
-      if (isError(args)) return args
-      return this.#queries.run(spec, args, at.kept ? at : this.#queries.context(at.now, this.#room))
+      return this.runner.read(spec, this.#argv, at)
     } catch (error) {
       const { faults } = this.#surroundings
       if (faults === null) throw error
@@ -421,13 +437,14 @@ export class EntryApplier {
 
   /** Whether a watched key has changed since `Machine.watch`. */
   hasChanged(watches: readonly Watched[], now: Ms): boolean {
-    for (const { key, existed, index } of watches)
-      if (
-        this.#keyspace.isChanged(key, existed, index, now) ||
-        this.#ownership.isTakenAfter(key, index)
+    return watches.some(watched => {
+      const keyspace = this.#keyspace.database(databaseOf(watched.key))
+      const key = bareKey(watched.key)
+      return (
+        keyspace.history.isChanged(key, keyspace.recordOf(key), watched, now) ||
+        this.#ownership.isTakenAfter(key, watched.index)
       )
-        return true
-    return false
+    })
   }
 
   /** Applies a producer's command once. @returns null: it is a transaction, which now begins */
@@ -452,7 +469,7 @@ export class EntryApplier {
     }
     if (outcome !== null) this.#keep(sessions, known, sequence, slot, outcome)
     else
-      (this.#transaction as Transaction).keep = this.#keep.bind(
+      (this.#transaction as TransactionRun).keep = this.#keep.bind(
         this,
         sessions,
         known,
@@ -469,15 +486,10 @@ export class EntryApplier {
     slot: Slot,
     outcome: Reply | Wait,
   ): void {
+    // Other commands meet these refusals before the log, and may be sent again under their number.
+    if (this.scripts.isRefusal(outcome)) return
     if (outcome instanceof Wait) sessions.noteWait(producer, sequence, slot)
     else sessions.remember(producer, sequence, outcome, slot)
     this.#ownership.exporter?.afterOutcome(producer, sequence, slot, outcome)
   }
-}
-
-function mixId(digest: number, ms: number | bigint, seq: number | bigint): number {
-  // Bit operations on a number take its lowest 32 bits.
-  const low = typeof ms === 'number' ? ms : Number(BigInt.asUintN(32, ms))
-  const high = typeof seq === 'number' ? seq : Number(BigInt.asUintN(32, seq))
-  return Math.imul(digest ^ low, SPREAD) ^ high
 }

@@ -38,6 +38,16 @@ const PIECE_BYTES = 256
 /** The codes that a place takes, and the masks of its piece. */
 const CLASS_BYTES = 1536
 
+// Approximate nanoseconds.
+/** To compare a character of plain text, and to search one. */
+const COMPARED = 0.1
+const SEARCHED = 1
+/** The same with wildcards, for a place or for 32 of them. */
+const WILD = 3
+/** To read a byte of a pattern, and of one that may have classes and need masks. */
+const READ = 30
+const READ_WILD = 2_000
+
 /**
  * Most runs of `*` that Redis follows. A run at the end of the pattern does not count. A pattern with
  * more runs matches nothing.
@@ -69,6 +79,16 @@ class Piece {
 
   get length(): number {
     return this.#places.length
+  }
+
+  /** Nanoseconds of `isAt`. */
+  get compareWork(): number {
+    return this.length * (this.#text === null ? WILD : COMPARED)
+  }
+
+  /** Nanoseconds of `find`, for each character of the text. */
+  get searchWork(): number {
+    return this.#text === null ? WILD * Math.ceil(this.length / WORD_BITS) : SEARCHED
   }
 
   isAt(text: string, from: number): boolean {
@@ -222,6 +242,11 @@ export function globBytes(pattern: string): number {
   return bytes
 }
 
+/** Nanoseconds that reading a pattern and its first match may take. */
+export function globWork(pattern: Buffer): number {
+  return pattern.length * (pattern.includes(OPEN) || pattern.includes(QUESTION) ? READ_WILD : READ)
+}
+
 export class Glob {
   readonly #ignoresCase: boolean
   readonly #isEmpty: boolean
@@ -230,6 +255,8 @@ export class Glob {
   /** The length of the shortest text that can match. */
   readonly #least: number
   readonly #matchesNothing: boolean
+  readonly #compareWork: number
+  readonly #searchWork: number
 
   constructor(pattern: string, ignoresCase = false) {
     this.#ignoresCase = ignoresCase
@@ -251,6 +278,16 @@ export class Glob {
     this.#least = pieces.reduce((sum, { length }) => sum + length, 0)
     const runs = pieces.length - 1
     this.#matchesNothing = (places.length === 0 ? runs - 1 : runs) > RUNS_MAX
+    const ends = runs === 0 ? pieces : [pieces[0] as Piece, pieces[runs] as Piece]
+    this.#compareWork = ends.reduce((sum, { compareWork }) => sum + compareWork, 0)
+    this.#searchWork = pieces
+      .slice(1, -1)
+      .reduce((most, { searchWork }) => Math.max(most, searchWork), 0)
+  }
+
+  /** Nanoseconds that `matches` may take for a text of `length` characters. */
+  work(length: number): number {
+    return length < this.#least ? 0 : this.#compareWork + length * this.#searchWork
   }
 
   /** Most places between two `*`. */

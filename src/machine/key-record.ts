@@ -20,13 +20,17 @@ export type KeyRecord = {
   changed: Index
   /** Its place in the heap of keys that expire (expiries.ts). */
   place: number
-  /** Last access to the value on this node, Unix ms. Not part of the state. */
+  /** Last access to the value on this node, as `KeyspaceShared.age`. Not part of the state. */
   used: Ms
   /** 0 while the key exists; afterwards the number of cuts begun before its deletion, plus one. */
   died: number
   /** Neighbours in the list of the slot's keys. */
   before: KeyRecord | null
   after: KeyRecord | null
+}
+
+export function isDeadAt({ expiry }: KeyRecord, now: Ms): boolean {
+  return expiry !== 0 && expiry <= now
 }
 
 /** Must see a key's value and expiry before they change: a cut. */

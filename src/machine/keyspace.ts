@@ -1,4 +1,4 @@
-// The keys of one shard: their values, their slots, and which of them may end a wait.
+// The keys of one database of a shard: their values, their slots, and which of them may end a wait.
 //
 // Keys are in the order of their creation, each with a number that only rises. SCAN's cursor is such
 // a number, so a scan can continue after a failover and returns every key that is not deleted exactly
@@ -12,28 +12,27 @@
 // calls `touch` if the change may serve or end a wait, else `noteChange`. Of removed keys only a hash
 // is remembered (removals.ts).
 //
-// A key whose expiry has come is dead: `begin` sets the time, and no lookup finds the key from then
+// A key whose expiry has come is dead: `shared.begin` sets the time, and no lookup finds the key from then
 // on. While an entry is applied, the first lookup removes it. The leader proposes the removal of the
 // others (`due`, `expireDue`). Queries remove nothing.
 //
 // Keys of slots that are imported or swept are hidden from counts and scans. Lookups do not check the slot.
 
 import { assert } from '../base/assert.ts'
-import { slotOfKey } from '../base/slot.ts'
+import { type Database, isDatabase, qualifiedKey } from '../base/database.ts'
 import type { Index, Ms, Slot } from '../base/types.ts'
-import { Alarms } from './delivery/alarms.ts'
-import { Expiries, NO_PLACE } from './expiries.ts'
-import { EVENT, type KeyListener } from './key-events.ts'
-import { KeyMap } from './key-map.ts'
-import { KeyOrder } from './key-order.ts'
-import { type Guard, type KeyRecord, NO_SLOT } from './key-record.ts'
+import type { Alarms } from './delivery/alarms.ts'
+import { EVENT } from './key-events.ts'
+import type { KeyGuards } from './key-guards.ts'
+import { KeyHistory } from './key-history.ts'
+import { isDeadAt, type KeyRecord, NO_SLOT } from './key-record.ts'
+import { KeyTable } from './key-table.ts'
+import { KeyspaceShared } from './keyspace-shared.ts'
 import type { Prng } from './prng.ts'
-import { Removals } from './removals.ts'
+import type { QueueChanges } from './queues/queue-changes.ts'
 import { type ErrorReply, wrongType } from './reply.ts'
-import { SlotKeys } from './slot-keys.ts'
 import { SlotStates } from './slot-states.ts'
-import { TouchedKeys } from './touched-keys.ts'
-import { BLOCK_ENTRIES, Stream } from './types/stream.ts'
+import { Stream } from './types/stream.ts'
 import type { Value, ValueType } from './types/value.ts'
 import type { AnyValue, Values } from './types/value-types.ts'
 
@@ -41,124 +40,103 @@ import type { AnyValue, Values } from './types/value-types.ts'
 const CLEARED_SINGLY_MAX = 1 << 16
 
 export class Keyspace {
-  #records = new KeyMap<KeyRecord>()
-  #order = new KeyOrder()
-  #nextNumber = 1
-  #slots = new SlotKeys()
-  #expiries = new Expiries()
-  #expired = 0
-  /** The time of the entry or the query. */
-  #now: Ms = 0
-  /**
-   * Since when this node knows about accesses: the first `begin` after its state was created or
-   * restored; 0: not yet.
-   */
-  #since: Ms = 0
-  /** Whether an entry is being applied: only then dead keys may be removed. */
-  #applies = false
-  /** CLIENT NO-TOUCH: reads do not update the key's last-access time. */
-  #quiet = false
-  /** Most entries of a new stream block; 0: only its bytes are limited. */
-  blockEntries = BLOCK_ENTRIES
-  /** The keys that changed in a way that may end a wait. */
-  readonly touched = new TouchedKeys()
-  /** Number of writes that this node's machine has run. Orders changes and waits. Not part of the state. */
-  changeNumber = 0
-  /** Gets keyspace events; null: none. Not part of the state. */
-  listener: KeyListener | null = null
-  readonly #guards: Guard[] = []
-  #cuts = 0
+  readonly number: Database
+  readonly shared: KeyspaceShared
+  /** All databases of the shard that this node has used so far, by rising number. */
+  readonly databases: Keyspace[]
+  #keys = new KeyTable()
+  history = new KeyHistory()
+  states = new SlotStates()
+  /** Notes changes of streams and lists; null: this node does not lead. Not part of the state. */
+  queues: QueueChanges | null = null
   /** The last record found: consecutive commands on one key skip the map. */
   #last: KeyRecord | null = null
-  /** Index of the entry that is being applied. */
-  #index: Index = 0
-  removals = new Removals()
-  states = new SlotStates()
-  /** Not part of the state. */
-  alarms = new Alarms()
   /** Slot of the last key that was found or created. Not part of the state. */
   lastSlot: Slot = NO_SLOT
   /** Called before all keys are removed. */
   onClear: (() => void) | null = null
-  #isAsSource = false
+
+  /** Makes database 0 of a new shard. `database` makes the others. */
+  constructor(number: Database = 0, sibling: Keyspace | null = null) {
+    this.number = number
+    this.shared = sibling?.shared ?? new KeyspaceShared()
+    this.databases = sibling?.databases ?? []
+    this.databases.push(this)
+    this.databases.sort((a, b) => a.number - b.number)
+  }
+
+  /** Database `number` of the same shard. It is always the same object. */
+  database(number: Database): Keyspace {
+    for (const keyspace of this.databases) if (keyspace.number === number) return keyspace
+    assert(isDatabase(number), () => `database ${number} is unknown`)
+    return new Keyspace(number, this)
+  }
+
+  get guards(): KeyGuards {
+    return this.#keys.guards
+  }
+
+  get alarms(): Alarms {
+    return this.#keys.alarms
+  }
 
   /** Number of keys, including hidden ones. */
   get stored(): number {
-    return this.#records.size
+    return this.#keys.records.size
   }
 
   /** Number of keys, including expired ones that are not removed yet. */
   get size(): number {
-    return this.states.countVisible(this.stored, this.#slots)
+    return this.states.countVisible(this.stored, this.#keys.slots)
   }
 
   /** Number of keys with an expiry. */
   get expiring(): number {
-    return this.states.countVisible(this.#expiries.size, this.#expiries)
-  }
-
-  /** Number of keys that this node has removed because they expired. */
-  get expired(): number {
-    return this.#expired
-  }
-
-  /**
-   * Sets the time for the commands that follow.
-   *
-   * @param entry index of their log entry; null: they only read
-   * @param quiet reads do not update the key's last-access time (CLIENT NO-TOUCH)
-   */
-  begin(now: Ms, entry: Index | null, quiet = false): void {
-    this.#now = now
-    if (this.#since === 0) this.#since = now
-    this.#quiet = quiet
-    this.#applies = entry !== null
-    if (entry !== null) this.#index = entry
-  }
-
-  /** Runs a write on imported keys with the time and the setting that their source had, and without events. */
-  asSource(now: Ms, blockEntries: number, write: () => void): void {
-    const own = [this.#now, this.blockEntries, this.listener, this.#expired] as const
-    this.#now = now
-    this.blockEntries = blockEntries
-    this.listener = null
-    this.#isAsSource = true
-    write()
-    this.#isAsSource = false
-    ;[this.#now, this.blockEntries, this.listener, this.#expired] = own
+    return this.states.countVisible(this.#keys.expiries.size, this.#keys.expiries)
   }
 
   /** Sends a keyspace event. @param eventClass one of EVENT */
   notify(eventClass: number, event: string, key: string): void {
-    const { listener } = this
-    if (listener !== null && (listener.classes & eventClass) !== 0) listener.heard(event, key)
+    const { listener } = this.shared
+    if (listener !== null && (listener.classes & eventClass) !== 0)
+      listener.heard(event, key, this.number)
   }
 
-  /** Reports that a read found no `key`. Lookups of values in queries do so themselves. */
-  miss(key: string): void {
-    this.notify(EVENT.MISS, 'keymiss', key)
+  /**
+   * Counts a read of `key` as a hit or a miss, and sends the event of a miss. Lookups of values in queries do so
+   * themselves.
+   *
+   * @returns whether the key exists
+   */
+  noteRead(key: string): boolean {
+    const isThere = this.has(key)
+    this.#count(key, isThere)
+    return isThere
   }
 
-  /** Reports that the read part of a write found no `key`. Does nothing in a query, which has reported it. */
-  missInWrite(key: string): void {
-    if (this.#applies) this.miss(key)
+  /** The same for the read part of a write. Does nothing in a query, whose lookup has counted. */
+  noteReadInWrite(key: string): void {
+    if (this.shared.applies) this.noteRead(key)
+  }
+
+  #count(key: string, isThere: boolean): void {
+    const { isAsked, lookups } = this.shared
+    if (!isThere) this.notify(EVENT.MISS, 'keymiss', key)
+    if (!isAsked) return
+    if (isThere) lookups.keyHits += 1
+    else lookups.keyMisses += 1
   }
 
   /** The number of the next new key. */
   get nextNumber(): number {
-    return this.#nextNumber
-  }
-
-  /** Ends the entry. Lookups from now on remove nothing, because they do not happen on all replicas. */
-  rest(): void {
-    this.#applies = false
+    return this.#keys.nextNumber
   }
 
   /** The record of `key`, or null if there is none or it is dead. Repeated lookups of one key are cheap. */
   #find(key: string): KeyRecord | null {
     let record = this.#last
     if (record === null || record.key !== key) {
-      const found = this.#records.get(key)
+      const found = this.#keys.records.get(key)
       if (found === undefined) return null
       record = found
       this.#last = found
@@ -168,34 +146,28 @@ export class Keyspace {
   }
 
   #isDead(record: KeyRecord): boolean {
-    if (record.expiry === 0 || record.expiry > this.#now) return false
-    if (this.#applies) {
-      this.#expired += 1
-      // For a WATCH that found it dead already, its removal is no change.
-      this.removals.note(record.key, record.changed)
+    if (!isDeadAt(record, this.shared.now)) return false
+    if (this.shared.applies) {
+      this.shared.expired += 1
+      this.history.noteRemoval(record, this.shared.index, this.shared.now)
       this.#remove(record)
       this.notify(EVENT.EXPIRED, 'expired', record.key)
     }
     return true
   }
 
-  #tell(record: KeyRecord): void {
-    if (this.#guards.length > 0) for (const guard of this.#guards) guard.beforeChange(record)
-  }
-
   /** The record of `key` for a command that may change it or its value. */
   #reach(key: string): KeyRecord | null {
     const record = this.#find(key)
-    if (record === null) {
-      if (!this.#applies) this.miss(key)
-      return null
-    }
-    this.#tell(record)
-    if (!this.#quiet) record.used = this.#now
+    if (!this.shared.applies) this.#count(key, record !== null)
+    if (record === null) return null
+    this.guards.beforeChange(record)
+    if (!this.shared.quiet) record.used = this.shared.age
     return record
   }
 
-  #typed<T extends ValueType>(key: string, type: T): Values[T] | ErrorReply | null {
+  /** The value at `key`, null if there is no key, or WRONGTYPE. */
+  typed<T extends ValueType>(key: string, type: T): Values[T] | ErrorReply | null {
     const record = this.#reach(key)
     if (record === null) return null
     return record.value.type === type ? (record.value as Values[T]) : wrongType
@@ -213,24 +185,31 @@ export class Keyspace {
 
   /** The same, also if the key has expired. `peek` would remove such a key while an entry is applied. */
   inspect(key: string): AnyValue | null {
-    return (this.#records.get(key)?.value ?? null) as AnyValue | null
+    return (this.#keys.records.get(key)?.value ?? null) as AnyValue | null
+  }
+
+  /** The record of `key`, also if it has expired or is hidden. The caller must not change it. */
+  recordOf(key: string): KeyRecord | null {
+    return this.#keys.records.get(key) ?? null
   }
 
   /** The stream at `key`, null if there is no key, or WRONGTYPE. */
   stream(key: string): Values['stream'] | ErrorReply | null {
-    return this.#typed(key, 'stream')
+    const stream = this.typed(key, 'stream')
+    if (this.shared.applies && stream instanceof Stream) this.queues?.reach(key, stream)
+    return stream
   }
 
   list(key: string): Values['list'] | ErrorReply | null {
-    return this.#typed(key, 'list')
+    return this.typed(key, 'list')
   }
 
   set(key: string): Values['set'] | ErrorReply | null {
-    return this.#typed(key, 'set')
+    return this.typed(key, 'set')
   }
 
   text(key: string): Values['string'] | ErrorReply | null {
-    return this.#typed(key, 'string')
+    return this.typed(key, 'string')
   }
 
   has(key: string): boolean {
@@ -246,50 +225,51 @@ export class Keyspace {
   setExpiry(key: string, expiry: Ms): void {
     const record = this.#find(key)
     if (record === null || record.expiry === expiry) return
-    this.#tell(record)
+    this.guards.beforeChange(record)
     record.expiry = expiry
-    record.changed = this.#index
-    if (expiry === 0) this.#expiries.remove(record)
-    else this.#expiries.put(record)
+    record.changed = this.shared.index
+    if (expiry === 0) this.#keys.expiries.remove(record)
+    else this.#keys.expiries.put(record)
   }
 
   /** At most `count` keys of owned slots that are dead at `now` and not removed yet. */
   due(now: Ms, count: number): readonly string[] {
-    return this.#expiries.due(now, count, slot => this.states.of(slot) !== 'owned')
+    return this.#keys.expiries.due(now, count, slot => this.states.of(slot) !== 'owned')
   }
 
   /** Removes `key` if it has expired and its slot is owned, and ends the waits on it. */
   expireDue(key: string): void {
-    const slot = this.#records.get(key)?.slot ?? NO_SLOT
-    if (this.#isAsSource || this.states.of(slot) === 'owned') this.#find(key)
+    const slot = this.#keys.records.get(key)?.slot ?? NO_SLOT
+    if (this.shared.isAsSource || this.states.of(slot) === 'owned') this.#find(key)
   }
 
   /** Ms since the last access to the value at `key`; null: there is no such key. */
   idle(key: string): Ms | null {
     const record = this.#find(key)
     if (record === null) return null
-    // Snapshots do not contain access times.
-    return Math.max(0, this.#now - (record.used === 0 ? this.#since : record.used))
+    // Snapshots do not contain access times, so restored keys have 0.
+    return Math.max(0, this.shared.age - record.used)
   }
 
   /** Sets the last access to `key` to `idle` ms ago. */
   leaveIdle(key: string, idle: Ms): void {
     const record = this.#find(key)
-    if (record !== null) record.used = this.#now - idle
-  }
-
-  /** Updates the last-access time of `key`. @returns whether it exists */
-  use(key: string): boolean {
-    const record = this.#find(key)
-    if (record !== null) record.used = this.#now
-    return record !== null
+    if (record !== null) record.used = this.shared.age - idle
   }
 
   /** Creates `key`, which must not exist, without an expiry. */
   put(key: string, value: Value): void {
     this.#find(key)
-    this.adopt(key, value, this.#nextNumber, 0, this.#index)
+    this.adopt(key, value, this.#keys.nextNumber, 0, this.shared.index)
     this.notify(EVENT.NEW, 'new', key)
+  }
+
+  /** Creates `key`, in place of any that exists. Commands that wait on it run again. */
+  place(key: string, value: Value, expiry: Ms): void {
+    this.delete(key)
+    this.put(key, value)
+    this.setExpiry(key, expiry)
+    this.touch(key)
   }
 
   /**
@@ -303,67 +283,44 @@ export class Keyspace {
       return
     }
     if (record.value.type !== value.type) this.wake(key)
+    this.queues?.keys.count(record, -1)
     record.value = value
-    record.changed = this.#index
+    this.queues?.keys.count(record, 1)
+    record.changed = this.shared.index
   }
 
   /** Creates `key` with the metadata from a snapshot. Numbers must rise from call to call. */
   adopt(key: string, value: Value, number: number, expiry: Ms, changed: Index): void {
-    assert(!this.#records.has(key), 'the key is free')
-    assert(number >= this.#nextNumber, 'numbers of keys rise')
-    const slot = slotOfKey(key)
-    const record: KeyRecord = {
-      key,
-      value,
-      number,
-      slot,
-      expiry,
-      changed,
-      place: NO_PLACE,
-      used: this.#now,
-      died: 0,
-      before: null,
-      after: null,
-    }
-    this.#nextNumber = number + 1
-    this.#records.set(key, record)
-    this.#order.push(record)
-    this.#slots.add(record)
-    if (expiry !== 0) this.#expiries.put(record)
-    if (value instanceof Stream && !value.isPlain) this.alarms.adopt(key, value)
+    const record = this.#keys.add(key, value, number, expiry, changed, this.shared.age)
+    this.queues?.keys.count(record, 1)
     this.#last = record
-    this.lastSlot = slot
+    this.lastSlot = record.slot
   }
 
   /** The next new key gets `number` or a higher one. */
   skipTo(number: number): void {
-    this.#nextNumber = Math.max(this.#nextNumber, number)
+    this.#keys.nextNumber = Math.max(this.#keys.nextNumber, number)
   }
 
   /** Removes `key` and ends the waits on it. @returns whether it existed */
   delete(key: string): boolean {
     const record = this.#find(key)
     if (record === null) return false
-    this.removals.note(key, this.#index)
+    this.history.removals.note(key, this.shared.index)
     this.#remove(record)
     return true
   }
 
   /** Removes the oldest key of a hidden slot, without an event. @returns false: it has none */
   sweepOne(slot: Slot): boolean {
-    const record = this.#slots.oldest(slot)
+    const record = this.#keys.slots.oldest(slot)
     if (record !== null) this.#remove(record)
     return record !== null
   }
 
   #remove(record: KeyRecord): void {
-    if (this.#guards.length > 0) for (const guard of this.#guards) guard.beforeRemoval?.(record)
-    this.#records.delete(record.key)
-    this.#slots.remove(record)
-    this.#expiries.remove(record)
-    this.alarms.remove(record.key)
-    record.died = this.#cuts + 1
-    this.#order.noteDeath(record)
+    this.#keys.remove(record)
+    this.queues?.keys.count(record, -1)
     if (this.#last === record) this.#last = null
     this.wake(record.key)
   }
@@ -372,20 +329,31 @@ export class Keyspace {
   clear(): void {
     this.onClear?.()
     if (this.stored > CLEARED_SINGLY_MAX) {
-      this.removals.noteAll(this.#index)
-      this.touched.addAll(this.changeNumber)
+      this.history.removals.noteAll(this.shared.index)
+      this.shared.wakeAll()
     } else
-      this.#order.scan(0, Number.POSITIVE_INFINITY, ({ key, expiry, changed }) => {
-        const isDead = expiry !== 0 && expiry <= this.#now
-        this.removals.note(key, isDead ? changed : this.#index)
-        this.wake(key)
+      this.#keys.each(record => {
+        this.history.noteRemoval(record, this.shared.index, this.shared.now)
+        this.wake(record.key)
       })
-    this.#records = new KeyMap()
-    this.#slots = new SlotKeys()
-    this.#expiries = new Expiries()
-    this.alarms = new Alarms()
-    this.#order = new KeyOrder()
+    this.#keys.clear()
+    this.#take(this.#keys)
+  }
+
+  /** Exchanges all keys with `other`. Commands that wait and keys that are watched stay with their database. */
+  swap(other: Keyspace): void {
+    const [own, theirs] = [this.#keys, other.#keys]
+    this.history.noteSwap(own, theirs, this.shared.index, this.shared.now)
+    other.history.noteSwap(theirs, own, this.shared.index, this.shared.now)
+    this.#take(theirs)
+    other.#take(own)
+    this.shared.wakeAll()
+  }
+
+  #take(keys: KeyTable): void {
+    this.#keys = keys
     this.#last = null
+    this.queues?.keys.reset()
   }
 
   /** Reports a change of `key` that may serve or end a wait. */
@@ -397,46 +365,28 @@ export class Keyspace {
   /** Reports a change of `key`, which must exist: transactions that watch it fail. */
   noteChange(key: string): void {
     const record = this.#find(key)
-    if (record === null || record.changed === this.#index) return
-    this.#tell(record)
-    record.changed = this.#index
-  }
-
-  /** Whether `key` exists and has not expired at `now`. Removes nothing. */
-  isAlive(key: string, now: Ms): boolean {
-    const expiry = this.#records.get(key)?.expiry
-    return expiry !== undefined && (expiry === 0 || expiry > now)
-  }
-
-  /**
-   * Whether a watched key has changed since entry `index` was applied.
-   *
-   * @param existed whether it existed then
-   */
-  isChanged(key: string, existed: boolean, index: Index, now: Ms): boolean {
-    if (this.isAlive(key, now) !== existed) return true
-    // A key that was created since and has expired may still have its record.
-    const changed = this.#records.get(key)?.changed ?? 0
-    return changed > index || (!existed && this.removals.mayHave(key, index))
+    if (record === null || record.changed === this.shared.index) return
+    this.guards.beforeChange(record)
+    record.changed = this.shared.index
   }
 
   /** Lets commands that wait on `key` run again. */
   wake(key: string): void {
-    this.touched.add(key, this.changeNumber)
+    this.shared.touched.add(qualifiedKey(this.number, key), this.shared.changeNumber)
   }
 
   countInSlot(slot: Slot): number {
-    return this.states.hides(slot) ? 0 : this.#slots.count(slot)
+    return this.states.hides(slot) ? 0 : this.#keys.slots.count(slot)
   }
 
   /** The head of the list of the keys of `slot`, also if they are hidden. */
   oldestInSlot(slot: Slot): KeyRecord | null {
-    return this.#slots.oldest(slot)
+    return this.#keys.slots.oldest(slot)
   }
 
   /** At most `count` keys of `slot`, oldest first. */
   keysInSlot(slot: Slot, count: number): string[] {
-    return this.states.hides(slot) ? [] : this.#slots.first(slot, count)
+    return this.states.hides(slot) ? [] : this.#keys.slots.first(slot, count)
   }
 
   /**
@@ -445,54 +395,37 @@ export class Keyspace {
    * @returns the number to continue from; 0: the end
    */
   scan(from: number, count: number, visit: (key: string, record: KeyRecord) => void): number {
-    return this.#order.scan(from, count, record => {
+    return this.#keys.order.scan(from, count, record => {
       if (this.#isSeen(record)) visit(record.key, record)
     })
   }
 
   readonly #isSeen = ({ expiry, slot }: KeyRecord): boolean =>
-    (expiry === 0 || expiry > this.#now) && !this.states.hides(slot)
+    (expiry === 0 || expiry > this.shared.now) && !this.states.hides(slot)
 
   /** A random key, or null if there is none. @param alike as for `KeyOrder.draw` */
   random(prng: Prng, alike: boolean): string | null {
-    const drawn = this.#order.draw(this.stored, prng, alike, this.#isSeen)
+    const drawn = this.#keys.order.draw(this.stored, prng, alike, this.#isSeen)
     // The draws also fail if nearly all keys are hidden.
-    return (drawn ?? (alike ? null : this.#slots.find(this.#isSeen)))?.key ?? null
+    return (drawn ?? (alike ? null : this.#keys.slots.find(this.#isSeen)))?.key ?? null
   }
 
-  /** Takes over the state of `other`, a restored snapshot, which is not used any more. */
+  /** Takes over all databases of `other`, a restored snapshot, which is not used any more. */
   become(other: Keyspace): void {
-    this.#records = other.#records
-    this.#order = other.#order
-    this.#nextNumber = other.#nextNumber
-    this.#slots = other.#slots
-    this.removals = other.removals
-    this.states = other.states
-    this.alarms = other.alarms
-    this.#expiries = other.#expiries
-    this.blockEntries = other.blockEntries
-    this.#last = null
-    this.#since = 0
+    for (const { number } of other.databases) this.database(number)
+    for (const own of this.databases) {
+      const theirs = other.database(own.number)
+      own.history = theirs.history
+      own.states = theirs.states
+      own.#take(theirs.#keys)
+    }
+    this.shared.blockEntries = other.shared.blockEntries
+    this.shared.since = 0
+    this.shared.age = 0
   }
 
   /** All records by number, dead ones included, in pages that only grow. For cuts. */
   get pages(): readonly (readonly KeyRecord[])[] {
-    return this.#order.pages()
-  }
-
-  /**
-   * Begins a cut: until `unguard`, `guard` is called before a command can change a record.
-   *
-   * @returns the cut's number: a record was dead before the cut if `died` is not 0 and at most this
-   */
-  guard(guard: Guard): number {
-    this.#guards.push(guard)
-    this.#cuts += 1
-    return this.#cuts
-  }
-
-  unguard(guard: Guard): void {
-    const i = this.#guards.indexOf(guard)
-    if (i >= 0) this.#guards.splice(i, 1)
+    return this.#keys.order.pages()
   }
 }

@@ -1,7 +1,8 @@
 // The state machine of one shard: applies entries, answers queries, writes and restores snapshots.
 
-import { Argv } from '../base/argv.ts'
+import type { Argv } from '../base/argv.ts'
 import { crc32c } from '../base/crc32c.ts'
+import { type Database, qualifiedKey } from '../base/database.ts'
 import { type Faults, vital } from '../base/faults.ts'
 import { limits } from '../base/limits.ts'
 import { moveCommand } from '../base/move-steps.ts'
@@ -14,14 +15,16 @@ import {
 import type { Watched } from '../base/transaction.ts'
 import type { Index, Ms, Term } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
+import { ActiveExpiry } from './active-expiry.ts'
 import { Blocking } from './blocking.ts'
 import type { CommandSpec } from './command.ts'
-import { activeExpireCommand } from './commands/active-expire.ts'
+import { CommandRunner } from './command-runner.ts'
 import { AlarmClock, type AlarmSurroundings } from './delivery/alarm-clock.ts'
 import type { DeliveryCounters } from './delivery/counters.ts'
 import type { Election } from './delivery/election.ts'
 import type { Calendar } from './delivery/recurrence.ts'
 import { EntryApplier, type Surroundings } from './entry-applier.ts'
+import { isDeadAt } from './key-record.ts'
 import { Keyspace } from './keyspace.ts'
 import { Exporter } from './moves/exporter.ts'
 import { Ownership, slotHeld, slotMoved } from './moves/ownership.ts'
@@ -30,43 +33,48 @@ import type { Observer } from './observer.ts'
 import { Queries } from './queries.ts'
 import type { Reply } from './reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './reply-room.ts'
+import type { ScriptPorts } from './scripts/ports.ts'
+import { ScriptRunner } from './scripts/script-runner.ts'
+import type { ScriptTable } from './scripts/script-table.ts'
 import { SnapshotBuilder, SnapshotCut } from './snapshot.ts'
 
-/** Keys that one entry removes because they expired, and the approximate bytes of their names. */
-const EXPIRED_KEYS_MAX = 500
-const EXPIRED_BYTES_MAX = 64 * 1024
 const SWEEP = moveCommand({ kind: 'sweep' })
 
 export class Machine implements Surroundings, AlarmSurroundings {
   observer: Observer | null = null
   faults: Faults | null = null
   counters: DeliveryCounters | null = null
+  popListener: Surroundings['popListener'] = null
   calendar: Calendar | null = null
+  scriptPorts: ScriptPorts | null = null
   isFull: () => boolean = () => false
   /** Whether a leader on this node proposes to remove expired keys. They are dead either way. */
   activeExpire = true
   replyBytesMax: () => number = () => REPLY_BYTES_MAX
-  /** Never reassigned: blocked queries keep a reference to it. */
+  /** Database 0. Never reassigned: blocked queries keep a reference to it. */
   readonly #keyspace = new Keyspace()
-  readonly #queries = new Queries(this.#keyspace)
+  readonly #queries = new Queries()
   readonly #ownership = new Ownership(this.#keyspace)
   /** As of the last applied command, also in the middle of an entry. */
   readonly ownership: SlotOwnership = this.#ownership
   readonly #applier = new EntryApplier(this.#ownership, this.#queries, this)
+  /** As of the last applied command. Only commands change it. */
+  readonly scripts: ScriptTable = this.#applier.scripts.table
   /** The rules for commands that wait, for the leader. */
   readonly blocking = new Blocking(this.#keyspace)
   /** What is due by time, for the leader. */
   readonly alarms = new AlarmClock(this)
   readonly #room = new ReplyRoom()
-  readonly #leaderTask = new Argv()
+  readonly #expiry = new ActiveExpiry(this.#keyspace)
 
+  /** Number of keys in all databases. */
   get size(): number {
-    return this.keyspace.size
+    return this.keyspace.databases.reduce((sum, { size }) => sum + size, 0)
   }
 
-  /** The keys, for reads outside of commands. Only commands change them. */
+  /** Database 0, which leads to the others, for reads outside of commands. Only commands change them. */
   get keyspace(): Keyspace {
-    this.#applier.finish()
+    this.#applier.reachCommand()
     return this.#keyspace
   }
 
@@ -80,7 +88,9 @@ export class Machine implements Surroundings, AlarmSurroundings {
   }
 
   get nextAlarm(): Ms {
-    return this.#keyspace.alarms.next
+    let next = Number.POSITIVE_INFINITY
+    for (const { alarms } of this.#keyspace.databases) next = Math.min(next, alarms.next)
+    return next
   }
 
   /** Number of producer sessions, those in ledgers included, and the bytes of their replies. */
@@ -101,19 +111,19 @@ export class Machine implements Surroundings, AlarmSurroundings {
    */
   apply(payload: Buffer, index: Index, outcomes: (Reply | Wait)[] | null, term: Term = 1): void {
     this.begin(payload, index, outcomes, term)
-    this.goOn(Number.POSITIVE_INFINITY)
+    while (!this.goOn(Number.POSITIVE_INFINITY));
   }
 
   /**
    * Begins to apply an entry, whose commands `goOn` runs. Every method that reads the state applies
-   * the rest of the entry first, so no reader sees half a transaction.
+   * the rest of the entry first, or as far as its next script. So no reader sees half a transaction.
    */
   begin(payload: Buffer, index: Index, outcomes: (Reply | Wait)[] | null, term: Term = 1): void {
     this.#applier.begin(payload, index, outcomes, term)
   }
 
   /**
-   * Runs the next commands of the current entry, about `most` of them.
+   * Runs the next commands of the current entry, about `most` of them and at most one script or slow write.
    *
    * @returns true if the entry is done, or if there is none
    */
@@ -128,9 +138,11 @@ export class Machine implements Surroundings, AlarmSurroundings {
   }
 
   /** The state of `key` now, for a transaction that runs only if it is still the same. */
-  watch(key: string, now: Ms): Watched {
-    const existed = this.keyspace.isAlive(key, now)
-    return { key, index: this.#applier.index, existed }
+  watch(key: string, now: Ms, database: Database = 0): Watched {
+    this.#applier.finish()
+    const record = this.keyspace.database(database).recordOf(key)
+    const existed = record !== null && !isDeadAt(record, now)
+    return { key: qualifiedKey(database, key), index: this.#applier.index, existed }
   }
 
   /**
@@ -145,10 +157,25 @@ export class Machine implements Surroundings, AlarmSurroundings {
     now: Ms,
     quiet = false,
     room: ReplyRoom | null = null,
+    database: Database = 0,
   ): Reply | Wait {
-    this.#applier.finish()
+    this.#applier.reachCommand()
     if (room === null) this.#room.begin(this.replyBytesMax())
-    return this.#queries.run(spec, args, this.#queries.context(now, room ?? this.#room), quiet)
+    const at = this.#queries.context(now, room ?? this.#room)
+    return this.#queries.run(this.#keyspace.database(database), spec, args, at, quiet)
+  }
+
+  /** Runs a script that cannot write, outside the log. @param run as `runCommand` made it, with its text */
+  evaluate(run: Argv, now: Ms): Reply {
+    this.#applier.reachCommand()
+    const runner = new CommandRunner(this.#ownership, this.#queries)
+    runner.select(run.database)
+    try {
+      const at = this.#queries.context(now, this.#room)
+      return new ScriptRunner(runner, this).evaluate(run, at)
+    } finally {
+      this.#keyspace.shared.rest()
+    }
   }
 
   /** Whether `outcome` says that a command was not executed, because its slot is moving or has moved. */
@@ -163,7 +190,8 @@ export class Machine implements Surroundings, AlarmSurroundings {
    * @returns null: this replica does not have all of the slots
    */
   exportSlots(move: number, ranges: Ranges): SlotExport | null {
-    const { states } = this.keyspace
+    this.#applier.finish()
+    const { states } = this.#keyspace
     const ownership = this.#ownership
     if (!ownership.isKnown || slotsIn(ranges).some(slot => states.hides(slot))) return null
     ownership.exporter?.close()
@@ -171,14 +199,17 @@ export class Machine implements Surroundings, AlarmSurroundings {
     return ownership.exporter
   }
 
-  /** The number of visible keys in `ranges`, and their bytes by samples. */
+  /** The number of visible keys in `ranges` of all databases, and their bytes by samples. */
   estimate(ranges: Ranges): SlotSize {
-    return estimate(this.#keyspace, ranges)
+    return this.#keyspace.databases
+      .map(keyspace => estimate(keyspace, ranges))
+      .reduce((sum, { keys, bytes }) => ({ keys: sum.keys + keys, bytes: sum.bytes + bytes }))
   }
 
   /** Checksum of the keys, values and expiries in `ranges`, hidden or not. A move does not change it. */
   slotChecksum(ranges: Ranges): number {
-    return slotChecksum(this.keyspace, ranges)
+    this.#applier.finish()
+    return slotChecksum(this.#keyspace, ranges)
   }
 
   /**
@@ -188,17 +219,7 @@ export class Machine implements Surroundings, AlarmSurroundings {
   leaderTask(now: Ms): Argv | null {
     if (this.#applier.isApplying) return null
     if (this.#ownership.hasLeftovers || this.#ownership.ledgers.due(now) !== null) return SWEEP
-    if (!this.activeExpire) return null
-    const keys = this.#keyspace.due(Math.floor(now), EXPIRED_KEYS_MAX)
-    if (keys.length === 0) return null
-    let bytes = 0
-    const few = keys.filter(key => {
-      const fits = bytes < EXPIRED_BYTES_MAX
-      bytes += key.length
-      return fits
-    })
-    activeExpireCommand(this.#leaderTask, few)
-    return this.#leaderTask
+    return this.activeExpire ? this.#expiry.next(Math.floor(now)) : null
   }
 
   /**
@@ -207,17 +228,18 @@ export class Machine implements Surroundings, AlarmSurroundings {
    * The rest of the state is compared by `checksum`.
    */
   digest(): number {
-    return this.#applier.digest
+    return this.#applier.runner.digest
   }
 
   /** The state as of now, read in slices while entries are applied. */
   snapshot(): SnapshotCut {
     this.#applier.finish()
-    const { digest, index, election } = this.#applier
+    const { runner, index, election } = this.#applier
     return new SnapshotCut({
       keyspace: this.#keyspace,
       ownership: this.#ownership,
-      digest,
+      scripts: this.scripts,
+      digest: runner.digest,
       index,
       election,
     })
@@ -225,10 +247,11 @@ export class Machine implements Surroundings, AlarmSurroundings {
 
   /** Reads a snapshot's bytes. Its state replaces this one at `finish`. */
   restore(): SnapshotBuilder {
-    return new SnapshotBuilder(({ ownership, digest, index, election }) => {
+    return new SnapshotBuilder(({ ownership, scripts, digest, index, election }) => {
       this.#applier.finish()
       this.#ownership.become(ownership)
-      this.#applier.digest = digest
+      this.scripts.become(scripts)
+      this.#applier.runner.digest = digest
       this.#applier.index = index
       this.#applier.elected(election)
     })

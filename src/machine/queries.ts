@@ -11,7 +11,6 @@ import type { Reply } from './reply.ts'
 import { ReplyRoom, replyTooLarge } from './reply-room.ts'
 
 export class Queries {
-  readonly #keyspace: Keyspace
   /** Random numbers for queries, which need not agree between replicas. */
   readonly #prng = new Prng()
   readonly #room = new ReplyRoom()
@@ -29,10 +28,6 @@ export class Queries {
     taking: this.#room,
   }
 
-  constructor(keyspace: Keyspace) {
-    this.#keyspace = keyspace
-  }
-
   set electedAt(at: Ms) {
     this.#at.electedAt = at
   }
@@ -48,15 +43,21 @@ export class Queries {
   }
 
   /** @param quiet reads do not update the keys' last-access time */
-  run(spec: CommandSpec, args: unknown, at: ApplyContext, quiet = false): Reply | Wait {
+  run(
+    keyspace: Keyspace,
+    spec: CommandSpec,
+    args: unknown,
+    at: ApplyContext,
+    quiet = false,
+  ): Reply | Wait {
     assert(spec.query !== undefined, () => `${spec.name} is no query`)
     const { room } = at
     if (room.isSpent) return replyTooLarge
-    this.#keyspace.begin(at.now, null, quiet)
-    const outcome = spec.query(this.#keyspace, args, at)
+    keyspace.shared.begin(at.now, null, quiet)
+    const outcome = spec.query(keyspace, args, at)
     if (room.isSpent) return replyTooLarge
     if (outcome instanceof Wait) {
-      outcome.seen = this.#keyspace.changeNumber
+      outcome.madeIn(keyspace.number, keyspace.shared.changeNumber)
       return outcome
     }
     // Commands with larger replies have counted them already.

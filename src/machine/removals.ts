@@ -45,12 +45,6 @@ export class Removals {
     return this.#indexes !== null && (this.#indexes[hashOf(key)] as Index) > index
   }
 
-  copy(): Removals {
-    const copy = new Removals()
-    copy.#indexes = this.#indexes?.slice() ?? null
-    return copy
-  }
-
   /** varint count, then for each hash that saw a removal: varint hash, varint index. */
   write(writer: Writer): void {
     const indexes = this.#indexes ?? []

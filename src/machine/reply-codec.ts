@@ -4,22 +4,28 @@
 
 import { assert } from '../base/assert.ts'
 import type { Reader, Writer } from '../base/bytes.ts'
-import type { Bulks, Reply } from './reply.ts'
+import { type Bulks, type Reply, SHAPES } from './reply.ts'
 
 /** Kinds by their numbers in snapshots, which never change. */
 const KINDS = [
   ...(['error', 'simple', 'integer', 'bulk', 'text', 'id', 'null', 'null-array'] as const),
-  ...(['array', 'map', 'pairs', 'set', 'verbatim', 'bulks'] as const),
+  ...(['array', 'map', 'pairs', 'set', 'verbatim', 'bulks', 'double', 'shaped'] as const),
+  ...(['boolean', 'big-number'] as const),
 ] as const
 const BULK = KINDS.indexOf('bulk')
 const SET = KINDS.indexOf('set')
 
 /** A set of bulks is written as a set of single ones. */
-function writeBulks(writer: Writer, { bytes, bounds, isSet }: Bulks): void {
-  writer.u8(isSet === true ? SET : KINDS.indexOf('bulks'))
+function writeBulks(writer: Writer, { bytes, bounds, shape }: Bulks): void {
+  if (shape === undefined) writer.u8(KINDS.indexOf('bulks'))
+  else if (shape === 'set') writer.u8(SET)
+  else {
+    writer.u8(KINDS.indexOf('shaped'))
+    writer.u8(SHAPES.indexOf(shape))
+  }
   writer.varint(bounds.length / 2)
   for (let i = 0; i < bounds.length; i += 2) {
-    if (isSet === true) writer.u8(BULK)
+    if (shape === 'set') writer.u8(BULK)
     writer.bytes(bytes.subarray(bounds[i] as number, bounds[i + 1] as number))
   }
 }
@@ -35,10 +41,13 @@ export function writeReply(writer: Writer, reply: Reply): void {
     case 'error':
     case 'simple':
     case 'text':
+    case 'double':
+    case 'big-number':
     case 'verbatim':
       writer.bytes(Buffer.from(reply.text, 'utf8'))
       return
     case 'integer':
+    case 'boolean':
       writer.signed(reply.value)
       return
     case 'bulk':
@@ -63,7 +72,7 @@ function readItems(reader: Reader): Reply[] {
   return items
 }
 
-function readBulks(reader: Reader): Reply {
+function readBulks(reader: Reader): Bulks {
   const parts: Buffer[] = []
   const bounds: number[] = []
   let at = 0
@@ -83,9 +92,12 @@ export function readReply(reader: Reader): Reply {
     case 'error':
     case 'simple':
     case 'text':
+    case 'double':
+    case 'big-number':
     case 'verbatim':
       return { kind, text: reader.bytes().toString('utf8') }
     case 'integer':
+    case 'boolean':
       return { kind, value: reader.signed() }
     case 'bulk':
       return { kind, bytes: reader.bytes() }
@@ -103,6 +115,10 @@ export function readReply(reader: Reader): Reply {
       return { kind, items: readItems(reader) }
     case 'bulks':
       return readBulks(reader)
+    case 'shaped': {
+      const shape = SHAPES[reader.u8()]
+      return { ...readBulks(reader), shape }
+    }
   }
   assert(false, `reply kind ${number} is unknown`)
 }

@@ -86,6 +86,8 @@ export function replyBytes(reply: Reply): number {
     case 'simple':
     case 'error':
     case 'text':
+    case 'double':
+    case 'big-number':
     case 'verbatim':
       return ITEM_BYTES + reply.text.length
     case 'array':

@@ -1,5 +1,6 @@
 // A command's reply as a value. RESP and gRPC each encode it.
 
+import { doubleText } from '../base/double-text.ts'
 import type { StreamId } from './types/stream-id.ts'
 
 /** The node that a client should ask instead. gRPC sends it as details; in RESP it is in the text. */
@@ -21,6 +22,13 @@ export type ErrorReply = {
   readonly retryMs?: number
 }
 
+/**
+ * What RESP3 makes of an array of bulk strings: a set, a map, an array of arrays of two, or the same with a double as
+ * the second. In RESP2 it stays flat. The order never changes, because snapshots and peers use the positions.
+ */
+export const SHAPES = ['set', 'map', 'pairs', 'scored'] as const
+export type Shape = (typeof SHAPES)[number]
+
 /** An array of bulk strings. String i is in `bytes` from bounds[2i] to bounds[2i + 1]. */
 export type Bulks = {
   readonly kind: 'bulks'
@@ -31,8 +39,8 @@ export type Bulks = {
    * Nobody may change them any more, because large replies are sent without a copy.
    */
   readonly framedBytes?: number
-  /** Whether they are a set, for which RESP3 has a type. */
-  readonly isSet?: boolean
+  /** Absent: an array in RESP3, too. */
+  readonly shape?: Shape | undefined
 }
 
 export type Reply =
@@ -42,6 +50,12 @@ export type Reply =
   | { readonly kind: 'bulk'; readonly bytes: Uint8Array }
   /** A bulk string made from text (UTF-8). */
   | { readonly kind: 'text'; readonly text: string }
+  /** A number as base/double-text.ts prints it: a bulk in RESP2, `,` in RESP3. */
+  | { readonly kind: 'double'; readonly text: string }
+  /** Only scripts answer with it: 0 or 1 in RESP2, `#` in RESP3. */
+  | { readonly kind: 'boolean'; readonly value: number | bigint }
+  /** Only scripts answer with it: a bulk in RESP2, `(` in RESP3. */
+  | { readonly kind: 'big-number'; readonly text: string }
   /** A bulk string that is a stream ID; encoders write its digits directly. */
   | { readonly kind: 'id'; readonly id: StreamId }
   /** The missing bulk: `$-1`, in RESP3 `_`. */
@@ -61,6 +75,7 @@ export type Reply =
   | { readonly kind: 'pushes'; readonly pushes: readonly (readonly Reply[])[] }
 
 export const OK: Reply = { kind: 'simple', text: 'OK' }
+export const QUEUED: Reply = { kind: 'simple', text: 'QUEUED' }
 export const NULL: Reply = { kind: 'null' }
 export const NULL_ARRAY: Reply = { kind: 'null-array' }
 export const EMPTY_ARRAY: Reply = { kind: 'array', items: [] }
@@ -84,6 +99,10 @@ export function text(value: string): Reply {
   return { kind: 'text', text: value }
 }
 
+export function double(value: number): Reply {
+  return { kind: 'double', text: doubleText(value) }
+}
+
 export function array(items: readonly Reply[]): Reply {
   return { kind: 'array', items }
 }
@@ -93,6 +112,24 @@ export function mapOf(fields: Readonly<Record<string, Reply>>): Reply {
   const items: Reply[] = []
   for (const [name, value] of Object.entries(fields)) items.push(text(name), value)
   return { kind: 'map', items }
+}
+
+/** The strings as single replies, in the shape that RESP3 gives them. */
+export function unpacked({ bytes, bounds, shape }: Bulks): Reply {
+  const whole = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  const word = (i: number): Reply => bulk(whole.subarray(bounds[i], bounds[i + 1]))
+  const score = (i: number): Reply => ({
+    kind: 'double',
+    text: whole.toString('latin1', bounds[i], bounds[i + 1]),
+  })
+  const items: Reply[] = []
+  if (shape === 'pairs' || shape === 'scored') {
+    const second = shape === 'pairs' ? word : score
+    for (let i = 0; i < bounds.length; i += 4) items.push(array([word(i), second(i + 2)]))
+    return array(items)
+  }
+  for (let i = 0; i < bounds.length; i += 2) items.push(word(i))
+  return { kind: shape ?? 'array', items }
 }
 
 // Errors that many commands share, word for word as Redis has them (semantics.md 2).

@@ -8,6 +8,9 @@
 //   KEY      varint number, key, u8 type, varint expiry, varint index of its last change
 //            (keys in the order of their numbers)
 //   PART     a part of the last key's value           (types/part.ts)
+//   DATABASE u8 number, varint number of its next key, removals, varint index of its last SWAPDB
+//            (from level 5 on; the keys that follow belong to it, those before the first to database 0)
+//   SCRIPT   a script of the shard                    (scripts/script-table.ts)
 //   ...      producer sessions and slot moves         (moves/ownership-frames.ts)
 //   END      varint count of keys, u32 CRC-32C of all frames before this one
 //
@@ -16,24 +19,24 @@
 // producers. Versions up to 5 had no time of a producer's last command, those up to 6 no slots.
 //
 // Equal states give equal bytes, whatever slice sizes the reader asks for, because parts have a fixed
-// size. A value is cut when the writer comes to it or before a command can change it, whichever is
-// first, so it is always the value as of the cut. A cut shares immutable data and takes microseconds.
+// size. keys-cut.ts writes the keys.
 
 import { assert } from '../base/assert.ts'
 import { type Reader, Writer } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import type { Index, Ms } from '../base/types.ts'
 import { type Election, NO_ELECTION } from './delivery/election.ts'
-import { beginFrame, endFrame, FrameReader, type Frames } from './frames.ts'
-import { cutOf, type Guard, type KeyCut, type KeyRecord } from './key-record.ts'
+import { allFrames, beginFrame, endFrame, FrameReader, type Frames, framesOf } from './frames.ts'
+import { KEY, KeysCut, PART } from './keys-cut.ts'
 import { Keyspace } from './keyspace.ts'
 import { Ownership } from './moves/ownership.ts'
 import { cutOwnership, PRODUCER, readOwnership, sessionsRead } from './moves/ownership-frames.ts'
 import { Removals } from './removals.ts'
+import { SCRIPT_FRAME, ScriptTable } from './scripts/script-table.ts'
 import { readProducer } from './sessions.ts'
-import { type Builder, type Cut, PART_BYTES } from './types/part.ts'
+import { type Builder, PART_BYTES } from './types/part.ts'
 import { BLOCK_ENTRIES } from './types/stream.ts'
-import { VALUE_TYPES, type Value } from './types/value.ts'
+import type { Value } from './types/value.ts'
 import { builderOf } from './types/value-types.ts'
 
 /** Each state is written in the oldest version that can represent it. This one is for shards that know their slots. */
@@ -45,15 +48,15 @@ const VERSION_OF_STREAMS = 1
 const VERSION_WITHOUT_CHANGES = 2
 const VERSION_WITHOUT_WAITS = 3
 const HEAD = 1
-const KEY = 2
-const PART = 3
 const END = 5
 const ELECTION = 10
+const DATABASE = 11
 
 /** The complete state of a machine. */
 export type State = {
   readonly keyspace: Keyspace
   readonly ownership: Ownership
+  readonly scripts: ScriptTable
   readonly digest: number
   readonly index: Index
   readonly election: Election
@@ -62,52 +65,73 @@ export type State = {
 function versionFor({ ownership, keyspace }: State): number {
   if (ownership.isKnown) return VERSION
   if (ownership.sessions.size > 0) return VERSION_WITHOUT_SLOTS
-  return keyspace.blockEntries === BLOCK_ENTRIES ? VERSION_WITHOUT_SETTINGS : VERSION_WITHOUT_TIMES
+  return keyspace.shared.blockEntries === BLOCK_ENTRIES
+    ? VERSION_WITHOUT_SETTINGS
+    : VERSION_WITHOUT_TIMES
+}
+
+/** One frame, whose payload is written at once. */
+function frame(type: number, write: (writer: Writer) => void): Frames {
+  const writer = new Writer()
+  write(writer)
+  return framesOf(type, [writer.view(0, writer.length)])
+}
+
+function headOf(state: State): Frames {
+  const { keyspace, digest, index } = state
+  const version = versionFor(state)
+  return frame(HEAD, writer => {
+    writer.u8(version)
+    writer.u32(digest)
+    writer.varint(index)
+    writer.varint(keyspace.nextNumber)
+    keyspace.history.removals.write(writer)
+    if (version > VERSION_WITHOUT_SETTINGS) writer.varint(keyspace.shared.blockEntries)
+  })
+}
+
+function electionOf({ term, at }: Election): Frames[] {
+  if (term === 0) return []
+  return [
+    frame(ELECTION, writer => {
+      writer.varint(term)
+      writer.varint(at)
+    }),
+  ]
+}
+
+/** The frame before the keys of a database. One that was only read has none, because other replicas lack it. */
+function databaseHeadOf({ number, nextNumber, history }: Keyspace): Frames[] {
+  if (history.swapped === 0 && (number === 0 || nextNumber === 1)) return []
+  return [
+    frame(DATABASE, writer => {
+      writer.u8(number)
+      writer.varint(nextNumber)
+      history.removals.write(writer)
+      writer.varint(history.swapped)
+    }),
+  ]
 }
 
 /** Reads the state as of the cut. */
 export class SnapshotCut {
-  readonly #state: State
-  readonly #pages: readonly (readonly KeyRecord[])[]
-  readonly #nextNumber: number
-  readonly #cutNumber: number
-  readonly #removals: Removals
-  readonly #blockEntries: number
-  /** Keys that were cut early, because they were about to change. */
-  readonly #early = new Map<KeyRecord, KeyCut>()
-  readonly #guard: Guard = { beforeChange: record => this.#beforeKey(record) }
-  /** Page and place within it of the next key to write. */
-  #page = 0
-  #place = 0
-  /** Keys below this number are written, or being written. */
-  #begun = 0
-  #current: Cut | null = null
-  #keys = 0
-  readonly #version: number
-  readonly #afterKeys: Required<Frames>
-  #headWritten = false
-  /** null: it is written, or there is none. */
-  #election: Election | null
+  readonly #keys: KeysCut[] = []
+  /** All before END. */
+  readonly #frames: Required<Frames>
   /** Reused for every slice, so that a large snapshot does not create as much garbage. */
   #writer: Writer | null = null
   #ended = false
   #checksum = 0
 
   constructor(state: State) {
-    this.#state = state
-    this.#pages = state.keyspace.pages
-    this.#nextNumber = state.keyspace.nextNumber
-    this.#removals = state.keyspace.removals.copy()
-    this.#blockEntries = state.keyspace.blockEntries
-    this.#version = versionFor(state)
-    this.#election = state.election.term === 0 ? null : state.election
-    this.#afterKeys = cutOwnership(state.ownership)
-    this.#cutNumber = state.keyspace.guard(this.#guard)
-  }
-
-  #beforeKey(record: KeyRecord): void {
-    if (record.number < this.#begun || record.number >= this.#nextNumber) return
-    if (!this.#early.has(record)) this.#early.set(record, cutOf(record))
+    const parts = [headOf(state), ...electionOf(state.election)]
+    for (const keyspace of state.keyspace.databases) {
+      const keys = new KeysCut(keyspace)
+      this.#keys.push(keys)
+      parts.push(allFrames([...databaseHeadOf(keyspace), keys]))
+    }
+    parts.push(state.scripts.cut(), cutOwnership(state.ownership))
+    this.#frames = allFrames(parts)
   }
 
   /** The next `bytesMax` bytes or slightly more; null: the end. The next call overwrites them. */
@@ -116,98 +140,24 @@ export class SnapshotCut {
     this.#writer ??= new Writer(bytesMax + PART_BYTES)
     const writer = this.#writer
     writer.clear()
-    while (!this.#ended && writer.length < bytesMax) this.#writeFrame(writer)
+    while (!this.#ended && writer.length < bytesMax) {
+      const from = writer.length
+      if (!this.#frames.write(writer)) this.#writeEnd(writer)
+      this.#checksum = crc32c(writer.view(from, writer.length), this.#checksum)
+    }
     return writer.view(0, writer.length)
   }
 
   close(): void {
     this.#ended = true
-    this.#current?.close?.()
-    for (const { cut } of this.#early.values()) cut.close?.()
-    this.#early.clear()
-    this.#afterKeys.close()
-    this.#state.keyspace.unguard(this.#guard)
-  }
-
-  #writeFrame(writer: Writer): void {
-    const from = writer.length
-    const type = this.#nextType()
-    if (type !== END || !this.#afterKeys.write(writer)) {
-      beginFrame(writer, type)
-      this.#writePayload(writer, type)
-      endFrame(writer, from)
-    }
-    this.#checksum = crc32c(writer.view(from, writer.length), this.#checksum)
-  }
-
-  #nextType(): number {
-    if (!this.#headWritten) return HEAD
-    if (this.#election !== null) return ELECTION
-    if (this.#current !== null) return PART
-    // Keys that were dead before the cut are not part of this state.
-    for (let record = this.#here(); record !== null; record = this.#here()) {
-      if (record.died === 0 || record.died > this.#cutNumber) return KEY
-      this.#place += 1
-    }
-    this.#begun = this.#nextNumber
-    return END
-  }
-
-  /** The next key, or null at the end. The last page may contain keys that were added after the cut. */
-  #here(): KeyRecord | null {
-    for (; this.#page < this.#pages.length; this.#page += 1, this.#place = 0) {
-      const record = this.#pages[this.#page]?.[this.#place]
-      if (record !== undefined) return record.number < this.#nextNumber ? record : null
-    }
-    return null
-  }
-
-  #writePayload(writer: Writer, type: number): void {
-    if (type === HEAD) this.#writeHead(writer)
-    else if (type === ELECTION) this.#writeElection(writer, this.#election as Election)
-    else if (type === KEY) this.#writeKey(writer, this.#here() as KeyRecord)
-    else if (type === PART) this.#writePart(writer)
-    else this.#writeEnd(writer)
-  }
-
-  #writeHead(writer: Writer): void {
-    const version = this.#version
-    writer.u8(version)
-    writer.u32(this.#state.digest)
-    writer.varint(this.#state.index)
-    writer.varint(this.#nextNumber)
-    this.#removals.write(writer)
-    if (version > VERSION_WITHOUT_SETTINGS) writer.varint(this.#blockEntries)
-    this.#headWritten = true
-  }
-
-  #writeElection(writer: Writer, { term, at }: Election): void {
-    writer.varint(term)
-    writer.varint(at)
-    this.#election = null
-  }
-
-  #writeKey(writer: Writer, record: KeyRecord): void {
-    writer.varint(record.number)
-    writer.latin1(record.key)
-    const { type, expiry, changed, cut } = this.#early.get(record) ?? cutOf(record)
-    writer.u8(VALUE_TYPES.indexOf(type))
-    writer.varint(expiry)
-    writer.varint(changed)
-    this.#current = cut
-    this.#early.delete(record)
-    this.#place += 1
-    this.#begun = record.number + 1
-    this.#keys += 1
-  }
-
-  #writePart(writer: Writer): void {
-    if (this.#current?.write(writer, PART_BYTES) === true) this.#current = null
+    this.#frames.close()
   }
 
   #writeEnd(writer: Writer): void {
-    writer.varint(this.#keys)
+    const from = beginFrame(writer, END)
+    writer.varint(this.#keys.reduce((sum, { count }) => sum + count, 0))
     writer.u32(this.#checksum)
+    endFrame(writer, from)
     this.close()
   }
 }
@@ -225,9 +175,12 @@ export class SnapshotBuilder {
   readonly #install: (state: State) => void
   readonly #keyspace = new Keyspace()
   readonly #ownership = new Ownership(this.#keyspace)
+  readonly #scripts = new ScriptTable()
   #digest = 0
   #index: Index = 0
   #election = NO_ELECTION
+  /** The database of the keys that follow, and the number of its next key. */
+  #database = this.#keyspace
   #nextNumber = 0
   readonly #frames = new FrameReader()
   #version = VERSION
@@ -259,7 +212,9 @@ export class SnapshotBuilder {
     this.#endKey()
     if (type === HEAD) this.#readHead(reader)
     else if (type === ELECTION) this.#election = { term: reader.count(), at: reader.count() }
+    else if (type === DATABASE) this.#readDatabase(reader)
     else if (type === KEY) this.#readKey(reader)
+    else if (type === SCRIPT_FRAME) this.#scripts.read(reader)
     else if (type === PRODUCER) this.#readProducer(reader)
     else if (type === END) this.#readEnd(reader)
     else readOwnership(this.#ownership, type, reader)
@@ -275,8 +230,19 @@ export class SnapshotBuilder {
     this.#digest = reader.u32()
     this.#index = reader.count()
     this.#nextNumber = reader.count()
-    if (this.#version > VERSION_WITHOUT_CHANGES) this.#keyspace.removals = Removals.read(reader)
-    if (this.#version > VERSION_WITHOUT_SETTINGS) this.#keyspace.blockEntries = reader.count()
+    if (this.#version > VERSION_WITHOUT_CHANGES)
+      this.#keyspace.history.removals = Removals.read(reader)
+    if (this.#version > VERSION_WITHOUT_SETTINGS)
+      this.#keyspace.shared.blockEntries = reader.count()
+  }
+
+  #readDatabase(reader: Reader): void {
+    const next = this.#keyspace.database(reader.u8())
+    if (next !== this.#database) this.#database.skipTo(this.#nextNumber)
+    this.#database = next
+    this.#nextNumber = reader.count()
+    this.#database.history.removals = Removals.read(reader)
+    this.#database.history.swapped = reader.count()
   }
 
   #readProducer(reader: Reader): void {
@@ -303,14 +269,14 @@ export class SnapshotBuilder {
     const { key, number, expiry, changed, builder } = this.#key
     const value = builder.finish()
     assert(typeof value !== 'string', () => `a snapshot has valid values: ${value}`)
-    this.#keyspace.adopt(key, value, number, expiry, changed)
+    this.#database.adopt(key, value, number, expiry, changed)
     this.#key = null
   }
 
   #readEnd(reader: Reader): void {
     assert(reader.count() === this.#keys, 'a snapshot has all its keys')
     assert(reader.u32() === this.#checksum, 'the checksum of a snapshot is right')
-    this.#keyspace.skipTo(this.#nextNumber)
+    this.#database.skipTo(this.#nextNumber)
     this.#ended = true
   }
 
@@ -320,6 +286,7 @@ export class SnapshotBuilder {
     this.#install({
       keyspace: this.#keyspace,
       ownership: this.#ownership,
+      scripts: this.#scripts,
       digest: this.#digest,
       index: this.#index,
       election: this.#election,

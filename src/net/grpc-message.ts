@@ -1,6 +1,7 @@
 // Messages on a gRPC stream: a flag that tells whether the message is compressed, its length in four bytes, and it.
 
-import { status } from '@grpc/grpc-js'
+import type { status } from '@grpc/grpc-js'
+import { STATUS } from './grpc-status.ts'
 
 export const PREFIX_BYTES = 5
 /** The trailer with the text of an error reply. */
@@ -125,16 +126,16 @@ export class MessageReader {
       const isDeclared = this.#flag === 1 && this.#encoding !== 'identity'
       return isDeclared
         ? {
-            code: status.UNIMPLEMENTED,
+            code: STATUS.UNIMPLEMENTED,
             details: `messages compressed by ${this.#encoding} are not read here`,
           }
         : {
-            code: status.INTERNAL,
+            code: STATUS.INTERNAL,
             details: `a message with the flag ${this.#flag}, but no grpc-encoding`,
           }
     }
     if (this.#length <= this.#bytesMax) return null
     const details = `received message larger than max (${this.#length} vs. ${this.#bytesMax})`
-    return { code: status.RESOURCE_EXHAUSTED, details }
+    return { code: STATUS.RESOURCE_EXHAUSTED, details }
   }
 }

@@ -9,6 +9,7 @@ import { NO_NODE } from '../base/types.ts'
 import type { Core } from './core.ts'
 import { handleLeader } from './follower.ts'
 import { becomeLeader } from './leader.ts'
+import { isVoter } from './membership.ts'
 import type { Message } from './message.ts'
 import { broadcastAppend } from './replication.ts'
 
@@ -61,6 +62,7 @@ export function ignoresVoteRequest(core: Core, message: Message): boolean {
 export function handleVoteRequest(core: Core, message: Message): void {
   const { type, from, term } = message
   const isPreVote = type === 'pre-vote'
+  learnPromotion(core, message)
   const free =
     core.vote === from ||
     (core.vote === NO_NODE && core.leader === NO_NODE) ||
@@ -68,7 +70,7 @@ export function handleVoteRequest(core: Core, message: Message): void {
   const response = isPreVote ? 'pre-vote-response' : 'vote-response'
   // A candidate whose log is behind might lack committed entries (Raft §5.4.1).
   if (!free || !core.log.isUpToDate(message.index, message.logTerm)) {
-    core.sendAfterAppend(response, from, { term: core.term, reject: true })
+    core.sendAfterAppend(response, from, { term: core.term, reject: true, ...commitToTell(core) })
     return
   }
   // A granted response carries the term of the request. For a pre-vote that is later than this node's own.
@@ -77,6 +79,43 @@ export function handleVoteRequest(core: Core, message: Message): void {
   assert(core.vote === NO_NODE || core.vote === from, 'a node votes once in a term')
   core.electionElapsed = 0
   core.vote = from
+}
+
+/**
+ * Takes the commit index from a candidate. A learner is asked because its promotion is committed. If it has the longest
+ * log, it must learn that, since no other node can win (raft.md 6).
+ */
+function learnPromotion(core: Core, { term, index, logTerm, commit }: Message): void {
+  if (core.role !== 'follower' || isVoter(core.tracker.conf, core.id)) return
+  // Both logs are equal up to the candidate's last entry.
+  if (commit <= core.log.committed || !core.log.matches(index, logTerm)) return
+  // A pre-vote names the term after the candidate's. A leader of a term before the candidate's may lack the entries.
+  if (core.term < term - 1) core.becomeFollower(term - 1, NO_NODE)
+  core.log.commitTo(commit)
+}
+
+/**
+ * What a refusal says of the commit index. A node that is no voter never campaigns, even if its log is the longest. The
+ * candidate may ask it only because it does not know that its removal is committed (raft.md 6).
+ */
+function commitToTell({
+  id,
+  log,
+  tracker,
+  options,
+}: Core): Partial<Pick<Message, 'commit' | 'logTerm'>> {
+  if (!options.commitInVotes || isVoter(tracker.conf, id)) return {}
+  const logTerm = log.term(log.committed)
+  return typeof logTerm === 'number' ? { commit: log.committed, logTerm } : {}
+}
+
+/** Takes the commit index from a refused vote or pre-vote. Its term does not matter: a committed entry stays so. */
+export function learnCommit(core: Core, { commit, logTerm }: Message): void {
+  const { log } = core
+  if (core.role === 'leader' || commit <= log.committed || !log.matches(commit, logTerm)) return
+  log.commitTo(commit)
+  // The configuration may be about to change, so the campaign ends, for the same reason as in `hup`.
+  if (core.role !== 'follower') core.becomeFollower(core.term, NO_NODE)
 }
 
 /** Handles a message of the current term on a candidate or pre-candidate. */
@@ -132,7 +171,8 @@ function campaign(core: Core, kind: Campaign): void {
     core.role = 'candidate'
   }
   const term = isPre ? core.term + 1 : core.term
-  const request = { term, index: core.log.lastIndex, logTerm: core.log.lastTerm }
+  const commit = core.options.commitInVotes ? core.log.committed : 0
+  const request = { term, index: core.log.lastIndex, logTerm: core.log.lastTerm, commit }
   const context = kind === 'transfer' ? TRANSFER : null
   const { conf } = core.tracker
   for (const { id } of core.tracker.all) {

@@ -111,7 +111,7 @@ export type Message = {
   readonly term: Term
   /**
    * append: the term of the entry at `index`. append-response with `reject`: the term at `rejectHint`. vote
-   * and pre-vote: the term of the candidate's last entry.
+   * and pre-vote: the term of the candidate's last entry. Their responses: the term of the entry at `commit`.
    */
   readonly logTerm: Term
   /**
@@ -120,7 +120,10 @@ export type Message = {
    */
   readonly index: Index
   readonly entries: readonly Entry[]
-  /** append, heartbeat: the leader's commit index. A heartbeat's is at most the receiver's `match` (raft.md 3.4). */
+  /**
+   * append, heartbeat: the leader's commit index. A heartbeat's is at most the receiver's `match` (raft.md 3.4). vote
+   * and pre-vote: the candidate's. Their refusal: the sender's, if it is no voter (raft.md 6).
+   */
   readonly commit: Index
   /**
    * storage-append: the vote to make durable, with `term` and `commit`. All three are 0

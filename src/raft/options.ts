@@ -46,6 +46,8 @@ export type RaftOptions = {
   readonly disableProposalForwarding: boolean
   /** Whether a leader steps down when a configuration change that removes or demotes it is applied. */
   readonly stepDownOnRemoval: boolean
+  /** Whether vote requests, and refusals of a node that is no voter, carry the commit index (raft.md 6). */
+  readonly commitInVotes: boolean
   /** The last index that the state machine has applied at the start: that of its snapshot, or 0. */
   readonly applied: Index
 }

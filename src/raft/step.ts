@@ -5,7 +5,13 @@
 
 import { NO_NODE } from '../base/types.ts'
 import type { Core } from './core.ts'
-import { handleVoteRequest, hup, ignoresVoteRequest, stepCandidate } from './election.ts'
+import {
+  handleVoteRequest,
+  hup,
+  ignoresVoteRequest,
+  learnCommit,
+  stepCandidate,
+} from './election.ts'
 import { entriesBytes, payloadBytes } from './entry-size.ts'
 import { stepFollower } from './follower.ts'
 import { appliedTo, releaseUncommitted, stepLeader } from './leader.ts'
@@ -15,6 +21,7 @@ import type { Entry, Message } from './message.ts'
 export function step(core: Core, message: Message): 'dropped' | null {
   core.log.retryFetch()
   const { type, term } = message
+  if (type === 'vote-response' || type === 'pre-vote-response') learnCommit(core, message)
   if (term > core.term) {
     const isRequest = type === 'vote' || type === 'pre-vote'
     if (isRequest && ignoresVoteRequest(core, message)) return null

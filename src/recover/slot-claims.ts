@@ -8,7 +8,9 @@ import { ELASTIC_LEVEL } from '../base/level.ts'
 import { SLOT_COUNT } from '../base/slot.ts'
 import { rangesOfSlots, type SlotOwnership, slotsIn } from '../base/slot-ownership.ts'
 import { META_SHARD, type ShardId, type Slot } from '../base/types.ts'
+import { replayPorts } from '../broker/scripts/replay-ports.ts'
 import { Machine } from '../machine/machine.ts'
+import { luaPort } from '../system/lua.ts'
 import type { SlotOwners } from '../topology/meta-machine.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
 import { replay, type SkippedEntry, type Survey } from './survey.ts'
@@ -25,10 +27,12 @@ export async function slotOwnersOf(
 ): Promise<SlotOwners | null> {
   if (map.level < ELASTIC_LEVEL || (map.lastMove === 0 && shards[0]?.isServed === true)) return null
   const claims = new SlotClaims(map)
+  const scriptPorts = replayPorts(luaPort)
   for (const { shard, copies, base } of shards) {
     const [best] = copies
     if (shard === META_SHARD || best === undefined) continue
     const machine = new Machine()
+    machine.scriptPorts = scriptPorts
     await replay(machine, base, best.log, skipped)
     claims.add(shard, machine.ownership)
   }

@@ -146,7 +146,11 @@ export class AppliedState<R> {
     this.#term = term
     const batch = requests.take(index, term)
     const change = confChangeOf(entry)
-    if (change !== null) raft.applyConfChange(change)
+    if (change !== null) {
+      raft.applyConfChange(change)
+      // A new member has heard no mark.
+      requests.pops?.repeat()
+    }
     if (change !== null || data.length === 0) return null
     this.#bytesSinceSnapshot += data.length
     const payload = Buffer.isBuffer(data)

@@ -6,6 +6,7 @@
 
 import type { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
+import { DATABASE_MARK_BYTES, writeDatabaseMark } from '../base/database.ts'
 import { limits } from '../base/limits.ts'
 import {
   AGAIN_MARK,
@@ -27,9 +28,9 @@ export type SealedBatch<R> = {
   readonly payload: Buffer
   readonly requesters: readonly Requester<R>[]
   readonly tags: readonly number[]
-  /** Where each command's wire form begins in `payload`, after its marks. */
+  /** Where each command begins in `payload`: at the mark of its database, or else at its wire form. */
   readonly starts: readonly number[]
-  /** Where its marks begin (base/payload.ts); equal to its start if it has none. */
+  /** Where its other marks begin (base/payload.ts); equal to its start if it has none. */
   readonly marks: readonly number[]
   /** Its requesters are being told the outcome. */
   isClosed: boolean
@@ -39,6 +40,11 @@ export type SealedBatch<R> = {
 export function closeBatch(batch: SealedBatch<unknown>): void {
   assert(!batch.isClosed, 'a batch is answered once')
   batch.isClosed = true
+}
+
+/** Tells the requesters of `batch` that it has reached `stage`. */
+export function reached<R>({ requesters, tags }: SealedBatch<R>, stage: 'commit' | 'apply'): void {
+  for (let i = 0; i < tags.length; i += 1) requesters[i]?.reaches?.(tags[i] as number, stage)
 }
 
 export class Batch<R> {
@@ -90,13 +96,17 @@ export class Batch<R> {
   /** Makes room for a command and its marks, and writes the mark of its producer. */
   #begin(argv: Argv, producer: ProducerMark | null): void {
     const marks = producer === null ? 1 : 1 + PRODUCER_FIXED_BYTES + producer.id.length * 4
-    this.#reserve(argv.end - argv.start + marks)
+    this.#reserve(argv.end - argv.start + marks + DATABASE_MARK_BYTES)
     this.#marks.push(this.#used)
     if (producer !== null) this.#addProducer(producer)
   }
 
   #append(requester: Requester<R>, tag: number, argv: Argv): void {
     this.#starts.push(this.#used)
+    if (argv.database !== 0) {
+      this.#copyRun()
+      this.#used = writeDatabaseMark(this.#scratch, this.#used, argv.database)
+    }
     if (argv.buffer !== this.#run || argv.start !== this.#runEnd) {
       this.#copyRun()
       this.#run = argv.buffer

@@ -2,7 +2,8 @@
 
 import { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
-import { INCOMPLETE, parseMultibulk } from '../base/multibulk.ts'
+import { parseMarked } from '../base/database.ts'
+import { INCOMPLETE } from '../base/multibulk.ts'
 import { PRODUCER_MARK, readProducerMark } from '../base/payload.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
 import type { SealedBatch } from './batch.ts'
@@ -13,7 +14,7 @@ export type BlockedWrite = { readonly argv: Argv; readonly producer: ProducerMar
 /** Command `i` of `batch`. */
 export function blockedWrite(batch: SealedBatch<unknown>, i: number): BlockedWrite {
   const argv = new Argv()
-  const end = parseMultibulk(argv, batch.payload, batch.starts[i] as number, batch.payload.length)
+  const end = parseMarked(argv, batch.payload, batch.starts[i] as number, batch.payload.length)
   assert(end > INCOMPLETE, 'a command of an entry parses')
   const mark = batch.marks[i] as number
   if (batch.payload[mark] !== PRODUCER_MARK) return { argv: argv.copy(), producer: null }

@@ -59,7 +59,7 @@ export class ClusterClock implements Clock, PeerClocks {
     const wall = this.#clock.now()
     if (this.#readings.size === 0) return wall
     const monotonic = this.#clock.monotonic()
-    if (this.#readings.size === 1) return this.#ofTwo(wall, monotonic + this.#latest)
+    if (this.#readings.size === 1) return this.#ofTwo(wall, monotonic + this.#latest - TOLERANCE_MS)
     if (wall < monotonic + this.#earliest) return Math.floor(monotonic + this.#earliest)
     if (wall > monotonic + this.#latest) return Math.floor(monotonic + this.#latest)
     return wall
@@ -103,8 +103,10 @@ export class ClusterClock implements Clock, PeerClocks {
   /** The earlier of two clocks, or the later one if only the earlier is behind the log. */
   #ofTwo(own: Ms, peer: Ms): Ms {
     const logged = this.#logTime()
-    const isBehind = own < logged !== peer < logged
-    return Math.floor(isBehind ? Math.max(own, peer) : Math.min(own, peer))
+    const isBehind = own < logged !== peer + TOLERANCE_MS < logged
+    // The peer's clock counts only as far as it differs by more than the tolerance.
+    const other = Math.min(Math.max(own, peer - TOLERANCE_MS), peer + TOLERANCE_MS)
+    return Math.floor(isBehind ? Math.max(own, other) : Math.min(own, other))
   }
 
   #warn(): void {

@@ -5,13 +5,16 @@
 
 import { NO_NODE, type NodeId, type ShardId, type Term } from '../base/types.ts'
 
+/** @param isGone the process of the former leader has ended */
+type Each = (shard: ShardId, leader: NodeId, term: Term, isGone: boolean) => void
+
 export class Leaders {
   readonly #known = new Map<ShardId, { leader: NodeId; term: Term }>()
   readonly #listeners = new Set<() => void>()
-  readonly #each: (shard: ShardId, leader: NodeId, term: Term) => void
+  readonly #each: Each
 
   /** @param each is called for each change, before the listeners */
-  constructor(each: (shard: ShardId, leader: NodeId, term: Term) => void = () => {}) {
+  constructor(each: Each = () => {}) {
     this.#each = each
   }
 
@@ -47,7 +50,7 @@ export class Leaders {
     let changed = false
     for (const [shard, { leader, term }] of this.#known) {
       if (leader !== node) continue
-      this.#change(shard, NO_NODE, term)
+      this.#change(shard, NO_NODE, term, true)
       changed = true
     }
     if (changed) this.#tell()
@@ -59,9 +62,9 @@ export class Leaders {
     return () => this.#listeners.delete(listener)
   }
 
-  #change(shard: ShardId, leader: NodeId, term: Term): void {
+  #change(shard: ShardId, leader: NodeId, term: Term, isGone = false): void {
     this.#known.set(shard, { leader, term })
-    this.#each(shard, leader, term)
+    this.#each(shard, leader, term, isGone)
   }
 
   #tell(): void {

@@ -37,6 +37,8 @@ export type MembershipPorts = {
   readonly clock: Pick<Clock, 'monotonic'>
   readonly isUp: (peer: NodeId) => boolean
   readonly schedule: () => void
+  /** Begins the transfer of the leadership to the replica on `node`. */
+  readonly handOver: (node: NodeId) => void
   /** Is called again and again until the map shows it. @param ended the change that is over, or 0 */
   readonly report: (conf: ConfState, index: Index, ended: number) => void
 }
@@ -168,8 +170,7 @@ export class Membership {
     const successor = successors[(this.term + this.#transfers) % successors.length]
     if (successor === undefined || this.raft.status().transferee !== NO_NODE) return
     this.#transfers += 1
-    this.raft.transferLeader(successor)
-    this.#ports.schedule()
+    this.#ports.handOver(nodeOf(successor))
   }
 
   /** Two steps go through a joint configuration, which Raft leaves by itself. */

@@ -11,6 +11,7 @@
 
 import type { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
+import { bareKey } from '../base/database.ts'
 import { vital } from '../base/faults.ts'
 import { fitsEntry } from '../base/multibulk.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
@@ -19,7 +20,7 @@ import type { Index, Ms, Term } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import type { Raft } from '../raft/raft.ts'
 import { AlarmTimer } from './alarm-timer.ts'
-import { closeBatch, type SealedBatch } from './batch.ts'
+import { closeBatch, reached, type SealedBatch } from './batch.ts'
 import { BatchLinger } from './batch-linger.ts'
 import { blockedWrite } from './blocked-write.ts'
 import { DeposedLeader } from './deposed-leader.ts'
@@ -35,6 +36,7 @@ import type { Reads } from './reads.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import { Retries } from './retries.ts'
 import { SlotGate } from './slot-gate.ts'
+import { UnansweredPops } from './unanswered-pops.ts'
 import { Waiter, Waiters } from './waiters.ts'
 
 /** A command that waits. */
@@ -53,6 +55,8 @@ export class OpenRequests<R> {
   reads = 0
   /** The broker asks it before it proposes or reads. */
   readonly slots: SlotGate
+  /** Null: pops are not redelivered. */
+  readonly pops: UnansweredPops | null = null
   readonly #host: Host
   readonly #options: ReplicaOptions
   readonly #machine: StateMachine<R>
@@ -99,6 +103,10 @@ export class OpenRequests<R> {
     this.#queries = new Queries(this.#waiters, this.slots, clock, options.openReadsMax)
     this.#reads = this.#queries.rounds
     this.#putBacks = new PutBacks(blocking)
+    if (options.redeliversPops && blocking !== null) {
+      this.pops = new UnansweredPops(leadership, this.#putBacks)
+      machine.popListener = this.pops
+    }
     this.#leaderTasks = new LeaderTasks(host)
     this.#alarms =
       machine.alarms === undefined
@@ -211,6 +219,12 @@ export class OpenRequests<R> {
     return this.#waiters.keys(queue => blocking?.endsWithKey(queue) === true)
   }
 
+  /** The writes that wait on `key`, a qualified one. */
+  blockedOn(key: string): readonly Argv[] {
+    const waiters = [...this.#waiters.queues.on(key)].flatMap(queue => queue.all())
+    return waiters.flatMap(({ write }) => write?.argv ?? [])
+  }
+
   /** The client is gone: its waits end without an answer. */
   forget(requester: Requester<R>): void {
     this.#waiters.forget(requester)
@@ -219,7 +233,9 @@ export class OpenRequests<R> {
   /** What a request waits for: its keys, and its command if it is a write. Null: it does not wait. */
   waitOf(requester: Requester<R>, tag: number): WaitingCommand | null {
     const waiter = this.#waiters.find(requester, tag)
-    return waiter === undefined ? null : { argv: waiter.write?.argv ?? null, keys: waiter.keys }
+    return waiter === undefined
+      ? null
+      : { argv: waiter.write?.argv ?? null, keys: waiter.keys.map(bareKey) }
   }
 
   /** Ends a wait as if its time were over. @returns false: there is none */
@@ -265,6 +281,7 @@ export class OpenRequests<R> {
       this.#retries.hasReady ||
       this.#retries.isHeld ||
       (this.#leadership.isOurs && this.#leaderTasks.hasMore) ||
+      this.#reads.hasRest ||
       this.#reads.mayBegin(this.#buffer.size > 0)
     )
   }
@@ -281,6 +298,7 @@ export class OpenRequests<R> {
 
   /** Hands Raft what was taken since the last turn: first the writes, then one round for the reads. */
   submit(): void {
+    this.#queries.beginTurn()
     const leads = this.#leadership.isOurs
     if (leads && this.#leaderTasks.mayAsk && !this.#isStopped) this.#addLeaderTask()
     if (!this.#retries.maySeal()) this.#host.schedule()
@@ -319,6 +337,7 @@ export class OpenRequests<R> {
       if (this.#raft.propose([sealed.payload]) !== null) return
       buffer.proposed()
       this.#proposals.add(this.#raft.lastIndex, this.#raft.term, sealed)
+      if (this.#options.isTraced) reached(sealed, 'commit')
     }
   }
 
@@ -327,14 +346,17 @@ export class OpenRequests<R> {
     this.#reads.confirm(context, index)
   }
 
-  /** Answers the reads whose index is confirmed and applied. */
-  serveReads(applied: Index): void {
-    this.#queries.serve(applied)
+  /** Answers the reads whose index is confirmed and applied. @returns false: some are left for the next turn */
+  serveReads(applied: Index): boolean {
+    return this.#queries.serve(applied)
   }
 
   /** The batch of the entry that is applied next; null: nobody here waits for it. */
   take(index: Index, term: Term): SealedBatch<R> | null {
-    return this.#proposals.take(index, term)
+    this.pops?.begin(index, term)
+    const batch = this.#proposals.take(index, term)
+    if (this.#options.isTraced && batch !== null) reached(batch, 'apply')
+    return batch
   }
 
   /** The entry of `batch` was applied: answers its requests in the order in which they came. */
@@ -350,6 +372,7 @@ export class OpenRequests<R> {
       const requester = requesters[i] as Requester<R>
       const outcome = outcomes[i] as R | Wait
       if (this.#isLateWait(requester, outcome)) requester.fail(tags[i] as number, 'timeout')
+      else if (this.pops?.withholds(i)) requester.fail(tags[i] as number, 'moved')
       else if (!(outcome instanceof Wait)) {
         if (requester.closed) this.#putBacks.note(batch, i, outcome)
         requester.answer(tags[i] as number, outcome)
@@ -358,6 +381,7 @@ export class OpenRequests<R> {
       else if (requester instanceof Waiter) requester.stillWaits(outcome)
       else this.#waiters.add(requester, tags[i] as number, outcome, blockedWrite(batch, i))
     }
+    this.pops?.answered()
   }
 
   /** Whether the time of a waiter ended after the fence of its slot. */
@@ -388,6 +412,7 @@ export class OpenRequests<R> {
   /** Leadership changed, and is noted already. `led`: this replica led until now, in `term`. */
   leaderChanged(led: boolean, term: Term): void {
     const { isOurs, isKnown } = this.#leadership
+    this.pops?.leaderChanged()
     if (led && !isOurs) {
       this.#waiters.failLed()
       // It stepped down for lack of answers, so it may not hear of the next leader.
@@ -405,6 +430,8 @@ export class OpenRequests<R> {
   /** Fails everything that is open. Nothing is taken any more. */
   stop(): void {
     this.#isStopped = true
+    // The mark must not rise when the put-backs fail below.
+    this.pops?.leaderChanged()
     this.#alarms?.stop()
     this.#deposed.stop()
     this.#buffer.failAll()
@@ -414,11 +441,14 @@ export class OpenRequests<R> {
     this.#proposals.failAll('in-doubt')
   }
 
-  /** Proposes the commands that put back what was taken for clients that are gone. */
+  /** Proposes the commands that put back what was taken for clients that are gone, or by a failed leader. */
   #putBack(): void {
     for (const argv of this.#putBacks.take()) {
       // Only the leader can propose them.
-      if (!this.#leadership.isOurs) return
+      if (!this.#leadership.isOurs) {
+        this.#putBacks.fail()
+        continue
+      }
       this.#buffer.add(this.#putBacks, 0, argv, null)
       this.#buffer.unstamp()
       this.#retries.follow(argv)

@@ -55,10 +55,28 @@ export interface StateMachine<R> {
   replyBytesMax?(): number
   /** Absent: no command ever answers `Wait`. */
   readonly blocking?: Blocking<R>
+  /** Set by a replica that keeps unanswered pops. */
+  popListener?: PopListener | null
   /** Absent: the machine has no slots. */
   readonly ownership?: SlotOwnership
   /** Not null: `outcome` says that the command did not run, because the shard does not serve its slot. */
   refusalOf?(outcome: R | Wait): string | null
+}
+
+/** Hears of each blocking pop that takes something. Pops of producers and transactions are left out. */
+export interface PopListener {
+  /**
+   * @param position of the command in its entry, from 0
+   * @param commands put back what it took
+   */
+  popped(position: number, commands: readonly Argv[]): void
+}
+
+/** Says that every blocking pop up to entry `index` is answered or put back (unanswered-pops.ts). */
+export type ReplyMark = {
+  readonly index: Index
+  /** The term in which the sender leads; 0: it only passes the mark on. */
+  readonly term: Term
 }
 
 /** What a machine has to do at certain times, for the leader. */
@@ -75,7 +93,7 @@ export interface AlarmClock {
  * What a machine with blocking commands says about them, for the leader.
  *
  * A write that waits stands in a queue on each of its keys. The machine names the queue (`Wait.queue`);
- * a replica compares names and knows nothing of what they mean.
+ * a replica compares names and knows nothing of what they mean. Keys are qualified (base/database.ts).
  */
 export interface Blocking<R> {
   /** Keys (latin1) that changed since the last call in a way that may end a wait; `all`: any key may have. */
@@ -126,6 +144,8 @@ export interface Requester<R> {
   /** @param tag the requester's own number for the request */
   answer(tag: number, reply: R): void
   fail(tag: number, why: FailureReason): void
+  /** A write is in the log and waits for its commit, or is applied now. Called only if the replica `isTraced`. */
+  reaches?(tag: number, stage: 'commit' | 'apply'): void
   /** The request waits, because there is nothing for it yet. */
   blocks?(tag: number): void
   /** The slot of a request that waits has left the shard. @returns true: it waits on elsewhere, and is not failed */
@@ -258,6 +278,10 @@ export type Envelope = {
   readonly heartbeats?: CoalescedHeartbeats | null
   /** Messages of slot moves, as `control` encodes them. Null or absent: none. */
   readonly moves?: readonly Uint8Array[] | null
+  /** Forwarded commands and their replies, as the broker encodes them. Null or absent: none. */
+  readonly forwarding?: Buffer | null
+  /** For the only shard of a cluster without slots. Absent: none. */
+  readonly replyMark?: ReplyMark
 }
 
 /** The links to other nodes. Envelopes to one peer arrive in order, or not at all. */

@@ -5,7 +5,7 @@
 // the element back at its end of the list (docs/decisions/0004).
 
 import { Argv } from '../base/argv.ts'
-import { parseMultibulk } from '../base/multibulk.ts'
+import { parseMarked } from '../base/database.ts'
 import { PRODUCER_MARK } from '../base/payload.ts'
 import { TRANSACTION_MARK } from '../base/transaction.ts'
 import type { SealedBatch } from './batch.ts'
@@ -16,10 +16,17 @@ export class PutBacks<R> implements Requester<R> {
   readonly #blocking: Blocking<R> | null
   readonly #argv = new Argv()
   /** The commands for each pop, in the order of the pops. */
-  #taken: Argv[][] = []
+  #taken: (readonly Argv[])[] = []
+  /** Commands that `take` has returned, and that are neither answered nor failed. */
+  #proposed = 0
 
   constructor(blocking: Blocking<R> | null) {
     this.#blocking = blocking
+  }
+
+  /** Whether an element is still on its way back. */
+  get isOpen(): boolean {
+    return this.#taken.length + this.#proposed > 0
   }
 
   /** Command `i` of `batch` was applied, and its requester is gone. */
@@ -29,9 +36,13 @@ export class PutBacks<R> implements Requester<R> {
     if (payload[marks[i] as number] === PRODUCER_MARK) return
     const start = starts[i] as number
     if (payload[start] === TRANSACTION_MARK) return
-    parseMultibulk(this.#argv, payload, start, payload.length)
-    const commands = this.#blocking.putsBack(this.#argv, reply)
-    if (commands.length > 0) this.#taken.push([...commands])
+    parseMarked(this.#argv, payload, start, payload.length)
+    this.add(this.#blocking.putsBack(this.#argv, reply))
+  }
+
+  /** Takes the commands of the next pop. */
+  add(commands: readonly Argv[]): void {
+    if (commands.length > 0) this.#taken.push(commands)
   }
 
   /** The commands to propose now. What was taken last was farther from the end, and goes back first. */
@@ -39,12 +50,17 @@ export class PutBacks<R> implements Requester<R> {
     if (this.#taken.length === 0) return NOTHING
     const commands = this.#taken.reverse().flat()
     this.#taken = []
+    this.#proposed += commands.length
     return commands
   }
 
-  answer(): void {}
+  answer(): void {
+    this.#proposed -= 1
+  }
 
-  fail(): void {}
+  fail(): void {
+    this.#proposed -= 1
+  }
 }
 
 const NOTHING: readonly Argv[] = []

@@ -5,12 +5,14 @@ import type { Clock } from '../base/clock.ts'
 import type { Index, Ms } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import type { Query, Refusal, Requester } from './ports.ts'
-import { Reads } from './reads.ts'
+import { type Read, Reads } from './reads.ts'
 import type { SlotGate } from './slot-gate.ts'
 import type { Waiters } from './waiters.ts'
 
 /** A waiter costs memory only, so there may be more waiters than reads. */
 const WAITERS_PER_READ = 10
+/** No further read begins after this time. One ZUNION may take a second, and a pipeline may have thousands. */
+const SLICE_MS: Ms = 20
 
 export class Queries<R> {
   readonly rounds = new Reads<R>()
@@ -18,6 +20,8 @@ export class Queries<R> {
   readonly #slots: SlotGate
   readonly #clock: Clock
   readonly #openMax: number
+  /** Whether this turn has used its slice. It may have more rounds. */
+  #isSliceOver = false
 
   /** @param openMax reads that may be open at once */
   constructor(waiters: Waiters<R>, slots: SlotGate, clock: Clock, openMax: number) {
@@ -48,17 +52,30 @@ export class Queries<R> {
     return null
   }
 
-  /** Answers the reads whose index is confirmed and applied. */
-  serve(applied: Index): void {
+  beginTurn(): void {
+    this.#isSliceOver = false
+  }
+
+  /** Answers the reads whose index is confirmed and applied. @returns false: some are left for the next turn */
+  serve(applied: Index): boolean {
+    if (this.#isSliceOver) return false
     const reads = this.rounds.takeServable(applied)
-    if (reads === null) return
+    if (reads === null) return true
     const now = this.#clock.now()
-    for (const { requester, tag, query } of reads) {
+    const until = this.#clock.monotonic() + SLICE_MS
+    for (let i = 0; i < reads.length; i += 1) {
+      if (i > 0 && this.#clock.monotonic() > until) {
+        this.rounds.giveBack(reads.slice(i))
+        this.#isSliceOver = true
+        return false
+      }
+      const { requester, tag, query } = reads[i] as Read<R>
       if (requester.closed) continue
       const { slot = -1 } = query
       if (slot >= 0 && !this.#slots.owns(slot)) requester.fail(tag, 'slot-moved')
       else this.#run(requester, tag, query, now, false)
     }
+    return true
   }
 
   #run(requester: Requester<R>, tag: number, query: Query<R>, now: Ms, stale: boolean): void {

@@ -16,7 +16,7 @@ export type Read<R> = {
 }
 
 type Round<R> = {
-  /** From 1 on, rising by one. */
+  /** From 1 on, rising by one; 0: the rest of rounds that were served in part. */
   readonly id: number
   readonly reads: Read<R>[]
   /** The reads are served when this entry is applied. It covers the writes of their sessions and the read index. */
@@ -45,6 +45,11 @@ export class Reads<R> {
   mayBegin(hasUnproposed: boolean): boolean {
     const isAny = this.#fresh.length > 0 || (!hasUnproposed && this.#afterWrites.length > 0)
     return isAny && this.#rounds.at(-1)?.confirmed !== false
+  }
+
+  /** Whether reads were given back, and wait for nothing but a turn. */
+  get hasRest(): boolean {
+    return this.#rounds[0]?.id === 0
   }
 
   /** Reads that have no answer yet. */
@@ -104,6 +109,11 @@ export class Reads<R> {
       first = this.#rounds[0]
     }
     return servable
+  }
+
+  /** Takes back servable reads that were not answered. They are the first ones next time. */
+  giveBack(reads: Read<R>[]): void {
+    this.#rounds.unshift({ id: 0, reads, index: 0, confirmed: true })
   }
 
   /** Leadership was lost, or the replica stops: no round can be confirmed any more. */

@@ -83,8 +83,12 @@ export class RepairState {
     this.#raft.abstain(this.#raft.term)
   }
 
-  /** Whether `message`, which waited for the disk, may still leave: a vote may have been taken back meanwhile. */
+  /**
+   * Whether `message`, which waited for the disk, may still leave. A vote may have been taken back meanwhile. An
+   * acknowledgement of an earlier term has not made a damaged replica sound.
+   */
   mayLeave({ type, reject, term, to }: Message): boolean {
+    if (type === 'append-response') return this.#damage === null || term === this.#raft.term
     if (type !== 'vote-response' || reject) return true
     return term === this.#raft.term && to === this.#raft.vote
   }

@@ -19,6 +19,10 @@ export type ReplicaOptions = {
   readonly campaignWithin: Ms
   /** The cluster's level, for the entries of shards with slots. Absent: the first. */
   readonly level?: () => number
+  /** A new leader puts back the blocking pops that the last one did not answer (unanswered-pops.ts). */
+  readonly redeliversPops?: boolean
+  /** Requesters are told how far their writes are (`Requester.reaches`). */
+  readonly isTraced?: boolean
   /** Gets the requesters of an entry once it is applied, before they are answered. */
   readonly settling?: (requesters: readonly unknown[]) => void
 }

@@ -33,6 +33,7 @@ import { Persistence } from './persistence.ts'
 import { REPAIR_CONTEXT, type StateMachine } from './ports.ts'
 import { provesLoss, RepairState } from './repair-state.ts'
 import type { ReplicaOptions } from './replica-options.ts'
+import { type HandoverReason, Takeover } from './takeover.ts'
 
 export class Replica<R> {
   readonly shard: ShardId
@@ -43,6 +44,7 @@ export class Replica<R> {
   readonly repairState: RepairState
   /** Takes what clients ask for. */
   readonly requests: OpenRequests<R>
+  readonly takeover: Takeover
   readonly #host: Host
   readonly #options: ReplicaOptions
   /** What the disk has. Raft's own log may reach farther. */
@@ -74,6 +76,7 @@ export class Replica<R> {
     this.machine = machine
     this.raft = new Raft({ ...options.raft, id: options.self, applied }, log, host.random)
     this.#leadership = new Leadership(this.raft.term)
+    this.takeover = new Takeover(host.clock, this.raft.term === 0)
     this.requests = new OpenRequests(
       host,
       options,
@@ -197,7 +200,10 @@ export class Replica<R> {
     if (!this.isDamaged) this.#eagerElection.begin(delay + this.#reluctance)
   }
 
-  transferLeader(to: NodeId): void {
+  /** Does nothing unless this replica leads. A follower's Raft would pass the request on, and links cannot carry it. */
+  transferLeader(to: NodeId, reason: HandoverReason = 'handover'): void {
+    if (this.raft.role !== 'leader') return
+    this.takeover.reason = reason
     const member = this.memberOn(to)
     if (member !== NO_NODE) this.raft.transferLeader(member)
     this.#host.schedule()
@@ -267,6 +273,7 @@ export class Replica<R> {
       this.fall('lost', reason)
       return
     }
+    if (message.type === 'timeout-now') this.takeover.asked(message)
     const denied = this.raft.deniedBy(message)
     if (denied === null) this.raft.step(message)
     else
@@ -364,7 +371,7 @@ export class Replica<R> {
 
   /** Answers the reads whose index is confirmed and applied. */
   serveReads(): void {
-    if (!this.isAmid) this.requests.serveReads(this.applied)
+    if (!this.isAmid && !this.requests.serveReads(this.applied)) this.#host.schedule()
   }
 
   /** Stops a replica that was removed from its shard. If it was cut off, it may still take itself for the leader. */
@@ -412,6 +419,7 @@ export class Replica<R> {
   #send(message: Message): void {
     const { type, context, to } = message
     if (type === 'snapshot') this.#host.sendSnapshot(this.shard, message)
+    else if (type === 'timeout-now') this.#host.send(this.shard, this.takeover.explain(message))
     else if (type === 'heartbeat' && context === null && this.raft.hasAll(to))
       this.#host.sendHeartbeat(this.shard, message)
     else this.#host.send(this.shard, message)
@@ -443,6 +451,7 @@ export class Replica<R> {
       this.repairState.leaderKnown()
       this.#eagerElection.end()
     }
+    if (leadership.isOurs) this.takeover.leadsSince = this.#host.clock.now()
     this.#host.leaderChanged(this.shard, this.leader, leadership.term)
     this.requests.leaderChanged(led, term)
   }

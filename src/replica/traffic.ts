@@ -30,6 +30,18 @@ export interface PubSubTraffic {
   undelivered(peer: NodeId): void
 }
 
+export const EMPTY_ENVELOPE: Envelope = {
+  messages: [],
+  chunks: [],
+  acks: [],
+  leads: [],
+  standings: [],
+  facts: Buffer.alloc(0),
+  pubsub: Buffer.alloc(0),
+  condition: null,
+  wall: 0,
+}
+
 /** Whether an envelope concerns nobody but Raft. Raft then tells whether there is work for a turn. */
 export function hasOnlyMessages(envelope: Envelope): boolean {
   const { chunks, acks, leads, standings, facts, pubsub, condition } = envelope

@@ -17,6 +17,7 @@ import type { Random } from '../base/random.ts'
 import type { Index, Ms, NodeId, ShardId, Term } from '../base/types.ts'
 import type { Message } from '../raft/message.ts'
 import type { Damage } from '../storage/shard-state.ts'
+import { ApplyShare } from './apply-share.ts'
 import { GroupCommit } from './group-commit.ts'
 import { Heartbeats } from './heartbeats.ts'
 import type { Host, PersistWork } from './host.ts'
@@ -96,6 +97,7 @@ export class Turn implements Host, NetworkListener {
   #isSweep = false
   /** The replicas that the current turn is for. */
   readonly #active: Driven[] = []
+  readonly #share = new ApplyShare(() => this.clock.monotonic())
   /** `schedule` was called within the turn that runs: another one follows. */
   #again = false
   #isStopped = false
@@ -328,6 +330,7 @@ export class Turn implements Host, NetworkListener {
     // What is due now leaves in the same envelope as the heartbeats.
     this.#status.announce()
     for (const replica of this.#active) replica.submit()
+    this.#share.begin()
     let rounds = 0
     let worked = true
     while (worked && rounds < ROUNDS_MAX) {
@@ -340,7 +343,7 @@ export class Turn implements Host, NetworkListener {
     this.outbox.flush()
     this.#isRunning = false
     for (const listener of this.#flushListeners) listener()
-    if (worked) this.schedule()
+    if (worked || this.#share.isOver) this.schedule()
   }
 
   /** Chooses the replicas that the stages of this turn are for. Most have nothing to do between two ticks. */
@@ -421,10 +424,7 @@ export class Turn implements Host, NetworkListener {
       worked = true
       this.outbox.flush()
     }
-    for (const replica of this.#active) {
-      worked = replica.apply() || worked
-      replica.serveReads()
-    }
+    worked = this.#share.run(this.#active) || worked
     // A replica that this turn is not for may have got its own pre-vote.
     if (hasReleased && this.#isAnyReady()) this.#again = true
     return worked

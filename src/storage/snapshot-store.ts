@@ -29,6 +29,11 @@ export class SnapshotStore {
     this.#nodeId = nodeId
   }
 
+  /** Bytes of the states in all files. */
+  get bytes(): number {
+    return [...this.#files.values()].flat().reduce((sum, { size }) => sum + size, 0)
+  }
+
   /** The newest snapshot with a complete and durable file. The log may not name it yet. */
   newest(shard: ShardId): SnapshotMeta | null {
     return this.#files.get(shard)?.at(-1)?.meta ?? null

@@ -339,6 +339,11 @@ export class Storage {
     return this.#space.freeBytes
   }
 
+  /** Bytes of the log's segments and of the snapshots. */
+  get usedBytes(): number {
+    return this.#wal.bytes + this.snapshots.bytes
+  }
+
   /** Updates `full`. Call it about once a second. */
   checkSpace(): void {
     this.#space.check()

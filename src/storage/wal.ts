@@ -75,6 +75,11 @@ export class Wal {
     return this.#segments.length
   }
 
+  /** Size of their files. */
+  get bytes(): number {
+    return this.#segments.reduce((sum, { allocated }) => sum + allocated, 0)
+  }
+
   /** Number of the oldest segment. */
   get oldestSegment(): number {
     return this.#segments[0]?.number ?? 0

@@ -4,6 +4,7 @@ import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js'
 import { pino } from 'pino'
 import type { LogFields, Logger } from '../base/log.ts'
 import type { LogLevel } from '../config/config.ts'
+import { RecentLines } from './recent-lines.ts'
 import { deferSourceNames } from './stacks.ts'
 
 export type SystemLog = {
@@ -14,6 +15,8 @@ export type SystemLog = {
   readonly rename: (node: string) => void
   /** Writes buffered lines. Call it before the process exits. */
   readonly flush: () => void
+  /** The last lines, as they were written. */
+  readonly recent: () => string
 }
 
 /**
@@ -25,44 +28,71 @@ export function makeLog(level: LogLevel, name: string): SystemLog {
   let node = name
   const named = deferSourceNames()
   const destination = pino.destination({ dest: 1, sync: true })
+  const recent = new RecentLines()
   const root = pino(
     {
-      // `wrap` filters by level, so that a change applies to all children.
+      // `write` filters by level, so that it can change.
       level: 'debug',
       base: null,
-      mixin: () => ({ node }),
       timestamp: pino.stdTimeFunctions.isoTime,
       serializers: { stack: stack => (typeof stack === 'string' ? named(stack) : stack) },
       formatters: { level: label => ({ level: label }) },
     },
-    destination,
+    {
+      write: line => {
+        destination.write(line)
+        recent.add(line)
+      },
+    },
   )
-  const least = { rank: RANKS[level] }
+  let least = RANKS[level]
+  // Audit lines are written at every level. Otherwise, CONFIG SET loglevel could hide what follows.
+  const write: Write = (at, fields, message) => {
+    if (RANKS[at] >= least || fields['audit'] === true)
+      root[at]({ node, ...withoutOwnKeys(fields) }, message)
+  }
   return {
-    logger: wrap(root, least),
+    logger: loggerOf(write, {}),
     setLevel: changed => {
-      least.rank = RANKS[changed]
+      least = RANKS[changed]
     },
     rename: changed => {
       node = changed
     },
     flush: () => destination.flushSync(),
+    recent: () => recent.text,
   }
 }
 
 const RANKS: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3 }
 
-/** Audit lines are written at every level. Otherwise, CONFIG SET loglevel could hide what follows. */
-function wrap(inner: pino.Logger, least: { readonly rank: number }): Logger {
-  const at = (level: LogLevel) => (fields: LogFields, message: string) => {
-    if (RANKS[level] >= least.rank || fields['audit'] === true) inner[level](fields, message)
-  }
+type Write = (level: LogLevel, fields: LogFields, message: string) => void
+
+/** The keys that every line has. */
+const OWN_KEYS = new Set(['level', 'time', 'node', 'msg'])
+
+/**
+ * pino joins its own keys, those of a child and the fields as text, so a key could stand twice in a line. Therefore all
+ * fields are one object here, and one that has the name of an own key gets an underscore. `LogFields` forbids these
+ * names, but the compiler cannot see the keys of every object.
+ */
+function withoutOwnKeys(fields: LogFields): LogFields {
+  const entries = Object.entries(fields)
+  return Object.fromEntries(
+    entries.map(([key, value]) => [OWN_KEYS.has(key) ? `${key}_` : key, value]),
+  )
+}
+
+/** @param bound fields of every line, unless the line has its own of that name */
+function loggerOf(write: Write, bound: LogFields): Logger {
+  const at = (level: LogLevel) => (fields: LogFields, message: string) =>
+    write(level, { ...bound, ...fields }, message)
   return {
     debug: at('debug'),
     info: at('info'),
     warn: at('warn'),
     error: at('error'),
-    child: (fields: LogFields) => wrap(inner.child(fields), least),
+    child: fields => loggerOf(write, { ...bound, ...fields }),
   }
 }
 

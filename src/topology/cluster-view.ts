@@ -29,6 +29,8 @@ export type ClusterView = {
   readonly shards: ReadonlyMap<ShardId, ShardView>
   /** Nodes of the map that this node does not hear, and for how long. */
   readonly silent: ReadonlyMap<NodeId, Ms>
+  /** Nodes that this node has not heard for half of the time after which they are silent. */
+  readonly late?: ReadonlySet<NodeId>
   /** Size of the data that each node can take in new replicas. A node that is absent has named no limit. */
   readonly freeBytes?: ReadonlyMap<NodeId, number>
 }

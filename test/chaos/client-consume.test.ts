@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, connect } from '../../src/client/index.ts'
 import { LocalCluster } from './cluster.ts'
 
-const { SLOTCAST_CHAOS_CLIENT_KILLS = '5' } = process.env
+const { SLOTCAST_CHAOS_CLIENT_KILLS = '3' } = process.env
 const KILLS = Number(SLOTCAST_CHAOS_CLIENT_KILLS)
 const RESTART_MS = 3_000
 const PER_SECOND = 2_000

@@ -22,7 +22,7 @@ import { slotOf } from '../../src/base/slot.ts'
 import type { TrialPaths } from '../../src/cli/trial-paths.ts'
 import { doubleKeys } from '../shared/log-lines.ts'
 import { freePortBase } from '../shared/ports.ts'
-import { Connection, listOf, type Plain, Refused } from './connection.ts'
+import { askAt, listOf, type Plain, Refused } from './connection.ts'
 import { Switchboard } from './switchboard.ts'
 
 const MAIN = join(import.meta.dirname, '../../src/main.ts')
@@ -35,12 +35,18 @@ const BEHIND_SWITCHBOARD = 400
 
 type Ended = { readonly code: number | null; readonly signal: NodeJS.Signals | null }
 
+type TlsPaths = Pick<TrialPaths, 'certificate' | 'key' | 'ca'>
+
 export type ClusterOptions = {
   readonly nodes?: number
+  /** One shard on all nodes, for plain and Sentinel clients. `leaderOf` then ignores its key. */
+  readonly noSlots?: boolean
   /** The program with which the nodes start first; absent: this build. */
   readonly main?: string
   /** Under `cluster:` in the file that all nodes share. */
   readonly settings?: Record<string, unknown>
+  /** Further options of each node under `node:`. */
+  readonly node?: Record<string, unknown>
   /** Further options of a node under `node.peer:`. */
   readonly peer?: (node: number, directory: string) => Record<string, unknown>
   /** Of the Node.js that runs the nodes. */
@@ -52,7 +58,7 @@ export type ClusterOptions = {
   /** Data directories that are not below the cluster's own. */
   readonly dataDirs?: Readonly<Record<number, string>>
   /** The nodes also serve clients with TLS. The tests themselves connect without it. */
-  readonly tls?: TrialPaths | null
+  readonly tls?: TlsPaths | null
   /** The links between the founders lead through `switchboard`. */
   readonly hasSwitchboard?: boolean
 }
@@ -148,7 +154,11 @@ export class LocalCluster {
     this.directory = directory
     this.#base = base
     this.#options = options
-    const cluster = { name: 'chaos', ...options.settings }
+    const cluster = {
+      name: 'chaos',
+      ...(options.noSlots && { enabled: false }),
+      ...options.settings,
+    }
     writeFileSync(join(directory, 'cluster.yaml'), stringify({ cluster }))
     const numbers = Array.from({ length: options.nodes ?? 3 }, (_, i) => i + 1)
     const seeds = numbers.map(number => `n${number}=127.0.0.1:${this.peerPort(number)}`)
@@ -179,6 +189,7 @@ export class LocalCluster {
       peer: { ...door(hasSwitchboard ? BEHIND_SWITCHBOARD : 200), ...peer?.(number, directory) },
       admin: door(300),
       ...membership,
+      ...this.#options.node,
       ...(tls && { tls: tlsSettings(tls) }),
     }
     writeFileSync(join(directory, `n${number}.yaml`), stringify({ node }))
@@ -299,15 +310,19 @@ export class LocalCluster {
     while (performance.now() < end) {
       for (const { number, isRunning } of this.nodes) {
         if (!isRunning) continue
-        const leader = await this.#ask(number, ['CLUSTER', 'SLOTS']).then(
-          slots => leaderIn(slots, slot),
-          () => null,
-        )
+        const leader = await this.#leaderPort(number, slot).catch(() => null)
         if (leader !== null && this.node(this.nodeAt(leader)).isRunning) return this.nodeAt(leader)
       }
       await sleep(POLL_MS)
     }
     throw new Error(`nobody leads slot ${slot}`)
+  }
+
+  /** The RESP port of the leader of `slot`, as `node` knows it, or null. */
+  async #leaderPort(node: number, slot: number): Promise<number | null> {
+    if (!this.#options.noSlots) return leaderIn(await this.#ask(node, ['CLUSTER', 'SLOTS']), slot)
+    const address = await this.#ask(node, ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster'])
+    return Array.isArray(address) ? Number(address[1]) : null
   }
 
   /** Waits until every node leads a shard, as all do once leaders that came back are at home again. */
@@ -346,13 +361,8 @@ export class LocalCluster {
     })
   }
 
-  async #ask(node: number, args: readonly string[]): Promise<Plain> {
-    const connection = await Connection.open(this.respPort(node))
-    try {
-      return await connection.ask(args, 2_000)
-    } finally {
-      connection.close()
-    }
+  #ask(node: number, args: readonly string[]): Promise<Plain> {
+    return askAt(this.respPort(node), args)
   }
 
   #checkLogs(): void {
@@ -382,7 +392,7 @@ export class LocalCluster {
   }
 }
 
-function tlsSettings({ certificate, key, ca }: TrialPaths): object {
+function tlsSettings({ certificate, key, ca }: TlsPaths): object {
   return { certificate, key, ca, client_certificates: 'optional', mode: 'optional' }
 }
 

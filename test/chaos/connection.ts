@@ -105,6 +105,16 @@ export class Connection {
   }
 }
 
+/** One command on a connection of its own. @throws when nobody listens, or `Dropped` */
+export async function askAt(port: number, args: readonly string[]): Promise<Plain> {
+  const connection = await Connection.open(port)
+  try {
+    return await connection.ask(args, 2_000)
+  } finally {
+    connection.close()
+  }
+}
+
 /** A command as a RESP array of bulks; words are latin1. */
 export function encode(args: readonly (string | number)[]): Buffer {
   const bulks = args.map(word => `$${String(word).length}\r\n${word}\r\n`)
@@ -116,9 +126,12 @@ function plainOf(wire: Wire): Plain {
     case 'error':
       return new Refused(wire.text)
     case 'integer':
+    case 'boolean':
       return Number(wire.text)
     case 'simple':
     case 'bulk':
+    case 'double':
+    case 'big-number':
     case 'verbatim':
       return wire.text
     case 'null-bulk':

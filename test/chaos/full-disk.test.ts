@@ -6,22 +6,18 @@
 // the data takes the space and gives it back.
 
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { GROUP } from './actors.ts'
 import { Client } from './client.ts'
 import { LocalCluster } from './cluster.ts'
 import { entriesOf, listOf, type Plain, Refused, readEntriesOf } from './connection.ts'
 import { Load } from './load.ts'
+import { withSmallDisk } from './small-disk.ts'
 
 const MiB = 1024 * 1024
 const SIZE_MIB = 64
-const MOUNT = 'mount'
-const UNMOUNT = 'umount'
 const settings = {
   storage: {
     segment_bytes: 2 * MiB,
@@ -29,48 +25,6 @@ const settings = {
     log_tail_bytes: 1 * MiB,
     disk_reserve_bytes: 12 * MiB,
   },
-}
-
-/** A file system of its own, or why there is none. */
-function mountSmall(): { directory: string; why: null } | { directory: null; why: string } {
-  const directory = mkdtempSync(join(tmpdir(), 'slotcast-full-'))
-  const options = ['-t', 'tmpfs', '-o', `size=${SIZE_MIB}m`, 'tmpfs', directory]
-  const { status, stderr } = spawnSync(MOUNT, options, { encoding: 'utf8' })
-  if (status === 0) return { directory, why: null }
-  rmdirSync(directory)
-  return { directory: null, why: `no small file system: ${stderr?.trim() || 'mount failed'}` }
-}
-
-class SmallDisk {
-  readonly directory: string
-
-  constructor(directory: string) {
-    this.directory = directory
-  }
-
-  get #ballast(): string {
-    return join(this.directory, 'ballast')
-  }
-
-  get free(): number {
-    const { bavail, bsize } = statfsSync(this.directory)
-    return bavail * bsize
-  }
-
-  /** Takes space until `left` bytes are free. */
-  fill(left: number): void {
-    rmSync(this.#ballast, { force: true })
-    writeFileSync(this.#ballast, Buffer.alloc(Math.max(0, this.free - left), 1))
-  }
-
-  empty(): void {
-    rmSync(this.#ballast, { force: true })
-  }
-
-  unmount(): void {
-    spawnSync(UNMOUNT, [this.directory])
-    rmdirSync(this.directory)
-  }
 }
 
 async function replyOf(client: Client, key: string, args: readonly (string | number)[]) {
@@ -125,31 +79,13 @@ async function allKnowFullDisks(cluster: LocalCluster): Promise<void> {
   for (const node of [1, 2, 3]) while (!(await knowsFullDisk(cluster, node))) await sleep(20)
 }
 
-/** Runs `scenario` with a small file system, or skips the test where none can be made. */
-async function withSmallDisk(
-  t: TestContext,
-  scenario: (disk: SmallDisk, directory: string) => Promise<void>,
-): Promise<void> {
-  const { directory, why } = mountSmall()
-  if (directory === null) {
-    t.skip(why)
-    return
-  }
-  const disk = new SmallDisk(directory)
-  try {
-    await scenario(disk, directory)
-  } finally {
-    disk.unmount()
-  }
-}
-
 const patience = { timeout: 240_000 }
 
 test(
   'where all disks are full a leader refuses what grows, and nothing else',
   patience,
   async t => {
-    await withSmallDisk(t, async (disk, directory) => {
+    await withSmallDisk(t, SIZE_MIB, async (disk, directory) => {
       const dataDirs = {
         1: join(directory, 'n1'),
         2: join(directory, 'n2'),
@@ -177,7 +113,7 @@ test(
 )
 
 test('a node whose disk is full leaves its shard to others, and lives', patience, async t => {
-  await withSmallDisk(t, async (disk, directory) => {
+  await withSmallDisk(t, SIZE_MIB, async (disk, directory) => {
     await LocalCluster.run({ settings, dataDirs: { 1: join(directory, 'n1') } }, async cluster => {
       const keys = await cluster.keyOfEach('orders')
       // A key of the shard that the node leads, and none that the load uses.

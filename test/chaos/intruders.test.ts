@@ -98,7 +98,7 @@ test('an expired, a foreign, and a removed certificate open nothing', {
   }
   await LocalCluster.run({ peer }, async cluster => {
     await resist(cluster, [
-      lockOf(await authority.sign('n3', [], true)),
+      lockOf(await authority.sign('n3', [], -1)),
       lockOf(await foreign.sign('n3')),
       lockOf(removed),
     ])

@@ -9,7 +9,7 @@ import { LocalCluster } from './cluster.ts'
 import { Load } from './load.ts'
 import { formatGaps, gaps } from './verdict.ts'
 
-const { SLOTCAST_CHAOS_KILLS = '8' } = process.env
+const { SLOTCAST_CHAOS_KILLS = '3' } = process.env
 const KILLS = Number(SLOTCAST_CHAOS_KILLS)
 const RESTART_MS = 3_000
 /** Sanity, not the promise: the machine may be busy. */

@@ -9,7 +9,7 @@ import { readOpening } from '../../src/doors/peer/frames.ts'
 type Line = { readonly nodes: readonly number[]; readonly sockets: readonly Socket[] }
 
 export class Switchboard {
-  readonly #servers: Server[] = []
+  readonly #listeners = new Map<number, { readonly server: Server; readonly port: number }>()
   readonly #lines = new Set<Line>()
   /** The node that is cut off; 0: none. */
   #alone = 0
@@ -17,8 +17,19 @@ export class Switchboard {
   /** Passes the links that others open at `port` on to `node`, which listens at `ownPort`. */
   async serve(node: number, port: number, ownPort: number): Promise<void> {
     const server = createServer({ noDelay: true }, caller => this.#accept(caller, node, ownPort))
-    this.#servers.push(server)
+    this.#listeners.set(node, { server, port })
     await once(server.listen(port, '127.0.0.1'), 'listening')
+  }
+
+  /** New links to `node` are refused, as they are when its process has ended. Other nodes then elect a leader at once. */
+  refuse(node: number): void {
+    this.#listeners.get(node)?.server.close()
+  }
+
+  /** Ends `refuse`. */
+  admit(node: number): void {
+    const listener = this.#listeners.get(node)
+    listener?.server.listen(listener.port, '127.0.0.1')
   }
 
   cutOff(node: number): void {
@@ -33,7 +44,7 @@ export class Switchboard {
 
   close(): void {
     for (const line of this.#lines) this.#end(line)
-    for (const server of this.#servers) server.close()
+    for (const { server } of this.#listeners.values()) server.close()
   }
 
   #isCut({ nodes }: Line): boolean {

@@ -44,6 +44,11 @@ export function programPath(name: string): string {
   return fileURLToPath(new URL(`programs/${name}`, import.meta.url))
 }
 
+/** Where a compiled program is kept between runs. */
+export function binaryPath(name: string): string {
+  return fileURLToPath(new URL(`../../.tmp/clients/${name}`, import.meta.url))
+}
+
 /** Whether a command ends with status 0. */
 export function has(file: string, ...args: readonly string[]): boolean {
   return spawnSync(file, args).status === 0

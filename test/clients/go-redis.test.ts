@@ -1,12 +1,11 @@
 // go-redis: ClusterClient, which the module proxy has.
 
-import { fileURLToPath } from 'node:url'
 import { missingGo } from '../shared/go.ts'
-import { programPath, run } from './client.ts'
+import { binaryPath, programPath, run } from './client.ts'
 import { livesThrough } from './scenario.ts'
 
 const MODULE = programPath('go-redis')
-const BINARY = fileURLToPath(new URL('../../.tmp/clients/go-redis', import.meta.url))
+const BINARY = binaryPath('go-redis')
 
 livesThrough({
   name: 'go-redis',

@@ -61,11 +61,11 @@ export function livesThrough(client: RedisClient): void {
             const times = await session(cluster, client, keys, ending)
             subtest.diagnostic(`ms: ${times.join(', ')}`)
           })
+        // Else leaders go home while this act does what clients do not repeat.
+        await cluster.awaitHome()
         await (ending.hasTls ? withUser(cluster, act) : act())
         if (ending.hasTls) await checkTlsWasUsed(cluster)
         await cluster.awaitReady()
-        // Else they go home while the next act does what clients do not repeat.
-        await cluster.awaitHome()
       }
     })
   })

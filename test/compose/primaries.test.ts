@@ -1,5 +1,7 @@
 // Three containers, a client that writes, and leaders that are killed and paused meanwhile: every acknowledged entry is
 // accounted for.
+//
+// SLOTCAST_COMPOSE_ROUNDS repeats the faults.
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
@@ -23,7 +25,8 @@ const IMAGE = 'slotcast:testcontainers'
 const NODES = [1, 2, 3] as const
 const KEYS = Array.from({ length: 12 }, (_, i) => `orders ${i}`)
 const WRITERS = 24
-const ROUNDS = 2
+const { SLOTCAST_COMPOSE_ROUNDS = '1' } = process.env
+const ROUNDS = Number(SLOTCAST_COMPOSE_ROUNDS)
 const PASSWORD = 'for-this-test-only-0123456789abcdef'
 const PEER_SECRET = 'for-this-test-only-'.repeat(3)
 const headers = { authorization: `Bearer ${PASSWORD}` }

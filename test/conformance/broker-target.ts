@@ -1,11 +1,12 @@
 // The broker of a standalone node as a target: sessions and transactions, no log and no sockets.
 
+import { LEVELS } from '../../src/base/level.ts'
 import { Rig, type RigClient } from '../unit/broker/rig.ts'
 import type { Target } from './target.ts'
 import { type Protocol, toWire, type Wire } from './wire.ts'
 
 export class BrokerTarget implements Target {
-  readonly rig = new Rig({ clusterEnabled: false })
+  readonly rig = new Rig({ clusterEnabled: false, level: LEVELS.max })
   readonly #protocol: Protocol
   readonly #clients = new Map<number, { readonly client: RigClient; taken: number }>()
 

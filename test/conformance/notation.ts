@@ -5,14 +5,18 @@
 //   nil      the missing bulk                    nil[]   the missing array (both are `_` in RESP3)
 //   [a, b]   array                               ~[a, b]  set
 //   {a: b}   map, flat in RESP2                  <a: b>   map, an array of pairs in RESP2
+//   (1.5)    double, a bulk in RESP2             *[[a, b], [c, d]]   arrays of two, flat in RESP2
 //   ?        anything                            -"ERR text"          error within another reply
 
 import type { Protocol, Wire } from './wire.ts'
 
 export type Expected =
   | { readonly kind: 'any' | 'null' | 'null-array' }
-  | { readonly kind: 'simple' | 'error' | 'integer' | 'bulk'; readonly text: string }
-  | { readonly kind: 'array' | 'set' | 'map' | 'pairs'; readonly items: readonly Expected[] }
+  | { readonly kind: 'simple' | 'error' | 'integer' | 'bulk' | 'double'; readonly text: string }
+  | {
+      readonly kind: 'array' | 'set' | 'map' | 'pairs' | 'twos'
+      readonly items: readonly Expected[]
+    }
 
 const OPENERS: Readonly<Record<string, 'array' | 'map' | 'pairs'>> = {
   '[': 'array',
@@ -64,9 +68,10 @@ class Parser {
       const quoted = this.#text.charAt(this.#at) === '"'
       return { kind: 'simple', text: quoted ? this.#quoted() : (this.#match(/\w+/y) ?? '') }
     }
-    if (mark === '~') {
+    if (mark === '(') return { kind: 'double', text: this.#match(/\([^)]*\)/y)?.slice(1, -1) ?? '' }
+    if (mark === '~' || mark === '*') {
       this.#at += 1
-      return { kind: 'set', items: this.#items() }
+      return { kind: mark === '~' ? 'set' : 'twos', items: this.#items() }
     }
     const kind = OPENERS[mark]
     if (kind !== undefined) return { kind, items: this.#items() }
@@ -136,7 +141,11 @@ export function printWire(wire: Wire): string {
     case 'null-array':
       return 'nil[]'
     case 'integer':
+    case 'boolean':
+    case 'big-number':
       return wire.text
+    case 'double':
+      return `(${wire.text})`
     case 'error':
       return `-${wire.text}`
     case 'simple':
@@ -164,6 +173,7 @@ function printItem(wire: Wire): string {
 export function printBoth(two: Wire, three: Wire): string {
   if (!('items' in two) || !('items' in three))
     return two.type === 'null-array' ? 'nil[]' : printWire(three)
+  if (three.type === 'array' && two.items.length > three.items.length) return `*${printWire(three)}`
   const paired = three.type === 'map' && two.items.length * 2 === three.items.length
   const flat = paired
     ? two.items.flatMap(item => ('items' in item ? item.items : [item]))
@@ -198,6 +208,12 @@ export function matches(expected: Expected, wire: Wire, protocol: Protocol): boo
       return wire.type === (three ? 'nil' : 'null-bulk')
     case 'null-array':
       return wire.type === (three ? 'nil' : 'null-array')
+    case 'double':
+      return wire.type === (three ? 'double' : 'bulk') && wire.text === expected.text
+    case 'twos': {
+      const flat = expected.items.flatMap(item => ('items' in item ? item.items : [item, item]))
+      return matches({ kind: 'array', items: three ? expected.items : flat }, wire, protocol)
+    }
     case 'simple':
     case 'error':
     case 'integer':

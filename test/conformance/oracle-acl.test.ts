@@ -14,6 +14,7 @@ import { CommandIndex } from '../../src/broker/command-index.ts'
 import { NODE_COMMANDS } from '../../src/broker/commands/table.ts'
 import { CATEGORIES, isError } from '../../src/machine/command.ts'
 import { COMMANDS } from '../../src/machine/commands/table.ts'
+import { keysOf } from '../../src/machine/keys-of.ts'
 import { sha256 } from '../../src/system/sha256.ts'
 import { anyCommand, beginnings, rules } from './random-users.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
@@ -47,6 +48,22 @@ function answer(user: User, words: readonly string[]): string {
   const refused = refusal(user, command.acl, argv)
   return refused === null ? 'OK' : dryRunText(user, refused)
 }
+
+/** Whether it is ZUNIONSTORE or its like with a wrong number of keys. Redis then does not check the destination. */
+function isWithoutKeys(words: readonly string[]): boolean {
+  const spec = index.table.named(words[0] ?? '')
+  const isStore = spec !== null && spec.keys.length > 1 && spec.keys[1]?.find === 'counted'
+  return isStore && keysOf(spec, Argv.from(words)).length === 0
+}
+
+/** Whether it is a SORT with patterns. Redis checks those when the command runs, and not in ACL DRYRUN. */
+function hasPatterns(words: readonly string[]): boolean {
+  const argv = Argv.from(words)
+  const command = index.find(argv)
+  return !isError(command) && (command.acl.keyPatterns?.(argv).length ?? 0) > 0
+}
+
+const isOdd = (words: readonly string[]): boolean => isWithoutKeys(words) || hasPatterns(words)
 
 suite('random users have the rights that a real Redis gives them', {
   skip: RedisServer.missing,
@@ -121,7 +138,7 @@ suite('random users have the rights that a real Redis gives them', {
           for (const words of commands) {
             const want = textIn(theirs.shift()).replace('This user', 'User u')
             // What the cluster does itself is refused with any number of words.
-            if (want.startsWith('ERR wrong number of arguments')) continue
+            if (want.startsWith('ERR wrong number') || isOdd(words)) continue
             assert.equal(answer(user, words), want, `${story}\n${textOf(user)}\n${words.join(' ')}`)
             assert.equal(answer(again, words), want, 'the stored user has the same rights')
           }

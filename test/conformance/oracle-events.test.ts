@@ -7,9 +7,12 @@ import fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
 import { MachineTarget } from './machine-target.ts'
 import { changing, growing, withConsumers } from './random-commands.ts'
+import { onHashes } from './random-hashes.ts'
 import { onKeys } from './random-keys.ts'
 import { onLists } from './random-lists.ts'
 import { onSets } from './random-sets.ts'
+import { onSorts, onStringParts } from './random-sorts.ts'
+import { onSortedSets } from './random-zsets.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
 import type { Wire } from './wire.ts'
 
@@ -26,7 +29,7 @@ type Events = readonly (readonly string[])[]
 function ours(commands: readonly ArgvBuilder[], refused: Set<ArgvBuilder>): Events {
   const target = new MachineTarget(2)
   let events: string[] = []
-  target.machine.keyspace.listener = {
+  target.machine.keyspace.shared.listener = {
     classes: -1,
     heard: (event, key) => events.push(`${event} ${key}`),
   }
@@ -126,6 +129,20 @@ suite('what happens to keys is told as Redis 7.0 tells it', { skip: RedisServer.
     fc.assert(fc.asyncProperty(changing, compare), { seed: 2, numRuns: 150 }))
 
   test('on lists', () => fc.assert(fc.asyncProperty(onLists, compare), { seed: 3, numRuns: 150 }))
+
+  test('on hashes', () => fc.assert(fc.asyncProperty(onHashes, compare), { seed: 6, numRuns: 60 }))
+
+  test('by SORT', () => {
+    // Only the elements of a list are looked up in a defined order.
+    const ofLists = onSorts.map(all => all.filter(([, key]) => key !== 's' && key !== 'z'))
+    return fc.assert(fc.asyncProperty(ofLists, compare), { seed: 7, numRuns: 60 })
+  })
+
+  test('on parts of strings', () =>
+    fc.assert(fc.asyncProperty(onStringParts, compare), { seed: 8, numRuns: 60 }))
+
+  test('on sorted sets', () =>
+    fc.assert(fc.asyncProperty(onSortedSets, compare), { seed: 9, numRuns: 100 }))
 
   test('on sets', () => fc.assert(fc.asyncProperty(onSets, compare), { seed: 4, numRuns: 150 }))
 

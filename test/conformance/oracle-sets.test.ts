@@ -13,7 +13,7 @@ import { onSets } from './random-sets.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
 import { toWire, type Wire } from './wire.ts'
 
-const SORTED = new Set(['SMEMBERS', 'SPOP', 'SRANDMEMBER'])
+const SORTED = new Set(['SMEMBERS', 'SPOP', 'SRANDMEMBER', 'SINTER', 'SUNION', 'SDIFF'])
 
 function sorted(wire: Wire): Wire {
   if (!('items' in wire)) return wire

@@ -12,6 +12,9 @@ const member = fc.oneof(
 )
 const members = fc.array(member, { minLength: 1, maxLength: 5 })
 const many = fc.integer({ min: 1, max: 600 }).map(n => Array.from({ length: n }, (_, i) => `${i}`))
+const operation = fc.constantFrom('SINTER', 'SUNION', 'SDIFF')
+const stored = operation.map(name => `${name}STORE`)
+const few = fc.constantFrom('2', '2', '1', '0', '-1')
 const all = fc.constantFrom('100000', '0', 'abc', '')
 
 export const onSets = fc.array(
@@ -23,6 +26,9 @@ export const onSets = fc.array(
     { weight: 3, arbitrary: command('SMOVE', key, key, member) },
     { weight: 2, arbitrary: command('SISMEMBER', key, member) },
     { weight: 2, arbitrary: command('SMISMEMBER', key, members) },
+    { weight: 4, arbitrary: command(operation, key, maybe(key), maybe(key)) },
+    { weight: 3, arbitrary: command(stored, key, key, maybe(key), maybe(key)) },
+    { weight: 2, arbitrary: command('SINTERCARD', few, key, maybe(key), maybe('LIMIT', few)) },
     { weight: 2, arbitrary: command('SCARD', key) },
     { weight: 2, arbitrary: command('SMEMBERS', key) },
     { weight: 1, arbitrary: command('SPOP', key, all, maybe('1')) },

@@ -64,7 +64,7 @@ suite('a server', { skip: address === '' ? 'SLOTCAST_CONFORMANCE is not set' : f
   for (const [file, cases] of transcripts())
     for (const each of cases) {
       // The state machine has one type of values so far.
-      const isSkipped = each.server && file !== 'transactions'
+      const isSkipped = each.server && !['transactions', 'databases', 'scripts'].includes(file)
       const skip = isSkipped ? 'needs a value of another type' : false
       test(`${file}: ${each.name}`, { skip }, async () => {
         const host = address.slice(0, at)

@@ -40,7 +40,7 @@ const NOT_MISCALLED = new Set([
     'lastsave',
   ],
   ...['monitor', 'psync', 'psubscribe', 'quit', 'replicaof', 'reset', 'role', 'save', 'shutdown'],
-  ...['randomkey', 'scan', 'select'],
+  ...['randomkey', 'replconf', 'scan', 'select'],
   ...['slaveof', 'ssubscribe', 'subscribe', 'sync', 'time', 'wait'],
 ])
 /** Begins each script about the server. */

@@ -4,13 +4,24 @@
 // into this form: our Reply values by `toWire`, a server's bytes by `WireReader`.
 // Text is latin1: one character a byte.
 
-import type { Reply } from '../../src/machine/reply.ts'
+import { type Reply, unpacked } from '../../src/machine/reply.ts'
 import { formatId } from '../../src/machine/types/stream-id.ts'
 
 export type Protocol = 2 | 3
 
 export type Wire =
-  | { readonly type: 'simple' | 'error' | 'bulk' | 'verbatim' | 'integer'; readonly text: string }
+  | {
+      readonly type:
+        | 'simple'
+        | 'error'
+        | 'bulk'
+        | 'verbatim'
+        | 'integer'
+        | 'double'
+        | 'boolean'
+        | 'big-number'
+      readonly text: string
+    }
   /** `$-1`, `*-1`, and RESP3's `_`. */
   | { readonly type: 'null-bulk' | 'null-array' | 'nil' }
   | { readonly type: 'array' | 'map' | 'set' | 'push'; readonly items: readonly Wire[] }
@@ -46,6 +57,14 @@ export function toWire(reply: Reply, protocol: Protocol): Wire {
       return bulk(Buffer.from(reply.text, 'utf8').toString('latin1'))
     case 'verbatim':
       return three ? { type: 'verbatim', text: `txt:${reply.text}` } : bulk(reply.text)
+    case 'double':
+      return { type: three ? 'double' : 'bulk', text: reply.text }
+    case 'big-number':
+      return { type: three ? 'big-number' : 'bulk', text: reply.text }
+    case 'boolean':
+      return three
+        ? { type: 'boolean', text: reply.value ? 't' : 'f' }
+        : { type: 'integer', text: String(reply.value) }
     case 'id':
       return bulk(formatId(reply.id))
     case 'null':
@@ -53,10 +72,11 @@ export function toWire(reply: Reply, protocol: Protocol): Wire {
     case 'null-array':
       return { type: three ? 'nil' : 'null-array' }
     case 'bulks': {
+      if (three) return toWire(unpacked(reply), 3)
       const items: Wire[] = []
       for (let i = 0; i < reply.bounds.length; i += 2)
         items.push(bulk(latin1(reply.bytes.subarray(reply.bounds[i], reply.bounds[i + 1]))))
-      return { type: reply.isSet === true && three ? 'set' : 'array', items }
+      return { type: 'array', items }
     }
     case 'pushes': {
       const pushes = reply.pushes.map((items): Wire => {
@@ -81,12 +101,15 @@ const AGGREGATES: Readonly<Record<string, 'array' | 'map' | 'set' | 'push'>> = {
   '~': 'set',
   '>': 'push',
 }
-const LINES: Readonly<Record<string, 'simple' | 'error' | 'integer' | 'bulk'>> = {
+const LINES: Readonly<
+  Record<string, 'simple' | 'error' | 'integer' | 'double' | 'boolean' | 'big-number'>
+> = {
   '+': 'simple',
   '-': 'error',
   ':': 'integer',
-  // A double, which ours sends as text.
-  ',': 'bulk',
+  ',': 'double',
+  '#': 'boolean',
+  '(': 'big-number',
 }
 
 /** Parses replies out of bytes that arrive in pieces. */

@@ -19,9 +19,10 @@ const INPUT_S = 4
 /** The program with an input that says nothing and ends. */
 function run({ command }: Language, address: string, login: object) {
   const args = [...command, address, 'alone-stream', 'alone-channel', 'alone', '50']
-  const pipe = ['-c', `sleep ${INPUT_S} | "$@"`, 'sh', ...args]
+  // Unlike `sleep | program`, this does not wait for the input if the program ends before.
+  const pipe = ['-c', `exec "$@" < <(sleep ${INPUT_S} 2>&-)`, 'bash', ...args]
   const env = { ...process.env, ...login }
-  return spawnSync('sh', pipe, { encoding: 'utf8', timeout: RUN_MS_MAX, env })
+  return spawnSync('bash', pipe, { encoding: 'utf8', timeout: RUN_MS_MAX, env })
 }
 
 for (const language of LANGUAGES) {

@@ -46,8 +46,12 @@ function validate(yaml: string): { status: number | null; output: string } {
   return { status, output: `${stdout}${stderr}` }
 }
 
-function configOf(ordinal: number, founders: string = find('ConfigMap').data.founders): NodeConfig {
-  const env = { POD: `slotcast-${ordinal}`, NAMESPACE: 'shop', FOUNDERS: founders }
+function configOf(
+  ordinal: number,
+  founders: string = find('ConfigMap').data.founders,
+  more = {},
+): NodeConfig {
+  const env = { ...more, POD: `slotcast-${ordinal}`, NAMESPACE: 'shop', FOUNDERS: founders }
   const print = [process.execPath, '-p', 'JSON.stringify(process.env)']
   const printed = execFileSync(join(FOLDER, 'start'), print, { env, encoding: 'utf8' })
   const shared = find('ConfigMap').data['slotcast.yaml'].replaceAll(
@@ -89,6 +93,26 @@ test('the first pods found the cluster, and later ones join it', () => {
     }))
     assert.deepEqual(template.spec.containers[0].ports, ports)
   }
+})
+
+test('cluster/no-slots adds valid objects, and its nodes have no slots', {
+  skip: !hasValidator() && 'pip does not get kubernetes-validate',
+}, () => {
+  const proxy = read('../no-slots/proxy.yaml')
+  const { status, output } = validate(proxy)
+  assert.equal(status, 0, output)
+  const [{ patch }] = parse(read('../no-slots/kustomization.yaml')).patches
+  const [{ env }] = parse(patch).spec.template.spec.containers
+  const more = Object.fromEntries(
+    env.map((each: { name: string; value: string }) => [each.name, each.value]),
+  )
+  for (const ordinal of [0, 1, 2]) {
+    const { node, cluster } = configOf(ordinal, '3', more)
+    assert.deepEqual([cluster.mode, cluster.replicasPerShard], ['no-slots', 3])
+    const { host, port } = node.resp.advertise
+    assert.ok(proxy.includes(`${host.replace('shop', '$(NAMESPACE)')}.cluster.local:${port}`))
+  }
+  assert.equal(configOf(3, '3', more).cluster.mode, 'no-slots')
 })
 
 test('the secret has each file that the objects name', () => {

@@ -11,37 +11,12 @@ import type { Machine } from '../../src/machine/machine.ts'
 import { Stream } from '../../src/machine/types/stream.ts'
 import { formatId } from '../../src/machine/types/stream-id.ts'
 import type { Word } from '../unit/machine/run.ts'
+import { HASH_READS, HASH_WRITES } from './hash-arguments.ts'
+import { SORT_READS, SORT_WRITES } from './sort-arguments.ts'
+import { type ArgvBuilder, counted, KEYS, keyOf, maybe, some, words } from './words.ts'
+import { ZSET_READS, ZSET_WRITES } from './zset-arguments.ts'
 
-export type ArgvBuilder = readonly string[]
-type Part = string | fc.Arbitrary<string | ArgvBuilder>
-
-export const KEYS = ['s', 't', 'l', 'm', 'a', 'b', 'x', 'y', 'n']
-
-/** Mostly one of `own`, sometimes any key. */
-function keyOf(...own: readonly string[]): fc.Arbitrary<string> {
-  return fc.oneof(
-    { weight: 12, arbitrary: fc.constantFrom(...own) },
-    { weight: 1, arbitrary: fc.constantFrom(...KEYS) },
-  )
-}
-
-function words(...parts: readonly Part[]): fc.Arbitrary<ArgvBuilder> {
-  return fc
-    .tuple(...parts.map(part => (typeof part === 'string' ? fc.constant(part) : part)))
-    .map(all => all.flat())
-}
-
-function maybe(...parts: readonly Part[]): fc.Arbitrary<ArgvBuilder> {
-  return fc.oneof(fc.constant<ArgvBuilder>([]), words(...parts))
-}
-
-function some(one: fc.Arbitrary<string>, max = 4): fc.Arbitrary<ArgvBuilder> {
-  return fc.array(one, { minLength: 1, maxLength: max })
-}
-
-function counted(list: fc.Arbitrary<ArgvBuilder>): fc.Arbitrary<ArgvBuilder> {
-  return list.map(all => [String(all.length), ...all])
-}
+export { type ArgvBuilder, KEYS }
 
 const stream = keyOf('s', 's', 't')
 const list = keyOf('l', 'l', 'm')
@@ -202,6 +177,9 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   rpop: words(list, maybe(digit)),
   rpoplpush: words(list, list),
   rpush: words(list, fc.oneof({ weight: 5, arbitrary: some(value) }, manyElements)),
+  ...HASH_WRITES,
+  ...SORT_WRITES,
+  ...ZSET_WRITES,
   rpushx: words(list, some(value)),
   sadd: words(
     set,
@@ -214,6 +192,9 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   ),
   setex: words(string, fc.constantFrom('1', '100'), value),
   setnx: words(string, value),
+  sdiffstore: words(set, some(set)),
+  sinterstore: words(set, some(set)),
+  sunionstore: words(set, some(set)),
   smove: words(set, set, member),
   spop: words(set, maybe(fc.constantFrom('0', '1', '3', '50'))),
   srem: words(set, some(member)),
@@ -342,6 +323,9 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   get: words(string),
   keys: words('*'),
   lindex: words(list, small),
+  ...HASH_READS,
+  ...SORT_READS,
+  ...ZSET_READS,
   llen: words(list),
   lpos: words(list, value),
   lrange: words(list, small, small),
@@ -357,6 +341,10 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   scan: words('0', maybe('COUNT', '3')),
   scard: words(set),
   sismember: words(set, member),
+  sdiff: some(set),
+  sinter: some(set),
+  sintercard: words('2', set, set),
+  sunion: some(set),
   smembers: words(set),
   smismember: words(set, some(member)),
   srandmember: words(set, maybe(fc.constantFrom('2', '-3'))),
@@ -391,6 +379,8 @@ const OFTEN: Readonly<Record<string, number>> = {
   xcfgset: 4,
   rpush: 8,
   sadd: 8,
+  hset: 6,
+  zadd: 10,
   set: 4,
   restore: 4,
   xnack: 4,

@@ -7,7 +7,7 @@ import fc from 'fast-check'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { LEVELS } from '../../src/base/level.ts'
 import type { Keyspace } from '../../src/machine/keyspace.ts'
-import type { Value } from '../../src/machine/types/value.ts'
+import { VALUE_TYPES, type Value } from '../../src/machine/types/value.ts'
 import { plain, Runner, restored, snapshotBytes } from '../unit/machine/run.ts'
 import { assertSound } from '../unit/machine/types/soundness.ts'
 import { type ArgvBuilder, filled, KEYS, reads, writes } from './arguments.ts'
@@ -24,7 +24,7 @@ function play(r: Runner, all: readonly ArgvBuilder[]): void {
 }
 
 function valueAt(keyspace: Keyspace, key: string): Value | null {
-  keyspace.begin(0, null)
+  keyspace.shared.begin(0, null)
   return keyspace.value(key)
 }
 
@@ -39,6 +39,11 @@ function shown(r: Runner, key: string): unknown {
   if (type === '+string') return [r.run('GET', key), r.run('STRLEN', key)]
   if (type === '+list') return [r.run('LRANGE', key, 0, -1), r.run('LLEN', key)]
   if (type === '+set') return [(r.run('SMEMBERS', key) as string[]).sort(), r.run('SCARD', key)]
+  if (type === '+hash') {
+    const fields = (r.run('HKEYS', key) as string[]).sort()
+    return [fields, r.run('HMGET', key, ...fields), r.run('HLEN', key)]
+  }
+  if (type === '+zset') return [r.run('ZRANGE', key, 0, -1, 'WITHSCORES'), r.run('ZCARD', key)]
   const groups = r.run('XINFO', 'GROUPS', key) as unknown[][]
   return [
     r.run('XRANGE', key, '-', '+'),
@@ -119,7 +124,10 @@ test('a value restored from its dump is equal', () => {
         types.add(r.run('TYPE', key))
         assert.equal(r.run('RESTORE', 'copy', 0, dump, 'REPLACE'), '+OK')
         assert.deepEqual(shown(r, 'copy'), shown(r, key))
-        if (r.run('TYPE', key) !== '+set') assert.deepEqual(dumpAt(r, 'copy'), dump)
+        // The order of a table depends on its hash key.
+        const isTable =
+          r.run('TYPE', key) === '+set' || r.run('OBJECT', 'ENCODING', key) === 'hashtable'
+        if (!isTable) assert.deepEqual(dumpAt(r, 'copy'), dump)
         assertSound(valueAt(r.machine.keyspace, 'copy') as Value)
       }
       const bytes = snapshotBytes(r.machine)
@@ -127,7 +135,7 @@ test('a value restored from its dump is equal', () => {
     }),
     runs,
   )
-  assert.equal(types.size, 4)
+  assert.equal(types.size, VALUE_TYPES.length)
 })
 
 test('a forged dump is refused, or makes a consistent value', () => {

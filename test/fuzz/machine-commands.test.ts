@@ -99,7 +99,7 @@ test('any arguments get a reply, and the replicas stay equal', () => {
         for (const i of keysOf(spec, argv)) assert.ok(i > 0 && i < argv.count)
         if (spec.apply === undefined) {
           const args = spec.parse?.(argv)
-          if (!isError(args)) plain(leader.query(spec, args, 1000))
+          if (!isError(args) && spec.query !== undefined) plain(leader.query(spec, args, 1000))
           continue
         }
         index += 1

@@ -20,6 +20,7 @@ import { Machine } from '../../src/machine/machine.ts'
 import type { Reply } from '../../src/machine/reply.ts'
 import { calendar } from '../../src/system/calendar.ts'
 import {
+  markedBytes,
   markOf,
   plain,
   restored,
@@ -62,6 +63,8 @@ type Step =
   | { readonly kind: 'alarm' | 'election' }
   /** The time changes, also backwards, as with a new leader. */
   | { readonly kind: 'time'; readonly by: number }
+  /** The commands that follow are for this database. */
+  | { readonly kind: 'select'; readonly database: number }
   /** A query to the leader. */
   | { readonly kind: 'query'; readonly words: ArgvBuilder }
 
@@ -121,6 +124,25 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 4, arbitrary: fc.record({ kind: fc.constant('query' as const), words: reads }) },
 )
 
+const database = fc.constantFrom(0, 1, 1, 15)
+const key = fc.constantFrom(...KEYS)
+/** They are not among `writes`, which also run in shards with slots. */
+const ACROSS = {
+  move: fc.tuple(key, database),
+  swapdb: fc.tuple(database, database),
+  copy: fc.tuple(key, key, fc.constant('DB'), database, fc.constant('REPLACE')),
+}
+const stepInDatabases: fc.Arbitrary<Step> = fc.oneof(
+  { weight: 16, arbitrary: step },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('select' as const), database }) },
+  ...Object.entries(ACROSS).map(([name, words]) => ({
+    weight: 1,
+    arbitrary: (words as fc.Arbitrary<unknown[]>).map(rest =>
+      entryOf([[name, ...rest.map(String)]]),
+    ),
+  })),
+)
+
 /** A stream with groups, so that short logs have something to change. */
 const BEGINNING: readonly Step[] = [
   ['xadd', 's', '*', 'f', 'v'],
@@ -148,6 +170,8 @@ const LARGE: readonly Step[] = [
     ['xreadgroup', 'GROUP', 'g', 'bob', 'STREAMS', 's', '>'],
     ['rpush', 'l', ...times(600, i => `${i}`.padEnd(200, '.'))],
     ['sadd', 'a', ...times(1500, i => `member ${i}`)],
+    ['hset', 'h', ...times(1200, i => `${i}`.padEnd(i % 40 === 1 ? 3000 : 9, '.'))],
+    ['zadd', 'z', ...times(3000, i => (i % 2 === 0 ? `${i % 14}` : `member ${i}`))],
     ['restore', 'm', '0', '%l'],
     ['copy', 'a', 'b'],
   ]),
@@ -189,16 +213,22 @@ function note(words: readonly Word[], outcome: Reply | Wait | undefined): void {
 type Asked = {
   readonly after: number
   readonly now: number
+  readonly database: number
   readonly words: readonly Word[]
   readonly answer: unknown
 }
 
-function ask(machine: Machine, words: readonly Word[], now: number): Reply | Wait {
+function ask(
+  machine: Machine,
+  words: readonly Word[],
+  now: number,
+  database: number,
+): Reply | Wait {
   const argv = wire(words)
   const spec = machineTable.find(argv)
   assert.ok(!isError(spec), words.join(' '))
   const args = spec.parse?.(argv)
-  return isError(args) ? args : machine.query(spec, args, now)
+  return isError(args) ? args : machine.query(spec, args, now, false, null, database)
 }
 
 /** Turns steps into entries, using the state of the leader. */
@@ -211,6 +241,7 @@ class Log {
   now = 1000
   readonly #known = new Map<string, Watched>()
   #term = 1
+  #database = 0
 
   constructor() {
     this.leader.calendar = calendar
@@ -222,22 +253,32 @@ class Log {
       this.now += next.by
       return null
     }
+    if (next.kind === 'select') {
+      this.#database = next.database
+      return null
+    }
     if (next.kind === 'query') {
       const words = filled(this.leader, next.words, this.now)
-      const outcome = ask(this.leader, words, this.now)
+      const outcome = ask(this.leader, words, this.now, this.#database)
       note(words, outcome)
       const answer = plain(outcome)
-      this.asked.push({ after: this.entries.length, now: this.now, words, answer })
+      this.asked.push({
+        after: this.entries.length,
+        now: this.now,
+        database: this.#database,
+        words,
+        answer,
+      })
       return null
     }
     if (next.kind === 'chore') {
       const argv = this.leader.leaderTask(this.now)
-      return argv === null ? null : this.#apply([argv.buffer.subarray(argv.start, argv.end)])
+      return argv === null ? null : this.#apply([markedBytes(argv)])
     }
     if (next.kind !== 'entry') {
       if (next.kind === 'election') this.#term += 1
       const all = this.leader.alarms.ring(this.now, this.#term)
-      return this.#apply(all.map(argv => argv.buffer.subarray(argv.start, argv.end)))
+      return this.#apply(all.map(argv => markedBytes(argv)))
     }
     const played: Word[][] = []
     const parts = next.items.map(([one, from]) => {
@@ -266,21 +307,23 @@ class Log {
     if (one.kind !== 'transaction') {
       const words = filled(this.leader, one.words, this.now)
       played.push(words)
-      const { buffer } = wire(words)
+      const buffer = markedBytes(wire(words), this.#database)
       return one.kind === 'one' ? buffer : Buffer.concat([Buffer.from([AGAIN_MARK]), buffer])
     }
     played.push([])
-    const fresh = this.leader.watch(one.watched, this.now)
+    const fresh = this.leader.watch(one.watched, this.now, this.#database)
     const watched = one.old ? (this.#known.get(one.watched) ?? fresh) : fresh
     this.#known.set(one.watched, fresh)
-    const commands = one.all.map(words => wire(filled(this.leader, words, this.now)).buffer)
+    const commands = one.all.map(words =>
+      markedBytes(wire(filled(this.leader, words, this.now)), this.#database),
+    )
     return writeTransaction([watched], commands.length, Buffer.concat(commands))
   }
 }
 
 /** Whether replicas may return different replies to this read, because it is random or depends on access times. */
 function isOwn(words: readonly Word[]): boolean {
-  return words[0] === 'srandmember' || words[0] === 'randomkey' || words[1] === 'idletime'
+  return /rand/.test(String(words[0])) || words[1] === 'idletime'
 }
 
 /** The replies, without those that may differ between replicas. */
@@ -356,10 +399,10 @@ function check(steps: readonly Step[], reading: Reading): void {
     successor.apply(log.entries[index - 1] as Buffer, index, outcomes, log.terms[index - 1])
     const [step, answer] = answers.get(index) ?? assert.fail('every entry was played')
     assert.deepEqual(shown(step, outcomes), answer, `outcomes of entry ${index}`)
-    for (const { after, now, words, answer: said } of log.asked)
+    for (const { after, now, database, words, answer: said } of log.asked)
       if (after === index && !isOwn(words))
         assert.deepEqual(
-          plain(ask(successor, words, now)),
+          plain(ask(successor, words, now, database)),
           said,
           `${words.join(' ')} behind ${index}`,
         )
@@ -374,8 +417,10 @@ function check(steps: readonly Step[], reading: Reading): void {
   assert.equal(leader.reload(), true)
 }
 
+/** Scripts are left out: replicas.test.ts and the simulator have them. */
 function names(writesState: boolean): string[] {
   return [...machineTable.specs.values()]
+    .filter(spec => spec.group !== 'scripting')
     .flatMap(spec => [...(spec.subcommands?.values() ?? [spec])])
     .filter(spec => (spec.apply !== undefined) === writesState && !spec.name.endsWith('|help'))
     .map(spec => spec.name)
@@ -383,14 +428,17 @@ function names(writesState: boolean): string[] {
 }
 
 test('every command of the table is among the random ones', () => {
-  assert.deepEqual([...WRITTEN, ...LEADER_TASKS].sort(), names(true))
+  assert.deepEqual(
+    [...new Set([...WRITTEN, ...LEADER_TASKS, ...Object.keys(ACROSS)])].sort(),
+    names(true),
+  )
   assert.deepEqual([...READ].sort(), names(false))
 })
 
-test(`replaying the log equals a snapshot with the rest of the log, ${SLOTCAST_REPLAYS} times`, () => {
+function checkRandom(steps: fc.Arbitrary<Step>, numRuns: number): void {
   fc.assert(
     fc.property(
-      fc.array(step, { minLength: 20, maxLength: 160, size: 'max' }),
+      fc.array(steps, { minLength: 20, maxLength: 160, size: 'max' }),
       fc.record({
         from: fc.integer({ min: 0, max: 99 }),
         slice: fc.constantFrom(1, 1, 300, 1 << 16),
@@ -400,11 +448,19 @@ test(`replaying the log equals a snapshot with the rest of the log, ${SLOTCAST_R
       }),
       check,
     ),
-    { seed: 41, numRuns: Number(SLOTCAST_REPLAYS), endOnFailure: SLOTCAST_SHRINK !== '1' },
+    { seed: 41, numRuns, endOnFailure: SLOTCAST_SHRINK !== '1' },
   )
-})
+}
+
+test(`replaying the log equals a snapshot with the rest of the log, ${SLOTCAST_REPLAYS} times`, () =>
+  checkRandom(step, Number(SLOTCAST_REPLAYS)))
+
+test('the same holds with several databases', () =>
+  checkRandom(stepInDatabases, Math.ceil(Number(SLOTCAST_REPLAYS) / 3)))
 
 after(() => {
-  const missing = [...WRITTEN, ...LEADER_TASKS, ...READ].filter(name => !done.has(name))
+  const missing = [...WRITTEN, ...LEADER_TASKS, ...READ, ...Object.keys(ACROSS)].filter(
+    name => !done.has(name),
+  )
   assert.deepEqual(missing, [], 'commands that never did anything')
 })

@@ -14,8 +14,9 @@ import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../src/base/payload
 import { writeTransaction } from '../../src/base/transaction.ts'
 import type { Wait } from '../../src/base/wait.ts'
 import { blockEntriesWords } from '../../src/machine/commands/block-entries.ts'
-import { Machine } from '../../src/machine/machine.ts'
+import type { Machine } from '../../src/machine/machine.ts'
 import type { Reply } from '../../src/machine/reply.ts'
+import { CALL, runOf, withScripts } from '../shared/scripts.ts'
 import { Prng } from '../sim/prng.ts'
 import { markOf, plain, restored, snapshotBytes } from '../unit/machine/run.ts'
 
@@ -170,6 +171,7 @@ const LISTS_AND_SETS: Family = {
     () => 'LMOVE l m LEFT RIGHT',
     d => `SPOP ${d.of(['a', 'b'])} ${d.of(['1', '9', '90'])}`,
     d => `SREM a ${d.values}`,
+    d => `${d.of(['SUNIONSTORE', 'SINTERSTORE', 'SDIFFSTORE'])} ${d.of(['a', 'b'])} a b`,
     d => `SMOVE a b ${d.of(['1', '2', '3'])}`,
     d => d.of(['DEL a l', 'COPY a b REPLACE', 'COPY l m REPLACE', 'RENAME b a']),
   ],
@@ -183,12 +185,52 @@ const LISTS_AND_SETS: Family = {
   ],
 }
 
+const HASHES: Family = {
+  basics: [d => `HSET ${d.of(['h', 'i'])} ${d.values} ${d.of(['', 'f '])}1`],
+  others: [
+    d => `HSET h ${d.of(['1', '2', '3'])} ${'w'.repeat(d.of([1, 65, 1025, 5000]))}`,
+    d => `HDEL ${d.of(['h', 'i'])} ${d.values}`,
+    d => `${d.of(['HINCRBY', 'HINCRBYFLOAT', 'HSETNX'])} h ${d.of(['1', '2', '3'])} 7`,
+    d => d.of(['DEL h', 'COPY h i REPLACE', 'RENAME i h']),
+  ],
+  reads: [
+    d => `${d.of(['HGETALL', 'DUMP', 'MEMORY USAGE', 'OBJECT ENCODING'])} h`,
+    d => `HRANDFIELD h ${d.of(['1', '9', '-9'])} WITHVALUES`,
+    () => 'HSCAN h 0',
+  ],
+}
+
+const SORTED_SETS: Family = {
+  basics: [
+    d =>
+      `ZADD ${d.of(['p', 'q'])} ${d.values
+        .split(' ')
+        .map(word => `${d.of([1, 2, 0.5])} ${word}`)
+        .join(' ')}`,
+  ],
+  others: [
+    d => `ZADD p ${d.of(['INCR', 'GT', 'XX'])} 3 ${'w'.repeat(d.of([1, 65, 9000]))}`,
+    d => `ZREM ${d.of(['p', 'q'])} ${d.values}`,
+    d => d.of(['ZPOPMIN p', 'ZPOPMAX q 40', 'ZMPOP 2 p q MIN COUNT 3', 'ZREMRANGEBYRANK p 5 70']),
+    d => `${d.of(['ZUNIONSTORE', 'ZINTERSTORE', 'ZDIFFSTORE'])} ${d.of(['p', 'q'])} 2 p q`,
+    d => d.of(['DEL p', 'COPY p q REPLACE', 'RENAME q p', 'ZRANGESTORE q p 1 -2']),
+  ],
+  reads: [
+    d => `${d.of(['DUMP', 'MEMORY USAGE', 'OBJECT ENCODING'])} p`,
+    d => `ZRANDMEMBER p ${d.of(['1', '9', '-9'])} WITHSCORES`,
+    d => d.of(['ZSCAN p 0', 'ZUNION 2 p q WITHSCORES', 'ZRANGEBYLEX p [2 (7']),
+  ],
+}
+
 const KEYS = ['x', 'y', 'z', '{x}1', '{x}2']
 const STRINGS: Family = {
   basics: [d => `SET ${d.of(KEYS)} ${d.of(['1', 'word', '9007199254740993'])}`],
   others: [
     d => `SET ${d.of(KEYS)} 1 PX ${d.of(['1', '3', '9'])}`,
     d => `PEXPIRE ${d.of(KEYS)} ${d.of(['0', '2', '9'])} ${d.of(['NX', 'GT', 'LT'])}`,
+    d => `${d.of(['SETRANGE', 'SETBIT'])} ${d.of(KEYS)} ${d.of(['0', '9', '2000'])} 1`,
+    () => 'SADD s x y z',
+    d => `SORT s BY ${d.of(['*', 'no'])} ALPHA GET * LIMIT 0 2 STORE ${d.of(KEYS)}`,
     d => `PERSIST ${d.of(KEYS)}`,
     d => `APPEND ${d.of(KEYS)} ${d.of(['1', 'v'.repeat(600)])}`,
     d => `INCRBY ${d.of(KEYS)} ${d.of(['1', '-9007199254740993'])}`,
@@ -215,6 +257,13 @@ function commandOf(line: string): Buffer {
   return Argv.from(line.split(' ')).buffer
 }
 
+/** The same command, called by a script. Those that only a leader proposes stay as they are. */
+function scriptOf(line: string): Buffer {
+  return line.startsWith('slotcast.')
+    ? commandOf(line)
+    : runOf(CALL, ['0', ...line.split(' ')]).buffer
+}
+
 function entryOf(now: number, command: Buffer): Buffer {
   const payload = Buffer.concat([Buffer.alloc(PAYLOAD_HEADER_BYTES), command])
   writePayloadHeader(payload, now, 1, 0, LEVELS.max)
@@ -236,6 +285,8 @@ function check(log: number): void {
     DELIVERY,
     DELIVERY,
     LISTS_AND_SETS,
+    HASHES,
+    SORTED_SETS,
     STRINGS,
   ])
   const deck = [
@@ -244,8 +295,9 @@ function check(log: number): void {
   ]
   const isOfProducer = random.chance(0.5)
   const restoredEvery = draw.of([4, 20, 100])
-  const here = new Machine()
-  let there = new Machine()
+  const isInScripts = random.fork('scripts').chance(0.2)
+  const here = withScripts()
+  let there = withScripts()
   const said = [blockEntriesWords(draw.of([2, 3, 100])).join(' ')]
   const scenario = () => `log ${log}:\n${said.slice(-SHOWN).join('\n')}`
   for (const machine of [here, there]) apply(machine, entryOf(1, commandOf(said[0] as string)), 1)
@@ -253,7 +305,7 @@ function check(log: number): void {
     if (random.chance(0.1)) draw.now += 1
     const lines = isOfProducer ? [draw.of(deck)(draw), draw.of(reads)(draw)] : [draw.of(deck)(draw)]
     said.push(`${draw.now} ${lines.join(', ')}`)
-    let command = Buffer.concat(lines.map(commandOf))
+    let command = Buffer.concat(lines.map(isInScripts ? scriptOf : commandOf))
     if (isOfProducer) {
       const mark = markOf({ id: 'p', epoch: index, sequence: 1 })
       command = Buffer.concat([mark, writeTransaction([], lines.length, command)])
@@ -265,7 +317,7 @@ function check(log: number): void {
     if (random.below(restoredEvery) > 0 && index < STEPS - 1) continue
     const bytes = snapshotBytes(there, 1)
     assert.ok(bytes.equals(snapshotBytes(here, 1)), scenario())
-    there = restored(bytes)
+    there = withScripts(restored(bytes))
     said.push('restored')
   }
 }

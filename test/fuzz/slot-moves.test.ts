@@ -44,7 +44,7 @@ function sample(commands: fc.Arbitrary<ArgvBuilder>, numRuns: number): ArgvBuild
 const WRITES = sample(writes, 5000)
 /** Without those whose replies differ between replicas. */
 const READS = sample(reads, 1000).filter(
-  ([name, sub]) => name !== 'srandmember' && sub !== 'idletime',
+  ([name, sub]) => !name?.includes('rand') && sub !== 'idletime',
 )
 
 // The random numbers of an entry depend on the log before it. The model gets those that the shard has just used.
@@ -231,7 +231,7 @@ class World {
       ),
       isRouted ? stamp : random.below(Math.max(1, stamp)),
     )
-    const done = [wire(blockEntriesWords(shard.machine.keyspace.blockEntries))]
+    const done = [wire(blockEntriesWords(shard.machine.keyspace.shared.blockEntries))]
     const replies: (Reply | Wait)[] = [OK]
     for (const [i, request] of requests.entries()) {
       const outcome = outcomes[i] as Reply | Wait
@@ -264,7 +264,10 @@ class World {
     if (commands.length === 0) return
     seen.add('alarm')
     shard.apply(commands, shard.machine.ownership.stamp)
-    this.#model.apply([wire(blockEntriesWords(shard.machine.keyspace.blockEntries)), ...commands])
+    this.#model.apply([
+      wire(blockEntriesWords(shard.machine.keyspace.shared.blockEntries)),
+      ...commands,
+    ])
   }
 
   /** A shard's alarms miss nothing in its slots, also in those that it has imported. */

@@ -61,7 +61,8 @@ async function check(name: string, address: string, count: number): Promise<void
 }
 
 test('no example is left out', () => {
-  const files = readdirSync(FOLDER).filter(name => name !== 'begin.ts')
+  // The shop never ends. test/console/shop.test.ts runs it.
+  const files = readdirSync(FOLDER).filter(name => name !== 'begin.ts' && name !== 'shop.ts')
   assert.deepEqual(
     files.sort(),
     Object.keys(EXAMPLES)

@@ -56,6 +56,31 @@ test('typed methods reach every node', async () => {
   assert.deepEqual((await client.lists.range('l')).map(String), ['b', 'c'])
   assert.equal(await client.sets.add('s', ['x', 'y']), 2)
   assert.equal(await client.sets.has('s', 'x'), true)
+  const { sortedSets } = client
+  const scored = (name: string, score: number) => ({ member: Buffer.from(name), score })
+  assert.equal(
+    await sortedSets.add('z', [
+      ['a', 0.1],
+      ['b', 2],
+      ['c', Infinity],
+      ['d', 4],
+    ]),
+    4,
+  )
+  assert.equal(await sortedSets.increment('z', 'a', 0.2), 0.1 + 0.2)
+  assert.equal(await sortedSets.remove('z', ['d', 'none']), 1)
+  assert.deepEqual([await sortedSets.score('z', 'b'), await sortedSets.score('z', 'd')], [2, null])
+  assert.equal(await sortedSets.count('z', { max: 2 }), 2)
+  assert.deepEqual(await sortedSets.range('z', { min: 1, limit: 1 }), [scored('b', 2)])
+  assert.deepEqual(await sortedSets.waitPop('z', 'highest', 0), scored('c', Infinity))
+  assert.deepEqual(await sortedSets.pop('z', 'lowest', 9), [scored('a', 0.1 + 0.2), scored('b', 2)])
+  assert.equal(await sortedSets.waitPop('z', 'lowest', 1), null)
+  assert.equal(await client.hashes.set('h', { größe: 'ä', n: 1, old: '' }), 3)
+  assert.equal(await client.hashes.increment('h', 'n', 2), 3)
+  assert.equal(await client.hashes.remove('h', ['old', 'none']), 1)
+  assert.equal(await client.hashes.get('h', 'old'), null)
+  assert.equal(await client.hashes.size('h'), 2)
+  assert.equal([...(await client.hashes.getAll('h'))].join(' '), 'größe,ä n,3')
   assert.equal(await client.strings.increment('n', -3), -3)
   assert.equal(await client.keys.type('s'), 'set')
   const id = await client.streams.append('st', { item: 'book', größe: 1 })

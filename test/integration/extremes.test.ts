@@ -52,6 +52,8 @@ async function fill(connection: Connection): Promise<void> {
   await connection.ask(['XGROUP', 'CREATE', 's', 'g', '0', 'MKSTREAM'])
   const numbers = Array.from({ length: ELEMENTS }, (_, i) => i)
   await connection.ask(['RPUSH', 'l', ...numbers])
+  await connection.ask(['HSET', 'h', ...numbers.flatMap(number => [number, number])])
+  await connection.ask(['ZADD', 'z', ...numbers.flatMap(number => [number, number])])
   await connection.ask(['SADD', 'a', ...numbers])
   await Promise.all(numbers.slice(0, 2_000).map(n => connection.ask(['XADD', 's', '*', 'f', n])))
 }
@@ -96,9 +98,9 @@ async function tryOtherDoors(cluster: LocalCluster): Promise<void> {
   const post = async (path: string, body: string): Promise<number> =>
     (await fetch(`${streams}/${path}`, { method: 'POST', body })).status
   assert.equal(await post('s/groups/g/ack', JSON.stringify(many)), 200)
-  assert.equal(await post('h', JSON.stringify(many.map(name => [name, 'v']))), 201)
-  assert.equal(await post('h', deep), 400)
-  assert.equal(await post('h', `${deep}${']'.repeat(deep.length)}`), 400)
+  assert.equal(await post('new', JSON.stringify(many.map(name => [name, 'v']))), 201)
+  assert.equal(await post('new', deep), 400)
+  assert.equal(await post('new', `${deep}${']'.repeat(deep.length)}`), 400)
   const client = new CommandServiceClient(cluster.grpcAddress(1), credentials.createInsecure())
   const argv = ['SCAN', '0', ...many].map(word => Buffer.from(word))
   const code = await new Promise(resolve => {

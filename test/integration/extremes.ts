@@ -13,7 +13,14 @@ type Request = { readonly label: string; readonly bytes: Buffer }
 /** What follows the name 200,000 times. */
 const MANY = 200_000
 /** Keys that hold something, by group. */
-const KEYS: Readonly<Record<string, string>> = { stream: 's', list: 'l', set: 'a', string: 'x' }
+const KEYS: Readonly<Record<string, string>> = {
+  stream: 's',
+  list: 'l',
+  set: 'a',
+  string: 'x',
+  hash: 'h',
+  sortedset: 'z',
+}
 
 const WORDS: Readonly<Record<string, () => string>> = {
   'longest key': () => 'k'.repeat(64 * KiB),
@@ -141,7 +148,7 @@ export async function commandsOf(connection: Connection): Promise<Command[]> {
   for (const name of listOf(await connection.ask(['COMMAND', 'LIST'])).map(String)) {
     const facts = listOf(listOf(await connection.ask(['COMMAND', 'INFO', name]))[0] ?? [])
     const categories = listOf(facts[6] ?? []).map(String)
-    const group = ['stream', 'list', 'set', 'string'].find(one => categories.includes(`@${one}`))
+    const group = Object.keys(KEYS).find(one => categories.includes(`@${one}`))
     commands.push({ name, arity: Number(facts[1]), group: group ?? '' })
   }
   return commands

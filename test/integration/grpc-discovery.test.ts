@@ -31,10 +31,13 @@ for (const name of [
   'Cluster',
   'Command',
   'Group',
+  'Hash',
   'Key',
   'List',
   'PubSub',
+  'Script',
   'Set',
+  'SortedSet',
   'Stream',
   'String',
 ])

@@ -10,6 +10,7 @@ import { AdminServiceService } from '../../src/gen/slotcast/v1/admin_service.ts'
 import { CommandServiceService } from '../../src/gen/slotcast/v1/command_service.ts'
 import { NackMode } from '../../src/gen/slotcast/v1/consume.ts'
 import { GroupServiceService } from '../../src/gen/slotcast/v1/group_service.ts'
+import { HashServiceService } from '../../src/gen/slotcast/v1/hash_service.ts'
 import { ExpireCondition, KeyServiceService } from '../../src/gen/slotcast/v1/key_service.ts'
 import {
   ListEnd,
@@ -18,7 +19,12 @@ import {
   ListServiceService,
   ListSide,
 } from '../../src/gen/slotcast/v1/list_service.ts'
+import {
+  type ScriptServiceRunRequest,
+  ScriptServiceService,
+} from '../../src/gen/slotcast/v1/script_service.ts'
 import { SetServiceService } from '../../src/gen/slotcast/v1/set_service.ts'
+import { SortedSetServiceService } from '../../src/gen/slotcast/v1/sorted_set_service.ts'
 import { DeleteOutcome, ReferencePolicy } from '../../src/gen/slotcast/v1/stream.ts'
 import { StreamServiceService } from '../../src/gen/slotcast/v1/stream_service.ts'
 import {
@@ -44,6 +50,7 @@ const admin = AdminServiceService
 const groups = GroupServiceService
 const keys = KeyServiceService
 const lists = ListServiceService
+const hashes = HashServiceService
 const sets = SetServiceService
 const streams = StreamServiceService
 const strings = StringServiceService
@@ -398,6 +405,76 @@ test('strings are set under conditions, counted, and expire', async () => {
   const { value } = await ask(strings.getDelete, { key: name })
   assert.deepEqual(value, b('42.5'))
   assert.deepEqual(await ask(keys.ttl, { key: name }), { exists: false, ttl: undefined })
+})
+
+test('hashes keep their fields', async () => {
+  const at = { key: key(':hash') }
+  const n = { ...at, name: b('n') }
+  const fields = [
+    { name: b('n'), value: b('1') },
+    { name: b(''), value: b('') },
+  ]
+  assert.deepEqual(await ask(hashes.getAll, at), { fields: [] })
+  assert.deepEqual(await ask(hashes.set, { ...at, fields }), { added: 2n })
+  assert.deepEqual(await ask(hashes.setIfAbsent, { ...n, value: b('9') }), { stored: false })
+  assert.deepEqual(await ask(hashes.getAll, at), { fields })
+  const page = { ...at, pageSize: 0, pageToken: '', match: b('n') }
+  assert.deepEqual(await ask(hashes.scan, page), { fields: [fields[0]], nextPageToken: '' })
+  const random = { ...at, count: 5n, allowRepeats: false }
+  assert.deepEqual(await ask(hashes.randomFields, random), { fields })
+  assert.deepEqual(await ask(hashes.increment, n), { value: 2n })
+  assert.deepEqual(await ask(hashes.incrementFloat, { ...n, amount: 0.5 }), { value: 2.5 })
+  assert.deepEqual(await ask(hashes.get, n), { value: b('2.5') })
+  assert.deepEqual(await ask(hashes.length, n), { length: 3n })
+  const { values } = await ask(hashes.multiGet, { ...at, names: [b(''), b('none')] })
+  assert.deepEqual(values, [{ value: b('') }, { value: undefined }])
+  assert.deepEqual(await ask(hashes.delete, { ...at, names: [b('n')] }), { deleted: 1n })
+  assert.deepEqual(await ask(hashes.exists, n), { exists: false })
+  assert.deepEqual(await ask(hashes.names, at), { names: [b('')] })
+  assert.deepEqual(await ask(hashes.count, at), { count: 1n })
+})
+
+test('a pop of a sorted set waits for a member, and gets its score', async () => {
+  const name = key(':due')
+  const members = [{ member: b('job'), score: 0.1 }]
+  const block = { seconds: 0n, nanos: 0 }
+  const popped = ask(SortedSetServiceService.pop, { keys: [name], block })
+  assert.deepEqual(await ask(SortedSetServiceService.add, { key: name, members }), { count: 1n })
+  assert.deepEqual(await popped, { key: name, members })
+})
+
+test('scripts run by text and by SHA-1, once for a producer, and answer in types', async () => {
+  const { run, load, exists, flush } = ScriptServiceService
+  const text = b(
+    "return {redis.call('INCRBY', KEYS[1], ARGV[1]), 'a', false, {err = 'MINE failed'}}",
+  )
+  const producer = { producerId: 'grpc-scripts', epoch: 1, sequence: 1n }
+  const rest = { keys: [key(':script')], args: [b('2')] }
+  const kinds = async (request: Partial<ScriptServiceRunRequest>) => {
+    const { reply } = await ask(run, { ...rest, ...request })
+    assert.ok(reply?.kind?.$case === 'array')
+    return reply.kind.value.items.map(({ kind }) =>
+      kind?.$case === 'integer' ? kind.value : kind?.$case,
+    )
+  }
+  for (let i = 0; i < 2; i += 1)
+    assert.deepEqual(await kinds({ script: { $case: 'text', value: text }, producer }), [
+      2n,
+      'bulk',
+      'nullValue',
+      'error',
+    ])
+  const { sha } = await ask(load, { text })
+  const script = { $case: 'sha', value: sha } as const
+  assert.deepEqual(await ask(exists, { shas: [sha, 'other'] }), { exist: [true, false] })
+  assert.equal((await kinds({ script }))[0], 4n)
+  assert.match(
+    (await failure(run, { ...rest, script, readOnly: true })).details,
+    /read-only scripts/,
+  )
+  assert.equal((await failure(run, rest)).details, 'ERR text or sha is required')
+  await ask(flush, {})
+  assert.equal((await failure(run, { ...rest, script })).code, codes.NOT_FOUND)
 })
 
 test('sets know their members', async () => {

@@ -108,5 +108,10 @@ test('the command line is found through links', async () => {
     ['ctl', 'status'],
     [join(path, 'links'), '/usr/bin', '/bin'],
   )
-  assert.deepEqual(lines.slice(1), [join(path, 'bin/start.mjs'), 'ctl', 'status'])
+  assert.deepEqual(lines.slice(1), [
+    '--use-openssl-ca',
+    join(path, 'bin/start.mjs'),
+    'ctl',
+    'status',
+  ])
 })

@@ -44,6 +44,12 @@ const WAYS: Readonly<Record<string, RoutePort>> = {
   BRPOP: ofList(key => ['BRPOP', key, '0']),
   BLMPOP: ofList(key => ['BLMPOP', '0', '1', key, 'LEFT', 'COUNT', '9']),
   BLMOVE: ofList(key => ['BLMOVE', key, `${key}:taken`, 'LEFT', 'RIGHT', '0']),
+  BZPOPMIN: {
+    wait: key => ['BZPOPMIN', key, '0'],
+    push: key => ['ZADD', key, '1', 'job'],
+    look: key => ['ZRANGE', key, '0', '-1'],
+    isThere: isInList,
+  },
   XREADGROUP: ofGroup('g'),
   'XREADGROUP, a group called streams': ofGroup('streams'),
 }

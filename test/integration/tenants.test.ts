@@ -11,6 +11,7 @@ const QUOTAS = { connections: 20, commands: 100, bytes: 1e6, memory: 2e6, waits:
 const COMMANDS = 3_000
 /** Commands of one write. */
 const BURST = 200
+const REFUSED_MS_MAX = 60_000
 
 /** Connections that take no notice of what they are told. */
 class Flood {
@@ -80,9 +81,19 @@ test('a user that floods a node is refused, and another one is served', {
 
     const polite = await Connection.open(port)
     assert.equal(await polite.ask(['AUTH', 'polite', 'p']), 'OK')
-    for (let i = 1; i <= COMMANDS; i += 1) assert.equal(await polite.ask(['INCR', 'work']), i)
+    let worked = 0
+    const work = async (commands: number): Promise<void> => {
+      for (let i = 0; i < commands; i += 1) {
+        worked += 1
+        assert.equal(await polite.ask(['INCR', 'work']), worked)
+      }
+    }
+    await work(COMMANDS)
+    // The flood's input is above the quota on memory, so its commands are refused for that and not counted. They
+    // exceed their own quota only when enough connections are cut off, which may take ten seconds.
+    for (const name of ['connections', 'commands'])
+      await until(() => work(10).then(async () => (await refused(name)) > 0), name, REFUSED_MS_MAX)
 
-    for (const name of ['connections', 'commands']) assert.ok((await refused(name)) > 0, name)
     const done = Number(await admin.ask(['GET', 'greed']))
     const seconds = (performance.now() - since) / 1000
     assert.ok(done <= QUOTAS.commands * (seconds + 1) + 1, `${done} in ${seconds} s`)

@@ -64,6 +64,11 @@ test('dev --tls prints what its users need, and all of it works', {
   assert.match(await ask(resp, ['PING']), /^-ERR TLS is required, as with redis-cli --tls/)
   await assert.rejects(connect({ seeds: [address] }), /this port speaks TLS$/)
   await assert.rejects(slotcast('ctl', 'status', '--address', address), /speaks TLS; add --tls/)
+  await assert.rejects(slotcast('ctl', 'status', '--address', address, '--tls'), /with --cacert/)
+  for (const port of [resp, http]) {
+    const wrong = slotcast('ctl', 'status', '--address', `127.0.0.1:${port}`, ...flags)
+    await assert.rejects(wrong, new RegExp(`gRPC is ${grpc}`))
+  }
   const answers = ['readyz', 'metrics'].map(path => fetch(`http://127.0.0.1:${http}/${path}`))
   assert.deepEqual(
     (await Promise.all(answers)).map(({ status }) => status),

@@ -10,7 +10,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Skip, skipsOf } from './skip-list.ts'
 import { type Source, sourcesAt, sourcesFromDebian } from './sources.ts'
-import { type Outcome, runSuite, type SuiteRun, TAGS, UNITS, unusedSkips } from './suite.ts'
+import {
+  type Outcome,
+  runSuite,
+  type SuiteRun,
+  TAGS,
+  UNITS,
+  unitsNewIn,
+  unusedSkips,
+} from './suite.ts'
 
 const NOTHING_TO_RUN = 3
 const MEMORY_DISK = '/dev/shm'
@@ -37,9 +45,16 @@ function printUnits(source: Source, { outcomes, seconds }: SuiteRun): void {
 }
 
 /** @returns whether all is well */
-async function runOne(source: Source, number: number, directory: string): Promise<boolean> {
+async function runOne(
+  source: Source,
+  earlier: readonly Source[],
+  directory: string,
+): Promise<boolean> {
+  const own = unitsNewIn(source, earlier, units)
+  // Without files the suite would run all that it has.
+  if (own.length === 0) return true
   const skips = skipsOf(source.version)
-  const run = await runSuite(source, units, number, skips, directory)
+  const run = await runSuite(source, own, earlier.length, skips, directory)
   const { outcomes, output } = run
   printUnits(source, run)
   const wrong = outcomes.filter(({ kind }) => kind === 'err' || kind === 'exception')
@@ -81,7 +96,9 @@ async function main(): Promise<number> {
     if (existsSync(MEMORY_DISK)) Object.assign(process.env, { TMPDIR: MEMORY_DISK })
     // Nodes that this process starts get their settings from its environment.
     Object.assign(process.env, { SLOTCAST_NODE_ENABLE_DEBUG_COMMAND: 'yes' })
-    const runs = sources.map((source, i) => runOne(source, i, join(directory, `run-${i}`)))
+    const runs = sources.map((source, i) =>
+      runOne(source, sources.slice(0, i), join(directory, `run-${i}`)),
+    )
     const results = await Promise.all(runs)
     printReasons(sources.map(({ version }) => version))
     return results.every(Boolean) ? 0 : 1

@@ -4,12 +4,17 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const LIST = join(import.meta.dirname, 'skipped.txt')
+const { SLOTCAST_REDIS_SUITE: form } = process.env
+/** The long form runs all versions, all files, and the slow tests. */
+export const IS_LONG = form === 'long'
+/** The sections that hold for every version. */
+const COMMON = IS_LONG ? ['all'] : ['all', 'short']
 
 export type Skip = {
   /** A test's name, or `/` and a regular expression: as the suite's --skiptest takes it. */
   readonly pattern: string
   readonly reason: string
-  /** `7.0`, or `all`. */
+  /** `7.0`, `all`, or `short`. */
   readonly version: string
   /** Not every patch release has it. */
   readonly mayLack: boolean
@@ -18,7 +23,7 @@ export type Skip = {
 /** What the list holds for one version of the suite. */
 export function skipsOf(version: string): readonly Skip[] {
   return readSkips(readFileSync(LIST, 'utf8')).filter(
-    skip => skip.version === 'all' || skip.version === version,
+    skip => COMMON.includes(skip.version) || skip.version === version,
   )
 }
 

@@ -7,9 +7,10 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { IS_LONG } from './skip-list.ts'
 
-/** Debian 12 has Redis 7.0, Debian 13 has 8.0. */
-const DEBIAN_RELEASES = ['bookworm', 'trixie'] as const
+/** Debian 12 has Redis 7.0, Debian 13 has 8.0. The suite of 8.0 has most tests of 7.0. */
+const DEBIAN_RELEASES = IS_LONG ? ['bookworm', 'trixie'] : ['trixie']
 const APT_MS_MAX = 120_000
 
 export type Source = {

@@ -4,10 +4,11 @@ import { spawn } from 'node:child_process'
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { LocalCluster } from '../chaos/cluster.ts'
-import { type Skip, skipFor } from './skip-list.ts'
+import { IS_LONG, type Skip, skipFor } from './skip-list.ts'
 import type { Source } from './sources.ts'
 
 const STANDALONE = { enabled: false, shards: 1, replicas_per_shard: 1 }
+const INLINE_DISK = `--import=${import.meta.resolve('./inline-disk.ts')}`
 /**
  * The suite ends itself when nothing happens for so long, in seconds. One test of unit/other sends 100,000 pairs of a
  * write and a read, which takes a minute on a busy machine.
@@ -22,22 +23,26 @@ export const UNITS: readonly string[] = [
   'unit/type/stream',
   'unit/type/stream-cgroups',
   'unit/type/list',
-  'unit/type/list-2',
-  'unit/type/list-3',
+  // Stress for the ways in which Redis lays out lists. It takes a minute and a half.
+  ...(IS_LONG ? ['unit/type/list-2', 'unit/type/list-3'] : []),
   'unit/type/incr',
   'unit/type/string',
   'unit/type/set',
+  'unit/type/zset',
+  'unit/type/hash',
+  'unit/sort',
   'unit/expire',
   'unit/multi',
   'unit/keyspace',
   'unit/scan',
   'unit/info-command',
-  // Before unit/introspection, which leaves a user.
+  // Before unit/introspection and unit/scripting, which leave users.
   'unit/acl',
   'unit/acl-v2',
   'unit/auth',
   'unit/introspection',
   'unit/introspection-2',
+  'unit/scripting',
   'unit/slowlog',
   'unit/latency-monitor',
   'unit/pause',
@@ -135,13 +140,13 @@ export async function runSuite(
   const skipFile = join(directory, 'skipped')
   writeFileSync(skipFile, skips.map(({ pattern }) => `${pattern}\n`).join(''))
   let output = ''
-  await LocalCluster.run({ nodes: 1, settings: STANDALONE }, async cluster => {
+  const options = { nodes: 1, settings: STANDALONE, flags: [INLINE_DISK] }
+  await LocalCluster.run(options, async cluster => {
     output = await tclsh(directory, [
       'tests/test_helper.tcl',
       ...['--host', '127.0.0.1', '--port', String(cluster.respPort(1))],
       ...['--baseport', String(PORT_BASE + number * PORTS_APART)],
       ...['--portcount', String(PORTS_APART - 1), '--timeout', String(SILENCE_MAX)],
-      '--singledb',
       '--durable',
       // How values are kept, and the hash of all of them, are Redis' own.
       '--ignore-encoding',
@@ -152,6 +157,17 @@ export async function runSuite(
     ])
   })
   return { outcomes: readOutcomes(output), seconds: readSeconds(output), output }
+}
+
+/** Those of `units` whose file is in no `earlier` source with the same bytes. */
+export function unitsNewIn(
+  source: Source,
+  earlier: readonly Source[],
+  units: readonly string[],
+): readonly string[] {
+  const textOf = ({ directory }: Source, unit: string) =>
+    readFileSync(join(directory, 'tests', `${unit}.tcl`), 'latin1')
+  return units.filter(unit => earlier.every(other => textOf(other, unit) !== textOf(source, unit)))
 }
 
 /**
@@ -166,8 +182,16 @@ function openToOthers(path: string): void {
       /^start_server \{tags \{"(acl|auth) external:skip"\}\} \{/gm,
       'start_server {tags {"$1"}} {\n    r config set acllog-max-len 128',
     )
-    // There are no scripts. The other rights of this line are for later tests.
-    .replace('antirez +eval +multi +exec', 'antirez +multi +exec')
+    // These run in any server with several databases.
+    .replace(/(test \{Blocking XREADGROUP: swapped DB.*?)\{external:skip\}/gs, '$1{}')
+    // The tests of scripts run twice, the first time with FCALL. There are no functions.
+    .replace('foreach is_eval {0 1} {', 'foreach is_eval {1} {')
+    // No script can call DEBUG. The tests that do are skipped, and the others of their block shall run.
+    .replace(/^ *r debug set-disable-deny-scripts \d$/gm, '')
+    // The tests of users leave a user of the same name, with more rights.
+    .replace(/test "Script ACL check" \{/, '$&\n        r acl deluser bob')
+    // The tests of eviction need no server of their own.
+    .replace(/ external:skip("\}\} \{\s+test \{Lua scripts eviction)/, '$1')
     // 7.0 has other words than later versions, and than us.
     .replaceAll('*NOPERM*channels*', '*NOPERM*channel*')
     .replaceAll('*NOPERM*keys*', '*NOPERM*key*')

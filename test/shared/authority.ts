@@ -55,15 +55,14 @@ export class Authority {
    * Makes a certificate with its key.
    *
    * @param names subject alternative names
-   * @param isExpired it was valid until yesterday
+   * @param days it is valid for so many more; -1: until yesterday
    */
   async sign(
     commonName: string,
     names: readonly JsonGeneralName[] = [],
-    isExpired = false,
+    days = DAYS,
   ): Promise<CertificateAndKey> {
     const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
-    const days = isExpired ? -1 : DAYS
     const certificate = await X509CertificateGenerator.create({
       subject: `CN=${commonName}`,
       issuer: this.#certificate.subject,

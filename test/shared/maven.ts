@@ -18,8 +18,12 @@ export function missingMaven(folder: string): string | false {
   return runs('mvn', ...MAVEN, 'dependency:resolve') ? false : 'mvn does not get what it needs'
 }
 
-/** Builds the jar of the project in a folder. @throws with the output of Maven if it fails */
+const built = new Set<string>()
+
+/** Builds the jar of the project in a folder, once in this process. @throws with the output of Maven if it fails */
 export function buildMaven(folder: string): void {
+  if (built.has(folder)) return
   const options = { cwd: folder, stdio: 'pipe', encoding: 'utf8', timeout: BUILD_MS_MAX } as const
   execFileSync('mvn', [...MAVEN, 'package'], options)
+  built.add(folder)
 }

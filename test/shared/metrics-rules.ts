@@ -1,6 +1,6 @@
 // The rules of `promtool check metrics`, and some more, for machines without promtool.
 
-const SAMPLE = /^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? (\S+)$/
+const SAMPLE = /^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? (\S+)$/s
 const LABEL = /^([a-z_][a-z0-9_]*)="((?:[^"\\]|\\["\\n])*)"(?:,|$)/
 /** Parts of names that are a type, or a unit other than the base unit. */
 const UNITS =
@@ -46,7 +46,8 @@ export function metricsFaults(text: string): string[] {
   for (const [name, { type }] of families) {
     const base = name.replace(PARTS, '')
     if (base !== name && families.has(base)) faults.push(`${name} collides with ${base}`)
-    if (type === 'histogram' && !samples.has(`${name}_count{}`)) faults.push(`${name} has no count`)
+    if (type === 'histogram' && ![...samples].some(each => each.startsWith(`${name}_count{`)))
+      faults.push(`${name} has no count`)
   }
   return faults
 }

@@ -12,4 +12,6 @@ export const openAccess: AccessPort = {
   exceeds: () => null,
   refusal: () => null,
   allows: () => true,
+  allowsSomeKey: () => true,
+  isConfined: () => false,
 }

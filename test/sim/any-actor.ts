@@ -36,6 +36,9 @@ const TIMEOUT_AT: Readonly<Record<string, number>> = {
   blpop: -1,
   brpop: -1,
   brpoplpush: -1,
+  bzmpop: 1,
+  bzpopmax: -1,
+  bzpopmin: -1,
 }
 
 export class Anyone extends Actor {

@@ -25,6 +25,7 @@ export const CLIENTS_FROM = 1_000
 export interface World {
   readonly scheduler: Scheduler
   readonly links: Links
+  readonly knobs: { readonly noSlots?: 'refuse' | 'forward' }
   /** The nodes that a client may ask first. */
   readonly advertised: readonly NodeId[]
   /** Null: nobody listens there. */
@@ -65,8 +66,10 @@ const NOT_DONE = new Set([
   'CLUSTERDOWN',
   'EXECABORT',
   'LOADING',
+  'MASTERDOWN',
   'MISCONF',
   'OOM',
+  'READONLY',
   'TRYAGAIN',
   'UNBLOCKED',
 ])
@@ -94,7 +97,8 @@ export class Client {
   readonly #world: World
   readonly #prng: Prng
   readonly #leaders = new Map<number, NodeId>()
-  readonly #connections = new Map<NodeId, Connection>()
+  /** By node; negative: for commands of producer sessions, where RESP has no redirects and forwards no marks. */
+  readonly #connections = new Map<number, Connection>()
   readonly #flights = new Map<number, Flight>()
   readonly #answerWithin: Us
   #tag = 0
@@ -160,6 +164,7 @@ export class Client {
   /** A node's process died. */
   lost(node: NodeId): void {
     this.#connections.get(node)?.broken()
+    this.#connections.get(-node)?.broken()
   }
 
   #attempt(flight: Flight): void {
@@ -170,7 +175,7 @@ export class Client {
     flight.sent = false
     this.#flights.set(tag, flight)
     const { task } = flight
-    const connection = task.pinned ?? this.#connect(this.#target(task.key, flight.tried))
+    const connection = task.pinned ?? this.#connect(this.#target(task.key, flight.tried), task)
     if (connection === null || !connection.open) {
       this.#later(flight)
       return
@@ -199,8 +204,10 @@ export class Client {
     return node
   }
 
-  #connect(node: NodeId): Connection | null {
-    const known = this.#connections.get(node)
+  #connect(node: NodeId, { producer }: Task): Connection | null {
+    const door = producer !== null && this.#world.knobs.noSlots !== undefined ? 'grpc' : 'resp'
+    const place = door === 'resp' ? node : -node
+    const known = this.#connections.get(place)
     if (known?.open) return known
     const front = this.#world.front(node)
     if (front === null) {
@@ -216,8 +223,9 @@ export class Client {
         reply: (tag, reply) => this.#reply(tag, reply),
         closed: () => this.#drop(connection),
       },
+      door,
     )
-    this.#connections.set(node, connection)
+    this.#connections.set(place, connection)
     return connection
   }
 
@@ -227,8 +235,8 @@ export class Client {
 
   #drop(connection: Connection): void {
     connection.hangUp()
-    if (this.#connections.get(connection.node) === connection)
-      this.#connections.delete(connection.node)
+    for (const [place, each] of this.#connections)
+      if (each === connection) this.#connections.delete(place)
     this.#forget(connection.node)
     for (const flight of [...this.#flights.values()]) {
       if (flight.connection === connection && flight.sent) this.#lostAnswer(flight)
@@ -249,6 +257,10 @@ export class Client {
     flight.sent = false
     if (reply instanceof Refused && RETRIED.has(reply.word)) this.errors.add(reply.word)
     if (!(reply instanceof Refused)) {
+      // Nothing else tells a client without slots where writes are taken. Else it would try all nodes for each.
+      const node = flight.connection?.node
+      if (this.#world.knobs.noSlots === 'refuse' && node !== undefined && !task.repeatable)
+        this.prefer(task.key, node)
       this.#end(flight, 'ok', reply)
     } else if (reply.word === 'MOVED') {
       this.#leaders.set(slotOf(Buffer.from(task.key, 'latin1')), reply.leader)

@@ -11,8 +11,9 @@ import { Metrics } from '../../src/base/metrics.ts'
 import { EXIT_REMOVED } from '../../src/base/roster.ts'
 import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId } from '../../src/base/types.ts'
-import type { Node, NodePorts } from '../../src/node.ts'
+import type { Node } from '../../src/node.ts'
 import { type JoinPorts, joinCluster } from '../../src/node-join.ts'
+import type { NodePorts } from '../../src/node-ports.ts'
 import type { MetaCommand, MetaOutcome } from '../../src/topology/meta-command.ts'
 import type { SlotMap } from '../../src/topology/slot-map.ts'
 import { idleProcess } from '../shared/idle-process.ts'
@@ -128,6 +129,8 @@ export class Cluster implements World {
   tornFiles = 0
   /** Clients that must hear of a node's death. */
   readonly onDeath: ((node: NodeId) => void)[] = []
+  /** The members that a new node was last told to ask. */
+  #redirectedTo: NodeId[] = []
 
   constructor(scheduler: Scheduler, prng: Prng, knobs: Knobs) {
     this.scheduler = scheduler
@@ -227,9 +230,11 @@ export class Cluster implements World {
   /** A new node asks those with lower numbers. If all of them are removed, it is restarted to ask the members. */
   redirectJoins(): void {
     const [lowest = 0] = this.members
-    if (lowest <= this.knobs.nodes || this.map.nodes.has(lowest)) return
+    if (this.advertised.includes(lowest) || this.machine(lowest).node !== null) return
+    if (this.#redirectedTo.some(id => id !== lowest && this.map.nodes.has(id))) return
+    this.#redirectedTo = [...this.map.nodes.keys()].filter(id => id !== lowest)
     this.crash(lowest, 'kill')
-    this.start(lowest, [...this.map.nodes.keys()])
+    this.start(lowest, this.#redirectedTo)
   }
 
   /** Carries the requests of a joining node to a member, and the answers back. */

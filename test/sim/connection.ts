@@ -52,6 +52,7 @@ export class Connection {
     client: number,
     front: Front,
     listener: ConnectionListener,
+    door: 'resp' | 'grpc' = 'resp',
   ) {
     this.#scheduler = scheduler
     this.#links = links
@@ -61,12 +62,17 @@ export class Connection {
     this.node = front.process.node
     this.#toNode(64, () => {
       const address = `10.0.1.${client % 250}:${client}`
-      const options = { door: 'resp' as const, ordered: true, address, localAddress: '10.0.0.1:1' }
+      const options = { door, ordered: true, address, localAddress: '10.0.0.1:1' }
+      const { noSlots } = front.broker
       this.#session = front.broker.connect(
         {
-          answer: (tag, reply) => this.#take(tag, plainOf(reply)),
+          answer: (tag, reply) => {
+            if (door === 'resp' && reply.kind === 'error' && noSlots?.hangsUp(reply))
+              this.#dismiss()
+            else this.#take(tag, plainOf(reply))
+          },
           resume: () => this.#resume(),
-          close: () => this.hangUp(),
+          close: () => (noSlots === null ? this.hangUp() : this.#dismiss()),
         },
         options,
       )
@@ -118,6 +124,12 @@ export class Connection {
   broken(): void {
     if (!this.#open) return
     this.#links.carry(this.node, this.#client, 1, true, () => this.#closed())
+  }
+
+  /** The node closes the connection, after the replies so far. */
+  #dismiss(): void {
+    if (this.#session !== null) this.#front.broker.disconnect(this.#session)
+    this.broken()
   }
 
   #closed(): void {

@@ -13,7 +13,7 @@ export class DirectSession {
   readonly heard: string[] = []
   readonly #scenario: Scenario
   readonly #node: NodeId
-  readonly #session: Session
+  readonly session: Session
 
   constructor(scenario: Scenario, node: NodeId) {
     this.#scenario = scenario
@@ -28,17 +28,23 @@ export class DirectSession {
     const options = { door: 'resp', ordered: true, address: 'a:1', localAddress: 'b:1' } as const
     const session = scenario.cluster.machine(node).node?.broker.connect(client, options)
     assert.ok(session !== undefined)
-    this.#session = session
+    this.session = session
   }
 
   get id(): number {
-    return this.#session.id
+    return this.session.id
   }
 
   send(...args: readonly string[]): void {
-    this.#scenario.until('it may ask', () => !this.#session.paused)
+    this.#scenario.until('it may ask', () => !this.session.paused)
     const { process, node } = this.#scenario.cluster.machine(this.#node)
-    process?.run(() => node?.broker.execute(this.#session, Argv.of(...args), 0, null))
+    process?.run(() => node?.broker.execute(this.session, Argv.of(...args), 0, null))
+  }
+
+  /** The client closes its connection. */
+  leave(): void {
+    const { process, node } = this.#scenario.cluster.machine(this.#node)
+    process?.run(() => node?.broker.disconnect(this.session))
   }
 
   /** Waits for the next reply. */

@@ -47,6 +47,7 @@ export type Part =
   | 'strings'
   | 'accounts'
   | 'jobs'
+  | 'scripts'
   | 'anyone'
   | 'flushes'
 
@@ -68,6 +69,10 @@ export type Knobs = {
   readonly replicas: number
   /** One node with one shard, whose transactions may read whatever there is, as in a Redis without a cluster. */
   readonly isStandalone: boolean
+  /** One shard without slots on several nodes, and what its followers do with writes. Absent: there are slots. */
+  readonly noSlots?: 'refuse' | 'forward'
+  /** `cluster.redeliver_pops`. It is off in random runs, whose checks allow no second delivery. */
+  readonly redeliversPops?: boolean
   readonly raft: NodeConfig['cluster']['raft']
   readonly storage: NodeConfig['cluster']['storage']
   readonly links: LinkKnobs
@@ -135,6 +140,8 @@ const VERB_TABLE = [
   ['rebalance', 0.25, 3 * SECOND, 10 * SECOND],
 ] as const
 
+const SLOT_VERBS: ReadonlySet<Verb> = new Set(['shard', 'move', 'pad', 'cancel', 'rebalance'])
+
 /** Share of the seeds that have an operator. */
 const OPERATED = 0.2
 
@@ -142,6 +149,21 @@ const OPERATED = 0.2
 export function drawKnobs(seed: Prng, isOperated = seed.fork('operated').chance(OPERATED)): Knobs {
   const knobs = drawCluster(seed)
   return isOperated ? withOperator(knobs, seed.fork('operator knobs')) : knobs
+}
+
+/** The same run in a cluster without slots. Its operator does all but add shards and move slots. */
+export function withoutSlots(knobs: Knobs, noSlots: NonNullable<Knobs['noSlots']>): Knobs {
+  const { operator } = knobs
+  const verbs = [...(operator?.verbs ?? [])].filter(([verb]) => !SLOT_VERBS.has(verb))
+  return {
+    ...knobs,
+    noSlots,
+    isStandalone: false,
+    nodes: Math.max(knobs.nodes, 3),
+    shards: 1,
+    replicas: Math.max(knobs.replicas, 3),
+    operator: operator && { ...operator, verbs: new Map(verbs), upgrades: false },
+  }
 }
 
 /** Changes need time and a majority. So the run is longer, and has fewer faults and operations in a second. */
@@ -185,7 +207,7 @@ function drawCluster(seed: Prng): Knobs {
       refusal: prng.logBetween(200, 50_000),
     },
     actors: drawActors(seed.fork('actors')),
-    workloads: withJobs(drawCast(seed.fork('cast')), seed.fork('jobs')),
+    workloads: withExtras(drawCast(seed.fork('cast')), seed),
     writers: prng.between(2, 4),
     consumers: prng.between(2, 4),
     padding: prng.pick([0, 100, 2_000, 12_000]),
@@ -216,11 +238,13 @@ function drawCast(prng: Prng): ReadonlySet<Part> {
   return new Set(prng.chance(0.3) ? [...some, prng.pick(STREAM_PARTS)] : some)
 }
 
-/** Share of the seeds that have jobs beside their other actors. */
-const WITH_JOBS = 0.15
+/** Each of these acts beside the others in this share of the seeds. */
+const EXTRAS: readonly Part[] = ['jobs', 'scripts']
+const WITH_EXTRA = 0.15
 
-function withJobs(cast: ReadonlySet<Part>, prng: Prng): ReadonlySet<Part> {
-  return prng.chance(WITH_JOBS) && !cast.has('flushes') ? new Set([...cast, 'jobs']) : cast
+function withExtras(cast: ReadonlySet<Part>, seed: Prng): ReadonlySet<Part> {
+  if (cast.has('flushes')) return cast
+  return new Set([...cast, ...EXTRAS.filter(part => seed.fork(part).chance(WITH_EXTRA))])
 }
 
 function drawRaft(prng: Prng): Knobs['raft'] {

@@ -5,6 +5,7 @@
 //   --plant NAME              with a planted bug (planted.ts), together with either of the above
 //   --planted [--plant NAME]  every planted bug in turn, or one: each must be caught
 //   --operator                every seed has an operator, who changes the cluster (operator.ts)
+//   --no-slots refuse|forward every seed is a cluster without slots, whose followers do that with writes
 //   --workers N               processes for --seeds
 //   --stop                    ends at the first failure
 //
@@ -27,15 +28,23 @@ const { values } = parseArgs({
     part: { type: 'string' },
     trace: { type: 'boolean', default: false },
     operator: { type: 'boolean', default: false },
+    'no-slots': { type: 'string' },
     stop: { type: 'boolean', default: false },
   },
 })
 
-const options: RunOptions = values.operator ? { isOperated: true } : {}
+const { 'no-slots': noSlots } = values
+if (noSlots !== undefined && noSlots !== 'refuse' && noSlots !== 'forward')
+  throw new Error('--no-slots takes refuse or forward')
+const options: RunOptions = {
+  ...(values.operator && { isOperated: true }),
+  ...(noSlots !== undefined && { noSlots }),
+}
 /** The flags that change a run. */
 const flags = [
   ...(values.plant === undefined ? [] : ['--plant', values.plant]),
   ...(values.operator ? ['--operator'] : []),
+  ...(noSlots === undefined ? [] : ['--no-slots', noSlots]),
 ]
 
 /** What a worker tells of one seed. */

@@ -431,7 +431,7 @@ export class Nemesis {
     const to = prng.pick(replica.raft.status().conf.voters)
     if (to === replica.raft.id) return false
     this.#cluster.scheduler.tell(machine.id, `hands shard ${replica.shard} to n${nodeOf(to)}`)
-    machine.process?.deliver(0, 'transfer', () => replica.transferLeader(to))
+    machine.process?.deliver(0, 'transfer', () => replica.transferLeader(nodeOf(to)))
     return true
   }
 }

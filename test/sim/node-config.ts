@@ -1,5 +1,6 @@
 // The configuration of a simulated node.
 
+import { modeOf } from '../../src/base/mode.ts'
 import type { NodeId } from '../../src/base/types.ts'
 import type { NodeConfig } from '../../src/config/config.ts'
 import type { Knobs } from './knobs.ts'
@@ -17,6 +18,7 @@ export function configOf(
 ): NodeConfig {
   const isFounder = id <= knobs.nodes && joinsAt === null
   const known = joinsAt ?? Array.from({ length: isFounder ? knobs.nodes : id - 1 }, (_, i) => i + 1)
+  const mode = modeOf(!knobs.isStandalone && knobs.noSlots === undefined, knobs.isStandalone)
   const door = (port: number) => {
     const address = { host: '127.0.0.1', port: port + id }
     return { listen: address, advertise: address }
@@ -41,6 +43,8 @@ export function configOf(
       security: { password: null, open: true },
       ...(isFounder ? { seeds } : { seeds: [], join: { addresses: seeds, token: JOIN_TOKEN } }),
       log: { level: 'info' },
+      queues: { stuckAfter: 30_000, seriesMax: 1_000 },
+      tracing: { endpoint: '', sampleRatio: null },
       slowLog: { slowerThanMicros: 10_000, lengthMax: 128 },
       tls: null,
       debugCommands: 'no',
@@ -48,7 +52,11 @@ export function configOf(
     cluster: {
       name: 'sim',
       joinToken: JOIN_TOKEN,
-      enabled: !knobs.isStandalone,
+      enabled: mode === 'cluster',
+      mode,
+      forwardWrites: knobs.noSlots === 'forward',
+      redeliverPops: knobs.redeliversPops === true,
+      sentinelName: 'mymaster',
       shards: knobs.shards,
       replicasPerShard: knobs.replicas,
       replicaPortOffset: 0,

@@ -115,3 +115,27 @@ test('two-clocks-two-plans: placement has settled when the controller has no ste
   assert.deepEqual([plans, scenario.leaderOf(META_SHARD)], [[0, 1], 1])
   assert.equal(openWork(cluster, [1, 2]), null)
 })
+
+test('refused-by-the-removed: the last voter is elected although it forgot that the other has left', () => {
+  const scenario = new ElasticScenario('refused by the removed', { nodes: 2, replicas: 1 })
+  const { cluster } = scenario
+  const stays = scenario.leaderOf(META_SHARD)
+  const leaves = stays === 1 ? 2 : 1
+  const raftOn = (id: number) => scenario.replica(id, META_SHARD)?.raft
+  const { faults } = cluster.machine(stays).disk
+  const { latency } = faults
+  faults.latency = () => 20
+  scenario.meta({ kind: 'CHANGE', shard: META_SHARD, add: null, remove: leaves, reason: 'test' })
+  scenario.until('the voter knows that it has left', () => raftOn(leaves)?.conf.voters.length === 1)
+  const durable = () => scenario.node(stays).storage.shard(META_SHARD).lastIndex()
+  scenario.until('its log is the longer one', () => (raftOn(leaves)?.lastIndex ?? 0) > durable())
+  cluster.crash(stays, 'power')
+  faults.latency = latency
+  scenario.pass(100)
+  cluster.start(stays)
+  scenario.until('the node has started', () => raftOn(stays) !== undefined)
+  scenario.pass(1)
+  assert.equal(raftOn(stays)?.conf.voters.length, 2)
+  scenario.leaderOf(META_SHARD)
+  scenario.settle()
+})

@@ -29,9 +29,12 @@ export function plainOf(reply: Reply): Plain {
       return new Refused(reply.text, reply.redirect?.leader ?? 0)
     case 'simple':
     case 'text':
+    case 'double':
+    case 'big-number':
     case 'verbatim':
       return reply.text
     case 'integer':
+    case 'boolean':
       return Number(reply.value)
     case 'bulk':
       return latin1(reply.bytes, 0, reply.bytes.length)

@@ -39,7 +39,13 @@ export const deliveryBugs: readonly Planted[] = [
   {
     name: 'alarms-not-restored',
     what: 'a stream from a snapshot has no alarm',
-    edits: [{ file: 'src/machine/keyspace.ts', from: 'this.alarms = other.alarms', to: '' }],
+    edits: [
+      {
+        file: 'src/machine/keyspace.ts',
+        from: 'own.#take(theirs.#keys)',
+        to: 'theirs.#keys.alarms = own.alarms; own.#take(theirs.#keys)',
+      },
+    ],
     caughtBy: { tests: 'test/unit/machine/delivery-bounds.test.ts' },
   },
   {

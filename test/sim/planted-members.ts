@@ -103,8 +103,8 @@ export const memberBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/entry-applier.ts',
-        from: 'at.prng.seed(this.digest ^ Math.imul(index, SPREAD))',
-        to: 'at.prng.seed(this.digest)',
+        from: 'at.prng.seed(this.runner.digest ^ Math.imul(index, SPREAD))',
+        to: 'at.prng.seed(this.runner.digest)',
       },
     ],
     caughtBy: { tests: 'test/sim/whole-cluster.test.ts' },

@@ -149,7 +149,7 @@ export const moveBugs: readonly Planted[] = [
       },
       {
         file: 'src/machine/keyspace.ts',
-        from: "this.#isAsSource || this.states.of(slot) === 'owned'",
+        from: "this.shared.isAsSource || this.states.of(slot) === 'owned'",
         to: "this.states.of(slot) !== 'fenced'",
       },
     ],

@@ -49,8 +49,8 @@ export const valueBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/keyspace.ts',
-        from: 'this.touched.add(key, this.changeNumber)',
-        to: 'if (this.changeNumber % 3 === 0) this.touched.add(key, this.changeNumber)',
+        from: 'this.shared.touched.add(',
+        to: 'if (this.shared.changeNumber % 3 === 0) this.shared.touched.add(',
       },
     ],
     caughtBy: { seeds: '1..500' },
@@ -73,8 +73,8 @@ export const valueBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/entry-applier.ts',
-        from: 'this.#keyspace.begin(this.#at.now, this.index)',
-        to: 'this.#keyspace.begin(this.#at.asked ? this.#at.now + 20 : this.#at.now, this.index)',
+        from: 'this.#keyspace.shared.begin(this.#at.now, this.index)',
+        to: 'this.#keyspace.shared.begin(this.#at.asked ? this.#at.now + 20 : this.#at.now, this.index)',
       },
     ],
     caughtBy: { seeds: '1..40' },
@@ -96,8 +96,8 @@ export const valueBugs: readonly Planted[] = [
     what: 'a replica that takes a snapshot lets all keys live for ever',
     edits: [
       {
-        file: 'src/machine/keyspace.ts',
-        from: 'if (expiry !== 0) this.#expiries.put(record)',
+        file: 'src/machine/key-table.ts',
+        from: 'if (expiry !== 0) this.expiries.put(record)',
         to: 'record.expiry = 0',
       },
     ],
@@ -108,7 +108,7 @@ export const valueBugs: readonly Planted[] = [
     what: 'a snapshot shows what a key became while it was read: half of a transaction, or an entry twice',
     edits: [
       {
-        file: 'src/machine/snapshot.ts',
+        file: 'src/machine/keys-cut.ts',
         from: 'if (!this.#early.has(record)) this.#early.set(record, cutOf(record))',
         to: 'if (this.#early.size < 0) this.#early.set(record, cutOf(record))',
       },
@@ -132,9 +132,9 @@ export const valueBugs: readonly Planted[] = [
     what: 'the last command of a transaction is left out where nobody asked for its reply',
     edits: [
       {
-        file: 'src/machine/entry-applier.ts',
-        from: 'const reply = this.#executeInTransaction(at)',
-        to: 'const reply = at.asked || transaction.left > 0 ? this.#executeInTransaction(at) : NULL_ARRAY',
+        file: 'src/machine/transaction-run.ts',
+        from: 'const reply = steps.runParsed(at)',
+        to: 'const reply = at.asked || this.#left > 0 ? steps.runParsed(at) : EMPTY_ARRAY',
       },
     ],
     caughtBy: { seeds: '1..40' },
@@ -163,8 +163,8 @@ export const valueBugs: readonly Planted[] = [
       // Only a standalone node has it in transactions, where nobody but its own next life can tell.
       {
         file: 'src/broker/transaction-dispatcher.ts',
-        from: 'if (this.#clusterEnabled && fanOut !== null) return',
-        to: "if (this.#clusterEnabled && fanOut !== null && spec.name !== 'randomkey') return",
+        from: 'if (this.#clusterEnabled && fanOut !== null &&',
+        to: "if (this.#clusterEnabled && fanOut !== null && spec.name !== 'randomkey' &&",
       },
       {
         file: 'src/broker/transaction-dispatcher.ts',

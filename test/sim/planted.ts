@@ -9,6 +9,7 @@ import type { Planted } from './planted-bug.ts'
 import { deliveryBugs } from './planted-delivery.ts'
 import { memberBugs } from './planted-members.ts'
 import { moveBugs } from './planted-moves.ts'
+import { scriptBugs } from './planted-scripts.ts'
 import { userBugs } from './planted-users.ts'
 import { valueBugs } from './planted-values.ts'
 
@@ -450,8 +451,8 @@ const broker: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/entry-applier.ts',
-        from: 'if (this.hasChanged(watches, at.now)) return NULL_ARRAY',
-        to: 'if (watches.length > this.index) return NULL_ARRAY',
+        from: 'if (this.hasChanged(head.watches, at.now)) return NULL_ARRAY',
+        to: 'if (head.watches.length > this.index) return NULL_ARRAY',
       },
     ],
     caughtBy: WITHIN,
@@ -552,4 +553,5 @@ export const PLANTED: readonly Planted[] = [
   ...moveBugs,
   ...memberBugs,
   ...deliveryBugs,
+  ...scriptBugs,
 ]

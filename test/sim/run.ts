@@ -23,7 +23,7 @@ import { askAll, readAll } from './final-reads.ts'
 import { Counts } from './findings.ts'
 import { groupTask } from './group-actors.ts'
 import { JobEnding } from './job-ending.ts'
-import { drawKnobs, formatKnobs, type Knobs } from './knobs.ts'
+import { drawKnobs, formatKnobs, type Knobs, withoutSlots } from './knobs.ts'
 import { CALM } from './links.ts'
 import { Nemesis } from './nemesis.ts'
 import { Operator } from './operator.ts'
@@ -53,6 +53,8 @@ export type RunOptions = {
   readonly onTrace?: (line: TraceLine) => void
   /** Whether there is an operator. Absent: the seed decides. */
   readonly isOperated?: boolean
+  /** The cluster has no slots. */
+  readonly noSlots?: NonNullable<Knobs['noSlots']>
   /** The build with which the founders begin. */
   readonly build?: Build
   /** Runs while actors act and faults strike, before the duration of the knobs begins. */
@@ -115,7 +117,8 @@ class Run {
     this.#seed = seed
     this.#options = options
     this.#prng = new Prng(`seed ${seed}`)
-    const drawn = drawKnobs(this.#prng, options.isOperated)
+    const usual = drawKnobs(this.#prng, options.isOperated)
+    const drawn = options.noSlots === undefined ? usual : withoutSlots(usual, options.noSlots)
     this.#knobs = options.adjust?.(drawn) ?? drawn
     this.#scheduler.onTrace = options.onTrace ?? null
     this.#cluster = new Cluster(this.#scheduler, this.#prng.fork('cluster'), this.#knobs)
@@ -297,7 +300,11 @@ class Run {
     scheduler.tell(0, 'quiet')
     const within = 10 * electionTicks * tickMs * 1_000 + 5 * SECOND
     const uneven = (): string | null => unevenReplicas(this.#cluster, this.#whole())
-    const work = (): string | null => openWork(this.#cluster, this.#whole())
+    const work = (): string | null => {
+      // Removals go on after the faults have ended.
+      this.#cluster.redirectJoins()
+      return openWork(this.#cluster, this.#whole())
+    }
     // Clients do not wait for the operator's work.
     this.#await(
       within,

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../src/base/argv.ts'
 import { META_SHARD, type NodeId } from '../../src/base/types.ts'
-import type { Client } from '../../src/broker/session.ts'
+import type { Client } from '../../src/broker/session-client.ts'
 import type { Reply } from '../../src/machine/reply.ts'
 import { Scenario } from './scenario.ts'
 

@@ -17,6 +17,7 @@ import { COUNT, Counter, checkPairs, PAIR, PairWriter } from './pair-actors.ts'
 import { PostOffice, Receiver, Sender } from './post-actors.ts'
 import type { Prng } from './prng.ts'
 import { Mover, Popper, Pusher, Unblocker, type Waiting } from './queue-actors.ts'
+import { Scripter } from './script-actors.ts'
 import { Collector } from './set-actors.ts'
 import { Scribe } from './string-actors.ts'
 
@@ -71,6 +72,9 @@ export class Workloads {
       for (const producer of [null, null, 'anyone'])
         this.actors.push(new Anyone(...this.#next(), cluster, producer, workloads.has('flushes')))
     if (workloads.has('jobs')) this.jobs = this.#castJobs(knobs)
+    if (workloads.has('scripts'))
+      for (const producer of [null, 'scripts'])
+        this.actors.push(new Scripter(...this.#next(), producer))
   }
 
   #next(): [Stage, Prng, number] {

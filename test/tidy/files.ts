@@ -5,7 +5,7 @@ import { join } from 'node:path'
 
 export type TextFile = { readonly path: string; readonly text: string }
 
-const TEXT = /\.(ts|mjs|md|proto|py|go|java|yml|yaml|sh|txt)$/
+const TEXT = /\.(tsx?|mjs|md|proto|py|go|java|yml|yaml|sh|txt)$/
 const GENERATED = /^src\/gen\/|\/(node_modules|target|__pycache__)\/|^test\/golden\//
 
 /** Hand-written text files at or below `roots`. */

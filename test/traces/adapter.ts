@@ -231,6 +231,7 @@ function createCore(config: trace.NodeConfig, applied: number, log: MemoryLog): 
       disableConfChangeValidation: config.disableConfChangeValidation,
       disableProposalForwarding: config.disableProposalForwarding,
       stepDownOnRemoval: config.stepDownOnRemoval,
+      commitInVotes: false,
       applied,
     },
     log,

@@ -5,6 +5,7 @@ import type { ErrorReply } from '../../machine/reply.ts'
 import type { CommandIndex } from '../command-index.ts'
 import { protectedMode } from '../refusals.ts'
 import type { Account } from './account.ts'
+import { READS, WRITES } from './acl-commands.ts'
 import { type Credentials, type LoginSource, type Logins, wrongPassword } from './logins.ts'
 import type { Rights } from './rights.ts'
 import type { Throttle } from './throttle.ts'
@@ -17,6 +18,8 @@ export type Visitor = LoginSource & {
   /** The user that its TLS certificate names, or null. */
   readonly certificateUser: string | null
 }
+
+type Args = readonly (string | Uint8Array)[]
 
 export class Access {
   readonly #users: Users
@@ -82,7 +85,7 @@ export class Access {
   }
 
   /** Why `account` may not run the command `args`, or null. For what a door answers without the broker. */
-  refusal(account: Account, args: readonly string[], client: string): ErrorReply | null {
+  refusal(account: Account, args: Args, client: string): ErrorReply | null {
     if (account.isUnrestricted) return null
     const argv = Argv.from(args)
     const command = this.#index.find(argv)
@@ -92,9 +95,31 @@ export class Access {
   }
 
   /** Whether `account` may run the command `args`. Unlike `refusal`, a no is not noted in ACL LOG. */
-  allows(account: Account, args: readonly string[]): boolean {
+  allows(account: Account, args: Args): boolean {
     const argv = Argv.from(args)
     const command = this.#index.find(argv)
     return !('kind' in command) && this.#rights.allow(account, command.acl, argv)
+  }
+
+  /** Whether `account` has key patterns, and none that lets it read all keys. */
+  isConfined({ user }: Account): boolean {
+    const all = user === null ? [] : [user.root, ...user.selectors].map(({ keys }) => keys)
+    const patterns = all.flatMap(({ list }) => list)
+    const readsAll =
+      all.some(({ isAll }) => isAll) ||
+      patterns.some(({ pattern, access }) => pattern.text === '*' && (access & READS) !== 0)
+    return patterns.length > 0 && !readsAll
+  }
+
+  /** Whether `account` may run the command `args` with some key in place of the one that it writes. */
+  allowsSomeKey({ user }: Account, args: Args): boolean {
+    const argv = Argv.from(args)
+    const command = this.#index.find(argv)
+    if (user === null || 'kind' in command) return false
+    return [user.root, ...user.selectors].some(
+      ({ commands, keys }) =>
+        commands.allow(command.acl, argv) &&
+        (keys.isAll || keys.list.some(({ access }) => (access & WRITES) !== 0)),
+    )
   }
 }

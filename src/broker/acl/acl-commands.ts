@@ -45,6 +45,8 @@ export type AclCommand = {
   readonly keys: readonly AclKeys[]
   /** Keys that options name. They need the right to write. */
   readonly moreKeys: CommandFacts['moreKeys']
+  /** Patterns that name keys. They need the right to read all keys. */
+  readonly keyPatterns: CommandSpec['keyPatterns']
   /** Null: it names none. Leaving a channel needs no right. */
   readonly channels: AclChannels | null
 }
@@ -97,6 +99,7 @@ export class AclCommands {
       hasSubcommands: spec.subcommands !== undefined,
       keys: keysOf(spec),
       moreKeys: spec.moreKeys,
+      keyPatterns: spec.keyPatterns,
       channels: CHANNELS.get(spec.name) ?? null,
     }
     this.#bySpec.set(spec, command)

@@ -11,8 +11,8 @@ const NAME_MAX = 256
 /** What was refused, and to whom. */
 export type Denial = {
   readonly reason: 'auth' | 'command' | 'key' | 'channel'
-  /** Between MULTI and EXEC, or not. */
-  readonly context: 'toplevel' | 'multi'
+  /** Between MULTI and EXEC, in a script, or neither. */
+  readonly context: 'toplevel' | 'multi' | 'lua'
   /** The command, the key or the channel. One character for each byte, as in `username`. */
   readonly object: string
   readonly username: string

@@ -20,6 +20,11 @@ export class Effort {
     return this.#left >= 0
   }
 
+  /** Steps since `begin`. */
+  get spent(): number {
+    return limits.rightsStepsMax - this.#left
+  }
+
   get isSpent(): boolean {
     return this.#left < 0
   }

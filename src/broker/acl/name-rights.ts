@@ -24,6 +24,11 @@ export class NameRights {
     for (const [text, entry] of other.#entries) this.#entries.set(text, entry)
   }
 
+  /** Whether every name has `access`, as with `%R~*`. */
+  allowEvery(access: number): boolean {
+    return this.#isAll || ((this.#entries.get('*')?.access ?? 0) & access) === access
+  }
+
   get isAll(): boolean {
     return this.#isAll
   }
@@ -51,6 +56,11 @@ export class NameRights {
   /** Whether word `i` is a pattern of the list, word for word. */
   has(argv: Argv, i: number): boolean {
     return this.#isAll || this.#entries.has(argv.latin1(i))
+  }
+
+  /** The next name is compared with the first pattern first. */
+  rewind(): void {
+    this.#recent = 0
   }
 
   setAll(isAll: boolean): void {

@@ -19,6 +19,8 @@ export type Refusal = {
   readonly kind: 'command' | 'key' | 'channel' | 'effort'
   /** The command's full name, the key, or the channel. One character per byte; shortened if it is long. */
   readonly object: string
+  /** Set if `object` is a pattern of SORT: the option that has it. */
+  readonly option?: string
 }
 
 /**
@@ -45,6 +47,8 @@ export function refusal(
   }
   if (effort.isSpent) return { kind: 'effort', object: '' }
   if (word === COMMAND) return { kind: 'command', object: command.name }
+  if (command.keyPatterns?.(argv)[0] === word)
+    return { kind: 'key', object: textOf(argv, word), option: argv.upper(word - 1) }
   return { kind: command.channels === null ? 'key' : 'channel', object: textOf(argv, word) }
 }
 
@@ -52,6 +56,8 @@ export function refusal(
 export function refusalReply(user: User, refused: Refusal): ErrorReply {
   if (refused.kind === 'command') return fail(`NOPERM ${shown(dryRunText(user, refused))}`)
   if (refused.kind === 'effort') return tooMuch
+  if (refused.option !== undefined)
+    return fail(`ERR ${refused.option} option of SORT denied due to insufficient ACL permissions.`)
   return refused.kind === 'key' ? noKey : noChannel
 }
 

@@ -97,10 +97,15 @@ export class Rights {
     return user !== null && refusal(user, command, argv) === null
   }
 
+  /** Notes the refusal of a command that a script has called. Replicas do not know its client. */
+  noteOfScript(denial: Refusal, name: string): void {
+    this.#note(denial, 'lua', { name }, () => `user=${name} cmd=eval`)
+  }
+
   #note(
     { kind, object }: Refusal,
     context: Denial['context'],
-    { name: username }: User,
+    { name: username }: Pick<User, 'name'>,
     client: () => string,
   ): void {
     if (kind === 'effort') return

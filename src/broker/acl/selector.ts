@@ -71,6 +71,8 @@ export class Selector {
       }
       for (const i of command.moreKeys?.(argv) ?? NO_WORDS)
         if (!this.keys.allow(argv, i, WRITES)) return i
+      const pattern = command.keyPatterns?.(argv)[0]
+      if (pattern !== undefined && !this.keys.allowEvery(READS)) return pattern
     }
     if (command.channels === null || this.channels.isAll) return NOTHING
     const { arePatterns, last } = command.channels

@@ -44,6 +44,15 @@ type Known = {
   readonly owner: string
 }
 
+/** A login as one node tells another of it. */
+export type Login = {
+  readonly name: string
+  /** See `Account.proof`. */
+  readonly proof: string
+  /** Of the users by which the first node has judged it. */
+  readonly version: number
+}
+
 /** A user with what its clients use. */
 export type UserUsage = { readonly user: User; readonly usage: Usage }
 
@@ -151,6 +160,20 @@ export class Users {
     this.#byHash ??= this.#index()
     const known = this.#byHash.get(hash) ?? null
     return known === null ? null : accountIn(known, hash)
+  }
+
+  /**
+   * The account of a client that has logged in on another node. If that node has older users, the login is judged anew.
+   *
+   * @param login its version is not above that of this node
+   * @returns null: the user is off or was removed, or the login does not hold any more
+   */
+  withLogin({ name, proof, version }: Login): Account | null {
+    const known = this.#byName.get(name)
+    if (known === undefined || !known.user.isOn) return null
+    const isSame = name === DEFAULT_USER || known.row.since <= version
+    const holds = version === this.version || (isSame && known.user.admits(proof))
+    return holds ? accountIn(known, proof) : null
   }
 
   /** Takes what is new in the store. @returns the accounts that changed */

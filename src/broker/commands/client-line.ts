@@ -6,6 +6,7 @@ import type { Session } from '../session.ts'
 
 function flagsOf(context: BrokerContext, session: Session): string {
   let flags = ''
+  if (session.isMonitor) flags += 'O'
   if (session.subscribed) flags += 'P'
   if (session.transaction !== null) flags += 'x'
   if (isBlocked(context, session)) flags += 'b'
@@ -50,7 +51,7 @@ export function clientLine(context: BrokerContext, session: Session): string {
     `age=${seconds(session.connectedAt)}`,
     `idle=${seconds(session.lastAt)}`,
     `flags=${flagsOf(context, session)}`,
-    `db=0 sub=${subscriptions?.channels.size ?? 0} psub=${subscriptions?.patterns.size ?? 0} ssub=${subscriptions?.shardChannels.size ?? 0}`,
+    `db=${session.database} sub=${subscriptions?.channels.size ?? 0} psub=${subscriptions?.patterns.size ?? 0} ssub=${subscriptions?.shardChannels.size ?? 0}`,
     `multi=${session.transaction?.steps.length ?? -1} watch=${session.watch?.count ?? 0}`,
     `qbuf=${input} qbuf-free=0 argv-mem=0 multi-mem=${session.transaction?.bytes ?? 0}`,
     `rbs=0 rbp=0 obl=${output} oll=0 omem=${output} omem-shared=0 omem-unshared=0 tot-mem=${input + output} events=r`,

@@ -332,7 +332,8 @@ const replicas: Run = (context, _session, argv) => {
 /** CLUSTER READMIT, which Redis does not have: takes back a node that lost its data directory. */
 const readmitNode: Run = (context, session, argv, position) => {
   const { readmit } = context.ports
-  if (readmit === undefined) return clusterDisabled
+  const isStandalone = !context.ports.options.clusterEnabled && context.noSlots === null
+  if (readmit === undefined || isStandalone) return clusterDisabled
   return answerLater(session, position, done => readmit(argv.latin1(2), done))
 }
 
@@ -368,7 +369,7 @@ const ANSWERED: Readonly<Record<string, Run>> = {
   [REPLICAS_OLD_WORD]: replicas,
 }
 
-/** Standalone nodes refuse all subcommands but HELP and RECOVERY. */
+/** Without slots all subcommands are refused but HELP, READMIT and RECOVERY. */
 function inCluster(run: Run): Run {
   return (context, session, argv, position) =>
     context.ports.options.clusterEnabled ? run(context, session, argv, position) : clusterDisabled
@@ -386,6 +387,6 @@ const OF_CLUSTERS = [
 
 export const CLUSTER_COMMAND = container(
   'cluster',
-  { ...Object.fromEntries(OF_CLUSTERS), recovery },
+  { ...Object.fromEntries(OF_CLUSTERS), readmit: readmitNode, recovery },
   summaries('cluster', { ...ANSWERED, recovery }),
 )

@@ -159,11 +159,16 @@ function asked(context: BrokerContext, argv: Argv): Asked | Reply {
 /** The arguments are another command, which may be AUTH. */
 const ofInner = () => (word: number) => word > 2
 
+/** The reply if no key was found. A script may have none. */
+function withoutKeys({ facts }: Asked): Reply {
+  return facts.flags.includes('no_mandatory_keys') ? array([]) : invalidArguments
+}
+
 const getKeys: Run = (context, _session, argv) => {
   const found = asked(context, argv)
   if ('kind' in found) return found
   const args = keysOf(found.facts, found.argv)
-  if (args.length === 0) return invalidArguments
+  if (args.length === 0) return withoutKeys(found)
   return array(args.map(word => bulk(Buffer.from(found.argv.bytes(word)))))
 }
 
@@ -180,12 +185,14 @@ const getKeysAndFlags: Run = (context, _session, argv) => {
   const items: Reply[] = []
   for (const spec of found.facts.keys) {
     const args = keysOf({ ...found.facts, keys: [spec], moreKeys: () => [] }, found.argv)
-    if (args.length === 0) return invalidArguments
+    if (args.length === 0) return withoutKeys(found)
     const flags = keyFlags(flagsFor(spec, found.argv))
     for (const word of args) items.push(array([bulk(Buffer.from(found.argv.bytes(word))), flags]))
   }
+  // SORT replaces the key of STORE without reading it.
+  const more = keyFlags([found.facts.name === 'sort' ? 'OW' : 'RW', 'UPDATE'])
   for (const word of found.facts.moreKeys?.(found.argv) ?? [])
-    items.push(array([bulk(Buffer.from(found.argv.bytes(word))), keyFlags(['RW', 'UPDATE'])]))
+    items.push(array([bulk(Buffer.from(found.argv.bytes(word))), more]))
   return items.length === 0 ? invalidArguments : array(items)
 }
 

@@ -4,6 +4,7 @@
 // so that scripts which set it anyway do not fail. `stream-node-max-entries` decides how replicas cut streams into
 // blocks. SET makes it a command of the log, so that all replicas change at the same entry.
 
+import { DATABASE_COUNT } from '../../base/database.ts'
 import { limits } from '../../base/limits.ts'
 import { blockEntriesWords } from '../../machine/commands/block-entries.ts'
 import { BLOCK_BYTES_MAX, BLOCK_ENTRIES } from '../../machine/types/stream.ts'
@@ -74,6 +75,8 @@ type NumberField =
   | 'slowLogLengthMax'
   | 'aclLogLengthMax'
   | 'latencyThreshold'
+  | 'stuckAfter'
+  | 'seriesMax'
 
 function live(name: string, field: NumberField, least: number, most: number): ConfigRow {
   return {
@@ -193,6 +196,8 @@ const LIVE: readonly ConfigRow[] = [
   live('acllog-max-len', 'aclLogLengthMax', 0, 10_000),
   live('slowlog-max-len', 'slowLogLengthMax', 0, 100_000),
   live('latency-monitor-threshold', 'latencyThreshold', 0, Number.MAX_SAFE_INTEGER),
+  live('stuck-after-ms', 'stuckAfter', 1, INT_MAX),
+  live('queue-series-max', 'seriesMax', 1, 10_000),
 ]
 
 /** State of the shards: SET sends a command to each shard that this node leads. */
@@ -201,7 +206,7 @@ const OF_SHARDS: readonly ConfigRow[] = [
     name: 'stream-node-max-entries',
     show: context => {
       const shard = context.ledShards()[0] ?? context.shards()[0]
-      return String(shard?.machine.keyspace.blockEntries ?? BLOCK_ENTRIES)
+      return String(shard?.machine.keyspace.shared.blockEntries ?? BLOCK_ENTRIES)
     },
     order: value => {
       const wrong = wrongNumber(value, 0, Number.MAX_SAFE_INTEGER)
@@ -233,7 +238,7 @@ const FIXED: readonly ConfigRow[] = [
   fixed('client-query-buffer-limit', String(limits.commandBytesMax)),
   fixed('cluster-enabled', context => (context.ports.options.clusterEnabled ? 'yes' : 'no')),
   fixed('cluster-require-full-coverage', 'no'),
-  fixed('databases', '1'),
+  fixed('databases', context => String(context.ports.options.clusterEnabled ? 1 : DATABASE_COUNT)),
   fixed('enable-debug-command', context => context.ports.options.debugCommands ?? 'no'),
   fixed('maxmemory-policy', 'noeviction'),
   fixed('min-replicas-to-write', '0'),
@@ -246,6 +251,13 @@ const FIXED: readonly ConfigRow[] = [
 /** How Redis encodes and frees values, which no reply depends on. Slotcast has one encoding for each type. */
 const IDLE: readonly ConfigRow[] = [
   idle('aof-use-rdb-preamble', 'yes', wrongFlag),
+  // The bound on a script's work is part of the state machine (docs/scripts.md).
+  idleNumber('busy-reply-threshold', 5000),
+  idleNumber('lua-time-limit', 5000),
+  idleNumber('hash-max-listpack-entries', 512),
+  idleNumber('hash-max-listpack-value', 64),
+  idleNumber('hash-max-ziplist-entries', 512),
+  idleNumber('hash-max-ziplist-value', 64),
   idleFlag('lazyfree-lazy-expire'),
   idleFlag('lazyfree-lazy-server-del'),
   idleFlag('lazyfree-lazy-user-del'),
@@ -256,6 +268,10 @@ const IDLE: readonly ConfigRow[] = [
   idleNumber('set-max-intset-entries', 512),
   idleNumber('set-max-listpack-entries', 128),
   idleNumber('set-max-listpack-value', 64),
+  idleNumber('zset-max-listpack-entries', 128),
+  idleNumber('zset-max-listpack-value', 64),
+  idleNumber('zset-max-ziplist-entries', 128),
+  idleNumber('zset-max-ziplist-value', 64),
 ]
 
 /** By name. */

@@ -10,7 +10,7 @@ import { DEFAULT_USER } from '../acl/users.ts'
 import { type BrokerContext, newTally } from '../broker-context.ts'
 import { FanOutReply, merge } from '../fan-out-reply.ts'
 import { LATER, NO_POSITION, type Run } from '../node-command.ts'
-import { overloaded } from '../refusals.ts'
+import { overloaded, readOnlyReplica } from '../refusals.ts'
 import type { Session } from '../session.ts'
 import { editUsers, ruleEdit } from './acl.ts'
 import { type Changes, CONFIG_ROWS } from './config-rows.ts'
@@ -107,7 +107,8 @@ function order(
   orders: readonly (readonly string[])[],
 ): Reply | typeof LATER {
   const led = context.ledShards()
-  if (led.length === 0) return OK
+  if (led.length === 0)
+    return context.noSlots === null || orders.length === 0 ? OK : readOnlyReplica
   const inTransaction = position === NO_POSITION
   const requester = inTransaction
     ? NOBODY
@@ -135,6 +136,7 @@ const resetStat: Run = context => {
   }
   meter.stats.reset()
   errorCounts.reset()
+  for (const table of context.scripts.texts.tables) table.evicted = 0
   context.peak.bytes = 0
   return OK
 }

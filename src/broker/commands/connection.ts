@@ -1,7 +1,11 @@
 // PING, HELLO, AUTH and other commands about the connection itself.
 
 import type { Argv } from '../../base/argv.ts'
+import { DATABASE_METADATA } from '../../base/database.ts'
 import { limits } from '../../base/limits.ts'
+import type { NodeId } from '../../base/types.ts'
+import { isError } from '../../machine/command.ts'
+import { parseSelect } from '../../machine/commands/databases.ts'
 import { parseInteger } from '../../machine/integers.ts'
 import {
   array,
@@ -9,7 +13,6 @@ import {
   EMPTY_ARRAY,
   type ErrorReply,
   fail,
-  notInteger,
   OK,
   type Reply,
   syntaxError,
@@ -18,6 +21,7 @@ import {
 import { Account } from '../acl/account.ts'
 import { NO_PASSWORD } from '../acl/user.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
+import { withLeader } from '../no-slots/role.ts'
 import type { Run } from '../node-command.ts'
 import { record } from '../record.ts'
 import { LEADER_WORD } from '../redis-words.ts'
@@ -38,6 +42,9 @@ const badName = fail('ERR Client names cannot contain spaces, newlines or specia
 const nameTooLong = fail(`ERR client name is longer than ${limits.clientNameBytesMax} bytes`)
 const helloNeedsLogin = fail(
   'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time',
+)
+const selectNeedsResp = fail(
+  `ERR SELECT needs RESP: a gRPC call names its database in the metadata ${DATABASE_METADATA}`,
 )
 const noPassword = fail(
   'ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?',
@@ -115,15 +122,20 @@ const hello: Run = (context, session, argv, position) => {
     return context.users.isLoading ? context.users.refusal : helloNeedsLogin
   session.protocol = protocol
   if (nameAt > 0) setName(session, argv, nameAt)
-  return record({
-    server: 'redis',
-    version: REDIS_VERSION,
-    proto: protocol,
-    id: session.id,
-    mode: context.ports.options.clusterEnabled ? 'cluster' : 'standalone',
-    role: LEADER_WORD,
-    modules: EMPTY_ARRAY,
-  })
+  const { noSlots, ports } = context
+  const greeting = (leader: NodeId): Reply =>
+    record({
+      server: 'redis',
+      version: REDIS_VERSION,
+      proto: protocol,
+      id: session.id,
+      mode: ports.options.clusterEnabled ? 'cluster' : 'standalone',
+      role: leader === ports.self ? LEADER_WORD : 'replica',
+      modules: EMPTY_ARRAY,
+    })
+  return noSlots === null
+    ? greeting(ports.self)
+    : withLeader(noSlots.view, session, position, greeting)
 }
 
 const auth: Run = (context, session, argv, position) => {
@@ -136,18 +148,21 @@ const auth: Run = (context, session, argv, position) => {
   return context.throttle.enter(session, found) ?? OK
 }
 
-const select: Run = (context, _session, argv) => {
-  const index = parseInteger(argv, 1)
-  if (index === null) return notInteger
-  if (index === 0) return OK
-  return context.ports.options.clusterEnabled
-    ? fail('ERR SELECT is not allowed in cluster mode')
-    : fail('ERR DB index is out of range')
+const select: Run = (context, session, argv) => {
+  const database = parseSelect(argv, context.ports.options.clusterEnabled)
+  if (isError(database)) return database
+  // Other doors run the commands of a client in several sessions.
+  const isResp = session.options.door === 'resp' || session.options.isPipeline === true
+  if (!isResp && database !== session.database) return selectNeedsResp
+  session.database = database
+  return OK
 }
 
 const reset: Run = (context, session) => {
   if (session.subscriptions !== null) context.pubsub.subscriptions.leave(session.subscriptions)
+  context.monitors.remove(session)
   session.protocol = 2
+  session.database = session.options.door === 'resp' ? 0 : session.database
   session.name = ''
   session.readonly = false
   session.noEvict = false
@@ -164,7 +179,7 @@ const reset: Run = (context, session) => {
 /** Standalone nodes refuse it. */
 function inCluster(change: (session: Session) => void): Run {
   return (context, session) => {
-    if (!context.ports.options.clusterEnabled) return clusterDisabled
+    if (!context.ports.options.clusterEnabled && context.noSlots === null) return clusterDisabled
     change(session)
     return OK
   }

@@ -26,6 +26,7 @@ const LRU_MASK = 0xffffff
 const HELP = [
   'DIGEST',
   '    Output a hex signature of the state that this node leads.',
+  '    Without slots, and after READONLY, it includes the state that this node follows.',
   'ERROR <string>',
   '    Return a Redis protocol error with <string> as message.',
   'LOADAOF',
@@ -63,13 +64,17 @@ function reload(context: BrokerContext, argv: Argv): Reply {
   return OK
 }
 
-/** A checksum of all keys that this node leads. A reload does not change it; without keys it is 0. */
-function digest(context: BrokerContext): Reply {
+/**
+ * A checksum of all keys that this node leads. Without slots, and after READONLY, it includes those that the node
+ * follows, so that nodes can be compared. A reload does not change it; without keys it is 0.
+ */
+function digest(context: BrokerContext, session: Session): Reply {
   let sum = 0
   let keys = 0
-  for (const { machine } of context.ledShards()) {
+  const withFollowed = session.readonly || !context.ports.options.clusterEnabled
+  for (const { machine } of withFollowed ? context.shards() : context.ledShards()) {
     sum = (Math.imul(sum, 31) + machine.checksum()) >>> 0
-    keys += machine.keyspace.size
+    keys += machine.size
   }
   const digits = keys === 0 ? '' : sum.toString(16)
   return { kind: 'simple', text: digits.padStart(DIGEST_DIGITS, '0') }
@@ -89,12 +94,13 @@ function object(context: BrokerContext, argv: Argv): Reply {
     : context.shards()[0]
   if (shard === undefined) return noSuchKey
   const args = { key, samples: Number.POSITIVE_INFINITY }
-  const usage = shard.machine.query(memoryUsage, args, ports.clock.now())
+  const now = Math.floor(ports.clock.now())
+  const usage = shard.machine.query(memoryUsage, args, now, false, null, argv.database)
   if (!('value' in usage)) return noSuchKey
-  const { keyspace } = shard.machine
+  const keyspace = shard.machine.keyspace.database(argv.database)
   const idleMs = keyspace.idle(key) ?? 0
   const idle = Math.floor(idleMs / 1000)
-  const used = Math.floor((ports.clock.now() - idleMs) / 1000) & LRU_MASK
+  const used = Math.floor((now - idleMs) / 1000) & LRU_MASK
   return {
     kind: 'simple',
     text: `Value at:0x0 refcount:1 encoding:${keyspace.peek(key)?.encoding} serializedlength:${usage.value} lru:${used} lru_seconds_idle:${idle}`,
@@ -108,7 +114,7 @@ const debug: Run = (context, session, argv) => {
     case 'HELP 2':
       return helpReply('DEBUG', HELP)
     case 'DIGEST 2':
-      return digest(context)
+      return digest(context, session)
     case 'LOADAOF 2':
       return reload(context, argv)
     case 'SLEEP 3':

@@ -2,7 +2,13 @@
 // machine/commands/facts-table.ts explains the format.
 
 import { readTable } from '../../machine/commands/facts.ts'
-import { REPLICAOF_OLD_WORD, REPLICAS_OLD_WORD } from '../redis-words.ts'
+import {
+  LEADER_ADDRESS_WORD,
+  LEADER_WORD,
+  LEADERS_WORD,
+  REPLICAOF_OLD_WORD,
+  REPLICAS_OLD_WORD,
+} from '../redis-words.ts'
 
 /** By full name, such as `client|id`. */
 export const FACTS = readTable({
@@ -95,6 +101,36 @@ replicaof 3 5.0.0 admin noscript stale
   Refused: the cluster replicates itself.
 ${REPLICAOF_OLD_WORD} 3 1.0.0 admin noscript stale
   Refused: the cluster replicates itself.
+sentinel -2 2.8.4
+  A container for the commands by which clients find the leader of a cluster without slots.
+sentinel|${LEADER_ADDRESS_WORD} 3 2.8.4 noscript loading stale
+  Returns the address of the leader.
+sentinel|${LEADER_WORD} 3 2.8.4 noscript loading stale
+  Describes the leader.
+sentinel|${LEADERS_WORD} 2 2.8.4 noscript loading stale
+  Describes the leader under the configured name.
+sentinel|replicas 3 5.0.0 noscript loading stale
+  Describes the followers.
+sentinel|${REPLICAS_OLD_WORD} 3 2.8.0 noscript loading stale
+  Describes the followers.
+sentinel|sentinels 3 2.8.4 noscript loading stale
+  Describes the other nodes.
+sentinel|ckquorum 3 2.8.4 noscript loading stale
+  Returns whether enough nodes are up to elect a leader.
+sentinel|myid 2 6.2.0 noscript loading stale
+  Returns the ID of this node.
+sentinel|failover 3 2.8.4 admin noscript stale no_multi
+  Moves the leadership to a follower.
+sentinel|help 2 6.2.0 loading stale
+  Print this help.
+sync 1 1.0.0 admin noscript no_async_loading no_multi
+  Refused: there are no RDB files and no replication stream.
+psync -3 2.8.0 admin noscript no_async_loading no_multi
+  Refused: there are no RDB files and no replication stream.
+replconf -1 3.0.0 admin noscript loading stale allow_busy
+  Refused: there are no RDB files and no replication stream.
+monitor 1 1.0.0 admin noscript loading stale
+  Shows the commands that this node runs, as they come.
 save 1 1.0.0 admin noscript no_async_loading no_multi
   Writes all shards of the node as snapshots.
 bgsave -1 1.0.0 admin noscript no_async_loading
@@ -242,8 +278,18 @@ pubsub|help 2 6.2.0 loading stale
   scripting: `
 script -2 2.6.0
   A container for script commands.
-script|flush -2 2.6.0 noscript
-  Removes all scripts: there are none.
+script|exists -3 2.6.0 noscript, tips request_policy:all_shards response_policy:agg_logical_and
+  Determines whether server-side Lua scripts exist in the script cache.
+  O(N) with N being the number of scripts to check.
+script|flush -2 2.6.0 noscript, tips request_policy:all_nodes response_policy:all_succeeded
+  Removes all server-side Lua scripts from the script cache.
+script|kill 2 2.6.0 noscript allow_busy, tips request_policy:all_shards response_policy:one_succeeded
+  Answers that no script is running: each one is stopped by a bound on its work.
+script|load 3 2.6.0 noscript stale, tips request_policy:all_nodes response_policy:all_succeeded
+  Loads a server-side Lua script to the script cache.
+  O(N) with N being the length in bytes of the script body.
+script|show 3 8.0.0 noscript
+  Shows a server-side Lua script of the script cache.
 script|help 2 2.6.0 noscript
   Print this help.
 function -2 7.0.0
@@ -349,6 +395,22 @@ slotcast|settings 2 7.0.0 admin loading stale
   Returns the settings of the cluster.
 slotcast|level 2 7.0.0 admin loading stale
   Returns the level of the cluster, and what the next one needs.
+slotcast|queues -2 7.0.0 readonly stale no_multi, categories stream list, tips nondeterministic_output
+  Lists the streams and lists of the cluster, a page at a time.
+  O(N) where N is the number of keys in the cluster, or of those after KEYS.
+slotcast|groups -3 7.0.0 readonly stale no_multi, key 2 RO ACCESS, categories stream, tips nondeterministic_output
+  Returns how the groups of a stream stand.
+  O(N) where N is the number of its groups.
+slotcast|findings -2 7.0.0 readonly stale no_multi, categories stream, tips nondeterministic_output
+  Returns which groups are stuck, why, and what to do.
+  O(N) where N is the number of groups that have changed or have findings.
+slotcast|overview -2 7.0.0 readonly stale no_multi, categories stream list, tips nondeterministic_output
+  Returns the totals of all streams and lists, and the load of each node.
+  O(N) where N is the number of groups.
+slotcast|history -2 7.0.0 readonly stale no_multi, categories stream list, tips nondeterministic_output
+  Returns rates, lag and latency of the last hour.
+slotcast|diagnose -3 7.0.0 admin loading stale no_multi
+  Returns the last log lines, the configuration or the metrics of a node.
 slotcast|token -2 7.0.0 admin stale no_multi
   Creates a token with which nodes can join.
 slotcast|activate 3 7.0.0 admin stale no_multi

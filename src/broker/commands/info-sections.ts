@@ -4,6 +4,7 @@
 // clients and tools look for. These are 0.
 
 import type { Ms } from '../../base/types.ts'
+import type { ScriptTable } from '../../machine/scripts/script-table.ts'
 import { clusterNodeId } from '../../topology/slot-map.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { RECEIVED_CUTS, UNREAD_CUTS } from '../byte-budget.ts'
@@ -92,6 +93,15 @@ export function clients(context: BrokerContext): Fields {
   ]
 }
 
+function scriptTables({ scripts, shards }: BrokerContext): readonly ScriptTable[] {
+  return [scripts.texts.cache, ...shards().map(({ machine }) => machine.scripts)]
+}
+
+/** The tables of a node mostly have the same scripts, so the highest figure counts. */
+function mostScripts({ scripts }: BrokerContext, figure: 'size' | 'evicted'): number {
+  return scripts.texts.tables.reduce((most, table) => Math.max(most, table[figure]), 0)
+}
+
 export function memory(context: BrokerContext): Fields {
   const { process } = context.ports
   const { resident, heap, heapReserved, buffers } = process.memory()
@@ -114,6 +124,8 @@ export function memory(context: BrokerContext): Fields {
     ['allocator_resident', resident],
     ['total_system_memory', process.machineBytes],
     ['total_system_memory_human', human(process.machineBytes)],
+    ['used_memory_scripts', scriptTables(context).reduce((sum, { bytes }) => sum + bytes, 0)],
+    ['number_of_cached_scripts', mostScripts(context, 'size')],
     ['maxmemory', bound],
     ['maxmemory_human', human(bound)],
     ['maxmemory_policy', 'noeviction'],
@@ -128,7 +140,7 @@ export function memory(context: BrokerContext): Fields {
 /** A standalone node is loading until it leads its shard. A cluster node answers CLUSTERDOWN instead. */
 export function persistence(context: BrokerContext): Fields {
   const { options, snapshots } = context.ports
-  const ready = options.clusterEnabled || context.ledShards().length > 0
+  const ready = options.clusterEnabled || context.noSlots !== null || context.ledShards().length > 0
   return [
     ['loading', ready ? 0 : 1],
     ['async_loading', 0],
@@ -154,7 +166,7 @@ function counted(context: BrokerContext, name: string): number {
 
 /** Keys that expired in the shards that this node leads, since it has had their replicas. */
 function expired(context: BrokerContext): number {
-  return context.ledShards().reduce((sum, { machine }) => sum + machine.keyspace.expired, 0)
+  return context.ledShards().reduce((sum, { machine }) => sum + machine.keyspace.shared.expired, 0)
 }
 
 export function stats(context: BrokerContext): Fields {
@@ -175,6 +187,9 @@ export function stats(context: BrokerContext): Fields {
     ['expired_keys', expired(context)],
     ['evicted_keys', 0],
     ['evicted_clients', counted(context, RECEIVED_CUTS) + counted(context, UNREAD_CUTS)],
+    ['keyspace_hits', tally.keyHits],
+    ['keyspace_misses', tally.keyMisses],
+    ['evicted_scripts', mostScripts(context, 'evicted')],
     ['pubsub_channels', context.pubsub.subscriptions.channels.size],
     ['pubsub_patterns', context.pubsub.subscriptions.patterns.size],
     ['pubsubshard_channels', context.pubsub.subscriptions.shardChannels.size],

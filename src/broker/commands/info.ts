@@ -1,7 +1,10 @@
 // INFO: the list of its sections, and the sections about replication, shards and keys.
 
+import { DATABASE_COUNT } from '../../base/database.ts'
 import type { NodeId } from '../../base/types.ts'
+import type { Reply } from '../../machine/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
+import { followerFields, offsetOf, withLeader } from '../no-slots/role.ts'
 import type { Run } from '../node-command.ts'
 import {
   CONNECTED_REPLICAS_FIELD,
@@ -26,7 +29,8 @@ import {
 
 type Section = {
   readonly title: string
-  readonly fields: (context: BrokerContext) => Fields
+  /** @param leader this node, unless it follows in a cluster without slots */
+  readonly fields: (context: BrokerContext, leader: NodeId) => Fields
   /** Only with ALL, EVERYTHING or its own name. */
   readonly onRequest?: true
 }
@@ -58,27 +62,28 @@ function followers(context: BrokerContext): ReadonlySet<NodeId> {
   return found
 }
 
-function replication(context: BrokerContext): Fields {
-  const { directory } = context.ports
+function replication(context: BrokerContext, leader: NodeId): Fields {
+  const { directory, self } = context.ports
   const map = directory.map()
-  const lines: [string, string | number][] = [
-    ['role', LEADER_WORD],
-    [CONNECTED_REPLICAS_FIELD, followers(context).size],
-  ]
-  let i = 0
-  for (const id of followers(context)) {
+  const offset = offsetOf(context)
+  const isListed = (id: NodeId): boolean => context.noSlots === null || !directory.isDown?.(id)
+  const listed = leader === self ? [...followers(context)].filter(isListed) : []
+  const lines = leader === self ? [['role', LEADER_WORD] as const] : followerFields(context, leader)
+  const rows: [string, string][] = []
+  for (const id of listed) {
     const node = map.nodes.get(id)
     if (node === undefined) continue
     const state = directory.isDown?.(id) === true ? 'offline' : 'online'
-    lines.push([
-      `${REPLICA_LINE_FIELD}${i}`,
-      `ip=${node.resp.host},port=${node.resp.port},state=${state}`,
+    const progress = context.noSlots === null ? '' : `,offset=${offset},lag=0`
+    rows.push([
+      `${REPLICA_LINE_FIELD}${rows.length}`,
+      `ip=${node.resp.host},port=${node.resp.port},state=${state}${progress}`,
     ])
-    i += 1
   }
-  const offset = context.shards().reduce((sum, { replica }) => sum + replica.commit, 0)
   return [
     ...lines,
+    [CONNECTED_REPLICAS_FIELD, listed.length],
+    ...rows,
     [FAILOVER_STATE_FIELD, 'no-failover'],
     [REPLICATION_ID_FIELD, map.clusterId.padEnd(40, '0').slice(0, 40)],
     [REPLICATION_OFFSET_FIELD, offset],
@@ -92,7 +97,7 @@ function shards(context: BrokerContext): Fields {
     const { leader, commit, applied } = replica
     return [
       `shard${replica.shard}`,
-      `role=${role},leader=n${leader},commit=${commit},applied=${applied},keys=${machine.keyspace.size}`,
+      `role=${role},leader=n${leader},commit=${commit},applied=${applied},keys=${machine.size}`,
     ]
   })
 }
@@ -102,26 +107,37 @@ function cluster(context: BrokerContext): Fields {
 }
 
 function keyspace(context: BrokerContext): Fields {
-  let keys = 0
-  let expires = 0
-  for (const { machine } of context.ledShards()) {
-    keys += machine.keyspace.size
-    expires += machine.keyspace.expiring
+  const shown = context.noSlots === null ? context.ledShards() : context.shards()
+  const all = shown.flatMap(({ machine }) => machine.keyspace.databases)
+  const lines: [string, string][] = []
+  for (let database = 0; database < DATABASE_COUNT; database += 1) {
+    const parts = all.filter(({ number }) => number === database)
+    const keys = parts.reduce((sum, { size }) => sum + size, 0)
+    const expires = parts.reduce((sum, { expiring }) => sum + expiring, 0)
+    if (keys > 0)
+      lines.push([`db${database}`, `keys=${keys},expires=${expires},avg_ttl=0,subexpiry=0`])
   }
-  return keys === 0 ? [] : [['db0', `keys=${keys},expires=${expires},avg_ttl=0,subexpiry=0`]]
+  return lines
 }
 
-export const info: Run = (context, _session, argv) => {
+export const info: Run = (context, session, argv, position) => {
   const wanted = new Set<string>()
   for (let i = 1; i < argv.count; i += 1) wanted.add(argv.upper(i))
   const all = wanted.has('ALL') || wanted.has('EVERYTHING')
   const usual = wanted.size === 0 || wanted.has('DEFAULT')
-  const parts: string[] = []
-  for (const { title, fields, onRequest } of SECTIONS) {
-    const isWanted = all || (usual && onRequest !== true) || wanted.has(title.toUpperCase())
-    if (!isWanted) continue
-    const lines = fields(context).map(([field, value]) => `${field}:${value}\r\n`)
-    parts.push(`# ${title}\r\n${lines.join('')}`)
+  const sections = SECTIONS.filter(
+    ({ title, onRequest }) =>
+      all || (usual && onRequest !== true) || wanted.has(title.toUpperCase()),
+  )
+  const make = (leader: NodeId): Reply => {
+    const parts = sections.map(({ title, fields }) => {
+      const lines = fields(context, leader).map(([field, value]) => `${field}:${value}\r\n`)
+      return `# ${title}\r\n${lines.join('')}`
+    })
+    return { kind: 'verbatim', text: parts.join('\r\n') }
   }
-  return { kind: 'verbatim', text: parts.join('\r\n') }
+  const { noSlots, ports } = context
+  return noSlots !== null && sections.some(({ fields }) => fields === replication)
+    ? withLeader(noSlots.view, session, position, make)
+    : make(ports.self)
 }

@@ -24,7 +24,7 @@ const stats: Run = context => {
   const { resident, heap, heapReserved, buffers } = process.memory()
   const used = heap + buffers
   context.peak.bytes = Math.max(context.peak.bytes, used)
-  const keys = context.ledShards().reduce((sum, { machine }) => sum + machine.keyspace.size, 0)
+  const keys = context.ledShards().reduce((sum, { machine }) => sum + machine.size, 0)
   const clients = clientBytes(context)
   return record({
     'peak.allocated': context.peak.bytes,

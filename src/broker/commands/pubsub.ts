@@ -10,6 +10,7 @@ import { isError } from '../../machine/command.ts'
 import { keyAt, keysFrom } from '../../machine/commands/facts.ts'
 import { badSubcommand } from '../../machine/commands/group-lookup.ts'
 import { readGlob } from '../../machine/glob.ts'
+import { channelTooLong, outOfMemory } from '../../machine/refusals.ts'
 import {
   array,
   bulk,
@@ -24,8 +25,7 @@ import {
 import { NO_POSITION, type Run } from '../node-command.ts'
 import type { PubSub } from '../pubsub/pubsub.ts'
 import { bytesOf, type Channel, Subscriptions } from '../pubsub/subscriber.ts'
-import { channelTooLong, type NameKind } from '../pubsub/subscription-table.ts'
-import { outOfMemory } from '../refusals.ts'
+import type { NameKind } from '../pubsub/subscription-table.ts'
 import type { Session } from '../session.ts'
 import { type Behaviours, container } from './define.ts'
 
@@ -106,12 +106,13 @@ function countReply(count: number): Reply {
 }
 
 function publish(send: (pubsub: PubSub, argv: Argv) => number): Run {
-  return ({ keyspaceEvents, pubsub }, session, argv) => {
+  return ({ keyspaceEvents, pubsub, scripts }, session, argv) => {
     if (argv.length(1) > limits.channelBytesMax) return channelTooLong
     // If the client is subscribed itself, its message comes after the reply.
     if (session.subscriptions !== null) session.holdMessages()
-    // Events of earlier commands, perhaps of the same transaction, are published first.
+    // Events and messages of earlier commands, perhaps of the same transaction, are published first.
     keyspaceEvents.flush()
+    scripts.audience.flush()
     return countReply(send(pubsub, argv))
   }
 }

@@ -1,25 +1,145 @@
-// SCRIPT FLUSH and FUNCTION FLUSH. The node has no scripts and no functions, so both do nothing.
+// SCRIPT, which concerns all shards that this node leads (scripts/texts.ts), and FUNCTION FLUSH.
 //
-// Test suites and frameworks call them to empty a server, and fail if the commands are missing. There are no other
-// commands for scripts.
+// There are no functions. Test suites and frameworks flush them to empty a server, and fail if the command is missing.
 
-import { fail, OK } from '../../machine/reply.ts'
-import type { Run } from '../node-command.ts'
+import { Argv } from '../../base/argv.ts'
+import { SCRIPTING_LEVEL } from '../../base/level.ts'
+import { isError } from '../../machine/command.ts'
+import { notUpgraded } from '../../machine/commands/delivery-options.ts'
+import {
+  flushScripts,
+  loadScript,
+  noScript,
+  scriptTooLong,
+  tooManyScripts,
+} from '../../machine/commands/scripts.ts'
+import { TEXT_BYTES_MAX } from '../../machine/lua/limits.ts'
+import { array, bulk, fail, OK, ONE, type Reply, text, ZERO } from '../../machine/reply.ts'
+import type { BrokerContext } from '../broker-context.ts'
+import { FanOutReply } from '../fan-out-reply.ts'
+import { LATER, NO_POSITION, type Run } from '../node-command.ts'
+import { overloaded } from '../refusals.ts'
+import { afterProposed } from '../scripts/certainty.ts'
+import { shaAt, tooLongHere } from '../scripts/scripts.ts'
+import type { Session } from '../session.ts'
 import { type Behaviours, container } from './define.ts'
 
+const notBusy = fail('NOTBUSY No scripts in execution right now.')
+const FLUSH = Argv.of(flushScripts.name)
+const NOBODY = { closed: false, answer() {}, fail() {} }
+
+/** SYNC and ASYNC make no difference. `verb` begins the error for another option, in Redis' words. */
+function wrongFlush(argv: Argv, verb: string): Reply | null {
+  const isKnown =
+    argv.count === 2 || (argv.count === 3 && (argv.is(2, 'SYNC') || argv.is(2, 'ASYNC')))
+  return isKnown ? null : fail(`ERR ${verb} SYNC|ASYNC option`)
+}
+
+function hasScripts({ ports }: BrokerContext): boolean {
+  return ports.directory.map().level >= SCRIPTING_LEVEL
+}
+
 /**
- * SYNC and ASYNC make no difference, because there is nothing to remove. `verb` begins the error for a wrong option, in
- * Redis' words.
+ * Proposes `command` to all shards that this node leads.
+ *
+ * @returns `reply` once all have applied it. In a transaction it cannot wait for that
  */
-function flush(verb: string): Run {
-  return (_context, _session, argv) => {
-    const known =
-      argv.count === 2 || (argv.count === 3 && (argv.is(2, 'SYNC') || argv.is(2, 'ASYNC')))
-    return known ? OK : fail(`ERR ${verb} SYNC|ASYNC option`)
+function toAll(
+  context: BrokerContext,
+  session: Session,
+  position: number,
+  command: Argv,
+  reply: Reply,
+): Reply | typeof LATER {
+  const shards = context.ledShards()
+  if (shards.length === 0) return reply
+  const waits = position !== NO_POSITION
+  if (waits) session.markWait(position, null)
+  const all = new FanOutReply(
+    session,
+    position,
+    shards.length,
+    replies => replies.find(isError) ?? reply,
+  )
+  const requester = waits ? all : NOBODY
+  // In a cluster a shard whose leader has changed is none of this node's any more.
+  const lenient = { closed: false, answer: all.answer.bind(all), fail: () => all.answer(0, reply) }
+  const isLenient = waits && context.ports.options.clusterEnabled
+  for (const shard of shards) {
+    if (command === FLUSH) context.scripts.texts.certaintyOf(shard).doubt()
+    const refusal = shard.replica.requests.propose(
+      isLenient ? lenient : requester,
+      0,
+      command,
+      null,
+      false,
+    )
+    if (refusal !== null) requester.answer(0, overloaded)
   }
+  return waits ? LATER : reply
+}
+
+const load: Run = (context, session, argv, position) => {
+  const { scripts } = context
+  if (!hasScripts(context)) return notUpgraded
+  if (argv.length(2) > TEXT_BYTES_MAX) return scriptTooLong
+  if (position === NO_POSITION && scripts.pace.isExceeded) return tooLongHere
+  const script = scripts.scriptAt(argv, 2)
+  const wrong = scripts.compile(script)
+  if (wrong !== null) return wrong
+  if (scripts.texts.isCaching && !scripts.texts.cache.load(script)) return tooManyScripts
+  const command = Argv.of(loadScript.name, script.sha, script.text)
+  return toAll(context, session, position, command, text(script.sha))
+}
+
+const flush: Run = (context, session, argv, position) => {
+  const wrong = wrongFlush(argv, 'SCRIPT FLUSH only support')
+  if (wrong !== null || !hasScripts(context)) return wrong ?? OK
+  context.scripts.texts.cache.clear()
+  return toAll(context, session, position, FLUSH, OK)
+}
+
+/** Answers once the shards that this node leads have applied all earlier entries: a new leader may be behind. */
+function whenApplied(
+  context: BrokerContext,
+  session: Session,
+  position: number,
+  reply: () => Reply,
+): Reply | typeof LATER {
+  const shards = context.ledShards()
+  if (shards.length === 0 || position === NO_POSITION) return reply()
+  session.markWait(position, null)
+  const all = new FanOutReply(session, position, shards.length, reply)
+  for (const { replica } of shards) afterProposed(replica, () => all.answer(0, OK))
+  return LATER
+}
+
+const exists: Run = (context, session, argv, position) => {
+  const shas = Array.from({ length: argv.count - 2 }, (_, i) => shaAt(argv, i + 2))
+  return whenApplied(context, session, position, () => {
+    const { tables } = context.scripts.texts
+    return array(shas.map(sha => (tables.some(table => table.find(sha) !== null) ? ONE : ZERO)))
+  })
+}
+
+const show: Run = (context, session, argv, position) => {
+  const sha = shaAt(argv, 2)
+  return whenApplied(context, session, position, () => {
+    const script = context.scripts.texts.find(sha)
+    return script === null ? noScript : bulk(script.text)
+  })
 }
 
 export const SCRIPTING_COMMANDS: Behaviours = {
-  script: container('script', { flush: flush('SCRIPT FLUSH only support') }),
-  function: container('function', { flush: flush('FUNCTION FLUSH only supports') }),
+  script: container('script', {
+    exists: { barrier: true, run: exists },
+    flush: { barrier: true, run: flush },
+    // The node has one thread, so no script runs while it answers.
+    kill: () => notBusy,
+    load: { barrier: true, run: load },
+    show: { barrier: true, run: show },
+  }),
+  function: container('function', {
+    flush: (_context, _session, argv) => wrongFlush(argv, 'FUNCTION FLUSH only supports') ?? OK,
+  }),
 }

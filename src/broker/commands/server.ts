@@ -1,10 +1,12 @@
-// TIME, ROLE, SHUTDOWN, and commands that are refused because the cluster does their work.
+// TIME, ROLE, SHUTDOWN, MONITOR, and commands that are refused because the cluster does their work.
 
 import type { Argv } from '../../base/argv.ts'
 import { NO_NODE } from '../../base/types.ts'
 import { parseInteger } from '../../machine/integers.ts'
 import { array, fail, integer, notInteger, OK, syntaxError, text } from '../../machine/reply.ts'
-import { LATER, type Run } from '../node-command.ts'
+import { MONITORS_MAX } from '../monitors.ts'
+import { roleReply, withLeader } from '../no-slots/role.ts'
+import { LATER, NO_POSITION, type Run } from '../node-command.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, REPLICAOF_OLD_WORD } from '../redis-words.ts'
 import type { Behaviours } from './define.ts'
 
@@ -18,7 +20,10 @@ const time: Run = context => {
 }
 
 /** A node that leads any shard is a leader to Redis clients. Otherwise it follows the leader of its first shard. */
-const role: Run = context => {
+const role: Run = (context, session, _argv, position) => {
+  const view = context.noSlots?.view
+  if (view !== undefined)
+    return withLeader(view, session, position, leader => roleReply(context, view, leader))
   const { directory } = context.ports
   const all = context.shards()
   const first = all[0]
@@ -62,6 +67,7 @@ const shutdown: Run = (context, _session, argv) => {
 /** Always refused: the cluster moves leaders itself, and operators use `slotcast ctl`. */
 const failover: Run = (context, _session, argv) => {
   if (context.ports.options.clusterEnabled) return fail('ERR FAILOVER not allowed in cluster mode.')
+  if (context.noSlots !== null) return fail('ERR FAILOVER is not supported: use SENTINEL FAILOVER')
   if (argv.count === 2 && argv.is(1, 'ABORT')) return fail('ERR No failover in progress.')
   for (let i = 1; i < argv.count; i += 1) {
     if (argv.is(i, 'TIMEOUT') && i + 1 < argv.count) {
@@ -78,8 +84,23 @@ const failover: Run = (context, _session, argv) => {
 const replicaOf: Run = (context, _session, argv) => {
   if (context.ports.options.clusterEnabled)
     return fail('ERR REPLICAOF not allowed in cluster mode.')
-  if (argv.is(1, 'NO') && argv.is(2, 'ONE')) return OK
+  if (context.noSlots === null && argv.is(1, 'NO') && argv.is(2, 'ONE')) return OK
   return fail('ERR REPLICAOF is not supported: the cluster replicates itself')
+}
+
+/** `redis-cli --rdb` and `--replica` print it and end. */
+const noReplication = fail(
+  'ERR Slotcast has no RDB files and no replication stream. For a backup, stop all nodes and copy their data directories. To copy single keys, use DUMP and RESTORE. To follow changes, use XREAD or MONITOR.',
+)
+
+const monitor: Run = (context, session, _argv, position) => {
+  if (position === NO_POSITION) return fail("ERR MONITOR isn't allowed for DENY BLOCKING client")
+  if (session.options.door !== 'resp') return fail('ERR MONITOR needs a RESP connection')
+  // Redis does not answer a second one.
+  if (session.isMonitor) return null
+  return context.monitors.add(session)
+    ? OK
+    : fail(`ERR this node has ${MONITORS_MAX} monitors already`)
 }
 
 export const SERVER_COMMANDS: Behaviours = {
@@ -87,6 +108,10 @@ export const SERVER_COMMANDS: Behaviours = {
   role,
   shutdown,
   failover,
+  monitor: { barrier: true, run: monitor },
+  sync: () => noReplication,
+  psync: () => noReplication,
+  replconf: () => noReplication,
   replicaof: replicaOf,
   [REPLICAOF_OLD_WORD]: replicaOf,
 }

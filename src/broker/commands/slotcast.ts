@@ -9,8 +9,9 @@ import {
   setUpgrade,
   transferLeader,
 } from '../operations/changes.ts'
+import { diagnose } from '../operations/diagnose.ts'
 import { showHealth } from '../operations/health.ts'
-import { onAnyNode, onlyInCluster } from '../operations/operation.ts'
+import { onAnyNode, onlyInCluster, onlyWithSlots } from '../operations/operation.ts'
 import {
   canStop,
   listNodes,
@@ -21,6 +22,12 @@ import {
 } from '../operations/reports.ts'
 import { cancelRequest, moveSlots } from '../operations/slot-requests.ts'
 import { listMoves, planBalance } from '../operations/work.ts'
+import { collected } from '../queues/collector.ts'
+import { FINDINGS_REPORT } from '../queues/findings-report.ts'
+import { GROUPS_REPORT } from '../queues/groups-report.ts'
+import { HISTORY_REPORT } from '../queues/history-report.ts'
+import { OVERVIEW_REPORT } from '../queues/overview-report.ts'
+import { QUEUES_REPORT } from '../queues/queues-report.ts'
 import { container } from './define.ts'
 
 const RUNS = {
@@ -33,15 +40,21 @@ const RUNS = {
   plan: onAnyNode(planBalance),
   settings: onAnyNode(showSettings),
   level: onAnyNode(showLevel),
+  queues: collected(QUEUES_REPORT),
+  groups: collected(GROUPS_REPORT),
+  findings: collected(FINDINGS_REPORT),
+  overview: collected(OVERVIEW_REPORT),
+  history: collected(HISTORY_REPORT),
+  diagnose,
   token: onlyInCluster(createToken),
   activate: onlyInCluster(setNodeState('active')),
   maintenance: onlyInCluster(setNodeState('maintenance')),
   drain: onlyInCluster(setNodeState('draining')),
   remove: onlyInCluster(removeNode),
   transfer: onlyInCluster(transferLeader),
-  'move-slots': onlyInCluster(moveSlots),
-  cancel: onlyInCluster(cancelRequest),
-  rebalance: onlyInCluster(setBalance),
+  'move-slots': onlyWithSlots(moveSlots),
+  cancel: onlyWithSlots(cancelRequest),
+  rebalance: onlyWithSlots(setBalance),
   set: onlyInCluster(setSettings),
   // A standalone node has a level too.
   upgrade: onAnyNode(setUpgrade),

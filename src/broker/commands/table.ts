@@ -15,6 +15,7 @@ import { MEMORY_COMMAND } from './memory.ts'
 import { PERSISTENCE_COMMANDS } from './persistence.ts'
 import { PUBSUB_COMMANDS } from './pubsub.ts'
 import { SCRIPTING_COMMANDS } from './scripting.ts'
+import { SENTINEL_COMMAND } from './sentinel.ts'
 import { SERVER_COMMANDS } from './server.ts'
 import { SLOTCAST_COMMAND } from './slotcast.ts'
 import { SLOWLOG_COMMAND } from './slowlog.ts'
@@ -38,6 +39,7 @@ export const NODE_COMMANDS: readonly NodeCommand[] = commandsOf({
   info,
   latency: LATENCY_COMMAND,
   memory: MEMORY_COMMAND,
+  sentinel: SENTINEL_COMMAND,
   slotcast: SLOTCAST_COMMAND,
   slowlog: SLOWLOG_COMMAND,
 })

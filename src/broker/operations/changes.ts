@@ -1,11 +1,12 @@
 // The SLOTCAST commands that change nodes, homes, settings and the level. Each is answered when the map shows it.
 
+import type { NodeId, ShardId } from '../../base/types.ts'
 import { array, text } from '../../machine/reply.ts'
 import { usesNode } from '../../topology/map-queries.ts'
 import type { MetaCommand } from '../../topology/meta-command.ts'
 import type { ClusterSettings, NodeRecord } from '../../topology/slot-map.ts'
 import { record } from '../record.ts'
-import { numberAt, type Operate, type Operation, wordAt } from './operation.ts'
+import { numberAt, type Operate, type Operation, type Result, wordAt } from './operation.ts'
 
 const TOKEN_BYTES = 24
 const TOKEN_TTL_MS = 3_600_000
@@ -60,8 +61,23 @@ export const removeNode: Operate = (operation, argv) => {
 export const transferLeader: Operate = (operation, argv) =>
   operation.withNode(wordAt(argv, 3), node => {
     if (!operation.isUp(node)) return `${node.name} is down`
-    return operation.ask({ kind: 'HOME', shard: numberAt(argv, 2), node: node.id, isPinned: true })
+    return pinHome(operation, numberAt(argv, 2), node.id)
   })
+
+/** Makes `node` the home of `shard`, and so its leader. */
+export function pinHome(
+  operation: Operation,
+  shard: ShardId,
+  node: NodeId,
+  then?: () => Result,
+): Result {
+  const home = { kind: 'HOME', shard, node } as const
+  const pin = (): Result => operation.ask({ ...home, isPinned: true }, then)
+  // Without slots a leader goes to its home only after a change of the map, and the node may be the home already.
+  return operation.ports.options.clusterEnabled
+    ? pin()
+    : operation.ask({ ...home, isPinned: false }, pin)
+}
 
 export const setBalance: Operate = (operation, argv) => {
   const word = wordAt(argv, 2).toUpperCase()

@@ -9,7 +9,7 @@ import { clusterNodeId, type NodeRecord, type SlotMap } from '../../topology/slo
 import { LATER, type Run } from '../node-command.ts'
 import type { BrokerPorts } from '../ports.ts'
 import { record } from '../record.ts'
-import { clusterDisabled } from '../refusals.ts'
+import { clusterDisabled, hasNoSlots } from '../refusals.ts'
 import type { Session } from '../session.ts'
 import type { OperationsPort } from './port.ts'
 
@@ -38,10 +38,18 @@ export function onAnyNode(operate: Operate): Run {
   }
 }
 
-/** A command that changes the cluster. A standalone node must keep one shard, because its commands span slots. */
+/** A command that changes the cluster. */
 export function onlyInCluster(operate: Operate): Run {
-  return onAnyNode((operation, argv) =>
-    operation.ports.options.clusterEnabled ? operate(operation, argv) : clusterDisabled,
+  return onAnyNode((operation, argv) => {
+    const { clusterEnabled, noSlots } = operation.ports.options
+    return clusterEnabled || noSlots !== undefined ? operate(operation, argv) : clusterDisabled
+  })
+}
+
+/** A command that moves slots or adds shards. Without slots there must be one shard, because commands span slots. */
+export function onlyWithSlots(operate: Operate): Run {
+  return onlyInCluster((operation, argv) =>
+    operation.ports.options.clusterEnabled ? operate(operation, argv) : hasNoSlots,
   )
 }
 

@@ -17,7 +17,7 @@ import { channelHash } from './channel-hash.ts'
 import { type Peer, Peers } from './peers.ts'
 import { Publication } from './publication.ts'
 import { type PubSubBatchReader, readPubSubBatch, type SubscriptionUpdate } from './pubsub-batch.ts'
-import type { Channel } from './subscriber.ts'
+import type { Channel, Subscriber } from './subscriber.ts'
 import { SubscriptionTable } from './subscription-table.ts'
 
 export type PubSubPorts = {
@@ -131,8 +131,12 @@ export class PubSub implements PubSubBatchReader {
     return this.#deliver(route)
   }
 
-  /** Publishes on this node only, for keyspace events. Both are latin1 text. */
-  publishHere(name: string, payload: string): void {
+  /**
+   * Publishes on this node only, for keyspace events and those of Sentinel. Both are latin1 text.
+   *
+   * @param only the subscribers that may get it; absent: all
+   */
+  publishHere(name: string, payload: string, only?: ReadonlySet<Subscriber>): void {
     const route = this.#route(name)
     if (route.channel === null && route.patterns.length === 0) return
     route.sequence += 1
@@ -141,7 +145,7 @@ export class PubSub implements PubSubBatchReader {
     publication.channelTo = name.length
     publication.payloadFrom = name.length
     publication.payloadTo = publication.source.length
-    this.#deliver(route)
+    this.#deliver(route, only)
   }
 
   /** Delivers the message of an SPUBLISH, whose channel is led here. @returns how many subscriptions got it */
@@ -263,21 +267,27 @@ export class PubSub implements PubSubBatchReader {
   }
 
   /** Delivers `#publication` to the subscribers of this node. */
-  #deliver(route: Route): number {
+  #deliver(route: Route, only?: ReadonlySet<Subscriber>): number {
     const publication = this.#publication
     let count = 0
-    if (route.channel !== null) count += this.#deliverTo(route.channel, publication.as('message'))
+    if (route.channel !== null)
+      count += this.#deliverTo(route.channel, publication.as('message'), only)
     for (const pattern of route.patterns)
-      count += this.#deliverTo(pattern, publication.as('pmessage', pattern.bytes))
+      count += this.#deliverTo(pattern, publication.as('pmessage', pattern.bytes), only)
     publication.clear()
     this.#delivered.add(count)
     return count
   }
 
-  #deliverTo({ subscribers }: Channel, publication: Publication): number {
+  #deliverTo(
+    { subscribers }: Channel,
+    publication: Publication,
+    only?: ReadonlySet<Subscriber>,
+  ): number {
     const count = subscribers.size
     publication.receivers = count
-    for (const { subscriber } of subscribers) subscriber.deliver(publication)
+    for (const { subscriber } of subscribers)
+      if (only === undefined || only.has(subscriber)) subscriber.deliver(publication)
     return count
   }
 }

@@ -2,6 +2,7 @@
 
 import type { Slot } from '../../base/types.ts'
 import { globBytes } from '../../machine/glob.ts'
+import { bulk, integer, type Reply, text } from '../../machine/reply.ts'
 import type { Publication } from './publication.ts'
 
 /** Another node leads a sharded channel now. Its subscriptions here have ended. */
@@ -68,4 +69,10 @@ export class Subscriptions {
   get total(): number {
     return this.count + this.shardChannels.size
   }
+}
+
+/** What Redis sends when a sharded channel moves to another node. */
+export function sunsubscribed({ channel, left }: Moved): Reply {
+  const name = bulk(Buffer.from(channel, 'latin1'))
+  return { kind: 'pushes', pushes: [[text('sunsubscribe'), name, integer(left)]] }
 }

@@ -7,6 +7,7 @@ import { limits } from '../../base/limits.ts'
 import { slotOf } from '../../base/slot.ts'
 import type { Slot } from '../../base/types.ts'
 import { patternTooLong } from '../../machine/glob.ts'
+import { channelTooLong } from '../../machine/refusals.ts'
 import { type ErrorReply, fail } from '../../machine/reply.ts'
 import { PatternIndex } from './pattern-index.ts'
 import { bytesOf, Channel, type Subscriptions } from './subscriber.ts'
@@ -18,7 +19,6 @@ export type SharedKind = 'channels' | 'patterns'
 
 const KINDS: readonly NameKind[] = ['channels', 'patterns', 'shardChannels']
 
-export const channelTooLong = fail(`ERR channel is longer than ${limits.channelBytesMax} bytes`)
 const tooMany = fail(
   `ERR a client has at most ${limits.subscriptionsPerClientMax} subscriptions, a node ${limits.subscribedNamesMax} channels and patterns`,
 )

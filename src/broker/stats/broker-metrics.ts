@@ -2,6 +2,8 @@
 
 import type { BrokerContext } from '../broker-context.ts'
 import type { Gate } from '../gate.ts'
+import { usedBytes } from '../memory-limit.ts'
+import { exposeQueues } from '../queues/queue-metrics.ts'
 import type { Sessions } from '../sessions.ts'
 
 export function exposeMetrics(context: BrokerContext, clients: Sessions, gate: Gate): void {
@@ -31,6 +33,22 @@ export function exposeMetrics(context: BrokerContext, clients: Sessions, gate: G
     'Commands taken since the start or CONFIG RESETSTAT',
     () => tally.commands,
   )
+  gauge('keyspace_hits_total', 'Reads that found their key', () => tally.keyHits)
+  gauge('keyspace_misses_total', 'Reads that did not find their key', () => tally.keyMisses)
+  gauge(
+    'memory_used_bytes',
+    'Memory that counts for the limit: objects and buffers, with garbage',
+    () => usedBytes(ports.process),
+  )
+  gauge(
+    'memory_limit_bytes',
+    'The limit of that memory (maxmemory); 0: none',
+    () => context.settings.memoryBytesMax,
+  )
+  gauge('memory_full', '1 while commands that add data are refused, because memory is full', () =>
+    Number(ports.memoryFull(null)),
+  )
+  exposeQueues(context)
   gauge('broker_sessions', 'Clients that are connected', () => sessions.size)
   gauge('broker_in_flight', 'Commands without a reply', () => gate.inFlight)
 }

@@ -5,13 +5,15 @@ import type { ErrorReply } from '../../machine/reply.ts'
 /** The most codes that are counted. There are a few dozen. */
 const KINDS_MAX = 128
 const REST = 'OTHER'
+/** A script can fail with any text, but a code becomes the name of a field of INFO. */
+const CODE = /^[\w-]{1,32}(?= |$)/
 
 export class ErrorCounts {
   readonly #counts = new Map<string, number>()
 
   add({ text }: ErrorReply): void {
-    const blank = text.indexOf(' ')
-    const word = blank < 0 ? text : text.slice(0, blank)
+    // A part of a long text would keep the whole text in memory.
+    const word = Buffer.from(CODE.exec(text)?.[0] ?? REST, 'latin1').latin1Slice()
     const known = this.#counts.has(word) || this.#counts.size < KINDS_MAX
     const kind = known ? word : REST
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1)

@@ -22,7 +22,7 @@ export type SlowEntry = {
 }
 
 /** Redis' text in place of a secret argument. */
-const HIDDEN = '(redacted)'
+export const HIDDEN = '(redacted)'
 
 /** The first arguments of a command, one character for each byte, within the limits of the log. */
 export function textsOf(argv: Argv): string[] {

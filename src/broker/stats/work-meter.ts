@@ -14,6 +14,7 @@ import { Wait } from '../../base/wait.ts'
 import type { CommandFacts } from '../../machine/command.ts'
 import type { Observer } from '../../machine/observer.ts'
 import type { Reply } from '../../machine/reply.ts'
+import { askedWords } from '../../machine/scripts/script-run.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
 import { type CommandStats, StatsTable } from './command-stats.ts'
 import { LatencyMonitor } from './latency-monitor.ts'
@@ -156,7 +157,9 @@ export class WorkMeter implements Observer {
     }
     const from = this.#starts[longest] as number
     parseMultibulk(argv, this.#bytes, from, this.#bytes.length)
-    const entry = this.#note(this.#run[longest] as CommandStats, elapsed, textsOf(argv), argv.count)
+    const words = askedWords(argv)
+    const stats = this.#run[longest] as CommandStats
+    const entry = this.#note(stats, elapsed, textsOf(words), words.count)
     if (entry !== null)
       this.#withoutClient.push({ position: this.#positions[longest] as number, entry })
   }

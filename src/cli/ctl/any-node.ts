@@ -1,19 +1,21 @@
 // Asks the node at `--address`, and other nodes of its cluster if that one ends or cannot answer.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { status as codes, type ServiceError } from '@grpc/grpc-js'
 import { OperationalError } from '../../base/errors.ts'
 import { addressOf } from '../../client/routes/slot-cache.ts'
-import type { Topology } from '../../gen/slotcast/v1/topology.ts'
+import { Topology } from '../../gen/slotcast/v1/topology.ts'
+import { STATUS } from '../../net/grpc-status.ts'
 import {
   askTopology,
   asOperational,
   call,
+  codeOf,
   type Method,
-  PROBE_MS,
   redirected,
   topologyOf,
 } from './calls.ts'
+import { PROBE_MS } from './connection.ts'
+import { safeText } from './untrusted.ts'
 
 /** Longer than a node waits for the meta shard. */
 const ANSWER_MS = 8_000
@@ -23,32 +25,52 @@ const RETRY_MS = 100
 
 /** After these a call may succeed later or elsewhere. All calls of operators can be repeated. */
 const PASSING: ReadonlySet<number> = new Set([
-  codes.UNAVAILABLE,
-  codes.DEADLINE_EXCEEDED,
-  codes.UNKNOWN,
-  codes.CANCELLED,
-  codes.INTERNAL,
-  codes.RESOURCE_EXHAUSTED,
-  codes.UNIMPLEMENTED,
+  STATUS.UNAVAILABLE,
+  STATUS.DEADLINE_EXCEEDED,
+  STATUS.UNKNOWN,
+  STATUS.CANCELLED,
+  STATUS.INTERNAL,
+  STATUS.RESOURCE_EXHAUSTED,
+  STATUS.UNIMPLEMENTED,
 ])
+
+/** Whether a call that has failed with `error` may succeed later or elsewhere. */
+export function isPassing(error: unknown): boolean {
+  const { message } = ((error as Error).cause ?? error) as Error
+  if (error instanceof OperationalError && error.code === 'CONFIG') return false
+  // During an election, nodes may redirect to each other.
+  return PASSING.has(codeOf(error)) || message.startsWith('MOVED ')
+}
 
 export class AnyNode {
   /** The first is the one that is asked. */
   #addresses: Set<string>
-  /** As the node at `--address` had it. */
-  readonly #map: Topology
+  /** As the node at `--address` had it. Empty unless `seesMap`. */
+  readonly map: Topology
+  /** Whether the user may see the map. If not, only redirects tell of other nodes. */
+  readonly seesMap: boolean
   /** Whether the node that is asked is known to belong to the cluster. */
   #isChecked = true
 
-  private constructor(address: string, map: Topology) {
+  private constructor(address: string, map: Topology | null) {
     this.#addresses = new Set([address])
-    this.#map = map
-    this.#learn(map)
+    this.map = map ?? Topology.create()
+    this.seesMap = map !== null
+    this.#learn(this.map)
   }
 
   /** @throws OperationalError if the node at `address` does not answer */
   static async at(address: string): Promise<AnyNode> {
-    return new AnyNode(address, await topologyOf(address))
+    const map = await topologyOf(address).catch((error: unknown) => {
+      if (codeOf(error) === STATUS.PERMISSION_DENIED) return null
+      throw error
+    })
+    return new AnyNode(address, map)
+  }
+
+  /** Of the node that is asked first. */
+  get address(): string {
+    return this.#addresses.values().next().value ?? ''
   }
 
   /** @throws OperationalError as `run` */
@@ -58,30 +80,41 @@ export class AnyNode {
 
   /** The same for a call about a key, which its leader answers. A write needs a producer, since it may be repeated. */
   askLeader<Q, R>(method: Method<Q, R>, request: NoInfer<Q>): Promise<R> {
-    return this.run(address => redirected(address, at => call(at, method, request, ANSWER_MS)))
+    return this.atLeader(address => call(address, method, request, ANSWER_MS))
+  }
+
+  /** As `run`, following redirects. The node that answers is asked first from then on. */
+  atLeader<R>(calls: (address: string) => Promise<R>): Promise<R> {
+    return this.run(first =>
+      redirected(first, async address => {
+        const result = await calls(address)
+        if (address !== first) this.#addresses = new Set([address, ...this.#addresses])
+        return result
+      }),
+    )
   }
 
   /**
    * Makes calls to one node.
    *
-   * @param calls throws an Error without a code to have another node asked
-   * @throws OperationalError with the refusal of a node, or if none answers for 15 seconds
+   * @param calls throws an Error that is no CallError to have another node asked
+   * @throws OperationalError with the refusal of a node, or if none answers for `patienceMs`
    */
-  async run<R>(calls: (address: string) => Promise<R>): Promise<R> {
-    const end = performance.now() + PATIENCE_MS
+  async run<R>(calls: (address: string) => Promise<R>, patienceMs = PATIENCE_MS): Promise<R> {
+    const end = performance.now() + patienceMs
     const older = new Set<string>()
     let first: OperationalError | null = null
     for (;;) {
-      const [address = ''] = this.#addresses
+      const { address } = this
       try {
-        if (!this.#isChecked) this.#learn(await askTopology(address, PROBE_MS))
+        if (!this.#isChecked && this.seesMap) this.#learn(await askTopology(address, PROBE_MS))
         return await calls(address)
       } catch (error) {
-        const { code = codes.UNAVAILABLE, details = '' } = error as Partial<ServiceError>
-        if (details.startsWith('ERR '))
-          throw new OperationalError('CONFIG', details.replace('ERR ', ''))
-        if (!PASSING.has(code)) throw asOperational(address, error)
-        if (code === codes.UNIMPLEMENTED) older.add(address)
+        const { message } = error as Error
+        if (message.startsWith('ERR '))
+          throw new OperationalError('CONFIG', safeText(message.replace('ERR ', '')), error)
+        if (!isPassing(error)) throw asOperational(address, error)
+        if (codeOf(error) === STATUS.UNIMPLEMENTED) older.add(address)
         first ??= asOperational(
           address,
           older.has(address) ? new Error('its build is too old for this command') : error,
@@ -95,12 +128,12 @@ export class AnyNode {
 
   /** Begins with another node, if `--address` is that of `node`. */
   avoid(node: string): void {
-    if (node === this.#map.nodeId) this.#next()
+    if (node === this.map.nodeId) this.#next()
   }
 
   /** Begins with a node that has the keys of `slot`. Others can only guess its size. */
   preferOwnerOf(slot: number): void {
-    const { shards, nodes, nodeId } = this.#map
+    const { shards, nodes, nodeId } = this.map
     const shard = shards.find(({ ranges }) =>
       ranges.some(({ first, last }) => first <= slot && slot <= last),
     )
@@ -111,7 +144,7 @@ export class AnyNode {
   }
 
   #next(): void {
-    const [address = ''] = this.#addresses
+    const { address } = this
     this.#addresses.delete(address)
     this.#addresses.add(address)
     this.#isChecked = false
@@ -119,7 +152,7 @@ export class AnyNode {
 
   #learn({ clusterId, nodes }: Topology): void {
     // Seen through a tunnel, the address of a node may be that of another cluster.
-    if (clusterId !== this.#map.clusterId) throw new Error('it belongs to another cluster')
+    if (clusterId !== this.map.clusterId) throw new Error('it belongs to another cluster')
     this.#isChecked = true
     for (const { grpc } of nodes) this.#addresses.add(addressOf(grpc))
   }

@@ -1,38 +1,61 @@
 // Calls of `slotcast ctl` to one node.
 
-import { Client, credentials, type ServiceError } from '@grpc/grpc-js'
 import { OperationalError } from '../../base/errors.ts'
-import { credentialsOf } from '../../client/credentials.ts'
-import { probePort } from '../../client/routes/port-probe.ts'
-import { reasonOf } from '../../client/routes/seed-survey.ts'
-import { parseAddress } from '../../config/values.ts'
 import { ClusterServiceService } from '../../gen/slotcast/v1/cluster_service.ts'
 import { CommandServiceService } from '../../gen/slotcast/v1/command_service.ts'
+import type { Producer } from '../../gen/slotcast/v1/producer.ts'
 import type { Reply } from '../../gen/slotcast/v1/reply.ts'
 import type { Topology } from '../../gen/slotcast/v1/topology.ts'
-import { type Access, type AccessFlags, accessOf } from '../access-flags.ts'
+import { STATUS } from '../../net/grpc-status.ts'
+import type { Access } from '../access-flags.ts'
+import { CallError, Connection } from './connection.ts'
+import { safeText } from './untrusted.ts'
 
 export const CALL_MS = 5_000
-/** Timeout for a node that accepts a connection and does not answer. */
-export const PROBE_MS = 1_000
 const REDIRECTS_MAX = 5
+
+/** By the code of an error reply. */
+const HINTS: ReadonlyMap<string | undefined, string> = new Map([
+  // A node that has lost its data does not know the others either.
+  ['LOADING', ' (ask another node, with --address)'],
+  ['NOAUTH', ' (log in with --password-file and --user, or with SLOTCAST_PASSWORD)'],
+])
 
 /** For all calls of this process. */
 let access: Access = {}
+const connections = new Map<string, Connection>()
 
-/** Makes all calls from now on connect as `flags` say. @throws OperationalError as `accessOf` */
-export function connectAs(flags: AccessFlags): void {
-  access = accessOf(flags)
+/**
+ * Makes all calls from now on connect with `given`, and chooses the node to ask.
+ *
+ * @returns the first of `addresses` whose node is in a cluster, else the first whose node answers
+ * @throws OperationalError if there are several, and none answers
+ */
+export async function connectAs(given: Access, addresses: readonly string[]): Promise<string> {
+  access = given
+  if (addresses.length === 1) return addresses[0] as string
+  const faults: string[] = []
+  let unready: string | undefined
+  for (const address of addresses) {
+    try {
+      if ((await askTopology(address, CALL_MS)).shards.length > 0) return address
+      unready ??= address
+    } catch (error) {
+      if (codeOf(error) === STATUS.PERMISSION_DENIED) return address
+      faults.push(asOperational(address, error).message)
+    }
+  }
+  if (unready !== undefined) return unready
+  throw new OperationalError('PEER', ['no address works:', ...faults].join('\n  '))
 }
 
-export async function executeAt(address: string, args: readonly string[]): Promise<Reply> {
+export async function executeAt(
+  address: string,
+  args: readonly (string | Uint8Array)[],
+  producer?: Producer,
+): Promise<Reply> {
   const argv = args.map(word => Buffer.from(word))
-  const response = await call(
-    address,
-    CommandServiceService.execute,
-    { argv, producer: undefined },
-    CALL_MS,
-  )
+  const response = await call(address, CommandServiceService.execute, { argv, producer }, CALL_MS)
   return response.reply ?? { kind: undefined }
 }
 
@@ -57,34 +80,20 @@ export type Method<Q, R> = {
   readonly responseDeserialize: (bytes: Buffer) => R
 }
 
-/** One call, on a connection of its own. @throws ServiceError, or Error if no node is there */
+/** @param address host:port. @throws CallError, or OperationalError as `Connection` */
 export async function call<Q, R>(
   address: string,
   method: Method<Q, R>,
   request: NoInfer<Q>,
   timeoutMs: number,
 ): Promise<R> {
-  const parsed = parseAddress(address)
-  if (parsed instanceof Error) throw new OperationalError('CONFIG', `--address ${parsed.message}`)
-  if (access.tls === undefined) {
-    const { speaks, text } = await probePort(address, PROBE_MS)
-    if (speaks !== 'grpc') throw new Error(speaks === 'tls' ? `${text}; add --tls` : text)
+  let connection = connections.get(address)
+  if (connection === undefined || connection.isClosed) {
+    connection = new Connection(address, access)
+    connections.set(address, connection)
   }
-  const secrets = credentialsOf(access) ?? credentials.createInsecure()
-  const client = new Client(address, secrets, {
-    'grpc.max_receive_message_length': -1,
-    'grpc.enable_http_proxy': 0,
-  })
-  return new Promise<R>((resolve, reject) => {
-    client.makeUnaryRequest(
-      method.path,
-      method.requestSerialize,
-      method.responseDeserialize,
-      request,
-      { deadline: Date.now() + timeoutMs },
-      (error, value) => (error === null && value !== undefined ? resolve(value) : reject(error)),
-    )
-  }).finally(() => client.close())
+  const bytes = await connection.call(method.path, method.requestSerialize(request), timeoutMs)
+  return method.responseDeserialize(bytes)
 }
 
 /**
@@ -100,17 +109,34 @@ export async function redirected<R>(
     try {
       return await ask(at)
     } catch (error) {
-      const moved = /^(?:MOVED|ASK) \d+ (\S+)$/.exec((error as ServiceError).details ?? '')?.[1]
+      const moved = /^(?:MOVED|ASK) \d+ (\S+)$/.exec((error as Error).message)?.[1]
       if (moved === undefined || hop === REDIRECTS_MAX) throw error
       at = moved
     }
   }
 }
 
+/** The status of a failed call, also as the cause of an OperationalError. Other errors count as UNAVAILABLE. */
+export function codeOf(error: unknown): number {
+  const failure = error instanceof OperationalError ? error.cause : error
+  return failure instanceof CallError ? failure.code : STATUS.UNAVAILABLE
+}
+
+/** Whether a node lacks the call, or refuses it to this user. */
+export function isNotServed(error: unknown): boolean {
+  return codeOf(error) === STATUS.UNIMPLEMENTED || codeOf(error) === STATUS.PERMISSION_DENIED
+}
+
+/** Why a call failed, for a terminal. */
+export function reasonOf(error: unknown): string {
+  if (codeOf(error) === STATUS.UNIMPLEMENTED)
+    return 'this port speaks gRPC, but it is no node of Slotcast'
+  return safeText((error as Error).message)
+}
+
 export function asOperational(address: string, error: unknown): OperationalError {
   if (error instanceof OperationalError) return error
-  const reason = reasonOf(error as ServiceError)
-  // A node that has lost its data does not know the others either.
-  const hint = reason.startsWith('LOADING') ? ' (ask another node, with --address)' : ''
+  const reason = reasonOf(error)
+  const hint = HINTS.get(reason.split(' ')[0]) ?? ''
   return new OperationalError('PEER', `${address}: ${reason}${hint}`, error)
 }

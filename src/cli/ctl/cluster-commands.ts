@@ -1,4 +1,4 @@
-// The commands of `slotcast ctl` for the health, the settings and the level of a cluster.
+// The commands of `slotcast ctl` for the settings and the level of a cluster.
 
 import { levelsText } from '../../base/level.ts'
 import {
@@ -9,29 +9,10 @@ import { ClusterSettings } from '../../gen/slotcast/v1/operations.ts'
 import { AnyNode } from './any-node.ts'
 import type { ControlCommand, ControlFlags } from './flags.ts'
 import { refuse, show } from './output.ts'
-import { printProblem } from './print.ts'
 import { bytesText, durationText, parseBytes, parseCount, parseDuration } from './values.ts'
-import { askUntil, watch, workLeft } from './watch.ts'
+import { watch, workLeft } from './watch.ts'
 
-export const CLUSTER_COMMANDS: Readonly<Record<string, ControlCommand>> = { health, set, upgrade }
-
-async function health(flags: ControlFlags): Promise<void> {
-  const cluster = await AnyNode.at(flags.address)
-  const answer = await askUntil(
-    flags,
-    () => cluster.ask(admin.getHealth, {}),
-    ({ healthy }) => healthy,
-  )
-  show(flags, answer, () =>
-    [
-      answer.healthy
-        ? 'The cluster is well: all nodes are up, and all replicas in sync.'
-        : 'The cluster is not well:',
-      ...answer.problems.map(problem => `  - ${printProblem(problem)}`),
-      ...answer.notes.map(note => `Note: ${note}.`),
-    ].join('\n'),
-  )
-}
+export const CLUSTER_COMMANDS: Readonly<Record<string, ControlCommand>> = { set, upgrade }
 
 function parseSetting(name: string, value: string): Partial<ClusterSettings> {
   switch (name) {

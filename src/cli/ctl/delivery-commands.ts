@@ -1,12 +1,13 @@
-// The commands of `slotcast ctl` for groups, their dead letters and single entries.
+// The commands of `slotcast ctl` for groups, their pending entries and dead letters and single entries.
 
-import { randomUUID } from 'node:crypto'
 import { GroupServiceService as groups } from '../../gen/slotcast/v1/group_service.ts'
 import { StreamServiceService as streams } from '../../gen/slotcast/v1/stream_service.ts'
-import { AnyNode } from './any-node.ts'
+import type { AnyNode } from './any-node.ts'
 import { type DeadLetter, deadLetterOf } from './dead-letter.ts'
 import type { ControlCommand, ControlFlags } from './flags.ts'
+import { type Names, withNames } from './keyed.ts'
 import { refuse, show } from './output.ts'
+import { parseId } from './positions.ts'
 import {
   entryFacts,
   groupFacts,
@@ -14,9 +15,14 @@ import {
   printEntry,
   printGroup,
 } from './print-delivery.ts'
+import { pendingFacts, printPending } from './print-queues.ts'
+import { nextMark } from './producer.ts'
+import { parseName } from './shell-words.ts'
 import { shown } from './untrusted.ts'
-import { parseCount } from './values.ts'
+import { parseCount, parseDuration } from './values.ts'
 
+const PENDING_LISTED = '100'
+const PENDING_MAX = 10_000
 const LISTED = 20
 const LISTED_MAX = 1000
 /** Entries that one call of Browse or Redrive takes. */
@@ -25,40 +31,66 @@ const PAGE = 1000
 const LISTED_BYTES_MAX = 32 * 1024 * 1024
 
 export const DELIVERY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
-  group,
-  'dead-letters': deadLetters,
+  group: ofGroup(group),
+  pending: ofGroup(pending),
+  'dead-letters': ofGroup(deadLetters),
   entry,
-  redrive,
+  redrive: ofGroup(redrive),
 }
 
-function named([stream = '', name = '']: string[]): { key: Buffer; group: Buffer } {
-  return { key: Buffer.from(stream), group: Buffer.from(name) }
+function ofGroup(
+  work: (flags: ControlFlags, cluster: AnyNode, names: Names) => Promise<void>,
+): ControlCommand {
+  return (flags, args) => withNames(flags, args, (cluster, names) => work(flags, cluster, names))
 }
 
-async function group(flags: ControlFlags, names: string[]): Promise<void> {
-  const cluster = await AnyNode.at(flags.address)
-  const facts = groupFacts(await cluster.askLeader(groups.describe, named(names)))
+async function group(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
+  const facts = groupFacts(await cluster.askLeader(groups.describe, names))
   show(flags, facts, () => printGroup(facts))
 }
 
-async function entry(flags: ControlFlags, [stream = '', id = '']: string[]): Promise<void> {
-  const cluster = await AnyNode.at(flags.address)
-  const facts = entryFacts(await cluster.askLeader(streams.entry, { key: Buffer.from(stream), id }))
-  show(flags, facts, () => printEntry(facts))
+async function pending(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
+  const { after, minIdle, consumer = '' } = flags
+  const count = parseCount('--count', flags.count ?? PENDING_LISTED, PENDING_MAX)
+  const found = await cluster.askLeader(groups.pendingEntries, {
+    ...names,
+    minIdle: minIdle === undefined ? undefined : parseDuration('--min-idle', minIdle),
+    start: after === undefined ? '-' : `(${parseId(after)}`,
+    end: '+',
+    count: BigInt(count + 1),
+    consumer: parseName(consumer),
+  })
+  const entries = found.entries.slice(0, count)
+  const next = found.entries.length > count ? (entries.at(-1)?.id ?? null) : null
+  const isFiltered = after !== undefined || minIdle !== undefined || consumer !== ''
+  show(flags, { entries: entries.map(pendingFacts), next }, () =>
+    [
+      entries.length > 0
+        ? printPending(entries)
+        : `No ${isFiltered ? 'such ' : ''}entry is pending.`,
+      ...(next === null ? [] : [`There are more: add --after ${next}`]),
+    ].join('\n'),
+  )
 }
 
-async function deadLetters(flags: ControlFlags, names: string[]): Promise<void> {
+function entry(flags: ControlFlags, [stream = '', id = '']: string[]): Promise<void> {
+  return withNames(flags, [stream], async (cluster, { key }) => {
+    const facts = entryFacts(await cluster.askLeader(streams.entry, { key, id }))
+    show(flags, facts, () => printEntry(facts))
+  })
+}
+
+async function deadLetters(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
   const count = flags.count === undefined ? LISTED : parseCount('--count', flags.count)
   if (count > LISTED_MAX) refuse(`--count is at most ${LISTED_MAX}; go on with --after`)
-  const cluster = await AnyNode.at(flags.address)
-  const { settings } = await cluster.askLeader(groups.describe, named(names))
+  const { settings } = await cluster.askLeader(groups.describe, names)
   const key = settings?.deadLetterKey ?? refuse('this group has no dead-letter stream')
   const found: DeadLetter[] = []
   let bytes = 0
   let after: string | null = null
   for await (const letter of lettersIn(cluster, key, flags.after ?? '')) {
     // Several groups may share a dead-letter stream.
-    if (letter.stream !== names[0] || letter.group !== names[1]) continue
+    if (letter.stream !== names.key.toString() || letter.group !== names.group.toString()) continue
     if (found.length === count || bytes > LISTED_BYTES_MAX) {
       after = found.at(-1)?.id ?? null
       break
@@ -88,21 +120,19 @@ async function* lettersIn(cluster: AnyNode, key: Buffer, after: string): AsyncIt
   } while (pageToken !== '')
 }
 
-async function redrive(flags: ControlFlags, names: string[]): Promise<void> {
+async function redrive(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
   const count = flags.count === undefined ? Infinity : parseCount('--count', flags.count)
-  const cluster = await AnyNode.at(flags.address)
-  const dead = async () => Number((await cluster.askLeader(groups.describe, named(names))).dead)
+  const dead = async () => Number((await cluster.askLeader(groups.describe, names)).dead)
   // Entries that fail again meanwhile must not keep it going.
   const before = await dead()
   const wanted = Math.min(count, before)
   // A call may find only the letters of other groups. The next one searches on behind them.
   let missesLeft = Math.ceil(before / PAGE)
-  const producerId = randomUUID()
   let redriven = 0
-  for (let sequence = 1n; redriven < wanted; sequence += 1n) {
+  while (redriven < wanted) {
     // With the mark, a call that is repeated after a change of leader moves nothing more.
-    const producer = { producerId, epoch: 1, sequence }
-    const request = { ...named(names), count: Math.min(wanted - redriven, PAGE), producer }
+    const producer = nextMark()
+    const request = { ...names, count: Math.min(wanted - redriven, PAGE), producer }
     const moved = Number((await cluster.askLeader(groups.redrive, request)).redriven)
     if (moved === 0 && missesLeft === 0) break
     if (moved === 0) missesLeft -= 1

@@ -1,9 +1,12 @@
-// The flags of the commands of `slotcast ctl`. ctl.ts says which command takes which.
+// The flags of the commands of `slotcast ctl`. cluster-rows.ts and queue-rows.ts say which command takes which.
 
 import type { AccessFlags } from '../access-flags.ts'
 
 export type ControlFlags = AccessFlags & {
+  /** Of the node that is asked first. */
   readonly address: string
+  /** What a user types before a command to reach the same cluster. */
+  readonly invocation: string
   readonly json?: boolean
   /** Absent: commands that move something wait, and others do not. */
   readonly wait?: boolean
@@ -21,6 +24,23 @@ export type ControlFlags = AccessFlags & {
   readonly release?: boolean
   readonly count?: string
   readonly after?: string
+  readonly cluster?: boolean
+  readonly type?: string
+  readonly sort?: string
+  readonly interval?: string
+  readonly last?: string
+  readonly from?: string
+  readonly follow?: boolean
+  readonly field?: string
+  readonly create?: boolean
+  readonly consumer?: string
+  readonly minIdle?: string
+  readonly reason?: string
+  readonly lease?: string
+  readonly maxDeliveries?: string
+  readonly pause?: boolean
+  readonly resume?: boolean
+  readonly force?: boolean
 }
 
 export type ControlCommand = (flags: ControlFlags, args: string[]) => Promise<void>

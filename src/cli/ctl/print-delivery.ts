@@ -1,21 +1,15 @@
 // A group, an entry and a dead letter in the output of `slotcast ctl`. The facts are what `--json` prints.
 
-import type { Duration } from '../../gen/google/protobuf/duration.ts'
 import { entryStateToJSON } from '../../gen/slotcast/v1/delivery.ts'
 import type { GroupServiceDescribeResponse } from '../../gen/slotcast/v1/group_service.ts'
 import type { StreamServiceEntryResponse } from '../../gen/slotcast/v1/stream_service.ts'
 import { type DeadLetter, type Failure, isoTime } from './dead-letter.ts'
 import { shown } from './untrusted.ts'
-import { durationText } from './values.ts'
+import { durationText, msOf } from './values.ts'
 
 /** A pause without an end is told as the largest Duration, which is 10,000 years. */
 const ENDLESS_MS = 1e14
 const FIELDS_SHOWN = 32
-
-/** Also of a Timestamp. */
-function msOf(duration: Duration | undefined): number | null {
-  return duration === undefined ? null : Number(duration.seconds) * 1000 + duration.nanos / 1e6
-}
 
 /** Exact below a minute. */
 function msText(ms: number | null): string {

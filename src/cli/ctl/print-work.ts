@@ -1,4 +1,4 @@
-// Formats slots and replicas that move, and plans for them.
+// Formats slots and replicas that move, plans for them, and problems of the cluster.
 
 import type {
   AdminServiceListMovesResponse as Moves,
@@ -7,6 +7,7 @@ import type {
 import type {
   Obstacle,
   PlannedStep,
+  Problem,
   Progress,
   ReplicaChange,
   SlotRequest,
@@ -48,6 +49,10 @@ export function printPlan({ steps, moreSteps, obstacles, bytes, time }: Plan): s
     ...(moreSteps ? ['  and more steps, which are not counted'] : []),
     ...section('Cannot move:', obstacles.map(printObstacle)),
   ].join('\n')
+}
+
+export function printProblem({ text, advice }: Problem): string {
+  return advice === '' ? text : `${text}. ${advice}`
 }
 
 export function printObstacle({ reason }: Obstacle): string {

@@ -1,15 +1,10 @@
 // Formats the output of `slotcast ctl`: tables, the verdict, and replies in the style of redis-cli.
 
-import Table from 'cli-table3'
-import type {
-  NodeStatus,
-  Problem,
-  ShardStatus,
-  SlotOwner,
-} from '../../gen/slotcast/v1/operations.ts'
+import type { NodeStatus, ShardStatus, SlotOwner } from '../../gen/slotcast/v1/operations.ts'
 import type { Reply } from '../../gen/slotcast/v1/reply.ts'
 import type { Shard } from '../../gen/slotcast/v1/topology.ts'
 import { countSlots, rangesText } from '../../topology/slot-ranges.ts'
+import { boxed, type Cell } from './columns.ts'
 import { safeJson } from './untrusted.ts'
 import { bytesText } from './values.ts'
 
@@ -47,53 +42,32 @@ export function printStatus(
 ): string {
   const verdict =
     faults.length === 0
-      ? `The cluster is well: ${nodes.length} nodes, ${shards.length} shards, all with a leader.`
+      ? `The cluster is well: ${nodes.length} node${nodes.length === 1 ? '' : 's'}, ${shards.length} shard${shards.length === 1 ? '' : 's'}, all with a leader.`
       : `The cluster is not well:\n${faults.map(fault => `  - ${fault}`).join('\n')}`
   const more = warnings.map(warning => `Warning: ${warning}.\n`).join('')
   return `${verdict}\n${more}${printNodes(nodes)}\n${printShards(shards)}`
 }
 
-export function printProblem({ text, advice }: Problem): string {
-  return advice === '' ? text : `${text}. ${advice}`
-}
-
 export function printNodes(nodes: readonly NodeState[]): string {
-  const table = plainTable([
-    'Node',
-    'State',
-    'RESP',
-    'gRPC',
-    'Label',
-    'Leads',
-    'Replicas',
-    'Size',
-    'Ops/s',
-  ])
+  const head = ['Node', 'State', 'RESP', 'gRPC', 'Label', 'Leads', 'Replicas', 'Size', 'Ops/s']
+  const rows: Cell[][] = []
   for (const node of nodes) {
     const { name, fault, resp, grpc, hostLabel, leads, replicas } = node
     const state = [fault === null ? 'up' : 'down', node.state].filter(Boolean).join(', ')
-    table.push([name, state, resp, grpc, hostLabel, leads, replicas, ...sizeAndLoad(node)])
+    rows.push([name, state, resp, grpc, hostLabel, leads, replicas, ...sizeAndLoad(node)])
   }
-  return table.toString()
+  return boxed(head, rows)
 }
 
 export function printShards(shards: readonly ShardState[]): string {
-  const table = plainTable([
-    'Shard',
-    'Slots',
-    'Count',
-    'Leader',
-    'Replicas',
-    'Keys',
-    'Size',
-    'Ops/s',
-  ])
+  const head = ['Shard', 'Slots', 'Count', 'Leader', 'Replicas', 'Keys', 'Size', 'Ops/s']
+  const rows: Cell[][] = []
   for (const shard of shards) {
     const { ranges, replicaNodeIds, inSyncNodeIds = replicaNodeIds, learnerNodeIds = [] } = shard
     const voters = replicaNodeIds.map(name =>
       inSyncNodeIds.includes(name) ? name : `${name}(behind)`,
     )
-    table.push([
+    rows.push([
       shard.shardId,
       rangesText(ranges, RANGES_SHOWN),
       countSlots(ranges),
@@ -103,7 +77,7 @@ export function printShards(shards: readonly ShardState[]): string {
       ...sizeAndLoad(shard),
     ])
   }
-  return table.toString()
+  return boxed(head, rows)
 }
 
 function sizeAndLoad({ bytes, load }: NodeState | ShardState): string[] {
@@ -123,20 +97,16 @@ export function printSlots(owners: readonly SlotOwner[]): string {
 /** Each quota as `used / limit`. */
 export function printUsers(users: readonly UserState[]): string {
   const names = Object.keys(users[0]?.quotas ?? {})
-  const table = plainTable(['Node', 'User', ...names, 'Refused'])
+  const head = ['Node', 'User', ...names, 'Refused']
+  const rows: Cell[][] = []
   for (const { node, name, quotas } of users) {
     const cells = Object.values(quotas).map(({ limit, used }) =>
       limit === 0 ? `${used}` : `${used} / ${limit}`,
     )
     const refused = Object.values(quotas).reduce((sum, quota) => sum + quota.refused, 0)
-    table.push([node, name, ...cells, refused])
+    rows.push([node, name, ...cells, refused])
   }
-  return table.toString()
-}
-
-/** Tables have no colours, so the output is the same in a pipe. */
-function plainTable(head: string[]): Table.Table {
-  return new Table({ head, style: { head: [], border: [], compact: true } })
+  return boxed(head, rows)
 }
 
 export function printReply(reply: Reply, indent = ''): string {

@@ -1,7 +1,5 @@
 // The nodes and shards of the map, with what the asked node knows of them, and whether each node answers.
 
-import { status as codes, type ServiceError } from '@grpc/grpc-js'
-import { reasonOf } from '../../client/routes/seed-survey.ts'
 import { AdminServiceService } from '../../gen/slotcast/v1/admin_service.ts'
 import type { Reply } from '../../gen/slotcast/v1/reply.ts'
 import type { Topology } from '../../gen/slotcast/v1/topology.ts'
@@ -11,10 +9,12 @@ import {
   CALL_MS,
   call,
   executeAt,
+  isNotServed,
   type Method,
-  PROBE_MS,
+  reasonOf,
   topologyOf,
 } from './calls.ts'
+import { PROBE_MS } from './connection.ts'
 import type { ControlFlags } from './flags.ts'
 import type { NodeState, ShardState } from './print.ts'
 
@@ -28,13 +28,7 @@ export async function ifServed<R>(
   try {
     return await call(address, method, {}, CALL_MS)
   } catch (error) {
-    const { code, details = '' } = error as Partial<ServiceError>
-    if (
-      code === codes.UNIMPLEMENTED ||
-      code === codes.PERMISSION_DENIED ||
-      details.startsWith('LOADING')
-    )
-      return null
+    if (isNotServed(error) || (error as Error).message.startsWith('LOADING')) return null
     throw asOperational(address, error)
   }
 }
@@ -50,8 +44,10 @@ export async function shardsOf(flags: ControlFlags, map: Topology): Promise<read
 /** The map, and whether each of its nodes answers. */
 export async function survey(flags: ControlFlags): Promise<{ map: Topology; nodes: NodeState[] }> {
   const map = await topologyOf(flags.address)
-  const linked = await linkedNodes(flags.address)
-  const listed = await ifServed(flags, AdminServiceService.listNodes)
+  const [linked, listed] = await Promise.all([
+    linkedNodes(flags.address),
+    ifServed(flags, AdminServiceService.listNodes),
+  ])
   const nodes = await Promise.all(
     map.nodes.map(async (node): Promise<NodeState> => {
       const resp = `${node.resp?.host}:${node.resp?.port}`
@@ -64,7 +60,7 @@ export async function survey(flags: ControlFlags): Promise<{ map: Topology; node
         if (own.shards.length === 0 && map.shards.length > 0 && status?.up !== true)
           fault = `is not let in: if its data directory was lost, slotcast ctl readmit ${node.nodeId}`
       } catch (error) {
-        fault = reasonOf(error as ServiceError)
+        fault = reasonOf(error)
       }
       return {
         ...status,

@@ -13,6 +13,11 @@ export function safeJson(json: string): string {
   )
 }
 
+/** A sentence that may repeat names, in one line. */
+export function safeText(text: string): string {
+  return text.replace(UNSAFE, found => found.split('').map(escaped).join(''))
+}
+
 function escaped(unit: string): string {
   return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
 }

@@ -14,8 +14,9 @@ const MS_BY_UNIT: Readonly<Record<string, Ms>> = {
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
 
 /** @param what the name of the value, for the error */
-export function parseCount(what: string, text: string): number {
+export function parseCount(what: string, text: string, most = Number.POSITIVE_INFINITY): number {
   if (!/^[1-9]\d{0,8}$/.test(text)) refuse(`${what} needs a whole number from 1 on, not "${text}"`)
+  if (Number(text) > most) refuse(`${what} is at most ${most}`)
   return Number(text)
 }
 
@@ -45,6 +46,26 @@ export function bytesText(bytes: bigint): string {
   return power <= 0
     ? `${bytes} B`
     : `${(Number(bytes) / 1024 ** power).toFixed(1)} ${BYTE_UNITS[power]}`
+}
+
+/** Also of a Timestamp. */
+export function msOf(duration: Duration | undefined): Ms | null {
+  return duration === undefined ? null : Number(duration.seconds) * 1000 + duration.nanos / 1e6
+}
+
+/** Rounded down to one unit: `45s`, `90m`, `3d`. */
+export function ageText(ms: Ms | null): string {
+  if (ms === null) return '-'
+  const [unit, size] = Object.entries(MS_BY_UNIT).findLast(
+    ([, size]) => ms >= 2 * size && size > 1,
+  ) ?? ['s', 1000]
+  return `${Math.floor(Math.max(0, ms) / size)}${unit}`
+}
+
+/** Per second. Small rates have one decimal. */
+export function rateText(rate: number | undefined): string {
+  if (rate === undefined) return '-'
+  return rate.toFixed(rate > 0 && rate < 10 ? 1 : 0)
 }
 
 /** Rounded up to seconds: `45s`, `1h 30m`. */

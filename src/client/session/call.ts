@@ -53,6 +53,8 @@ export class Call {
   windowKey = ''
   /** Counts it among the unanswered calls of its slot (in-flight.ts). */
   inFlight: { calls: number } | null = null
+  /** The slot that the last redirect has named. A call without a key goes to its leader. */
+  redirectSlot = NO_SLOT
   /** The session of a blocking call. */
   node: { settled(call: Call): void } | null = null
   /** Milliseconds; Infinity: none. */

@@ -178,7 +178,8 @@ export class Dispatcher implements NodeHost {
 
   /** null: no node is available now. */
   #nodeFor(call: Call, now: number): Node | null {
-    const address = call.slot === NO_SLOT ? this.#anyAddress(now) : this.cache.leaderOf(call.slot)
+    const slot = call.slot === NO_SLOT ? call.redirectSlot : call.slot
+    const address = slot === NO_SLOT ? this.#anyAddress(now) : this.cache.leaderOf(slot)
     if (address === '') {
       this.topology.refresh()
       return null
@@ -262,6 +263,7 @@ export class Dispatcher implements NodeHost {
     this.stats.redirects += 1
     call.redirects += 1
     call.lastError = new ReplyError(text, true)
+    call.redirectSlot = moved?.slot ?? NO_SLOT
     const isNews = this.cache.redirect(moved)
     if (!isNews) this.topology.refresh()
     if (isNews && call.redirects <= REDIRECTS_AT_ONCE) this.#route(call)

@@ -7,7 +7,9 @@ import { EventEmitter } from 'node:events'
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import { status as codes } from '@grpc/grpc-js'
 import { assert } from '../../base/assert.ts'
+import type { Database } from '../../base/database.ts'
 import type { Faults } from '../../base/faults.ts'
+import { traceparentOf } from '../../base/tracing.ts'
 import type { Account } from '../../broker/acl/account.ts'
 import type { Share } from '../../broker/byte-budget.ts'
 import { internalError } from '../../machine/reply.ts'
@@ -97,6 +99,10 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
   #unreadBytes = 0
   /** Bytes that are counted now. */
   #countedBytes = 0
+  /** The header of that name, or ''. */
+  readonly traceparent: string
+  /** The database that its metadata names. The door sets it before a handler gets the call. */
+  database: Database = 0
   /** `close` was emitted, perhaps before there was a listener. */
   isOver = false
 
@@ -111,6 +117,8 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
     this.#method = method
     this.#client = client
     this.#encoding = headers['grpc-encoding'] as string | undefined
+    const { traceparent } = headers
+    this.traceparent = traceparentOf(traceparent)
     this.#ownBytes = CALL_BYTES
     for (const name of KEPT_HEADERS) this.#ownBytes += headers[name]?.length ?? 0
     const inflates = this.#encoding === 'gzip' || this.#encoding === 'deflate'

@@ -3,6 +3,7 @@
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import { status as codes, type ServiceDefinition } from '@grpc/grpc-js'
+import { DATABASE_COUNT, DATABASE_METADATA, databaseOfText } from '../../base/database.ts'
 import type { Logger } from '../../base/log.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { Account } from '../../broker/acl/account.ts'
@@ -152,12 +153,18 @@ export class Clients {
   #answer(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, client: Client): void {
     const path = headers[':path'] ?? ''
     const served = this.#methods.get(path)
+    const named = headers[DATABASE_METADATA]
+    const database = named === undefined ? 0 : databaseOfText(String(named))
     if (this.#isStopping) {
       refuse(stream, { code: codes.UNAVAILABLE, details: 'the node is stopping' })
     } else if (served === undefined) {
       refuse(stream, { code: codes.UNIMPLEMENTED, details: `unknown method ${path}` })
+    } else if (database === null || (database !== 0 && this.#broker.self.mode === 'cluster')) {
+      const details = `${DATABASE_METADATA} must be 0 to ${DATABASE_COUNT - 1}, and 0 in a cluster with slots`
+      refuse(stream, { code: codes.INVALID_ARGUMENT, details })
     } else {
       const call = new Call(stream, headers, served.method, client)
+      call.database = database
       if (served.isOpen) handle(call, served)
       else this.#identify(call, served, client, headers.authorization)
     }

@@ -11,6 +11,13 @@ import type { Mapping } from './unary.ts'
 /** More than tags and lengths around a reply take. */
 const AROUND_BYTES = 64
 
+/** The bytes of a message whose first field is `reply`. */
+export function replyMessage(reply: Reply): Buffer {
+  const frame = new ProtobufWriter(Buffer.allocUnsafe(lengthGuess(reply) + AROUND_BYTES))
+  writeReply(frame, 1, reply)
+  return frame.take()
+}
+
 /** Requests and responses are bytes. */
 export function executeMapping(): Mapping<Buffer, Buffer> {
   let reader: SessionReader | null = null
@@ -28,11 +35,7 @@ export function executeMapping(): Mapping<Buffer, Buffer> {
       },
     ],
     producer: () => reader?.producer ?? null,
-    answer(reply: Reply): Buffer {
-      const frame = new ProtobufWriter(Buffer.allocUnsafe(lengthGuess(reply) + AROUND_BYTES))
-      writeReply(frame, 1, reply)
-      return frame.take()
-    },
+    answer: replyMessage,
     alone: () => true,
   }
 }

@@ -4,7 +4,7 @@ import { unreachable } from '../../base/assert.ts'
 import { varintBytes } from '../../base/bytes.ts'
 import { BYTES, VARINT } from '../../base/protobuf-reader.ts'
 import type { ProtobufWriter } from '../../base/protobuf-writer.ts'
-import type { Bulks, Reply } from '../../machine/reply.ts'
+import { type Bulks, type Reply, unpacked } from '../../machine/reply.ts'
 import { digitsOf, writeDigits } from '../../machine/types/element.ts'
 import { formatId, type StreamId } from '../../machine/types/stream-id.ts'
 import { errorWord } from './status.ts'
@@ -74,12 +74,15 @@ function writeKind(frame: ProtobufWriter, reply: Reply): void {
       writeText(frame, SIMPLE, reply.text)
       break
     case 'text':
+    case 'double':
+    case 'big-number':
       writeText(frame, BULK, reply.text)
       break
     case 'verbatim':
       writeText(frame, VERBATIM, reply.text)
       break
     case 'integer':
+    case 'boolean':
       frame.byte((INTEGER << 3) | VARINT)
       frame.int64(reply.value)
       break
@@ -97,7 +100,8 @@ function writeKind(frame: ProtobufWriter, reply: Reply): void {
       writeItems(frame, SET, reply.items)
       break
     case 'bulks':
-      writeBulks(frame, reply)
+      if (reply.shape === undefined || reply.shape === 'set') writeBulks(frame, reply)
+      else writeKind(frame, unpacked(reply))
       break
     case 'map':
     case 'pairs':
@@ -143,9 +147,9 @@ function writePairs(frame: ProtobufWriter, items: readonly Reply[]): void {
   frame.close(at)
 }
 
-function writeBulks(frame: ProtobufWriter, { bytes, bounds, isSet }: Bulks): void {
+function writeBulks(frame: ProtobufWriter, { bytes, bounds, shape }: Bulks): void {
   frame.reserve(bytes.length + (bounds.length / 2) * AROUND_WORD_BYTES + AROUND_BYTES)
-  const at = frame.open(isSet === true ? SET : ARRAY, bytes.length)
+  const at = frame.open(shape === 'set' ? SET : ARRAY, bytes.length)
   for (let i = 0; i + 1 < bounds.length; i += 2) {
     const from = bounds[i] as number
     const to = bounds[i + 1] as number

@@ -14,11 +14,13 @@ import { ClusterServiceService } from '../../gen/slotcast/v1/cluster_service.ts'
 import { CommandServiceService } from '../../gen/slotcast/v1/command_service.ts'
 import type { ConsumeRequest, ConsumeResponse } from '../../gen/slotcast/v1/consume.ts'
 import { GroupServiceService } from '../../gen/slotcast/v1/group_service.ts'
+import { HashServiceService } from '../../gen/slotcast/v1/hash_service.ts'
 import { KeyServiceService } from '../../gen/slotcast/v1/key_service.ts'
 import { ListServiceService } from '../../gen/slotcast/v1/list_service.ts'
 import type { SubscribeRequest } from '../../gen/slotcast/v1/pubsub.ts'
 import { PubSubServiceService } from '../../gen/slotcast/v1/pubsub_service.ts'
 import { SetServiceService } from '../../gen/slotcast/v1/set_service.ts'
+import { SortedSetServiceService } from '../../gen/slotcast/v1/sorted_set_service.ts'
 import { StreamServiceService } from '../../gen/slotcast/v1/stream_service.ts'
 import { StringServiceService } from '../../gen/slotcast/v1/string_service.ts'
 import { internalError } from '../../machine/reply.ts'
@@ -35,10 +37,13 @@ import { executeMapping } from './execute.ts'
 import { Health } from './health.ts'
 import { adminMappings } from './mapping/admin.ts'
 import { groupMappings } from './mapping/group.ts'
+import { hashMappings } from './mapping/hash.ts'
 import { keyMappings } from './mapping/key.ts'
 import { listMappings } from './mapping/list.ts'
 import { pubsubMappings } from './mapping/pubsub.ts'
+import { SCRIPT_SERVICE, scriptMappings } from './mapping/script.ts'
 import { setMappings } from './mapping/set.ts'
+import { sortedSetMappings } from './mapping/sorted-set.ts'
 import { streamMappings } from './mapping/stream.ts'
 import { stringMappings } from './mapping/string.ts'
 import { bounded, brief } from './parts.ts'
@@ -72,8 +77,11 @@ const TYPED_SERVICES: readonly (readonly [object, Record<string, Mapping<never, 
   [GroupServiceService, groupMappings],
   [ListServiceService, listMappings],
   [StringServiceService, stringMappings],
+  [HashServiceService, hashMappings],
   [SetServiceService, setMappings],
+  [SortedSetServiceService, sortedSetMappings],
   [KeyServiceService, keyMappings],
+  [SCRIPT_SERVICE, scriptMappings],
   [AdminServiceService, adminMappings],
   [RAW_PUBSUB_SERVICE, pubsubMappings],
 ]

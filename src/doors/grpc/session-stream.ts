@@ -7,7 +7,7 @@
 import { status as codes } from '@grpc/grpc-js'
 import { ProtobufError } from '../../base/protobuf-reader.ts'
 import { ProtobufWriter } from '../../base/protobuf-writer.ts'
-import type { Client } from '../../broker/session.ts'
+import type { Client } from '../../broker/session-client.ts'
 import { CallResult } from '../../gen/slotcast/v1/command_service.ts'
 import { type ErrorReply, fail, internalError, type Reply } from '../../machine/reply.ts'
 import { replyTooLarge } from '../../machine/reply-room.ts'
@@ -62,8 +62,8 @@ export class SessionStream implements Client, ClientStream {
     this.#tools = tools
     this.#reader = new SessionReader(tools.args)
     this.#frame = new ProtobufWriter()
-    const { address, account, certificateUser } = call
-    const client = { address, localAddress, account, certificateUser }
+    const { address, account, certificateUser, database } = call
+    const client = { address, localAddress, account, certificateUser, database }
     this.#session = tools.broker.connect(this, { door: 'grpc', ordered: false, ...client })
     call.on('data', frame => this.#receive(frame))
     call.on('drain', () => this.#drained())

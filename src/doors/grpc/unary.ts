@@ -4,9 +4,11 @@
 // connection, only its own command is cancelled. Typed commands do not change a session, so those that cannot wait use
 // one of a pool. Commands of Execute may change it (READONLY, CLIENT SETNAME), so Execute always gets a new one.
 
+import type { Database } from '../../base/database.ts'
 import type { Account } from '../../broker/acl/account.ts'
 import type { ProducerMark } from '../../broker/ports.ts'
-import type { Client, SessionOptions } from '../../broker/session.ts'
+import type { Client } from '../../broker/session-client.ts'
+import type { SessionOptions } from '../../broker/session-options.ts'
 import type { Producer } from '../../gen/slotcast/v1/producer.ts'
 import { fail, type Reply } from '../../machine/reply.ts'
 import { replyBytes } from '../../machine/reply-room.ts'
@@ -55,6 +57,8 @@ type Caller = {
   readonly address: string
   readonly account: Account
   readonly certificateUser: string | null
+  readonly traceparent: string
+  readonly database: Database
   readonly isOver: boolean
   cut(): void
   on(event: 'close', listener: () => void): unknown
@@ -121,7 +125,8 @@ class Lanes {
   take(caller: Caller): Lane {
     for (let lane = this.#idle.pop(); lane !== undefined; lane = this.#idle.pop()) {
       if (lane.kept) {
-        this.#broker.assume(lane.session, caller.account, caller.address)
+        const { account, address, traceparent, database } = caller
+        this.#broker.assume(lane.session, account, address, traceparent, database)
         return lane
       }
       this.#broker.disconnect(lane.session)
@@ -129,8 +134,15 @@ class Lanes {
     return this.open(caller, true)
   }
 
-  open({ address, account, certificateUser }: Caller, kept: boolean): Lane {
-    const client = { address, localAddress: this.#localAddress, account, certificateUser }
+  open({ address, account, certificateUser, traceparent, database }: Caller, kept: boolean): Lane {
+    const client = {
+      address,
+      localAddress: this.#localAddress,
+      account,
+      certificateUser,
+      traceparent,
+      database,
+    }
     const lane = new Lane(this, this.#broker, { door: 'grpc', ordered: false, ...client })
     lane.kept = kept
     return lane

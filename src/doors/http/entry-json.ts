@@ -18,7 +18,7 @@ export type JsonEntry = {
   readonly deliveries?: number
 }
 
-function itemsOf(reply: Reply | undefined): readonly Reply[] {
+export function itemsOf(reply: Reply | undefined): readonly Reply[] {
   if (reply === undefined || reply.kind === 'null' || reply.kind === 'null-array') return []
   assert('items' in reply, 'an array in a reply')
   return reply.items
@@ -71,12 +71,21 @@ function fieldsOf(body: Reply | undefined): JsonEntry['fields'] {
   return Object.fromEntries(pairs) as JsonEntry['fields']
 }
 
-/** The entries of the one stream that was read; none for a null reply. */
-export function entriesOf(reply: Reply): JsonEntry[] {
+function rowsOf(reply: Reply): readonly Reply[] {
   const [first, second] = itemsOf(reply)
   const isFlat = reply.kind === 'pairs' || reply.kind === 'map'
-  const rows = isFlat ? second : itemsOf(first)[1]
-  return itemsOf(rows).map(row => {
+  return itemsOf(isFlat ? second : itemsOf(first)[1])
+}
+
+/** The ID of the first entry of the one stream that was read; null for a null reply. */
+export function firstIdOf(reply: Reply): string | null {
+  const [row] = rowsOf(reply)
+  return row === undefined ? null : textOf(itemsOf(row)[0])
+}
+
+/** The entries of the one stream that was read; none for a null reply. */
+export function entriesOf(reply: Reply): JsonEntry[] {
+  return rowsOf(reply).map(row => {
     const [id, body, idle, times] = itemsOf(row)
     const entry = { id: textOf(id), fields: fieldsOf(body) }
     if (times?.kind !== 'integer' || idle?.kind !== 'integer') return entry

@@ -2,25 +2,22 @@
 //
 // The next command is sent once the socket has taken the last reply. So a client that does not read costs the memory of
 // one reply. When the stream moves to another leader, the response ends with an event `moved`. The client reconnects by
-// itself and is redirected.
+// itself and is redirected. With a session that follows the leader, the response goes on instead.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { ErrorReply, Reply } from '../../machine/reply.ts'
 import type { Feed, FeedEvent } from './feed.ts'
-import type { HttpSession } from './http-session.ts'
+import type { CommandSession } from './http-session.ts'
 import { refusalOf } from './refusal.ts'
+import { beginEvents, namedEvent } from './server-events.ts'
 
-/** How long a browser waits before it reconnects. */
-const RETRY_MS = 500
-/** A comment line, which shows proxies and clients that the connection is alive. */
-const BEAT_MS = 15_000
 /** How often a feed is asked again if it had no command. */
 const AGAIN_MS = 1_000
 const BUSY_GROUP = 'BUSYGROUP'
 
 export class EventStream {
   readonly #response: ServerResponse
-  readonly #session: HttpSession
+  readonly #session: CommandSession
   readonly #feed: Feed
   readonly #request: IncomingMessage
   readonly #ended: () => void
@@ -32,7 +29,7 @@ export class EventStream {
   /** @param ended called once, however the response ends */
   constructor(
     response: ServerResponse,
-    session: HttpSession,
+    session: CommandSession,
     feed: Feed,
     request: IncomingMessage,
     ended: () => void,
@@ -75,8 +72,12 @@ export class EventStream {
       return
     }
     this.#session.execute(args, reply => {
-      if (reply.kind !== 'error' || reply.text.startsWith(BUSY_GROUP)) this.#open(i + 1)
-      else this.#refuse(reply)
+      if (reply.kind === 'error' && !reply.text.startsWith(BUSY_GROUP)) {
+        this.#refuse(reply)
+        return
+      }
+      if (i === this.#feed.opening.length - 1) this.#feed.opened(reply)
+      this.#open(i + 1)
     })
   }
 
@@ -88,15 +89,7 @@ export class EventStream {
   }
 
   #begin(): void {
-    this.#response.writeHead(200, {
-      'content-type': 'text/event-stream; charset=utf-8',
-      'cache-control': 'no-store',
-      // Otherwise proxies keep events back until they have a full buffer.
-      'x-accel-buffering': 'no',
-    })
-    this.#response.write(`retry: ${RETRY_MS}\n\n`)
-    this.#beat = setInterval(() => this.#response.write(':\n\n'), BEAT_MS)
-    this.#beat.unref()
+    this.#beat = beginEvents(this.#response)
     this.#ask()
   }
 
@@ -132,11 +125,15 @@ export class EventStream {
     this.#ask()
   }
 
-  /** The last event: why the response ends. */
+  /** Tries again later, or sends the last event: why the response ends. */
   #fail(reply: ErrorReply): void {
     const { status, error } = refusalOf(reply, this.#request)
+    if (status === 503 && this.#session.followsLeader) {
+      this.#later()
+      return
+    }
     const name = status === 307 || status === 503 ? 'moved' : 'failed'
-    this.#response.write(`event: ${name}\ndata: ${JSON.stringify({ error })}\n\n`)
+    this.#response.write(namedEvent(name, { error }))
     this.end()
   }
 }

@@ -1,9 +1,9 @@
 // The commands of an event stream, and how their replies become events. In one kind of feed all clients see all
 // entries. In the other each entry goes to one consumer of a group.
 
+import type { Arg } from '../../api/value.ts'
 import type { Reply } from '../../machine/reply.ts'
-import { entriesOf, type JsonEntry } from './entry-json.ts'
-import type { Arg } from './http-session.ts'
+import { entriesOf, firstIdOf, type JsonEntry } from './entry-json.ts'
 
 /** An entry as an event. */
 export type FeedEvent = JsonEntry & {
@@ -14,6 +14,8 @@ export type FeedEvent = JsonEntry & {
 export interface Feed {
   /** Commands to run first, in order. Their errors become the status of the response. */
   readonly opening: readonly (readonly Arg[])[]
+  /** The reply to the last of them. */
+  opened(reply: Reply): void
   /** The next command; null: none now, ask again after `poke` or in a while. */
   next(): readonly Arg[] | null
   /** Entries of a reply. */
@@ -25,6 +27,9 @@ export interface Feed {
 /** Entries and bytes of one reply. */
 const BATCH = 100
 const BYTES_MAX = 1024 * 1024
+/** IDs of XREAD. */
+const NEW_ONES = '$'
+const LAST_ENTRY = '+'
 
 /** All entries after an ID, for every client. */
 export class StreamFeed implements Feed {
@@ -39,8 +44,13 @@ export class StreamFeed implements Feed {
     // It fails if the stream is elsewhere, if the key is no stream, and if the ID is wrong.
     this.opening = [
       ['XLEN', key],
-      ['XREAD', 'COUNT', '1', 'STREAMS', key, after],
+      ['XREAD', 'COUNT', '1', 'STREAMS', key, after === NEW_ONES ? LAST_ENTRY : after],
     ]
+  }
+
+  /** `$` would mean a later moment in each read, and entries that arrive before the first one would be skipped. */
+  opened(reply: Reply): void {
+    if (this.#after === NEW_ONES) this.#after = firstIdOf(reply) ?? '0'
   }
 
   next(): readonly Arg[] {
@@ -60,7 +70,7 @@ export class StreamFeed implements Feed {
 export type GroupOptions = {
   readonly key: Buffer
   readonly group: Buffer
-  readonly consumer: string
+  readonly consumer: Buffer
   /** The most pending entries of this consumer. */
   readonly prefetch: number
   /** Claims entries that have been pending for this many milliseconds; null: none. */
@@ -95,6 +105,8 @@ export class GroupFeed implements Feed {
       ['XPENDING', key, group],
     ]
   }
+
+  opened(): void {}
 
   next(): readonly Arg[] | null {
     const { key, group, consumer, prefetch, claimMinIdle } = this.#options

@@ -1,20 +1,31 @@
 // One HTTP client at the broker. It executes one command at a time and gets the reply in a callback.
 
 import type { ServerResponse } from 'node:http'
+import type { Arg } from '../../api/value.ts'
 import { Argv } from '../../base/argv.ts'
 import { limits } from '../../base/limits.ts'
-import { commandTooLarge } from '../../broker/refusals.ts'
-import type { Client, SessionOptions } from '../../broker/session.ts'
+import type { Client } from '../../broker/session-client.ts'
+import type { SessionOptions } from '../../broker/session-options.ts'
+import { commandTooLarge } from '../../machine/refusals.ts'
 import { fail, type Reply } from '../../machine/reply.ts'
 import type { BrokerPort } from '../broker-port.ts'
 import { guarded } from './guarded.ts'
 
-export type Arg = string | Uint8Array
+/** Runs the commands of one response, one at a time. */
+export interface CommandSession {
+  /** It finds the leader of a key by itself, so a response need not end when the leader changes. */
+  readonly followsLeader: boolean
+  /** Executes a command once the last one is answered. After `end`, `then` is not called any more. */
+  execute(args: readonly Arg[], then: (reply: Reply) => void): void
+  /** Drops unanswered commands. */
+  end(): void
+}
 
 /** Most bytes that the wire format adds to a word, and to a command. */
 const FRAME_BYTES = 16
 
-export class HttpSession implements Client {
+export class HttpSession implements Client, CommandSession {
+  readonly followsLeader = false
   readonly #broker: BrokerPort
   readonly #response: ServerResponse
   readonly #session: unknown
@@ -24,14 +35,13 @@ export class HttpSession implements Client {
   constructor(
     broker: BrokerPort,
     response: ServerResponse,
-    client: Pick<SessionOptions, 'address' | 'localAddress' | 'account'>,
+    client: Pick<SessionOptions, 'address' | 'localAddress' | 'account' | 'traceparent'>,
   ) {
     this.#broker = broker
     this.#response = response
     this.#session = broker.connect(this, { door: 'admin', ordered: false, ...client })
   }
 
-  /** Executes a command once the last one is answered. After `end`, `then` is not called any more. */
   execute(args: readonly Arg[], then: (reply: Reply) => void): void {
     this.#then = then
     if (isTooLarge(args)) {
@@ -41,7 +51,6 @@ export class HttpSession implements Client {
     this.#broker.execute(this.#session, Argv.from(args), 0, null)
   }
 
-  /** Drops unanswered commands. */
   end(): void {
     if (this.#isOver) return
     this.#isOver = true
@@ -70,7 +79,7 @@ export class HttpSession implements Client {
 }
 
 /** Whether replicas could not read the command. One word may stand in it many times, so it is not built before. */
-function isTooLarge(args: readonly Arg[]): boolean {
+export function isTooLarge(args: readonly Arg[]): boolean {
   if (args.length > limits.argsMax) return true
   let left = limits.commandBytesMax - FRAME_BYTES
   for (const arg of args) {

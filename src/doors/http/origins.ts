@@ -3,18 +3,27 @@
 // A browser lets any page send a request to any address, and names the page's origin. Requests of other origins are
 // refused unless they are configured. Clients that are no browsers send no origin. Browsers send none either for
 // images and links, but `Sec-Fetch-Site` tells where they are from: each would open an event stream.
+//
+// A `*` admits pages that the operator has never seen. They may read, append and work for a group, and change no more.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { schemeOf } from './address.ts'
 import { HostNames, nameOf } from './host-names.ts'
 import type { RedirectPass } from './redirect-pass.ts'
+import { route } from './router.ts'
+import { isStreamOperation } from './streams.ts'
 
 export const ANY_ORIGIN = '*'
 /** How long a browser may keep the result, in seconds. */
 const MAX_AGE_SECONDS = '600'
-const STREAMS = '/v1/streams/'
+const API = '/v1/'
 /** Load balancers ask by names that the node does not know. */
-const HEALTH_CHECKS: ReadonlySet<string | undefined> = new Set(['/healthz', '/readyz', '/can-stop'])
+const HEALTH_CHECKS: ReadonlySet<string | undefined> = new Set([
+  '/healthz',
+  '/readyz',
+  '/can-stop',
+  '/leader',
+])
 
 export type OriginsOptions = {
   /** As browsers send them: `http://localhost:3000`. `*` as the port: every port; `*` alone: all origins. */
@@ -58,8 +67,9 @@ export class Origins {
     if (request.method === 'OPTIONS') {
       request.resume()
       response.writeHead(204, {
-        'access-control-allow-methods': 'GET, HEAD, POST',
-        'access-control-allow-headers': 'authorization, content-type, last-event-id',
+        'access-control-allow-methods': 'GET, HEAD, POST, PATCH, DELETE',
+        'access-control-allow-headers':
+          'authorization, content-type, last-event-id, x-requested-with',
         'access-control-max-age': MAX_AGE_SECONDS,
       })
       response.end()
@@ -74,7 +84,8 @@ export class Origins {
     if (!this.isNamed(request) && !HEALTH_CHECKS.has(request.url)) {
       return `${request.headers.host} is not a name of this node: see node.admin.allow_hosts`
     }
-    const reason = this.#allowed.has(ANY_ORIGIN) ? null : this.#foreign(request)
+    const foreign = this.#allowed.has(ANY_ORIGIN) ? null : this.#foreign(request)
+    const reason = foreign ?? this.#unnamed(request)
     return reason === null ? null : `${reason}: see node.admin.allow_origins`
   }
 
@@ -84,12 +95,22 @@ export class Origins {
     if (origin === undefined) {
       const site = headers['sec-fetch-site'] ?? 'none'
       const isForeign = site !== 'none' && site !== 'same-origin'
-      return isForeign && url.startsWith(STREAMS) ? 'pages of other origins may not do this' : null
+      return isForeign && url.startsWith(API) ? 'pages of other origins may not do this' : null
     }
     if (isOwn(origin, request) || this.#isAllowed(origin)) return null
     if (origin !== 'null') return `pages of ${origin} may not use this door`
     if (this.#pass.isSigned(url)) return null
     return 'a page without an origin, such as a file, may not use this door; serve it over HTTP'
+  }
+
+  #unnamed(request: IncomingMessage): string | null {
+    const { method, url, headers } = request
+    const { origin } = headers
+    if (origin === undefined || method === 'GET') return null
+    if (isOwn(origin, request) || this.#allowed.has(origin)) return null
+    const match = route(method, url)
+    if (match === null || 'error' in match || isStreamOperation(match.id)) return null
+    return `pages of ${origin} may do this only if their origin is named without a *`
   }
 
   #isAllowed(origin: string): boolean {

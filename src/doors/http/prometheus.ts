@@ -1,66 +1,97 @@
 // Metrics for Prometheus: text exposition format 0.0.4.
 
-import type { Gauge, Histogram, Metrics, Series } from '../../base/metrics.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { Gauge, Histogram, Labels, Metrics, Series } from '../../base/metrics.ts'
 
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 /** The prefix of our series. Process series have none. */
 const PREFIX = 'slotcast_'
 
-export function prometheusText(metrics: Metrics): string {
+/** The series of one group share their labels. */
+const labelTexts = new WeakMap<Labels, string>()
+
+/** @param showsKeys false: samples with the name of a key are left out */
+export function prometheusText(metrics: Metrics, showsKeys = true): string {
   const lines: string[] = []
-  for (const counter of metrics.counters.values()) {
-    head(lines, counter.name, counter.help, 'counter')
-    lines.push(`${nameOf(counter.name)} ${number(counter.value)}`)
-  }
+  writeFamilies(lines, metrics.counters.values(), 'counter', ({ name, labels, value }) =>
+    lines.push(`${nameOf(name)}${labelText(labels)} ${number(value)}`),
+  )
   for (const gauge of metrics.gauges.values()) writeGauge(lines, gauge)
-  for (const series of metrics.allSeries.values()) writeSeries(lines, series)
-  for (const histogram of metrics.histograms.values()) writeHistogram(lines, histogram)
+  for (const series of metrics.allSeries.values()) writeSeries(lines, series, showsKeys)
+  writeFamilies(lines, metrics.histograms.values(), 'histogram', one => writeHistogram(lines, one))
   lines.push('')
   return lines.join('\n')
 }
 
+/** The format wants all samples of one name together, under one head. */
+function writeFamilies<T extends { readonly name: string; readonly help: string }>(
+  lines: string[],
+  all: Iterable<T>,
+  type: string,
+  write: (one: T) => void,
+): void {
+  for (const [name, family] of Map.groupBy(all, one => one.name)) {
+    head(lines, name, family[0]?.help ?? '', type)
+    for (const one of family) write(one)
+  }
+}
+
 function writeGauge(lines: string[], gauge: Gauge): void {
-  head(lines, gauge.name, gauge.help, typeOf(gauge))
-  const name = nameOf(gauge.name)
+  const { name, help, label = 'of' } = gauge
   const value = gauge.read()
+  head(lines, name, help, typeOf(name))
   if (typeof value === 'number') {
-    lines.push(`${name} ${number(value)}`)
+    lines.push(`${nameOf(name)} ${number(value)}`)
     return
   }
-  const label = gauge.label ?? 'of'
-  for (const [key, sample] of value)
-    lines.push(`${name}{${label}="${escapeLabel(key)}"} ${number(sample)}`)
+  const samples = [...value].map(([key, sample]) => [{ [label]: key }, sample] as const)
+  writeSamples(lines, name, samples)
 }
 
-function writeSeries(lines: string[], { name, help, read }: Series): void {
-  head(lines, name, help, 'gauge')
+function writeSeries(lines: string[], { name, help, read }: Series, showsKeys: boolean): void {
+  head(lines, name, help, typeOf(name))
+  const samples = read()
+  writeSamples(
+    lines,
+    name,
+    showsKeys ? samples : [...samples].filter(([labels]) => !hasKey(labels)),
+  )
+}
+
+function hasKey(labels: Labels): boolean {
+  return 'stream' in labels || 'list' in labels
+}
+
+/** Writes each set of labels once. Prometheus drops a sample that comes twice. */
+function writeSamples(lines: string[], name: string, all: ReturnType<Series['read']>): void {
+  const full = nameOf(name)
   const samples = new Map<string, number>()
-  for (const [labels, value] of read()) {
-    const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escapeLabel(text)}"`)
-    samples.set(pairs.join(','), value)
-  }
-  for (const [labels, value] of samples) lines.push(`${nameOf(name)}{${labels}} ${number(value)}`)
+  for (const [labels, value] of all) samples.set(getOrMake(labelTexts, labels, labelText), value)
+  for (const [labels, value] of samples) lines.push(`${full}${labels} ${number(value)}`)
 }
 
-/** For Prometheus, a gauge that only rises is a counter, and quantiles are a summary. */
-function typeOf({ name, label }: Gauge): string {
-  if (name.endsWith('_total')) return 'counter'
-  return label === 'quantile' ? 'summary' : 'gauge'
+/** For Prometheus, a gauge that only rises is a counter. */
+function typeOf(name: string): string {
+  return name.endsWith('_total') ? 'counter' : 'gauge'
 }
 
 function writeHistogram(lines: string[], histogram: Histogram): void {
-  head(lines, histogram.name, histogram.help, 'histogram')
+  const { labels, bounds, buckets } = histogram
   const name = nameOf(histogram.name)
   let total = 0
-  for (const [i, bound] of histogram.bounds.entries()) {
-    total += histogram.buckets[i] ?? 0
-    lines.push(`${name}_bucket{le="${number(bound)}"} ${total}`)
+  for (const [i, count] of buckets.entries()) {
+    total += count
+    const le = number(bounds[i] ?? Number.POSITIVE_INFINITY)
+    lines.push(`${name}_bucket${labelText({ ...labels, le })} ${total}`)
   }
-  total += histogram.buckets[histogram.bounds.length] ?? 0
-  lines.push(`${name}_bucket{le="+Inf"} ${total}`)
-  lines.push(`${name}_sum ${number(histogram.sum)}`)
-  lines.push(`${name}_count ${total}`)
+  lines.push(`${name}_sum${labelText(labels)} ${number(histogram.sum)}`)
+  lines.push(`${name}_count${labelText(labels)} ${total}`)
+}
+
+function labelText(labels: Labels): string {
+  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escapeLabel(text)}"`)
+  return pairs.length === 0 ? '' : `{${pairs.join(',')}}`
 }
 
 function head(lines: string[], name: string, help: string, type: string): void {

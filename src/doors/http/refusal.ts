@@ -35,7 +35,11 @@ const HEADERS_BY_STATUS: Readonly<Record<number, Readonly<Record<string, string>
   503: { 'retry-after': '1' },
 }
 
-export function refusalOf(reply: ErrorReply, { socket, url }: IncomingMessage): Refusal {
+/** Browsers answer `Basic` with a dialog of their own, which a page with a login form does not want. */
+const SCRIPT_CHALLENGE = { 'www-authenticate': 'Bearer realm="slotcast"' }
+
+export function refusalOf(reply: ErrorReply, request: IncomingMessage): Refusal {
+  const { socket, url } = request
   const [code = '', , address = ''] = reply.text.split(' ')
   const { retryMs } = reply
   if (retryMs !== undefined) {
@@ -43,6 +47,8 @@ export function refusalOf(reply: ErrorReply, { socket, url }: IncomingMessage): 
     return { status: 429, headers, error: reply.text }
   }
   const status = STATUS_BY_CODE[code] ?? 400
+  if (status === 401 && request.headers['x-requested-with'] !== undefined)
+    return { status, headers: SCRIPT_CHALLENGE, error: reply.text }
   const headers =
     status === 307
       ? { location: `${schemeOf(socket)}://${address}${url}` }

@@ -15,13 +15,14 @@ export class BodyFault {
 }
 
 const NOT_JSON = new BodyFault('the body is not JSON')
-const TOO_LARGE = new BodyFault(`the body is over ${limits.commandBytesMax} bytes`)
+export const NO_BODY = new BodyFault('the body is empty, and so not JSON')
 
 /** Reads a whole body. `done` gets its JSON value, or a BodyFault. If the client leaves, it is not called. */
 export function readBody(
   request: IncomingMessage,
   received: ByteBudget,
   done: (body: unknown) => void,
+  bytesMax: number = limits.commandBytesMax,
 ): void {
   const share = received.open(() => request.destroy())
   request.once('close', () => share.close())
@@ -29,11 +30,11 @@ export function readBody(
   let length = 0
   request.on('data', (part: Buffer) => {
     length += part.length
-    if (length <= limits.commandBytesMax && share.take(part.length)) parts.push(part)
+    if (length <= bytesMax && share.take(part.length)) parts.push(part)
   })
   request.on('end', () => {
-    if (length > limits.commandBytesMax) {
-      done(TOO_LARGE)
+    if (length > bytesMax) {
+      done(new BodyFault(`the body is over ${bytesMax} bytes`))
       return
     }
     done(parsed(Buffer.concat(parts)))
@@ -41,6 +42,7 @@ export function readBody(
 }
 
 function parsed(json: Buffer): unknown {
+  if (json.length === 0) return NO_BODY
   const excess = jsonExcess(json)
   if (excess !== null) return new BodyFault(excess)
   try {

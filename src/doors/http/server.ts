@@ -1,11 +1,13 @@
 // The HTTP door: health, metrics and the map for operators and their machines, streams for browsers and curl.
 //
+//   GET /             the web console: console-assets.ts
 //   GET /healthz      200 while the process lives
 //   GET /readyz       200 when the node serves, else 503 with the reason
 //   GET /can-stop     200 when every shard keeps a majority without this node, else 503 with the reasons
+//   GET /leader       200 when this node leads the one shard of a cluster without slots, else 503
 //   GET /metrics      Prometheus
 //   GET /v1/topology  the map and the leaders, as JSON
-//   /v1/streams/...   streams.ts
+//   /v1/...           the JSON API: router.ts finds the operation, streams.ts or api/ answers it
 //
 // Clients log in with each request. Only the health of the node is told to anybody, and then without reasons.
 
@@ -25,15 +27,20 @@ import { credentialsOf } from '../authorization.ts'
 import type { BrokerPort } from '../broker-port.ts'
 import { BROWSER_HEADERS } from './browser-headers.ts'
 import { Connections } from './connections.ts'
+import { ConsoleAssets } from './console-assets.ts'
 import { guarded } from './guarded.ts'
+import { LazyApi } from './lazy-api.ts'
 import { Origins, type OriginsOptions } from './origins.ts'
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from './prometheus.ts'
 import { RedirectPass } from './redirect-pass.ts'
 import { refusalOf, refuse } from './refusal.ts'
-import { Streams } from './streams.ts'
+import { route } from './router.ts'
+import { EventStreamCount } from './server-events.ts'
+import { isStreamOperation, Streams } from './streams.ts'
+import type { Visit } from './visit.ts'
 
 /** An import would also load Node.js' HTTP client, which takes 14 MiB. */
-const { createServer } = process.getBuiltinModule('node:http')
+const { createServer, maxHeaderSize } = process.getBuiltinModule('node:http')
 
 export type HttpDoorOptions = {
   readonly listen: { readonly host: string; readonly port: number }
@@ -46,6 +53,8 @@ export type HttpDoorOptions = {
   /** Problems of a node that serves nevertheless, one on each line. */
   readonly ailments?: () => readonly string[]
   /** The slot map and the leaders. The value is encoded as JSON. */
+  /** Tells whether this node leads the only shard, once a majority has confirmed it. */
+  readonly leads?: (done: (leads: boolean) => void) => void
   readonly topology: () => unknown
   readonly broker: BrokerPort
   /** The ports of other protocols, as in `RESP is 7001, gRPC is 7101`, for clients that use the wrong one. */
@@ -76,7 +85,7 @@ const CLIENT_FAULTS: Readonly<Record<string, string>> = {
 }
 
 /** Anybody gets their status. */
-const PROBES: ReadonlySet<string> = new Set(['/readyz', '/can-stop'])
+const PROBES: ReadonlySet<string> = new Set(['/readyz', '/can-stop', '/leader'])
 /** Shows why a node is not ready. */
 const HEALTH_COMMAND = ['INFO']
 
@@ -91,7 +100,7 @@ type Page = {
   /** It shows the same. Users that may run it may see the page. */
   readonly command: readonly string[]
   readonly type: string
-  body(options: HttpDoorOptions): string
+  body(options: HttpDoorOptions, account: Account): string
 }
 
 /** By path: what only clients with a login and a right may see. */
@@ -101,7 +110,8 @@ export const PAGES: ReadonlyMap<string, Page> = new Map([
     {
       command: ['INFO'],
       type: PROMETHEUS_CONTENT_TYPE,
-      body: ({ metrics }) => prometheusText(metrics),
+      body: ({ metrics, broker }, account) =>
+        prometheusText(metrics, !broker.access.isConfined(account)),
     },
   ],
   [
@@ -120,16 +130,21 @@ export class HttpDoor {
   readonly #acceptor: Acceptor | null
   readonly #visitors: Connections
   readonly #streams: Streams
+  readonly #api: LazyApi
   readonly #origins: Origins
+  readonly #console: ConsoleAssets
 
   constructor(options: HttpDoorOptions) {
     this.#options = options
-    this.#streams = new Streams(options.broker)
+    const eventStreams = new EventStreamCount()
+    this.#streams = new Streams(options.broker, eventStreams)
+    this.#api = new LazyApi({ broker: options.broker, topology: options.topology, eventStreams })
+    this.#console = new ConsoleAssets(options.broker.faults)
     this.#origins = new Origins({ ...options.origins, pass: new RedirectPass(options.secret) })
     options.metrics.gauge({
       name: 'http_event_streams',
-      help: 'Clients that follow a stream over HTTP',
-      read: () => this.#streams.size,
+      help: 'Clients that follow a stream or the cluster over HTTP',
+      read: () => eventStreams.size,
     })
     this.#visitors = new Connections(options.connectionsMax ?? CONNECTIONS_MAX)
     const timeouts = {
@@ -173,6 +188,7 @@ export class HttpDoor {
 
   close(done: () => void): void {
     this.#streams.end()
+    this.#api.end()
     this.#acceptor?.close()
     this.#server.close(() => done())
     this.#server.closeAllConnections()
@@ -210,7 +226,10 @@ export class HttpDoor {
     }
     const line = CLIENT_FAULTS[error.code ?? ''] ?? '400 Bad Request'
     const { signpost } = this.#options
-    const body = `this port speaks HTTP${signpost === undefined ? '' : `; ${signpost}`}\n`
+    const body =
+      error.code === 'HPE_HEADER_OVERFLOW'
+        ? `the address and the headers have more than ${maxHeaderSize} bytes\n`
+        : `this port speaks HTTP${signpost === undefined ? '' : `; ${signpost}`}\n`
     const head = [
       ...BROWSER_HEADERS,
       ['content-type', TEXT],
@@ -232,7 +251,7 @@ export class HttpDoor {
     }
     if (this.#lacksTls(request)) {
       // Many tools for health checks have no certificate to show.
-      if (PROBES.has(path)) this.#answer(request, response, this.#probe(request, null))
+      if (PROBES.has(path)) this.#answerProbe(request, response, null)
       else {
         request.resume()
         response.writeHead(403, { 'content-type': TEXT, connection: 'close' })
@@ -240,6 +259,7 @@ export class HttpDoor {
       }
       return
     }
+    if (this.#console.serve(request, response, path)) return
     const { broker, tls } = this.#options
     const { remoteAddress, remotePort } = request.socket
     const address = `${remoteAddress}:${remotePort}`
@@ -259,14 +279,25 @@ export class HttpDoor {
   /** @param found the user of the client, or why it is nobody */
   #welcome(request: IncomingMessage, response: ServerResponse, found: Account | ErrorReply): void {
     const account = 'kind' in found ? null : found
-    if (PROBES.has(pathOf(request))) this.#answer(request, response, this.#probe(request, account))
+    if (PROBES.has(pathOf(request))) this.#answerProbe(request, response, account)
     else if (account === null) {
       request.resume()
       refuseWith(request, response, found as ErrorReply)
     } else {
       this.#visitors.serve(request, response)
-      if (!this.#streams.serve(request, response, account)) this.#show(request, response, account)
+      this.#route({ request, response, account })
     }
+  }
+
+  #route(visit: Visit): void {
+    const { request, response, account } = visit
+    const match = PAGES.has(pathOf(request)) ? null : route(request.method, request.url)
+    if (match === null) this.#show(request, response, account)
+    else if ('error' in match) {
+      request.resume()
+      refuse(response, match.status, match.error, match.headers)
+    } else if (isStreamOperation(match.id)) this.#streams.serve(visit, match)
+    else this.#api.serve(visit, match)
   }
 
   #show(request: IncomingMessage, response: ServerResponse, account: Account): void {
@@ -286,7 +317,7 @@ export class HttpDoor {
       this.#answer(request, response, { status: 404, type: TEXT, body: `nothing at ${path}\n` })
     } else {
       const { type, body } = page
-      this.#answer(request, response, { status: 200, type, body: body(this.#options) })
+      this.#answer(request, response, { status: 200, type, body: body(this.#options, account) })
     }
   }
 
@@ -300,12 +331,27 @@ export class HttpDoor {
   }
 
   /** @param account null: nobody has logged in */
+  #answerProbe(request: IncomingMessage, response: ServerResponse, account: Account | null): void {
+    if (pathOf(request) === '/leader') this.#leadership(request, response)
+    else this.#answer(request, response, this.#probe(request, account))
+  }
+
   #probe(request: IncomingMessage, account: Account | null): Answer {
     if (pathOf(request) === '/readyz') return this.#readiness(request, account)
     const reasons = this.#options.canStop?.() ?? []
     if (reasons.length === 0) return { status: 200, type: TEXT, body: 'can stop\n' }
     const lines = ['cannot stop', ...(this.#mayKnow(request, account) ? reasons : [])]
     return { status: 503, type: TEXT, body: `${lines.join('\n')}\n` }
+  }
+
+  #leadership(request: IncomingMessage, response: ServerResponse): void {
+    const { broker, leads = done => done(false) } = this.#options
+    const answer = (status: number, body: string): void =>
+      guarded(broker.faults, response, () =>
+        this.#answer(request, response, { status, type: TEXT, body }),
+      )
+    if (broker.self.mode === 'cluster') answer(404, 'a cluster with slots has many leaders\n')
+    else leads(does => (does ? answer(200, 'leader\n') : answer(503, 'not the leader\n')))
   }
 
   #readiness(request: IncomingMessage, account: Account | null): Answer {

@@ -3,23 +3,10 @@
 // Hello.protocol is the version. Within a version peer.proto may get new fields; unknown ones are skipped. Entries are
 // copied once, into the frame. A decoded envelope has views of the frame that it came in, which is not written to.
 
-import {
-  BYTES,
-  FIXED32,
-  ProtobufError,
-  ProtobufReader,
-  VARINT,
-} from '../../base/protobuf-reader.ts'
+import { BYTES, ProtobufError, ProtobufReader, VARINT } from '../../base/protobuf-reader.ts'
 import { ProtobufWriter } from '../../base/protobuf-writer.ts'
-import type { NodeId, ShardId } from '../../base/types.ts'
-import type {
-  ConfState,
-  Entry,
-  EntryKind,
-  Message,
-  MessageType,
-  SnapshotMeta,
-} from '../../raft/message.ts'
+import type { ShardId } from '../../base/types.ts'
+import type { ConfState, Entry, EntryKind, Message, MessageType } from '../../raft/message.ts'
 import { CONDITIONS, type Condition } from '../../replica/conditions.ts'
 import type {
   CoalescedHeartbeats,
@@ -29,6 +16,14 @@ import type {
   SnapshotChunk,
   Standing,
 } from '../../replica/ports.ts'
+import {
+  readAck,
+  readChunk,
+  readSnapshotMeta,
+  writeAck,
+  writeChunk,
+  writeSnapshotMeta,
+} from './snapshot-codec.ts'
 import {
   readHeartbeats,
   readLead,
@@ -71,13 +66,6 @@ const ITEM_BYTES_MAX = 160
 const NUMBER_BYTES_MAX = 8
 
 const EMPTY = Buffer.alloc(0)
-const NO_CONF: ConfState = {
-  voters: [],
-  votersOutgoing: [],
-  learners: [],
-  learnersNext: [],
-  autoLeave: false,
-}
 const NO_ENTRIES: readonly Entry[] = []
 const NO_MESSAGES: readonly Message[] = []
 
@@ -96,7 +84,7 @@ export function messageBytesMax(message: Message): number {
 export function envelopeBytesMax(envelope: Envelope): number {
   let bytes =
     ITEM_BYTES_MAX * (1 + envelope.acks.length + envelope.leads.length + envelope.standings.length)
-  bytes += envelope.facts.length + envelope.pubsub.length
+  bytes += envelope.facts.length + envelope.pubsub.length + (envelope.forwarding?.length ?? 0)
   const { heartbeats } = envelope
   if (heartbeats) {
     const numbers = heartbeats.sent.length + heartbeats.answered.length
@@ -137,8 +125,8 @@ export function writeEnvelopeFrame(
   writer.begin(buffer, start)
   const at = writer.open(FRAME_ENVELOPE, bytesMax - ITEM_BYTES_MAX)
   for (const { shard, message } of envelope.messages) writeMessage(shard, message)
-  for (const chunk of envelope.chunks) writeChunk(chunk)
-  for (const ack of envelope.acks) writeAck(ack)
+  for (const chunk of envelope.chunks) writeChunk(writer, chunk)
+  for (const ack of envelope.acks) writeAck(writer, ack)
   for (const lead of envelope.leads) writeLead(writer, lead)
   writer.bytes(5, envelope.facts)
   writer.bytes(6, envelope.pubsub)
@@ -147,6 +135,11 @@ export function writeEnvelopeFrame(
   for (const standing of envelope.standings) writeStanding(writer, standing)
   if (envelope.heartbeats) writeHeartbeats(writer, envelope.heartbeats)
   if (envelope.freeBytes !== undefined) writer.uint(11, envelope.freeBytes + 1)
+  if (envelope.forwarding) writer.bytes(12, envelope.forwarding)
+  if (envelope.replyMark) {
+    writer.uint(13, envelope.replyMark.index)
+    writer.uint(14, envelope.replyMark.term)
+  }
   if (envelope.moves) for (const move of envelope.moves) writer.bytes(15, move)
   writer.close(at)
   return writer.position
@@ -171,7 +164,7 @@ function writeMessage(shard: ShardId, message: Message): void {
   writer.uint(9, message.commit)
   writer.flag(10, message.reject)
   writer.uint(11, message.rejectHint)
-  if (message.snapshot !== null) writeSnapshotMeta(12, message.snapshot)
+  if (message.snapshot !== null) writeSnapshotMeta(writer, 12, message.snapshot)
   if (message.context !== null) writer.bytes(13, message.context, true)
   writer.close(at)
 }
@@ -182,48 +175,6 @@ function writeEntry({ term, index, kind, data }: Entry): void {
   writer.uint(2, index)
   writer.uint(3, KIND_NUMBERS.get(kind) as number)
   writer.bytes(4, data)
-  writer.close(at)
-}
-
-function writeSnapshotMeta(field: number, meta: SnapshotMeta): void {
-  const at = writer.open(field)
-  writer.uint(1, meta.index)
-  writer.uint(2, meta.term)
-  writeConf(3, meta.conf)
-  if (meta.data !== undefined) writer.bytes(4, meta.data, true)
-  writer.close(at)
-}
-
-function writeConf(field: number, conf: ConfState): void {
-  const at = writer.open(field)
-  writer.uints(1, conf.voters)
-  writer.uints(2, conf.votersOutgoing)
-  writer.uints(3, conf.learners)
-  writer.uints(4, conf.learnersNext)
-  writer.flag(5, conf.autoLeave)
-  writer.close(at)
-}
-
-function writeChunk(chunk: SnapshotChunk): void {
-  const at = writer.open(2, chunk.bytes.length)
-  writer.uint(1, chunk.shard)
-  writer.uint(2, chunk.index)
-  writer.uint(3, chunk.term)
-  writeConf(4, chunk.conf)
-  writer.uint(5, chunk.offset)
-  writer.bytes(6, chunk.bytes)
-  writer.fixed32(7, chunk.checksum)
-  writer.flag(8, chunk.last)
-  writer.close(at)
-}
-
-function writeAck(ack: SnapshotAck): void {
-  const at = writer.open(3)
-  writer.uint(1, ack.shard)
-  writer.uint(2, ack.index)
-  writer.uint(3, ack.term)
-  writer.uint(4, ack.offset)
-  writer.flag(5, ack.failed)
   writer.close(at)
 }
 
@@ -259,7 +210,10 @@ function readEnvelope(reader: ProtobufReader): Envelope {
   let wall = 0
   let freeBytes: number | undefined
   let moves: Uint8Array[] | null = null
+  let forwarding: Buffer | null = null
   let heartbeats: CoalescedHeartbeats | null = null
+  let markIndex = 0
+  let markTerm = 0
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     switch (tag) {
       case (1 << 3) | BYTES:
@@ -280,6 +234,9 @@ function readEnvelope(reader: ProtobufReader): Envelope {
       case (6 << 3) | BYTES:
         pubsub = reader.bytes()
         break
+      case (12 << 3) | BYTES:
+        forwarding = reader.bytes()
+        break
       case (15 << 3) | BYTES:
         moves ??= []
         moves.push(reader.bytes())
@@ -296,6 +253,12 @@ function readEnvelope(reader: ProtobufReader): Envelope {
       case (11 << 3) | VARINT:
         freeBytes = reader.uint() - 1
         break
+      case (13 << 3) | VARINT:
+        markIndex = reader.uint()
+        break
+      case (14 << 3) | VARINT:
+        markTerm = reader.uint()
+        break
       case (10 << 3) | BYTES:
         heartbeats = readHeartbeats(reader)
         break
@@ -303,20 +266,11 @@ function readEnvelope(reader: ProtobufReader): Envelope {
         reader.skip(tag)
     }
   }
-  return {
-    messages,
-    chunks,
-    acks,
-    leads,
-    standings,
-    facts,
-    pubsub,
-    condition,
-    wall,
-    freeBytes,
-    heartbeats,
-    moves,
-  }
+  // biome-ignore format: one line for each field would make the function too long
+  const envelope = { messages, chunks, acks, leads, standings, facts, pubsub, condition, wall, freeBytes, heartbeats, moves, forwarding }
+  return markIndex === 0
+    ? envelope
+    : { ...envelope, replyMark: { index: markIndex, term: markTerm } }
 }
 
 /** A message while its fields are read. */
@@ -417,82 +371,4 @@ function readEntry(reader: ProtobufReader): Entry {
   reader.close(outer)
   if (kind === null) throw new ProtobufError('an entry without a kind that this build knows')
   return { term, index, kind, data }
-}
-
-function readSnapshotMeta(reader: ProtobufReader): SnapshotMeta {
-  const outer = reader.open()
-  let index = 0
-  let term = 0
-  let conf = NO_CONF
-  let data: Uint8Array | null = null
-  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag === ((1 << 3) | VARINT)) index = reader.uint()
-    else if (tag === ((2 << 3) | VARINT)) term = reader.uint()
-    else if (tag === ((3 << 3) | BYTES)) conf = readConf(reader)
-    else if (tag === ((4 << 3) | BYTES)) data = reader.bytes()
-    else reader.skip(tag)
-  }
-  reader.close(outer)
-  return data === null ? { index, term, conf } : { index, term, conf, data }
-}
-
-function readConf(reader: ProtobufReader): ConfState {
-  const outer = reader.open()
-  const voters: NodeId[] = []
-  const votersOutgoing: NodeId[] = []
-  const learners: NodeId[] = []
-  const learnersNext: NodeId[] = []
-  let autoLeave = false
-  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag >> 3 === 1) reader.uints(tag, voters)
-    else if (tag >> 3 === 2) reader.uints(tag, votersOutgoing)
-    else if (tag >> 3 === 3) reader.uints(tag, learners)
-    else if (tag >> 3 === 4) reader.uints(tag, learnersNext)
-    else if (tag === ((5 << 3) | VARINT)) autoLeave = reader.flag()
-    else reader.skip(tag)
-  }
-  reader.close(outer)
-  return { voters, votersOutgoing, learners, learnersNext, autoLeave }
-}
-
-function readChunk(reader: ProtobufReader): SnapshotChunk {
-  const outer = reader.open()
-  const chunk = {
-    shard: 0,
-    index: 0,
-    term: 0,
-    conf: NO_CONF,
-    offset: 0,
-    bytes: EMPTY as Uint8Array,
-    checksum: 0,
-    last: false,
-  }
-  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag === ((1 << 3) | VARINT)) chunk.shard = reader.uint()
-    else if (tag === ((2 << 3) | VARINT)) chunk.index = reader.uint()
-    else if (tag === ((3 << 3) | VARINT)) chunk.term = reader.uint()
-    else if (tag === ((4 << 3) | BYTES)) chunk.conf = readConf(reader)
-    else if (tag === ((5 << 3) | VARINT)) chunk.offset = reader.uint()
-    else if (tag === ((6 << 3) | BYTES)) chunk.bytes = reader.bytes()
-    else if (tag === ((7 << 3) | FIXED32)) chunk.checksum = reader.fixed32()
-    else if (tag === ((8 << 3) | VARINT)) chunk.last = reader.flag()
-    else reader.skip(tag)
-  }
-  reader.close(outer)
-  return chunk
-}
-
-function readAck(reader: ProtobufReader): SnapshotAck {
-  const outer = reader.open()
-  const ack = { shard: 0, index: 0, term: 0, offset: 0, failed: false }
-  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag === ((1 << 3) | VARINT)) ack.shard = reader.uint()
-    else if (tag === ((2 << 3) | VARINT)) ack.index = reader.uint()
-    else if (tag === ((3 << 3) | VARINT)) ack.term = reader.uint()
-    else if (tag === ((4 << 3) | VARINT)) ack.offset = reader.uint()
-    else if (tag === ((5 << 3) | VARINT)) ack.failed = reader.flag()
-    else reader.skip(tag)
-  }
-  reader.close(outer)
-  return ack
 }

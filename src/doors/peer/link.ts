@@ -8,6 +8,7 @@ import { type Address, isSameAddress } from '../../base/roster.ts'
 import type { NodeId } from '../../base/types.ts'
 import type { Hello, Refusal } from '../../gen/slotcast/peer/v1/peer.ts'
 import type { Envelope, NetworkListener } from '../../replica/ports.ts'
+import { EMPTY_ENVELOPE } from '../../replica/traffic.ts'
 import { Dialer, type Target } from './dialer.ts'
 import type { Lock } from './lock.ts'
 import type { Outlet } from './outlet.ts'
@@ -168,7 +169,7 @@ export class Link {
   /** @returns bytes taken; 0 when the envelope, or a part of it, is lost */
   send(envelope: Envelope): number {
     if (envelope.chunks.length === 0) return this.#outlet?.send(envelope) ?? 0
-    const chunks = this.#bulkOutlet?.send({ ...envelope, ...NOTHING }) ?? 0
+    const chunks = this.#bulkOutlet?.send({ ...EMPTY_ENVELOPE, chunks: envelope.chunks }) ?? 0
     const { messages, acks, leads, standings, facts, pubsub, condition, heartbeats } = envelope
     const others = acks.length + leads.length + standings.length + facts.length + pubsub.length
     if (messages.length + others === 0 && condition === null && !heartbeats && !envelope.moves)
@@ -276,18 +277,3 @@ export class Link {
     }
   }
 }
-
-/** An envelope without anything but its chunks. */
-const NOTHING = {
-  messages: [],
-  acks: [],
-  leads: [],
-  standings: [],
-  facts: Buffer.alloc(0),
-  pubsub: Buffer.alloc(0),
-  condition: null,
-  wall: 0,
-  freeBytes: undefined,
-  heartbeats: null,
-  moves: null,
-} as const

@@ -6,6 +6,7 @@
 import type { Socket } from 'node:net'
 import type { Hello } from '../../gen/slotcast/peer/v1/peer.ts'
 import type { Envelope } from '../../replica/ports.ts'
+import { EMPTY_ENVELOPE } from '../../replica/traffic.ts'
 import { envelopeBytesMax, messageBytesMax, writeEnvelopeFrame } from './codec.ts'
 import {
   FRAME_BYTES_SOFT_MAX,
@@ -168,14 +169,14 @@ export class Outlet {
 
   /** The same messages in the same order, in frames that the receiver's limit allows. */
   #addInParts(envelope: Envelope): void {
-    const rest: Envelope = { ...envelope, messages: [], chunks: [], pubsub: NOTHING.pubsub }
-    for (const chunk of envelope.chunks) this.#add({ ...NOTHING, chunks: [chunk] })
+    const rest: Envelope = { ...envelope, messages: [], chunks: [], pubsub: EMPTY_ENVELOPE.pubsub }
+    for (const chunk of envelope.chunks) this.#add({ ...EMPTY_ENVELOPE, chunks: [chunk] })
     let from = 0
     let bytes = 0
     for (const [i, { message }] of envelope.messages.entries()) {
       const more = messageBytesMax(message)
       if (i > from && bytes + more > FRAME_BYTES_SOFT_MAX) {
-        this.#add({ ...NOTHING, messages: envelope.messages.slice(from, i) })
+        this.#add({ ...EMPTY_ENVELOPE, messages: envelope.messages.slice(from, i) })
         from = i
         bytes = 0
       }
@@ -183,18 +184,6 @@ export class Outlet {
     }
     this.#add({ ...rest, messages: envelope.messages.slice(from) })
     const { pubsub } = envelope
-    if (pubsub.length > 0) this.#add({ ...NOTHING, pubsub })
+    if (pubsub.length > 0) this.#add({ ...EMPTY_ENVELOPE, pubsub })
   }
-}
-
-const NOTHING: Envelope = {
-  messages: [],
-  chunks: [],
-  acks: [],
-  leads: [],
-  standings: [],
-  facts: Buffer.alloc(0),
-  pubsub: Buffer.alloc(0),
-  condition: null,
-  wall: 0,
 }

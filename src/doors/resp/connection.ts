@@ -9,7 +9,8 @@ import { TLSSocket } from 'node:tls'
 import type { Broker } from '../../broker/broker.ts'
 import { OutputGauge, type OutputLimit } from '../../broker/output-limits.ts'
 import type { Publication } from '../../broker/pubsub/publication.ts'
-import type { Client, Session } from '../../broker/session.ts'
+import type { Session } from '../../broker/session.ts'
+import type { Client } from '../../broker/session-client.ts'
 import { fail, type Reply } from '../../machine/reply.ts'
 import { COMMAND, Decoder, FAULT, HTTP2, MORE } from './decoder.ts'
 import { Encoder, SHARED_BYTES_MIN } from './encoder.ts'
@@ -135,6 +136,12 @@ export class Connection implements Client {
 
   answer(tag: number, reply: Reply): void {
     if (this.#closed) return
+    if (reply.kind === 'error' && this.#door.broker.noSlots?.hangsUp(reply) === true) {
+      // No later reply may follow, or the client would take it for this one.
+      this.#door.broker.disconnect(this.#session)
+      this.close('the leader has changed')
+      return
+    }
     if (!this.#isWithinLimits()) return
     const before = this.#output.length
     this.#output.max = this.#door.broker.unread.max
@@ -297,7 +304,7 @@ export class Connection implements Client {
       return true
     }
     const { normal, pubsub } = this.#door.broker.settings.outputLimits
-    const { subscribed } = this.#session
+    const subscribed = this.#session.subscribed || this.#session.isMonitor
     const reason = this.#excess(subscribed ? pubsub : normal, bytes)
     if (reason === null) return true
     const what = subscribed ? 'messages' : 'replies'

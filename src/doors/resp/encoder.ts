@@ -24,6 +24,9 @@ const EQUALS = 0x3d
 const UNDERSCORE = 0x5f
 const PLUS = 0x2b
 const GREATER = 0x3e
+const COMMA = 0x2c
+const HASH = 0x23
+const PARENTHESIS = 0x28
 
 const CAPACITY_MIN = 1024
 /** A full buffer of this size is set aside. */
@@ -155,6 +158,18 @@ export class Encoder {
         break
       case 'text':
         this.#text(reply.text)
+        break
+      case 'double':
+        if (protocol === 3) this.#line(COMMA, reply.text)
+        else this.#text(reply.text)
+        break
+      case 'big-number':
+        if (protocol === 3) this.#line(PARENTHESIS, reply.text)
+        else this.#text(reply.text)
+        break
+      case 'boolean':
+        if (protocol === 3) this.#line(HASH, reply.value ? 't' : 'f')
+        else this.#line(COLON, String(reply.value))
         break
       case 'verbatim':
         if (protocol === 3) this.#verbatim(reply.text)
@@ -339,8 +354,32 @@ export class Encoder {
     this.#filled = at
   }
 
-  #bulks({ bytes: source, bounds, framedBytes, isSet }: Bulks, protocol: 2 | 3): void {
-    this.#header(isSet === true && protocol === 3 ? TILDE : STAR, bounds.length / 2)
+  /** RESP3's arrays of two. */
+  #bulkPairs({ bytes: source, bounds, shape }: Bulks): void {
+    this.#header(STAR, bounds.length / 4)
+    for (let i = 0; i < bounds.length; i += 2) {
+      const from = bounds[i] as number
+      const to = bounds[i + 1] as number
+      if (i % 4 === 0) this.#header(STAR, 2)
+      if (i % 4 === 0 || shape === 'pairs') {
+        this.#header(DOLLAR, to - from)
+      } else {
+        this.#reserve(1)
+        this.#bytes[this.#filled++] = COMMA
+      }
+      this.#bulkBody(source, from, to)
+    }
+  }
+
+  #bulks(reply: Bulks, protocol: 2 | 3): void {
+    const { bytes: source, bounds, framedBytes } = reply
+    const shape = protocol === 3 ? reply.shape : undefined
+    if (shape === 'pairs' || shape === 'scored') {
+      this.#bulkPairs(reply)
+      return
+    }
+    if (shape === 'map') this.#header(PERCENT, bounds.length / 4)
+    else this.#header(shape === 'set' ? TILDE : STAR, bounds.length / 2)
     if (framedBytes !== undefined) {
       if (framedBytes >= SHARED_BYTES_MIN) {
         this.#share(asBuffer(source).subarray(0, framedBytes))

@@ -15,7 +15,7 @@ export const setBlockEntries = command(NAME, {
     return count === null ? notInteger : Number(count)
   },
   apply(state, count) {
-    state.blockEntries = count
+    state.shared.blockEntries = count
     return OK
   },
 })

@@ -31,6 +31,9 @@ import { compareIds, type Half, MIN_ID, type StreamId } from '../types/stream-id
 import { asIs, command } from './facts.ts'
 import { callingConsumer, findGroup, nameReply, shown } from './group-lookup.ts'
 
+/** A script's work for each consumer that the summary of XPENDING sorts. */
+const CONSUMER_WORK = 100
+
 const countNotPositive = fail('ERR COUNT must be > 0')
 
 /** Approximate size of a pending entry in a reply. */
@@ -162,7 +165,9 @@ function listPending(group: Group, range: PendingRange, at: ApplyContext): Reply
 function queryXpending(state: Keyspace, args: XpendingArgs, at: ApplyContext): Reply {
   const found = findGroup(state, args.key, args.group)
   if ('kind' in found) return found
-  return args.range === null ? summary(found.group) : listPending(found.group, args.range, at)
+  if (args.range !== null) return listPending(found.group, args.range, at)
+  state.shared.spend(found.group.consumerCount * CONSUMER_WORK)
+  return summary(found.group)
 }
 
 // --- XCLAIM
@@ -216,6 +221,7 @@ class Claim {
     const count = retryCount ?? (this.justId ? null : this.group.countHere())
     this.group.claim(id, this.consumer, time, count)
     this.consumer.activeTime = this.at.now
+    this.consumer.backdatedAt = time < this.at.now ? this.at.now : -1
     if (!this.at.asked) return
     const entry = this.#entry
     this.items.push(entry === null ? { kind: 'id', id } : entryReply(id, entry.bytes, entry.bounds))
@@ -321,6 +327,7 @@ function applyXclaim(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   if (taken && (time < at.now || group.isAwaited || (!options.owned && hasPrefetch(group))))
     state.wake(step.key)
   if (advances) groupsChanged(step)
+  if (!options.justId) state.queues?.delivered(group, claim.items.length, at)
   upkeep(step, group)
   return array(claim.items)
 }
@@ -387,6 +394,7 @@ const xautoclaim = command('xautoclaim', {
     }
     const next = pending.valid ? pending.id() : MIN_ID
     if (hasPrefetch(group)) state.wake(args.key)
+    if (!args.justId) state.queues?.delivered(group, claim.items.length, at)
     upkeep(step, group)
     return array([{ kind: 'id', id: next }, array(claim.items), array(dropped)])
   },

@@ -15,10 +15,10 @@ import {
 import { Text } from '../types/text.ts'
 import { asIs, command } from './facts.ts'
 
-const overflow = fail('ERR increment or decrement would overflow')
+export const overflow = fail('ERR increment or decrement would overflow')
 const decrementOverflow = fail('ERR decrement would overflow')
-const notFloat = fail('ERR value is not a valid float')
-const notFinite = fail('ERR increment would produce NaN or Infinity')
+export const notFloat = fail('ERR value is not a valid float')
+export const notFinite = fail('ERR increment would produce NaN or Infinity')
 
 function count(state: Keyspace, key: string, by: number | bigint): Reply {
   const text = state.text(key)

@@ -11,7 +11,7 @@ export function deleteKey(state: Keyspace, key: string): boolean {
 }
 
 /**
- * `event` removed elements from the list or set at `key`, which has `left` elements now. Deletes the
+ * `event` removed elements from the value at `key`, which has `left` elements now. Deletes the
  * key when it has none.
  */
 export function noteTaken(

@@ -1,6 +1,7 @@
 // DUMP and RESTORE: a value as bytes for a client, and back.
 
 import type { Argv } from '../../base/argv.ts'
+import { SCRIPTING_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { ApplyContext, CommandSpec } from '../command.ts'
 import { confineDeadLetters, noCompanion } from '../delivery/companions.ts'
@@ -18,12 +19,13 @@ import {
   syntaxError,
 } from '../reply.ts'
 import { dump, isDump, undump } from '../types/dump.ts'
+import { isPayload } from '../types/rdb/payload.ts'
+import { expandedBytes, valueOfPayload } from '../types/rdb/values.ts'
 import { Stream } from '../types/stream.ts'
 import { deleteKey } from './deletion.ts'
 import { isUpgraded } from './delivery-options.ts'
 import { command, firstKey } from './facts.ts'
 import { expiryAt, invalidExpireTime } from './lifetime.ts'
-import { place } from './renaming.ts'
 
 const tooLarge = fail(`ERR the value takes more than ${limits.valueBytesMax} bytes as a dump`)
 
@@ -100,8 +102,9 @@ function applyRestore(state: Keyspace, args: RestoreArgs, at: ApplyContext): Rep
   if (ttl === null) return notInteger
   if (ttl < 0) return negativeTtl
   const bytes = argv.bytes(3)
-  if (!isDump(bytes)) return notADump
-  const value = undump(bytes, at.prng)
+  const isOwn = isDump(bytes)
+  if (!isOwn && !(at.level >= SCRIPTING_LEVEL && isPayload(bytes))) return notADump
+  const value = isOwn ? undump(bytes, at.prng) : valueOfPayload(bytes, at.prng)
   if (value === null) return badFormat
   if (value instanceof Stream && !value.isPlain) {
     if (!isUpgraded(at)) return badFormat
@@ -114,7 +117,7 @@ function applyRestore(state: Keyspace, args: RestoreArgs, at: ApplyContext): Rep
     deleteKey(state, key)
     return OK
   }
-  place(state, key, value, expiry)
+  state.place(key, value, expiry)
   state.notify(EVENT.GENERIC, 'restore', key)
   if (idle !== null) state.leaveIdle(key, Math.min(idle * MS_PER_SECOND, Number.MAX_SAFE_INTEGER))
   return OK
@@ -130,5 +133,9 @@ export const dumpCommands: readonly CommandSpec[] = [
       return bytes === null ? tooLarge : bulk(bytes)
     },
   }),
-  command('restore', { parse: parseRestore, apply: applyRestore }),
+  command('restore', {
+    parse: parseRestore,
+    expands: argv => expandedBytes(argv.bytes(3)),
+    apply: applyRestore,
+  }),
 ]

@@ -94,10 +94,7 @@ function expiryQuery(name: string, answer: (expiry: Ms, now: Ms) => number): Com
   return command(name, {
     parse: firstKey,
     query(state, key, at) {
-      if (!state.has(key)) {
-        state.miss(key)
-        return NO_KEY
-      }
+      if (!state.noteRead(key)) return NO_KEY
       const expiry = state.expiry(key)
       return expiry === 0 ? NO_EXPIRY : integer(answer(expiry, at.now))
     },

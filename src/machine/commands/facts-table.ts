@@ -8,6 +8,7 @@
 // written as a form, the word at which it begins, and flags:
 //
 //   key 1             word 1
+//   two-keys 1        words 1 and 2
 //   keys 1            word 1 and all after it
 //   keys-but-last 1   the same without the last word
 //   pairs 1           every second word
@@ -18,6 +19,8 @@
 //
 // Unlike in Redis, commands that move elements between lists have no `denyoom`: workers drain queues with them, and
 // they add no data.
+
+import { SCRIPT_FACTS } from './script-facts.ts'
 
 export const FACTS_TABLE = {
   stream: `
@@ -185,6 +188,21 @@ sadd -3 1.0.0 write denyoom fast, key 1 RW INSERT
   O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.
 scard 2 1.0.0 readonly fast, key 1 RO
   Returns the number of members in a set.
+sdiff -2 1.0.0 readonly, keys 1 RO ACCESS, tips nondeterministic_output_order
+  Returns the members of the first set that are in none of the others.
+  O(N*K) for K sets, of which the first has N members.
+sdiffstore -3 1.0.0 write denyoom, key 1 OW UPDATE, keys 2 RO ACCESS
+  Stores the members of the first set that are in none of the others.
+  O(N*K) for K sets, of which the first has N members.
+sinter -2 1.0.0 readonly, keys 1 RO ACCESS, tips nondeterministic_output_order
+  Returns the members that all sets have.
+  O(N*K) for K sets, of which the smallest has N members.
+sintercard -3 7.0.0 readonly movablekeys, counted 1 RO ACCESS
+  Returns the number of members that all sets have.
+  O(N*K) for K sets, of which the smallest has N members.
+sinterstore -3 1.0.0 write denyoom, key 1 RW UPDATE, keys 2 RO ACCESS
+  Stores the members that all sets have.
+  O(N*K) for K sets, of which the smallest has N members.
 sismember 3 1.0.0 readonly fast, key 1 RO
   Determines whether a member belongs to a set.
 smembers 2 1.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order
@@ -207,6 +225,12 @@ srem -3 1.0.0 write fast, key 1 RW DELETE
 sscan -3 2.8.0 readonly, key 1 RO ACCESS, tips nondeterministic_output
   Iterates over members of a set.
   O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.
+sunion -2 1.0.0 readonly, keys 1 RO ACCESS, tips nondeterministic_output_order
+  Returns the members that any of the sets has.
+  O(N) for N members in all sets.
+sunionstore -3 1.0.0 write denyoom, key 1 OW UPDATE, keys 2 RO ACCESS
+  Stores the members that any of the sets has.
+  O(N) for N members in all sets.
 `,
   string: `
 append 3 2.0.0 write denyoom fast, key 1 RW INSERT
@@ -222,6 +246,9 @@ getdel 2 6.2.0 write fast, key 1 RW ACCESS DELETE
   Returns the string value of a key after deleting the key.
 getex -2 6.2.0 write fast, key 1 RW ACCESS UPDATE
   Returns the string value of a key after setting its expiration time.
+getrange 4 2.4.0 readonly, key 1 RO ACCESS
+  Returns a substring of the string stored at a key.
+  O(N) where N is the length of the returned string.
 getset 3 1.0.0 write denyoom fast, key 1 RW ACCESS UPDATE
   Returns the previous string value of a key after setting it to a new value.
 incr 2 1.0.0 write denyoom fast, key 1 RW ACCESS UPDATE
@@ -230,6 +257,9 @@ incrby 3 1.0.0 write denyoom fast, key 1 RW ACCESS UPDATE
   Increments the integer value of a key by a number. Uses 0 as initial value if the key doesn't exist.
 incrbyfloat 3 2.6.0 write denyoom fast, key 1 RW ACCESS UPDATE
   Increment the floating point value of a key by a number. Uses 0 as initial value if the key doesn't exist.
+lcs -3 7.0.0 readonly, two-keys 1 RO ACCESS
+  Finds the longest common subsequence of two strings.
+  O(N*M) where N and M are the lengths of the strings.
 mget -2 1.0.0 readonly fast, keys 1 RO ACCESS, tips request_policy:multi_shard
   Atomically returns the string values of one or more keys.
   O(N) where N is the number of keys to retrieve.
@@ -247,8 +277,30 @@ setex 4 2.0.0 write denyoom, key 1 OW UPDATE
   Sets the string value and expiration time of a key. Creates the key if it doesn't exist.
 setnx 3 1.0.0 write denyoom fast, key 1 OW INSERT
   Set the string value of a key only when the key doesn't exist.
+setrange 4 2.2.0 write denyoom, key 1 RW UPDATE
+  Overwrites a part of a string value with another by an offset. Creates the key if it doesn't exist.
+  O(M) where M is the length of the new part. The first change after a GET or a snapshot copies the string.
 strlen 2 2.2.0 readonly fast, key 1 RO
   Returns the length of a string value.
+substr 4 1.0.0 readonly, key 1 RO ACCESS
+  Returns a substring from a string value.
+  O(N) where N is the length of the returned string.
+`,
+  bitmap: `
+bitcount -2 2.6.0 readonly, key 1 RO ACCESS
+  Counts the bits of a string that are set.
+  O(N) for N bytes.
+bitfield -2 3.2.0 write denyoom, key 1 RW ACCESS UPDATE
+  Reads, sets and increments integers of any width in a string.
+  O(1) for each operation.
+bitfield_ro -2 6.0.0 readonly fast, key 1 RO ACCESS
+  Reads integers of any width in a string.
+  O(1) for each operation.
+getbit 3 2.2.0 readonly fast, key 1 RO ACCESS
+  Returns a bit value by offset.
+setbit 4 2.2.0 write denyoom, key 1 RW ACCESS UPDATE
+  Sets or clears the bit at offset of the string value. Creates the key if it doesn't exist.
+  As SETRANGE.
 `,
   generic: `
 copy -3 6.2.0 write denyoom, key 1 RO ACCESS, key 2 OW UPDATE
@@ -272,6 +324,8 @@ expiretime 2 7.0.0 readonly fast, key 1 RO ACCESS
 keys 2 1.0.0 readonly, categories dangerous, tips request_policy:all_shards nondeterministic_output_order
   Returns all key names that match a pattern.
   O(N) with N being the number of keys in the database, under the assumption that the key names in the database and the given pattern have limited length.
+move 3 1.0.0 write fast, key 1 RW ACCESS UPDATE
+  Moves a key to another database.
 object -2 2.2.3
   A container for object introspection commands.
   Depends on subcommand.
@@ -310,6 +364,12 @@ scan -2 2.8.0 readonly touches_arbitrary_keys, tips nondeterministic_output requ
 slotcast.bury -2 1.0.0 write, keys 1 RM DELETE
   Removes expired keys.
   O(N*log(K)) where N is the number of keys named and K that of keys with an expiry.
+sort -2 1.0.0 write denyoom movablekeys, key 1 RO ACCESS, categories set sortedset list dangerous
+  Sorts the elements in a list, a set, or a sorted set, optionally storing the result.
+  O(N*log(N)) where N is the number of elements to sort. With a BY pattern that names no key, O(M) for M returned elements of a list or a sorted set.
+sort_ro -2 7.0.0 readonly movablekeys, key 1 RO ACCESS, categories set sortedset list dangerous
+  Returns the sorted elements of a list, a set, or a sorted set.
+  As SORT.
 touch -2 3.2.1 readonly fast, keys 1 RO, tips request_policy:multi_shard response_policy:agg_sum
   Returns the number of existing keys out of those specified after updating the time they were last accessed.
   O(N) where N is the number of keys that will be touched.
@@ -336,6 +396,9 @@ memory -2 4.0.0
 memory|usage -3 4.0.0 readonly, key 2 RO
   Estimates the bytes that a key and its value take.
   O(N) where N is the number of samples.
+swapdb 3 4.0.0 write fast, categories keyspace dangerous
+  Swaps two databases.
+  O(N) where N is the count of clients watching or blocking on keys from both databases.
 slotcast.due -3 1.0.0 write, key 1 RW UPDATE
   Does the tasks of a stream that are due.
 slotcast.forget -4 1.0.0 write, key 1 RW DELETE
@@ -345,4 +408,5 @@ slotcast.plan 4 1.0.0 write, key 1 RW UPDATE
 slotcast.block-entries 2 1.0.0 write
   Sets the most entries of a stream block.
 `,
+  scripting: SCRIPT_FACTS,
 } as const

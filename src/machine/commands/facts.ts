@@ -2,6 +2,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
+import { SCRIPTING_LEVEL } from '../../base/level.ts'
 import type {
   CommandFacts,
   CommandFlag,
@@ -10,10 +11,13 @@ import type {
   KeySpec,
 } from '../command.ts'
 import { FACTS_TABLE } from './facts-table.ts'
+import { HASH_FACTS } from './hash-facts.ts'
+import { ZSET_FACTS } from './zset-facts.ts'
 
 /** The forms of keys in the table. */
 const FORMS: Readonly<Record<string, KeySpec['find']>> = {
   key: { last: 0, step: 1, limit: 0 },
+  'two-keys': { last: 1, step: 1, limit: 0 },
   keys: { last: -1, step: 1, limit: 0 },
   'keys-but-last': { last: -2, step: 1, limit: 0 },
   pairs: { last: -1, step: 2, limit: 0 },
@@ -70,13 +74,21 @@ export function readTable(
   return new Map(facts.map(one => [one.name, one]))
 }
 
-export const FACTS = readTable(FACTS_TABLE)
+export const FACTS = readTable({ ...FACTS_TABLE, hash: HASH_FACTS, 'sorted-set': ZSET_FACTS })
 
 /** The command `name`, which must be in the table. */
 export function command<A>(name: string, functions: CommandFunctions<A>): CommandSpec<A> {
   const facts = FACTS.get(name)
   assert(facts !== undefined, () => `${name} is in the table of facts`)
   return { ...facts, ...functions }
+}
+
+/** The same for a command that builds below SCRIPTING_LEVEL do not know. */
+export function scriptingLevelCommand<A>(
+  name: string,
+  functions: CommandFunctions<A>,
+): CommandSpec<A> {
+  return command(name, { ...functions, level: () => SCRIPTING_LEVEL })
 }
 
 /** Parses a command whose `apply` reads the words. */

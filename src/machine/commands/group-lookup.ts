@@ -21,8 +21,8 @@ export type Found = { readonly stream: Stream; readonly group: Group }
 /** Finds a group. The errors are those of XPENDING, XCLAIM, XAUTOCLAIM and XNACK. */
 export function findGroup(state: Keyspace, key: string, name: string): Found | ErrorReply {
   const stream = state.stream(key)
+  state.noteReadInWrite(key)
   if (isError(stream)) return stream
-  if (stream === null) state.missInWrite(key)
   const group = stream?.groups.get(name)
   if (stream === null || group === undefined)
     return fail(`NOGROUP No such key '${shown(key)}' or consumer group '${shown(name)}'`)

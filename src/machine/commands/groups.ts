@@ -96,6 +96,7 @@ function applyCreate(
   }
   if (stream.groups.has(name)) return busyGroup
   stream.groups.add(name, new Group(given ?? stream.lastId, capped(entriesRead, stream)))
+  state.queues?.change(key)
   groupsChanged(stepOn(state, key, stream, at))
   state.notify(EVENT.STREAM, 'xgroup-create', key)
   return OK

@@ -21,7 +21,7 @@ import {
 } from '../reply.ts'
 import { deleteKey } from './deletion.ts'
 import { command, firstKey } from './facts.ts'
-import { parseScanOptions } from './scan-options.ts'
+import { keyFits, parseScanOptions } from './scan-options.ts'
 
 function keyWords(argv: Argv): string[] {
   const keys: string[] = []
@@ -39,19 +39,6 @@ function deleteKeys(state: Keyspace, keys: readonly string[]): Reply {
   return integer(deleted)
 }
 
-function countKeys(
-  state: Keyspace,
-  keys: readonly string[],
-  isThere: (key: string) => boolean,
-): Reply {
-  let count = 0
-  for (const key of keys) {
-    if (isThere(key)) count += 1
-    else state.miss(key)
-  }
-  return integer(count)
-}
-
 const invalidCursor = fail('ERR invalid cursor')
 const CURSOR = /^[0-9]{1,20}$/
 
@@ -61,8 +48,8 @@ function parseFlush(argv: Argv): null | ErrorReply {
   return syntaxError
 }
 
-function flush(state: Keyspace): Reply {
-  state.clear()
+function flush(databases: readonly Keyspace[]): Reply {
+  for (const database of databases) database.clear()
   return OK
 }
 
@@ -71,18 +58,17 @@ export const keyCommands: readonly CommandSpec[] = [
   command('del', { parse: keyWords, apply: deleteKeys }),
   command('exists', {
     parse: keyWords,
-    query: (state, keys) => countKeys(state, keys, key => state.has(key)),
+    query: (state, keys) => integer(keys.filter(key => state.noteRead(key)).length),
   }),
-  command('flushall', { parse: parseFlush, apply: flush }),
-  command('flushdb', { parse: parseFlush, apply: flush }),
+  command('flushall', { parse: parseFlush, apply: state => flush(state.databases) }),
+  command('flushdb', { parse: parseFlush, apply: state => flush([state]) }),
   command('keys', {
     parse: argv => (argv.length(1) === 1 && argv.is(1, '*') ? null : readGlob(argv.latin1(1))),
     query(state, pattern, { room }) {
       const found: Reply[] = []
       state.scan(0, Number.POSITIVE_INFINITY, key => {
         if (room.isSpent) return
-        if ((pattern === null || pattern.matches(key)) && room.item(key.length))
-          found.push(keyReply(key))
+        if (keyFits(state, pattern, key) && room.item(key.length)) found.push(keyReply(key))
       })
       return array(found)
     },
@@ -105,22 +91,24 @@ export const keyCommands: readonly CommandSpec[] = [
       const found: Reply[] = []
       const next = state.scan(args.cursor, args.count, (key, record) => {
         if (room.isSpent || (args.type !== null && args.type !== record.value.type)) return
-        if ((args.pattern === null || args.pattern.matches(key)) && room.item(key.length))
-          found.push(keyReply(key))
+        if (keyFits(state, args.pattern, key) && room.item(key.length)) found.push(keyReply(key))
       })
       return array([text(String(next)), array(found)])
     },
   }),
   command('touch', {
     parse: keyWords,
-    query: (state, keys) => countKeys(state, keys, key => state.use(key)),
+    query(state, keys) {
+      const found = keys.filter(key => state.noteRead(key))
+      for (const key of found) state.leaveIdle(key, 0)
+      return integer(found.length)
+    },
   }),
   command('type', {
     parse: firstKey,
     query(state, key) {
-      const found = state.peek(key)?.type ?? null
-      if (found === null) state.miss(key)
-      return { kind: 'simple', text: found ?? 'none' }
+      state.noteRead(key)
+      return { kind: 'simple', text: state.peek(key)?.type ?? 'none' }
     },
   }),
   command('unlink', { parse: keyWords, apply: deleteKeys }),

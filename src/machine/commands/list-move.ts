@@ -69,6 +69,7 @@ function move(state: Keyspace, args: MoveArgs, at: ApplyContext): Reply | Wait {
   source.take(args.fromHead, 1, null)
   const destination = found ?? makeList(state, args.destination)
   destination.push(args.toHead, word, 0, word.length)
+  state.queues?.wrote(args.destination, destination, 1, at)
   noteMove(state, args, source)
   return bulk(word)
 }
@@ -105,6 +106,7 @@ function moveMany(state: Keyspace, args: ManyArgs, at: ApplyContext): Reply | Wa
     const i = toHead ? bounds.length - 2 - k : k
     destination.push(toHead, bytes, bounds[i] as number, bounds[i + 1] as number)
   }
+  state.queues?.wrote(args.destination, destination, few, at)
   noteMove(state, args, source)
   return { kind: 'bulks', bytes, bounds }
 }

@@ -5,14 +5,20 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { LIST_QUEUE } from '../blocking-queues.ts'
-import type { CommandSpec, Feed } from '../command.ts'
+import type { ApplyContext, CommandSpec, Feed } from '../command.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { integer, type Reply, ZERO } from '../reply.ts'
 import { List } from '../types/list.ts'
 import { asIs, command } from './facts.ts'
 
-function push(state: Keyspace, argv: Argv, atHead: boolean, makeList: boolean): Reply {
+function push(
+  state: Keyspace,
+  argv: Argv,
+  atHead: boolean,
+  makeList: boolean,
+  at: ApplyContext,
+): Reply {
   const key = argv.key(1)
   let list = state.list(key)
   if (!(list instanceof List)) {
@@ -23,6 +29,7 @@ function push(state: Keyspace, argv: Argv, atHead: boolean, makeList: boolean): 
   }
   const { buffer, count } = argv
   for (let i = 2; i < count; i += 1) list.push(atHead, buffer, argv.from(i), argv.to(i))
+  state.queues?.wrote(key, list, count - 2, at)
   state.touch(key)
   state.notify(EVENT.LIST, atHead ? 'lpush' : 'rpush', key)
   return integer(list.length)
@@ -35,7 +42,7 @@ function pushFeeds(argv: Argv): readonly Feed[] {
 function pushCommand(name: string, atHead: boolean, makeList: boolean): CommandSpec<Argv> {
   return command(name, {
     parse: asIs,
-    apply: (state, argv) => push(state, argv, atHead, makeList),
+    apply: (state, argv, at) => push(state, argv, atHead, makeList, at),
     feeds: pushFeeds,
   })
 }

@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { LIST_QUEUE } from '../blocking-queues.ts'
-import type { CommandSpec } from '../command.ts'
+import type { ApplyContext, CommandSpec } from '../command.ts'
 import { clampToSafe, parseInteger, parseSigned } from '../integers.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
@@ -65,7 +65,7 @@ function applyLset(state: Keyspace, argv: Argv): Reply {
   return OK
 }
 
-function applyLinsert(state: Keyspace, argv: Argv): Reply {
+function applyLinsert(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const key = argv.key(1)
   const list = state.list(key)
   if (!(list instanceof List)) return list ?? ZERO
@@ -81,6 +81,7 @@ function applyLinsert(state: Keyspace, argv: Argv): Reply {
   const to = argv.to(4)
   if (index === 0 || index === list.length) list.push(index === 0, argv.buffer, from, to)
   else list.insertBefore(index, argv.buffer, from, to)
+  state.queues?.wrote(key, list, 1, at)
   state.touch(key)
   state.notify(EVENT.LIST, 'linsert', key)
   return integer(list.length)

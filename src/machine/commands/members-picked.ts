@@ -20,7 +20,8 @@ import {
 } from '../reply.ts'
 import { replyTooLarge } from '../reply-room.ts'
 import { BulksBuilder } from '../types/bulks-builder.ts'
-import { MemberSet, type VisitMember } from '../types/member-set.ts'
+import type { VisitMember } from '../types/member-page.ts'
+import { MemberSet } from '../types/member-set.ts'
 import { noteTaken } from './deletion.ts'
 import { command } from './facts.ts'
 import { collector, EMPTY_SET } from './members.ts'
@@ -68,7 +69,7 @@ function popMany(
   if (at.taking.isSpent) return replyTooLarge
   if (!isAll) set.removeAll(chosen)
   noteTaken(state, EVENT.SET, 'spop', key, isAll ? 0 : set.size)
-  return args === null ? EMPTY_SET : args.reply(true)
+  return args === null ? EMPTY_SET : args.reply('set')
 }
 
 function parseSrandmember(argv: Argv): PickArgs | ErrorReply {

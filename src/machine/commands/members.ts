@@ -4,19 +4,20 @@ import type { Argv } from '../../base/argv.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
-import { array, EMPTY_ARRAY, fail, integer, ONE, type Reply, text, ZERO } from '../reply.ts'
+import { array, integer, ONE, type Reply, text, ZERO } from '../reply.ts'
 import { type ReplyRoom, replyTooLarge } from '../reply-room.ts'
 import { BulksBuilder } from '../types/bulks-builder.ts'
-import { MemberSet, type VisitMember } from '../types/member-set.ts'
+import type { VisitMember } from '../types/member-page.ts'
+import { MemberSet } from '../types/member-set.ts'
 import { noteTaken } from './deletion.ts'
 import { asIs, command, firstKey } from './facts.ts'
-import { parseScanOptions } from './scan-options.ts'
+import { memberFits, parseMemberScan, SCANNED_NONE } from './scan-options.ts'
 
 export const EMPTY_SET: Reply = { kind: 'set', items: [] }
 
 /** Adds each visited member to `args`, as long as there is room. */
-export function collector(args: BulksBuilder, room: ReplyRoom): VisitMember {
-  return (bytes, from, to) => {
+export function collector(args: BulksBuilder, room: ReplyRoom) {
+  return (bytes: Buffer, from: number, to: number): void => {
     if (room.word(to - from)) args.addBytes(bytes, from, to)
   }
 }
@@ -46,13 +47,6 @@ function applySmove(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   }
   return ONE
 }
-
-const invalidCursor = fail('ERR invalid cursor')
-const CURSOR = /^[0-9]{1,20}$/
-const CURSOR_MAX = (1n << 64n) - 1n
-/** Cursors are 32-bit hashes: after a higher one there is nothing left to visit. */
-const HASH_MAX = 0xffff_ffff
-const SCANNED_NONE = array([text('0'), EMPTY_ARRAY])
 
 export const memberCommands: readonly CommandSpec[] = [
   command('sadd', {
@@ -94,7 +88,7 @@ export const memberCommands: readonly CommandSpec[] = [
       if (!at.room.mayHave(set.size)) return replyTooLarge
       const args = BulksBuilder.for(set, set.size)
       set.each(collector(args, at.room))
-      return args.reply(true)
+      return args.reply('set')
     },
   }),
   command('smismember', {
@@ -124,13 +118,7 @@ export const memberCommands: readonly CommandSpec[] = [
     },
   }),
   command('sscan', {
-    parse(argv) {
-      const word = argv.latin1(2)
-      if (!CURSOR.test(word) || BigInt(word) > CURSOR_MAX) return invalidCursor
-      // An error in the options is returned only if the set exists, as in Redis.
-      const options = parseScanOptions(argv, 3, false)
-      return { key: argv.latin1(1), cursor: Number(word), options }
-    },
+    parse: argv => parseMemberScan(argv, null),
     query(state, { key, cursor, options }, at) {
       const set = state.set(key)
       if (!(set instanceof MemberSet)) return set ?? SCANNED_NONE
@@ -139,11 +127,11 @@ export const memberCommands: readonly CommandSpec[] = [
       const args = BulksBuilder.for(set, Math.min(count, set.size))
       const take = collector(args, at.room)
       const visit: VisitMember = (bytes, from, to) => {
-        if (pattern === null || pattern.matches(bytes.latin1Slice(from, to))) take(bytes, from, to)
+        if (memberFits(state, pattern, bytes, from, to)) take(bytes, from, to)
       }
       let next = 0
       if (set.isSmall) set.each(visit)
-      else if (cursor <= HASH_MAX) next = set.scan(cursor, count, visit)
+      else next = set.scan(cursor, count, visit)
       return array([text(String(next)), args.reply()])
     },
   }),

@@ -3,6 +3,7 @@
 import type { Argv } from '../../base/argv.ts'
 import { parseInteger } from '../integers.ts'
 import { type ErrorReply, integer, NULL, notInteger, syntaxError } from '../reply.ts'
+import type { Value } from '../types/value.ts'
 import { container } from './containers.ts'
 import { command } from './facts.ts'
 
@@ -25,12 +26,17 @@ function parse(argv: Argv): Usage | ErrorReply {
   return { key: argv.latin1(2), samples }
 }
 
+/** What MEMORY USAGE returns. */
+export function usedBytesOf(key: string, value: Value, samples = SAMPLES_DEFAULT): number {
+  return KEY_BYTES + key.length + value.memoryBytes(samples)
+}
+
 export const memoryUsage = command('memory|usage', {
   parse,
   query(keyspace, { key, samples }) {
     const value = keyspace.peek(key)
     if (value === null) return NULL
-    return integer(KEY_BYTES + key.length + value.memoryBytes(samples))
+    return integer(usedBytesOf(key, value, samples))
   },
 })
 

@@ -18,17 +18,19 @@ export const objectCommands: readonly CommandSpec[] = [
       command('object|encoding', {
         parse: keyOfSub,
         query(state, key) {
+          state.noteRead(key)
           const found = state.peek(key)?.encoding ?? null
           return found === null ? NULL : text(found)
         },
       }),
       command('object|freq', {
         parse: keyOfSub,
-        query: (state, key) => (state.has(key) ? notCounted : NULL),
+        query: (state, key) => (state.noteRead(key) ? notCounted : NULL),
       }),
       command('object|idletime', {
         parse: keyOfSub,
         query(state, key, at) {
+          state.noteRead(key)
           const idle = state.idle(key)
           if (idle === null) return NULL
           // Access times differ between replicas. A reply that is kept must not, so it is 0.
@@ -37,7 +39,7 @@ export const objectCommands: readonly CommandSpec[] = [
       }),
       command('object|refcount', {
         parse: keyOfSub,
-        query: (state, key) => (state.has(key) ? ONE : NULL),
+        query: (state, key) => (state.noteRead(key) ? ONE : NULL),
       }),
     ],
     [

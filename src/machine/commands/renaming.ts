@@ -1,23 +1,17 @@
-// RENAME, RENAMENX and COPY: move or copy a value to another key of the same slot.
+// RENAME, RENAMENX and COPY: move or copy a value to another key of the same slot. COPY may name another database.
 
 import type { Argv } from '../../base/argv.ts'
-import type { CommandSpec } from '../command.ts'
+import type { Database } from '../../base/database.ts'
+import { FIRST_LEVEL, SCRIPTING_LEVEL } from '../../base/level.ts'
+import { type CommandSpec, isError } from '../command.ts'
 import { confineDeadLetters, noCompanion } from '../delivery/companions.ts'
-import { parseInteger } from '../integers.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
-import { fail, noSuchKey, notInteger, OK, ONE, type Reply, syntaxError, ZERO } from '../reply.ts'
+import { type ErrorReply, noSuchKey, OK, ONE, type Reply, syntaxError, ZERO } from '../reply.ts'
 import { Stream } from '../types/stream.ts'
 import type { Value } from '../types/value.ts'
+import { noSuchDatabase, parseDatabase, sameObject } from './databases.ts'
 import { command } from './facts.ts'
-
-/** Creates or replaces `key`. Commands that wait on it run again. */
-export function place(state: Keyspace, key: string, value: Value, expiry: number): void {
-  state.delete(key)
-  state.put(key, value)
-  state.setExpiry(key, expiry)
-  state.touch(key)
-}
 
 type Names = { readonly from: string; readonly to: string }
 
@@ -28,7 +22,7 @@ function parseNames(argv: Argv): Names {
 function move(state: Keyspace, { from, to }: Names, value: Value): void {
   const expiry = state.expiry(from)
   state.delete(from)
-  place(state, to, value, expiry)
+  state.place(to, value, expiry)
   state.notify(EVENT.GENERIC, 'rename_from', from)
   state.notify(EVENT.GENERIC, 'rename_to', to)
 }
@@ -48,40 +42,54 @@ function applyRenamenx(state: Keyspace, names: Names): Reply {
   return ONE
 }
 
-const sameObject = fail('ERR source and destination objects are the same')
-const noSuchDb = fail('ERR DB index is out of range')
-const notInt32 = fail('ERR value is out of range, value must between -2147483648 and 2147483647')
-const INT32_MAX = 2 ** 31 - 1
+/** `database` null: the selected one. */
+type Copy = Names & { readonly replaces: boolean; readonly database: Database | null }
+
+/** @param hasOthers whether there are more databases than one */
+function parseCopy(argv: Argv, hasOthers: boolean): Copy | ErrorReply {
+  let replaces = false
+  let database: Database | null = null
+  for (let i = 3; i < argv.count; i += 1) {
+    if (argv.is(i, 'REPLACE')) {
+      replaces = true
+    } else if (argv.is(i, 'DB') && i + 1 < argv.count) {
+      i += 1
+      const named = parseDatabase(argv, i)
+      if (isError(named)) return named
+      if (named !== 0 && !hasOthers) return noSuchDatabase
+      database = named
+    } else {
+      return syntaxError
+    }
+  }
+  const names = parseNames(argv)
+  return names.from === names.to && database === null
+    ? sameObject
+    : { ...names, replaces, database }
+}
+
+const namesOther = (argv: Argv): boolean => parseCopy(argv, false) === noSuchDatabase
 
 export const renamingCommands: readonly CommandSpec[] = [
   command('copy', {
+    level: argv => (namesOther(argv) ? SCRIPTING_LEVEL : FIRST_LEVEL),
+    withSlots: argv => (namesOther(argv) ? noSuchDatabase : null),
+    // The level of the entry decides what the words mean: older logs have COPY with DB in transactions.
     parse(argv) {
-      let replaces = false
-      for (let i = 3; i < argv.count; i += 1) {
-        if (argv.is(i, 'REPLACE')) {
-          replaces = true
-        } else if (argv.is(i, 'DB') && i + 1 < argv.count) {
-          i += 1
-          const db = parseInteger(argv, i)
-          if (db === null) return notInteger
-          if (db > INT32_MAX || db < -INT32_MAX - 1) return notInt32
-          // There is one database, as in a Redis cluster.
-          if (db !== 0) return noSuchDb
-        } else {
-          return syntaxError
-        }
-      }
-      const names = parseNames(argv)
-      return names.from === names.to ? sameObject : { ...names, replaces }
+      const copy = parseCopy(argv, true)
+      return isError(copy) ? copy : { ...copy, needsOthers: namesOther(argv) }
     },
-    apply(state, { from, to, replaces }) {
+    apply(state, { from, to, replaces, database, needsOthers }, at) {
+      if (needsOthers && at.level < SCRIPTING_LEVEL) return noSuchDatabase
+      const target = state.database(database ?? state.number)
+      if (from === to && target === state) return sameObject
       const value = state.value(from)
-      if (value === null) state.miss(from)
-      if (value === null || (!replaces && state.has(to))) return ZERO
+      state.noteRead(from)
+      if (value === null || (!replaces && target.has(to))) return ZERO
       const copy = value.copy()
       if (copy instanceof Stream && !confineDeadLetters(to, copy)) return noCompanion
-      place(state, to, copy, state.expiry(from))
-      state.notify(EVENT.GENERIC, 'copy_to', to)
+      target.place(to, copy, state.expiry(from))
+      target.notify(EVENT.GENERIC, 'copy_to', to)
       return ONE
     },
   }),

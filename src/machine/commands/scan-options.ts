@@ -1,12 +1,27 @@
-// Options of SCAN and SSCAN.
+// Arguments of SCAN, and of the commands that scan one value.
 
 import type { Argv } from '../../base/argv.ts'
 import { isError } from '../command.ts'
 import { type Glob, readGlob } from '../glob.ts'
 import { clampToSafe, parseInteger } from '../integers.ts'
-import { type ErrorReply, notInteger, syntaxError } from '../reply.ts'
+import type { Keyspace } from '../keyspace.ts'
+import {
+  array,
+  EMPTY_ARRAY,
+  type ErrorReply,
+  fail,
+  notInteger,
+  syntaxError,
+  text,
+} from '../reply.ts'
 
 const COUNT_DEFAULT = 10
+const CURSOR = /^[0-9]{1,20}$/
+const CURSOR_MAX = (1n << 64n) - 1n
+
+const invalidCursor = fail('ERR invalid cursor')
+/** The reply for a key that does not exist. */
+export const SCANNED_NONE = array([text('0'), EMPTY_ARRAY])
 
 export type ScanOptions = {
   readonly count: number
@@ -14,34 +29,78 @@ export type ScanOptions = {
   readonly pattern: Glob | null
   /** TYPE in lower case; null: any. */
   readonly type: string | null
+  /** Whether members are returned without their values. */
+  readonly isBare: boolean
 }
 
-/** The options from word `first` on. @param takesType whether TYPE is one of them */
+/**
+ * The options from word `first` on.
+ *
+ * @param takesType whether TYPE is one of them
+ * @param bare the option that leaves out the values, such as NOVALUES; null: there is none
+ */
 export function parseScanOptions(
   argv: Argv,
   first: number,
   takesType: boolean,
+  bare: string | null = null,
 ): ScanOptions | ErrorReply {
   let count = COUNT_DEFAULT
-  let pattern: Glob | null = null
+  let word = '*'
   let type: string | null = null
+  let isBare = false
   for (let i = first; i < argv.count; i += 2) {
-    if (i + 1 >= argv.count) return syntaxError
-    if (argv.is(i, 'COUNT')) {
+    if (bare !== null && argv.is(i, bare)) {
+      isBare = true
+      i -= 1
+    } else if (i + 1 >= argv.count) {
+      return syntaxError
+    } else if (argv.is(i, 'COUNT')) {
       const value = parseInteger(argv, i + 1)
       if (value === null) return notInteger
       if (value < 1) return syntaxError
       count = clampToSafe(value)
     } else if (argv.is(i, 'MATCH')) {
-      const word = argv.latin1(i + 1)
-      const glob = readGlob(word)
-      if (isError(glob)) return glob
-      pattern = word === '*' ? null : glob
+      word = argv.latin1(i + 1)
     } else if (takesType && argv.is(i, 'TYPE')) {
       type = argv.latin1(i + 1).toLowerCase()
     } else {
       return syntaxError
     }
   }
-  return { count, pattern, type }
+  // Only the last pattern is read, since each may take a while.
+  const pattern = word === '*' ? null : readGlob(word)
+  return isError(pattern) ? pattern : { count, pattern, type, isBare }
+}
+
+/** Whether `key` fits `pattern`; null: all do. A script counts the work. */
+export function keyFits({ shared }: Keyspace, pattern: Glob | null, key: string): boolean {
+  return pattern === null || (shared.spend(pattern.work(key.length)) && pattern.matches(key))
+}
+
+/** The same for the member in bytes [from, to). */
+export function memberFits(
+  state: Keyspace,
+  pattern: Glob | null,
+  bytes: Buffer,
+  from: number,
+  to: number,
+): boolean {
+  if (pattern === null) return true
+  return state.shared.spend(to - from) && keyFits(state, pattern, bytes.latin1Slice(from, to))
+}
+
+export type MemberScan = {
+  readonly key: string
+  readonly cursor: number
+  /** An error in the options is returned only if the key exists, as in Redis. */
+  readonly options: ScanOptions | ErrorReply
+}
+
+/** Parses `key cursor [options]`. @param bare as for `parseScanOptions` */
+export function parseMemberScan(argv: Argv, bare: string | null): MemberScan | ErrorReply {
+  const word = argv.latin1(2)
+  if (!CURSOR.test(word) || BigInt(word) > CURSOR_MAX) return invalidCursor
+  const options = parseScanOptions(argv, 3, false, bare)
+  return { key: argv.latin1(1), cursor: Number(word), options }
 }

@@ -116,9 +116,9 @@ function applySet(
     expiry = given
   }
   const old = state.text(key)
+  if (returnsOld) state.noteRead(key)
   const compares = condition === 'IFEQ' || condition === 'IFNE'
   if ((returnsOld || compares) && isError(old)) return old
-  if (returnsOld && old === null) state.miss(key)
   const given = returnsOld && old instanceof Text ? old : null
   if (given !== null && !at.taking.word(given.length)) return replyTooLarge
   const reply = given?.reply() ?? NULL
@@ -160,9 +160,9 @@ export const setCommands: readonly CommandSpec[] = [
     apply(state, argv, { taking }) {
       const key = argv.key(1)
       const old = state.text(key)
-      if (old === null) state.miss(key)
-      else if (!(old instanceof Text)) return old
-      else if (!taking.word(old.length)) return replyTooLarge
+      state.noteRead(key)
+      if (isError(old)) return old
+      if (old !== null && !taking.word(old.length)) return replyTooLarge
       const reply = old === null ? NULL : old.reply()
       store(state, key, contentOf(argv, 2), 0)
       return reply

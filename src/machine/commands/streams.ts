@@ -131,7 +131,7 @@ export const streamCommands: readonly CommandSpec[] = [
     apply(state, args, at) {
       const stream = state.stream(args.key)
       if (!(stream instanceof Stream)) return stream ?? ZERO
-      const removed = args.trim.apply(stream, state.blockEntries)
+      const removed = args.trim.apply(stream, state.shared.blockEntries)
       if (removed > 0) {
         state.noteChange(args.key)
         state.notify(EVENT.STREAM, 'xtrim', args.key)

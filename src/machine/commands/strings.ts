@@ -25,7 +25,7 @@ import { asIs, command, firstKey } from './facts.ts'
 import { expiryOf, type Lifetime, lifetimeAt } from './lifetime.ts'
 import { store } from './set.ts'
 
-const tooLong = fail('ERR string exceeds maximum allowed size (proto-max-bulk-len)')
+export const tooLong = fail('ERR string exceeds maximum allowed size (proto-max-bulk-len)')
 
 function pairsOf(command: string) {
   const arity = fail(`ERR wrong number of arguments for '${command}' command`)
@@ -66,7 +66,7 @@ export const stringCommands: readonly CommandSpec[] = [
     parse: firstKey,
     apply(state, key, { taking }) {
       const text = state.text(key)
-      if (text === null) state.miss(key)
+      state.noteRead(key)
       if (!(text instanceof Text)) return text ?? NULL
       if (!taking.word(text.length)) return replyTooLarge
       deleteKey(state, key)
@@ -97,7 +97,7 @@ export const stringCommands: readonly CommandSpec[] = [
       const { argv, lifetime, persists } = args
       const key = argv.key(1)
       const text = state.text(key)
-      if (text === null) state.miss(key)
+      state.noteRead(key)
       if (!(text instanceof Text)) return text ?? NULL
       if (persists) persistKey(state, key)
       if (lifetime === null) return text.reply()

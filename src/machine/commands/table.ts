@@ -8,14 +8,19 @@ import { assert } from '../../base/assert.ts'
 import type { CommandSpec } from '../command.ts'
 import { type ErrorReply, fail } from '../reply.ts'
 import { expireDueKeys } from './active-expire.ts'
+import { bitFieldCommands } from './bit-fields.ts'
 import { setBlockEntries } from './block-entries.ts'
 import { claimCommands } from './claims.ts'
 import { counterCommands } from './counters.ts'
+import { databaseCommands } from './databases.ts'
 import { alarmCommands } from './due.ts'
 import { dumpCommands } from './dump.ts'
 import { expireCommands } from './expire.ts'
 import { groupCommands } from './groups.ts'
+import { hashReadCommands } from './hash-reads.ts'
+import { hashWriteCommands } from './hash-writes.ts'
 import { keyCommands } from './keys.ts'
+import { lcs } from './lcs.ts'
 import { listMoveCommands } from './list-move.ts'
 import { listPopCommands } from './list-pop.ts'
 import { listPushCommands } from './list-push.ts'
@@ -25,10 +30,19 @@ import { memberPickCommands } from './members-picked.ts'
 import { memoryInTransactions } from './memory.ts'
 import { objectCommands } from './object.ts'
 import { renamingCommands } from './renaming.ts'
+import { evalCommands, flushScripts, loadScript, runScript } from './scripts.ts'
 import { setCommands } from './set.ts'
+import { setAlgebraCommands } from './set-algebra.ts'
+import { sortCommands } from './sort.ts'
 import { streamCommands } from './streams.ts'
+import { stringPartCommands } from './string-parts.ts'
 import { stringCommands } from './strings.ts'
 import { xinfoCommands } from './xinfo.ts'
+import { zaddCommands } from './zadd.ts'
+import { zrangeCommands } from './zrange.ts'
+import { zsetAlgebraCommands } from './zset-algebra.ts'
+import { zsetMemberCommands } from './zset-members.ts'
+import { zsetPopCommands } from './zset-pop.ts'
 
 /** Most bytes of a name or of arguments that an error repeats. */
 const ECHO_BYTES_MAX = 128
@@ -149,17 +163,31 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...keyCommands,
   ...expireCommands,
   ...renamingCommands,
+  ...databaseCommands,
   ...dumpCommands,
   ...objectCommands,
   ...memberCommands,
   ...memberPickCommands,
+  ...setAlgebraCommands,
+  ...hashReadCommands,
+  ...hashWriteCommands,
   ...setCommands,
   ...stringCommands,
+  ...stringPartCommands,
+  ...bitFieldCommands,
+  lcs,
+  ...sortCommands,
   ...counterCommands,
   ...listCommands,
   ...listMoveCommands,
   ...listPopCommands,
   ...listPushCommands,
+  ...zaddCommands,
+  ...zrangeCommands,
+  ...zsetAlgebraCommands,
+  ...zsetMemberCommands,
+  ...zsetPopCommands,
+  ...evalCommands,
 ]
 
 /** All commands that entries may contain, including those that only leaders propose. */
@@ -169,4 +197,7 @@ export const machineTable = new CommandTable([
   expireDueKeys,
   setBlockEntries,
   memoryInTransactions,
+  runScript,
+  loadScript,
+  flushScripts,
 ])

@@ -19,14 +19,14 @@ const ids: StreamId[] = []
  */
 function applyXack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const stream = state.stream(argv.key(1))
+  state.noteReadInWrite(argv.key(1))
   if (isError(stream)) return stream
-  if (stream === null) state.missInWrite(argv.latin1(1))
   const group = stream?.groups.get(argv.key(2))
   if (stream === null || group === undefined) return ZERO
   if (parseIds(argv, 3, argv.count, ids) === null) return invalidStreamId
   let count = 0
   if (stream.isPlain) {
-    for (const id of ids) if (group.settle(id)) count += 1
+    for (const id of ids) if (group.settle(id, at.now)) count += 1
   } else {
     const step = stepOn(state, argv.key(1), stream, at)
     for (const id of ids) if (acknowledge(step, group, id)) count += 1

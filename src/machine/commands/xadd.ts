@@ -227,13 +227,14 @@ function append(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
   if (equalIds(stream.lastId, MAX_ID)) return idsExhausted
   const id = idFor(stream, args, at.now)
   if (id === null) return notAboveTop
-  stream.append(id, argv, args.firstField, state.blockEntries)
+  stream.append(id, argv, args.firstField, state.shared.blockEntries)
+  state.queues?.wrote(key, stream, 1, at)
   if (args.producer > 0) remember(stream, args, id, at.now)
   const ttl = args.delivery?.ttl ?? null
   if (ttl !== null) setEnd(stream, id, at.now + ttl, 'expires')
-  const trimmed = args.trim.apply(stream, state.blockEntries)
+  const trimmed = args.trim.apply(stream, state.shared.blockEntries)
   state.touch(key)
-  if (state.listener !== null) {
+  if (state.shared.listener !== null) {
     state.notify(EVENT.STREAM, 'xadd', key)
     if (trimmed > 0) state.notify(EVENT.STREAM, 'xtrim', key)
   }

@@ -175,7 +175,6 @@ function applyChange(state: Keyspace, change: Change, at: ApplyContext): Reply {
   if (management !== null && pause !== null)
     management.pausedUntil = pauseEnd(management, pause, at.now)
   stream.groups.manage(name, group, management)
-  if (management !== null) state.alarms.managed.add(key)
   state.alarms.advance(key, at.now)
   state.wake(key)
   state.notify(EVENT.STREAM, 'xgroup-cfgset', key)

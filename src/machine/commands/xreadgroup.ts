@@ -83,8 +83,8 @@ function findSources(state: Keyspace, args: XreadgroupArgs): Source[] | ErrorRep
   for (let i = 0; i < args.keys.length; i += 1) {
     const key = args.keys[i] as string
     const stream = state.stream(key)
+    state.noteReadInWrite(key)
     if (isError(stream)) return stream
-    if (stream === null) state.missInWrite(key)
     const group = stream?.groups.get(args.group)
     if (stream === null || group === undefined)
       return fail(
@@ -191,6 +191,7 @@ function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext
     if (budget.isSpent) break
     const entries = read(state, source, args, budget, tasks, at)
     if (entries === null) continue
+    if (entries.kind === 'array') state.queues?.delivered(source.group, entries.items.length, at)
     items.push(at.asked ? keyReply(source.key) : NULL, entries)
     if (source.group.isAwaited) {
       // Another reader waits for entries to claim. Now there are some.

@@ -37,6 +37,7 @@ const FORGET_EVERY_MS: Ms = 100
 
 /** What the leader needs of its machine. */
 export interface AlarmSurroundings {
+  /** Database 0. */
   readonly keyspace: Keyspace
   readonly election: Election
   /** null: recurring entries with cron rules end after their next occurrence. */
@@ -49,7 +50,7 @@ export interface AlarmSurroundings {
 /** What one ring has found, and may still do. */
 type Ring = {
   readonly now: Ms
-  readonly due: string[]
+  readonly due: { readonly keyspace: Keyspace; readonly key: string }[]
   readonly commands: Argv[]
   /** One of the streams has no backlog. */
   isPunctual: boolean
@@ -78,10 +79,10 @@ export class AlarmClock {
 
   /** @returns the commands that the leader of `term` proposes, in one entry. It rings again when they are applied */
   ring(time: Ms, term: Term): readonly Argv[] {
-    const { keyspace, isFull } = this.#machine
-    const { alarms } = keyspace
-    const first = alarms.first
-    if (first !== null && this.awaitsEntryOf(term)) return [dueCommand(first.key, 0, false)]
+    const { databases } = this.#machine.keyspace
+    const first = earliest(databases)
+    if (first.alarms.first !== null && this.awaitsEntryOf(term))
+      return [commandIn(first, dueCommand(first.alarms.first.key, 0, false))]
     const now = Math.floor(time)
     const ring: Ring = {
       now,
@@ -92,20 +93,27 @@ export class AlarmClock {
       plans: 0,
       forgotten: 0,
     }
-    for (let alarm = first; alarm !== null && alarm.expiry <= now; alarm = alarms.first) {
-      if (ring.looks >= LOOKS_MAX || ring.due.length >= NAMED_MAX) break
+    while (ring.looks < LOOKS_MAX && ring.due.length < NAMED_MAX) {
+      const keyspace = earliest(databases)
+      const alarm = keyspace.alarms.first
+      if (alarm === null || alarm.expiry > now) break
       ring.looks += 1
-      if (keyspace.states.of(alarm.slot) === 'owned') this.#look(alarm.key, ring)
-      else alarms.set(alarm.key, now + MOVING_MS)
+      if (keyspace.states.of(alarm.slot) === 'owned') this.#look(keyspace, alarm.key, ring)
+      else keyspace.alarms.set(alarm.key, now + MOVING_MS)
     }
     // Ends that were added since the last ring count too, so that the steps grow with the producers' rate.
-    const wanted = alarms.takeAdded() + (ring.isPunctual ? limits.deliveryTasksMax : BACKLOG_TASKS)
+    const added = databases.reduce((sum, { alarms }) => sum + alarms.takeAdded(), 0)
+    const wanted = added + (ring.isPunctual ? limits.deliveryTasksMax : BACKLOG_TASKS)
     const tasks = Math.floor(Math.min(wanted, limits.deliveryTasksMax) / ring.due.length) || 1
-    return [...ring.due.map(key => dueCommand(key, tasks, isFull())), ...ring.commands]
+    const { isFull } = this.#machine
+    const due = ring.due.map(({ keyspace, key }) =>
+      commandIn(keyspace, dueCommand(key, tasks, isFull())),
+    )
+    return [...due, ...ring.commands]
   }
 
-  #look(key: string, ring: Ring): void {
-    const { keyspace, election } = this.#machine
+  #look(keyspace: Keyspace, key: string, ring: Ring): void {
+    const { election } = this.#machine
     const { now, commands } = ring
     const stream = keyspace.peek(key)
     keyspace.alarms.set(key, now + LOST_MS)
@@ -117,28 +125,30 @@ export class AlarmClock {
     }
     const known = commands.length
     ring.looks += stream.groups.managed.length
-    this.#plan(key, stream, ring)
+    this.#plan(keyspace, key, stream, ring)
     for (const [name, group] of stream.groups.managed) {
       const names = silentConsumers(group, group.management as Management, ring)
-      if (names.length > 0) commands.push(forgetCommand(key, name, names))
+      if (names.length > 0) commands.push(commandIn(keyspace, forgetCommand(key, name, names)))
     }
     const dueAt = taskAt(stream, now, election.at)
     if (dueAt <= now) {
-      ring.due.push(key)
+      ring.due.push({ keyspace, key })
       ring.isPunctual ||= now - dueAt <= BACKLOG_MS
     } else if (commands.length === known) {
       // The next ring does the work that this one had no room for.
       keyspace.alarms.set(key, Math.max(now + 1, alarmAt(stream, now, election.at)))
-      keyspace.changeNumber += 1
+      keyspace.shared.changeNumber += 1
       keyspace.wake(key)
     }
   }
 
-  #plan(key: string, stream: Stream, ring: Ring): void {
+  #plan(keyspace: Keyspace, key: string, stream: Stream, ring: Ring): void {
     const ids = stream.delivery?.ends.unplanned(PLANS_MAX - ring.plans) ?? []
     ring.plans += ids.length
     for (const id of ids)
-      ring.commands.push(planCommand(key, id, this.#nextOf(stream, id, ring.now)))
+      ring.commands.push(
+        commandIn(keyspace, planCommand(key, id, this.#nextOf(stream, id, ring.now))),
+      )
   }
 
   /** The next occurrence of a cron entry, or null. It comes after the last one, also if this clock is behind. */
@@ -149,6 +159,16 @@ export class AlarmClock {
     const after = Math.max(now, numberOf(notes, '@at', TIME_MAX) ?? 0)
     return this.#machine.calendar?.next(notes.get('@rule') ?? '', after) ?? null
   }
+}
+
+/** The database with the earliest alarm. */
+function earliest(databases: readonly Keyspace[]): Keyspace {
+  return databases.reduce((best, next) => (next.alarms.next < best.alarms.next ? next : best))
+}
+
+function commandIn({ number }: Keyspace, command: Argv): Argv {
+  command.database = number
+  return command
 }
 
 /** Consumers that CONSUMERTTL lets the group forget. If there is none, notes when there may be one. */

@@ -6,13 +6,10 @@
 import { slotOfKey } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
 import { Expiries, type Expiring, NO_PLACE } from '../expiries.ts'
-import type { Stream } from '../types/stream.ts'
 
 const NEVER = Number.POSITIVE_INFINITY
 
 export class Alarms {
-  /** Keys of the streams that have or had a managed group, for metrics. Each of them has an alarm, which may be off. */
-  readonly managed = new Set<string>()
   readonly #byKey = new Map<string, Expiring>()
   readonly #heap = new Expiries()
   #numbers = 0
@@ -29,9 +26,8 @@ export class Alarms {
   }
 
   /** A stream with settings has appeared under `key`: it needs a look at once. */
-  adopt(key: string, { groups }: Stream): void {
+  adopt(key: string): void {
     this.set(key, 0)
-    if (groups.managed.length > 0) this.managed.add(key)
   }
 
   /** A client has added an entry with an end, which will be `tasks` tasks. */
@@ -69,6 +65,5 @@ export class Alarms {
     if (alarm === undefined) return
     this.#heap.remove(alarm)
     this.#byKey.delete(key)
-    this.managed.delete(key)
   }
 }

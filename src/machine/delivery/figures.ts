@@ -1,6 +1,5 @@
 // How a group stands, for XINFO and for metrics.
 
-import { slotOfKey } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../keyspace.ts'
 import type { Group } from '../types/group.ts'
@@ -63,26 +62,4 @@ export function figuresOf(
     dead: dead?.type === 'stream' ? dead.length : 0,
     oldest: oldest === null ? -1 : Math.max(0, now - Number(oldest.ms)),
   }
-}
-
-export type GroupReport = GroupFigures & {
-  readonly key: string
-  readonly name: string
-  readonly lag: number
-}
-
-/** At most `count` managed groups of the slots that the shard owns, in no particular order. */
-export function reportGroups(state: Keyspace, now: Ms, count: number): GroupReport[] {
-  const reports: GroupReport[] = []
-  for (const key of state.alarms.managed) {
-    const stream = state.states.hides(slotOfKey(key)) ? null : state.peek(key)
-    if (stream?.type !== 'stream' || stream.groups.managed.length === 0) continue
-    const lagOfGroup = lagCounter(stream)
-    for (const [name, group] of stream.groups.managed) {
-      if (reports.length >= count) return reports
-      const figures = figuresOf(state, { key, stream }, name, group, now)
-      reports.push({ ...figures, key, name, lag: Number(lagOfGroup(name, group)) })
-    }
-  }
-  return reports
 }

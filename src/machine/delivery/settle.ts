@@ -33,6 +33,7 @@ export function settle(
 /** @returns false: the entry is not pending, and nothing changes */
 export function acknowledge(step: Step, group: Group, id: StreamId): boolean {
   if (!group.pending.seek(id)) return false
+  group.ownerHere()?.noteAck(group.timeHere(), step.at.now)
   settle(step, group, id, 'acknowledged')
   return true
 }

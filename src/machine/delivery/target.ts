@@ -32,7 +32,8 @@ export function targetOf(
 /** Appends to a stream that `targetOf` has just returned. The caller calls `upkeep` afterwards. */
 export function append({ state, key, stream, at, budget }: Step, fields: Fields): StreamId {
   const id = idAt(stream.lastId, at.now) as StreamId
-  stream.append(id, asArgv(fields), 0, state.blockEntries)
+  stream.append(id, asArgv(fields), 0, state.shared.blockEntries)
+  state.queues?.wrote(key, stream, 1, at)
   budget.spendOn(fields.bounds)
   state.touch(key)
   state.notify(EVENT.STREAM, 'xadd', key)

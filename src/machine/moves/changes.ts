@@ -86,7 +86,7 @@ export function repeatWrite(reader: Reader, frame: Buffer, keyspace: Keyspace): 
     room,
     taking: room,
   }
-  keyspace.asSource(now, blockEntries, () => spec.apply?.(keyspace, args, at))
+  keyspace.shared.asSource(now, blockEntries, () => spec.apply?.(keyspace, args, at))
 }
 
 export function noteOutcome(

@@ -1,7 +1,7 @@
 // The slot of a command in a log entry. In a cluster all keys of a command or a transaction have the same one.
 
 import { Argv } from '../../base/argv.ts'
-import { parseMultibulk } from '../../base/multibulk.ts'
+import { bareKey, parseMarked } from '../../base/database.ts'
 import { AGAIN_MARK } from '../../base/payload.ts'
 import { slotOf, slotOfKey } from '../../base/slot.ts'
 import { readTransaction, TRANSACTION_MARK } from '../../base/transaction.ts'
@@ -31,14 +31,14 @@ export function slotAt(bytes: Buffer, position: number): Slot {
     return firstSlot(bytes, bytes[position] === AGAIN_MARK ? position + 1 : position, 1)
   const { watches, start, count } = readTransaction(bytes, position)
   const [watched] = watches
-  return watched === undefined ? firstSlot(bytes, start, count) : slotOfKey(watched.key)
+  return watched === undefined ? firstSlot(bytes, start, count) : slotOfKey(bareKey(watched.key))
 }
 
 /** The slot of the first of `count` commands that has one. */
 function firstSlot(bytes: Buffer, from: number, count: number): Slot {
   let slot = NO_SLOT
   for (let at = from, left = count; left > 0 && slot === NO_SLOT; left -= 1) {
-    at = parseMultibulk(scratch, bytes, at, bytes.length)
+    at = parseMarked(scratch, bytes, at, bytes.length)
     if (at <= 0 || scratch.count === 0) break
     const spec = machineTable.find(scratch)
     if (!isError(spec)) slot = slotOfCommand(spec, scratch)

@@ -120,7 +120,7 @@ export class Exporter implements SlotExport {
   }
 
   #noteWrite(argv: Argv, at: ApplyContext): void {
-    noteWrite(this.#newest, argv, at, this.#source.keyspace.blockEntries)
+    noteWrite(this.#newest, argv, at, this.#source.keyspace.shared.blockEntries)
     this.#noted()
   }
 

@@ -30,7 +30,7 @@ export class SlotCut implements Frames, Guard {
       const record = keyspace.oldestInSlot(slot)
       if (record !== null) this.#next.set(slot, record)
     }
-    keyspace.guard(this)
+    keyspace.guards.add(this)
   }
 
   #isPending({ slot, number }: KeyRecord): boolean {
@@ -88,6 +88,6 @@ export class SlotCut implements Frames, Guard {
     this.#current?.close?.()
     for (const { cut } of this.#early.values()) cut.close?.()
     this.#early.clear()
-    this.#keyspace.unguard(this)
+    this.#keyspace.guards.remove(this)
   }
 }

@@ -168,7 +168,7 @@ function mergeLedger({ ledgers, sessions, keyspace }: Ownership, now: Ms): boole
   if (ledger === null) return false
   sessions.merge(ledger.sessions, ledger.slots, now)
   // For a WATCH from before the move: any key may have been created and removed in the other shard.
-  keyspace.removals.noteAll(ledger.takenBy)
+  keyspace.history.removals.noteAll(ledger.takenBy)
   ledgers.remove([...ledger.slots])
   return true
 }

@@ -2,7 +2,7 @@
 //
 // The RESP door copies the whole buffer at once.
 
-import type { Reply } from '../reply.ts'
+import type { Bulks, Shape } from '../reply.ts'
 import { digitsOf, LOOP_BYTES_MAX, wordLength, writeDigits, writeWord } from './element.ts'
 
 const DOLLAR = 0x24
@@ -33,9 +33,9 @@ export class BulksBuilder {
     return new BulksBuilder(Math.min(bytes, WORDS_BYTES_MAX))
   }
 
-  reply(isSet = false): Reply {
+  reply(shape?: Shape): Bulks {
     const { bytes, bounds, framedBytes } = this
-    return { kind: 'bulks', bytes, bounds, framedBytes, isSet }
+    return { kind: 'bulks', bytes, bounds, framedBytes, shape }
   }
 
   /** Adds the word of the element at `at`. */
@@ -51,6 +51,12 @@ export class BulksBuilder {
     const at = this.#frame(length)
     if (length > LOOP_BYTES_MAX) bytes.copy(this.bytes, at, from, to)
     else for (let k = 0; k < length; k += 1) this.bytes[at + k] = bytes[from + k] as number
+  }
+
+  /** Adds a text with one character per byte. */
+  addText(text: string): void {
+    const at = this.#frame(text.length)
+    for (let k = 0; k < text.length; k += 1) this.bytes[at + k] = text.charCodeAt(k)
   }
 
   /** Writes the frame of the next word, of `length` bytes. @returns where the word goes */

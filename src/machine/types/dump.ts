@@ -7,6 +7,8 @@
 //   stream := ( u32 length, part ) x n               (stream-cut.ts)
 //   word   := varint length, bytes
 //
+// Hashes and sorted sets have Redis' format instead (rdb/), which RESTORE also reads for strings, lists and sets.
+//
 // Clients can forge dumps with a valid checksum. So everything is checked or computed again. A restored
 // set gets a new hash key; dumps never contain the old one.
 
@@ -15,8 +17,11 @@ import { Reader, Writer } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { Prng } from '../prng.ts'
 import { wordLength, writeWord } from './element.ts'
+import { Hash } from './hash.ts'
 import { List } from './list.ts'
 import { MemberSet } from './member-set.ts'
+import { payloadOfHash, payloadOfSortedSet } from './rdb/values.ts'
+import { SortedSet } from './sorted-set.ts'
 import type { Stream } from './stream.ts'
 import { StreamBuilder } from './stream-builder.ts'
 import { contentFrom, Text } from './text.ts'
@@ -33,6 +38,8 @@ const PART_HEAD_BYTES = 4
 
 /** `value` as bytes, or null if they are more than `bytesMax`. */
 export function dump(value: Value, bytesMax: number): Buffer | null {
+  if (value instanceof Hash) return payloadOfHash(value, bytesMax)
+  if (value instanceof SortedSet) return payloadOfSortedSet(value, bytesMax)
   const writer = new Writer()
   writer.raw(MAGIC)
   writer.u8(VERSION)
@@ -47,7 +54,7 @@ function writeValue(writer: Writer, value: AnyValue, end: number): boolean {
   if (value.type === 'string') writer.raw(value.bytes())
   else if (value.type === 'list') writeList(writer, value, end)
   else if (value.type === 'set') writeSet(writer, value)
-  else writeStream(writer, value, end)
+  else if (value.type === 'stream') writeStream(writer, value, end)
   return writer.length <= end
 }
 
@@ -114,6 +121,9 @@ function readValue(reader: Reader, type: ValueType, bytes: Buffer, prng: Prng): 
       return readSet(reader, bytes, new MemberSet(prng.next(), prng.next()))
     case 'stream':
       return readStream(reader)
+    case 'hash':
+    case 'zset':
+      return null
     default:
       return unreachable(type)
   }

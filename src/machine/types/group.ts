@@ -8,6 +8,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { Ms } from '../../base/types.ts'
+import type { Flow } from '../queues/flow.ts'
 import type { DeliveryOrder } from './delivery-order.ts'
 import { GroupCut } from './group-cut.ts'
 import { increment } from './lag.ts'
@@ -39,11 +40,26 @@ export class Consumer {
   activeTime: Ms = -1
   /** Number of its pending entries. Only the group changes it. */
   pendingCount = 0
+  /** When XCLAIM with IDLE or TIME last gave it an entry; -1: not lately. Not part of the state. */
+  backdatedAt: Ms = -1
+  /** When one of its entries was last acknowledged; -1: not lately. Not part of the state. */
+  ackedAt: Ms = -1
+  /** The longest wait for an acknowledgement between `seenTime` and `ackedAt`. Not part of the state. */
+  ackPause: Ms = 0
+  /** The idle time of the entry that was acknowledged last. Not part of the state. */
+  ackDelay: Ms = 0
 
   constructor(name: string, number: number, seenTime: Ms) {
     this.name = name
     this.number = number
     this.seenTime = seenTime
+  }
+
+  noteAck(deliveredAt: Ms, now: Ms): void {
+    const { ackedAt, seenTime } = this
+    this.ackPause = ackedAt > seenTime ? Math.max(this.ackPause, now - ackedAt) : now - seenTime
+    this.ackDelay = now - deliveredAt
+    this.ackedAt = now
   }
 
   copy(): Consumer {
@@ -66,6 +82,8 @@ export class Group implements Referring {
    * the leader has such readers, so this is not part of the state.
    */
   isAwaited = false
+  /** The entries that it has delivered while this node led; null: none. Not part of the state. */
+  deliveries: Flow | null = null
   /** Its number in the stream's references (references.ts); 0: the stream keeps none. */
   number = 0
   references: References | null = null
@@ -366,11 +384,13 @@ export class Group implements Referring {
    * The group is done with the entry `id`: it leaves the pending entries and its lane. The cursor moves to the next
    * pending entry. Commands call delivery/settle.ts, unless the group and its stream are plain or the entry is gone.
    *
+   * @param ackedAt when a client has acknowledged it; null: it ends otherwise
    * @returns whether it was pending
    */
-  settle(id: StreamId): boolean {
+  settle(id: StreamId, ackedAt: Ms | null = null): boolean {
     const isPending = this.pending.seek(id)
     if (isPending) {
+      if (ackedAt !== null) this.ownerHere()?.noteAck(this.timeHere(), ackedAt)
       this.#leaveHere(id)
       this.pending.remove()
     }

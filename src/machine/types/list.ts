@@ -6,6 +6,7 @@
 // No key has an empty list: a command that removes the last element deletes the key.
 
 import { assert } from '../../base/assert.ts'
+import type { Flow } from '../queues/flow.ts'
 import type { BulksBuilder } from './bulks-builder.ts'
 import { beginOf, encoded, endOf, measure, put, wordAt, wordLength } from './element.ts'
 import { allocate, BLOCK_BYTES_MAX, Block, CAPACITY_MIN } from './list-block.ts'
@@ -29,6 +30,8 @@ export type VisitElement = (bytes: Buffer, at: number, index: number) => boolean
 
 export class List implements Value {
   readonly type = 'list'
+  /** Belongs to queues/queue-changes.ts. Not part of the state. */
+  writes: Flow | null = null
   /** Blocks are from `#head` to `#tail`. The other places are free. */
   #blocks: Block[] = []
   #head = 0

@@ -6,6 +6,7 @@
 // they depend only on the count and encoded bytes of existing entries, which snapshots preserve.
 
 import type { Argv } from '../../base/argv.ts'
+import type { Flow } from '../queues/flow.ts'
 import type { Reply } from '../reply.ts'
 import {
   appendEntry,
@@ -73,6 +74,9 @@ export class Stream implements Value {
   idempotence: Idempotence | null = null
   /** Standing trim, ends and redrives; null: it has used none of them. */
   delivery: StreamDelivery | null = null
+  /** Both belong to queues/queue-changes.ts. Not part of the state. */
+  writes: Flow | null = null
+  notedIn = 0
   readonly groups = new Groups()
   #length = 0
   #blocks = new Blocks()

@@ -1,9 +1,9 @@
 // A string value: an integer, a short text, or bytes.
 //
 // A string needs one object per key. 64-bit integers are stored as numbers, so that INCR only adds. Short
-// strings are latin1 text, with an overhead of 12 bytes. Longer ones, and those that grow by APPEND, are
-// buffers. Content is replaced and never changed; only APPEND writes after the used part of a buffer. So a
-// cut can share the content.
+// strings are latin1 text, with an overhead of 12 bytes. Longer ones, and those that are changed in
+// parts, are buffers. Cuts and replies share a buffer. APPEND only writes behind what they see, and SETRANGE
+// copies a shared buffer first.
 
 import type { Argv } from '../../base/argv.ts'
 import { isAscii } from '../../base/ascii.ts'
@@ -55,14 +55,20 @@ function textOrBytes(bytes: Buffer, from: number, to: number): Content {
 }
 
 export class Text implements Value {
-  readonly type = 'string'
   #content: Content
   /** Used bytes of a buffer. */
   #used = 0
+  /** Whether a cut or a reply may have the buffer. */
+  #isShared = false
 
   constructor(content: Content) {
     this.#content = content
     this.#used = typeof content === 'object' ? content.length : 0
+  }
+
+  /** A getter, because a property would take eight bytes in each string. */
+  get type(): 'string' {
+    return 'string'
   }
 
   set(content: Content): void {
@@ -83,11 +89,51 @@ export class Text implements Value {
     return typeof content === 'string' ? content.length : String(content).length
   }
 
-  /** The bytes. The caller must not change them. */
+  /** The bytes. The caller must not change them, and later changes do not affect them. */
   bytes(): Buffer {
+    this.#isShared = true
+    return this.#view()
+  }
+
+  /** The bytes, valid until the next change. */
+  #view(): Buffer {
     const content = this.#content
     if (typeof content === 'object') return content.subarray(0, this.#used)
     return Buffer.from(String(content), 'latin1')
+  }
+
+  /** The bytes as text, one character each. */
+  latin1(): string {
+    const content = this.#content
+    return typeof content === 'object' ? content.latin1Slice(0, this.#used) : String(content)
+  }
+
+  /** A copy of the bytes [from, to), which must exist. */
+  slice(from: number, to: number): Buffer {
+    return Buffer.from(this.#view().subarray(from, to))
+  }
+
+  /** Byte i, or 0 behind the end. */
+  byteAt(i: number): number {
+    return this.#view()[i] ?? 0
+  }
+
+  /** Writes `bytes` at `offset`. Zeros fill the gap, if the string ends before it. */
+  overwrite(offset: number, bytes: Buffer): void {
+    const old = this.#view()
+    const used = Math.max(old.length, offset + bytes.length)
+    let buffer = this.#content
+    if (typeof buffer !== 'object' || this.#isShared || buffer.length < used) {
+      // A string that grows step by step is copied only a few times.
+      const doubled = used > old.length ? Math.min(old.length * 2, limits.valueBytesMax) : 0
+      buffer = Buffer.allocUnsafeSlow(Math.max(used, doubled))
+      old.copy(buffer)
+      this.#isShared = false
+    }
+    if (offset > old.length) buffer.fill(0, old.length, offset)
+    bytes.copy(buffer, offset)
+    this.#content = buffer
+    this.#used = used
   }
 
   /** The reply to GET. Later changes do not affect it. */
@@ -105,12 +151,12 @@ export class Text implements Value {
     const content = this.#content
     if (typeof content === 'number' || typeof content === 'bigint') return content
     if (this.length > INTEGER_BYTES_MAX) return null
-    return integerOf(typeof content === 'string' ? content : this.bytes().latin1Slice())
+    return integerOf(this.latin1())
   }
 
   /** Whether the value equals word i. */
   equals(argv: Argv, i: number): boolean {
-    return this.length === argv.length(i) && this.bytes().equals(argv.bytes(i))
+    return this.length === argv.length(i) && this.#view().equals(argv.bytes(i))
   }
 
   /** Adds word i at the end. */
@@ -123,7 +169,7 @@ export class Text implements Value {
       buffer = old
     } else {
       buffer = Buffer.allocUnsafeSlow((used + length) * 2)
-      this.bytes().copy(buffer)
+      this.#view().copy(buffer)
     }
     argv.buffer.copy(buffer, used, argv.from(i), argv.to(i))
     this.#content = buffer
@@ -140,7 +186,7 @@ export class Text implements Value {
 
   copy(): Text {
     const content = this.#content
-    return new Text(typeof content === 'object' ? Buffer.from(this.bytes()) : content)
+    return new Text(typeof content === 'object' ? Buffer.from(this.#view()) : content)
   }
 
   cut(): Cut {

@@ -1,10 +1,12 @@
 // The class of each value type, and how a snapshot's parts become a value again.
 
+import { type Hash, HashBuilder } from './hash.ts'
 import type { List } from './list.ts'
 import { ListBuilder } from './list-builder.ts'
-import type { MemberSet } from './member-set.ts'
-import { MemberSetBuilder } from './member-set-builder.ts'
+import { type MemberSet, MemberSetBuilder } from './member-set.ts'
 import type { Builder } from './part.ts'
+import type { SortedSet } from './sorted-set.ts'
+import { SortedSetBuilder } from './sorted-set-builder.ts'
 import type { Stream } from './stream.ts'
 import { StreamBuilder } from './stream-builder.ts'
 import { type Text, TextBuilder } from './text.ts'
@@ -15,6 +17,8 @@ export type Values = {
   list: List
   set: MemberSet
   string: Text
+  hash: Hash
+  zset: SortedSet
 }
 
 /** A value of any type, as a union discriminated by `type`. */
@@ -25,6 +29,8 @@ const BUILDERS: { readonly [T in ValueType]: () => Builder<Values[T]> } = {
   list: () => new ListBuilder(),
   set: () => new MemberSetBuilder(),
   string: () => new TextBuilder(),
+  hash: () => new HashBuilder(),
+  zset: () => new SortedSetBuilder(),
 }
 
 /** @returns null if this build does not know the type */

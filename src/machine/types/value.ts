@@ -12,7 +12,7 @@
 import type { Cut } from './part.ts'
 
 /** Types by their number in snapshots. The order never changes, because files contain the numbers. */
-export const VALUE_TYPES = ['stream', 'list', 'set', 'string'] as const
+export const VALUE_TYPES = ['stream', 'list', 'set', 'string', 'hash', 'zset'] as const
 
 /** A type, by the name that TYPE answers. */
 export type ValueType = (typeof VALUE_TYPES)[number]

@@ -110,7 +110,7 @@ function freeze(all: ReadonlyMap<string, Buffer>): void {
 
 function withSettings(): Runner {
   const r = streams()
-  r.machine.keyspace.blockEntries = 7
+  r.machine.keyspace.shared.blockEntries = 7
   return r
 }
 
@@ -174,7 +174,7 @@ test('keys with an expiry from version 2 are read', () => {
   const old = restored(frozen().get(title) ?? assert.fail('it is frozen'))
   // One of them has expired and is not removed yet.
   assert.equal(old.size, 3)
-  old.keyspace.begin(r.now, null)
+  old.keyspace.shared.begin(r.now, null)
   assert.equal(old.keyspace.has('gone'), false)
   for (const key of ['lives', 'dies']) {
     assert.equal(old.keyspace.expiry(key), key === 'dies' ? 1_700_000_005_000 : 0)
@@ -190,8 +190,8 @@ function withoutChanges(bytes: Buffer): Buffer {
   const machine = restored(bytes)
   speak(machine, 1_700_000_000_100, 1_000)
   for (const record of machine.keyspace.pages.flat()) record.changed = 0
-  machine.keyspace.removals = new Removals()
-  machine.keyspace.blockEntries = 100
+  machine.keyspace.history.removals = new Removals()
+  machine.keyspace.shared.blockEntries = 100
   return snapshotBytes(machine)
 }
 

@@ -51,7 +51,7 @@ test('PING, ECHO, SELECT and AUTH answer as Redis does', () => {
   assert.match(String(ask('AUTH secret')), /^-ERR AUTH <password> called without any password/)
   assert.match(String(ask('AUTH me secret')), /^-WRONGPASS/)
   assert.equal(
-    requester(new Rig({ clusterEnabled: false }))('SELECT 1'),
+    requester(new Rig({ clusterEnabled: false }))('SELECT 16'),
     '-ERR DB index is out of range',
   )
 })
@@ -212,20 +212,20 @@ test('stream-node-max-entries is set by the log of every shard that this node le
   assert.equal(rig.broker.settings.idleSecondsMax, 9)
   assert.match(String(set('stream-node-max-entries -1')), /must be between 0 and/)
   assert.match(String(set('stream-node-max-entries 8 timeout x')), /parsed into an integer$/)
-  assert.equal(rig.shard().machine.keyspace.blockEntries, 7, 'all or nothing')
+  assert.equal(rig.shard().machine.keyspace.shared.blockEntries, 7, 'all or nothing')
   for (const line of ['MULTI', 'CONFIG SET stream-node-max-entries 9', 'EXEC'])
     client.send(...line.split(' '))
   rig.clock.turn()
-  assert.equal(rig.shard().machine.keyspace.blockEntries, 9)
+  assert.equal(rig.shard().machine.keyspace.shared.blockEntries, 9)
 })
 
-test('SCRIPT FLUSH and FUNCTION FLUSH succeed and do nothing', () => {
+test('SCRIPT FLUSH and FUNCTION FLUSH succeed if there is nothing to remove', () => {
   const ask = requester()
   assert.equal(ask('SCRIPT FLUSH'), 'OK')
   assert.equal(ask('function flush async'), 'OK')
   assert.equal(ask('SCRIPT FLUSH now'), '-ERR SCRIPT FLUSH only support SYNC|ASYNC option')
   assert.equal(ask('FUNCTION FLUSH now'), '-ERR FUNCTION FLUSH only supports SYNC|ASYNC option')
-  assert.equal(ask('SCRIPT LOAD x'), "-ERR unknown subcommand 'LOAD'. Try SCRIPT HELP.")
+  assert.equal(ask('FUNCTION LOAD x'), "-ERR unknown subcommand 'LOAD'. Try FUNCTION HELP.")
 })
 
 test('INFO returns the requested sections and counts blocked clients', () => {

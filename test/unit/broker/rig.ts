@@ -5,11 +5,12 @@
 
 import { Argv } from '../../../src/base/argv.ts'
 import type { Clock, Timer } from '../../../src/base/clock.ts'
+import { parseMarked } from '../../../src/base/database.ts'
 import type { Faults } from '../../../src/base/faults.ts'
 import { FIRST_LEVEL, type Level } from '../../../src/base/level.ts'
 import type { Logger } from '../../../src/base/log.ts'
 import { Metrics } from '../../../src/base/metrics.ts'
-import { fitsEntry, parseMultibulk } from '../../../src/base/multibulk.ts'
+import { fitsEntry } from '../../../src/base/multibulk.ts'
 import type { NodeId, ShardId } from '../../../src/base/types.ts'
 import { Wait } from '../../../src/base/wait.ts'
 import { Broker } from '../../../src/broker/broker.ts'
@@ -20,13 +21,15 @@ import type {
   ReplicaPort,
   SnapshotsPort,
 } from '../../../src/broker/ports.ts'
-import type { Client, Session } from '../../../src/broker/session.ts'
+import type { Session } from '../../../src/broker/session.ts'
+import type { Client } from '../../../src/broker/session-client.ts'
 import { Machine } from '../../../src/machine/machine.ts'
 import type { Reply } from '../../../src/machine/reply.ts'
 import { Batch } from '../../../src/replica/batch.ts'
 import type { WaitingCommand } from '../../../src/replica/open-requests.ts'
 import type { FailureReason, Query, Refusal, Requester } from '../../../src/replica/ports.ts'
 import { calendar } from '../../../src/system/calendar.ts'
+import { luaPort } from '../../../src/system/lua.ts'
 import { sha256 } from '../../../src/system/sha256.ts'
 import { type NodeFacts, type ShardFacts, SlotMap } from '../../../src/topology/slot-map.ts'
 import { FakeClock } from '../../shared/clock.ts'
@@ -55,6 +58,7 @@ export class RigShard implements ReplicaPort {
   isDamaged = false
   isVoter = true
   leader: NodeId = 1
+  term = 1
   manual = false
   refusal: Refusal | null = null
   applied = 0
@@ -85,8 +89,13 @@ export class RigShard implements ReplicaPort {
     const work = this.waiting.find(other => other.requester === requester && other.tag === tag)
     if (work === undefined) return null
     const argv = new Argv()
-    if (work.payload !== null) parseMultibulk(argv, work.payload, work.start, work.payload.length)
+    if (work.payload !== null) parseMarked(argv, work.payload, work.start, work.payload.length)
     return { argv: work.payload === null ? null : argv, keys: work.keys ?? [] }
+  }
+
+  blockedOn(key: string): readonly Argv[] {
+    const waits = this.waiting.map(({ requester, tag }) => this.waitOf(requester, tag))
+    return waits.flatMap(wait => (wait?.keys.includes(key) ? (wait.argv ?? []) : []))
   }
 
   blockingKeys(): { readonly all: number; readonly onNoKey: number } {
@@ -331,6 +340,7 @@ export class Rig {
       process: idleProcess,
       users: this.users,
       sha256,
+      lua: luaPort,
       faults: settings.faults ?? strictFaults,
     }
     this.broker = new Broker(this.ports)
@@ -338,7 +348,9 @@ export class Rig {
   }
 
   #watch(shard: RigShard): void {
+    shard.machine.keyspace.shared.lookups = this.broker.lookups
     shard.machine.observer = this.broker.meter
+    shard.machine.scriptPorts = this.broker.scriptPorts
     this.broker.keyspaceEvents.attach({ replica: shard, machine: shard.machine })
     shard.settling = requesters => this.broker.meter.settling(requesters)
   }

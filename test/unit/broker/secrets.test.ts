@@ -57,6 +57,8 @@ function bytesOf(reply: Reply): string {
 test('no secret is kept or shown, whatever command contains it', () => {
   const rig = new Rig({ clusterEnabled: false })
   const setup = rig.client()
+  const monitored: Reply[] = []
+  Object.assign(rig.client(), { push: (line: Reply) => monitored.push(line) }).ask('MONITOR')
   setup.ask('CONFIG', 'SET', 'slowlog-log-slower-than', '0')
   setup.ask('CONFIG', 'SET', 'slowlog-max-len', '10000')
   // One of the commands closes the default user.
@@ -78,6 +80,9 @@ test('no secret is kept or shown, whatever command contains it', () => {
   const slow = bytesOf(setup.ask('SLOWLOG', 'GET', '-1'))
   assert.match(slow, /requirepass/i)
   assert.match(slow, /setuser/i)
+  const lines = monitored.map(bytesOf).join()
+  assert.match(lines, /HELLO.*GETKEYSANDFLAGS.*EXEC/)
+  assert.doesNotMatch(lines, new RegExp(SECRET))
   for (const args of SHOWN)
     assert.doesNotMatch(bytesOf(setup.ask(...args)), new RegExp(SECRET), args.join(' '))
 })

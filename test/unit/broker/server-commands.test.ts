@@ -144,6 +144,19 @@ test('DEBUG RELOAD keeps all data', () => {
   assert.notEqual(ask(client, 'DEBUG DIGEST'), digest)
 })
 
+test('DEBUG DIGEST includes followed shards without slots, and after READONLY', () => {
+  for (const clusterEnabled of [false, true]) {
+    const rig = new Rig({ clusterEnabled, debugCommands: 'yes' })
+    const client = rig.client()
+    assert.equal(ask(client, 'SET b 1'), 'OK')
+    for (const shard of rig.shards.values()) shard.isLeader = false
+    const isEmpty = () => /^0+$/.test(ask(client, 'DEBUG DIGEST'))
+    assert.equal(isEmpty(), clusterEnabled)
+    client.ask('READONLY')
+    assert.equal(isEmpty(), false)
+  }
+})
+
 test('MEMORY USAGE of a stream grows with it, and reads as many samples as requested', () => {
   const client = standalone().client()
   const usage = (...more: string[]) => {

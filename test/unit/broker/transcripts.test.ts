@@ -8,7 +8,7 @@ import { play } from '../../conformance/target.ts'
 
 for (const [file, cases] of transcripts())
   for (const each of cases) {
-    if (file !== 'transactions') continue
+    if (!['transactions', 'scripts', 'databases'].includes(file)) continue
     test(`${file}: ${each.name}`, async () => {
       for (const protocol of [2, 3] as const)
         assert.deepEqual(await play(new BrokerTarget(protocol), each, protocol), [])

@@ -222,3 +222,18 @@ test('many calls without a leader cause one request for the map', async () => {
     assert.ok(frames.flat().length <= 200 * 12, `${frames.flat().length} calls for 200`)
   })
 })
+
+test('keyless-call-stays: a call without a key follows a redirect, as KEYS must without slots', async () => {
+  await played(ok, async leader => {
+    const moved = { shardId: 1, configEpoch: 1n, leader: { host: '127.0.0.1', port: leader.port } }
+    const outcome = { $case: 'redirect' as const, value: { text: 'MOVED 0', moved } }
+    const redirect = (stream: Stream, calls: readonly Call[]) =>
+      stream.write(
+        SessionResponse.fromPartial({ results: calls.map(({ tag }) => ({ tag, outcome })) }),
+      )
+    await played(redirect, async follower => {
+      assert.equal(await (await follower.client()).command('KEYS', 'a*'), 'a*')
+      assert.equal(follower.frames.length, 1)
+    })
+  })
+})

@@ -245,7 +245,8 @@ test('options that contradict each other are refused', () => {
   )
   assert.match(one('{ replicas_per_shard: 2 }'), /replicas_per_shard 2 is even/)
   assert.match(one('{ replicas_per_shard: 5 }'), /needs as many node\.seeds, there are 3/)
-  assert.match(one('{ enabled: false }'), /allows one seed and one shard/)
+  assert.match(one('{ enabled: false, shards: 2 }'), /allows one shard/)
+  assert.match(one('{ enabled: false }', 'seeds: [n1=a:7201, n2=b:7202]'), /or at least three/)
   assert.match(one('{}', 'seeds: [n2=b:7202]'), /does not name this node, n1/)
   assert.match(
     one('{}', 'grpc: { listen: "127.0.0.1:7001" }'),

@@ -3,17 +3,19 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Balancer } from '../../../src/control/balancer.ts'
-import { SlotMap } from '../../../src/topology/slot-map.ts'
+import { withShard } from '../../../src/topology/map-edits.ts'
+import { type ShardRecord, SlotMap } from '../../../src/topology/slot-map.ts'
 import { FakeClock } from '../../shared/clock.ts'
 
 /** How often the balancer looks. */
 const EVERY_MS = 1_000
 
 /** @param upFor how long the link to the home has been up, in ms; null: it is down */
-function setUp(upFor: number | null, lag: number | null, isWelcome = true) {
+function setUp(upFor: number | null, lag: number | null, isWelcome = true, pinnedAt?: number) {
+  const reasons: string[] = []
   const transfers: number[] = []
   const clock = new FakeClock()
-  const map = new SlotMap(
+  const plain = new SlotMap(
     1,
     'c',
     [],
@@ -22,11 +24,21 @@ function setUp(upFor: number | null, lag: number | null, isWelcome = true) {
       { id: 2, voters: [1, 2, 3], ranges: [] },
     ],
   )
+  const pin = { isPinned: pinnedAt !== undefined, changedAt: pinnedAt ?? 0 }
+  const map = withShard(plain, { ...(plain.shard(1) as ShardRecord), ...pin })
   const balancer = new Balancer({
     clock,
     self: 1,
     map: () => map,
-    replica: () => ({ isLeader: true, lagOf: () => lag, transferLeader: to => transfers.push(to) }),
+    replica: () => ({
+      isLeader: true,
+      takeover: { leadsSince: 500 },
+      lagOf: () => lag,
+      transferLeader: (to, reason) => {
+        transfers.push(to)
+        reasons.push(reason)
+      },
+    }),
     isUp: () => upFor !== null,
     isWelcome: () => isWelcome,
   })
@@ -37,7 +49,7 @@ function setUp(upFor: number | null, lag: number | null, isWelcome = true) {
     clock.advance(Math.max(EVERY_MS, upFor ?? 0))
     balancer.look()
   }
-  return { balancer, transfers, pass }
+  return { balancer, transfers, reasons, pass }
 }
 
 test('a shard moves to its home when that is up for a while and up to date', () => {
@@ -70,4 +82,16 @@ test('a stopping node moves nothing', () => {
   balancer.stop()
   pass()
   assert.deepEqual(transfers, [])
+})
+
+test("a move is the operator's only if the home was pinned while this node led", () => {
+  for (const [pinnedAt, reason] of [
+    [undefined, 'balance'],
+    [400, 'balance'],
+    [600, 'operator'],
+  ] as const) {
+    const { reasons, pass } = setUp(10_000, 0, true, pinnedAt)
+    pass()
+    assert.deepEqual(reasons, [reason])
+  }
 })

@@ -1,97 +1,101 @@
 // What the log says when shards change their leader.
 
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { LogFields, Logger } from '../../../src/base/log.ts'
-import { LeaderLog } from '../../../src/control/leader-log.ts'
+import { NO_NODE } from '../../../src/base/types.ts'
+import { LEADER_REASONS, LeaderLog } from '../../../src/control/leader-log.ts'
+import { makeMessage } from '../../../src/raft/core.ts'
+import { Takeover } from '../../../src/replica/takeover.ts'
+import { FakeClock } from '../../shared/clock.ts'
 
-const START = Date.parse('2026-01-02T03:04:05.000Z')
-
-class Rig {
-  now = 0
-  readonly heard = new Map<number, number>()
-  readonly lines: [LogFields, string][] = []
-  readonly log: LeaderLog
-
-  constructor() {
-    const logger = {
-      info: (fields: LogFields, message: string) => this.lines.push([fields, message]),
-    } as unknown as Logger
-    const clock = {
-      now: () => START + this.now,
-      monotonic: () => this.now,
-      after: () => ({ cancel() {} }),
-      soon() {},
-    }
-    const lastHeard = (peer: number): number | null => this.heard.get(peer) ?? null
-    this.log = new LeaderLog({ clock, logger, self: 1, lastHeard })
+/** The log of node 1. */
+function setUp(isFirst = true) {
+  const clock = new FakeClock()
+  const heard = new Map<number, number>()
+  const lines: LogFields[] = []
+  const keep = (fields: LogFields): number => lines.push(fields)
+  const takeover = new Takeover(clock, isFirst)
+  const log = new LeaderLog({
+    clock,
+    logger: { info: keep, warn: keep } as unknown as Logger,
+    self: 1,
+    lastHeard: peer => heard.get(peer) ?? null,
+    takeover: () => takeover,
+  })
+  const ask = (term: number, context: string | null): void => {
+    const fields = { term, context: context === null ? null : Buffer.from(context) }
+    takeover.asked(makeMessage('timeout-now', 2, 1, fields))
   }
-
-  /** Lines that come within `ms`, with a turn every 10 ms. */
-  pass(ms: number): LogFields[] {
-    const from = this.lines.length
-    for (const end = this.now + ms; this.now < end; this.now += 10) this.log.flush()
-    return this.lines.slice(from).map(([fields]) => fields)
-  }
+  return { clock, heard, lines, log, ask, reasons: () => lines.map(line => line['reason']) }
 }
 
 test('the time without a leader counts from the last message of the old one', () => {
-  const rig = new Rig()
-  rig.log.changed(3, 2, 5)
-  assert.deepEqual(rig.pass(2_000), [
-    { shard: 3, leader: 'n2', term: 5, since: '2026-01-02T03:04:05.000Z' },
-  ])
-  rig.heard.set(2, 1_900)
-  rig.now = 3_400
-  rig.log.changed(3, 0, 6)
-  rig.log.changed(3, 0, 7)
-  rig.now = 3_500
-  rig.log.changed(3, 1, 7)
-  assert.deepEqual(rig.pass(1_000), [
-    {
-      shard: 3,
-      leader: 'n1',
-      term: 7,
-      since: '2026-01-02T03:04:08.500Z',
-      previous: 'n2',
-      leaderlessMs: 1_600,
-    },
-  ])
+  const { clock, heard, lines, log } = setUp()
+  log.changed(3, 2, 5)
+  heard.set(2, clock.monotonic())
+  clock.advance(1_500)
+  log.changed(3, NO_NODE, 6)
+  // The silent leader is killed during the election. That is not why it began.
+  heard.set(2, clock.monotonic())
+  log.changed(3, NO_NODE, 7, true)
+  clock.advance(100)
+  log.changed(3, 1, 7)
+  const line = { shard: 3, leader: 'n1', term: 7, previous: 'n2', reason: 'leader-silent' }
+  assert.deepEqual(lines, [{ ...line, leaderlessMs: 1_600 }])
+  assert.deepEqual(log.changesOf(3), { start: 0, failure: 1, handover: 0 })
 })
 
-test('the same leader in the same term is not logged again', () => {
-  const rig = new Rig()
-  rig.log.changed(3, 2, 5)
-  rig.pass(2_000)
-  rig.log.changed(3, 2, 5)
-  assert.deepEqual(rig.pass(2_000), [])
-})
-
-test('when a hundred shards change at once, there is one line for each new leader', () => {
-  const rig = new Rig()
-  for (let shard = 1; shard <= 100; shard += 1) rig.log.changed(shard, 3, 1)
-  assert.equal(rig.pass(2_000).length, 1)
-  rig.heard.set(3, 2_000)
-  for (let shard = 1; shard <= 100; shard += 1) rig.log.changed(shard, 0, 1)
-  rig.now = 2_300
-  for (let shard = 1; shard <= 100; shard += 1) rig.log.changed(shard, 1 + (shard % 2), 2)
-  const lines = rig.pass(2_000)
-  assert.deepEqual(
-    lines.map(({ leader, count, leaderlessMs }) => ({ leader, count, leaderlessMs })),
-    [
-      { leader: 'n2', count: 50, leaderlessMs: 300 },
-      { leader: 'n1', count: 50, leaderlessMs: 300 },
-    ],
-  )
-  assert.match(String(lines[0]?.['shards']), /^1,3,5,/)
-})
-
-test('a shard that changes repeatedly is logged once per second', () => {
-  const rig = new Rig()
-  let lines = 0
-  for (let term = 1; term <= 500; term += 1) {
-    rig.log.changed(1, 1 + (term % 3), term)
-    lines += rig.pass(20).length
+test('the first leader after a start counts from the start of its replica', () => {
+  for (const reason of ['first-election', 'restart']) {
+    const { clock, lines, log } = setUp(reason === 'first-election')
+    clock.advance(700)
+    log.changed(3, NO_NODE, 1)
+    log.changed(3, 1, 1)
+    assert.deepEqual(lines, [{ shard: 3, leader: 'n1', term: 1, reason, leaderlessMs: 700 }])
+    assert.deepEqual(log.changesOf(3), { start: 1, failure: 0, handover: 0 })
   }
-  assert.ok(lines >= 9 && lines <= 11, String(lines))
+})
+
+test('a leader that steps down and is elected again had lost its quorum', () => {
+  const { log, reasons } = setUp()
+  log.changed(3, 1, 1)
+  log.changed(3, NO_NODE, 1)
+  log.changed(3, 1, 2)
+  assert.deepEqual(reasons(), ['first-election', 'lost-quorum'])
+})
+
+test('the reason of a handover holds for the next term only, and may be missing or unknown', () => {
+  for (const [context, term, reason] of [
+    ['stop', 6, 'stop'],
+    ['stop', 7, 'leader-gone'],
+    [null, 6, 'handover'],
+    ['of a later build', 6, 'handover'],
+  ] as const) {
+    const { log, ask, reasons } = setUp()
+    log.changed(3, 2, 5)
+    ask(5, context)
+    log.changed(3, NO_NODE, 5, true)
+    log.changed(3, 1, term)
+    assert.deepEqual(reasons(), [reason])
+  }
+})
+
+test('each change to this node has one line, however many there are, and other changes have none', () => {
+  const { lines, log } = setUp()
+  for (let shard = 1; shard <= 100; shard += 1) {
+    log.changed(shard, 1 + (shard % 2), 2)
+    log.changed(shard, 1 + (shard % 2), 2)
+  }
+  assert.deepEqual(
+    lines.map(line => line['shard']),
+    Array.from({ length: 50 }, (_, i) => 2 * i + 2),
+  )
+})
+
+test('docs/monitoring.md explains each reason', () => {
+  const page = readFileSync(new URL('../../../docs/monitoring.md', import.meta.url), 'utf8')
+  const explained = page.match(/(?<=^\| `)[a-z-]+(?=` \| (info|warn) )/gm) ?? []
+  assert.deepEqual(explained.toSorted(), LEADER_REASONS.toSorted())
 })

@@ -105,6 +105,8 @@ const VALUES: Readonly<Record<string, JsonValue | null>> = {
 function sample(type: DescMessage): JsonValue {
   if (type.typeName === 'google.protobuf.Duration') return '1s'
   if (type.typeName === 'google.protobuf.Timestamp') return '2026-01-01T00:00:00Z'
+  // Some requests take no range of ranks.
+  if (type.name === 'SortedSetRange') return { scores: {} }
   const message: Record<string, JsonValue> = {}
   const chosen = new Set<unknown>()
   for (const field of type.fields) {

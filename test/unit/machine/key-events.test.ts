@@ -14,7 +14,7 @@ async function told(classes: number): Promise<{
 }> {
   const target = new MachineTarget(2)
   let events: string[] = []
-  target.machine.keyspace.listener = {
+  target.machine.keyspace.shared.listener = {
     classes,
     heard: (event, key) => events.push(`${event} ${key}`),
   }
@@ -74,7 +74,7 @@ test('RESTORE reports `new` and `restore`, or `del` if the expiry is in the past
   const dump = runner.reply('DUMP', 'k')
   assert.ok('bytes' in dump)
   let events: string[] = []
-  runner.machine.keyspace.listener = {
+  runner.machine.keyspace.shared.listener = {
     classes: -1,
     heard: (event, key) => events.push(`${event} ${key}`),
   }

@@ -38,10 +38,10 @@ test('a replaced value keeps its place, and ends the waits on its key if the typ
   keyspace.put('a', new Stream())
   keyspace.put('b', new Stream())
   keyspace.replace('a', new Stream())
-  assert.deepEqual(keyspace.touched.take(), [])
+  assert.deepEqual(keyspace.shared.touched.take(), [])
   keyspace.replace('a', other())
   keyspace.replace('c', other())
-  assert.deepEqual(keyspace.touched.take(), ['a'])
+  assert.deepEqual(keyspace.shared.touched.take(), ['a'])
   const order: string[] = []
   keyspace.scan(0, 10, key => order.push(key))
   assert.deepEqual(order, ['a', 'b', 'c'])
@@ -51,7 +51,7 @@ test('a lookup tells the guards before the value can change', () => {
   const keyspace = new Keyspace()
   keyspace.put('a', new Stream())
   const told: [string, string][] = []
-  keyspace.guard({ beforeChange: ({ key, value }) => told.push([key, value.type]) })
+  keyspace.guards.add({ beforeChange: ({ key, value }) => told.push([key, value.type]) })
   keyspace.stream('a')
   keyspace.list('a')
   keyspace.value('a')

@@ -17,6 +17,10 @@ test('every kind of reply is read as it was written', () => {
     { kind: 'null' },
     { kind: 'null-array' },
     { kind: 'verbatim', text: 'txt' },
+    { kind: 'double', text: '-inf' },
+    { kind: 'boolean', value: 1 },
+    { kind: 'big-number', text: '123' },
+    { kind: 'bulks', bytes: Buffer.from('a1'), bounds: [0, 1, 1, 2], shape: 'scored' },
   ]
   const all: Reply = {
     kind: 'array',
@@ -30,7 +34,7 @@ test('every kind of reply is read as it was written', () => {
   const writer = new Writer()
   writeReply(writer, all)
   writeReply(writer, { kind: 'bulks', bytes, bounds: [2, 7, 7, 12] })
-  writeReply(writer, { kind: 'bulks', bytes, bounds: [2, 7], isSet: true })
+  writeReply(writer, { kind: 'bulks', bytes, bounds: [2, 7], shape: 'set' })
   const reader = new Reader(writer.take())
   assert.deepEqual(readReply(reader), all)
   assert.deepEqual(readReply(reader), {

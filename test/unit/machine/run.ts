@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { Argv } from '../../../src/base/argv.ts'
+import { DATABASE_MARK, type Database } from '../../../src/base/database.ts'
 import { FIRST_LEVEL, type Level } from '../../../src/base/level.ts'
 import {
   PAYLOAD_HEADER_BYTES,
@@ -44,6 +45,12 @@ export function markOf({ id, epoch, sequence }: Session): Buffer {
   return bytes
 }
 
+/** The bytes of `argv` in an entry, after the mark of its database. */
+export function markedBytes(argv: Argv, database: Database = argv.database): Buffer {
+  const mark = Buffer.from(database === 0 ? [] : [DATABASE_MARK, database])
+  return Buffer.concat([mark, argv.buffer.subarray(argv.start, argv.end)])
+}
+
 /** A reply as values that tests compare: text for strings and IDs, `!` before errors. */
 export function plain(reply: Reply | Wait): unknown {
   if (reply instanceof Wait) return `wait ${reply.timeout} ${reply.keys.join(',')}`
@@ -53,10 +60,13 @@ export function plain(reply: Reply | Wait): unknown {
     case 'simple':
       return `+${reply.text}`
     case 'integer':
+    case 'boolean':
       return reply.value
     case 'bulk':
       return Buffer.from(reply.bytes).toString('latin1')
     case 'text':
+    case 'double':
+    case 'big-number':
     case 'verbatim':
       return reply.text
     case 'id':
@@ -82,6 +92,8 @@ export class Runner {
   machine = new Machine()
   index = 0
   now = 1000
+  /** Of the commands that follow. */
+  database: Database = 0
   readonly level: Level
 
   /** @param level of its entries */
@@ -108,11 +120,18 @@ export class Runner {
     if (isError(spec)) return spec
     if (spec.query !== undefined) {
       const args = spec.parse?.(argv)
-      return isError(args) ? args : this.machine.query(spec, args, this.now)
+      return isError(args)
+        ? args
+        : this.machine.query(spec, args, this.now, false, null, this.database)
     }
     this.index += 1
     const outcomes: (Reply | Wait)[] = []
-    this.machine.apply(entryAt(this.level, this.now, [words]), this.index, outcomes)
+    const payload = Buffer.concat([
+      Buffer.alloc(PAYLOAD_HEADER_BYTES),
+      markedBytes(argv, this.database),
+    ])
+    writePayloadHeader(payload, this.now, 1, 0, this.level)
+    this.machine.apply(payload, this.index, outcomes)
     assert.equal(outcomes.length, 1)
     return outcomes[0] as Reply | Wait
   }

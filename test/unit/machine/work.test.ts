@@ -5,7 +5,7 @@ import { limits } from '../../../src/base/limits.ts'
 import { isError } from '../../../src/machine/command.ts'
 import { machineTable } from '../../../src/machine/commands/table.ts'
 import { REPLY_BYTES_MAX } from '../../../src/machine/reply-room.ts'
-import { isSearching, WorkEstimate } from '../../../src/machine/work.ts'
+import { copiedBytes, isSearching, unseenWork, WorkEstimate } from '../../../src/machine/work.ts'
 import { WHOLE } from './growth/cases.ts'
 import { Runner } from './run.ts'
 
@@ -66,11 +66,13 @@ test('trimming counts only with ACKED, and invalid arguments cost nothing', () =
 })
 
 test('every command whose cost grows with the state has an estimate', () => {
-  // DEL leaves nothing to visit again, and the cost of RESTORE follows from its arguments.
-  const once = ['flushall', 'flushdb', 'restore']
+  // DEL leaves nothing to visit again.
+  const once = ['flushall', 'flushdb']
   for (const name of Object.keys(WHOLE)) {
     const spec = machineTable.named(name)
     assert.ok(spec !== null)
+    // The work of a script is counted while it runs.
+    if (spec.group === 'scripting') continue
     assert.equal(isSearching(spec, Argv.of(name, 'k')), !once.includes(name), name)
   }
 })
@@ -96,4 +98,58 @@ test('numbers of thousands of digits take their time, others none', () => {
   assert.ok(estimate(runner, ['SET', 'f', '1e4900'], ...plain) > tooLong)
   assert.ok(estimate(runner, ['COPY', 'vast', 'f'], ...plain) > tooLong)
   assert.ok(estimate(runner, ['APPEND', 'f', '0'], ...plain) > tooLong)
+})
+
+test('so do such numbers in hashes, wherever they come from', () => {
+  const runner = new Runner()
+  runner.run('HSET', 'h', 'vast', '1e4900', 'f', '0.5')
+  const add = (key: string, field: string) => ['HINCRBYFLOAT', key, field, '1']
+  assert.equal(estimate(runner, ['HSET', 'h', 'g', '2'], add('h', 'f')), 0)
+  assert.ok(estimate(runner, add('h', 'vast')) > 0)
+  assert.ok(estimate(runner, ['HSET', 'h', 'f', '1e4900'], add('h', 'f')) > 0)
+  assert.ok(estimate(runner, ['RENAME', 'h', 'g'], add('g', 'vast')) > 0)
+})
+
+test('what SORT stores and what SETRANGE fills counts for the commands after them', () => {
+  const runner = new Runner()
+  runner.run('RPUSH', 'l', ...members)
+  const sort = ['SORT', 'l', ...members.slice(0, 100).flatMap(() => ['GET', '#']), 'STORE', 'out']
+  const search = ['LREM', 'out', '0', 'x']
+  const one = estimate(runner, ['LREM', 'l', '0', 'x'])
+  assert.ok(estimate(runner, sort, search) - estimate(runner, sort) >= one * 100)
+  const copies = Array.from({ length: 100 }, (_, i) => ['COPY', 's', `s${i}`])
+  const tooLong = limits.transactionWorkMsMax * 1000
+  assert.ok(estimate(runner, ['SETRANGE', 's', '16000000', 'x'], ...copies) > tooLong)
+})
+
+test('combined sorted sets count by what is visited, and so does what they store', () => {
+  const runner = new Runner()
+  runner.run('ZADD', 'z', ...members.flatMap(member => ['1', member]))
+  runner.run('ZADD', 'one', '1', 'e1')
+  const whole = estimate(runner, ['ZUNION', '2', 'one', 'z'])
+  assert.ok(whole > ELEMENTS)
+  for (const cheap of ['ZINTERSTORE z 2 z one', 'ZDIFF 2 one z', 'ZRANGESTORE out z -3 -1'])
+    assert.ok(estimate(runner, cheap.split(' ')) < whole / 100, cheap)
+  for (const dear of ['ZINTERCARD 2 z z', 'ZDIFFSTORE out 2 z one', 'ZRANGESTORE out z 0 -1'])
+    assert.ok(estimate(runner, dear.split(' ')) > whole / 2, dear)
+  const chain = Array.from({ length: 2_000 }, (_, i) => ['ZUNIONSTORE', `u${i + 1}`, '1', `u${i}`])
+  assert.ok(estimate(runner, ['COPY', 'z', 'u0'], ...chain) > limits.transactionWorkMsMax * 1000)
+})
+
+test('a script and the memory limit count the range of ZRANGESTORE as it is', () => {
+  const runner = new Runner()
+  runner.run('ZADD', 'z', ...members.flatMap((member, i) => [i, member]))
+  const { keyspace } = runner.machine
+  const [few, all] = ['9', '+inf'].map(max => {
+    const argv = Argv.of('ZRANGESTORE', 'out', 'z', '0', max, 'BYSCORE')
+    const spec = machineTable.named('zrangestore') ?? assert.fail('it is a command')
+    return {
+      work: unseenWork(keyspace, spec, argv, spec.parse?.(argv)),
+      bytes: copiedBytes(keyspace, spec, argv),
+    }
+  })
+  assert.ok(few !== undefined && all !== undefined)
+  assert.ok(few.work > 0 && few.work < all.work / 50)
+  assert.ok(few.bytes > 0 && few.bytes < all.bytes / 50)
+  assert.ok(all.bytes >= (keyspace.peek('z')?.memoryBytes(0) ?? Number.NaN))
 })

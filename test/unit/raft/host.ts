@@ -36,6 +36,7 @@ export const OPTIONS: Omit<RaftOptions, 'id' | 'applied'> = {
   disableConfChangeValidation: false,
   disableProposalForwarding: true,
   stepDownOnRemoval: true,
+  commitInVotes: true,
 }
 
 export type Applied = { readonly index: Index; readonly term: Term; readonly data: string }

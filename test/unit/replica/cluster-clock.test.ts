@@ -118,3 +118,10 @@ test('a wrong clock is logged once, and again when it is right', () => {
   hear(2, 0)
   assert.equal(lines.length, 2)
 })
+
+test('quarter-second-jump: of two right clocks, one that is just behind the log still counts', () => {
+  const { machine, hear, off } = setUp()
+  hear(2, 2)
+  machine.logged = T + 2
+  assert.equal(off(), 0)
+})

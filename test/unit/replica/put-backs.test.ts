@@ -1,4 +1,4 @@
-// Pops whose clients had left when they were applied: lists become what they were.
+// Pops whose clients had left when they were applied: lists and sorted sets become what they were.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -43,6 +43,10 @@ class Rig {
   list(key: string): unknown {
     return this.#runner.run('LRANGE', key, 0, -1)
   }
+
+  sortedSet(key: string): unknown {
+    return this.#runner.run('ZRANGE', key, 0, -1, 'WITHSCORES')
+  }
 }
 
 const LETTERS = ['a', 'b', 'c', 'd', 'e']
@@ -82,4 +86,41 @@ test('moves, pops that do not wait, and pops of a producer are not put back', ()
   rig.apply([Argv.of('BLPOP', 'l', '0')], { id: 'p', epoch: 1, sequence: 1 })
   rig.putBack()
   assert.deepEqual([rig.list('l'), rig.list('m')], [['d'], ['b']])
+})
+
+const SCORED = ['low', '-inf', 'a', '0.1', 'b', '0.1', 'c', '1700000000001', 'high', 'inf']
+
+function withSortedSet(): Rig {
+  const rig = new Rig()
+  for (let i = 0; i < SCORED.length; i += 2) rig.say(`ZADD z ${SCORED[i + 1]} ${SCORED[i]}`)
+  return rig
+}
+
+for (const pop of [
+  'BZPOPMIN z 0',
+  'BZPOPMAX none z 0',
+  'BZMPOP 0 1 z MIN',
+  'BZMPOP 0 1 z MAX COUNT 9',
+])
+  test(`a sorted set is as it was after ${pop} for a client that is gone`, () => {
+    const rig = withSortedSet()
+    rig.say(pop)
+    assert.notDeepEqual(rig.sortedSet('z'), SCORED)
+    rig.putBack()
+    assert.deepEqual(rig.sortedSet('z'), SCORED)
+  })
+
+test('a member that was added again keeps its newer score', () => {
+  const rig = withSortedSet()
+  rig.say('BZPOPMIN z 0', 'ZADD z 0 low')
+  rig.putBack()
+  assert.deepEqual(rig.sortedSet('z'), SCORED.with(1, '0'))
+})
+
+test('more members than one command takes are put back', () => {
+  const rig = new Rig()
+  const words = Array.from({ length: 6_000 }, (_, i) => `${i >> 1}`)
+  rig.say(`ZADD z ${words.join(' ')}`, 'BZMPOP 0 1 z MIN COUNT 2999')
+  rig.putBack()
+  assert.deepEqual(rig.sortedSet('z'), words)
 })

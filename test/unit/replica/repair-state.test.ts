@@ -128,3 +128,24 @@ test('an old replica votes only for a candidate that has everything, and is soun
   settle(append(2, 5, [6]))
   assert.deepEqual([replica.damage, sound.length], [null, 1])
 })
+
+test('late-acknowledgement: an old replica that has voted since acknowledges nothing in the earlier term', () => {
+  const { lone, replica, hear, vote } = rig('old')
+  hear(2, 4, 4)
+  hear(3, 4, 4)
+  lone.step(vote(6, 4, 4))
+  lone.settle()
+  const entries = [entry(4, 4), entry(6, 5)]
+  lone.step(message('append', 2, { term: 6, index: 3, logTerm: 4, entries }))
+  lone.step(message('vote', 3, { term: 7, logTerm: 6, index: 5, context: Buffer.from('transfer') }))
+  const waited = lone.settle()
+  replica.durable(waited)
+  assert.equal(replica.damage, 'old')
+  assert.deepEqual(
+    waited.map(each => [each.type, replica.mayLeave(each)]),
+    [
+      ['append-response', false],
+      ['vote-response', true],
+    ],
+  )
+})

@@ -97,6 +97,33 @@ test('a read sees the writes that its client sent before it', () => {
   assert.deepEqual(rig.client.heard, ['1="+OK"', '2="v"'])
 })
 
+test('a pipeline of slow reads does not hold the node: the next turns answer the rest in order', t => {
+  const rig = new ReplicaRig()
+  rig.lead()
+  rig.settle()
+  let now = rig.clock.monotonic()
+  t.mock.method(rig.clock, 'monotonic', () => now)
+  const run = () => {
+    now += 1_000
+    return { kind: 'null' } as const
+  }
+  for (const tag of [1, 2, 3]) rig.replica.requests.read(rig.client, tag, { run }, false)
+  rig.replica.submit()
+  rig.replica.gather()
+  for (const heard of [['1=null'], ['1=null', '2=null']]) {
+    const schedule = t.mock.method(rig, 'schedule')
+    rig.replica.serveReads()
+    assert.deepEqual([rig.client.heard, schedule.mock.callCount()], [heard, 1])
+    // A second round of the same turn.
+    rig.replica.serveReads()
+    assert.deepEqual([rig.client.heard, rig.replica.isReady], [heard, true])
+    schedule.mock.restore()
+    rig.replica.submit()
+  }
+  rig.replica.stop()
+  assert.equal(rig.client.heard[2], '3!moved')
+})
+
 test('each entry has the leader’s limit for replies, and a larger reply removes nothing', () => {
   const rig = new ReplicaRig()
   rig.lead()
@@ -262,4 +289,17 @@ test('a replica that stops fails what is open, and takes nothing more', () => {
   rig.replica.stop()
   assert.deepEqual(rig.client.heard.toSorted(), ['1!unblocked', '2!in-doubt', '3!moved', '4!moved'])
   assert.equal(rig.write('SET', 'k', 'x'), 'not-leader')
+})
+
+test('late-handover: a replica that has lost its leadership hands nothing over', () => {
+  const rig = new ReplicaRig(THREE)
+  rig.lead(2)
+  rig.receive('heartbeat', 2, { term: rig.replica.term + 1 })
+  // No turn has taken note of the new leader yet.
+  assert.equal(rig.replica.isLeader, true)
+  rig.replica.transferLeader(3)
+  rig.settle()
+  rig.replica.transferLeader(3)
+  rig.settle()
+  assert.deepEqual(sentOf(rig, 'transfer-leader'), [])
 })

@@ -6,7 +6,8 @@
 
 import { status as codes } from '@grpc/grpc-js'
 import type { ManagedGroup } from '../../../broker/managed-group.ts'
-import type { Client, SessionOptions } from '../../../broker/session.ts'
+import type { Client } from '../../../broker/session-client.ts'
+import type { SessionOptions } from '../../../broker/session-options.ts'
 import type {
   ConsumedEntries,
   ConsumeRequest,
@@ -90,8 +91,8 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
   ) {
     this.#channel = channel
     this.#tools = tools
-    const { address, account, certificateUser } = channel
-    const client = { address, localAddress, account, certificateUser }
+    const { address, account, certificateUser, database } = channel
+    const client = { address, localAddress, account, certificateUser, database }
     this.#options = { door: 'grpc', ordered: false, ...client }
     this.#session = tools.broker.connect(this, this.#options)
     channel.on('data', frame => this.#receive(frame))
@@ -273,7 +274,11 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
   }
 
   #managed(name: string): ManagedGroup | null {
-    return this.#tools.broker.managedGroup(name, this.#opened?.manner.groupName ?? '')
+    return this.#tools.broker.managedGroup(
+      name,
+      this.#opened?.manner.groupName ?? '',
+      this.#options.database ?? 0,
+    )
   }
 
   #outcomeOf(kind: Unsettled['kind'], reply: Reply): ConsumeSettled['outcome'] {

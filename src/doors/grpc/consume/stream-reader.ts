@@ -4,8 +4,10 @@
 // It has its own session at the broker, so that its wait can be cancelled alone. `answer` must not call the broker: the
 // next read is sent at the end of the turn.
 
+import type { Database } from '../../../base/database.ts'
 import type { ManagedGroup } from '../../../broker/managed-group.ts'
-import type { Client, SessionOptions } from '../../../broker/session.ts'
+import type { Client } from '../../../broker/session-client.ts'
+import type { SessionOptions } from '../../../broker/session-options.ts'
 import type {
   ConsumedEntries,
   ConsumedEntry,
@@ -67,6 +69,7 @@ export class StreamReader implements Client, Ranked {
   /** Its share of the credit while it reads. */
   share: Share = NO_SHARE
   readonly #host: ReaderHost
+  readonly #database: Database
   readonly #broker: BrokerPort
   readonly #manner: Manner
   readonly #session: unknown
@@ -95,6 +98,7 @@ export class StreamReader implements Client, Ranked {
     // A consumer that never acknowledges has nothing pending.
     this.#replays = !onlyNew && !manner.noAck
     this.#step = 'create'
+    this.#database = options.database ?? 0
     this.#session = broker.connect(this, options)
     if (manner.createFrom !== null) return
     if (token === '' && this.#managed !== null) this.#step = 'probe'
@@ -113,7 +117,7 @@ export class StreamReader implements Client, Ranked {
 
   get #managed(): ManagedGroup | null {
     const { noAck, groupName } = this.#manner
-    return noAck ? null : this.#broker.managedGroup(this.name, groupName)
+    return noAck ? null : this.#broker.managedGroup(this.name, groupName, this.#database)
   }
 
   /** The group exists: chooses what to send again. */

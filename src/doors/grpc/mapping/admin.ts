@@ -3,6 +3,7 @@
 import type { AdminServiceService, ClientSession } from '../../../gen/slotcast/v1/admin_service.ts'
 import type { Mappings } from '../unary.ts'
 import { operationMappings } from './operations.ts'
+import { queueMappings } from './queues.ts'
 import * as read from './reading.ts'
 import { each, flag, option, required, seconds, value, word, write } from './writing.ts'
 
@@ -12,6 +13,7 @@ const LINE_END = /\r?\n/
 
 export const adminMappings: Mappings<AdminServiceService> = {
   ...operationMappings,
+  ...queueMappings,
   info: {
     command: ['INFO', each('sections')],
     answer(reply) {

@@ -1,6 +1,5 @@
 // ListService as commands.
 
-import type { Duration } from '../../../gen/google/protobuf/duration.ts'
 import {
   ListEnd,
   ListMoveOrder,
@@ -8,54 +7,32 @@ import {
   type ListServiceService,
   ListSide,
 } from '../../../gen/slotcast/v1/list_service.ts'
-import type { ArgvBuilder } from '../argv-builder.ts'
 import type { Mappings } from '../unary.ts'
 import * as read from './reading.ts'
 import {
   choice,
+  countedKeys,
   each,
-  type Fault,
   flag,
   key,
   keyFault,
-  keys,
-  milliseconds,
   name,
   nonzero,
   option,
   type Part,
   required,
   some,
+  timeout,
   value,
+  waiting,
   waits,
-  word,
   write,
   writeCommand,
 } from './writing.ts'
 
 const { LIST_END_LEFT, LIST_END_RIGHT } = ListEnd
-const MS_PER_SECOND = 1000n
 /** The index of the last element. */
 const LAST = -1n
-
-type Waiting = { readonly block: Duration | undefined }
-
-/** The command, or its form that waits. */
-function waiting(command: string): Part<Waiting> {
-  const blocking = `B${command}`
-  return word(request => (waits(request) ? blocking : command))
-}
-
-/** Writes how long to wait, in seconds to the millisecond, if the call may wait. */
-function timeout({ block }: Waiting, args: ArgvBuilder): Fault {
-  if (block === undefined) return null
-  const ms = milliseconds(block)
-  if (ms === null) return 'block is negative or malformed'
-  const rest = ms % MS_PER_SECOND
-  const seconds = String(ms / MS_PER_SECOND)
-  args.text(rest === 0n ? seconds : `${seconds}.${String(rest).padStart(3, '0')}`)
-  return null
-}
 
 /** `LEFT` or `RIGHT` */
 function end<F extends string>(field: F): Part<{ readonly [N in F]: ListEnd }> {
@@ -113,15 +90,7 @@ export const listMappings: Mappings<ListServiceService> = {
     alone: waits,
   },
   popAny: {
-    command: [
-      waiting('LMPOP'),
-      timeout,
-      (request, args) => write(args, 'keys', request.keys.length),
-      keys,
-      end('end'),
-      'COUNT',
-      count,
-    ],
+    command: [waiting('LMPOP'), timeout, countedKeys, end('end'), 'COUNT', count],
     answer(reply) {
       const [key, elements] = read.items(reply)
       return { key: read.bytes(key), elements: read.bytesOfAll(elements) }

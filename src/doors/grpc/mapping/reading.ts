@@ -60,6 +60,8 @@ export function bytes(reply: Reply | undefined): Buffer {
       return Buffer.from(reply.bytes.buffer, reply.bytes.byteOffset, reply.bytes.length)
     case 'text':
     case 'simple':
+    case 'double':
+    case 'big-number':
     case 'verbatim':
       return Buffer.from(reply.text, 'utf8')
     case 'id':
@@ -196,7 +198,8 @@ export function entry(reply: Reply): StreamEntry {
   return { id: text(id), fields: fields(body), deleted: isNull(body), history }
 }
 
-function fields(body: Reply | undefined): Field[] {
+/** Names and values in turn. */
+export function fields(body: Reply | undefined): Field[] {
   const args = bytesOfAll(body)
   const found: Field[] = []
   for (let i = 0; i + 1 < args.length; i += 2) {

@@ -3,7 +3,7 @@
 import type { SetServiceService } from '../../../gen/slotcast/v1/set_service.ts'
 import type { Mappings } from '../unary.ts'
 import * as read from './reading.ts'
-import { each, key, name, nonzero, type Part, page, some, value, write } from './writing.ts'
+import { each, key, name, nonzero, type Part, page, randomCount, some, value } from './writing.ts'
 
 const members: readonly Part<{ members: readonly Uint8Array[] }>[] = [
   some('members'),
@@ -24,14 +24,7 @@ export const setMappings: Mappings<SetServiceService> = {
     answer: reply => ({ members: read.bytesOfAll(reply) }),
   },
   randomMembers: {
-    command: [
-      'SRANDMEMBER',
-      key,
-      ({ count, allowRepeats }, args) => {
-        const wanted = count === 0n ? 1n : count
-        return write(args, 'count', allowRepeats ? -wanted : wanted)
-      },
-    ],
+    command: ['SRANDMEMBER', key, randomCount],
     answer: reply => ({ members: read.bytesOfAll(reply) }),
   },
   move: {

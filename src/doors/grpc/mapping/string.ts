@@ -6,7 +6,7 @@ import type {
 } from '../../../gen/slotcast/v1/string_service.ts'
 import type { Mappings } from '../unary.ts'
 import * as read from './reading.ts'
-import { flag, key, keyFault, keys, oneof, some, value } from './writing.ts'
+import { finiteAmount, flag, key, keyFault, keys, oneof, some, value } from './writing.ts'
 
 /** Whether a condition held, from what the value was. */
 function held(
@@ -89,12 +89,7 @@ export const stringMappings: Mappings<StringServiceService> = {
     answer: reply => ({ value: read.integer(reply) }),
   },
   incrementFloat: {
-    command: [
-      ({ amount }) => (Number.isFinite(amount) ? null : 'amount is not finite'),
-      'INCRBYFLOAT',
-      key,
-      value('amount'),
-    ],
+    command: [finiteAmount, 'INCRBYFLOAT', key, value('amount')],
     answer: reply => ({ value: Number(read.text(reply)) }),
   },
 }

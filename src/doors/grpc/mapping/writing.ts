@@ -209,6 +209,11 @@ export function keys(request: Has<'keys', readonly Uint8Array[]>, args: ArgvBuil
   return null
 }
 
+/** The number of keys, and the keys. */
+export function countedKeys(request: Has<'keys', readonly Uint8Array[]>, args: ArgvBuilder): Fault {
+  return write(args, 'keys', request.keys.length) ?? keys(request, args)
+}
+
 /** `word seconds` if the Duration is present, rounded up. */
 export function seconds<F extends string>(word: string, field: F): Writer<May<F, Duration>> {
   return (request, args) => {
@@ -235,6 +240,19 @@ export const countedIds: readonly Part<Has<'ids', readonly string[]>>[] = [
   ({ ids }, args) => write(args, 'ids', ids.length),
   each('ids'),
 ]
+
+/** Writes nothing, but refuses an `amount` that is not finite. */
+export const finiteAmount: Writer<Has<'amount', number>> = ({ amount }) =>
+  Number.isFinite(amount) ? null : 'amount is not finite'
+
+/** The count of SRANDMEMBER and its kin, which is negative if members may repeat. */
+export const randomCount: Writer<Has<'count', bigint> & Has<'allowRepeats', boolean>> = (
+  { count, allowRepeats },
+  args,
+) => {
+  const wanted = count === 0n ? 1n : count
+  return write(args, 'count', allowRepeats ? -wanted : wanted)
+}
 
 /** Cursor of a scan before the first page and after the last. */
 export const SCAN_END = '0'
@@ -301,4 +319,23 @@ export function trim<F extends string>(field: F): Writer<May<F, TrimPolicy>> {
 /** Whether a call may wait. */
 export function waits(request: May<'block', Duration>): boolean {
   return request.block !== undefined
+}
+
+type Waiting = { readonly block: Duration | undefined }
+
+/** The command, or its form that waits. */
+export function waiting(command: string): Part<Waiting> {
+  const blocking = `B${command}`
+  return word(request => (waits(request) ? blocking : command))
+}
+
+/** Writes how long to wait, in seconds to the millisecond, if the call may wait. */
+export function timeout({ block }: Waiting, args: ArgvBuilder): Fault {
+  if (block === undefined) return null
+  const ms = milliseconds(block)
+  if (ms === null) return 'block is negative or malformed'
+  const rest = ms % MS_PER_SECOND
+  const seconds = String(ms / MS_PER_SECOND)
+  args.text(rest === 0n ? seconds : `${seconds}.${String(rest).padStart(3, '0')}`)
+  return null
 }

@@ -3,7 +3,7 @@
 // It has its own session at the broker. So a call that is cancelled while a sharded channel has no leader leaves no
 // command behind.
 
-import type { Client } from '../../../broker/session.ts'
+import type { Client } from '../../../broker/session-client.ts'
 import type {
   Publication,
   PublishBatchRequest,

@@ -9,7 +9,7 @@ import type { NodeId, Slot } from '../../../base/types.ts'
 import { OutputGauge } from '../../../broker/output-limits.ts'
 import type { Publication } from '../../../broker/pubsub/publication.ts'
 import type { Moved } from '../../../broker/pubsub/subscriber.ts'
-import type { Client } from '../../../broker/session.ts'
+import type { Client } from '../../../broker/session-client.ts'
 import {
   type SubscribeEvent,
   type SubscribeRequest,

@@ -32,6 +32,7 @@ import {
   SlotOwner,
   SlotRequest,
 } from "./operations.ts";
+import { Finding, GroupSummary, HistorySeries, NodeLoad, Queue, Totals } from "./queues.ts";
 import { SlotRange } from "./topology.ts";
 
 export const protobufPackage = "slotcast.v1";
@@ -649,6 +650,110 @@ export interface AdminServiceSetUpgradeRequest {
 export interface AdminServiceSetUpgradeResponse {
   /** A version of the cluster's records that includes the change. See ListMoves. */
   version: bigint;
+}
+
+/** Request message for AdminService.ListQueues. */
+export interface AdminServiceListQueuesRequest {
+  /** A glob pattern for the keys. Empty means all keys. */
+  match: Buffer;
+  /** `stream` or `list`. Empty means both. */
+  type: string;
+  /** One of `name` (the default), `length`, `rate`, `bytes` and `lag`. Numbers are sorted from the largest down. */
+  sort: string;
+  /** The size of the page, up to 1,000. The default is 100. */
+  count: number;
+  /** `next` of the page before, which had the same `sort`. Empty means the first page. */
+  after: string;
+  /** Only these keys, up to 1,000. Empty means all keys. */
+  keys: Buffer[];
+}
+
+/** Response message for AdminService.ListQueues. */
+export interface AdminServiceListQueuesResponse {
+  /** The page. */
+  queues: Queue[];
+  /** The number of streams and lists that match, on all pages. */
+  total: bigint;
+  /** `after` for the next page; empty on the last one. */
+  next: string;
+  /** The names of the nodes whose part is not in the response. */
+  missing: string[];
+}
+
+/** Request message for AdminService.ListGroups. */
+export interface AdminServiceListGroupsRequest {
+  /** The stream's key. */
+  key: Buffer;
+  /** Only the group with this name. Empty means all groups. */
+  group: Buffer;
+  /** The maximum number of groups to return, up to 10,000. The default is 1,000. */
+  count: number;
+}
+
+/** Response message for AdminService.ListGroups. */
+export interface AdminServiceListGroupsResponse {
+  /** The groups: stuck ones first, then those that are behind, and otherwise by name. */
+  groups: GroupSummary[];
+  /** The number of groups of the stream. */
+  total: bigint;
+}
+
+/** Request message for AdminService.ListFindings. */
+export interface AdminServiceListFindingsRequest {
+  /** The maximum number of findings to return, up to 1,000. The default is 100. */
+  count: number;
+}
+
+/** Response message for AdminService.ListFindings. */
+export interface AdminServiceListFindingsResponse {
+  /** The findings, worst first. */
+  findings: Finding[];
+  /** The number of groups that are stuck. */
+  stuck: bigint;
+  /** The number of other groups with findings. */
+  warnings: bigint;
+  /** The names of the nodes whose part is not in the response. */
+  missing: string[];
+}
+
+/** Request message for AdminService.GetOverview. */
+export interface AdminServiceGetOverviewRequest {
+}
+
+/** Response message for AdminService.GetOverview. */
+export interface AdminServiceGetOverviewResponse {
+  /** The totals. */
+  totals:
+    | Totals
+    | undefined;
+  /** The nodes that have answered; none for a user without the right to INFO. */
+  nodes: NodeLoad[];
+  /** The names of the nodes whose part is not in the response. */
+  missing: string[];
+}
+
+/** Request message for AdminService.GetHistory. */
+export interface AdminServiceGetHistoryRequest {
+  /** Only samples after this Unix time in milliseconds. 0 means the last hour. */
+  since: bigint;
+  /** The history of this stream or list. Empty means that of the cluster. */
+  key: Buffer;
+  /** The history of this group of `key`. */
+  group: Buffer;
+}
+
+/** Response message for AdminService.GetHistory. */
+export interface AdminServiceGetHistoryResponse {
+  /** The time between two samples. */
+  step:
+    | Duration
+    | undefined;
+  /** The times of the samples, as Unix time in milliseconds. */
+  times: bigint[];
+  /** The figures. */
+  series: HistorySeries[];
+  /** The names of the nodes whose part is not in the response. */
+  missing: string[];
 }
 
 function createBaseAdminServiceInfoRequest(): AdminServiceInfoRequest {
@@ -7535,6 +7640,1067 @@ export const AdminServiceSetUpgradeResponse: MessageFns<AdminServiceSetUpgradeRe
   },
 };
 
+function createBaseAdminServiceListQueuesRequest(): AdminServiceListQueuesRequest {
+  return { match: Buffer.alloc(0), type: "", sort: "", count: 0, after: "", keys: [] };
+}
+
+export const AdminServiceListQueuesRequest: MessageFns<AdminServiceListQueuesRequest> = {
+  encode(message: AdminServiceListQueuesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.match.length !== 0) {
+      writer.uint32(10).bytes(message.match);
+    }
+    if (message.type !== "") {
+      writer.uint32(18).string(message.type);
+    }
+    if (message.sort !== "") {
+      writer.uint32(26).string(message.sort);
+    }
+    if (message.count !== 0) {
+      writer.uint32(32).uint32(message.count);
+    }
+    if (message.after !== "") {
+      writer.uint32(42).string(message.after);
+    }
+    for (const v of message.keys) {
+      writer.uint32(50).bytes(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdminServiceListQueuesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdminServiceListQueuesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.match = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.type = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.sort = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.after = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.keys.push(Buffer.from(reader.bytes()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AdminServiceListQueuesRequest {
+    return {
+      match: isSet(object.match) ? Buffer.from(bytesFromBase64(object.match)) : Buffer.alloc(0),
+      type: isSet(object.type) ? globalThis.String(object.type) : "",
+      sort: isSet(object.sort) ? globalThis.String(object.sort) : "",
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+      after: isSet(object.after) ? globalThis.String(object.after) : "",
+      keys: globalThis.Array.isArray(object?.keys) ? object.keys.map((e: any) => Buffer.from(bytesFromBase64(e))) : [],
+    };
+  },
+
+  toJSON(message: AdminServiceListQueuesRequest): unknown {
+    const obj: any = {};
+    if (message.match.length !== 0) {
+      obj.match = base64FromBytes(message.match);
+    }
+    if (message.type !== "") {
+      obj.type = message.type;
+    }
+    if (message.sort !== "") {
+      obj.sort = message.sort;
+    }
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    if (message.after !== "") {
+      obj.after = message.after;
+    }
+    if (message.keys?.length) {
+      obj.keys = message.keys.map((e) => base64FromBytes(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AdminServiceListQueuesRequest>, I>>(base?: I): AdminServiceListQueuesRequest {
+    return AdminServiceListQueuesRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdminServiceListQueuesRequest>, I>>(
+    object: I,
+  ): AdminServiceListQueuesRequest {
+    const message = createBaseAdminServiceListQueuesRequest();
+    message.match = object.match ?? Buffer.alloc(0);
+    message.type = object.type ?? "";
+    message.sort = object.sort ?? "";
+    message.count = object.count ?? 0;
+    message.after = object.after ?? "";
+    message.keys = object.keys?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseAdminServiceListQueuesResponse(): AdminServiceListQueuesResponse {
+  return { queues: [], total: 0n, next: "", missing: [] };
+}
+
+export const AdminServiceListQueuesResponse: MessageFns<AdminServiceListQueuesResponse> = {
+  encode(message: AdminServiceListQueuesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.queues) {
+      Queue.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.total !== 0n) {
+      if (BigInt.asUintN(64, message.total) !== message.total) {
+        throw new globalThis.Error("value provided for field message.total of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.total);
+    }
+    if (message.next !== "") {
+      writer.uint32(26).string(message.next);
+    }
+    for (const v of message.missing) {
+      writer.uint32(34).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdminServiceListQueuesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdminServiceListQueuesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queues.push(Queue.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.total = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.next = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.missing.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AdminServiceListQueuesResponse {
+    return {
+      queues: globalThis.Array.isArray(object?.queues) ? object.queues.map((e: any) => Queue.fromJSON(e)) : [],
+      total: isSet(object.total) ? BigInt(object.total) : 0n,
+      next: isSet(object.next) ? globalThis.String(object.next) : "",
+      missing: globalThis.Array.isArray(object?.missing) ? object.missing.map((e: any) => globalThis.String(e)) : [],
+    };
+  },
+
+  toJSON(message: AdminServiceListQueuesResponse): unknown {
+    const obj: any = {};
+    if (message.queues?.length) {
+      obj.queues = message.queues.map((e) => Queue.toJSON(e));
+    }
+    if (message.total !== 0n) {
+      obj.total = message.total.toString();
+    }
+    if (message.next !== "") {
+      obj.next = message.next;
+    }
+    if (message.missing?.length) {
+      obj.missing = message.missing;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AdminServiceListQueuesResponse>, I>>(base?: I): AdminServiceListQueuesResponse {
+    return AdminServiceListQueuesResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdminServiceListQueuesResponse>, I>>(
+    object: I,
+  ): AdminServiceListQueuesResponse {
+    const message = createBaseAdminServiceListQueuesResponse();
+    message.queues = object.queues?.map((e) => Queue.fromPartial(e)) || [];
+    message.total = (object.total !== undefined && object.total !== null) ? BigInt(object.total) : 0n;
+    message.next = object.next ?? "";
+    message.missing = object.missing?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseAdminServiceListGroupsRequest(): AdminServiceListGroupsRequest {
+  return { key: Buffer.alloc(0), group: Buffer.alloc(0), count: 0 };
+}
+
+export const AdminServiceListGroupsRequest: MessageFns<AdminServiceListGroupsRequest> = {
+  encode(message: AdminServiceListGroupsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key.length !== 0) {
+      writer.uint32(10).bytes(message.key);
+    }
+    if (message.group.length !== 0) {
+      writer.uint32(18).bytes(message.group);
+    }
+    if (message.count !== 0) {
+      writer.uint32(24).uint32(message.count);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdminServiceListGroupsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdminServiceListGroupsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.group = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AdminServiceListGroupsRequest {
+    return {
+      key: isSet(object.key) ? Buffer.from(bytesFromBase64(object.key)) : Buffer.alloc(0),
+      group: isSet(object.group) ? Buffer.from(bytesFromBase64(object.group)) : Buffer.alloc(0),
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+    };
+  },
+
+  toJSON(message: AdminServiceListGroupsRequest): unknown {
+    const obj: any = {};
+    if (message.key.length !== 0) {
+      obj.key = base64FromBytes(message.key);
+    }
+    if (message.group.length !== 0) {
+      obj.group = base64FromBytes(message.group);
+    }
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AdminServiceListGroupsRequest>, I>>(base?: I): AdminServiceListGroupsRequest {
+    return AdminServiceListGroupsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdminServiceListGroupsRequest>, I>>(
+    object: I,
+  ): AdminServiceListGroupsRequest {
+    const message = createBaseAdminServiceListGroupsRequest();
+    message.key = object.key ?? Buffer.alloc(0);
+    message.group = object.group ?? Buffer.alloc(0);
+    message.count = object.count ?? 0;
+    return message;
+  },
+};
+
+function createBaseAdminServiceListGroupsResponse(): AdminServiceListGroupsResponse {
+  return { groups: [], total: 0n };
+}
+
+export const AdminServiceListGroupsResponse: MessageFns<AdminServiceListGroupsResponse> = {
+  encode(message: AdminServiceListGroupsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.groups) {
+      GroupSummary.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.total !== 0n) {
+      if (BigInt.asUintN(64, message.total) !== message.total) {
+        throw new globalThis.Error("value provided for field message.total of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.total);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdminServiceListGroupsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdminServiceListGroupsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.groups.push(GroupSummary.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.total = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AdminServiceListGroupsResponse {
+    return {
+      groups: globalThis.Array.isArray(object?.groups) ? object.groups.map((e: any) => GroupSummary.fromJSON(e)) : [],
+      total: isSet(object.total) ? BigInt(object.total) : 0n,
+    };
+  },
+
+  toJSON(message: AdminServiceListGroupsResponse): unknown {
+    const obj: any = {};
+    if (message.groups?.length) {
+      obj.groups = message.groups.map((e) => GroupSummary.toJSON(e));
+    }
+    if (message.total !== 0n) {
+      obj.total = message.total.toString();
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AdminServiceListGroupsResponse>, I>>(base?: I): AdminServiceListGroupsResponse {
+    return AdminServiceListGroupsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdminServiceListGroupsResponse>, I>>(
+    object: I,
+  ): AdminServiceListGroupsResponse {
+    const message = createBaseAdminServiceListGroupsResponse();
+    message.groups = object.groups?.map((e) => GroupSummary.fromPartial(e)) || [];
+    message.total = (object.total !== undefined && object.total !== null) ? BigInt(object.total) : 0n;
+    return message;
+  },
+};
+
+function createBaseAdminServiceListFindingsRequest(): AdminServiceListFindingsRequest {
+  return { count: 0 };
+}
+
+export const AdminServiceListFindingsRequest: MessageFns<AdminServiceListFindingsRequest> = {
+  encode(message: AdminServiceListFindingsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.count !== 0) {
+      writer.uint32(8).uint32(message.count);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdminServiceListFindingsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdminServiceListFindingsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AdminServiceListFindingsRequest {
+    return { count: isSet(object.count) ? globalThis.Number(object.count) : 0 };
+  },
+
+  toJSON(message: AdminServiceListFindingsRequest): unknown {
+    const obj: any = {};
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AdminServiceListFindingsRequest>, I>>(base?: I): AdminServiceListFindingsRequest {
+    return AdminServiceListFindingsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdminServiceListFindingsRequest>, I>>(
+    object: I,
+  ): AdminServiceListFindingsRequest {
+    const message = createBaseAdminServiceListFindingsRequest();
+    message.count = object.count ?? 0;
+    return message;
+  },
+};
+
+function createBaseAdminServiceListFindingsResponse(): AdminServiceListFindingsResponse {
+  return { findings: [], stuck: 0n, warnings: 0n, missing: [] };
+}
+
+export const AdminServiceListFindingsResponse: MessageFns<AdminServiceListFindingsResponse> = {
+  encode(message: AdminServiceListFindingsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.findings) {
+      Finding.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.stuck !== 0n) {
+      if (BigInt.asUintN(64, message.stuck) !== message.stuck) {
+        throw new globalThis.Error("value provided for field message.stuck of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.stuck);
+    }
+    if (message.warnings !== 0n) {
+      if (BigInt.asUintN(64, message.warnings) !== message.warnings) {
+        throw new globalThis.Error("value provided for field message.warnings of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.warnings);
+    }
+    for (const v of message.missing) {
+      writer.uint32(34).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdminServiceListFindingsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdminServiceListFindingsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.findings.push(Finding.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.stuck = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.warnings = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.missing.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AdminServiceListFindingsResponse {
+    return {
+      findings: globalThis.Array.isArray(object?.findings) ? object.findings.map((e: any) => Finding.fromJSON(e)) : [],
+      stuck: isSet(object.stuck) ? BigInt(object.stuck) : 0n,
+      warnings: isSet(object.warnings) ? BigInt(object.warnings) : 0n,
+      missing: globalThis.Array.isArray(object?.missing) ? object.missing.map((e: any) => globalThis.String(e)) : [],
+    };
+  },
+
+  toJSON(message: AdminServiceListFindingsResponse): unknown {
+    const obj: any = {};
+    if (message.findings?.length) {
+      obj.findings = message.findings.map((e) => Finding.toJSON(e));
+    }
+    if (message.stuck !== 0n) {
+      obj.stuck = message.stuck.toString();
+    }
+    if (message.warnings !== 0n) {
+      obj.warnings = message.warnings.toString();
+    }
+    if (message.missing?.length) {
+      obj.missing = message.missing;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AdminServiceListFindingsResponse>, I>>(
+    base?: I,
+  ): AdminServiceListFindingsResponse {
+    return AdminServiceListFindingsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdminServiceListFindingsResponse>, I>>(
+    object: I,
+  ): AdminServiceListFindingsResponse {
+    const message = createBaseAdminServiceListFindingsResponse();
+    message.findings = object.findings?.map((e) => Finding.fromPartial(e)) || [];
+    message.stuck = (object.stuck !== undefined && object.stuck !== null) ? BigInt(object.stuck) : 0n;
+    message.warnings = (object.warnings !== undefined && object.warnings !== null) ? BigInt(object.warnings) : 0n;
+    message.missing = object.missing?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseAdminServiceGetOverviewRequest(): AdminServiceGetOverviewRequest {
+  return {};
+}
+
+export const AdminServiceGetOverviewRequest: MessageFns<AdminServiceGetOverviewRequest> = {
+  encode(_: AdminServiceGetOverviewRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdminServiceGetOverviewRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdminServiceGetOverviewRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): AdminServiceGetOverviewRequest {
+    return {};
+  },
+
+  toJSON(_: AdminServiceGetOverviewRequest): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AdminServiceGetOverviewRequest>, I>>(base?: I): AdminServiceGetOverviewRequest {
+    return AdminServiceGetOverviewRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdminServiceGetOverviewRequest>, I>>(_: I): AdminServiceGetOverviewRequest {
+    const message = createBaseAdminServiceGetOverviewRequest();
+    return message;
+  },
+};
+
+function createBaseAdminServiceGetOverviewResponse(): AdminServiceGetOverviewResponse {
+  return { totals: undefined, nodes: [], missing: [] };
+}
+
+export const AdminServiceGetOverviewResponse: MessageFns<AdminServiceGetOverviewResponse> = {
+  encode(message: AdminServiceGetOverviewResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.totals !== undefined) {
+      Totals.encode(message.totals, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.nodes) {
+      NodeLoad.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.missing) {
+      writer.uint32(26).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdminServiceGetOverviewResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdminServiceGetOverviewResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.totals = Totals.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nodes.push(NodeLoad.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.missing.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AdminServiceGetOverviewResponse {
+    return {
+      totals: isSet(object.totals) ? Totals.fromJSON(object.totals) : undefined,
+      nodes: globalThis.Array.isArray(object?.nodes) ? object.nodes.map((e: any) => NodeLoad.fromJSON(e)) : [],
+      missing: globalThis.Array.isArray(object?.missing) ? object.missing.map((e: any) => globalThis.String(e)) : [],
+    };
+  },
+
+  toJSON(message: AdminServiceGetOverviewResponse): unknown {
+    const obj: any = {};
+    if (message.totals !== undefined) {
+      obj.totals = Totals.toJSON(message.totals);
+    }
+    if (message.nodes?.length) {
+      obj.nodes = message.nodes.map((e) => NodeLoad.toJSON(e));
+    }
+    if (message.missing?.length) {
+      obj.missing = message.missing;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AdminServiceGetOverviewResponse>, I>>(base?: I): AdminServiceGetOverviewResponse {
+    return AdminServiceGetOverviewResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdminServiceGetOverviewResponse>, I>>(
+    object: I,
+  ): AdminServiceGetOverviewResponse {
+    const message = createBaseAdminServiceGetOverviewResponse();
+    message.totals = (object.totals !== undefined && object.totals !== null)
+      ? Totals.fromPartial(object.totals)
+      : undefined;
+    message.nodes = object.nodes?.map((e) => NodeLoad.fromPartial(e)) || [];
+    message.missing = object.missing?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseAdminServiceGetHistoryRequest(): AdminServiceGetHistoryRequest {
+  return { since: 0n, key: Buffer.alloc(0), group: Buffer.alloc(0) };
+}
+
+export const AdminServiceGetHistoryRequest: MessageFns<AdminServiceGetHistoryRequest> = {
+  encode(message: AdminServiceGetHistoryRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.since !== 0n) {
+      if (BigInt.asUintN(64, message.since) !== message.since) {
+        throw new globalThis.Error("value provided for field message.since of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.since);
+    }
+    if (message.key.length !== 0) {
+      writer.uint32(18).bytes(message.key);
+    }
+    if (message.group.length !== 0) {
+      writer.uint32(26).bytes(message.group);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdminServiceGetHistoryRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdminServiceGetHistoryRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.since = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.key = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.group = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AdminServiceGetHistoryRequest {
+    return {
+      since: isSet(object.since) ? BigInt(object.since) : 0n,
+      key: isSet(object.key) ? Buffer.from(bytesFromBase64(object.key)) : Buffer.alloc(0),
+      group: isSet(object.group) ? Buffer.from(bytesFromBase64(object.group)) : Buffer.alloc(0),
+    };
+  },
+
+  toJSON(message: AdminServiceGetHistoryRequest): unknown {
+    const obj: any = {};
+    if (message.since !== 0n) {
+      obj.since = message.since.toString();
+    }
+    if (message.key.length !== 0) {
+      obj.key = base64FromBytes(message.key);
+    }
+    if (message.group.length !== 0) {
+      obj.group = base64FromBytes(message.group);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AdminServiceGetHistoryRequest>, I>>(base?: I): AdminServiceGetHistoryRequest {
+    return AdminServiceGetHistoryRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdminServiceGetHistoryRequest>, I>>(
+    object: I,
+  ): AdminServiceGetHistoryRequest {
+    const message = createBaseAdminServiceGetHistoryRequest();
+    message.since = (object.since !== undefined && object.since !== null) ? BigInt(object.since) : 0n;
+    message.key = object.key ?? Buffer.alloc(0);
+    message.group = object.group ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseAdminServiceGetHistoryResponse(): AdminServiceGetHistoryResponse {
+  return { step: undefined, times: [], series: [], missing: [] };
+}
+
+export const AdminServiceGetHistoryResponse: MessageFns<AdminServiceGetHistoryResponse> = {
+  encode(message: AdminServiceGetHistoryResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.step !== undefined) {
+      Duration.encode(message.step, writer.uint32(10).fork()).join();
+    }
+    if (message.times.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.times) {
+        if (BigInt.asUintN(64, v) !== v) {
+          throw new globalThis.Error("a value provided in array field times of type uint64 is too large");
+        }
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    for (const v of message.series) {
+      HistorySeries.encode(v!, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.missing) {
+      writer.uint32(34).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdminServiceGetHistoryResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdminServiceGetHistoryResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.step = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.times.push(reader.uint64() as bigint);
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.times.push(reader.uint64() as bigint);
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.series.push(HistorySeries.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.missing.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AdminServiceGetHistoryResponse {
+    return {
+      step: isSet(object.step) ? Duration.fromJSON(object.step) : undefined,
+      times: globalThis.Array.isArray(object?.times) ? object.times.map((e: any) => BigInt(e)) : [],
+      series: globalThis.Array.isArray(object?.series) ? object.series.map((e: any) => HistorySeries.fromJSON(e)) : [],
+      missing: globalThis.Array.isArray(object?.missing) ? object.missing.map((e: any) => globalThis.String(e)) : [],
+    };
+  },
+
+  toJSON(message: AdminServiceGetHistoryResponse): unknown {
+    const obj: any = {};
+    if (message.step !== undefined) {
+      obj.step = Duration.toJSON(message.step);
+    }
+    if (message.times?.length) {
+      obj.times = message.times.map((e) => e.toString());
+    }
+    if (message.series?.length) {
+      obj.series = message.series.map((e) => HistorySeries.toJSON(e));
+    }
+    if (message.missing?.length) {
+      obj.missing = message.missing;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AdminServiceGetHistoryResponse>, I>>(base?: I): AdminServiceGetHistoryResponse {
+    return AdminServiceGetHistoryResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdminServiceGetHistoryResponse>, I>>(
+    object: I,
+  ): AdminServiceGetHistoryResponse {
+    const message = createBaseAdminServiceGetHistoryResponse();
+    message.step = (object.step !== undefined && object.step !== null) ? Duration.fromPartial(object.step) : undefined;
+    message.times = object.times?.map((e) => BigInt(e)) || [];
+    message.series = object.series?.map((e) => HistorySeries.fromPartial(e)) || [];
+    message.missing = object.missing?.map((e) => e) || [];
+    return message;
+  },
+};
+
 /**
  * Shows and changes the state of a node, and of the cluster.
  *
@@ -8014,6 +9180,75 @@ export const AdminServiceService = {
     responseDeserialize: (value: Buffer): AdminServiceSetUpgradeResponse =>
       AdminServiceSetUpgradeResponse.decode(value),
   },
+  /**
+   * Lists streams and lists, a page at a time (SLOTCAST QUEUES). Like the calls after it, it shows only keys that the
+   * user may read (docs/queues.md).
+   */
+  listQueues: {
+    path: "/slotcast.v1.AdminService/ListQueues" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AdminServiceListQueuesRequest): Buffer =>
+      Buffer.from(AdminServiceListQueuesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AdminServiceListQueuesRequest => AdminServiceListQueuesRequest.decode(value),
+    responseSerialize: (value: AdminServiceListQueuesResponse): Buffer =>
+      Buffer.from(AdminServiceListQueuesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AdminServiceListQueuesResponse =>
+      AdminServiceListQueuesResponse.decode(value),
+  },
+  /** Returns how the groups of a stream stand (SLOTCAST GROUPS). */
+  listGroups: {
+    path: "/slotcast.v1.AdminService/ListGroups" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AdminServiceListGroupsRequest): Buffer =>
+      Buffer.from(AdminServiceListGroupsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AdminServiceListGroupsRequest => AdminServiceListGroupsRequest.decode(value),
+    responseSerialize: (value: AdminServiceListGroupsResponse): Buffer =>
+      Buffer.from(AdminServiceListGroupsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AdminServiceListGroupsResponse =>
+      AdminServiceListGroupsResponse.decode(value),
+  },
+  /** Returns which groups are stuck, why, and what to do (SLOTCAST FINDINGS). */
+  listFindings: {
+    path: "/slotcast.v1.AdminService/ListFindings" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AdminServiceListFindingsRequest): Buffer =>
+      Buffer.from(AdminServiceListFindingsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AdminServiceListFindingsRequest =>
+      AdminServiceListFindingsRequest.decode(value),
+    responseSerialize: (value: AdminServiceListFindingsResponse): Buffer =>
+      Buffer.from(AdminServiceListFindingsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AdminServiceListFindingsResponse =>
+      AdminServiceListFindingsResponse.decode(value),
+  },
+  /** Returns the totals of all streams and lists, and the load of each node (SLOTCAST OVERVIEW). */
+  getOverview: {
+    path: "/slotcast.v1.AdminService/GetOverview" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AdminServiceGetOverviewRequest): Buffer =>
+      Buffer.from(AdminServiceGetOverviewRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AdminServiceGetOverviewRequest => AdminServiceGetOverviewRequest.decode(value),
+    responseSerialize: (value: AdminServiceGetOverviewResponse): Buffer =>
+      Buffer.from(AdminServiceGetOverviewResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AdminServiceGetOverviewResponse =>
+      AdminServiceGetOverviewResponse.decode(value),
+  },
+  /** Returns rates, lag and latency of the last hour (SLOTCAST HISTORY). */
+  getHistory: {
+    path: "/slotcast.v1.AdminService/GetHistory" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AdminServiceGetHistoryRequest): Buffer =>
+      Buffer.from(AdminServiceGetHistoryRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AdminServiceGetHistoryRequest => AdminServiceGetHistoryRequest.decode(value),
+    responseSerialize: (value: AdminServiceGetHistoryResponse): Buffer =>
+      Buffer.from(AdminServiceGetHistoryResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AdminServiceGetHistoryResponse =>
+      AdminServiceGetHistoryResponse.decode(value),
+  },
 } as const;
 
 export interface AdminServiceServer extends UntypedServiceImplementation {
@@ -8100,6 +9335,19 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   getUpgrade: handleUnaryCall<AdminServiceGetUpgradeRequest, AdminServiceGetUpgradeResponse>;
   /** Holds or raises the cluster's level (SLOTCAST UPGRADE). */
   setUpgrade: handleUnaryCall<AdminServiceSetUpgradeRequest, AdminServiceSetUpgradeResponse>;
+  /**
+   * Lists streams and lists, a page at a time (SLOTCAST QUEUES). Like the calls after it, it shows only keys that the
+   * user may read (docs/queues.md).
+   */
+  listQueues: handleUnaryCall<AdminServiceListQueuesRequest, AdminServiceListQueuesResponse>;
+  /** Returns how the groups of a stream stand (SLOTCAST GROUPS). */
+  listGroups: handleUnaryCall<AdminServiceListGroupsRequest, AdminServiceListGroupsResponse>;
+  /** Returns which groups are stuck, why, and what to do (SLOTCAST FINDINGS). */
+  listFindings: handleUnaryCall<AdminServiceListFindingsRequest, AdminServiceListFindingsResponse>;
+  /** Returns the totals of all streams and lists, and the load of each node (SLOTCAST OVERVIEW). */
+  getOverview: handleUnaryCall<AdminServiceGetOverviewRequest, AdminServiceGetOverviewResponse>;
+  /** Returns rates, lag and latency of the last hour (SLOTCAST HISTORY). */
+  getHistory: handleUnaryCall<AdminServiceGetHistoryRequest, AdminServiceGetHistoryResponse>;
 }
 
 export interface AdminServiceClient extends Client {
@@ -8675,6 +9923,89 @@ export interface AdminServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AdminServiceSetUpgradeResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Lists streams and lists, a page at a time (SLOTCAST QUEUES). Like the calls after it, it shows only keys that the
+   * user may read (docs/queues.md).
+   */
+  listQueues(
+    request: AdminServiceListQueuesRequest,
+    callback: (error: ServiceError | null, response: AdminServiceListQueuesResponse) => void,
+  ): ClientUnaryCall;
+  listQueues(
+    request: AdminServiceListQueuesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AdminServiceListQueuesResponse) => void,
+  ): ClientUnaryCall;
+  listQueues(
+    request: AdminServiceListQueuesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AdminServiceListQueuesResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns how the groups of a stream stand (SLOTCAST GROUPS). */
+  listGroups(
+    request: AdminServiceListGroupsRequest,
+    callback: (error: ServiceError | null, response: AdminServiceListGroupsResponse) => void,
+  ): ClientUnaryCall;
+  listGroups(
+    request: AdminServiceListGroupsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AdminServiceListGroupsResponse) => void,
+  ): ClientUnaryCall;
+  listGroups(
+    request: AdminServiceListGroupsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AdminServiceListGroupsResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns which groups are stuck, why, and what to do (SLOTCAST FINDINGS). */
+  listFindings(
+    request: AdminServiceListFindingsRequest,
+    callback: (error: ServiceError | null, response: AdminServiceListFindingsResponse) => void,
+  ): ClientUnaryCall;
+  listFindings(
+    request: AdminServiceListFindingsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AdminServiceListFindingsResponse) => void,
+  ): ClientUnaryCall;
+  listFindings(
+    request: AdminServiceListFindingsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AdminServiceListFindingsResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the totals of all streams and lists, and the load of each node (SLOTCAST OVERVIEW). */
+  getOverview(
+    request: AdminServiceGetOverviewRequest,
+    callback: (error: ServiceError | null, response: AdminServiceGetOverviewResponse) => void,
+  ): ClientUnaryCall;
+  getOverview(
+    request: AdminServiceGetOverviewRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AdminServiceGetOverviewResponse) => void,
+  ): ClientUnaryCall;
+  getOverview(
+    request: AdminServiceGetOverviewRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AdminServiceGetOverviewResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns rates, lag and latency of the last hour (SLOTCAST HISTORY). */
+  getHistory(
+    request: AdminServiceGetHistoryRequest,
+    callback: (error: ServiceError | null, response: AdminServiceGetHistoryResponse) => void,
+  ): ClientUnaryCall;
+  getHistory(
+    request: AdminServiceGetHistoryRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AdminServiceGetHistoryResponse) => void,
+  ): ClientUnaryCall;
+  getHistory(
+    request: AdminServiceGetHistoryRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AdminServiceGetHistoryResponse) => void,
   ): ClientUnaryCall;
 }
 

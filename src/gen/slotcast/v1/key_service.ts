@@ -142,7 +142,7 @@ export interface KeyServiceTypeRequest {
 
 /** Response message for KeyService.Type. */
 export interface KeyServiceTypeResponse {
-  /** `stream`, `list`, `string` or `set`; `none` if the key does not exist. */
+  /** `stream`, `list`, `string`, `set`, `hash` or `zset`; `none` if the key does not exist. */
   type: string;
 }
 

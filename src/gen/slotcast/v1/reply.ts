@@ -27,7 +27,7 @@ export interface Reply {
     /** An integer. */
     { $case: "integer"; value: bigint }
     | //
-    /** A bulk string. */
+    /** A bulk string. Scores of sorted sets are bulk strings, such as `1.5` and `-inf`. */
     { $case: "bulk"; value: Buffer }
     | //
     /** An array. */

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { limits } from '../../../../src/base/limits.ts'
 import { slotOf } from '../../../../src/base/slot.ts'
 import type { Publication } from '../../../../src/broker/pubsub/publication.ts'
-import type { Client } from '../../../../src/broker/session.ts'
+import type { Client } from '../../../../src/broker/session-client.ts'
 import type { Reply } from '../../../../src/machine/reply.ts'
 import { Rig, RigClient } from '../rig.ts'
 import { Ear } from './subscribers.ts'
@@ -255,7 +255,7 @@ test('only the leader publishes keyspace events, after the reply, and only while
   rig.broker.flush()
   assert.equal(client.sent.length, 6)
   client.send('CONFIG', 'SET', 'notify-keyspace-events', '')
-  assert.equal(rig.shard().machine.keyspace.listener, null)
+  assert.equal(rig.shard().machine.keyspace.shared.listener, null)
 })
 
 test('one command cannot subscribe to more patterns than there is memory for', () => {

@@ -264,8 +264,8 @@ test('looking for a lease does not remove a key that has expired, also within a 
   run(`PEXPIRE ${KEY} 10`)
   const { keyspace } = rig.shard().machine
   const before = keyspace.size
-  keyspace.begin(rig.clock.now() + 20, rig.shard().applied + 1)
-  rig.broker.managedGroup(KEY, 'g')
+  keyspace.shared.begin(rig.clock.now() + 20, rig.shard().applied + 1)
+  rig.broker.managedGroup(KEY, 'g', 0)
   assert.equal(keyspace.size, before)
 })
 

@@ -1,10 +1,12 @@
 // A fake broker for tests and benchmarks of the gRPC door. It answers by a script, once a turn.
 
+import assert from 'node:assert/strict'
 import type { Argv } from '../../../../src/base/argv.ts'
 import { ByteBudget } from '../../../../src/broker/byte-budget.ts'
 import { OUTPUT_LIMITS, type OutputLimits } from '../../../../src/broker/output-limits.ts'
 import type { ProducerMark } from '../../../../src/broker/ports.ts'
-import type { Client, SessionOptions } from '../../../../src/broker/session.ts'
+import type { Client } from '../../../../src/broker/session-client.ts'
+import type { SessionOptions } from '../../../../src/broker/session-options.ts'
 import type { BrokerPort, MapView } from '../../../../src/doors/broker-port.ts'
 import { NULL_ARRAY, type Reply } from '../../../../src/machine/reply.ts'
 import { openAccess } from '../../../shared/open-access.ts'
@@ -45,7 +47,9 @@ export class FakeBroker implements BrokerPort<FakeSession> {
   #turning = false
   readonly received = new ByteBudget('too much was sent', Number.POSITIVE_INFINITY)
   readonly faults = strictFaults
+  readonly self = { id: 1, mode: 'cluster' } as const
   readonly access = openAccess
+  readonly forwarder = { execute: () => assert.fail('gRPC forwards nothing') }
   readonly settings: { outputLimits: OutputLimits; unreadMax: number } = {
     outputLimits: OUTPUT_LIMITS,
     unreadMax: 256 * 1024 * 1024,

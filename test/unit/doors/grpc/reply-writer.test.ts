@@ -24,9 +24,12 @@ function kind(reply: Reply): Message['kind'] {
     case 'verbatim':
       return { $case: reply.kind, value: reply.text }
     case 'integer':
+    case 'boolean':
       return { $case: 'integer', value: BigInt(reply.value) }
     case 'bulk':
       return { $case: 'bulk', value: Buffer.from(reply.bytes) }
+    case 'double':
+    case 'big-number':
     case 'text':
       return { $case: 'bulk', value: Buffer.from(reply.text) }
     case 'id':
@@ -40,7 +43,7 @@ function kind(reply: Reply): Message['kind'] {
         const bytes = reply.bytes.subarray(reply.bounds[i], reply.bounds[i + 1])
         items.push(message({ kind: 'bulk', bytes }))
       }
-      return { $case: reply.isSet === true ? 'set' : 'array', value: { items } }
+      return { $case: reply.shape === 'set' ? 'set' : 'array', value: { items } }
     }
     case 'map':
     case 'pairs': {
@@ -84,7 +87,12 @@ const { reply: replies } = fc.letrec<{ reply: Reply }>(tie => {
         .tuple(bytes, fc.array(fc.nat(300), { maxLength: 8 }), fc.boolean())
         .map(([value, cuts, isSet]): Reply => {
           const bounds = cuts.map(cut => Math.min(cut, value.length)).sort((a, b) => a - b)
-          return { kind: 'bulks', bytes: value, bounds: bounds.slice(bounds.length % 2), isSet }
+          return {
+            kind: 'bulks',
+            bytes: value,
+            bounds: bounds.slice(bounds.length % 2),
+            ...(isSet && { shape: 'set' }),
+          }
         }),
     ),
   }

@@ -180,6 +180,13 @@ for (const host of ['127.0.0.1:7301', '[::1]:7301', 'localhost', 'node-1:7301', 
   })
 }
 
+test("the node's own page uses the API through a port-forward and a proxy with TLS", async () => {
+  for (const origin of ['http://localhost:18080', 'https://n1.example.net']) {
+    const headers = { origin, host: new URL(origin).host, 'sec-fetch-site': 'same-origin' }
+    assert.equal((await send('DELETE', `${stream}/entries/9-9`, headers)).status, 200, origin)
+  }
+})
+
 test('an image or a link on a foreign page follows no stream', async () => {
   const path = `${stream}/events?after=0`
   for (const site of ['cross-site', 'same-site']) {
@@ -187,4 +194,22 @@ test('an image or a link on a foreign page follows no stream', async () => {
   }
   // A user who typed the address.
   assert.equal((await send('GET', path, { 'sec-fetch-site': 'none' })).status, 200)
+})
+
+test('a page that only a * allows cannot delete a stream or change the cluster', async () => {
+  const origin = 'http://localhost:5173'
+  const first = await send('GET', `/v1/streams/${elsewhere}/events`, { origin })
+  const { search } = new URL(first.headers.location ?? '')
+  for (const [method, path] of [
+    ['DELETE', stream],
+    ['POST', `${stream}/trim`],
+    ['PATCH', `${stream}/groups/g/settings`],
+    ['POST', '/v1/cluster/nodes/n2/remove'],
+    ['POST', '/v1/cluster/tokens'],
+  ] as const) {
+    const { status, body } = await send(method, path, { origin })
+    assert.deepEqual([status, body.includes('named without a *')], [403, true], path)
+    assert.equal((await send(method, path + search, { origin: 'null' })).status, 403, path)
+  }
+  assert.equal((await send('DELETE', `${stream}/entries/9-9`, { origin: BOARD })).status, 200)
 })

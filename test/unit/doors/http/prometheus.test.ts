@@ -43,7 +43,7 @@ test('the buckets of a histogram are cumulative and end with +Inf, which equals 
   ])
   assert.deepEqual(buckets[0], ['0.0001', 1])
   assert.deepEqual(buckets[1], ['0.00025', 2])
-  assert.deepEqual(buckets.at(-2), ['2.5', 3])
+  assert.deepEqual(buckets.at(-2), ['10', 3])
   assert.deepEqual(buckets.at(-1), ['+Inf', 4])
   assert.match(text, /^slotcast_sync_seconds_count 4$/m)
   assert.match(text, /^slotcast_sync_seconds_sum 99\.2003$/m)
@@ -63,4 +63,26 @@ test('process series keep their names, and every line is a comment or a sample',
   for (const line of text.trimEnd().split('\n')) {
     assert.match(line, /^(# (HELP|TYPE) [a-z_]+ .+|[a-z_]+(\{[a-z]+="[^"]*"\})? [0-9.e+-]+)$/)
   }
+})
+
+test('counters and histograms of one name stand together under one head, each with its labels', () => {
+  const metrics = new Metrics()
+  metrics.counter('changes_total', 'h', { reason: 'a' }).add(1)
+  metrics.counter('other_total', 'h')
+  metrics.counter('changes_total', 'h', { reason: 'b' }).add(2)
+  metrics.counter('changes_total', 'h', { reason: 'a' }).add(4)
+  metrics.histogram('took_seconds', 'h', { kind: 'read' }).observe(0.5)
+  metrics.histogram('took_seconds', 'h', { kind: 'write' })
+  const text = prometheusText(metrics)
+  const changes = 'slotcast_changes_total'
+  assert.ok(text.includes(`counter\n${changes}{reason="a"} 5\n${changes}{reason="b"} 2\n`))
+  assert.equal(text.match(/^# TYPE slotcast_took_seconds histogram$/gm)?.length, 1)
+  assert.match(text, /^slotcast_took_seconds_bucket\{kind="read",le="0.5"\} 1$/m)
+  assert.match(text, /^slotcast_took_seconds_count\{kind="write"\} 0$/m)
+})
+
+test('series whose name ends in _total are counters', () => {
+  const metrics = new Metrics()
+  metrics.series({ name: 'added_total', help: 'h', read: () => [[{ a: 'x', b: 'y' }, 7]] })
+  assert.ok(prometheusText(metrics).endsWith('counter\nslotcast_added_total{a="x",b="y"} 7\n'))
 })

@@ -62,7 +62,7 @@ test('clients of Redis and gRPC are told the right port', async () => {
     assert.match(output, /\r\n\r\nthis port speaks HTTP; RESP is 7001, gRPC is 7101\n$/)
   }
   const large = `GET / HTTP/1.1\r\nx: ${'x'.repeat(100_000)}\r\n\r\n`
-  assert.match(await say(large), /^HTTP\/1\.1 431 /)
+  assert.match(await say(large), /^HTTP\/1\.1 431 .*headers have more than 16384 bytes/s)
   // After a response nothing is written that could be taken for a part of it.
   const twice = await say('GET /healthz HTTP/1.1\r\nhost: localhost\r\n\r\nnonsense\r\n\r\n')
   assert.doesNotMatch(twice, /speaks/)
@@ -103,7 +103,7 @@ test('/v1/topology is JSON', async () => {
 })
 
 test('other paths are not found, other methods not allowed', async () => {
-  assert.equal((await get('/')).status, 404)
+  assert.equal((await get('/nothing')).status, 404)
   assert.equal((await get('/healthz', { method: 'POST', body: 'x' })).status, 405)
   const head = await get('/healthz', { method: 'HEAD' })
   assert.equal(head.status, 200)

@@ -321,7 +321,7 @@ for (const [name, method, path, body, status, text] of WRONG) {
 }
 
 const METHODS: readonly (readonly [method: string, path: string, allow: string])[] = [
-  ['GET', 'KEY', 'POST'],
+  ['PATCH', 'KEY', 'GET, POST, DELETE'],
   ['POST', 'KEY/events', 'GET'],
   ['DELETE', 'KEY/groups/g/ack', 'POST'],
   ['GET', 'KEY/groups/g/events?consumer=me', 'POST'],

@@ -103,7 +103,7 @@ test('an expired, a foreign, and another node’s certificate are refused, and e
   const stranger = await foreign.sign('n3')
   const strangers = [
     new Own(stranger, authority.ca),
-    await own('n3', [], true),
+    await own('n3', [], -1),
     await own('n2', [dns('n2')]),
     await own('elsewhere', [dns('other.example')]),
   ]

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { ProtobufError } from '../../../../src/base/protobuf-reader.ts'
+import { encodeBatch } from '../../../../src/broker/forwarding/batch.ts'
 import {
   decodeEnvelopeFrame,
   envelopeBytesMax,
@@ -126,6 +127,12 @@ const envelope: fc.Arbitrary<Required<Envelope>> = fc.record({
       fc.uint8Array({ minLength: 1 }).map(each => Buffer.from(each)),
       { minLength: 1 },
     ),
+  ),
+  replyMark: fc.record({ index: fc.integer({ min: 1, max: 2 ** 48 }), term: number }),
+  forwarding: fc.option(
+    fc
+      .record({ run: fc.integer({ min: 1 }), sent: number, received: number })
+      .map(batch => encodeBatch({ ...batch, parts: [] })),
   ),
 })
 

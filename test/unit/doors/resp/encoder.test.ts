@@ -23,6 +23,7 @@ function encoded(reply: Reply, protocol: 2 | 3): string {
   return encoder.last().toString('latin1').replaceAll('\r\n', '·')
 }
 
+const two = { kind: 'bulks', bytes: Buffer.from('a1'), bounds: [0, 1, 1, 2] } as const
 const pair: Reply = { kind: 'map', items: [text('a'), integer(1)] }
 const golden: readonly (readonly [string, Reply, string, string])[] = [
   ['OK', OK, '+OK·', '+OK·'],
@@ -69,10 +70,16 @@ const golden: readonly (readonly [string, Reply, string, string])[] = [
   ],
   [
     'bulks of a set',
-    { kind: 'bulks', bytes: Buffer.from('ab'), bounds: [0, 1, 1, 2], isSet: true },
+    { kind: 'bulks', bytes: Buffer.from('ab'), bounds: [0, 1, 1, 2], shape: 'set' },
     '*2·$1·a·$1·b·',
     '~2·$1·a·$1·b·',
   ],
+  ['bulks of a map', { ...two, shape: 'map' }, '*2·$1·a·$1·1·', '%1·$1·a·$1·1·'],
+  ['bulks in pairs', { ...two, shape: 'pairs' }, '*2·$1·a·$1·1·', '*1·*2·$1·a·$1·1·'],
+  ['bulks with scores', { ...two, shape: 'scored' }, '*2·$1·a·$1·1·', '*1·*2·$1·a·,1·'],
+  ['boolean', { kind: 'boolean', value: 1 }, ':1·', '#t·'],
+  ['big number', { kind: 'big-number', text: '123' }, '$3·123·', '(123·'],
+  ['double', { kind: 'double', text: '-1.5' }, '$4·-1.5·', ',-1.5·'],
   ['map', pair, '*2·$1·a·:1·', '%1·$1·a·:1·'],
   ['pairs', { kind: 'pairs', items: [text('k'), array([])] }, '*1·*2·$1·k·*0·', '%1·$1·k·*0·'],
   ['set', { kind: 'set', items: [text('a')] }, '*1·$1·a·', '~1·$1·a·'],

@@ -45,6 +45,6 @@ test('snapshots contain the size', () => {
   r.run('slotcast.block-entries', 3)
   filled(r, 4)
   const machine = restored(snapshotBytes(r.machine))
-  assert.equal(machine.keyspace.blockEntries, 3)
+  assert.equal(machine.keyspace.shared.blockEntries, 3)
   assert.deepEqual(snapshotBytes(machine), snapshotBytes(r.machine))
 })

@@ -8,7 +8,6 @@ import { limits } from '../../../../src/base/limits.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../../src/base/payload.ts'
 import { writeTransaction } from '../../../../src/base/transaction.ts'
 import { Wait } from '../../../../src/base/wait.ts'
-import { reportGroups } from '../../../../src/machine/delivery/figures.ts'
 import type { Reply } from '../../../../src/machine/reply.ts'
 import { attemptOf } from '../../../../src/machine/types/attempts.ts'
 import { dump } from '../../../../src/machine/types/dump.ts'
@@ -134,21 +133,6 @@ test('a copy does not write to the dead-letter streams that its original names',
   assert.deepEqual(lengths, [0, 1, 1])
   runner.ask('XNACK q g FATAL IDS 1 1-0 FORCE')
   assert.equal(runner.ask('XLEN {q}theirs'), 1)
-})
-
-test('the report of groups looks only at streams that have managed ones', t => {
-  const runner = withGroup('LEASE 1000')
-  for (let i = 0; i < 100; i += 1) runner.ask(`XADD reply${i} TTL 60000 * n 1`)
-  runner.ask('COPY q {q}copy')
-  runner.ask('COPY q {q}gone')
-  runner.ask('DEL {q}gone')
-  for (const { machine } of [runner, { machine: restored(snapshotBytes(runner.machine)) }]) {
-    const peek = t.mock.method(machine.keyspace, 'peek')
-    const keys = reportGroups(machine.keyspace, runner.now, 10).map(({ key }) => key)
-    assert.deepEqual(keys, ['q', '{q}copy'])
-    // Each stream and its dead letters.
-    assert.equal(peek.mock.callCount(), 4)
-  }
 })
 
 test('a recurring entry is small, because it is copied without a request', () => {

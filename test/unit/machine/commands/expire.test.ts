@@ -61,7 +61,7 @@ test('the leader removes expired keys by an entry, which keeps those with an ext
   assert.deepEqual([...r.machine.blocking.takeReadyKeys()].sort(), ['a', 'c'])
   assert.equal(r.run('DBSIZE'), 2)
   assert.equal(r.machine.leaderTask(20_000), null)
-  assert.equal(r.machine.keyspace.expired, 2)
+  assert.equal(r.machine.keyspace.shared.expired, 2)
 })
 
 test('many expired keys are removed by several entries of limited size', () => {

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { Argv } from '../../../../src/base/argv.ts'
 import { type CommandSpec, isError } from '../../../../src/machine/command.ts'
 import { FACTS } from '../../../../src/machine/commands/facts.ts'
+import { isEval } from '../../../../src/machine/commands/scripts.ts'
 import { COMMANDS, CommandTable, machineTable } from '../../../../src/machine/commands/table.ts'
 import { OK } from '../../../../src/machine/reply.ts'
 
@@ -18,7 +19,8 @@ test('commands are found in any case, and have all facts', () => {
   for (const spec of COMMANDS) {
     const all = spec.subcommands === undefined ? [spec] : [...spec.subcommands.values()]
     for (const one of all) {
-      assert.notEqual(one.apply === undefined, one.query === undefined, one.name)
+      const ways = [one.apply !== undefined, one.query !== undefined, isEval(one)]
+      assert.equal(ways.filter(Boolean).length, 1, one.name)
       assert.equal(one.flags.includes('write'), one.apply !== undefined, one.name)
       assert.match(one.since, /^\d+\.\d+\.\d+$/, one.name)
       assert.ok(one.summary.length > 5 && one.complexity.length > 3, one.name)

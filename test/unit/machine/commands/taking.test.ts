@@ -57,6 +57,7 @@ function filled(): Pair {
   const args = Array.from({ length: 1000 }, (_, i) => `${i}${WORD}`)
   pair.run(['RPUSH', 'l', ...args])
   pair.run(['SADD', 's', ...args])
+  pair.run(['ZADD', 'z', ...args.flatMap(member => ['1', member])])
   return pair
 }
 
@@ -67,6 +68,7 @@ const MANY: readonly (readonly [key: string, args: (count: string) => ArgvBuilde
   ['l', count => ['BLMPOP', '0', '1', 'l', 'RIGHT', 'COUNT', count]],
   ['l', count => ['LMOVEM', 'l', 'm', 'LEFT', 'LEFT', 'COUNT', count, 'BULK']],
   ['s', count => ['SPOP', 's', count]],
+  ['z', count => ['ZPOPMIN', 'z', count]],
 ]
 
 test('a pop removes nothing if its reply would be too large', () => {
@@ -80,6 +82,15 @@ test('a pop removes nothing if its reply would be too large', () => {
   }
 })
 
+test('nor does ZMPOP, whose members take more room', () => {
+  const pair = filled()
+  const pop = (count: string) =>
+    String(pair.run(['ZMPOP', '1', 'z', 'MAX', 'COUNT', count], 20 * KiB))
+  assert.match(pop('100'), TOO_LARGE)
+  assert.doesNotMatch(pop('50'), TOO_LARGE)
+  assert.equal(pair.size('z'), 950)
+})
+
 test('a transaction removes only what fits all its replies', () => {
   const takers: readonly ArgvBuilder[] = [
     ['LPOP', 'l'],
@@ -87,6 +98,8 @@ test('a transaction removes only what fits all its replies', () => {
     ['SPOP', 's'],
     ['SPOP', 's', '2'],
     ['LPOP', 'l', '2'],
+    ['ZPOPMIN', 'z'],
+    ['ZPOPMAX', 'z', '2'],
   ]
   for (const args of takers) {
     const pair = filled()

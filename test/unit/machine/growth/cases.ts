@@ -3,7 +3,9 @@
 // `i` is different in each call. `size` is the number of everything (world.ts).
 // Arguments that determine the work, such as the number of entries to return, are the same for every size.
 
+import { HASH_CASES } from './hash-cases.ts'
 import type { ArgvBuilder } from './world.ts'
+import { ZSET_CASES } from './zset-cases.ts'
 
 export type Ask = (i: number, size: number) => ArgvBuilder
 
@@ -104,17 +106,36 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
     i => ['RENAME', ...(i % 2 === 0 ? ['s', 's2'] : ['s2', 's'])],
   ],
   renamenx: [i => ['RENAMENX', ...(i % 2 === 0 ? ['l', 'l2'] : ['l2', 'l'])]],
+  move: [(i, size) => ['MOVE', `k${some(i, size)}`, '1']],
   dump: [(i, size) => ['DUMP', `k${some(i, size)}`]],
   'object|encoding': [() => ['OBJECT', 'ENCODING', 'm']],
   'object|freq': [() => ['OBJECT', 'FREQ', 'm']],
   'object|help': [() => ['OBJECT', 'HELP']],
   'object|idletime': [() => ['OBJECT', 'IDLETIME', 's']],
   'object|refcount': [() => ['OBJECT', 'REFCOUNT', 's']],
+  ...HASH_CASES,
+  // Parts of strings
+  bitcount: [(i, size) => ['BITCOUNT', 'text', some(i, size), some(i, size) + 9]],
+  bitfield: [(i, size) => ['BITFIELD', 'text', 'INCRBY', 'u16', some(i, size), 1]],
+  bitfield_ro: [(i, size) => ['BITFIELD_RO', 'text', 'GET', 'u16', some(i, size)]],
+  getbit: [(i, size) => ['GETBIT', 'text', some(i, size)]],
+  getrange: [(i, size) => ['GETRANGE', 'text', some(i, size), some(i, size) + 9]],
+  setbit: [(i, size) => ['SETBIT', 'text', some(i, size), i & 1]],
+  setrange: [(i, size) => ['SETRANGE', 'text', some(i, size), i]],
+  substr: [() => ['SUBSTR', 'text', -9, -1]],
+  ...ZSET_CASES,
   // Sets
   sadd: [i => ['SADD', 'm', `a${i}`], (i, size) => ['SADD', 'm', `e${some(i, size)}`]],
   scard: [() => ['SCARD', 'm']],
   sismember: [(i, size) => ['SISMEMBER', 'm', `e${some(i, size)}`]],
   smismember: [(i, size) => ['SMISMEMBER', 'm', `e${some(i, size)}`]],
+  sdiff: [() => ['SDIFF', 'three', 'm']],
+  sdiffstore: [() => ['SDIFFSTORE', 'result', 'three', 'm']],
+  sinter: [() => ['SINTER', 'm', 'three']],
+  sintercard: [() => ['SINTERCARD', 2, 'm', 'three']],
+  sinterstore: [() => ['SINTERSTORE', 'result', 'm', 'three']],
+  sunion: [() => ['SUNION', 'three', 'three']],
+  sunionstore: [() => ['SUNIONSTORE', 'result', 'three', 'three']],
   smove: [(i, size) => ['SMOVE', 'm', 'other', `e${some(i, size)}`]],
   srem: [(i, size) => ['SREM', 'm', `e${some(i, size)}`]],
   sscan: [() => ['SSCAN', 'm', 0, 'COUNT', 3]],
@@ -180,9 +201,20 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
 
 /** Commands that visit a whole value or all keys, as in Redis, and what limits them. */
 export const WHOLE: Readonly<Record<string, string>> = {
+  eval: 'what its script does, up to the bound on work',
+  eval_ro: 'as EVAL',
+  evalsha: 'as EVAL',
+  evalsha_ro: 'as EVAL',
   flushall: 'all keys',
   flushdb: 'all keys',
+  swapdb: 'the keys of both databases, up to a thousand',
+  hgetall: 'the whole hash',
+  hkeys: 'the whole hash',
+  hvals: 'the whole hash',
   keys: 'all keys',
+  lcs: 'both strings, up to a limit',
+  sort: 'the whole value, up to a limit',
+  sort_ro: 'the whole value, up to a limit',
   lrem: 'the whole list, where few elements are equal',
   restore: 'the value that is given',
   smembers: 'the whole set',

@@ -2,18 +2,23 @@
 
 import assert from 'node:assert/strict'
 import type { Group } from '../../../../src/machine/types/group.ts'
+import type { Hash } from '../../../../src/machine/types/hash.ts'
 import type { List } from '../../../../src/machine/types/list.ts'
+import { foundBytes } from '../../../../src/machine/types/member-page.ts'
 import type { MemberSet } from '../../../../src/machine/types/member-set.ts'
+import type { SortedSet } from '../../../../src/machine/types/sorted-set.ts'
 import type { Stream } from '../../../../src/machine/types/stream.ts'
 import { compareIds, formatId, MAX_ID, MIN_ID } from '../../../../src/machine/types/stream-id.ts'
 import type { Text } from '../../../../src/machine/types/text.ts'
 import type { Value } from '../../../../src/machine/types/value.ts'
 
 export function assertSound(value: Value): void {
-  const any = value as Stream | List | MemberSet | Text
+  const any = value as Stream | List | MemberSet | Text | Hash | SortedSet
   if (any.type === 'stream') soundStream(any)
   else if (any.type === 'list') soundList(any)
   else if (any.type === 'set') soundSet(any)
+  else if (any.type === 'hash') soundHash(any)
+  else if (any.type === 'zset') soundSortedSet(any)
   else assert.equal(any.bytes().length, any.length)
   assert.ok(Number.isSafeInteger(value.memoryBytes(5)))
 }
@@ -93,4 +98,28 @@ function soundSet(set: MemberSet): void {
   })
   assert.ok(set.size > 0, 'an empty set is at no key')
   assert.equal(members.size, set.size)
+}
+
+function soundHash(hash: Hash): void {
+  const fields = new Map<string, string>()
+  hash.each((bytes, from, to, value, valueFrom, valueTo) => {
+    fields.set(bytes.latin1Slice(from, to), value.latin1Slice(valueFrom, valueTo))
+  })
+  for (const [field, value] of fields) {
+    assert.ok(hash.get(Buffer.from(field, 'latin1')))
+    assert.equal(foundBytes().latin1Slice(), value)
+  }
+  assert.ok(hash.size > 0, 'an empty hash is at no key')
+  assert.equal(fields.size, hash.size)
+}
+
+function soundSortedSet(set: SortedSet): void {
+  const entries: [Buffer, number][] = []
+  set.each((bytes, from, to, score) => entries.push([Buffer.from(bytes.subarray(from, to)), score]))
+  for (const [rank, [member, score]] of entries.entries()) {
+    assert.equal(set.score(member, 0, member.length), score)
+    assert.equal(set.rank(member, 0, member.length, score), rank)
+  }
+  assert.ok(set.size > 0, 'an empty sorted set is at no key')
+  assert.equal(entries.length, set.size)
 }

@@ -480,6 +480,14 @@ export interface Envelope {
     | undefined;
   /** Size of the data that the sender can take in new replicas, plus 1. Sent with the wall clock; 0 if not sent. */
   freeBytes: bigint;
+  /** Forwarded commands and their replies. Sent only to a node whose build knows level 4. */
+  forwarding:
+    | Forwarding
+    | undefined;
+  /** Without slots: every blocking pop up to this log index is answered or put back. 0 if not sent. */
+  replyMarkIndex: bigint;
+  /** The term in which the sender of the reply mark leads. 0 if it only passes the mark on. */
+  replyMarkTerm: bigint;
   /** Messages of slot moves (docs/formats.md). Sent from level 2 on. */
   moves: Buffer[];
 }
@@ -573,6 +581,179 @@ export interface Publication {
   sequence: bigint;
 }
 
+/** Messages about commands that one node runs for the clients of another (docs/formats.md). */
+export interface Forwarding {
+  /** A random number of the sender's process. */
+  run: bigint;
+  /** The sum over all parts that this process has sent to the receiver, these included: their bytes, and 40 for each. */
+  sent: bigint;
+  /** The last `sent` that has arrived from the receiver. */
+  received: bigint;
+  /** The messages. Parts of one body are in order. */
+  parts: ForwardingPart[];
+}
+
+/** A message about one forwarded command, or a part of its body. */
+export interface ForwardingPart {
+  /** The kind of the message. */
+  kind: ForwardingPart_Kind;
+  /** The asking node's number for the command. */
+  id: bigint;
+  /** The size of the whole body. */
+  size: number;
+  /** The position of `bytes` in the body. */
+  offset: number;
+  /** At most 64 KiB of the body. */
+  bytes: Buffer;
+}
+
+/** The kind of a message. */
+export const ForwardingPart_Kind = {
+  /** KIND_UNSPECIFIED - Never sent. */
+  KIND_UNSPECIFIED: 0,
+  /** KIND_REQUEST - The command. The body is a ForwardedRequest. */
+  KIND_REQUEST: 1,
+  /** KIND_REPLY - Its reply. The body is a ForwardedReply. */
+  KIND_REPLY: 2,
+  /** KIND_CANCEL - The asking node does not wait for the reply any more. */
+  KIND_CANCEL: 3,
+  /** KIND_PROBE - The asking node still waits. Sent every second. */
+  KIND_PROBE: 4,
+  /** KIND_OPEN - Responds to a probe: the reply will come. */
+  KIND_OPEN: 5,
+  /** KIND_UNKNOWN - No reply will come. The command may have run. */
+  KIND_UNKNOWN: 6,
+  /** KIND_BUSY - The node has no room for the command, and does not run it. */
+  KIND_BUSY: 7,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type ForwardingPart_Kind = typeof ForwardingPart_Kind[keyof typeof ForwardingPart_Kind];
+
+export namespace ForwardingPart_Kind {
+  export type KIND_UNSPECIFIED = typeof ForwardingPart_Kind.KIND_UNSPECIFIED;
+  export type KIND_REQUEST = typeof ForwardingPart_Kind.KIND_REQUEST;
+  export type KIND_REPLY = typeof ForwardingPart_Kind.KIND_REPLY;
+  export type KIND_CANCEL = typeof ForwardingPart_Kind.KIND_CANCEL;
+  export type KIND_PROBE = typeof ForwardingPart_Kind.KIND_PROBE;
+  export type KIND_OPEN = typeof ForwardingPart_Kind.KIND_OPEN;
+  export type KIND_UNKNOWN = typeof ForwardingPart_Kind.KIND_UNKNOWN;
+  export type KIND_BUSY = typeof ForwardingPart_Kind.KIND_BUSY;
+  export type UNRECOGNIZED = typeof ForwardingPart_Kind.UNRECOGNIZED;
+}
+
+export function forwardingPart_KindFromJSON(object: any): ForwardingPart_Kind {
+  switch (object) {
+    case 0:
+    case "KIND_UNSPECIFIED":
+      return ForwardingPart_Kind.KIND_UNSPECIFIED;
+    case 1:
+    case "KIND_REQUEST":
+      return ForwardingPart_Kind.KIND_REQUEST;
+    case 2:
+    case "KIND_REPLY":
+      return ForwardingPart_Kind.KIND_REPLY;
+    case 3:
+    case "KIND_CANCEL":
+      return ForwardingPart_Kind.KIND_CANCEL;
+    case 4:
+    case "KIND_PROBE":
+      return ForwardingPart_Kind.KIND_PROBE;
+    case 5:
+    case "KIND_OPEN":
+      return ForwardingPart_Kind.KIND_OPEN;
+    case 6:
+    case "KIND_UNKNOWN":
+      return ForwardingPart_Kind.KIND_UNKNOWN;
+    case 7:
+    case "KIND_BUSY":
+      return ForwardingPart_Kind.KIND_BUSY;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return ForwardingPart_Kind.UNRECOGNIZED;
+  }
+}
+
+export function forwardingPart_KindToJSON(object: ForwardingPart_Kind): string {
+  switch (object) {
+    case ForwardingPart_Kind.KIND_UNSPECIFIED:
+      return "KIND_UNSPECIFIED";
+    case ForwardingPart_Kind.KIND_REQUEST:
+      return "KIND_REQUEST";
+    case ForwardingPart_Kind.KIND_REPLY:
+      return "KIND_REPLY";
+    case ForwardingPart_Kind.KIND_CANCEL:
+      return "KIND_CANCEL";
+    case ForwardingPart_Kind.KIND_PROBE:
+      return "KIND_PROBE";
+    case ForwardingPart_Kind.KIND_OPEN:
+      return "KIND_OPEN";
+    case ForwardingPart_Kind.KIND_UNKNOWN:
+      return "KIND_UNKNOWN";
+    case ForwardingPart_Kind.KIND_BUSY:
+      return "KIND_BUSY";
+    case ForwardingPart_Kind.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
+/** A command, and the client for which it runs. */
+export interface ForwardedRequest {
+  /** The name of the user. */
+  user: Buffer;
+  /** How the client has logged in: the SHA-256 of its password in hex, `certificate`, or empty. */
+  proof: string;
+  /** The version of the users on the asking node. */
+  usersVersion: bigint;
+  /** The client's `host:port`. */
+  address: string;
+  /** The command as a RESP array of bulk strings. */
+  command: Buffer;
+  /** The client's trace context as the W3C defines it; empty if it has sent none. */
+  traceparent: string;
+  /** The database in which the command runs, 0 to 15. */
+  database: number;
+  /**
+   * In place of `command`: watched keys and commands of a RESP client, in the format of a transaction in the log. The
+   * reply is an array: 1 if the commands without a reply are in doubt, else 0; the database; the watched keys in the
+   * same format; and the replies to the first commands.
+   */
+  pipeline: Buffer;
+  /** The commands of `pipeline` stood between MULTI and EXEC. */
+  isTransaction: boolean;
+  /** The client of `pipeline` speaks RESP3. */
+  isResp3: boolean;
+}
+
+/** The reply to a forwarded command, or an item of it. */
+export interface ForwardedReply {
+  /**
+   * From 1 on: error, simple string, integer, bulk string, text, stream ID, null, null array, array, array of bulk
+   * strings, map, pairs, set, verbatim string, double, boolean, big number.
+   */
+  kind: number;
+  /** The text of an error, a simple string, a text, a stream ID, a verbatim string, a double or a big number. */
+  text: string;
+  /** A bulk string, or all strings of an array of bulk strings. */
+  bytes: Buffer;
+  /** An integer, or a boolean as 0 or 1. */
+  value: bigint;
+  /** The items of an array, a map, pairs or a set. */
+  items: ForwardedReply[];
+  /** The lengths of the strings in an array of bulk strings. */
+  lengths: number[];
+  /** Whether these strings are a set. */
+  isSet: boolean;
+  /** Slot, epoch, shard and leader of a MOVED error. */
+  redirect: bigint[];
+  /** The time after which a refused command may succeed, in milliseconds; 0 if it is not known. */
+  retryMs: number;
+  /** What else the strings of an array of bulk strings are. From 1 on: a map, pairs, members with their scores. */
+  shape: number;
+}
+
 /** A message of one shard's Raft group. Fields that the message type does not use are unset. */
 export interface Message {
   /** The Raft group. */
@@ -585,7 +766,7 @@ export interface Message {
   to: number;
   /** The sender's term. In a pre-vote, the term of the election that the sender wants to start. */
   term: bigint;
-  /** The term of the entry at `index`, or at `reject_hint` in a rejection. */
+  /** The term of the entry at `index`, or at `reject_hint` in a rejection. In a refused vote, that of the entry at `commit`. */
   logTerm: bigint;
   /**
    * In an append, the index of the entry before the first of `entries`. In the response, the index that is acknowledged
@@ -1996,6 +2177,9 @@ function createBaseEnvelope(): Envelope {
     standings: [],
     heartbeats: undefined,
     freeBytes: 0n,
+    forwarding: undefined,
+    replyMarkIndex: 0n,
+    replyMarkTerm: 0n,
     moves: [],
   };
 }
@@ -2040,6 +2224,21 @@ export const Envelope: MessageFns<Envelope> = {
         throw new globalThis.Error("value provided for field message.freeBytes of type uint64 too large");
       }
       writer.uint32(88).uint64(message.freeBytes);
+    }
+    if (message.forwarding !== undefined) {
+      Forwarding.encode(message.forwarding, writer.uint32(98).fork()).join();
+    }
+    if (message.replyMarkIndex !== 0n) {
+      if (BigInt.asUintN(64, message.replyMarkIndex) !== message.replyMarkIndex) {
+        throw new globalThis.Error("value provided for field message.replyMarkIndex of type uint64 too large");
+      }
+      writer.uint32(104).uint64(message.replyMarkIndex);
+    }
+    if (message.replyMarkTerm !== 0n) {
+      if (BigInt.asUintN(64, message.replyMarkTerm) !== message.replyMarkTerm) {
+        throw new globalThis.Error("value provided for field message.replyMarkTerm of type uint64 too large");
+      }
+      writer.uint32(112).uint64(message.replyMarkTerm);
     }
     for (const v of message.moves) {
       writer.uint32(122).bytes(v!);
@@ -2148,6 +2347,30 @@ export const Envelope: MessageFns<Envelope> = {
             message.freeBytes = reader.uint64() as bigint;
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.forwarding = Forwarding.decode(reader, reader.uint32());
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.replyMarkIndex = reader.uint64() as bigint;
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.replyMarkTerm = reader.uint64() as bigint;
+            continue;
+          }
           case 15: {
             if (tag !== 122) {
               break;
@@ -2186,6 +2409,17 @@ export const Envelope: MessageFns<Envelope> = {
         ? BigInt(object.freeBytes)
         : isSet(object.free_bytes)
         ? BigInt(object.free_bytes)
+        : 0n,
+      forwarding: isSet(object.forwarding) ? Forwarding.fromJSON(object.forwarding) : undefined,
+      replyMarkIndex: isSet(object.replyMarkIndex)
+        ? BigInt(object.replyMarkIndex)
+        : isSet(object.reply_mark_index)
+        ? BigInt(object.reply_mark_index)
+        : 0n,
+      replyMarkTerm: isSet(object.replyMarkTerm)
+        ? BigInt(object.replyMarkTerm)
+        : isSet(object.reply_mark_term)
+        ? BigInt(object.reply_mark_term)
         : 0n,
       moves: globalThis.Array.isArray(object?.moves)
         ? object.moves.map((e: any) => Buffer.from(bytesFromBase64(e)))
@@ -2228,6 +2462,15 @@ export const Envelope: MessageFns<Envelope> = {
     if (message.freeBytes !== 0n) {
       obj.freeBytes = message.freeBytes.toString();
     }
+    if (message.forwarding !== undefined) {
+      obj.forwarding = Forwarding.toJSON(message.forwarding);
+    }
+    if (message.replyMarkIndex !== 0n) {
+      obj.replyMarkIndex = message.replyMarkIndex.toString();
+    }
+    if (message.replyMarkTerm !== 0n) {
+      obj.replyMarkTerm = message.replyMarkTerm.toString();
+    }
     if (message.moves?.length) {
       obj.moves = message.moves.map((e) => base64FromBytes(e));
     }
@@ -2254,6 +2497,15 @@ export const Envelope: MessageFns<Envelope> = {
       ? CoalescedHeartbeats.fromPartial(object.heartbeats)
       : undefined;
     message.freeBytes = (object.freeBytes !== undefined && object.freeBytes !== null) ? BigInt(object.freeBytes) : 0n;
+    message.forwarding = (object.forwarding !== undefined && object.forwarding !== null)
+      ? Forwarding.fromPartial(object.forwarding)
+      : undefined;
+    message.replyMarkIndex = (object.replyMarkIndex !== undefined && object.replyMarkIndex !== null)
+      ? BigInt(object.replyMarkIndex)
+      : 0n;
+    message.replyMarkTerm = (object.replyMarkTerm !== undefined && object.replyMarkTerm !== null)
+      ? BigInt(object.replyMarkTerm)
+      : 0n;
     message.moves = object.moves?.map((e) => e) || [];
     return message;
   },
@@ -3019,6 +3271,775 @@ export const Publication: MessageFns<Publication> = {
     message.channel = object.channel ?? Buffer.alloc(0);
     message.payload = object.payload ?? Buffer.alloc(0);
     message.sequence = (object.sequence !== undefined && object.sequence !== null) ? BigInt(object.sequence) : 0n;
+    return message;
+  },
+};
+
+function createBaseForwarding(): Forwarding {
+  return { run: 0n, sent: 0n, received: 0n, parts: [] };
+}
+
+export const Forwarding: MessageFns<Forwarding> = {
+  encode(message: Forwarding, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.run !== 0n) {
+      if (BigInt.asUintN(64, message.run) !== message.run) {
+        throw new globalThis.Error("value provided for field message.run of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.run);
+    }
+    if (message.sent !== 0n) {
+      if (BigInt.asUintN(64, message.sent) !== message.sent) {
+        throw new globalThis.Error("value provided for field message.sent of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.sent);
+    }
+    if (message.received !== 0n) {
+      if (BigInt.asUintN(64, message.received) !== message.received) {
+        throw new globalThis.Error("value provided for field message.received of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.received);
+    }
+    for (const v of message.parts) {
+      ForwardingPart.encode(v!, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Forwarding {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForwarding();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.run = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.sent = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.received = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.parts.push(ForwardingPart.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Forwarding {
+    return {
+      run: isSet(object.run) ? BigInt(object.run) : 0n,
+      sent: isSet(object.sent) ? BigInt(object.sent) : 0n,
+      received: isSet(object.received) ? BigInt(object.received) : 0n,
+      parts: globalThis.Array.isArray(object?.parts) ? object.parts.map((e: any) => ForwardingPart.fromJSON(e)) : [],
+    };
+  },
+
+  toJSON(message: Forwarding): unknown {
+    const obj: any = {};
+    if (message.run !== 0n) {
+      obj.run = message.run.toString();
+    }
+    if (message.sent !== 0n) {
+      obj.sent = message.sent.toString();
+    }
+    if (message.received !== 0n) {
+      obj.received = message.received.toString();
+    }
+    if (message.parts?.length) {
+      obj.parts = message.parts.map((e) => ForwardingPart.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<Forwarding>, I>>(base?: I): Forwarding {
+    return Forwarding.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Forwarding>, I>>(object: I): Forwarding {
+    const message = createBaseForwarding();
+    message.run = (object.run !== undefined && object.run !== null) ? BigInt(object.run) : 0n;
+    message.sent = (object.sent !== undefined && object.sent !== null) ? BigInt(object.sent) : 0n;
+    message.received = (object.received !== undefined && object.received !== null) ? BigInt(object.received) : 0n;
+    message.parts = object.parts?.map((e) => ForwardingPart.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseForwardingPart(): ForwardingPart {
+  return { kind: 0, id: 0n, size: 0, offset: 0, bytes: Buffer.alloc(0) };
+}
+
+export const ForwardingPart: MessageFns<ForwardingPart> = {
+  encode(message: ForwardingPart, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== 0) {
+      writer.uint32(8).int32(message.kind);
+    }
+    if (message.id !== 0n) {
+      if (BigInt.asUintN(64, message.id) !== message.id) {
+        throw new globalThis.Error("value provided for field message.id of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.id);
+    }
+    if (message.size !== 0) {
+      writer.uint32(24).uint32(message.size);
+    }
+    if (message.offset !== 0) {
+      writer.uint32(32).uint32(message.offset);
+    }
+    if (message.bytes.length !== 0) {
+      writer.uint32(42).bytes(message.bytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForwardingPart {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForwardingPart();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.kind = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.id = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.size = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.offset = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.bytes = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ForwardingPart {
+    return {
+      kind: isSet(object.kind) ? forwardingPart_KindFromJSON(object.kind) : 0,
+      id: isSet(object.id) ? BigInt(object.id) : 0n,
+      size: isSet(object.size) ? globalThis.Number(object.size) : 0,
+      offset: isSet(object.offset) ? globalThis.Number(object.offset) : 0,
+      bytes: isSet(object.bytes) ? Buffer.from(bytesFromBase64(object.bytes)) : Buffer.alloc(0),
+    };
+  },
+
+  toJSON(message: ForwardingPart): unknown {
+    const obj: any = {};
+    if (message.kind !== 0) {
+      obj.kind = forwardingPart_KindToJSON(message.kind);
+    }
+    if (message.id !== 0n) {
+      obj.id = message.id.toString();
+    }
+    if (message.size !== 0) {
+      obj.size = Math.round(message.size);
+    }
+    if (message.offset !== 0) {
+      obj.offset = Math.round(message.offset);
+    }
+    if (message.bytes.length !== 0) {
+      obj.bytes = base64FromBytes(message.bytes);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ForwardingPart>, I>>(base?: I): ForwardingPart {
+    return ForwardingPart.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ForwardingPart>, I>>(object: I): ForwardingPart {
+    const message = createBaseForwardingPart();
+    message.kind = object.kind ?? 0;
+    message.id = (object.id !== undefined && object.id !== null) ? BigInt(object.id) : 0n;
+    message.size = object.size ?? 0;
+    message.offset = object.offset ?? 0;
+    message.bytes = object.bytes ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseForwardedRequest(): ForwardedRequest {
+  return {
+    user: Buffer.alloc(0),
+    proof: "",
+    usersVersion: 0n,
+    address: "",
+    command: Buffer.alloc(0),
+    traceparent: "",
+    database: 0,
+    pipeline: Buffer.alloc(0),
+    isTransaction: false,
+    isResp3: false,
+  };
+}
+
+export const ForwardedRequest: MessageFns<ForwardedRequest> = {
+  encode(message: ForwardedRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.user.length !== 0) {
+      writer.uint32(10).bytes(message.user);
+    }
+    if (message.proof !== "") {
+      writer.uint32(18).string(message.proof);
+    }
+    if (message.usersVersion !== 0n) {
+      if (BigInt.asUintN(64, message.usersVersion) !== message.usersVersion) {
+        throw new globalThis.Error("value provided for field message.usersVersion of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.usersVersion);
+    }
+    if (message.address !== "") {
+      writer.uint32(34).string(message.address);
+    }
+    if (message.command.length !== 0) {
+      writer.uint32(42).bytes(message.command);
+    }
+    if (message.traceparent !== "") {
+      writer.uint32(50).string(message.traceparent);
+    }
+    if (message.database !== 0) {
+      writer.uint32(56).uint32(message.database);
+    }
+    if (message.pipeline.length !== 0) {
+      writer.uint32(66).bytes(message.pipeline);
+    }
+    if (message.isTransaction !== false) {
+      writer.uint32(72).bool(message.isTransaction);
+    }
+    if (message.isResp3 !== false) {
+      writer.uint32(80).bool(message.isResp3);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForwardedRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForwardedRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.user = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.proof = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.usersVersion = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.command = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.traceparent = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.database = reader.uint32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.pipeline = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.isTransaction = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.isResp3 = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ForwardedRequest {
+    return {
+      user: isSet(object.user) ? Buffer.from(bytesFromBase64(object.user)) : Buffer.alloc(0),
+      proof: isSet(object.proof) ? globalThis.String(object.proof) : "",
+      usersVersion: isSet(object.usersVersion)
+        ? BigInt(object.usersVersion)
+        : isSet(object.users_version)
+        ? BigInt(object.users_version)
+        : 0n,
+      address: isSet(object.address) ? globalThis.String(object.address) : "",
+      command: isSet(object.command) ? Buffer.from(bytesFromBase64(object.command)) : Buffer.alloc(0),
+      traceparent: isSet(object.traceparent) ? globalThis.String(object.traceparent) : "",
+      database: isSet(object.database) ? globalThis.Number(object.database) : 0,
+      pipeline: isSet(object.pipeline) ? Buffer.from(bytesFromBase64(object.pipeline)) : Buffer.alloc(0),
+      isTransaction: isSet(object.isTransaction)
+        ? globalThis.Boolean(object.isTransaction)
+        : isSet(object.is_transaction)
+        ? globalThis.Boolean(object.is_transaction)
+        : false,
+      isResp3: isSet(object.isResp3)
+        ? globalThis.Boolean(object.isResp3)
+        : isSet(object.is_resp3)
+        ? globalThis.Boolean(object.is_resp3)
+        : false,
+    };
+  },
+
+  toJSON(message: ForwardedRequest): unknown {
+    const obj: any = {};
+    if (message.user.length !== 0) {
+      obj.user = base64FromBytes(message.user);
+    }
+    if (message.proof !== "") {
+      obj.proof = message.proof;
+    }
+    if (message.usersVersion !== 0n) {
+      obj.usersVersion = message.usersVersion.toString();
+    }
+    if (message.address !== "") {
+      obj.address = message.address;
+    }
+    if (message.command.length !== 0) {
+      obj.command = base64FromBytes(message.command);
+    }
+    if (message.traceparent !== "") {
+      obj.traceparent = message.traceparent;
+    }
+    if (message.database !== 0) {
+      obj.database = Math.round(message.database);
+    }
+    if (message.pipeline.length !== 0) {
+      obj.pipeline = base64FromBytes(message.pipeline);
+    }
+    if (message.isTransaction !== false) {
+      obj.isTransaction = message.isTransaction;
+    }
+    if (message.isResp3 !== false) {
+      obj.isResp3 = message.isResp3;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ForwardedRequest>, I>>(base?: I): ForwardedRequest {
+    return ForwardedRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ForwardedRequest>, I>>(object: I): ForwardedRequest {
+    const message = createBaseForwardedRequest();
+    message.user = object.user ?? Buffer.alloc(0);
+    message.proof = object.proof ?? "";
+    message.usersVersion = (object.usersVersion !== undefined && object.usersVersion !== null)
+      ? BigInt(object.usersVersion)
+      : 0n;
+    message.address = object.address ?? "";
+    message.command = object.command ?? Buffer.alloc(0);
+    message.traceparent = object.traceparent ?? "";
+    message.database = object.database ?? 0;
+    message.pipeline = object.pipeline ?? Buffer.alloc(0);
+    message.isTransaction = object.isTransaction ?? false;
+    message.isResp3 = object.isResp3 ?? false;
+    return message;
+  },
+};
+
+function createBaseForwardedReply(): ForwardedReply {
+  return {
+    kind: 0,
+    text: "",
+    bytes: Buffer.alloc(0),
+    value: 0n,
+    items: [],
+    lengths: [],
+    isSet: false,
+    redirect: [],
+    retryMs: 0,
+    shape: 0,
+  };
+}
+
+export const ForwardedReply: MessageFns<ForwardedReply> = {
+  encode(message: ForwardedReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== 0) {
+      writer.uint32(8).uint32(message.kind);
+    }
+    if (message.text !== "") {
+      writer.uint32(18).string(message.text);
+    }
+    if (message.bytes.length !== 0) {
+      writer.uint32(26).bytes(message.bytes);
+    }
+    if (message.value !== 0n) {
+      if (BigInt.asIntN(64, message.value) !== message.value) {
+        throw new globalThis.Error("value provided for field message.value of type int64 too large");
+      }
+      writer.uint32(32).int64(message.value);
+    }
+    for (const v of message.items) {
+      ForwardedReply.encode(v!, writer.uint32(42).fork()).join();
+    }
+    if (message.lengths.length !== 0) {
+      writer.uint32(50).fork();
+      for (const v of message.lengths) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.isSet !== false) {
+      writer.uint32(56).bool(message.isSet);
+    }
+    if (message.redirect.length !== 0) {
+      writer.uint32(66).fork();
+      for (const v of message.redirect) {
+        if (BigInt.asUintN(64, v) !== v) {
+          throw new globalThis.Error("a value provided in array field redirect of type uint64 is too large");
+        }
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message.retryMs !== 0) {
+      writer.uint32(72).uint32(message.retryMs);
+    }
+    if (message.shape !== 0) {
+      writer.uint32(80).uint32(message.shape);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForwardedReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForwardedReply();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.kind = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.bytes = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.value = reader.int64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.items.push(ForwardedReply.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag === 48) {
+              message.lengths.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 50) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.lengths.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.isSet = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag === 64) {
+              message.redirect.push(reader.uint64() as bigint);
+
+              continue;
+            }
+
+            if (tag === 66) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.redirect.push(reader.uint64() as bigint);
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.retryMs = reader.uint32();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.shape = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ForwardedReply {
+    return {
+      kind: isSet(object.kind) ? globalThis.Number(object.kind) : 0,
+      text: isSet(object.text) ? globalThis.String(object.text) : "",
+      bytes: isSet(object.bytes) ? Buffer.from(bytesFromBase64(object.bytes)) : Buffer.alloc(0),
+      value: isSet(object.value) ? BigInt(object.value) : 0n,
+      items: globalThis.Array.isArray(object?.items) ? object.items.map((e: any) => ForwardedReply.fromJSON(e)) : [],
+      lengths: globalThis.Array.isArray(object?.lengths) ? object.lengths.map((e: any) => globalThis.Number(e)) : [],
+      isSet: isSet(object.isSet)
+        ? globalThis.Boolean(object.isSet)
+        : isSet(object.is_set)
+        ? globalThis.Boolean(object.is_set)
+        : false,
+      redirect: globalThis.Array.isArray(object?.redirect) ? object.redirect.map((e: any) => BigInt(e)) : [],
+      retryMs: isSet(object.retryMs)
+        ? globalThis.Number(object.retryMs)
+        : isSet(object.retry_ms)
+        ? globalThis.Number(object.retry_ms)
+        : 0,
+      shape: isSet(object.shape) ? globalThis.Number(object.shape) : 0,
+    };
+  },
+
+  toJSON(message: ForwardedReply): unknown {
+    const obj: any = {};
+    if (message.kind !== 0) {
+      obj.kind = Math.round(message.kind);
+    }
+    if (message.text !== "") {
+      obj.text = message.text;
+    }
+    if (message.bytes.length !== 0) {
+      obj.bytes = base64FromBytes(message.bytes);
+    }
+    if (message.value !== 0n) {
+      obj.value = message.value.toString();
+    }
+    if (message.items?.length) {
+      obj.items = message.items.map((e) => ForwardedReply.toJSON(e));
+    }
+    if (message.lengths?.length) {
+      obj.lengths = message.lengths.map((e) => Math.round(e));
+    }
+    if (message.isSet !== false) {
+      obj.isSet = message.isSet;
+    }
+    if (message.redirect?.length) {
+      obj.redirect = message.redirect.map((e) => e.toString());
+    }
+    if (message.retryMs !== 0) {
+      obj.retryMs = Math.round(message.retryMs);
+    }
+    if (message.shape !== 0) {
+      obj.shape = Math.round(message.shape);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<ForwardedReply>, I>>(base?: I): ForwardedReply {
+    return ForwardedReply.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ForwardedReply>, I>>(object: I): ForwardedReply {
+    const message = createBaseForwardedReply();
+    message.kind = object.kind ?? 0;
+    message.text = object.text ?? "";
+    message.bytes = object.bytes ?? Buffer.alloc(0);
+    message.value = (object.value !== undefined && object.value !== null) ? BigInt(object.value) : 0n;
+    message.items = object.items?.map((e) => ForwardedReply.fromPartial(e)) || [];
+    message.lengths = object.lengths?.map((e) => e) || [];
+    message.isSet = object.isSet ?? false;
+    message.redirect = object.redirect?.map((e) => BigInt(e)) || [];
+    message.retryMs = object.retryMs ?? 0;
+    message.shape = object.shape ?? 0;
     return message;
   },
 };

@@ -79,7 +79,7 @@ public final class Program {
     }
   }
 
-  private static SSLSocketFactory trusting(String caFile) throws Exception {
+  static SSLSocketFactory trusting(String caFile) throws Exception {
     var store = KeyStore.getInstance(KeyStore.getDefaultType());
     store.load(null, null);
     try (var file = new FileInputStream(caFile)) {

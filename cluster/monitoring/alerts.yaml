@@ -1,0 +1,165 @@
+# Alert rules for Prometheus. docs/monitoring.md explains each one.
+#
+# They need the job `slotcast`, and a label `cluster` on the targets if there are several clusters.
+#
+# Only a leader reports its followers and its groups, so these series move to another node with the leadership and are
+# absent during an election. `max_over_time` bridges that gap, and `by (…)` drops the node's name. Then `for` must be
+# longer than the range, or one sample would fire the alert.
+groups:
+  - name: slotcast-replication
+    rules:
+      - alert: SlotcastNodeDown
+        expr: up{job="slotcast"} == 0 or absent(up{job="slotcast"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ or $labels.instance "The job slotcast" }} does not answer Prometheus.'
+          action: Start the node, or read the end of its log. If it runs, see the error on the Targets page of Prometheus. Stop no other node meanwhile.
+          runbook: docs/monitoring.md#slotcastnodedown
+
+      - alert: SlotcastShardWithoutLeader
+        expr: count by (cluster) (max by (cluster, shard) (slotcast_shard_has_leader) == 0)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} shards have no leader. Their keys can be neither read nor written."
+          action: Bring back a majority of their nodes, or the network between them. `slotcast ctl health` names them. Delete no data directory.
+          runbook: docs/monitoring.md#slotcastshardwithoutleader
+
+      - alert: SlotcastShardShortOfReplicas
+        expr: |
+          count by (cluster) (
+            max by (cluster, shard) (
+              max_over_time(slotcast_shard_replicas[2m]) - min_over_time(slotcast_shard_replicas_in_sync[2m])
+            ) > 0
+          )
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} shards have a replica that is not in sync. Another failure may stop them."
+          action: "`slotcast ctl health` names the node, and says whether it is down, behind or damaged. Mend or replace it before you stop another."
+          runbook: docs/monitoring.md#slotcastshardshortofreplicas
+
+      - alert: SlotcastFollowerBehind
+        expr: |
+          max by (cluster, peer) (max_over_time(slotcast_shard_follower_lag_entries[2m])) > 1000
+          and on (cluster, peer) max by (cluster, peer) (slotcast_peer_up) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.peer }} is connected, but lacks {{ $value | humanize }} log entries of a shard."
+          action: Look at the disk, the CPU and the network of that node. If it has just started, wait while the number falls.
+          runbook: docs/monitoring.md#slotcastfollowerbehind
+
+      - alert: SlotcastLeadersChangeOften
+        # Three or more. `increase` extrapolates, so two may come out a little above 2.
+        expr: |
+          count by (cluster) (
+            sum by (cluster, shard) (increase(slotcast_shard_leader_changes_total{kind="failure"}[15m])) > 2.9
+          )
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} shards have lost their leader three times or more in 15 minutes."
+          action: Search the logs for "the shard has a new leader". `previous` names the node that failed, and `reason` how.
+          runbook: docs/monitoring.md#slotcastleaderschangeoften
+
+  - name: slotcast-resources
+    rules:
+      - alert: SlotcastSlowFlush
+        expr: histogram_quantile(0.9, rate(slotcast_wal_sync_seconds_bucket[2m])) > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A tenth of the log's flushes on {{ $labels.instance }} take over {{ $value | humanizeDuration }}."
+          action: Find what else uses that disk, and whether its volume is throttled. Give the node a faster disk.
+          runbook: docs/monitoring.md#slotcastslowflush
+
+      - alert: SlotcastSlowWrites
+        expr: |
+          histogram_quantile(0.99,
+            sum by (cluster, le) (rate(slotcast_command_duration_seconds_bucket{kind="write"}[2m]))
+          ) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "One write in a hundred takes over {{ $value | humanizeDuration }}."
+          action: If flushes are slow too, mend the disks. If a node uses a whole core, add nodes. Otherwise look at the slow log and the network.
+          runbook: docs/monitoring.md#slotcastslowwrites
+
+      - alert: SlotcastMemoryLow
+        # The lowest value leaves out most garbage.
+        expr: |
+          max by (cluster) (min_over_time(slotcast_memory_used_bytes[2m]) / (slotcast_memory_limit_bytes > 0)) > 0.85
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A node uses {{ $value | humanizePercentage }} of its memory for data."
+          action: Trim the largest streams and give them a retention, or add memory or nodes.
+          runbook: docs/monitoring.md#slotcastmemorylow
+
+      - alert: SlotcastMemoryFull
+        expr: count by (cluster) (max_over_time(slotcast_memory_full[2m]) == 1)
+        labels: { severity: critical }
+        annotations:
+          summary: "The memory of {{ $value }} nodes is full. Their shards refuse commands that add data."
+          action: Trim or delete streams now. Reads, acknowledgements and deletions still work.
+          runbook: docs/monitoring.md#slotcastmemoryfull
+
+      - alert: SlotcastDiskLow
+        expr: |
+          slotcast_disk_free_bytes < 2 * slotcast_disk_reserve_bytes
+          or slotcast_disk_free_bytes < 0.1 * slotcast_disk_size_bytes
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left."
+          action: Enlarge the volume, remove other files from it, or trim streams. Never delete files in the data directory.
+          runbook: docs/monitoring.md#slotcastdisklow
+
+      - alert: SlotcastInternalErrors
+        expr: sum by (cluster) (increase(slotcast_internal_errors_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Requests have failed by a bug of Slotcast.
+          action: Search the logs for lines with a `stack`, and report them. The nodes go on serving.
+          runbook: docs/monitoring.md#slotcastinternalerrors
+
+      - alert: SlotcastCertificateExpires
+        expr: (min by (cluster, audience) (slotcast_tls_certificate_expiry_time_seconds) - time()) / 86400 < 14
+        labels: { severity: warning }
+        annotations:
+          summary: 'A certificate for {{ $labels.audience }} expires in {{ $value | printf "%.1f" }} days.'
+          action: Replace the files on each node. Nodes read them without a restart. Check the authority's certificate too.
+          runbook: docs/monitoring.md#slotcastcertificateexpires
+
+  - name: slotcast-queues
+    rules:
+      - alert: SlotcastGroupStuck
+        expr: max by (cluster, database, stream, group) (max_over_time(slotcast_group_stuck[2m])) == 1
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "The group {{ $labels.group }} of {{ $labels.stream }} is stuck."
+          action: Open the console, or run `slotcast ctl groups STREAM`. Both name the cause and the remedy.
+          runbook: docs/monitoring.md#slotcastgroupstuck
+
+      - alert: SlotcastGroupLagGrows
+        expr: |
+          max by (cluster, database, stream, group) (max_over_time(slotcast_group_lag[2m]))
+            > max by (cluster, database, stream, group) (max_over_time(slotcast_group_lag[2m] offset 3m))
+            > 1000
+          unless max by (cluster, database, stream, group) (max_over_time(slotcast_group_stuck[2m])) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The group {{ $labels.group }} of {{ $labels.stream }} is {{ $value | humanize }} entries behind, and falls further."
+          action: Start more consumers, or find out why they have become slower.
+          runbook: docs/monitoring.md#slotcastgrouplaggrows
+
+      - alert: SlotcastDeadLetters
+        expr: max by (cluster, database, stream, group) (max_over_time(slotcast_group_dead[2m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The group {{ $labels.group }} of {{ $labels.stream }} has {{ $value }} dead letters."
+          action: Read their reasons in the console. Mend the cause, then redrive or delete them.
+          runbook: docs/monitoring.md#slotcastdeadletters

@@ -1,0 +1,19 @@
+# Prometheus for the cluster of docker-compose.yml. For another cluster, change the targets and the login:
+# docs/monitoring.md.
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+
+rule_files: [alerts.yaml]
+
+scrape_configs:
+  # The alerts and the dashboard know the job by this name.
+  - job_name: slotcast
+    # A cluster without a password accepts any.
+    basic_auth:
+      username: default
+      password_file: /etc/slotcast/password
+    static_configs:
+      # With the profile `grow`, add node-4:7304 and node-5:7305.
+      - targets: [node-1:7301, node-2:7302, node-3:7303]
+        labels: { cluster: demo }

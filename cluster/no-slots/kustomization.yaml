@@ -1,0 +1,19 @@
+# kubectl apply -k cluster/no-slots, after the steps of docs/kubernetes.md: a cluster without slots (docs/no-slots.md).
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources: [../kubernetes, proxy.yaml]
+configMapGenerator:
+  - { name: slotcast-proxy, files: [haproxy.cfg] }
+patches:
+  - patch: |
+      apiVersion: apps/v1
+      kind: StatefulSet
+      metadata: { name: slotcast }
+      spec:
+        template:
+          spec:
+            containers:
+              - name: slotcast
+                env:
+                  - { name: SLOTCAST_CLUSTER_ENABLED, value: "false" }
+                  - { name: SLOTCAST_CLUSTER_SHARDS, value: "1" }

@@ -1,0 +1,80 @@
+// The operations of the JSON API by their ID: method, path and summary. operations.ts has their schemas.
+//
+// This file imports no library, so the router and a web page can load it. The router tries the paths in this order.
+
+export type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE'
+
+export type Route = { readonly method: Method; readonly path: string; readonly summary: string }
+
+function route<M extends Method, P extends string>(method: M, path: P, summary: string) {
+  return { method, path, summary }
+}
+
+const STREAM = '/v1/streams/{key}'
+const GROUP = `${STREAM}/groups/{group}` as const
+const NODE = '/v1/cluster/nodes/{node}'
+
+// biome-ignore format: a table
+export const ROUTES = {
+  getOpenApi: route('GET', '/v1/openapi.json', 'Returns this description of the API'),
+  getSession: route('GET', '/v1/session', 'Returns the user and the node that answers'),
+  getOverview: route('GET', '/v1/overview', 'Returns a verdict, its causes, and the load of the cluster'),
+  watchCluster: route('GET', '/v1/events', 'Sends the map when it changes, and the overview every two seconds'),
+  getHistory: route('GET', '/v1/history', 'Returns the last hour of the cluster, a key or a group'),
+  listFindings: route('GET', '/v1/findings', 'Lists the groups that are stuck or need a look'),
+  listQueues: route('GET', '/v1/queues', 'Lists streams and lists'),
+
+  getStream: route('GET', STREAM, 'Returns a stream with its settings and groups'),
+  appendEntry: route('POST', STREAM, 'Appends an entry'),
+  deleteStream: route('DELETE', STREAM, 'Deletes a stream with its entries and groups'),
+  listEntries: route('GET', `${STREAM}/entries`, 'Lists entries, with long values cut'),
+  getEntry: route('GET', `${STREAM}/entries/{id}`, 'Returns a whole entry and its state in each group'),
+  deleteEntry: route('DELETE', `${STREAM}/entries/{id}`, 'Deletes an entry'),
+  trimStream: route('POST', `${STREAM}/trim`, 'Deletes the oldest entries'),
+  tailStream: route('GET', `${STREAM}/events`, 'Sends every entry as it arrives'),
+
+  getGroup: route('GET', GROUP, 'Returns a group with its findings, consumers and settings'),
+  deleteGroup: route('DELETE', GROUP, 'Deletes a group with its consumers and what it has pending'),
+  listPending: route('GET', `${GROUP}/pending`, 'Lists entries that were delivered and not acknowledged'),
+  consumeGroup: route('POST', `${GROUP}/events`, 'Sends the entries that one consumer gets'),
+  ackEntries: route('POST', `${GROUP}/ack`, 'Acknowledges entries'),
+  claimEntries: route('POST', `${GROUP}/claim`, 'Makes a consumer the owner of pending entries'),
+  releaseEntries: route('POST', `${GROUP}/release`, 'Gives pending entries back, so that other workers get them'),
+  deadLetterEntries: route('POST', `${GROUP}/dead-letter`, 'Sets pending entries aside as dead letters'),
+  listDeadLetters: route('GET', `${GROUP}/dead-letters`, 'Lists dead letters with their reasons'),
+  redriveDeadLetters: route('POST', `${GROUP}/redrive`, 'Gives dead letters to the group again'),
+  setPosition: route('POST', `${GROUP}/position`, 'Sets the ID after which the group reads on'),
+  setGroupSettings: route('PATCH', `${GROUP}/settings`, 'Changes settings of a group'),
+  deleteConsumer: route('DELETE', `${GROUP}/consumers/{consumer}`, 'Deletes a consumer'),
+
+  getList: route('GET', '/v1/lists/{key}', 'Returns a list and some of its items'),
+  deleteList: route('DELETE', '/v1/lists/{key}', 'Deletes a list'),
+
+  listChannels: route('GET', '/v1/channels', 'Lists the channels of all nodes with their subscribers'),
+  listClients: route('GET', '/v1/clients', 'Lists the clients of all nodes'),
+  killClient: route('DELETE', '/v1/clients/{node}/{id}', 'Disconnects a client'),
+  getSlowLog: route('GET', '/v1/slowlog', 'Lists the slow commands of all nodes'),
+  resetSlowLog: route('DELETE', '/v1/slowlog', 'Clears the slow log of all nodes'),
+
+  getTopology: route('GET', '/v1/topology', 'Returns the slot map with addresses and leaders'),
+  getCluster: route('GET', '/v1/cluster', 'Returns nodes, shards, slots, moves, settings and the level'),
+  transferLeader: route('POST', '/v1/cluster/shards/{shard}/transfer', 'Makes a node the home and leader of a shard'),
+  canStopNode: route('GET', `${NODE}/can-stop`, 'Returns whether every shard keeps a majority without a node'),
+  activateNode: route('POST', `${NODE}/activate`, 'Lets a node have replicas and leaders again'),
+  maintainNode: route('POST', `${NODE}/maintenance`, 'Moves the leaders of a node away'),
+  drainNode: route('POST', `${NODE}/drain`, 'Moves the leaders and replicas of a node away'),
+  removeNode: route('POST', `${NODE}/remove`, 'Removes a node that is drained or down, for good'),
+  readmitNode: route('POST', `${NODE}/readmit`, 'Readmits a node that lost its data directory'),
+  saveSnapshots: route('POST', `${NODE}/snapshots`, 'Lets a node begin to write snapshots of its shards'),
+  createToken: route('POST', '/v1/cluster/tokens', 'Creates a token with which nodes can join'),
+  moveSlots: route('POST', '/v1/cluster/moves', 'Moves slots to a shard or a node'),
+  cancelMove: route('POST', '/v1/cluster/moves/{request}/cancel', 'Ends a request to move slots'),
+  planRebalance: route('GET', '/v1/cluster/plan', 'Returns what a rebalance would do'),
+  rebalance: route('POST', '/v1/cluster/rebalance', 'Begins or ends a rebalance'),
+  setClusterSettings: route('PATCH', '/v1/cluster/settings', 'Changes settings of the cluster'),
+  setUpgrade: route('POST', '/v1/cluster/upgrade', 'Holds or raises the level of the cluster'),
+} satisfies Record<string, Route>
+
+export type OperationId = keyof typeof ROUTES
+
+export const OPERATION_IDS = Object.keys(ROUTES) as readonly OperationId[]

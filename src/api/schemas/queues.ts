@@ -1,0 +1,99 @@
+// Schemas of queues, groups and findings, as SLOTCAST QUEUES, GROUPS and FINDINGS return them.
+
+import * as z from 'zod'
+import { Bytes, Count, Missing, pageSize, UnixMs } from './common.ts'
+
+const Rate = z.number().nullable().describe('Entries a second; null until it is measured.')
+
+export const GroupState = z.enum(['idle', 'flowing', 'behind', 'stuck'])
+export type GroupState = z.infer<typeof GroupState>
+
+export const Finding = z
+  .object({
+    key: Bytes,
+    group: Bytes,
+    severity: z.enum(['stuck', 'warning']),
+    cause: z.enum([
+      'silent-consumer',
+      'poison-entry',
+      'unacknowledged',
+      'given-back',
+      'no-consumer',
+      'dead-letters',
+      'paused',
+      'growing-lag',
+    ]),
+    text: z.string().describe('What is wrong.'),
+    advice: z.string().describe('What to do.'),
+    consumer: Bytes.nullable(),
+    entryId: z.string().nullable(),
+    count: Count.describe('The entries that are concerned.'),
+  })
+  .meta({ id: 'Finding' })
+export type Finding = z.infer<typeof Finding>
+
+export const Findings = z
+  .object({
+    findings: z.array(Finding).describe('The worst first.'),
+    stuck: Count.describe('Groups that are stuck.'),
+    warnings: Count.describe('Other groups with findings.'),
+    missing: Missing,
+  })
+  .meta({ id: 'Findings' })
+export type Findings = z.infer<typeof Findings>
+
+export const GroupSummary = z
+  .object({
+    key: Bytes,
+    group: Bytes,
+    state: GroupState,
+    managed: z.boolean(),
+    lag: Count.describe('Entries that were not delivered yet.'),
+    pending: Count.describe('Entries that were delivered and not acknowledged.'),
+    consumers: Count,
+    lastDeliveredId: z.string(),
+    oldestPendingMs: z.number().nullable().describe('Since the last delivery of that entry.'),
+    maxDeliveries: z.number().describe('The highest delivery count of a pending entry.'),
+    deliveryRate: Rate,
+    deadLetters: Count,
+    findings: z.array(Finding),
+  })
+  .meta({ id: 'GroupSummary' })
+export type GroupSummary = z.infer<typeof GroupSummary>
+
+export const Queue = z
+  .object({
+    key: Bytes,
+    type: z.enum(['stream', 'list']),
+    length: Count,
+    bytes: Count,
+    writeRate: Rate,
+    oldestAt: UnixMs.nullable().describe('The time in its first ID, if that is one.'),
+    firstId: z.string().nullable(),
+    lastId: z.string().nullable(),
+    groupCount: Count,
+    lag: Count.describe('The largest lag of its groups.'),
+    pending: Count.describe('The sum over its groups.'),
+    state: GroupState.nullable().describe('The worst state of its groups.'),
+    shard: Count,
+    node: z.string().describe('The leader of its shard.'),
+  })
+  .meta({ id: 'Queue' })
+export type Queue = z.infer<typeof Queue>
+
+export const QueuePage = z.object({
+  queues: z.array(Queue),
+  total: Count.describe('All queues that match.'),
+  next: z.string().nullable().describe('The value of `after` for the next page.'),
+  missing: Missing,
+})
+export type QueuePage = z.infer<typeof QueuePage>
+
+export const QueuesQuery = z.object({
+  match: Bytes.optional().describe('A glob pattern.'),
+  type: z.enum(['stream', 'list']).optional(),
+  sort: z.enum(['name', 'length', 'rate', 'bytes', 'lag']).optional(),
+  count: pageSize(50, 500),
+  after: z.string().optional(),
+  key: z.array(Bytes).max(500).optional().describe('Only these keys.'),
+})

@@ -1,0 +1,266 @@
+// Runs a command for a client on any node of the cluster (docs/decisions/0020).
+//
+// A command is sent again only after a reply that says that it did not run.
+
+import { Argv } from '../../base/argv.ts'
+import type { Timer } from '../../base/clock.ts'
+import type { Faults } from '../../base/faults.ts'
+import { fitsEntry } from '../../base/multibulk.ts'
+import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
+import { commandTooLarge } from '../../machine/refusals.ts'
+import { type ErrorReply, internalError, type Reply } from '../../machine/reply.ts'
+import { NO_KEYS } from '../../topology/route.ts'
+import type { Account } from '../acl/account.ts'
+import type { Users } from '../acl/users.ts'
+import type { Command, CommandIndex } from '../command-index.ts'
+import type { BrokerPorts } from '../ports.ts'
+import { protectedMode, slotIsMoving } from '../refusals.ts'
+import type { Router } from '../router.ts'
+import { BYTES_MAX, COMMANDS_MAX } from './bounds.ts'
+import { ForwardingPeers } from './peers.ts'
+import type { Pipeline, PipelinePort } from './pipeline.ts'
+import { PipelineRun } from './pipeline-run.ts'
+import type { Caller, Cancel, ForwarderPort, Target } from './port.ts'
+import {
+  loginEnded,
+  noLeader,
+  noSuchNode,
+  notForwarded,
+  tooManyForwarded,
+  usersBehind,
+} from './refusals.ts'
+import { encodeRequest, type ForwardedRequest } from './request-codec.ts'
+import { runForwarded, type SessionPort } from './runner.ts'
+
+/** How long a command looks for the leader of its slot. An election takes up to two seconds. */
+const PATIENCE_MS: Ms = 3_000
+const RETRY_MS: Ms = 50
+
+export type ForwarderPorts = Pick<
+  BrokerPorts,
+  'self' | 'directory' | 'options' | 'clock' | 'random' | 'metrics'
+> & {
+  readonly users: Users
+  readonly faults: Faults
+  readonly index: CommandIndex
+  readonly router: Router
+  readonly broker: SessionPort
+}
+
+/** A command from `execute` until its reply. */
+type Forwarded = {
+  readonly caller: Required<Caller>
+  readonly target: Target
+  readonly argv: Argv
+  readonly done: (reply: Reply) => void
+  /** Ends the current attempt. */
+  cancel: Cancel | null
+  timer: Timer | null
+  /** When it gives up looking for a leader; null: it has not been refused yet. Monotonic. */
+  until: Ms | null
+}
+
+export class Forwarder implements ForwarderPort, PipelinePort {
+  /** The node connects it with its links. */
+  readonly peers: ForwardingPeers
+  readonly #ports: ForwarderPorts
+  /** Those that are neither answered nor cancelled. */
+  readonly #open = new Set<Forwarded>()
+  /** Of their commands. */
+  #bytes = 0
+
+  constructor(ports: ForwarderPorts) {
+    this.#ports = ports
+    this.peers = new ForwardingPeers({
+      ...ports,
+      run: (peer, request, done) => this.#serve(peer, request, done),
+    })
+  }
+
+  execute(client: Caller, target: Target, given: Argv, done: Forwarded['done']): Cancel {
+    const refusal = this.#excess(given)
+    const argv = refusal === null ? given.copy() : new Argv()
+    // A session may serve another client later.
+    const { account, address, traceparent = '' } = client
+    const caller = { account, address, traceparent }
+    const forwarded: Forwarded = {
+      caller,
+      target,
+      argv,
+      done,
+      cancel: null,
+      timer: null,
+      until: null,
+    }
+    this.#open.add(forwarded)
+    this.#bytes += argv.end
+    // The caller may be a command that the dispatcher is running.
+    if (refusal === null) this.#ports.clock.soon(() => this.#attempt(forwarded, NO_NODE))
+    else this.#finish(forwarded, refusal)
+    return () => {
+      if (!this.#close(forwarded)) return
+      forwarded.timer?.cancel()
+      forwarded.cancel?.()
+    }
+  }
+
+  pipeline(
+    caller: Caller,
+    node: NodeId,
+    pipeline: Pipeline,
+    onlyReads: boolean,
+    done: Forwarded['done'],
+  ): Cancel {
+    const { self, users } = this.#ports
+    const { account, address } = caller
+    const refusal = node === self ? null : this.peers.refusal(node)
+    if (account.user === null || refusal !== null) {
+      done(refusal ?? users.refusal)
+      return () => {}
+    }
+    if (node === self) return this.#runPipeline(caller, self, pipeline, done)
+    const login = { name: account.user.name, proof: account.proof, version: users.version }
+    const body = encodeRequest({ login, address, traceparent: '', argv: new Argv(), pipeline })
+    return this.peers.ask({ peer: node, body, onlyReads, done })
+  }
+
+  #runPipeline(caller: Caller, via: NodeId, pipeline: Pipeline, done: Forwarded['done']): Cancel {
+    const run = new PipelineRun(this.#ports, caller, via, pipeline, done)
+    run.resume()
+    return () => run.cancel()
+  }
+
+  /** The refusal if this node has no room for `argv`, or null. */
+  #excess(argv: Argv): Reply | null {
+    if (!fitsEntry(argv)) return commandTooLarge
+    const bytes = this.#bytes + argv.end - argv.start
+    return this.#open.size >= COMMANDS_MAX || bytes > BYTES_MAX ? tooManyForwarded : null
+  }
+
+  /** @returns whether it was open */
+  #close(forwarded: Forwarded): boolean {
+    if (!this.#open.delete(forwarded)) return false
+    this.#bytes -= forwarded.argv.end
+    return true
+  }
+
+  /** @param named the leader that a redirect has named, or NO_NODE */
+  #attempt(forwarded: Forwarded, named: NodeId): void {
+    if (!this.#open.has(forwarded)) return
+    try {
+      const reply = this.#send(forwarded, named)
+      if (reply !== null) this.#answered(forwarded, reply)
+    } catch (error) {
+      this.#ports.faults.survive(error, 'forwarding')
+      this.#finish(forwarded, internalError)
+    }
+  }
+
+  /** @returns the refusal, or null: the command is on its way */
+  #send(forwarded: Forwarded, named: NodeId): Reply | null {
+    const { self, clock, index, directory, users, broker } = this.#ports
+    const { caller, target, argv } = forwarded
+    const { user } = caller.account
+    if (user === null) return users.refusal
+    const command = index.find(argv)
+    if ('kind' in command) return command
+    const refusal = notForwarded(command)
+    if (refusal !== null) return refusal
+    const node = target === 'leader' ? named || this.#leaderOf(command, argv) : target.node
+    if (node === NO_NODE && target === 'leader') return noLeader
+    const sentAt = clock.monotonic()
+    const done = (reply: Reply): void => {
+      // It has waited for data at a leader, so it looks for the next one with new patience.
+      if (clock.monotonic() - sentAt > PATIENCE_MS) forwarded.until = null
+      this.#answered(forwarded, reply)
+    }
+    if (node === self) {
+      forwarded.cancel = runForwarded(broker, caller, self, argv, done)
+      return null
+    }
+    if (!directory.map().nodes.has(node)) return noSuchNode(node)
+    const unreachable = this.peers.refusal(node)
+    if (unreachable !== null) return unreachable
+    const login = { name: user.name, proof: caller.account.proof, version: users.version }
+    const body = encodeRequest({ ...caller, login, argv })
+    forwarded.cancel = this.peers.ask({ peer: node, body, onlyReads: onlyReads(command), done })
+    return null
+  }
+
+  /** Runs a command that `peer` has forwarded. */
+  #serve(peer: NodeId, request: ForwardedRequest, done: Forwarded['done']): Cancel {
+    const { index, broker } = this.#ports
+    const { address, traceparent, argv, pipeline } = request
+    const command = pipeline === undefined ? index.find(argv) : null
+    const refusal = command === null || 'kind' in command ? command : notForwarded(command)
+    const found = refusal ?? this.#accountOf(request)
+    if ('kind' in found) {
+      done(found)
+      return () => {}
+    }
+    const caller = { account: found, address, traceparent }
+    return pipeline === undefined
+      ? runForwarded(broker, caller, peer, argv, done)
+      : this.#runPipeline(caller, peer, pipeline, done)
+  }
+
+  /** The user is judged by rights that are at least as new as those of the node that the client has asked. */
+  #accountOf({ login, address }: ForwardedRequest): Account | ErrorReply {
+    const { users } = this.#ports
+    if (users.isLoading || users.version < login.version) return usersBehind
+    if (users.isClosedTo(address)) return protectedMode
+    return users.withLogin(login) ?? loginEnded
+  }
+
+  /** NO_NODE: no leader is known that is up. This node answers commands without a slot. */
+  #leaderOf(command: Command, argv: Argv): NodeId {
+    const { self, router, directory, options } = this.#ports
+    const slot = router.slotOf(command, argv)
+    const isRouted = options.clusterEnabled || options.noSlots !== undefined
+    if (!isRouted || slot === NO_KEYS || router.misplaced(slot) !== null) return self
+    const leader = directory.leaderOf(router.ownerOf(slot))
+    return directory.isDown?.(leader) === true ? NO_NODE : leader
+  }
+
+  #answered(forwarded: Forwarded, reply: Reply): void {
+    forwarded.cancel = null
+    if (forwarded.target !== 'leader' || reply.kind !== 'error' || !isMisdirected(reply)) {
+      this.#finish(forwarded, reply)
+      return
+    }
+    const { clock, directory } = this.#ports
+    const now = clock.monotonic()
+    const isFirst = forwarded.until === null
+    forwarded.until ??= now + PATIENCE_MS
+    if (now >= forwarded.until) {
+      this.#finish(forwarded, reply.redirect === undefined ? reply : noLeader)
+      return
+    }
+    const leader = reply.redirect?.leader ?? NO_NODE
+    const named = directory.isDown?.(leader) === true ? NO_NODE : leader
+    const delay = isFirst && named !== NO_NODE ? 0 : RETRY_MS
+    forwarded.timer = clock.after(delay, () => this.#attempt(forwarded, named))
+  }
+
+  /** The reply may come from within a replica, where the caller must not act. */
+  #finish(forwarded: Forwarded, reply: Reply): void {
+    const { clock, faults } = this.#ports
+    clock.soon(() => {
+      try {
+        if (this.#close(forwarded)) forwarded.done(reply)
+      } catch (error) {
+        faults.survive(error, 'the reply to a forwarded command')
+      }
+    })
+  }
+}
+
+/** Whether the command did not run, and a leader may take it in a moment. */
+function isMisdirected({ text, redirect }: ErrorReply): boolean {
+  if (redirect !== undefined || text.startsWith('CLUSTERDOWN ')) return true
+  return text === slotIsMoving.text || text === usersBehind.text
+}
+
+function onlyReads({ spec }: Command): boolean {
+  return spec.flags.includes('readonly')
+}

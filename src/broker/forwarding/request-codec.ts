@@ -1,0 +1,78 @@
+// A forwarded command as bytes: `ForwardedRequest` of peer.proto.
+
+import { Argv } from '../../base/argv.ts'
+import { isDatabase } from '../../base/database.ts'
+import { parseMultibulk } from '../../base/multibulk.ts'
+import { BYTES, ProtobufError, ProtobufReader, VARINT } from '../../base/protobuf-reader.ts'
+import { ProtobufWriter } from '../../base/protobuf-writer.ts'
+import type { Login } from '../acl/users.ts'
+import { NO_BYTES } from './batch.ts'
+import type { Pipeline } from './pipeline.ts'
+
+export type ForwardedRequest = {
+  readonly login: Login
+  /** Of the client: `host:port`. */
+  readonly address: string
+  /** Empty: the client has sent none. */
+  readonly traceparent: string
+  /** Empty if there is a pipeline. */
+  readonly argv: Argv
+  readonly pipeline?: Pipeline
+}
+
+/** More than the tags, lengths and numbers take. */
+const FIELDS_BYTES = 64
+
+export function encodeRequest(request: ForwardedRequest): Buffer {
+  const { login, address, traceparent, argv, pipeline } = request
+  const texts = login.name.length + (login.proof.length + address.length + traceparent.length) * 3
+  const writer = new ProtobufWriter(
+    Buffer.allocUnsafeSlow(
+      FIELDS_BYTES + texts + (pipeline?.commands.length ?? argv.end - argv.start),
+    ),
+  )
+  writer.bytes(1, Buffer.from(login.name, 'latin1'))
+  writer.text(2, login.proof)
+  writer.uint(3, login.version)
+  writer.text(4, address)
+  writer.slice(5, argv.buffer, argv.start, argv.end)
+  writer.text(6, traceparent)
+  writer.uint(7, argv.database)
+  if (pipeline !== undefined) {
+    writer.bytes(8, pipeline.commands)
+    writer.flag(9, pipeline.isTransaction)
+    writer.flag(10, pipeline.protocol === 3)
+  }
+  return writer.take()
+}
+
+/** The command is a view of `body`. @throws ProtobufError */
+export function decodeRequest(body: Buffer): ForwardedRequest {
+  const reader = new ProtobufReader(body)
+  const login = { name: '', proof: '', version: 0 }
+  let address = ''
+  let traceparent = ''
+  let database = 0
+  let command: Buffer = NO_BYTES
+  const pipeline = { commands: NO_BYTES as Buffer, isTransaction: false, protocol: 2 as 2 | 3 }
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === ((1 << 3) | BYTES)) login.name = reader.bytes().toString('latin1')
+    else if (tag === ((2 << 3) | BYTES)) login.proof = reader.bytes().toString()
+    else if (tag === ((3 << 3) | VARINT)) login.version = reader.uint()
+    else if (tag === ((4 << 3) | BYTES)) address = reader.bytes().toString()
+    else if (tag === ((5 << 3) | BYTES)) command = reader.bytes()
+    else if (tag === ((6 << 3) | BYTES)) traceparent = reader.bytes().toString()
+    else if (tag === ((7 << 3) | VARINT)) database = reader.uint()
+    else if (tag === ((8 << 3) | BYTES)) pipeline.commands = reader.bytes()
+    else if (tag === ((9 << 3) | VARINT)) pipeline.isTransaction = reader.flag()
+    else if (tag === ((10 << 3) | VARINT)) pipeline.protocol = reader.flag() ? 3 : 2
+    else reader.skip(tag)
+  }
+  const argv = new Argv()
+  if (pipeline.commands.length > 0) return { login, address, traceparent, argv, pipeline }
+  if (parseMultibulk(argv, command, 0, command.length) !== command.length)
+    throw new ProtobufError('a forwarded request without a whole command')
+  if (!isDatabase(database)) throw new ProtobufError('a forwarded request for an unknown database')
+  argv.database = database
+  return { login, address, traceparent, argv }
+}

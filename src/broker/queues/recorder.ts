@@ -1,0 +1,153 @@
+// Takes the samples of the history, for the shards that this node leads.
+
+import { type Database, qualifiedKey } from '../../base/database.ts'
+import { slotOfKey } from '../../base/slot.ts'
+import type { Ms } from '../../base/types.ts'
+import { queueAt } from './census.ts'
+import type { NodeMeter, Reading } from './node-meter.ts'
+import { byActivity, CHOSEN_EACH, notableGroups, type Ranked } from './notable.ts'
+import type { SeriesName } from './reports.ts'
+import type { ShardTracker, TrackerPorts } from './shard-tracker.ts'
+import { ALL_KEYS, type Sight } from './sight.ts'
+import type { Sliced } from './slices.ts'
+import { sumGroups, sumRates } from './sums.ts'
+import { type Sample, Timeline, Timelines } from './timeline.ts'
+import { Top } from './top.ts'
+
+// A timeline takes 9 to 23 KiB, so all of them take at most 5 MiB.
+const CHOSEN_MAX = 256
+const ASKED_MAX = 128
+const SIGHTS_MAX = 32
+const SAMPLE_UNITS = 20
+
+const OF_KEY: readonly SeriesName[] = ['writeRate', 'length']
+const OF_GROUP: readonly SeriesName[] = ['deliveryRate', 'lag', 'pending']
+const OF_CLUSTER: readonly SeriesName[] = [
+  'writeRate',
+  ...OF_GROUP,
+  'oldestPendingMs',
+  'writeP50Ms',
+  'writeP99Ms',
+]
+
+/** A stream or a list, or one of the groups of a stream. Names are latin1 text. */
+export type Source = {
+  readonly database: Database
+  readonly key: string
+  readonly group: string | null
+}
+
+/** The keys that totals are made of. */
+type Scope = { readonly database: Database; readonly sight: Sight }
+
+const MAIN_SCOPE: Scope = { database: 0, sight: ALL_KEYS }
+
+function idOf({ database, key, group }: Source): string {
+  return qualifiedKey(database, group === null ? `- ${key}` : `${key.length} ${key}${group}`)
+}
+
+/** @param source null: the cluster */
+export function seriesOf(source: Source | null): readonly SeriesName[] {
+  if (source === null) return OF_CLUSTER
+  return source.group === null ? OF_KEY : OF_GROUP
+}
+
+/** @returns null: the group does not exist */
+function sampleOf({ key, group }: Source, tracker: ShardTracker): Sample | null {
+  if (group === null) {
+    // A list does not exist while it is empty.
+    const length = queueAt(tracker.keyspace, key)?.length ?? 0
+    const { changes } = tracker
+    return {
+      length,
+      writeRate: changes.writesByKey.get(key)?.stepRate ?? changes.writeRate(key, 0),
+    }
+  }
+  const row = tracker.streams.get(key)?.find(group)
+  if (row === undefined) return null
+  return { lag: row.lag, pending: row.pending, deliveryRate: row.group.deliveries?.stepRate ?? 0 }
+}
+
+export class Recorder {
+  readonly #ports: TrackerPorts
+  readonly #meter: NodeMeter
+  readonly #ownerOf: (slot: number) => number
+  readonly #cluster = new Timeline(OF_CLUSTER)
+  /** The totals of users who see only some keys, and of other databases than 0, from their first request on. */
+  readonly #sights = new Timelines<Scope>(SIGHTS_MAX)
+  readonly #chosen = new Timelines<Source>(CHOSEN_MAX)
+  readonly #asked = new Timelines<Source>(ASKED_MAX)
+  #reading: Reading
+
+  constructor(ports: TrackerPorts, meter: NodeMeter, ownerOf: (slot: number) => number) {
+    this.#ports = ports
+    this.#meter = meter
+    this.#ownerOf = ownerOf
+    this.#reading = meter.read()
+  }
+
+  /** The timeline that a client asks for. It is recorded from now on, if it was not. @param source null: the totals */
+  ask(source: Source | null, { database, sight }: Scope): Timeline {
+    const make = (): Timeline => new Timeline(seriesOf(source))
+    if (source === null && database === 0 && sight === ALL_KEYS) return this.#cluster
+    if (source === null)
+      return this.#sights.want(qualifiedKey(database, sight.id), { database, sight }, make)
+    const id = idOf(source)
+    return this.#asked.want(id, source, () => this.#chosen.take(id) ?? make())
+  }
+
+  *record(step: number, trackers: readonly ShardTracker[]): Sliced {
+    const { clock, pace } = this.#ports
+    const reading = this.#meter.read()
+    const load = this.#meter.between(this.#reading, reading)
+    this.#reading = reading
+    let hasChanged = false
+    for (const tracker of trackers) hasChanged = (yield* tracker.endStep()) || hasChanged
+    const now = Math.floor(clock.now())
+    const totals = [{ source: MAIN_SCOPE, timeline: this.#cluster }, ...this.#sights.all()]
+    for (const { source, timeline } of totals) {
+      const { database, sight } = source
+      const own = trackers.filter(({ keyspace }) => keyspace.number === database)
+      const sums = yield* sumGroups(own, sight, pace)
+      const rates = yield* sumRates(own, sight, flow => flow.stepRate, pace)
+      const { lag, pending } = sums
+      timeline.set(step, {
+        ...load,
+        ...rates,
+        lag,
+        pending,
+        oldestPendingMs: sums.oldestPendingMs(now),
+      })
+    }
+    if (hasChanged) yield* this.#choose(trackers, now)
+    for (const { source, timeline } of [...this.#chosen.all(), ...this.#asked.all()]) {
+      const shard = this.#ownerOf(slotOfKey(source.key))
+      const tracker = trackers.find(
+        ({ id, keyspace }) => id === shard && keyspace.number === source.database,
+      )
+      const sample = tracker === undefined ? null : sampleOf(source, tracker)
+      if (sample !== null) timeline.set(step, sample)
+      if (pace.spend(SAMPLE_UNITS + source.key.length / SAMPLE_UNITS)) yield
+    }
+  }
+
+  *#choose(trackers: readonly ShardTracker[], now: Ms): Sliced {
+    const { pace } = this.#ports
+    const keys = new Top<Ranked>(CHOSEN_EACH, byActivity)
+    for (const { notable } of trackers)
+      for (const ranked of notable.chosen) if (keys.offer(ranked, pace)) yield
+    const groups = yield* notableGroups(trackers, CHOSEN_EACH, now, pace)
+    const sources = [
+      ...keys.first().map(({ database, key }) => ({ database, key, group: null })),
+      ...groups.map(({ database, key, name }) => ({ database, key, group: name })),
+    ]
+    // Those that have a timeline come first, so that the others do not push them out.
+    const isKnown = (source: Source): number =>
+      Number(this.#chosen.find(idOf(source)) !== undefined)
+    for (const source of sources.sort((a, b) => isKnown(b) - isKnown(a))) {
+      const id = idOf(source)
+      if (this.#asked.find(id) === undefined)
+        this.#chosen.want(id, source, () => new Timeline(seriesOf(source)))
+    }
+  }
+}

@@ -1,0 +1,163 @@
+// The replies of SLOTCAST QUEUES, GROUPS, FINDINGS, OVERVIEW and HISTORY. docs/queues.md explains the fields.
+//
+// Doors take a reply apart with `read`, such as `QUEUE_PAGE.read(reply)`. Keys and names are latin1 text.
+
+import {
+  DECIMAL,
+  FLAG,
+  listOf,
+  NAME,
+  orNull,
+  recordOf,
+  type Shape,
+  TEXT,
+  type ValueOf,
+  WHOLE,
+  word,
+} from './shape.ts'
+
+/** From the best to the worst. */
+export const GROUP_STATES = ['idle', 'flowing', 'behind', 'stuck'] as const
+export type GroupState = (typeof GROUP_STATES)[number]
+
+/** In the order in which findings are listed. */
+export const CAUSES = [
+  'silent-consumer',
+  'poison-entry',
+  'unacknowledged',
+  'given-back',
+  'no-consumer',
+  'growing-lag',
+  'dead-letters',
+  'paused',
+] as const
+export type Cause = (typeof CAUSES)[number]
+
+/** The names of the nodes whose part is not in the reply, or not all of it. */
+const missing = listOf(TEXT)
+
+const FINDING = recordOf({
+  key: NAME,
+  group: NAME,
+  severity: word<'stuck' | 'warning'>(),
+  cause: word<Cause>(),
+  text: TEXT,
+  advice: TEXT,
+  consumer: orNull(NAME),
+  entryId: orNull(TEXT),
+  count: WHOLE,
+})
+export type Finding = ValueOf<typeof FINDING>
+
+export const FINDINGS = recordOf({
+  findings: listOf(FINDING),
+  /** Groups that are stuck, and other groups with findings. */
+  stuck: WHOLE,
+  warnings: WHOLE,
+  missing,
+})
+export type Findings = ValueOf<typeof FINDINGS>
+
+const QUEUE = recordOf({
+  key: NAME,
+  type: word<'stream' | 'list'>(),
+  length: WHOLE,
+  bytes: WHOLE,
+  writeRate: orNull(DECIMAL),
+  oldestAt: orNull(WHOLE),
+  firstId: orNull(TEXT),
+  lastId: orNull(TEXT),
+  groupCount: WHOLE,
+  lag: WHOLE,
+  pending: WHOLE,
+  state: orNull(word<GroupState>()),
+  shard: WHOLE,
+  node: TEXT,
+})
+export type Queue = ValueOf<typeof QUEUE>
+
+export const QUEUE_PAGE = recordOf({
+  queues: listOf(QUEUE),
+  total: WHOLE,
+  next: orNull(TEXT),
+  missing,
+})
+export type QueuePage = ValueOf<typeof QUEUE_PAGE>
+
+export const GROUP_SUMMARY = recordOf({
+  key: NAME,
+  group: NAME,
+  state: word<GroupState>(),
+  managed: FLAG,
+  lag: WHOLE,
+  pending: WHOLE,
+  consumers: WHOLE,
+  lastDeliveredId: TEXT,
+  oldestPendingMs: orNull(WHOLE),
+  maxDeliveries: WHOLE,
+  deliveryRate: orNull(DECIMAL),
+  deadLetters: WHOLE,
+  findings: listOf(FINDING),
+})
+export type GroupSummary = ValueOf<typeof GROUP_SUMMARY>
+
+export const GROUPS = recordOf({ groups: listOf(GROUP_SUMMARY), total: WHOLE })
+
+const TOTALS = recordOf({
+  writeRate: DECIMAL,
+  deliveryRate: DECIMAL,
+  /** Null for a user without the right to INFO. */
+  commandRate: orNull(DECIMAL),
+  writeP99Ms: orNull(DECIMAL),
+  streams: WHOLE,
+  lists: WHOLE,
+  groups: WHOLE,
+  lag: WHOLE,
+  pending: WHOLE,
+  deadLetters: WHOLE,
+  oldestPendingMs: orNull(WHOLE),
+})
+export type Totals = ValueOf<typeof TOTALS>
+
+const NODE_LOAD = recordOf({
+  node: TEXT,
+  version: TEXT,
+  uptimeMs: WHOLE,
+  cpu: DECIMAL,
+  memoryBytes: WHOLE,
+  memoryLimitBytes: WHOLE,
+  diskFreeBytes: WHOLE,
+  diskUsedBytes: WHOLE,
+  clients: WHOLE,
+  commandRate: DECIMAL,
+  writeRate: DECIMAL,
+  deliveryRate: DECIMAL,
+})
+export type NodeLoad = ValueOf<typeof NODE_LOAD>
+
+/** `nodes` is empty for a user without the right to INFO. */
+export const OVERVIEW = recordOf({ totals: TOTALS, nodes: listOf(NODE_LOAD), missing })
+export type Overview = ValueOf<typeof OVERVIEW>
+
+/** One value for each of `times`; null: it is not known. */
+export type Samples = readonly (number | null)[]
+const SAMPLES: Shape<Samples> = listOf(orNull(DECIMAL))
+const EVERY_SERIES = recordOf({
+  writeRate: SAMPLES,
+  deliveryRate: SAMPLES,
+  length: SAMPLES,
+  lag: SAMPLES,
+  pending: SAMPLES,
+  oldestPendingMs: SAMPLES,
+  writeP50Ms: SAMPLES,
+  writeP99Ms: SAMPLES,
+})
+export type SeriesName = keyof ValueOf<typeof EVERY_SERIES>
+
+export const HISTORY = recordOf({
+  stepMs: WHOLE,
+  times: listOf(WHOLE),
+  series: EVERY_SERIES as Shape<{ readonly [N in SeriesName]?: Samples }>,
+  missing,
+})
+export type History = ValueOf<typeof HISTORY>

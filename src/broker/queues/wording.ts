@@ -1,0 +1,137 @@
+// A group's trouble in words: what is wrong, and what to do.
+
+import type { Ms } from '../../base/types.ts'
+import { FOR_EVER } from '../../machine/types/management.ts'
+import { DELIVERIES_MAX } from '../../machine/types/pending.ts'
+import { formatId } from '../../machine/types/stream-id.ts'
+import type { Cause, Finding } from './reports.ts'
+import type { TrackedGroup } from './tracked-group.ts'
+import { isStuck, type Trouble } from './trouble.ts'
+
+/** Characters of a name in a sentence. */
+const NAME_MAX = 48
+/** UTF-8 needs at most this many bytes for a character. */
+const CHARACTER_BYTES = 4
+const UNITS: readonly (readonly [string, Ms])[] = [
+  ['days', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+  ['s', 1_000],
+]
+
+/** A name (latin1) for a sentence: cut, and without characters that steer a terminal or reorder text. */
+function safeName(name: string): string {
+  if (name === '') return '""'
+  const start = Buffer.from(name.slice(0, (NAME_MAX + 1) * CHARACTER_BYTES), 'latin1')
+  const characters = [...start.toString('utf8').replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')]
+  return characters.slice(0, NAME_MAX).join('') + (characters.length > NAME_MAX ? '...' : '')
+}
+
+function duration(ms: Ms): string {
+  const [unit, size] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['ms', 1]
+  return `${Math.max(0, Math.floor(ms / size))} ${unit}`
+}
+
+function counted(count: number, one: string, many: string): string {
+  return `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')} ${count === 1 ? one : many}`
+}
+
+type Case = {
+  readonly row: TrackedGroup
+  readonly count: number
+  readonly who: string
+  readonly id: string
+  /** How long the entries have waited. */
+  readonly waited: string
+  /** How long the consumer has been silent; null: it is not known. */
+  readonly silent: string | null
+  readonly now: Ms
+}
+
+function waiting(count: number): string {
+  return counted(count, 'entry waits', 'entries wait')
+}
+
+function fateOf(deliveries: number): string {
+  // XNACK FATAL in a plain group sets the largest count.
+  if (deliveries >= DELIVERIES_MAX) return 'was rejected by a consumer'
+  return `was delivered ${counted(deliveries, 'time', 'times')} and never acknowledged`
+}
+
+function leaseAdvice({ group }: TrackedGroup): string {
+  return (group.management?.settings.lease ?? 0) > 0
+    ? 'Its lease is over: check that the dead-letter key of the group is a stream.'
+    : 'With a lease on the group, the broker does that by itself.'
+}
+
+function limitAdvice({ group }: TrackedGroup): string {
+  const { lease = 0, maxDeliveries = 0 } = group.management?.settings ?? {}
+  if (maxDeliveries > 0)
+    return 'The delivery limit acts only when a lease ends or a consumer reports a failure, and not while consumers claim or read the entry again.'
+  return lease > 0
+    ? 'With a delivery limit on the group, the broker sets such entries aside by itself.'
+    : 'A lease and a delivery limit on the group do that, too, if the lease ends before a consumer takes the entry again.'
+}
+
+const WORDS: Readonly<Record<Cause, (of: Case) => readonly [text: string, advice: string]>> = {
+  'silent-consumer': ({ row, count, who, id, waited, silent }) => [
+    silent === null
+      ? `${waiting(count)} for ${who}, which has not answered for ${waited}`
+      : `${waiting(count)} for ${who}, which was last seen ${silent} ago`,
+    `Start ${who} again, or give its entries back so that other consumers get them. ${leaseAdvice(row)} If the next consumer dies too, entry ${id} may be the cause: set it aside.`,
+  ],
+  'poison-entry': ({ row, count, id }) => [
+    `Entry ${id} ${fateOf(row.survey.maxDeliveries)}${
+      count === 1 ? '' : `; ${counted(count - 1, 'more entry keeps', 'more entries keep')} failing`
+    }`,
+    `Look at the entry and at the log of its consumer. Set the entry aside as a dead letter, or mend the consumer. ${
+      count === 1
+        ? limitAdvice(row)
+        : 'Begin with this one: others may fail only because they are read together with it.'
+    }`,
+  ],
+  unacknowledged: ({ row, count, who, waited }) => [
+    `${who} is alive, but has not acknowledged ${counted(count, 'entry', 'entries')} for up to ${waited}`,
+    `Check that ${who} acknowledges what it has finished. If it has lost the entries, give them back so that they are delivered again. ${leaseAdvice(row)}`,
+  ],
+  'given-back': ({ count, waited }) => [
+    `${counted(count, 'entry was', 'entries were')} given back at least ${waited} ago, and no consumer claims ${count === 1 ? 'it' : 'them'}`,
+    'Ordinary reads of a group without settings skip such entries. Give the group a setting, such as a lease, or hand the entries to a consumer.',
+  ],
+  'no-consumer': ({ row, count, silent }) => [
+    silent === null
+      ? `${waiting(count)}, and ${row.group.consumerCount === 0 ? 'the group has no consumer' : 'no consumer reads'}`
+      : `${waiting(count)}, and no consumer has read for ${silent}`,
+    'Start a consumer for this group, or delete the group if nobody needs it.',
+  ],
+  'growing-lag': ({ count, waited }) => [
+    `The lag keeps growing: ${waiting(count)}, the oldest for ${waited}`,
+    'Entries arrive faster than they are read. Add consumers, or raise the limits of the group if it has any.',
+  ],
+  'dead-letters': ({ count }) => [
+    `${counted(count, 'entry has', 'entries have')} failed and ${count === 1 ? 'is a dead letter' : 'are dead letters'}`,
+    'Read their reasons and mend the cause. Then redrive the dead letters, or delete them.',
+  ],
+  paused: ({ row, count, now }) => {
+    const until = row.group.management?.pausedUntil ?? now
+    const left = until === FOR_EVER ? '' : ` for another ${duration(until - now)}`
+    return [
+      `The group is paused${left}${count === 0 ? '' : `, and ${waiting(count)}`}`,
+      'End the pause in the settings of the group when it should go on.',
+    ]
+  },
+}
+
+export function findingOf(row: TrackedGroup, trouble: Trouble, now: Ms): Finding {
+  const { cause, count, consumer = null, since = now, seenAt = now } = trouble
+  const entryId = trouble.id === undefined ? null : formatId(trouble.id)
+  const [text, advice] = WORDS[cause]({
+    ...{ row, count, now },
+    who: safeName(consumer ?? ''),
+    id: entryId ?? '',
+    waited: duration(now - since),
+    silent: Number.isFinite(seenAt) ? duration(now - seenAt) : null,
+  })
+  const severity = isStuck(trouble) ? 'stuck' : 'warning'
+  return { key: row.key, group: row.name, severity, cause, text, advice, consumer, entryId, count }
+}

@@ -1,0 +1,52 @@
+// Whether a leader can rely on the table of scripts that its shard has applied.
+//
+// EVAL is proposed without its text if the shard has the script. That is safe only while no entry under way can remove
+// one: no SCRIPT FLUSH, no new text that takes the place of an old one, and no entry of an earlier leader. A read that
+// waits for all earlier writes shows that these are applied. Until then EVAL carries its text.
+
+import type { Term } from '../../base/types.ts'
+import { OK } from '../../machine/reply.ts'
+import type { ReplicaPort } from '../ports.ts'
+
+const NOTHING = { run: () => OK }
+
+/** Calls `done` once all that this leader has proposed is applied, or with false when that cannot be known. */
+export function afterProposed(replica: ReplicaPort, done: (isApplied: boolean) => void): void {
+  const requester = { closed: false, answer: () => done(true), fail: () => done(false) }
+  if (replica.requests.read(requester, 0, NOTHING, true) !== null) done(false)
+}
+
+export class Certainty {
+  readonly #replica: ReplicaPort
+  /** The term in which nothing under way removes a script; 0: none. */
+  #certainIn: Term = 0
+  #doubts = 0
+  #isAsking = false
+
+  constructor(replica: ReplicaPort) {
+    this.#replica = replica
+  }
+
+  /** Whether a command that is proposed now finds every script that the applied state has. */
+  get isCertain(): boolean {
+    return this.#certainIn === this.#replica.term
+  }
+
+  /** To be called with each proposal that may remove a script. */
+  doubt(): void {
+    this.#certainIn = 0
+    this.#doubts += 1
+  }
+
+  /** Finds out whether the doubts are over. All commands for which `doubt` was called must be proposed. */
+  ask(): void {
+    if (this.#isAsking) return
+    this.#isAsking = true
+    const { term } = this.#replica
+    const doubts = this.#doubts
+    afterProposed(this.#replica, isApplied => {
+      this.#isAsking = false
+      if (isApplied && doubts === this.#doubts) this.#certainIn = term
+    })
+  }
+}

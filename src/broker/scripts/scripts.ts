@@ -1,0 +1,189 @@
+// Turns a client's EVAL or EVALSHA into a run (machine/scripts/script-run.ts): for the log, or for this node alone.
+//
+// On a leader every script goes through the log, also one that only reads. A follower's copy runs those that only read,
+// after READONLY. In a cluster a script without keys has no shard, and runs on the node that was asked.
+
+import type { Argv } from '../../base/argv.ts'
+import { type CommandSpec, isError } from '../../machine/command.ts'
+import { evalCommands, noScript } from '../../machine/commands/scripts.ts'
+import { LuaEngine, type Script } from '../../machine/lua/engine.ts'
+import { parseShebang } from '../../machine/lua/shebang.ts'
+import { commandTooLarge } from '../../machine/refusals.ts'
+import { type ErrorReply, fail, type Reply } from '../../machine/reply.ts'
+import type { ScriptPorts } from '../../machine/scripts/ports.ts'
+import { runCommand, TERMS } from '../../machine/scripts/script-run.ts'
+import { SHA_DIGITS } from '../../machine/scripts/script-table.ts'
+import type { MachinePort, Shard } from '../ports.ts'
+import type { Session } from '../session.ts'
+import { textsOf } from '../stats/slow-log.ts'
+import type { Transaction } from '../transaction.ts'
+import { Audience, type AudienceContext } from './audience.ts'
+import { type AllCommands, RulesReader, rulesOf } from './caller-rights.ts'
+import { Pace } from './pace.ts'
+import { Texts, type TextsContext } from './texts.ts'
+
+export const tooLongHere = fail('ERR the scripts of this transaction take too long')
+
+/** The SHA-1 in word `i`, in lower case; '': the word cannot be one. */
+export function shaAt(argv: Argv, i: number): string {
+  return argv.length(i) === SHA_DIGITS ? argv.key(i).toLowerCase() : ''
+}
+
+/** The scripts that a transaction has given to its shard so far, and those that it loads. */
+type Given = { readonly kept: Set<string>; readonly loaded: Map<string, Script> }
+
+export class Scripts {
+  /** For the machines of this node. */
+  readonly ports: ScriptPorts
+  readonly texts: Texts
+  readonly pace: Pace
+  readonly audience: Audience
+  readonly #context: AudienceContext & TextsContext
+
+  /** @param wake lets a session try its held command again */
+  constructor(
+    context: AudienceContext & TextsContext,
+    index: AllCommands,
+    wake: (session: Session) => void,
+  ) {
+    const rules = new RulesReader(index)
+    this.#context = context
+    this.texts = new Texts(context)
+    this.pace = new Pace(context.ports.clock, wake)
+    this.audience = new Audience(context)
+    this.ports = {
+      engine: new LuaEngine(context.ports.lua),
+      rightsOf: text => rules.rightsOf(text),
+      audience: this.audience,
+    }
+  }
+
+  /** The script whose text is word `i`. It points into `argv`. */
+  scriptAt(argv: Argv, i: number): Script {
+    const text = argv.bytes(i)
+    return { sha: this.ports.engine.sha1(text), text }
+  }
+
+  /** The error of a text that is no valid script, or null. */
+  compile(script: Script): ErrorReply | null {
+    return this.pace.timed(() => this.ports.engine.compile(script))
+  }
+
+  /** Whether the command cannot write, by its name or by the flag `no-writes`. */
+  onlyReads(spec: CommandSpec, argv: Argv, shard?: Shard): boolean {
+    const asked = evalCommands.indexOf(spec)
+    if ((asked & TERMS.READ_ONLY) !== 0) return true
+    const text = (asked & TERMS.BY_SHA) === 0 ? argv.bytes(1) : this.#find(argv, shard)?.text
+    const shebang = text === undefined ? null : parseShebang(text)
+    return shebang?.kind === 'shebang' && shebang.flags?.has('no-writes') === true
+  }
+
+  #find(argv: Argv, shard: Pick<Shard, 'machine'> | undefined): Script | null {
+    const sha = shaAt(argv, 1)
+    return shard?.machine.scripts.find(sha) ?? this.texts.find(sha)
+  }
+
+  /**
+   * The command for the log of `shard`, which this node leads. The caller proposes it at once, or not at all.
+   *
+   * @param argv its number of keys is valid
+   */
+  proposal(session: Session, spec: CommandSpec, argv: Argv, shard: Shard): Argv | ErrorReply {
+    return this.#proposal(session, spec, argv, shard, null)
+  }
+
+  /** The same for the commands of a transaction. @returns null: it would be too large */
+  runsOf(session: Session, transaction: Transaction, shard: Shard): Transaction | null {
+    const given: Given = { kept: new Set(), loaded: new Map() }
+    // The node's own commands run after those of the shard, but EVALSHA must find what SCRIPT LOAD brings.
+    for (const { spec, argv } of transaction.steps) {
+      if (spec.name !== 'script|load' || argv === undefined) continue
+      const script = this.scriptAt(argv, 2)
+      given.loaded.set(script.sha, script)
+    }
+    return transaction.withScripts((spec, argv) => {
+      const run = this.#proposal(session, spec, argv, shard, given)
+      return isError(run) ? null : run
+    })
+  }
+
+  #proposal(
+    session: Session,
+    spec: CommandSpec,
+    argv: Argv,
+    shard: Shard,
+    given: Given | null,
+  ): Argv | ErrorReply {
+    const { machine, replica } = shard
+    const { memoryFull, options } = this.#context.ports
+    let terms = evalCommands.indexOf(spec)
+    const own = (terms & TERMS.BY_SHA) === 0 ? this.scriptAt(argv, 1) : null
+    const sha = own?.sha ?? shaAt(argv, 1)
+    const certainty = this.texts.certaintyOf(shard)
+    let text: Buffer | null = null
+    if (machine.scripts.find(sha) === null && given?.kept.has(sha) !== true) {
+      // Without slots the shard has all scripts, or gets them from entries under way.
+      const other =
+        own ?? given?.loaded.get(sha) ?? (options.clusterEnabled ? this.texts.find(sha) : null)
+      if (other !== null) {
+        const wrong = own !== null && given === null ? this.#admit(own) : null
+        if (wrong !== null) return wrong
+        text = other.text
+        terms |= TERMS.KEEPS
+        given?.kept.add(sha)
+        certainty.doubt()
+      }
+    } else if (own !== null && !certainty.isCertain) {
+      text = own.text
+      // Other commands of the transaction may be among the doubts, and they are not proposed yet.
+      if (given === null || given.kept.size === 0) certainty.ask()
+    }
+    if (memoryFull(replica.shard)) terms |= TERMS.MEMORY_FULL
+    else if (machine.isFull()) terms |= TERMS.DISK_FULL
+    return this.#run(session, argv, terms, sha, text)
+  }
+
+  /** Compiles a new text of EVAL, and caches it where the node has a cache. @returns its error, or null */
+  #admit(script: Script): ErrorReply | null {
+    const wrong = this.compile(script)
+    if (wrong === null && this.texts.isCaching) this.texts.cache.keep(script)
+    return wrong
+  }
+
+  #run(
+    session: Session,
+    argv: Argv,
+    own: number,
+    sha: string,
+    text: Buffer | null,
+  ): Argv | ErrorReply {
+    const { user } = session.account
+    const terms = this.#context.ports.options.clusterEnabled ? own | TERMS.SLOTS : own
+    // Nobody has logged in only if the user was removed after the command was admitted.
+    const rules = user === null ? 'nobody -@all' : rulesOf(user)
+    return runCommand({ terms, rules, sha, text }, argv) ?? commandTooLarge
+  }
+
+  /** Runs a script outside the log, and measures it. @param machine a follower's copy, or an empty one */
+  runHere(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
+    if (this.pace.isExceeded) return tooLongHere
+    const { meter } = this.#context
+    const since = meter.start(spec)
+    const reply = this.#runHere(session, spec, argv, machine)
+    const tooLong = meter.stop(spec, since, reply)
+    if (tooLong >= 0) meter.note(spec, tooLong, textsOf(argv), argv.count, session)
+    return reply
+  }
+
+  #runHere(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
+    const terms = evalCommands.indexOf(spec)
+    const isBySha = (terms & TERMS.BY_SHA) !== 0
+    const script = isBySha ? this.#find(argv, { machine }) : this.scriptAt(argv, 1)
+    if (script === null) return noScript
+    const wrong = isBySha ? null : this.#admit(script)
+    if (wrong !== null) return wrong
+    const run = this.#run(session, argv, terms, script.sha, script.text)
+    if (isError(run)) return run
+    return this.pace.timed(() => machine.evaluate(run, this.#context.ports.clock.now()))
+  }
+}

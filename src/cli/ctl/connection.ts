@@ -1,0 +1,185 @@
+// A connection of `slotcast ctl` to one node: unary gRPC calls on node:http2 (docs/decisions/0022).
+
+import {
+  type ClientHttp2Session,
+  connect,
+  constants,
+  type IncomingHttpHeaders,
+  type SecureClientSessionOptions,
+} from 'node:http2'
+import { createSecureContext, getCACertificates } from 'node:tls'
+import { DATABASE_METADATA } from '../../base/database.ts'
+import { OperationalError } from '../../base/errors.ts'
+import type { TlsOptions } from '../../client/tls.ts'
+import { MessageReader, prefixed } from '../../net/grpc-message.ts'
+import { STATUS } from '../../net/grpc-status.ts'
+import type { Access } from '../access-flags.ts'
+
+/** Timeout for a node that accepts a connection and does not answer. */
+export const PROBE_MS = 1_000
+/** The same with TLS, whose handshake takes more round trips and CPU time. */
+const HANDSHAKE_MS = 3_000
+const RESPONSE_BYTES_MAX = 1024 * 1024 * 1024
+/** With the default of 64 KiB, a large response takes many round trips. */
+const WINDOW_BYTES = 4 * 1024 * 1024
+
+/** A call has failed. If a node has refused it, the message is its error reply. */
+export class CallError extends Error {
+  /** One of STATUS. UNAVAILABLE also means that there was no connection. */
+  readonly code: number
+
+  constructor(code: number, message: string) {
+    super(message)
+    this.code = code
+  }
+}
+
+/** It does not keep the process alive between calls. */
+export class Connection {
+  readonly #address: string
+  readonly #access: Access
+  readonly #session: ClientHttp2Session
+  /** Null once the other side has shown that it speaks HTTP/2. No password is sent before. */
+  readonly #opened: Promise<Error | null>
+
+  /** @param address host:port. @throws OperationalError CONFIG if the files for TLS are no PEM texts */
+  constructor(address: string, access: Access) {
+    const { tls } = access
+    this.#address = address
+    this.#access = access
+    const session = connect(`${tls ? 'https' : 'http'}://${address}`, {
+      settings: { initialWindowSize: WINDOW_BYTES },
+      ...(tls && secureOptions(tls)),
+    })
+    this.#session = session
+    session.unref()
+    this.#opened = new Promise(resolve => {
+      const finish = (error: Error | null): void => {
+        clearTimeout(timer)
+        resolve(error)
+      }
+      // If this process was slow, the answer may wait unread.
+      const giveUp = () => setImmediate(finish, new CallError(STATUS.DEADLINE_EXCEEDED, SILENT))
+      const timer = setTimeout(giveUp, tls ? HANDSHAKE_MS : PROBE_MS)
+      session.once('remoteSettings', () => {
+        if (!session.destroyed) session.setLocalWindowSize(WINDOW_BYTES)
+        finish(null)
+      })
+      session.on('error', finish)
+      session.once('close', () => finish(new Error(LOST)))
+    })
+  }
+
+  get isClosed(): boolean {
+    return this.#session.closed || this.#session.destroyed
+  }
+
+  /** @returns the response's message. @throws CallError */
+  async call(path: string, request: Uint8Array, timeoutMs: number): Promise<Buffer> {
+    const refusal = await this.#opened
+    try {
+      if (refusal !== null) throw refusal
+      return await this.#exchange(path, request, timeoutMs)
+    } catch (error) {
+      if (refusal === null && error instanceof CallError) throw error
+      this.#session.destroy()
+      throw new CallError(STATUS.UNAVAILABLE, await this.#explain(error as Error))
+    }
+  }
+
+  #exchange(path: string, request: Uint8Array, timeoutMs: number): Promise<Buffer> {
+    return new Promise((resolve, reject) => {
+      const { username, password, database } = this.#access
+      const stream = this.#session.request({
+        ':method': 'POST',
+        ':path': path,
+        'content-type': 'application/grpc',
+        te: 'trailers',
+        'user-agent': 'slotcast-ctl',
+        'grpc-timeout': `${Math.ceil(timeoutMs)}m`,
+        ...(database !== undefined && { [DATABASE_METADATA]: String(database) }),
+        ...(password !== undefined && {
+          authorization: `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`,
+        }),
+      })
+      const timer = setTimeout(() => {
+        reject(new CallError(STATUS.DEADLINE_EXCEEDED, SILENT))
+        stream.close(constants.NGHTTP2_CANCEL)
+        // The other end may be gone for good, so the next call connects anew.
+        this.#session.close()
+      }, timeoutMs)
+      const reader = new MessageReader(RESPONSE_BYTES_MAX)
+      let message: Buffer | null = null
+      let head: IncomingHttpHeaders = {}
+      let failure = new Error(LOST)
+      stream.on('response', headers => (head = headers))
+      stream.on('trailers', trailers => (head = trailers))
+      stream.on('error', error => (failure = error))
+      stream.on('data', (bytes: Buffer) => {
+        reader.add(bytes)
+        for (let next = reader.next(); next !== null; next = reader.next()) message = next
+        if (reader.refusal === null) return
+        reject(new CallError(reader.refusal.code, reader.refusal.details))
+        stream.close(constants.NGHTTP2_CANCEL)
+      })
+      stream.on('close', () => {
+        clearTimeout(timer)
+        if (head['grpc-status'] === `${STATUS.OK}` && message !== null) resolve(message)
+        else reject(refusalOf(head) ?? failure)
+      })
+      stream.end(prefixed(request))
+    })
+  }
+
+  /** Says why there is no connection, and what else listens at the address. */
+  async #explain(error: Error & { code?: unknown; reason?: string }): Promise<string> {
+    if (error.code === 'ECONNREFUSED') return 'connection refused'
+    const code = `${error.code}`
+    if (UNKNOWN_AUTHORITY.test(code)) return `${error.message}; name its authority with --cacert`
+    const isNoGrpc = /HTTP2_ERROR|NO_APPLICATION_PROTOCOL/.test(code)
+    // Nodes with TLS count a probe as a failed handshake.
+    if (
+      this.#access.tls !== undefined &&
+      !isNoGrpc &&
+      !/WRONG_VERSION|PACKET_LENGTH|ECONNRESET/.test(code)
+    )
+      return error.reason ?? error.message
+    const { probePort } = await import('../../client/routes/port-probe.ts')
+    const { speaks, text } = await probePort(this.#address, PROBE_MS)
+    if (speaks === 'tls' && this.#access.tls && isNoGrpc) return `${text}, but no gRPC`
+    if (speaks === 'tls') return this.#access.tls ? error.message : `${text}; add --tls`
+    if (speaks !== 'grpc') return text
+    return this.#access.tls ? `${text} without TLS` : LOST
+  }
+}
+
+const UNKNOWN_AUTHORITY = /SELF_SIGNED|UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)/
+const SILENT = 'the node does not answer'
+const LOST = 'the connection was lost'
+
+/** @returns null: the call ended without an answer */
+function refusalOf(head: IncomingHttpHeaders): CallError | null {
+  const { 'grpc-status': code, 'grpc-message': text = '', ':status': http } = head
+  if (code === undefined)
+    return http === undefined || `${http}` === '200'
+      ? null
+      : new CallError(STATUS.UNAVAILABLE, `the answer is HTTP ${http}, and no gRPC`)
+  if (code === `${STATUS.OK}`) return new CallError(STATUS.INTERNAL, 'the answer is empty')
+  try {
+    return new CallError(Number(code), decodeURIComponent(`${text}`))
+  } catch {
+    return new CallError(Number(code), `${text}`)
+  }
+}
+
+function secureOptions({ ca, cert, key }: TlsOptions): SecureClientSessionOptions {
+  if ((cert === undefined) !== (key === undefined))
+    throw new OperationalError('CONFIG', '--cert and --key need each other')
+  try {
+    // bin/slotcast keeps Node.js from loading its usual authorities at each start.
+    const trusted = ca ?? [...getCACertificates('bundled'), ...getCACertificates('extra')]
+    return { secureContext: createSecureContext({ ca: trusted, cert, key }) }
+  } catch (error) {
+    throw new OperationalError('CONFIG', `--cert, --key: ${(error as Error).message}`, error)
+  }
+}

@@ -1,0 +1,99 @@
+// The file with the contexts of `slotcast ctl`: names for the addresses of a cluster and the way to log in there.
+
+import { mkdirSync, readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { dirname, isAbsolute, join } from 'node:path'
+import type { AccessFlags } from '../access-flags.ts'
+import { refuse } from './output.ts'
+import { safeText, shown } from './untrusted.ts'
+
+/** Each field means what the flag of its name does. There is none for a password. */
+export type Context = AccessFlags & { readonly address: string }
+
+export type Contexts = {
+  /** Used if nothing else names an address or a context. */
+  readonly current: string | null
+  readonly contexts: ReadonlyMap<string, Context>
+}
+
+export const PATH_FIELDS = ['cacert', 'cert', 'key', 'passwordFile'] as const
+export const CONTEXT_FIELDS = ['address', 'tls', 'user', ...PATH_FIELDS] as const
+export const CONTEXT_NAME = /^\w[\w.-]{0,63}$/
+
+/** @see https://specifications.freedesktop.org/basedir/latest/ */
+export function contextsPath(): string {
+  const { XDG_CONFIG_HOME: home = '' } = process.env
+  return join(isAbsolute(home) ? home : join(homedir(), '.config'), 'slotcast', 'contexts.json')
+}
+
+/** Without the file there are no contexts. @throws OperationalError CONFIG if it is broken */
+export function readContexts(): Contexts {
+  const path = contextsPath()
+  try {
+    return contextsOf(JSON.parse(readFileSync(path, 'utf8')))
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException
+    if (code === 'ENOENT' || code === 'ENOTDIR') return { current: null, contexts: new Map() }
+    // The parser's message quotes the file, into which somebody may have written a password.
+    const place = /\(line .*\)$/.exec(message)?.[0] ?? ''
+    const reason = error instanceof SyntaxError ? `it is no JSON ${place}`.trim() : message
+    return refuse(`${path}: ${safeText(reason)}. Mend or delete the file, or give --address`)
+  }
+}
+
+/** @throws OperationalError CONFIG if there is none of this name */
+export function contextNamed({ contexts }: Contexts, name: string): Context {
+  const known = contexts.size === 0 ? 'none' : [...contexts.keys()].join(', ')
+  return (
+    contexts.get(name) ??
+    refuse(`there is no context ${shown(name)}; ${contextsPath()} has ${known}`)
+  )
+}
+
+/** Replaces the file in one step. Only its owner can read it. @throws OperationalError CONFIG */
+export function writeContexts({ current, contexts }: Contexts): void {
+  const text = JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)
+  try {
+    const path = behindLinks(contextsPath())
+    const temporary = `${path}.${process.pid}`
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+    writeFileSync(temporary, `${text}\n`, { mode: 0o600, flush: true })
+    renameSync(temporary, path)
+  } catch (error) {
+    refuse(`the contexts cannot be saved: ${(error as Error).message}`)
+  }
+}
+
+function behindLinks(path: string): string {
+  try {
+    return realpathSync(path)
+  } catch {
+    return path
+  }
+}
+
+function contextsOf(file: unknown): Contexts {
+  const { current = null, contexts = {}, ...others } = objectOf(file, 'the file')
+  for (const name of Object.keys(others)) throw new Error(`${shown(name)} is unknown`)
+  if (current !== null && typeof current !== 'string') throw new Error('current is no name')
+  const entries = Object.entries(objectOf(contexts, 'contexts'))
+  return { current, contexts: new Map(entries.map(([name, own]) => [name, contextOf(name, own)])) }
+}
+
+function contextOf(name: string, value: unknown): Context {
+  if (!CONTEXT_NAME.test(name)) throw new Error(`${shown(name)} is no name for a context`)
+  const context = objectOf(value, `context ${name}`)
+  for (const [field, given] of Object.entries({ address: undefined, ...context })) {
+    const type = field === 'tls' ? 'boolean' : 'string'
+    if (!CONTEXT_FIELDS.some(known => known === field))
+      throw new Error(`context ${name}: ${shown(field)} is none of ${CONTEXT_FIELDS.join(', ')}`)
+    if (typeof given !== type) throw new Error(`context ${name}: ${field} needs a ${type}`)
+  }
+  return context as Context
+}
+
+function objectOf(value: unknown, what: string): Record<string, unknown> {
+  if (typeof value !== 'object' || value === null || Array.isArray(value))
+    throw new Error(`${what} is no JSON object`)
+  return value as Record<string, unknown>
+}

@@ -1,0 +1,84 @@
+// The fields of an entry as operators give them: words, JSON, and lines. The readers throw OperationalError CONFIG.
+
+import { isUtf8 } from 'node:buffer'
+import type { Field } from '../../gen/slotcast/v1/stream.ts'
+import { refuse } from './output.ts'
+import { shown } from './untrusted.ts'
+
+const LINE_BYTES_MAX = 16 * 1024 * 1024
+const NEWLINE = 0x0a
+const RETURN = 0x0d
+
+/** Node.js has both since version 21, TypeScript's library has not. */
+const EXACT_JSON = JSON as unknown as {
+  parse(
+    text: string,
+    reviver: (name: string, value: unknown, context: { source: string }) => unknown,
+  ): unknown
+  rawJSON(text: string): unknown
+  isRawJSON(value: unknown): boolean
+}
+
+/** Reads `name=value` words, or one JSON object. */
+export function fieldsOfWords(args: readonly string[]): Field[] {
+  const [first = ''] = args
+  if (args.length === 1 && /^\s*\{(?:\s*["}]|[^=]*$)/.test(first))
+    return fieldsOfJson(Buffer.from(first))
+  return args.map(word => {
+    const at = word.indexOf('=')
+    if (at < 1) refuse(`${shown(word)} is no field=value`)
+    return { name: Buffer.from(word.slice(0, at)), value: Buffer.from(word.slice(at + 1)) }
+  })
+}
+
+/** Each member of the object is a field. A string is its value as it is, anything else as JSON. */
+export function fieldsOfJson(json: Buffer): Field[] {
+  const object = isUtf8(json) ? parseExactly(json.toString()) : null
+  if (
+    typeof object !== 'object' ||
+    object === null ||
+    Array.isArray(object) ||
+    EXACT_JSON.isRawJSON(object)
+  )
+    refuse(`${shown(json)} is no JSON object; with --field NAME, each line of the input is a value`)
+  const fields = Object.entries(object).map(([name, value]) => ({
+    name: Buffer.from(name),
+    value: Buffer.from(typeof value === 'string' ? value : JSON.stringify(value)),
+  }))
+  return fields.length > 0 ? fields : refuse('an entry needs at least one field')
+}
+
+/** Numbers keep their digits, also beyond 2^53. @returns null: it is no JSON */
+function parseExactly(text: string): unknown {
+  try {
+    return EXACT_JSON.parse(text, (_, value, { source }) =>
+      typeof value === 'number' ? EXACT_JSON.rawJSON(source) : value,
+    )
+  } catch {
+    return null
+  }
+}
+
+/** The lines of `input` as bytes, without their ends. It reads on only when the next line is asked for. */
+export async function* linesOf(input: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+  let pieces: Buffer[] = []
+  let bytes = 0
+  const keep = (piece: Buffer): void => {
+    bytes += piece.length
+    if (bytes > LINE_BYTES_MAX) refuse('it is longer than 16 MiB')
+    pieces.push(piece)
+  }
+  for await (const chunk of input) {
+    let from = 0
+    for (let end = chunk.indexOf(NEWLINE); end >= 0; end = chunk.indexOf(NEWLINE, from)) {
+      keep(chunk.subarray(from, end))
+      const line = Buffer.concat(pieces)
+      yield line.at(-1) === RETURN ? line.subarray(0, -1) : line
+      pieces = []
+      bytes = 0
+      from = end + 1
+    }
+    keep(chunk.subarray(from))
+  }
+  if (bytes > 0) yield Buffer.concat(pieces)
+}

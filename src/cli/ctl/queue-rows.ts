@@ -1,0 +1,138 @@
+// The arguments and flags of the commands of `slotcast ctl` for streams, lists and groups.
+
+import type { Flag, Section } from './section.ts'
+
+const SORTS = ['name', 'length', 'rate', 'bytes', 'lag'] as const
+
+const sort = (usual: string): Flag => [
+  '--sort <figure>',
+  `largest first (default: ${usual})`,
+  SORTS,
+]
+const count = (usual: number): Flag => ['--count <n>', `how many (default: ${usual})`]
+const AFTER_ID: Flag = ['--after <id>', 'only those after this one']
+
+export const QUEUE_SECTIONS: readonly Section[] = [
+  {
+    load: async () => (await import('./queue-commands.ts')).QUEUE_COMMANDS,
+    rows: [
+      [
+        'streams [pattern]',
+        "streams and lists: length, rate, size, lag\n\nExample: slotcast ctl streams 'orders*' --sort lag",
+        ['--type <type>', 'only streams, or only lists', ['stream', 'list']],
+        sort('name'),
+        count(100),
+        ['--after <cursor>', 'the next page, as the page before names it'],
+      ],
+      [
+        'groups [stream]',
+        'the groups of a stream; without one, all groups that need a look, and what helps',
+        count(100),
+      ],
+    ],
+  },
+  {
+    load: async () => (await import('./top.ts')).TOP_COMMANDS,
+    rows: [
+      [
+        'top [pattern]',
+        'nodes and queues, live\n\nKeys: n, l, r, b and g sort by name, length, rate, bytes and lag; q quits.\nPrints one frame if the output is no terminal.',
+        sort('rate'),
+        ['--interval <time>', 'time between two frames (default: 2s)'],
+      ],
+    ],
+  },
+  {
+    load: async () => (await import('./tail.ts')).TAIL_COMMANDS,
+    rows: [
+      [
+        'tail <stream>',
+        'the last entries of a stream, and new ones as they come\n\nExample: slotcast ctl tail orders --from 10m --no-follow --json',
+        ['-n, --last <n>', 'begin with the last n entries (default: 10)'],
+        [
+          '--from <id|time>',
+          'begin at an ID, at a time such as 2026-01-31T09:00Z, 10m ago, or at start',
+        ],
+        ['--count <n>', 'end after n entries'],
+        ['-f, --follow', 'wait for new entries until Ctrl-C (default)'],
+        ['--no-follow', 'end at the last entry'],
+      ],
+    ],
+  },
+  {
+    load: async () => (await import('./add.ts')).ADD_COMMANDS,
+    rows: [
+      [
+        'add <stream> [fields...]',
+        `append an entry, or one for each line of standard input
+
+Examples:
+  slotcast ctl add orders item=book count=2
+  slotcast ctl add orders '{"item": "book", "count": 2}'
+  slotcast ctl add orders < orders.jsonl
+  slotcast ctl add logs --field line < app.log`,
+        ['--field <name>', 'each line is the value of this field, instead of a JSON object'],
+        ['--no-create', 'refuse if the stream does not exist'],
+      ],
+    ],
+  },
+  {
+    load: async () => (await import('./delivery-commands.ts')).DELIVERY_COMMANDS,
+    rows: [
+      ['group <stream> <group>', 'the settings of a group, and how many entries are in each state'],
+      [
+        'pending <stream> <group>',
+        'entries that were delivered and not acknowledged',
+        ['--consumer <name>', 'only those of this consumer'],
+        ['--min-idle <time>', 'only those that were last delivered so long ago, such as 5m'],
+        count(100),
+        AFTER_ID,
+      ],
+      ['entry <stream> <id>', 'what has happened to an entry in each group'],
+      [
+        'dead-letters <stream> <group>',
+        'the dead letters of a group, oldest first, with reason and history',
+        count(20),
+        AFTER_ID,
+      ],
+      [
+        'redrive <stream> <group>',
+        'give dead letters back to their group',
+        ['--count <n>', 'only the oldest n (default: all)'],
+      ],
+    ],
+  },
+  {
+    load: async () => (await import('./remedy-commands.ts')).REMEDY_COMMANDS,
+    rows: [
+      [
+        'release <stream> <group> [ids...]',
+        'give pending entries back, so that other workers get them\n\nExample: slotcast ctl release orders billing --consumer worker-7',
+        ['--consumer <name>', 'all entries of this consumer'],
+      ],
+      [
+        'set-aside <stream> <group> <ids...>',
+        'make pending entries dead letters, such as one that crashes its workers',
+        ['--reason <text>', 'kept with the dead letter'],
+      ],
+      ['ack <stream> <group> <ids...>', 'count pending entries as done; no worker gets them again'],
+      [
+        'claim <stream> <group> <to> [ids...]',
+        'hand pending entries to the consumer <to>',
+        ['--from <consumer>', 'all entries of this consumer'],
+      ],
+      [
+        'configure <stream> <group>',
+        'change the lease or the delivery limit of a group, or pause it\n\nExample: slotcast ctl configure orders billing --lease 1m --max-deliveries 5',
+        ['--lease <time>', 'how long a consumer may keep an entry; off: for ever'],
+        ['--max-deliveries <n>', 'an entry that fails so often is a dead letter; off: no limit'],
+        ['--pause', 'deliver nothing until --resume'],
+        ['--resume', 'end a pause'],
+      ],
+      [
+        'seek <stream> <group> <position>',
+        'set where a group reads on: start, end, after an ID, or at a time\n\nA time is one such as 2026-01-31T09:00Z, or 10m for ten minutes ago.',
+      ],
+    ],
+  },
+]

@@ -1,0 +1,114 @@
+// Which nodes `slotcast ctl` asks, and as whom: from flags, else from the environment, else from a context.
+//
+// A context is used as a whole or not at all. So its login never goes to an address that was given otherwise.
+
+import type { Command } from 'commander'
+import { DATABASE_COUNT, databaseOfText } from '../../base/database.ts'
+import { parseAddress } from '../../config/values.ts'
+import { type Access, type AccessFlags, accessOf } from '../access-flags.ts'
+import { CONTEXT_FIELDS, type Context, contextNamed, readContexts } from './contexts.ts'
+import { refuse } from './output.ts'
+import { shellWord } from './shell-words.ts'
+
+export const DEFAULT_ADDRESS = '127.0.0.1:7101'
+
+const RANKS: Readonly<Record<string, number>> = { env: 1, cli: 2 }
+
+type Given = AccessFlags & {
+  readonly address: string
+  readonly context?: string
+  readonly database?: string
+}
+
+type Target = {
+  /** host:port, at least one. */
+  readonly addresses: readonly string[]
+  readonly access: Access
+  /** What a user types before a command to reach the same cluster, such as `slotcast ctl --context prod`. */
+  readonly invocation: string
+}
+
+/** @throws OperationalError CONFIG for a wrong address, an unknown context, or a file that cannot be read */
+export function targetOf(ctl: Command): Target {
+  const given = ctl.opts<Given>()
+  // An empty variable counts as unset.
+  const rank = (flag: keyof Given): number =>
+    given[flag] === '' && ctl.getOptionValueSource(flag) === 'env'
+      ? 0
+      : (RANKS[ctl.getOptionValueSource(flag) ?? ''] ?? 0)
+  const hasAddress = rank('address') > 0 && rank('address') >= rank('context')
+  if (hasAddress && rank('context') === RANKS['cli'])
+    process.stderr.write('slotcast: --address is given, so nothing of the context is used\n')
+  const context = hasAddress ? null : chosenContext(given.context || null)
+  const isNamedByFlag = rank('context') === RANKS['cli']
+  const flags: Given = {
+    ...given,
+    ...(context && inEffect(context, given, flag => rank(flag) < (isNamedByFlag ? 2 : 1))),
+  }
+  // The password of the environment is no value of a flag.
+  const { SLOTCAST_PASSWORD, SLOTCAST_PASSWORD_FILE } = process.env
+  const isOverridden = !isNamedByFlag && Boolean(SLOTCAST_PASSWORD || SLOTCAST_PASSWORD_FILE)
+  const passwordFile = isOverridden ? given.passwordFile : flags.passwordFile
+  return {
+    addresses: parseAddresses(hasAddress ? given.address : (context?.address ?? DEFAULT_ADDRESS)),
+    access: { ...accessOf({ ...flags, passwordFile }), ...databaseOf(given) },
+    invocation: invocationOf(ctl),
+  }
+}
+
+function databaseOf(given: Given): Pick<Access, 'database'> {
+  if (given.database === undefined) return {}
+  const database = databaseOfText(given.database)
+  if (database === null) refuse(`--database must be 0 to ${DATABASE_COUNT - 1}`)
+  return { database }
+}
+
+function chosenContext(name: string | null): Context | null {
+  const file = readContexts()
+  const chosen = name ?? file.current
+  return chosen === null ? null : contextNamed(file, chosen)
+}
+
+/** The fields of `context` that nothing overrides. */
+function inEffect(
+  context: Context,
+  given: Given,
+  isOpen: (flag: keyof Context) => boolean,
+): Partial<Context> {
+  // The password belongs to the context's user.
+  const isOtherUser = !isOpen('user') && given.user !== (context.user ?? 'default')
+  const fields = CONTEXT_FIELDS.filter(
+    field => field in context && isOpen(field) && !(field === 'passwordFile' && isOtherUser),
+  )
+  return Object.fromEntries(fields.map(field => [field, context[field]]))
+}
+
+function invocationOf(ctl: Command): string {
+  const words = ctl.options.flatMap(option => {
+    const name = option.attributeName()
+    if (name === 'json' || ctl.getOptionValueSource(name) !== 'cli') return []
+    return option.required ? [option.long, shellWord(ctl.getOptionValue(name))] : [option.long]
+  })
+  const runner = process.env['npm_command'] === 'exec' ? ['npx'] : []
+  return [...runner, 'slotcast ctl', ...words].join(' ')
+}
+
+/**
+ * Reads `host:port,host:port`. The scheme and the path of a URL are dropped: if the port is no gRPC port, its node
+ * names the right one.
+ *
+ * @throws OperationalError CONFIG
+ */
+export function parseAddresses(text: string): readonly string[] {
+  // The error does not repeat the text, since it has a password.
+  if (text.includes('@'))
+    refuse('--address takes no login: give host:port of gRPC, with --user and SLOTCAST_PASSWORD')
+  return text.split(',').map(item => {
+    const address = item.trim().replace(/^[a-z]+:\/\/([^/]*).*$/i, '$1')
+    const parsed = parseAddress(address)
+    if (parsed instanceof Error) refuse(`--address ${parsed.message}`)
+    if (!URL.canParse(`http://${address}`) || /[/?#\\]/.test(address))
+      refuse(`--address is no host:port: ${shellWord(address)}`)
+    return address
+  })
+}

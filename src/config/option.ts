@@ -1,0 +1,46 @@
+// The kinds of options: what a row of table.ts says.
+
+type Common = {
+  /** Whole sentences, for docs/configuration.md. */
+  readonly doc: string
+  /** Equal on all nodes that found a cluster. */
+  readonly agreed?: true
+  /** Keeps strangers out. Given as an empty text it is a fault: that comes from a variable that is not set. */
+  readonly guards?: true
+}
+
+export type Option = Common &
+  (
+    | {
+        readonly kind: 'integer'
+        /** Null: `auto`, as the doc explains. */
+        readonly default: number | null
+        readonly range: readonly [number, number]
+      }
+    /** A number from 0 to 1. Null: `auto`, as the doc explains. */
+    | { readonly kind: 'fraction'; readonly default: null }
+    | { readonly kind: 'flag'; readonly default: boolean }
+    | {
+        readonly kind: 'text'
+        readonly default: string
+        readonly shape?: RegExp
+      }
+    /** Text that is not shown anywhere: not in the log, not in errors. */
+    | { readonly kind: 'secret'; readonly default: '' }
+    | { readonly kind: 'choice'; readonly default: string; readonly choices: readonly string[] }
+    /** `host:port` or `[v6]:port`. Null: derived from the listen address. */
+    | { readonly kind: 'address'; readonly default: string | null }
+    /** `n1=host:port, n2=host:port`, in YAML also a list. Empty: this node alone. */
+    | { readonly kind: 'seeds'; readonly default: null }
+    /** `host:port, host:port` or `wait`, in YAML also a list. */
+    | { readonly kind: 'members'; readonly default: null }
+    /** `https://a.example, http://localhost:*` or `*`, in YAML also a list. Empty: none. */
+    | { readonly kind: 'origins'; readonly default: null }
+    /** `broker.example, *.example`, in YAML also a list. Empty: none. */
+    | { readonly kind: 'names'; readonly default: null }
+  )
+
+/** Its value is a number, or `auto`. */
+export function isNumber({ kind }: Option): boolean {
+  return kind === 'integer' || kind === 'fraction'
+}

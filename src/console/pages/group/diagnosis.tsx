@@ -1,0 +1,126 @@
+// The findings of a group, each with its remedies.
+
+import type { Group } from '../../../api/schemas/groups.ts'
+import type { Finding } from '../../../api/schemas/queues.ts'
+import { ActionButton } from '../../parts/action.tsx'
+import { Cause, keyOfFinding } from '../../parts/verdict.tsx'
+import { showEntry } from '../stream/entry.tsx'
+import { giveBack, handOver, redrive, setAside } from './actions.tsx'
+import { EntryTools } from './pending.tsx'
+import { protect, resume } from './settings.tsx'
+
+/** A lease and a limit of deliveries prevent these. */
+const PREVENTABLE: readonly Finding['cause'][] = [
+  'silent-consumer',
+  'poison-entry',
+  'unacknowledged',
+]
+
+export function Diagnosis({ group }: { group: Group }) {
+  const { settings, state, may } = group
+  if (group.findings.length === 0) return null
+  // A poison entry comes first: if it is given back with the others, it fails the next worker.
+  const rank = ({ cause }: Finding) => Number(cause !== 'poison-entry')
+  const findings = group.findings.toSorted((a, b) => rank(a) - rank(b))
+  const isPreventable =
+    findings.some(({ cause }) => PREVENTABLE.includes(cause)) &&
+    (settings?.leaseMs === 0 || settings?.maxDeliveries === 0)
+  return (
+    <div class={`verdict ${state === 'stuck' ? 'bad' : 'warning'}`}>
+      <h2>{state === 'stuck' ? 'This group is stuck' : 'This group needs a look'}</h2>
+      <ul>
+        {findings.map(finding => (
+          <Cause key={keyOfFinding(finding)} text={finding.text} advice={finding.advice}>
+            <Remedies group={group} finding={finding} />
+          </Cause>
+        ))}
+        {isPreventable && may.includes('setGroupSettings') && (
+          <Cause
+            text="The broker can do this by itself from now on."
+            advice="With a lease, the entries of a dead worker go to another. With a limit of deliveries, an entry whose lease ends too often is set aside."
+          >
+            <ActionButton may action={() => protect(group)}>
+              Set a lease and a limit
+            </ActionButton>
+          </Cause>
+        )}
+      </ul>
+    </div>
+  )
+}
+
+function Remedies({ group, finding }: { group: Group; finding: Finding }) {
+  const { cause, consumer, entryId: id, count } = finding
+  const { may } = group
+  const look = (label: string) => {
+    if (id === null || !may.includes('listPending')) return null
+    const tools = <EntryTools group={group} ids={[id]} />
+    return (
+      <button type="button" onClick={() => showEntry({ stream: group.key, id, tools })}>
+        {label}
+      </button>
+    )
+  }
+  if (cause === 'poison-entry' && id !== null) {
+    return (
+      <>
+        {look('Look at the entry')}
+        <ActionButton
+          may={may.includes('deadLetterEntries')}
+          look="primary"
+          action={() => setAside(group, [id])}
+        >
+          Set it aside
+        </ActionButton>
+      </>
+    )
+  }
+  if (cause === 'dead-letters') {
+    return (
+      <ActionButton may={may.includes('redriveDeadLetters')} action={() => redrive(group)}>
+        Redrive
+      </ActionButton>
+    )
+  }
+  if (cause === 'paused') {
+    return (
+      <ActionButton
+        may={may.includes('setGroupSettings')}
+        look="primary"
+        action={() => resume(group)}
+      >
+        Resume
+      </ActionButton>
+    )
+  }
+  if (cause === 'given-back') {
+    return (
+      <ActionButton
+        may={may.includes('setGroupSettings')}
+        look="primary"
+        action={() => protect(group)}
+      >
+        Set a lease and a limit
+      </ActionButton>
+    )
+  }
+  if (consumer === null || !PREVENTABLE.includes(cause)) return null
+  return (
+    <>
+      {look('Look at the first')}
+      <ActionButton
+        may={may.includes('claimEntries') && group.consumers > 1}
+        action={() => handOver(group, { consumer, count })}
+      >
+        Hand them over
+      </ActionButton>
+      <ActionButton
+        may={may.includes('releaseEntries')}
+        look="primary"
+        action={() => giveBack(group, { consumer, count })}
+      >
+        Give them back
+      </ActionButton>
+    </>
+  )
+}

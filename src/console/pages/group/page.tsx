@@ -1,0 +1,88 @@
+// One group: what is wrong with it and the remedies, its figures, consumers, pending entries and dead letters.
+
+import { useState } from 'preact/hooks'
+import type { Bytes } from '../../../api/schemas/common.ts'
+import type { Group } from '../../../api/schemas/groups.ts'
+import { ActionButton } from '../../parts/action.tsx'
+import { Charts } from '../../parts/charts.tsx'
+import { Empty, Facts, Heading, Loaded } from '../../parts/layout.tsx'
+import { Name } from '../../parts/name.tsx'
+import { State } from '../../parts/state.tsx'
+import { useResource } from '../../state/resource.ts'
+import { streamPath } from '../../state/route.ts'
+import { short } from '../../text/bytes.ts'
+import { duration } from '../../text/format.ts'
+import { deleteGroup, setPosition } from './actions.tsx'
+import { Consumers } from './consumers.tsx'
+import { DeadLetters } from './dead-letters.tsx'
+import { Diagnosis } from './diagnosis.tsx'
+import { Pending } from './pending.tsx'
+import { changeSettings, pause, resume, settingsInWords } from './settings.tsx'
+
+const EVERY_MS = 2_000
+
+export function GroupPage({ stream: key, name }: { stream: Bytes; name: Bytes }) {
+  const resource = useResource('getGroup', { key, group: name }, { everyMs: EVERY_MS })
+  const [consumer, setConsumer] = useState<Bytes | null>(null)
+  const { data } = resource
+  const absent = <Empty title="There is no such group">It was deleted, or its stream was.</Empty>
+  return (
+    <>
+      <Heading title={`${short(key)} / ${short(name)}`} tools={data && <Tools group={data} />}>
+        <Name of={key} path={streamPath(key)} /> <span class="dim">/</span> <Name of={name} />{' '}
+        <State of={data?.state ?? null} />
+      </Heading>
+      <Loaded of={resource} absent={absent}>
+        {group => (
+          <>
+            <Diagnosis group={group} />
+            <Charts
+              of={{ key, group: name }}
+              now={{ deliveryRate: group.deliveryRate, lag: group.lag, pending: group.pending }}
+            />
+            <Facts
+              of={{
+                'Oldest pending': duration(group.oldestPendingMs),
+                'Last delivered': group.lastDeliveredId,
+                ...(group.settings && settingsInWords(group.settings, group.managed)),
+              }}
+            />
+            {group.consumerList && <Consumers group={group} choose={setConsumer} />}
+            {group.may.includes('listPending') && (
+              <Pending group={group} consumer={consumer} showAll={() => setConsumer(null)} />
+            )}
+            {(group.managed || group.deadLetters > 0) && group.may.includes('listDeadLetters') && (
+              <DeadLetters group={group} />
+            )}
+          </>
+        )}
+      </Loaded>
+    </>
+  )
+}
+
+function Tools({ group }: { group: Group }) {
+  const { may, settings } = group
+  const maySet = may.includes('setGroupSettings') && settings !== null
+  const isPaused = settings?.pauseMs !== 0
+  return (
+    <>
+      <ActionButton may={maySet} action={() => changeSettings(group)}>
+        Settings
+      </ActionButton>
+      <ActionButton may={maySet} action={() => (isPaused ? resume : pause)(group)}>
+        {isPaused ? 'Resume' : 'Pause'}
+      </ActionButton>
+      <ActionButton may={may.includes('setPosition')} action={() => setPosition(group)}>
+        Set the position
+      </ActionButton>
+      <ActionButton
+        may={may.includes('deleteGroup')}
+        look="danger"
+        action={() => deleteGroup(group)}
+      >
+        Delete
+      </ActionButton>
+    </>
+  )
+}

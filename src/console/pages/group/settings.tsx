@@ -1,0 +1,163 @@
+// The settings of a group: in words, and the forms that change them.
+
+import type { Body } from '../../../api/operations.ts'
+import type { Group, GroupSettings } from '../../../api/schemas/groups.ts'
+import type { Action } from '../../parts/action.tsx'
+import { type Answers, Field } from '../../parts/field.tsx'
+import { call } from '../../state/request.ts'
+import { short } from '../../text/bytes.ts'
+import { count, duration, exactDuration } from '../../text/format.ts'
+import { BecomesManaged, paramsOf } from './actions.tsx'
+
+const SUGGESTED = { leaseMs: 60_000, maxDeliveries: 5 }
+
+/** By label. Settings that are rarely used are null unless they are set. */
+export function settingsInWords(settings: GroupSettings, isManaged: boolean) {
+  const { leaseMs, maxDeliveries, backoff, orderBy, filter, maxInFlight, prefetch, rate } = settings
+  return {
+    Lease: leaseMs === 0 ? 'none' : exactDuration(leaseMs),
+    'Delivery limit': maxDeliveries === 0 ? 'none' : count(maxDeliveries),
+    'Retry after': isManaged ? `${duration(backoff.minMs)} to ${duration(backoff.maxMs)}` : null,
+    'In order by': orderBy === null ? null : short(orderBy),
+    Filter: filter && `${short(filter.field)} is ${short(filter.pattern)}`,
+    'In flight': maxInFlight === 0 ? null : `at most ${count(maxInFlight)}`,
+    'For each consumer': prefetch === 0 ? null : `at most ${count(prefetch)}`,
+    Rate: rate && `${count(rate.count)} in ${exactDuration(rate.perMs)}`,
+  }
+}
+
+const change = (group: Group, body: Body<'setGroupSettings'>) =>
+  call('setGroupSettings', paramsOf(group), { body })
+
+const durationText = (ms = 0): string => (ms === 0 ? '' : exactDuration(ms))
+
+function Limits({ leaseMs, maxDeliveries }: Pick<GroupSettings, 'leaseMs' | 'maxDeliveries'>) {
+  return (
+    <div class="pair">
+      <Field
+        name="lease"
+        label="Lease"
+        value={durationText(leaseMs)}
+        placeholder="none"
+        hint="Longer than the slowest entry takes. Then another worker gets it."
+      />
+      <Field
+        name="limit"
+        label="Delivery limit"
+        value={maxDeliveries || ''}
+        placeholder="none"
+        hint="An entry that fails so often is a dead letter."
+      />
+    </div>
+  )
+}
+
+function limitsIn(answers: Answers) {
+  return { leaseMs: answers.duration('lease'), maxDeliveries: answers.whole('limit') }
+}
+
+export function protect(group: Group): Action {
+  return {
+    title: `Set a lease and a limit for ${short(group.group)}`,
+    says: 'They hold at once, also for the entries that are pending now. The workers need no change. But a worker that takes the same entry again and again renews its lease each time: set such an entry aside yourself.',
+    fields: (
+      <Limits
+        leaseMs={group.settings?.leaseMs || SUGGESTED.leaseMs}
+        maxDeliveries={group.settings?.maxDeliveries || SUGGESTED.maxDeliveries}
+      />
+    ),
+    verb: 'Save',
+    run: async answers => {
+      await change(group, limitsIn(answers))
+      return 'The lease and the limit are saved.'
+    },
+  }
+}
+
+export function changeSettings(group: Group): Action {
+  const { leaseMs = 0, maxDeliveries = 0, backoff, maxInFlight, prefetch } = group.settings ?? {}
+  return {
+    title: `Settings of ${short(group.group)}`,
+    says: (
+      <>
+        <p>They hold at once. An empty field means no limit.</p>
+        <BecomesManaged group={group} />
+      </>
+    ),
+    fields: (
+      <>
+        <Limits leaseMs={leaseMs} maxDeliveries={maxDeliveries} />
+        <div class="pair">
+          <Field
+            name="min"
+            label="First retry after"
+            value={durationText(backoff?.minMs)}
+            placeholder="at once"
+            hint="The wait doubles with each failure."
+          />
+          <Field name="max" label="Longest wait" value={durationText(backoff?.maxMs)} />
+          <Field
+            name="flight"
+            label="Entries in flight"
+            value={maxInFlight || ''}
+            placeholder="no limit"
+          />
+          <Field
+            name="prefetch"
+            label="For each consumer"
+            value={prefetch || ''}
+            placeholder="no limit"
+          />
+        </div>
+      </>
+    ),
+    verb: 'Save',
+    run: async answers => {
+      await change(group, {
+        ...limitsIn(answers),
+        backoff: { minMs: answers.duration('min'), maxMs: answers.duration('max') },
+        maxInFlight: answers.whole('flight'),
+        prefetch: answers.whole('prefetch'),
+      })
+      return 'The settings are saved.'
+    },
+  }
+}
+
+export function pause(group: Group): Action {
+  return {
+    title: `Pause ${short(group.group)}`,
+    says: (
+      <>
+        <p>Its workers get no entries. They can finish those that they have.</p>
+        <BecomesManaged group={group} />
+      </>
+    ),
+    fields: (
+      <Field
+        name="time"
+        label="For how long"
+        placeholder="until it is resumed"
+        hint="Such as 10 min."
+      />
+    ),
+    verb: 'Pause',
+    isDangerous: true,
+    run: async answers => {
+      await change(group, { pauseMs: answers.duration('time') || -1 })
+      return 'The group is paused.'
+    },
+  }
+}
+
+export function resume(group: Group): Action {
+  return {
+    title: `Resume ${short(group.group)}`,
+    says: 'Its workers get entries again.',
+    verb: 'Resume',
+    run: async () => {
+      await change(group, { pauseMs: 0 })
+      return 'The group is resumed.'
+    },
+  }
+}

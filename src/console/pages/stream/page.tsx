@@ -1,0 +1,151 @@
+// One stream: its figures, its groups and its entries.
+
+import { segmentOf } from '../../../api/address.ts'
+import type { Bytes } from '../../../api/schemas/common.ts'
+import type { GroupSummary } from '../../../api/schemas/queues.ts'
+import type { Stream, StreamSettings } from '../../../api/schemas/streams.ts'
+import { ActionButton } from '../../parts/action.tsx'
+import { Charts } from '../../parts/charts.tsx'
+import { Empty, Facts, Heading, Loaded, Section } from '../../parts/layout.tsx'
+import { Name } from '../../parts/name.tsx'
+import { Pager, usePaging } from '../../parts/pager.tsx'
+import { Amount, LAG_HINT, PENDING_HINT, State } from '../../parts/state.tsx'
+import { figure, Table } from '../../parts/table.tsx'
+import { GroupRows } from '../../parts/verdict.tsx'
+import { useResource } from '../../state/resource.ts'
+import { groupPath } from '../../state/route.ts'
+import { short } from '../../text/bytes.ts'
+import { ago, count, duration, entries, rate, size } from '../../text/format.ts'
+import { addEntry, deleteStream, trim } from './actions.tsx'
+import { Entries } from './entries.tsx'
+
+const GROUPS_SHOWN = 15
+const TROUBLED_SHOWN = 3
+
+export function StreamPage({ name: key }: { name: Bytes }) {
+  const stream = useResource('getStream', { key })
+  const absent = (
+    <Empty title="There is no such stream">
+      It was deleted, or has had no entry yet. This page shows it as soon as it exists.
+    </Empty>
+  )
+  return (
+    <>
+      <Heading title={short(key)} tools={stream.data && <Tools stream={stream.data} />}>
+        <a href="#/streams">Streams /</a> <Name of={key} />
+      </Heading>
+      <Loaded of={stream} absent={absent}>
+        {data => (
+          <>
+            <Findings groups={data.groups} />
+            <Facts
+              of={{
+                Size: size(data.bytes),
+                'Oldest entry': data.oldestAt === null ? null : ago(data.oldestAt),
+                'Last ID': data.lastId,
+                Keeps: data.settings && retentionOf(data.settings),
+                'Trimmed unread': data.settings?.trimmedUnread
+                  ? count(data.settings.trimmedUnread)
+                  : null,
+                Shard: data.shard,
+                Leader: data.node,
+              }}
+            />
+            <Charts of={{ key }} now={{ writeRate: data.writeRate, length: data.length }} />
+            <Groups stream={data} />
+            <Entries stream={data} />
+          </>
+        )}
+      </Loaded>
+    </>
+  )
+}
+
+function Tools({ stream }: { stream: Stream }) {
+  const { may, key } = stream
+  return (
+    <>
+      <ActionButton may={may.includes('appendEntry')} action={() => addEntry(key)}>
+        Add an entry
+      </ActionButton>
+      <ActionButton may={may.includes('trimStream')} action={() => trim(stream)}>
+        Trim
+      </ActionButton>
+      <ActionButton
+        may={may.includes('deleteStream')}
+        look="danger"
+        action={() => deleteStream(stream)}
+      >
+        Delete
+      </ActionButton>
+    </>
+  )
+}
+
+function retentionOf({ maxLength, maxAgeMs, maxBytes, references }: StreamSettings): string {
+  if (maxLength === 0 && references === 'ACKED') return 'entries until all groups are done'
+  const limits = [
+    maxLength !== null && entries(maxLength),
+    maxAgeMs !== null && duration(maxAgeMs),
+    maxBytes !== null && size(maxBytes),
+  ].filter(Boolean)
+  if (limits.length === 0) return 'all entries'
+  return `at most ${limits.join(', ')}${references === 'ACKED' ? ', and what a group needs' : ''}`
+}
+
+function Findings({ groups }: Pick<Stream, 'groups'>) {
+  const troubled = groups.filter(({ findings }) => findings.length > 0).slice(0, TROUBLED_SHOWN)
+  if (troubled.length === 0) return null
+  const isStuck = troubled.some(({ state }) => state === 'stuck')
+  return (
+    <div class={`verdict ${isStuck ? 'bad' : 'warning'}`}>
+      <ul>
+        <GroupRows groups={troubled.map(({ findings }) => findings)} />
+      </ul>
+    </div>
+  )
+}
+
+function Groups({ stream: { groups, groupCount } }: { stream: Stream }) {
+  const paging = usePaging()
+  const start = Number(paging.cursor)
+  const end = start + GROUPS_SHOWN
+  const note =
+    groupCount > groups.length ? `the worst ${count(groups.length)} of ${count(groupCount)}` : ''
+  const empty = (
+    <Empty title="This stream has no groups">
+      A group shares the entries among its workers, and remembers which are done. A worker creates
+      it when it starts.
+    </Empty>
+  )
+  return (
+    <Section title="Groups" note={note}>
+      <Table<GroupSummary>
+        rows={groups.slice(start, end)}
+        keyOf={({ group }) => segmentOf(group)}
+        empty={empty}
+        columns={[
+          {
+            title: 'Name',
+            kind: 'fill',
+            cell: ({ key, group }) => <Name of={group} path={groupPath(key, group)} />,
+          },
+          { title: 'State', cell: ({ state }) => <State of={state} /> },
+          figure('Lag', ({ lag }) => <Amount of={lag} />, { hint: LAG_HINT }),
+          figure('Pending', ({ pending }) => <Amount of={pending} />, { hint: PENDING_HINT }),
+          figure('Oldest pending', group => duration(group.oldestPendingMs), { isMinor: true }),
+          figure('Most deliveries', group => <Amount of={group.maxDeliveries} />, {
+            isMinor: true,
+            hint: 'Of one pending entry',
+          }),
+          figure('Delivered', group => rate(group.deliveryRate), { isMinor: true }),
+          figure('Consumers', group => <Amount of={group.consumers} />, { isMinor: true }),
+          figure('Dead letters', group => <Amount of={group.deadLetters} tone="warning" />, {
+            isMinor: true,
+          }),
+        ]}
+      />
+      <Pager paging={paging} next={end < groups.length ? String(end) : null} />
+    </Section>
+  )
+}

@@ -1,0 +1,68 @@
+// The rows below a verdict: what is wrong, what to do, and the way there.
+
+import type { ComponentChildren } from 'preact'
+import { segmentOf } from '../../api/address.ts'
+import type { Finding } from '../../api/schemas/queues.ts'
+import { groupPath } from '../state/route.ts'
+import { visible } from '../text/bytes.ts'
+import { Tag } from './layout.tsx'
+import { Name } from './name.tsx'
+
+type Props = {
+  subject?: ComponentChildren
+  text: string
+  advice?: string
+  /** Links and buttons. */
+  children?: ComponentChildren
+}
+
+export function Cause({ subject, text, advice, children }: Props) {
+  return (
+    <li tabIndex={-1}>
+      <div>
+        {subject && <p>{subject}</p>}
+        <p>{prose(text)}</p>
+        {advice && <p class="dim">{prose(advice)}</p>}
+      </div>
+      <div class="tools">{children}</div>
+    </li>
+  )
+}
+
+/** A sentence of the node. It may contain names, and has commands between backticks. */
+function prose(text: string): ComponentChildren {
+  const parts = visible(text.endsWith('.') ? text : `${text}.`).split('`')
+  return parts.map((part, i) => (i % 2 === 1 ? <code key={part}>{part}</code> : part))
+}
+
+export function keyOfFinding({ key, group, cause, consumer }: Finding): string {
+  return [groupPath(key, group), cause, segmentOf(consumer ?? '')].join(' ')
+}
+
+/** The findings of each group, in the order of their first. */
+export function byGroup(findings: readonly Finding[]): Finding[][] {
+  return [...Map.groupBy(findings, ({ key, group }) => groupPath(key, group)).values()]
+}
+
+/** A row for each group, with its worst findings and a link to it. */
+export function GroupRows({ groups }: { groups: readonly (readonly Finding[])[] }) {
+  return groups.map(([worst, ...others], i) => {
+    if (worst === undefined) return null
+    const { key, group, severity, text } = worst
+    const path = groupPath(key, group)
+    const subject = (
+      <b>
+        <Name of={key} /> <span class="dim">/</span> <Name of={group} />{' '}
+        {severity === 'stuck' && <Tag tone="bad">stuck</Tag>}
+      </b>
+    )
+    const second = others.find(other => other.severity === 'stuck')
+    return (
+      <Cause key={path} subject={subject} text={second ? `${text}. ${second.text}` : text}>
+        <a class={i === 0 ? 'button primary' : 'button'} href={`#/${path}`}>
+          Show the group
+        </a>
+      </Cause>
+    )
+  })
+}

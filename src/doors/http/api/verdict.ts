@@ -1,0 +1,35 @@
+// Sums up the overview in a level and a sentence. It claims nothing about parts that the user may not see.
+
+import type { Overview } from '../../../api/schemas/overview.ts'
+
+type Facts = Pick<Overview, 'problems' | 'stuck' | 'warnings' | 'missing'>
+
+export function verdictOf(facts: Facts): Overview['verdict'] {
+  const { missing } = facts
+  const problems = facts.problems ?? []
+  const stuck = facts.stuck ?? 0
+  const warnings = facts.warnings ?? 0
+  const silent = missing.filter(node => !problems.some(({ nodeId }) => nodeId === node))
+  const clauses = [
+    problems.length > 0 && `the cluster has ${counted(problems.length, 'problem', 'problems')}`,
+    silent.length > 0 && `the figures of ${silent.join(', ')} are missing`,
+    stuck > 0 && `${counted(stuck, 'group is', 'groups are')} stuck`,
+    warnings > 0 && `${counted(warnings, 'group needs', 'groups need')} a look`,
+  ].filter(clause => clause !== false)
+  if (clauses.length === 0) return { level: 'ok', text: calmText(facts) }
+  // A problem without advice passes by itself.
+  const isBad = stuck > 0 || problems.some(({ advice }) => advice !== '')
+  const text = clauses
+    .map((clause, i) => (i > 0 && i === clauses.length - 1 ? `and ${clause}` : clause))
+    .join(', ')
+  return { level: isBad ? 'bad' : 'warning', text: text.charAt(0).toUpperCase() + text.slice(1) }
+}
+
+function calmText({ problems, stuck }: Facts): string {
+  if (problems === null) return stuck === null ? 'All nodes answer' : 'No group is stuck'
+  return stuck === null ? 'The cluster is healthy' : 'The cluster is healthy, and no group is stuck'
+}
+
+function counted(count: number, one: string, many: string): string {
+  return `${count.toLocaleString('en-US')} ${count === 1 ? one : many}`
+}

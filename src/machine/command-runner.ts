@@ -1,0 +1,66 @@
+// Runs single commands while an entry is applied: its own, and those inside a transaction.
+
+import type { Argv } from '../base/argv.ts'
+import { assert } from '../base/assert.ts'
+import type { Database } from '../base/database.ts'
+import { Wait } from '../base/wait.ts'
+import { type ApplyContext, type CommandSpec, isError } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
+import type { Ownership } from './moves/ownership.ts'
+import type { Queries } from './queries.ts'
+import type { Reply } from './reply.ts'
+
+/** Spreads an index over 32 bits (2^32 / golden ratio). */
+export const SPREAD = 0x9e3779b1
+
+export class CommandRunner {
+  /** The selected database. */
+  keyspace: Keyspace
+  /** See `Machine.digest`. A snapshot replaces it. */
+  digest = 0
+  readonly #ownership: Ownership
+  readonly #queries: Queries
+
+  constructor(ownership: Ownership, queries: Queries) {
+    this.keyspace = ownership.keyspace
+    this.#ownership = ownership
+    this.#queries = queries
+  }
+
+  /** The commands that follow run in `database`. */
+  select(database: Database): void {
+    if (database !== this.keyspace.number) this.keyspace = this.keyspace.database(database)
+  }
+
+  /** Runs a write. @param args what `spec.parse` made of `argv` */
+  change(spec: CommandSpec, args: unknown, argv: Argv, at: ApplyContext): Reply | Wait {
+    assert(spec.apply !== undefined, () => `${spec.name} changes nothing`)
+    const { keyspace } = this
+    keyspace.shared.changeNumber += 1
+    this.#ownership.exporter?.beforeWrite(spec, argv, at)
+    const outcome = spec.apply(keyspace, args, at)
+    if (outcome instanceof Wait) outcome.madeIn(keyspace.number, keyspace.shared.changeNumber)
+    else if (outcome.kind === 'id') this.digest = mixId(this.digest, outcome.id.ms, outcome.id.seq)
+    return outcome
+  }
+
+  /** Runs a read between the writes of an entry. It has the entry's random numbers only if `at.kept`. */
+  read(spec: CommandSpec, argv: Argv, at: ApplyContext): Reply | Wait {
+    const args = spec.parse === undefined ? undefined : spec.parse(argv)
+    if (isError(args)) return args
+    const { shared } = this.keyspace
+    const context = at.kept ? at : this.#queries.context(at.now, at.room)
+    try {
+      return this.#queries.run(this.keyspace, spec, args, context)
+    } finally {
+      shared.begin(at.now, shared.index)
+    }
+  }
+}
+
+function mixId(digest: number, ms: number | bigint, seq: number | bigint): number {
+  // Bit operations on a number take its lowest 32 bits.
+  const low = typeof ms === 'number' ? ms : Number(BigInt.asUintN(32, ms))
+  const high = typeof seq === 'number' ? seq : Number(BigInt.asUintN(32, seq))
+  return Math.imul(digest ^ low, SPREAD) ^ high
+}

@@ -1,0 +1,73 @@
+// Shared by the commands on sorted sets.
+
+import { doubleText } from '../../base/double-text.ts'
+import { EVENT } from '../key-events.ts'
+import type { Keyspace } from '../keyspace.ts'
+import { integer, type Reply } from '../reply.ts'
+import type { ReplyRoom } from '../reply-room.ts'
+import { BulksBuilder } from '../types/bulks-builder.ts'
+import type { MemberSet } from '../types/member-set.ts'
+import type { VisitScored } from '../types/scored-entry.ts'
+import type { SortedSet } from '../types/sorted-set.ts'
+import { deleteKey, noteTaken } from './deletion.ts'
+
+/** Most bytes of a score as text. */
+export const SCORE_TEXT_BYTES_MAX = 25
+
+/** Members as one reply, which takes them as long as there is room. */
+export class ScoredReply {
+  readonly words: BulksBuilder
+  readonly #withScores: boolean
+  readonly #room: ReplyRoom
+
+  /** @param count expected members of `set` */
+  constructor(set: SortedSet, count: number, withScores: boolean, room: ReplyRoom) {
+    this.words = BulksBuilder.for(set, withScores ? count * 2 : count)
+    this.#withScores = withScores
+    this.#room = room
+  }
+
+  readonly take: VisitScored = (bytes, from, to, score) => {
+    if (!this.#room.word(to - from)) return
+    this.words.addBytes(bytes, from, to)
+    if (!this.#withScores) return
+    const text = doubleText(score)
+    this.#room.word(text.length)
+    this.words.addText(text)
+  }
+
+  reply(): Reply {
+    return this.words.reply(this.#withScores ? 'scored' : undefined)
+  }
+}
+
+/** Removes `count` members, at least one, from the one of rank `first` on. Deletes the key with the last one. */
+export function removeRange(
+  state: Keyspace,
+  key: string,
+  set: SortedSet,
+  first: number,
+  count: number,
+  event: string,
+): void {
+  const left = set.size - count
+  if (left > 0) set.removeRange(first, count)
+  noteTaken(state, EVENT.ZSET, event, key, left)
+}
+
+/** Replaces whatever `key` has by `set`, or deletes it if `set` is empty. @returns the number of members */
+export function store(
+  state: Keyspace,
+  key: string,
+  set: SortedSet | MemberSet,
+  event: string,
+): Reply {
+  if (set.size === 0) deleteKey(state, key)
+  else {
+    state.replace(key, set)
+    state.setExpiry(key, 0)
+    state.touch(key)
+    state.notify(set.type === 'set' ? EVENT.SET : EVENT.ZSET, event, key)
+  }
+  return integer(set.size)
+}

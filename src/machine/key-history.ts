@@ -1,0 +1,39 @@
+// What WATCH needs to know of a database beside its living keys: which keys were removed, and when it was swapped.
+//
+// It is replicated state. SWAPDB exchanges the keys of two databases and leaves their histories in place.
+
+import type { Watched } from '../base/transaction.ts'
+import type { Index, Ms } from '../base/types.ts'
+import { isDeadAt, type KeyRecord } from './key-record.ts'
+import type { KeyTable } from './key-table.ts'
+import { Removals } from './removals.ts'
+
+/** SWAPDB notes so many keys of a database one by one. With more, every watch on the two databases fails. */
+const SWAPPED_SINGLY_MAX = 1024
+
+export class KeyHistory {
+  removals = new Removals()
+  /** The entry of the last SWAPDB; 0: there was none. */
+  swapped: Index = 0
+
+  /** Entry `index` removes `record`. For a WATCH that found it dead already, that is no change. */
+  noteRemoval(record: KeyRecord, index: Index, now: Ms): void {
+    this.removals.note(record.key, isDeadAt(record, now) ? record.changed : index)
+  }
+
+  /** Entry `index` replaces the keys `gone` by the keys `come`. Either may be gone again when a watch is checked. */
+  noteSwap(gone: KeyTable, come: KeyTable, index: Index, now: Ms): void {
+    this.swapped = index
+    if (Math.max(gone.records.size, come.records.size) > SWAPPED_SINGLY_MAX)
+      this.removals.noteAll(index)
+    else for (const table of [gone, come]) table.each(one => this.noteRemoval(one, index, now))
+  }
+
+  /** Whether a key has changed since it was watched. @param record what the database has under it now */
+  isChanged(key: string, record: KeyRecord | null, { existed, index }: Watched, now: Ms): boolean {
+    if ((record !== null && !isDeadAt(record, now)) !== existed) return true
+    // A key that was created since and has expired may still have its record.
+    if ((record?.changed ?? 0) > index) return true
+    return existed ? this.swapped > index : this.removals.mayHave(key, index)
+  }
+}

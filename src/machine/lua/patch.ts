@@ -1,0 +1,188 @@
+// Rewrites Lua's WebAssembly module when it is loaded, so that it counts its work and is equal on all machines.
+//
+// A count of Lua's instructions would miss all that takes long inside one of them: the collector, the parser, the
+// matcher, long chains in a hash table. So every function and every loop of the module charges for itself.
+
+import { ADDRESS, FUNCTION, INITIAL_PAGES, MATCH, PAGE_BYTES, TABLE } from './layout.ts'
+import { MEMORY_BYTES_MAX, PATTERN_DEPTH_MAX } from './limits.ts'
+import { type Instruction, leb, OP, WasmReader } from './wasm-reader.ts'
+
+const HEADER_BYTES = 8
+const SECTION = { type: 1, function: 3, memory: 5, code: 10 } as const
+const TYPE = { none: 0x40, f64: 0x7c } as const
+const HAS_MAXIMUM = 1
+/** This many instructions cost one unit of work. */
+const INSTRUCTIONS_PER_UNIT = 6
+/** Long functions and loops are mostly branches, of which one runs. */
+const CHARGE_MAX = 6
+/** The NaN that x64 makes of 0/0. Other processors make another. */
+const NAN_BYTES = [0, 0, 0, 0, 0, 0, 0xf8, 0xff]
+const TRUNCATE_SATURATING = [0xfc, 0x02]
+/** The operand of `i32.const -2147483648`, read without a sign. */
+const INT_MIN_OPERAND = 2 ** 35 - 2 ** 31
+
+/** The shift that gives the step of the string hash is in the first bytes of its function. */
+const HASH_STEP_BEFORE = 20
+
+const constant = (value: number) => [OP.i32Const, ...leb(value)]
+const load = (address: number) => [...constant(address), OP.load, 2, 0]
+const when = (condition: number[], then: number[]) => [
+  ...condition,
+  OP.if,
+  TYPE.none,
+  ...then,
+  OP.end,
+]
+const change = (address: number, op: number, by: number) => [
+  ...constant(address),
+  ...load(address),
+  ...constant(by),
+  op,
+  ...[OP.store, 2, 0],
+]
+
+const CHARGES = Array.from({ length: CHARGE_MAX }, (_, i) =>
+  change(ADDRESS.workLeft, OP.subtract, i + 1),
+)
+/** The collector meets the objects of a large heap in no order. */
+const CHARGE_CACHE_MISS = change(ADDRESS.workLeft, OP.subtract, 80)
+/** A trap is no error of Lua, so no `pcall` catches it. */
+const STOP_IF_SPENT = when(
+  [...load(ADDRESS.workLeft), ...constant(0), OP.lessThan],
+  [OP.unreachable],
+)
+/** For a function whose parameters begin with a state and a table. */
+const REFUSE_READ_ONLY = when(
+  [OP.localGet, 1, OP.loadSignedByte, 0, TABLE.marks, ...constant(0), OP.lessThan],
+  [OP.localGet, 0, OP.call, FUNCTION.onReadOnly],
+)
+const ENTER_PATTERN = [
+  ...change(ADDRESS.patternDepth, OP.add, 1),
+  ...when(
+    [...constant(PATTERN_DEPTH_MAX), ...load(ADDRESS.patternDepth), OP.lessThan],
+    [OP.localGet, 0, OP.load, 2, MATCH.state, OP.call, FUNCTION.onDeepPattern, OP.drop],
+  ),
+]
+const LEAVE_PATTERN = change(ADDRESS.patternDepth, OP.subtract, 1)
+
+/** @param original the build that layout.ts describes */
+export function patched(original: Uint8Array): Uint8Array {
+  const reader = new WasmReader(original, 0)
+  const parts = [reader.take(HEADER_BYTES)]
+  let parametersOfType: number[] = []
+  let parameters: number[] = []
+  while (reader.at < original.length) {
+    const id = reader.byte()
+    let content = reader.take(reader.integer())
+    const section = new WasmReader(content, 0)
+    if (id === SECTION.type) parametersOfType = section.list(() => parameterCount(section))
+    if (id === SECTION.function)
+      parameters = section.list(() => parametersOfType[section.integer()] as number)
+    if (id === SECTION.memory) {
+      content = Uint8Array.from([
+        1,
+        HAS_MAXIMUM,
+        ...leb(INITIAL_PAGES),
+        ...leb(MEMORY_BYTES_MAX / PAGE_BYTES),
+      ])
+    }
+    if (id === SECTION.code) {
+      const bodies = section.list(i =>
+        patchedBody(section.take(section.integer()), FUNCTION.first + i, parameters[i] as number),
+      )
+      content = Buffer.concat([Uint8Array.from(leb(bodies.length)), ...bodies.map(sized)])
+    }
+    parts.push(Uint8Array.of(id), sized(content))
+  }
+  return Buffer.concat(parts)
+}
+
+function sized(bytes: Uint8Array): Uint8Array {
+  return Buffer.concat([Uint8Array.from(leb(bytes.length)), bytes])
+}
+
+function parameterCount(types: WasmReader): number {
+  types.byte()
+  const count = types.take(types.integer()).length
+  types.take(types.integer())
+  return count
+}
+
+function patchedBody(body: Uint8Array, index: number, parameters: number): Uint8Array {
+  const reader = new WasmReader(body, 0)
+  const locals = reader.list(() => ({ count: reader.integer(), type: reader.byte() }))
+  const spare = leb(locals.reduce((sum, { count }) => sum + count, parameters))
+  locals.push({ count: 1, type: TYPE.f64 })
+  const code: Instruction[] = []
+  while (reader.at < body.length) code.push(reader.instruction())
+  const charges = chargesOf(code)
+  const oneNan = [
+    ...[OP.localTee, ...spare, OP.f64Const, ...NAN_BYTES],
+    ...[OP.localGet, ...spare, OP.localGet, ...spare, OP.f64Equal, OP.select],
+  ]
+
+  const out = [...leb(locals.length), ...locals.flatMap(({ count, type }) => [...leb(count), type])]
+  const emit = (bytes: readonly number[]) => {
+    for (const byte of bytes) out.push(byte)
+  }
+  emit(charges.get(null) as number[])
+  if (index === FUNCTION.reallymarkobject) emit(CHARGE_CACHE_MISS)
+  if (index === FUNCTION.luaH_set || index === FUNCTION.luaH_setnum) emit(REFUSE_READ_ONLY)
+  for (const instruction of code) {
+    const { op, from, to } = instruction
+    const replacement = replacementOf(instruction, index)
+    if (replacement !== null) emit(replacement)
+    else for (let at = from; at < to; at += 1) out.push(body[at] as number)
+    if (op === OP.loop) {
+      emit(charges.get(instruction) as number[])
+      // Only a loop can take long, so no other place needs the check.
+      emit(STOP_IF_SPENT)
+    }
+    if (op >= OP.f64Ceil && op <= OP.f64Divide) emit(oneNan)
+  }
+  return Uint8Array.from(out)
+}
+
+/** The code that charges for each loop, and under null for the function, without the loops in them. */
+function chargesOf(code: readonly Instruction[]): Map<Instruction | null, number[]> {
+  const whole = { size: 0 }
+  const regions = new Map<Instruction | null, typeof whole>([[null, whole]])
+  const open = [whole]
+  for (const instruction of code) {
+    const region = open.at(-1) as typeof whole
+    region.size += 1
+    if (instruction.op === OP.loop) {
+      const loop = { size: 0 }
+      regions.set(instruction, loop)
+      open.push(loop)
+    } else if (instruction.op === OP.block || instruction.op === OP.if) open.push(region)
+    else if (instruction.op === OP.end) open.pop()
+  }
+  const charge = (size: number) =>
+    CHARGES[Math.min(Math.ceil(size / INSTRUCTIONS_PER_UNIT), CHARGE_MAX) - 1]
+  return new Map([...regions].map(([start, { size }]) => [start, charge(size) as number[]]))
+}
+
+function replacementOf({ op, operand, from }: Instruction, index: number): number[] | null {
+  switch (index) {
+    case FUNCTION.match:
+      // Lua 5.1 does not bound this recursion, so the size of the host's stack would decide.
+      return op === OP.call && operand === index
+        ? [...ENTER_PATTERN, OP.call, ...leb(index), ...LEAVE_PATTERN]
+        : null
+    case FUNCTION.luaV_tostring:
+      // The module's own printf computes with 128-bit floats in software.
+      return op === OP.call && operand === FUNCTION.sprintf ? [OP.call, FUNCTION.printNumber] : null
+    case FUNCTION.lua_tointeger:
+      // Integers have 32 bits here and 64 in Redis. `s:sub(1, 2^40)` must not get a negative end.
+      // Local 3 is the number.
+      return op === OP.i32Const && operand === INT_MIN_OPERAND
+        ? [OP.localGet, 3, ...TRUNCATE_SATURATING]
+        : null
+    case FUNCTION.luaS_newlstr:
+      // Lua hashes every byte only below 2^5 bytes, so long keys that differ in a number collide. This makes it 2^8.
+      return op === OP.i32Const && operand === 5 && from < HASH_STEP_BEFORE ? constant(8) : null
+    default:
+      return null
+  }
+}

@@ -1,0 +1,83 @@
+// The commands that a script may call: those of the machine, and the few of a node whose answer every replica knows.
+
+import type { Argv } from '../../base/argv.ts'
+import { slotOf } from '../../base/slot.ts'
+import { type CommandFacts, type CommandSpec, isError } from '../command.ts'
+import { readTable } from '../commands/facts.ts'
+import { memoryInTransactions } from '../commands/memory.ts'
+import { COMMANDS, CommandTable, wrongArity } from '../commands/table.ts'
+import { array, bulk, type ErrorReply, fail, integer, ONE, text, ZERO } from '../reply.ts'
+
+export const notInScript = fail('ERR This Redis command is not allowed from script')
+const unknown = fail('ERR Unknown Redis command called from script')
+const wrongCount = fail('ERR Wrong number of args calling Redis command from script')
+
+/** The broker has the whole facts of these. */
+const FACTS = readTable({
+  connection: `
+ping -1
+echo 2
+select 2
+time 1
+wait 3
+waitaof 4
+publish 3 2.0.0 may_replicate
+spublish 3 7.0.0 may_replicate, key 1 NOT_KEY
+cluster -2
+cluster|keyslot 3
+`,
+})
+
+/** The other commands of a node. Scripts see the error for them, so the list changes only with a level. */
+export const NODE_ONLY: ReadonlySet<string> = new Set(
+  `acl asking auth bgrewriteaof bgsave client cluster command config debug discard exec failover function hello info
+  lastsave latency memory monitor multi psubscribe psync pubsub punsubscribe quit readonly readwrite replconf replicaof
+  reset role save script sentinel shutdown slaveof slotcast slowlog ssubscribe subscribe sunsubscribe sync unsubscribe
+  unwatch watch`.split(/\s+/),
+)
+const NAME_BYTES_MAX = 32
+
+function ofNode(name: string, query?: CommandSpec<Argv>['query']): CommandSpec {
+  const facts = FACTS.get(name) as CommandFacts
+  return query === undefined ? facts : { ...facts, parse: argv => argv, query }
+}
+
+const echo = (argv: Argv) => bulk(Buffer.from(argv.bytes(1)))
+const ping: CommandSpec = ofNode('ping', (_state, argv) => {
+  if (argv.count > 2) return wrongArity(ping)
+  return argv.count === 2 ? echo(argv) : { kind: 'simple', text: 'PONG' }
+})
+const keySlot = ofNode('cluster|keyslot', (_state, argv) =>
+  integer(slotOf(argv.buffer, argv.from(2), argv.to(2))),
+)
+
+// These three concern the run itself, and script-calls.ts answers them.
+export const select = ofNode('select')
+export const publish = ofNode('publish')
+export const spublish = ofNode('spublish')
+
+const table = new CommandTable([
+  ...COMMANDS,
+  memoryInTransactions,
+  ping,
+  ofNode('echo', (_state, argv) => echo(argv)),
+  ofNode('time', (_state, _argv, { now }) =>
+    array([text(String(Math.floor(now / 1000))), text(String((now % 1000) * 1000))]),
+  ),
+  // No follower is known to have the writes of a script that still runs.
+  ofNode('wait', () => ZERO),
+  ofNode('waitaof', () => array([ONE, ZERO])),
+  { ...ofNode('cluster'), subcommands: new Map([['keyslot', keySlot]]) },
+  select,
+  publish,
+  spublish,
+])
+
+/** The command in `argv`, or why no script can call it. */
+export function findCallable(argv: Argv): CommandSpec | ErrorReply {
+  const spec = table.find(argv)
+  if (!isError(spec)) return spec.flags.includes('noscript') ? notInScript : spec
+  if (spec.text.startsWith('ERR wrong number')) return wrongCount
+  const isOfNode = argv.length(0) <= NAME_BYTES_MAX && NODE_ONLY.has(argv.latin1(0).toLowerCase())
+  return isOfNode ? notInScript : unknown
+}

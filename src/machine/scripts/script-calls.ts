@@ -1,0 +1,256 @@
+// The commands that one run of a script calls: whether each may run, what it does, and the work that it counts.
+//
+// All of this happens alike on every replica. The order of refusals is that of Redis.
+
+import type { Argv } from '../../base/argv.ts'
+import { assert } from '../../base/assert.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import { limits } from '../../base/limits.ts'
+import { fitsEntry } from '../../base/multibulk.ts'
+import { slotOf } from '../../base/slot.ts'
+import { Wait } from '../../base/wait.ts'
+import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
+import type { CommandRunner } from '../command-runner.ts'
+import { parseSelect } from '../commands/databases.ts'
+import { notUpgraded } from '../commands/delivery-options.ts'
+import { globWork } from '../glob.ts'
+import { NO_SLOT } from '../key-record.ts'
+import { keysOf, soleKey } from '../keys-of.ts'
+import { RUN_WORK_MAX } from '../lua/limits.ts'
+import type { Meter, ScriptHost } from '../lua/port.ts'
+import { channelTooLong, commandTooLarge, keyTooLong } from '../refusals.ts'
+import { type ErrorReply, fail, NULL_ARRAY, OK, type Reply, ZERO } from '../reply.ts'
+import { COPYING, copiedBytes, MICROSECOND, SAMPLES, unseenWork } from '../work.ts'
+import { COMBINING } from '../zset-work.ts'
+import { findCallable, publish, select, spublish } from './callable.ts'
+import type { ScriptAudience, ScriptRights } from './ports.ts'
+
+/** An estimate assumes the worst. Above this work only a part of it counts. */
+const WHOLE_ESTIMATE_MAX = RUN_WORK_MAX / 8
+const ESTIMATE_SHARE = 1 / 4
+/** The most that an estimate counts, since the command alone would be allowed. */
+const COMMAND_WORK_MAX = (RUN_WORK_MAX * 3) / 4
+/**
+ * A write that cannot add data raises the bound of its run, to four times the usual one in all. Job queues remove all
+ * jobs of a queue in one script, with about this much work for a job, and a stop would leave that half done.
+ */
+const REMOVAL_EXTENSION = 10_000
+const EXTENSIONS_MAX = (3 * RUN_WORK_MAX) / REMOVAL_EXTENSION
+/** Work of one comparison of a name with a pattern of the caller. */
+const RIGHTS_STEP = 15
+/** Work for a byte that a command adds beyond its arguments. It bounds the memory that one run adds. */
+const ADDED_BYTE = 2
+/** Room for the reply to one read. It would not fit the memory of a run beyond that. */
+const READ_BYTES_MAX = 64 * 1024 * 1024
+/** A pattern that is literal up to the end of its hash tag. All keys that match it have that tag. */
+const TAGGED_PATTERN = /^[^{*?[\\]*\{[^}*?[\\]+\}/
+
+const SCANS: ReadonlySet<string> = new Set(['hscan', 'keys', 'scan', 'sscan', 'zscan'])
+
+/** The script is stopped, and does not see it. */
+const notRun = fail('ERR the script has no work left for this command')
+const readOnly = fail('ERR Write commands are not allowed from read-only scripts.')
+const otherSlot = fail('ERR Script attempted to access keys that do not hash to the same slot')
+const withoutKeys = fail('ERR a script without KEYS cannot use keys in a cluster: name one of them')
+const allSlots = fail('ERR a script cannot use the keys of all slots in a cluster')
+const addsTooMuch = fail('ERR the command would add more data than a script may')
+const needsLeader = fail(
+  'ERR a script cannot use a cron rule: add the entry with a command of its own',
+)
+
+/** Replicas may have different tables of time zones, so they evaluate no rule. */
+const NO_CALENDAR = { next: () => null }
+const NO_CLOCK = { now: () => 0 }
+
+function counted(estimate: number): number {
+  const work = Math.max(Math.min(estimate, WHOLE_ESTIMATE_MAX), estimate * ESTIMATE_SHARE)
+  return Math.min(work, COMMAND_WORK_MAX)
+}
+
+/** The work of reading the pattern of one of SCANS. */
+function patternWork(argv: Argv): number {
+  let work = 0
+  for (let i = 1; i < argv.count; i += 1)
+    if (argv.is(i - 1, 'MATCH') || argv.is(i - 1, 'KEYS')) work += globWork(argv.bytes(i))
+  return work
+}
+
+/** What holds for all commands of a run. */
+export type Conditions = {
+  readonly hasSlots: boolean
+  /** With slots: that of the script's keys, or NO_SLOT. */
+  readonly slot: number
+  readonly isReadOnly: boolean
+  /** The error for a first write that adds data; null: memory and disk have room. */
+  readonly full: ErrorReply | null
+  readonly rights: ScriptRights
+  /** Null: no client on this node has sent the script. */
+  readonly audience: ScriptAudience | null
+}
+
+export class ScriptCalls implements ScriptHost {
+  /** CRC-32C of the writes so far, in wire form. */
+  checksum = 0
+  writes = 0
+  /** About the most memory that they have added. */
+  addedBytes = 0
+  #extensions = 0
+  readonly #runner: CommandRunner
+  readonly #at: ApplyContext
+  readonly #conditions: Conditions
+
+  /** @param at with `kept`, if the run is part of an entry */
+  constructor(runner: CommandRunner, at: ApplyContext, conditions: Conditions) {
+    this.#runner = runner
+    this.#at = at
+    this.#conditions = conditions
+  }
+
+  call(argv: Argv, meter: Meter): Reply {
+    const spec = findCallable(argv)
+    if (isError(spec)) return spec
+    const { rights, audience } = this.#conditions
+    argv.database = this.#runner.keyspace.number
+    const denied = rights.denial(spec.name, argv)
+    meter.add(Math.ceil(rights.steps) * RIGHTS_STEP)
+    const refusal = denied?.reply ?? this.#refusal(spec, argv)
+    if (refusal !== null) {
+      audience?.refused(spec, denied)
+      return refusal
+    }
+    const reply = this.#run(spec, argv, meter)
+    audience?.called(spec, argv, reply)
+    return reply
+  }
+
+  mayCall(argv: Argv, meter: Meter): boolean | null {
+    const { rights } = this.#conditions
+    const allows = rights.allows(argv)
+    meter.add(Math.ceil(rights.steps) * RIGHTS_STEP)
+    return allows
+  }
+
+  seed(): number {
+    return this.#at.prng.next()
+  }
+
+  log(level: number, text: string): void {
+    this.#conditions.audience?.logged(level, text)
+  }
+
+  #refusal(spec: CommandSpec, argv: Argv): ErrorReply | null {
+    const { isReadOnly, full, hasSlots } = this.#conditions
+    if (isReadOnly && (spec.apply !== undefined || spec === publish || spec === spublish))
+      return readOnly
+    if (!fitsEntry(argv)) return commandTooLarge
+    const misplaced = (hasSlots ? spec.withSlots?.(argv) : null) ?? this.#misplaced(spec, argv)
+    if (misplaced !== null) return misplaced
+    if ((spec.level?.(argv) ?? 0) > this.#at.level) return notUpgraded
+    // As in Redis, a script that has written goes on: half of it would be worse than some more data.
+    const grows = full !== null && this.writes === 0 && spec.flags.includes('denyoom')
+    return grows && spec.isThere?.(this.#runner.keyspace, argv) !== true ? full : null
+  }
+
+  #misplaced(spec: CommandSpec, argv: Argv): ErrorReply | null {
+    const sole = spec.moreKeys === undefined ? soleKey(spec) : 0
+    if (sole > 0) return this.#wrongKey(argv, sole)
+    const keys = keysOf(spec, argv)
+    for (const key of keys) {
+      const wrong = this.#wrongKey(argv, key)
+      if (wrong !== null) return wrong
+    }
+    if (keys.length > 0 || !this.#conditions.hasSlots) return null
+    if (spec.apply === undefined && !spec.flags.includes('readonly')) return null
+    // Dramatiq looks for the keys of a dead worker in this way.
+    if (spec.name === 'keys' && TAGGED_PATTERN.test(argv.latin1(1))) return this.#wrongKey(argv, 1)
+    // Its words do not tell where its keys are, or it is about all keys.
+    const parsed = spec.parse?.(argv)
+    return isError(parsed) ? parsed : allSlots
+  }
+
+  #wrongKey(argv: Argv, i: number): ErrorReply | null {
+    const { hasSlots, slot } = this.#conditions
+    if (argv.length(i) > limits.keyBytesMax) return keyTooLong
+    if (!hasSlots || slotOf(argv.buffer, argv.from(i), argv.to(i)) === slot) return null
+    return slot === NO_SLOT ? withoutKeys : otherSlot
+  }
+
+  #run(spec: CommandSpec, argv: Argv, meter: Meter): Reply {
+    if (spec === select) return this.#select(argv)
+    if (spec === publish || spec === spublish) return this.#publish(argv, spec === spublish)
+    if (SCANS.has(spec.name)) meter.add(patternWork(argv))
+    if (meter.left < 0) return notRun
+    const args = spec.parse?.(argv)
+    if (isError(args)) return args
+    meter.add(counted(unseenWork(this.#runner.keyspace, spec, argv, args) * MICROSECOND))
+    if (meter.left < 0) return notRun
+    const outcome =
+      spec.apply === undefined
+        ? this.#read(spec, argv, meter)
+        : this.#write(spec, args, argv, meter)
+    return outcome instanceof Wait ? NULL_ARRAY : outcome
+  }
+
+  #read(spec: CommandSpec, argv: Argv, meter: Meter): Reply | Wait {
+    const { room } = this.#at
+    room.begin(READ_BYTES_MAX)
+    const { shared } = this.#runner.keyspace
+    let outcome: Reply | Wait
+    try {
+      shared.workLeft = meter.left
+      outcome = this.#runner.read(spec, argv, this.#at)
+      meter.add(meter.left - shared.workLeft)
+    } finally {
+      shared.workLeft = Number.POSITIVE_INFINITY
+    }
+    // The engine counts replies, but this one was built and dropped.
+    if (room.isSpent) meter.add(RUN_WORK_MAX / 2)
+    // The values by which SORT_RO has sorted are not in its reply.
+    else if (spec.keyPatterns !== undefined) meter.add(READ_BYTES_MAX - room.left)
+    return outcome
+  }
+
+  #write(spec: CommandSpec, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
+    assert(this.#at.kept, 'only a script of the log writes')
+    if (spec.prepared?.(args, argv, NO_CALENDAR, NO_CLOCK)) return needsLeader
+    const more = this.#expansion(spec, argv)
+    if (more * ADDED_BYTE > meter.left) return addsTooMuch
+    meter.add(more * ADDED_BYTE)
+    this.addedBytes += more + argv.end - argv.start
+    this.writes += 1
+    if (this.#extensions < EXTENSIONS_MAX && !spec.flags.includes('denyoom')) {
+      this.#extensions += 1
+      meter.extend(REMOVAL_EXTENSION)
+    }
+    this.checksum = crc32c(argv.buffer.subarray(argv.start, argv.end), this.checksum)
+    const { taking } = this.#at
+    const room = taking.left
+    const outcome = this.#runner.change(spec, args, argv, this.#at)
+    // SORT may store what its patterns find, and has taken room for that.
+    if (spec.keyPatterns !== undefined) this.addedBytes += room - taking.left
+    return outcome
+  }
+
+  /** Bytes that a write may add beyond its arguments. */
+  #expansion(spec: CommandSpec, argv: Argv): number {
+    if (spec.expands !== undefined) return spec.expands(argv)
+    if (!COPYING.has(spec.name)) return 0
+    const { keyspace } = this.#runner
+    if (COMBINING.has(spec.name)) return copiedBytes(keyspace, spec, argv)
+    return keyspace.inspect(argv.key(1))?.memoryBytes(SAMPLES) ?? 0
+  }
+
+  #select(argv: Argv): Reply {
+    const database = parseSelect(argv, this.#conditions.hasSlots)
+    if (isError(database)) return database
+    this.#runner.select(database)
+    return OK
+  }
+
+  /** @returns 0, because each node knows another number of subscribers */
+  #publish(argv: Argv, isSharded: boolean): Reply {
+    if (argv.length(1) > limits.channelBytesMax) return channelTooLong
+    this.#conditions.audience?.published(argv, isSharded)
+    return ZERO
+  }
+}

@@ -1,0 +1,81 @@
+// One run of a script as a command of the log: the client's keys and arguments, and the terms that the leader has set.
+//
+//   slotcast.script  terms  rules  sha  text  numkeys  key ...  argument ...
+//
+// The terms and the rules are all that a run depends on beside the shard's state.
+
+import { Argv } from '../../base/argv.ts'
+import { parseMultibulk } from '../../base/multibulk.ts'
+import type { CommandSpec } from '../command.ts'
+import { evalCommands, runScript } from '../commands/scripts.ts'
+
+/** The terms of a run, as bits. The lowest two say which of `evalCommands` the client sent. */
+export const TERMS = {
+  BY_SHA: 1,
+  READ_ONLY: 2,
+  /** The command has the text. Otherwise the shard's table must have it. */
+  HAS_TEXT: 4,
+  /** The text is added to the shard's table. */
+  KEEPS: 8,
+  /** The cluster has slots, so all keys must have the slot of the first one. */
+  SLOTS: 16,
+  MEMORY_FULL: 32,
+  DISK_FULL: 64,
+} as const
+
+/** Positions of the words. */
+export const WORD = { TERMS: 1, RULES: 2, SHA: 3, TEXT: 4, KEY_COUNT: 5, KEYS: 6 } as const
+
+export type ScriptRun = {
+  readonly terms: number
+  /** The caller's name and rights (`ScriptPorts.rightsOf`), as latin1 text; '': it may do everything. */
+  readonly rules: string
+  readonly sha: string
+  /** Null: the shard has it. */
+  readonly text: Buffer | null
+}
+
+const CRLF = '\r\n'
+
+function word(text: string): string {
+  return `$${text.length}${CRLF}${text}${CRLF}`
+}
+
+/**
+ * @param asked EVAL or its like, whose number of keys is valid
+ * @returns the command for the log; null: it has too many words or bytes
+ */
+export function runCommand({ terms, rules, sha, text }: ScriptRun, asked: Argv): Argv | null {
+  const all = String(text === null ? terms : terms | TERMS.HAS_TEXT)
+  const count = asked.count + WORD.KEY_COUNT - 2
+  const words = word(runScript.name) + word(all) + word(rules) + word(sha)
+  const head = `*${count}${CRLF}${words}$${text?.length ?? 0}${CRLF}`
+  // What follows the client's text or SHA-1 is copied as it is.
+  const restAt = head.length + (text?.length ?? 0)
+  const bytes = Buffer.allocUnsafe(restAt + asked.end - asked.to(1))
+  bytes.write(head, 0, 'latin1')
+  text?.copy(bytes, head.length)
+  asked.buffer.copy(bytes, restAt, asked.to(1), asked.end)
+  const argv = new Argv()
+  argv.database = asked.database
+  return parseMultibulk(argv, bytes, 0, bytes.length) > 0 ? argv : null
+}
+
+export function termsOf(run: Argv): number {
+  return Number(run.key(WORD.TERMS))
+}
+
+/** The command that the client sent. */
+export function askedCommand(terms: number): CommandSpec {
+  return evalCommands[terms & (TERMS.BY_SHA | TERMS.READ_ONLY)] as CommandSpec
+}
+
+/** The same with its arguments, for logs. A text that the shard had is shown as its SHA-1. Other commands stay. */
+export function askedWords(argv: Argv): Argv {
+  if (!argv.is(0, 'SLOTCAST.SCRIPT')) return argv
+  const terms = termsOf(argv)
+  const hasText = (terms & (TERMS.BY_SHA | TERMS.HAS_TEXT)) === TERMS.HAS_TEXT
+  const words = [askedCommand(terms).name, argv.bytes(hasText ? WORD.TEXT : WORD.SHA)]
+  for (let i = WORD.KEY_COUNT; i < argv.count; i += 1) words.push(argv.bytes(i))
+  return Argv.from(words)
+}

@@ -1,0 +1,182 @@
+// Applies the commands for scripts (commands/scripts.ts): finds the text, checks the terms, and runs it in the engine.
+
+import type { Argv } from '../../base/argv.ts'
+import { assert } from '../../base/assert.ts'
+import { slotOf } from '../../base/slot.ts'
+import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
+import { type CommandRunner, SPREAD } from '../command-runner.ts'
+import { flushScripts, loadScript, noScript, tooManyScripts } from '../commands/scripts.ts'
+import { NO_SLOT } from '../key-record.ts'
+import type { Script } from '../lua/engine.ts'
+import { parseShebang, type ScriptFlag } from '../lua/shebang.ts'
+import { diskFull, outOfMemory } from '../refusals.ts'
+import { type ErrorReply, fail, OK, type Reply } from '../reply.ts'
+import { ReplyRoom, replyBytes } from '../reply-room.ts'
+import type { ScriptPorts } from './ports.ts'
+import { ScriptCalls } from './script-calls.ts'
+import { TERMS, termsOf, WORD } from './script-run.ts'
+import { ScriptTable } from './script-table.ts'
+import { type SharedWork, transactionSpent } from './shared-work.ts'
+
+/**
+ * The leader judges memory before it knows what scripts add, and a few bytes of a run may add many MiB. After so many
+ * bytes, the other scripts of the entry take memory for full.
+ */
+const ENTRY_BYTES_MAX = 256 * 1024 * 1024
+/** The leader holds the replies of an entry until its end. After so many bytes, its other scripts do not run. */
+const ENTRY_REPLY_BYTES_MAX = 256 * 1024 * 1024
+/** A script that was stopped so often in an entry does not run again in it. An entry may have thousands of runs. */
+const ENTRY_STOPS_MAX = 2
+
+const repliesTooLarge = fail(
+  'ERR the script did not run: the replies to the scripts just before it are too large, try again',
+)
+const stoppedBefore = fail('ERR the script did not run: it was stopped just before, try again')
+const notInCluster = fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
+const declaresWrites = fail('ERR Can not execute a script with write flag using *_ro command.')
+
+type Flags = ReadonlySet<ScriptFlag> | null
+
+export class ScriptRunner {
+  readonly table = new ScriptTable()
+  readonly #runner: CommandRunner
+  readonly #node: { readonly scriptPorts: ScriptPorts | null }
+  /** For the reply to one command of a script. */
+  readonly #room = new ReplyRoom()
+  /** Bytes that the scripts of the current entry have added, and those of their replies. */
+  #addedBytes = 0
+  #replyBytes = 0
+  /** How often each was stopped in it, by SHA-1. */
+  readonly #stops = new Map<string, number>()
+  /** The last reply that said that memory or disk is full, of a run that has written nothing. */
+  #lastFull: Reply | null = null
+
+  constructor(runner: CommandRunner, node: { readonly scriptPorts: ScriptPorts | null }) {
+    this.#runner = runner
+    this.#node = node
+  }
+
+  get #ports(): ScriptPorts {
+    const ports = this.#node.scriptPorts
+    assert(ports !== null, 'a machine that meets a script has an engine')
+    return ports
+  }
+
+  beginEntry(): void {
+    this.#addedBytes = 0
+    this.#replyBytes = 0
+    if (this.#stops.size > 0) this.#stops.clear()
+  }
+
+  /** Whether `outcome` is that of the last run, which has had no effect and may succeed if the client repeats it. */
+  isRefusal(outcome: unknown): boolean {
+    if (outcome === repliesTooLarge || outcome === stoppedBefore) return true
+    return outcome === noScript || outcome === this.#lastFull
+  }
+
+  /** Applies SCRIPT LOAD or SCRIPT FLUSH. @returns null: it is another command */
+  change(spec: CommandSpec, argv: Argv): Reply | null {
+    if (spec === loadScript)
+      return this.table.load({ sha: argv.latin1(1), text: argv.bytes(2) }) ? OK : tooManyScripts
+    if (spec !== flushScripts) return null
+    this.table.clear()
+    return OK
+  }
+
+  /**
+   * Applies a run (script-run.ts).
+   *
+   * @param isHeard its client is on this node
+   * @param shared  null: it is in no transaction
+   */
+  apply(run: Argv, at: ApplyContext, isHeard: boolean, shared: SharedWork | null): Reply {
+    if (shared?.isSpent === true) return transactionSpent
+    const terms = termsOf(run)
+    const sha = run.key(WORD.SHA)
+    const script =
+      this.table.use(sha) ??
+      ((terms & TERMS.HAS_TEXT) === 0 ? null : { sha, text: run.bytes(WORD.TEXT) })
+    if (script === null) return noScript
+    shared?.prepare(script)
+    if ((terms & TERMS.KEEPS) !== 0) {
+      const wrong = this.#ports.engine.compile(script)
+      if (wrong !== null) return wrong
+      this.table.keep(script)
+    }
+    // A transaction that has run a script goes on, within its own bound.
+    if (shared === null || !shared.hasRun) {
+      if (this.#replyBytes > ENTRY_REPLY_BYTES_MAX) return repliesTooLarge
+      if ((this.#stops.get(sha) ?? 0) >= ENTRY_STOPS_MAX) return stoppedBefore
+    }
+    // The script sees each reply, so all replicas must make the whole of it, and the same.
+    const kept = { ...at, asked: true, kept: true, blocks: false, again: false, room: this.#room }
+    const { reply, work, checksum } = this.#run(script, run, kept, isHeard)
+    this.#runner.digest = Math.imul(this.#runner.digest ^ checksum, SPREAD) ^ work
+    const bytes = replyBytes(reply)
+    this.#replyBytes += bytes
+    shared?.ran(work, bytes)
+    return reply
+  }
+
+  /** Does a run outside the log. It has its text, and cannot write: by its terms, its flags, or for lack of keys. */
+  evaluate(run: Argv, at: ApplyContext): Reply {
+    const script = { sha: run.key(WORD.SHA), text: run.bytes(WORD.TEXT) }
+    return this.#run(script, run, { ...at, room: this.#room }, true).reply
+  }
+
+  #run(script: Script, run: Argv, at: ApplyContext, isHeard: boolean): Ended {
+    const terms = termsOf(run) | (this.#addedBytes > ENTRY_BYTES_MAX ? TERMS.MEMORY_FULL : 0)
+    const shebang = parseShebang(script.text)
+    if (isError(shebang)) return refused(shebang)
+    const { flags } = shebang
+    const full = fullOf(terms, flags)
+    // A script with a shebang has declared what it does, and is refused before it begins.
+    this.#lastFull = full
+    const refusal = flags === null ? null : (refusalOf(terms, flags) ?? full)
+    if (refusal !== null) return refused(refusal)
+    const ports = this.#ports
+    const runner = this.#runner
+    const keyCount = Number(run.key(WORD.KEY_COUNT))
+    const audience = isHeard ? ports.audience : null
+    const calls = new ScriptCalls(runner, at, {
+      hasSlots: (terms & TERMS.SLOTS) !== 0,
+      slot: keyCount === 0 ? NO_SLOT : slotOf(run.buffer, run.from(WORD.KEYS), run.to(WORD.KEYS)),
+      isReadOnly: (terms & TERMS.READ_ONLY) !== 0 || flags?.has('no-writes') === true,
+      full,
+      rights: ports.rightsOf(run.key(WORD.RULES)),
+      audience,
+    })
+    const input = { argv: run, from: WORD.KEYS, keyCount }
+    const { reply, work, isStopped } = ports.engine.run(script, input, calls)
+    runner.select(run.database)
+    this.#addedBytes += calls.addedBytes
+    audience?.ran(work, isStopped)
+    if (isStopped) this.#stops.set(script.sha, (this.#stops.get(script.sha) ?? 0) + 1)
+    const { checksum, writes } = calls
+    const isFull =
+      full !== null && writes === 0 && isError(reply) && reply.text.startsWith(full.text)
+    this.#lastFull = isFull ? reply : null
+    if (!isStopped || !isError(reply)) return { reply, work, checksum }
+    return { reply: fail(`${reply.text}; ${writes} writes before that remain`), work, checksum }
+  }
+}
+
+/** @param checksum of its writes */
+type Ended = { readonly reply: Reply; readonly work: number; readonly checksum: number }
+
+function refused(reply: ErrorReply): Ended {
+  return { reply, work: 0, checksum: 0 }
+}
+
+/** The error for adding data, or null. */
+function fullOf(terms: number, flags: Flags): ErrorReply | null {
+  if (flags?.has('allow-oom') === true || flags?.has('no-writes') === true) return null
+  if ((terms & TERMS.MEMORY_FULL) !== 0) return outOfMemory
+  return (terms & TERMS.DISK_FULL) === 0 ? null : diskFull
+}
+
+/** The error if the flags of a shebang do not fit the terms, or null. */
+function refusalOf(terms: number, flags: NonNullable<Flags>): ErrorReply | null {
+  if ((terms & TERMS.SLOTS) !== 0 && flags.has('no-cluster')) return notInCluster
+  return (terms & TERMS.READ_ONLY) !== 0 && !flags.has('no-writes') ? declaresWrites : null
+}

@@ -1,0 +1,69 @@
+// The work of the scripts of one transaction, which share a bound. Readers have to wait for a whole transaction.
+//
+// A run does not count its compilation, because that depends on the cache of each node. A transaction counts what may
+// be needed with any cache.
+
+import type { Argv } from '../../base/argv.ts'
+import { type CommandSpec, isError } from '../command.ts'
+import type { Keyspace } from '../keyspace.ts'
+import type { Script } from '../lua/engine.ts'
+import { RUN_WORK_MAX } from '../lua/limits.ts'
+import { fail } from '../reply.ts'
+import { isSearching, MICROSECOND, unseenWork } from '../work.ts'
+
+export const transactionSpent = fail(
+  'ERR the scripts of this transaction have reached the bound on their work',
+)
+
+const KIB = 1024
+/** No further script begins after so much work. */
+const WORK_MAX = 4 * RUN_WORK_MAX
+/** The work for a byte of a text that has to be compiled, and for a byte of a reply. */
+const COMPILED_BYTE = 500
+const REPLY_BYTE = 4
+/** Each run copies the image of its script. That counts for the bytes of a text beyond the usual ones. */
+const IMAGE_BYTE = 4
+const USUAL_TEXT_BYTES = 64 * KIB
+/** The images of so many bytes of texts fit the cache together. An empty text has an image too. */
+const CACHED_BYTES_MAX = 1024 * KIB
+const EMPTY_TEXT_BYTES = 8 * KIB
+
+export class SharedWork {
+  /** Whether a script has run. */
+  hasRun = false
+  #work = 0
+  /** The SHA-1 of each script so far, and the bytes of their texts. */
+  readonly #seen = new Set<string>()
+  #seenBytes = 0
+
+  get isSpent(): boolean {
+    return this.#work >= WORK_MAX
+  }
+
+  /** Counts what it takes to get the image of `script`, which is about to run. */
+  prepare({ sha, text }: Script): void {
+    const isNew = !this.#seen.has(sha)
+    this.#seen.add(sha)
+    if (isNew) this.#seenBytes += EMPTY_TEXT_BYTES + text.length
+    if (isNew || this.#seenBytes > CACHED_BYTES_MAX) this.#work += text.length * COMPILED_BYTE
+    this.#work += Math.max(0, text.length - USUAL_TEXT_BYTES) * IMAGE_BYTE
+  }
+
+  /**
+   * Counts a command that follows a script. The leader's estimate (work.ts) did not know the values that this has made.
+   *
+   * @returns false: it must not run
+   */
+  admits(state: Keyspace, spec: CommandSpec, argv: Argv): boolean {
+    if (!this.hasRun || !isSearching(spec, argv)) return true
+    if (this.isSpent) return false
+    const args = spec.parse?.(argv)
+    if (!isError(args)) this.#work += unseenWork(state, spec, argv, args) * MICROSECOND
+    return true
+  }
+
+  ran(work: number, replyBytes: number): void {
+    this.hasRun = true
+    this.#work += work + replyBytes * REPLY_BYTE
+  }
+}

@@ -1,0 +1,114 @@
+// Reads the strings of a Redis dump that hold many words: listpacks, intsets, and the ziplists of Redis 6 and older.
+//
+//   listpack := u32 bytes, u16 count, ( head, content, length of both ) x count, 0xff
+//   ziplist  := u32 bytes, u32 position of the last word, u16 count, ( length before, head, content ) x count, 0xff
+//   intset   := u32 width, u32 count, integer x count
+//
+// A count of 65,535 says nothing. The bytes come from clients, so each position is checked.
+
+/** Gets the word in bytes [from, to), which never change. @returns false: the value is invalid */
+export type TakeWord = (bytes: Buffer, from: number, to: number) => boolean
+
+/** Gives all words of `bytes` to `take`. @returns false: they are invalid, or one was refused */
+export type ReadPack = (bytes: Buffer, take: TakeWord) => boolean
+
+/** Gives the word at `at`, which must end before `end`, to `take`. @returns where the next one begins, or -1 */
+type ReadWord = (bytes: Buffer, at: number, end: number, take: TakeWord) => number
+
+const END = 0xff
+const COUNT_UNKNOWN = 0xffff
+
+function takeNumber(value: number | bigint, take: TakeWord): boolean {
+  const digits = Buffer.from(String(value), 'latin1')
+  return take(digits, 0, digits.length)
+}
+
+/** Takes the signed little-endian integer of `width` bytes at `at`. @returns where it ends, or -1 */
+function takeInteger(
+  bytes: Buffer,
+  at: number,
+  width: number,
+  end: number,
+  take: TakeWord,
+): number {
+  if (at + width > end) return -1
+  const value = width === 8 ? bytes.readBigInt64LE(at) : bytes.readIntLE(at, width)
+  return takeNumber(value, take) ? at + width : -1
+}
+
+/** Takes the `length` bytes at `at`. @returns where they end, or -1 */
+function takeBytes(bytes: Buffer, at: number, length: number, end: number, take: TakeWord): number {
+  return at + length <= end && take(bytes, at, at + length) ? at + length : -1
+}
+
+function readPack(bytes: Buffer, headBytes: number, readWord: ReadWord, take: TakeWord): boolean {
+  const end = bytes.length - 1
+  if (end < headBytes || bytes.readUInt32LE(0) !== bytes.length || bytes[end] !== END) return false
+  let count = 0
+  let at = headBytes
+  for (; at >= 0 && at < end; count += 1) at = readWord(bytes, at, end, take)
+  const stated = bytes.readUInt16LE(headBytes - 2)
+  return at === end && (stated === count || stated === COUNT_UNKNOWN)
+}
+
+/** Widths of the integers with the heads 0xf1 to 0xf4. */
+const LISTPACK_WIDTHS = [2, 3, 4, 8]
+/** The length at the end of a word has one more byte from each of these on. */
+const BACK_BOUNDS = [128, 16_383, 2_097_151, 268_435_455]
+
+function readListpackContent(bytes: Buffer, at: number, end: number, take: TakeWord): number {
+  const head = bytes[at] as number
+  const next = bytes[at + 1] as number
+  if (head < 0x80) return takeNumber(head, take) ? at + 1 : -1
+  if (head < 0xc0) return takeBytes(bytes, at + 1, head & 0x3f, end, take)
+  // A signed integer of 13 bits.
+  if (head < 0xe0) return takeNumber(((head << 27) | (next << 19)) >> 19, take) ? at + 2 : -1
+  if (head < 0xf0) return takeBytes(bytes, at + 2, ((head & 0x0f) << 8) | next, end, take)
+  if (head === 0xf0)
+    return at + 5 > end ? -1 : takeBytes(bytes, at + 5, bytes.readUInt32LE(at + 1), end, take)
+  const width = LISTPACK_WIDTHS[head - 0xf1]
+  return width === undefined ? -1 : takeInteger(bytes, at + 1, width, end, take)
+}
+
+const readListpackWord: ReadWord = (bytes, at, end, take) => {
+  const back = readListpackContent(bytes, at, end, take)
+  if (back < 0) return -1
+  let backBytes = 1
+  for (const bound of BACK_BOUNDS) if (back - at >= bound) backBytes += 1
+  return back + backBytes
+}
+
+export const readListpack: ReadPack = (bytes, take) => readPack(bytes, 6, readListpackWord, take)
+
+const ZIPLIST_WIDTHS: Readonly<Record<number, number>> = {
+  192: 2,
+  208: 4,
+  224: 8,
+  240: 3,
+  254: 1,
+}
+
+const readZiplistWord: ReadWord = (bytes, begin, end, take) => {
+  const at = begin + (bytes[begin] === 0xfe ? 5 : 1)
+  if (at >= end) return -1
+  const head = bytes[at] as number
+  if (head < 0x40) return takeBytes(bytes, at + 1, head, end, take)
+  if (head < 0x80) return takeBytes(bytes, at + 2, bytes.readUInt16BE(at) & 0x3fff, end, take)
+  if (head < 0xc0)
+    return at + 5 > end ? -1 : takeBytes(bytes, at + 5, bytes.readUInt32BE(at + 1), end, take)
+  const width = ZIPLIST_WIDTHS[head]
+  if (width !== undefined) return takeInteger(bytes, at + 1, width, end, take)
+  // The heads 0xf1 to 0xfd are the numbers 0 to 12.
+  return head > 0xf0 && head < 0xfe && takeNumber(head - 0xf1, take) ? at + 1 : -1
+}
+
+export const readZiplist: ReadPack = (bytes, take) => readPack(bytes, 10, readZiplistWord, take)
+
+export const readIntset: ReadPack = (bytes, take) => {
+  if (bytes.length < 8) return false
+  const width = bytes.readUInt32LE(0)
+  if (![2, 4, 8].includes(width) || 8 + width * bytes.readUInt32LE(4) !== bytes.length) return false
+  let at = 8
+  while (at >= 0 && at < bytes.length) at = takeInteger(bytes, at, width, bytes.length, take)
+  return at >= 0
+}

@@ -1,0 +1,104 @@
+// Workers take jobs by BRPOP without a pause while the leader of a cluster without slots is killed, paused and cut off.
+//
+// SLOTCAST_POP_ROUNDS repeats the faults. With SLOTCAST_CLUSTER_REDELIVER_POPS=false the test shows what is lost then.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { eventually } from '../shared/until.ts'
+import { LocalCluster } from './cluster.ts'
+import { Connection, type Plain } from './connection.ts'
+
+const { SLOTCAST_POP_ROUNDS: ROUNDS = '1' } = process.env
+const WORKERS = 8
+const JOBS = 30_000 * Number(ROUNDS)
+/** Pops between two faults, and after the last one. */
+const POPS_BETWEEN = 200
+const REPLY_MS_MAX = 60_000
+const RETRY_MS = 20
+
+/** Begins a fault. @returns what ends it */
+type Fault = (cluster: LocalCluster, node: number) => Promise<() => void>
+
+const FAULTS: Readonly<Record<string, Fault>> = {
+  async kill(cluster, node) {
+    await cluster.node(node).kill()
+    return () => cluster.node(node).start()
+  },
+  async pause(cluster, node) {
+    cluster.node(node).signal('SIGSTOP')
+    return () => cluster.node(node).signal('SIGCONT')
+  },
+  async cut({ switchboard }, node) {
+    switchboard.cutOff(node)
+    return () => switchboard.heal()
+  },
+}
+
+/** Takes jobs at `node` while that leads, and then tries the next node. */
+async function work(cluster: LocalCluster, taken: number[], goesOn: () => boolean): Promise<void> {
+  for (let node = 1; goesOn(); node = (node % cluster.nodes.length) + 1) {
+    const connection = await Connection.open(cluster.respPort(node)).catch(() => null)
+    while (connection !== null && goesOn()) {
+      const reply = await connection.ask(['BRPOP', 'jobs', '1'], REPLY_MS_MAX).catch(() => null)
+      if (!Array.isArray(reply)) break
+      taken.push(Number(reply[1]))
+    }
+    connection?.close()
+    await sleep(RETRY_MS)
+  }
+}
+
+async function ask(cluster: LocalCluster, node: number, args: string[]): Promise<Plain> {
+  const connection = await Connection.open(cluster.respPort(node))
+  return connection.ask(args, REPLY_MS_MAX).finally(() => connection.close())
+}
+
+async function failLeader(cluster: LocalCluster, fault: Fault): Promise<void> {
+  const leader = await cluster.leaderOf('jobs')
+  const end = await fault(cluster, leader)
+  await eventually(async () => {
+    const question = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster']
+    const address = await ask(cluster, (leader % cluster.nodes.length) + 1, question)
+    return Array.isArray(address) && cluster.nodeAt(Number(address[1])) !== leader
+  })
+  end()
+  await cluster.awaitReady()
+}
+
+test('no job that BRPOP takes is lost with its leader', {
+  timeout: 180_000 * Number(ROUNDS),
+}, async context => {
+  await LocalCluster.run({ noSlots: true, hasSwitchboard: true }, async cluster => {
+    const jobs = Array.from({ length: JOBS }, (_, job) => String(job))
+    assert.equal(
+      await ask(cluster, await cluster.leaderOf('jobs'), ['LPUSH', 'jobs', ...jobs]),
+      JOBS,
+    )
+    const taken: number[] = []
+    const takeMore = (): Promise<void> => {
+      const goal = taken.length + POPS_BETWEEN
+      return eventually(() => taken.length >= goal)
+    }
+    let isOver = false
+    const goesOn = (): boolean => !isOver && !cluster.isOver
+    const workers = Array.from({ length: WORKERS }, () => work(cluster, taken, goesOn))
+    for (let round = 0; round < Number(ROUNDS); round += 1)
+      for (const fault of Object.values(FAULTS)) {
+        await takeMore()
+        await failLeader(cluster, fault)
+      }
+    await takeMore()
+    isOver = true
+    await Promise.all(workers)
+
+    const left = await ask(cluster, await cluster.leaderOf('jobs'), ['LRANGE', 'jobs', '0', '-1'])
+    assert.ok(Array.isArray(left))
+    const all = [...taken, ...left.map(Number)]
+    const lost = JOBS - new Set(all).size
+    const twice = all.length - new Set(all).size
+    context.diagnostic(`${taken.length} taken, ${lost} lost, ${twice} twice`)
+    assert.equal(lost, 0)
+    assert.ok(twice <= WORKERS * Object.keys(FAULTS).length * Number(ROUNDS), `${twice} twice`)
+  })
+})

@@ -1,0 +1,316 @@
+// Each page shows what commands answer, and each of its actions does what it says.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Connection, fieldOf, listOf, pendingOf } from '../chaos/connection.ts'
+import {
+  cells,
+  confirm,
+  figure,
+  goTo,
+  loaded,
+  needsChromium,
+  press,
+  section,
+  settles,
+  submit,
+  textOf,
+} from './browser.ts'
+import { Stage } from './stage.ts'
+
+const stage = Stage.shared(own => own.configure('stuck-after-ms', 3_600_000))
+
+const grouped = (value: unknown): string => Number(value).toLocaleString('en-US')
+const run = (key: string, line: string) => stage().askFor(key, ...line.split(' '))
+
+/** Entries with the IDs 1-0 to `length`-0. */
+async function fill(key: string, length: number): Promise<void> {
+  const { client } = stage()
+  await Promise.all(
+    Array.from({ length }, (_, i) => client.command('XADD', key, `${i + 1}-0`, 'n', i + 1)),
+  )
+}
+
+test(
+  'an empty cluster teaches the first step, and the first entry makes a stream',
+  needsChromium,
+  () =>
+    stage().visit('', async page => {
+      await page.getByText('There are no streams yet').waitFor()
+      await press(page, 'Add an entry')
+      await page.getByRole('button', { name: 'Another field' }).click()
+      const values = {
+        Stream: 'first',
+        'Field 1': 'b',
+        'Value 1': '1',
+        'Field 2': 'a',
+        'Value 2': 'x y',
+      }
+      const [id] = /\d+-\d+/.exec(await confirm(page, values)) ?? []
+      assert.deepEqual(await run('first', 'XRANGE first - +'), [[id, ['b', '1', 'a', 'x y']]])
+      await loaded(page, 'first')
+      await press(page, 'Delete')
+      await submit(page, { 'Type first to confirm': 'firs' })
+      await page.getByRole('alert').getByText('Nothing was changed').waitFor()
+      assert.equal(await run('first', 'EXISTS first'), 1)
+      await confirm(page, { 'Type first to confirm': 'first' })
+      assert.equal(await run('first', 'EXISTS first'), 0)
+    }),
+)
+
+test(
+  'the figures of the overview, the streams and a stream are those of commands',
+  needsChromium,
+  async () => {
+    await fill('orders', 1_234)
+    await fill('returns', 7)
+    await run('orders', 'XGROUP CREATE orders billing 0')
+    await run('orders', 'XGROUP CREATE orders audit 1200')
+    await run('orders', 'XREADGROUP GROUP billing w1 COUNT 5 STREAMS orders >')
+    await run('orders', 'XREADGROUP GROUP billing w2 COUNT 3 STREAMS orders >')
+    const groups = listOf(await run('orders', 'XINFO GROUPS orders')).map(group =>
+      ['name', 'lag', 'pending', 'consumers'].map((name, i) =>
+        (i === 0 ? String : grouped)(fieldOf(group, name)),
+      ),
+    )
+    const kiB = Number(await run('orders', 'MEMORY USAGE orders')) / 1024
+    await stage().visit('', async page => {
+      await settles(() => figure(page, 'Lag'), grouped(1_226 + 34))
+      await page.getByText('of 2 streams and 0 lists, with 2 groups').waitFor()
+      await page.getByRole('link', { name: 'All streams' }).click()
+      const rows = () =>
+        cells(page.locator('main'), 'Name', 'Length', 'Groups', 'Lag', 'Pending', 'Leader')
+      const leader = async (key: string) => `n${await stage().cluster.leaderOf(key)}`
+      await settles(rows, async () => [
+        ['orders', '1,234', '2', '1,226', '8', await leader('orders')],
+        ['returns', '7', '', '', '', await leader('returns')],
+      ])
+      await page.getByRole('searchbox').fill('turn')
+      await settles(() => cells(page.locator('main'), 'Name'), [['returns']])
+      await goTo(page, 'streams/orders')
+      const shown = () => cells(section(page, 'Groups'), 'Name', 'Lag', 'Pending', 'Consumers')
+      await settles(async () => (await shown()).sort(), groups.sort())
+      assert.equal(await figure(page, 'Length'), grouped(await run('orders', 'XLEN orders')))
+      assert.equal(await figure(page, 'Last ID'), '1234-0')
+      assert.equal(await figure(page, 'Size'), `${Math.round(kiB)} KiB`)
+    })
+  },
+)
+
+test('entries are paged, found by ID, deleted and trimmed', needsChromium, async () => {
+  await fill('paged', 60)
+  await stage().visit('streams/paged', async page => {
+    const entries = section(page, 'Entries')
+    const first = async () => (await cells(entries, 'ID', 'Fields'))[0]
+    await settles(first, ['60-0', 'n 60'])
+    await entries.getByRole('button', { name: 'Next' }).click()
+    await settles(first, ['35-0', 'n 35'])
+    await entries.getByLabel('From an ID or a time').fill('50-0')
+    await page.keyboard.press('Enter')
+    await settles(first, ['50-0', 'n 50'])
+    await entries.getByRole('button', { name: '50-0' }).click()
+    await press(page, 'Delete the entry')
+    await confirm(page)
+    await settles(first, ['51-0', 'n 51'])
+    await press(page, 'Trim')
+    await submit(page, { 'Keep the newest': 'many' })
+    await page.getByRole('alert').getByText('"many" is not a whole number').waitFor()
+    assert.equal(await confirm(page, { 'Keep the newest': '4' }), 'Deleted 55 entries.')
+    assert.equal(await run('paged', 'XLEN paged'), 4)
+  })
+})
+
+test('a list shows its items, and is deleted', needsChromium, async () => {
+  await run('jobs', 'RPUSH jobs resize mail')
+  await stage().visit('lists', async page => {
+    await settles(() => cells(page.locator('main'), 'Name', 'Length'), [['jobs', '2']])
+    await page.getByRole('link', { name: 'jobs' }).click()
+    await settles(
+      () => cells(section(page, 'Items'), 'Index', 'Value'),
+      [
+        ['0', 'resize'],
+        ['1', 'mail'],
+      ],
+    )
+    await press(page, 'Delete')
+    await confirm(page, { 'Type jobs to confirm': 'jobs' })
+    await page.getByText('There are no lists').waitFor()
+  })
+})
+
+const pending = async () =>
+  pendingOf(await run('work', 'XPENDING work g - + 100')).map(({ id, consumer, deliveries }) => [
+    id,
+    consumer || 'waits for a worker',
+    String(deliveries),
+  ])
+
+test(
+  'selected entries are handed over, acknowledged, given back and set aside',
+  needsChromium,
+  async () => {
+    await fill('work', 6)
+    await run('work', 'XGROUP CREATE work g 0')
+    await run('work', 'XREADGROUP GROUP g w1 COUNT 4 STREAMS work >')
+    await run('work', 'XREADGROUP GROUP g w2 COUNT 1 STREAMS work >')
+    await stage().visit('streams/work/groups/g', async page => {
+      const table = section(page, 'Pending entries')
+      await settles(
+        () => cells(section(page, 'Consumers'), 'Name', 'Pending'),
+        [
+          ['w1', '4'],
+          ['w2', '1'],
+        ],
+      )
+      assert.deepEqual([await figure(page, 'Lag'), await figure(page, 'Pending')], ['1', '5'])
+      const steps = {
+        '1-0': 'Hand over',
+        '2-0': 'Acknowledge',
+        '3-0': 'Give back',
+        '4-0': 'Set aside',
+      }
+      for (const [id, action] of Object.entries(steps)) {
+        await table.getByLabel(`Select ${id}`).check()
+        await press(table, action)
+        await confirm(page)
+        await settles(() => cells(table, 'ID', 'Consumer', 'Deliveries'), pending)
+        if (await table.getByLabel(`Select ${id}`).isVisible())
+          await table.getByLabel(`Select ${id}`).uncheck()
+      }
+      const owners = (await pending()).map(([id, consumer]) => `${id} ${consumer}`)
+      assert.deepEqual(owners, ['1-0 w2', '3-0 waits for a worker', '5-0 w2'])
+      await settles(() => cells(section(page, 'Dead letters'), 'Entry', 'Fields'), [['4-0', 'n 4']])
+    })
+  },
+)
+
+test(
+  'its settings, pause, position and consumers are changed, and it is deleted',
+  needsChromium,
+  () =>
+    stage().visit('streams/work/groups/g', async page => {
+      const setting = async (name: string) =>
+        fieldOf(await run('work', 'XINFO SETTINGS work g'), name)
+      await press(page, 'Settings')
+      await confirm(page, { Lease: '2 h', 'First retry after': '250 ms', 'For each consumer': '9' })
+      assert.deepEqual(await Promise.all(['lease', 'backoff', 'prefetch'].map(setting)), [
+        7_200_000,
+        [250, 60_000],
+        9,
+      ])
+      await settles(() => figure(page, 'Lease'), '2 h')
+      await press(page, 'Pause')
+      await confirm(page)
+      assert.equal(await setting('paused'), 1)
+      await press(page.locator('.verdict'), 'Resume')
+      await confirm(page)
+      assert.equal(await setting('paused'), 0)
+      await press(page, 'Set the position')
+      await confirm(page, { 'Read on after': '$' })
+      await press(section(page, 'Consumers').getByRole('row', { name: 'w1' }), 'Remove')
+      await confirm(page)
+      const [group] = listOf(await run('work', 'XINFO GROUPS work'))
+      assert.deepEqual(
+        [fieldOf(group, 'last-delivered-id'), fieldOf(group, 'consumers')],
+        ['6-0', 1],
+      )
+      await press(page, 'Delete')
+      await confirm(page, { 'Type g to confirm': 'g' })
+      await page.getByText('This stream has no groups').waitFor()
+      assert.deepEqual(
+        [await run('work', 'XINFO GROUPS work'), await run('work', 'XLEN work')],
+        [[], 6],
+      )
+    }),
+)
+
+test('channels, clients and the slow log are those of all nodes', needsChromium, async () => {
+  const { cluster } = stage()
+  const listeners = await Promise.all([2, 3].map(node => Connection.open(cluster.respPort(node))))
+  await listeners[0]?.ask(['CLIENT', 'SETNAME', 'reporter'])
+  for (const listener of listeners) await listener.ask(['SUBSCRIBE', 'news'])
+  await stage().ask(3, 'CONFIG', 'SET', 'slowlog-log-slower-than', 0)
+  await stage().ask(3, 'ECHO', 'a slow one')
+  await stage().ask(3, 'CONFIG', 'SET', 'slowlog-log-slower-than', -1)
+  await stage().visit('channels', async page => {
+    const main = page.locator('main')
+    await settles(() => cells(main, 'Name', 'Subscribers', 'On nodes'), [['news', '2', 'n2, n3']])
+    await goTo(page, 'clients?match=reporter')
+    await settles(() => cells(main, 'Node', 'Last command'), [['n2', 'subscribe subscribes']])
+    await press(page, 'Disconnect')
+    await confirm(page)
+    await settles(async () => listeners.map(({ isOpen }) => isOpen), [false, true])
+    await goTo(page, 'slowlog')
+    await main.getByRole('row', { name: /ECHO a slow one.*n3/ }).waitFor()
+    await press(page, 'Clear')
+    await confirm(page)
+    assert.equal(await stage().ask(3, 'SLOWLOG', 'LEN'), 0)
+  })
+  for (const listener of listeners) listener.close()
+})
+
+test('a leader is transferred, slots move, and the picture follows', needsChromium, () =>
+  stage().visit('cluster', async page => {
+    const { cluster } = stage()
+    // Otherwise the cluster may even the leaders out before the rebalance does.
+    await press(page, 'Change')
+    await confirm(page, { 'Automatic balance': 'off' })
+    await cluster.awaitHome()
+    const drawn = () =>
+      page
+        .locator('.slots > :not(.moving)')
+        .evaluateAll(all => all.map(each => each.title.replace(/: shard \d+/, '')))
+    const told = async () =>
+      listOf(await stage().ask(1, 'CLUSTER', 'SLOTS'))
+        .map(listOf)
+        .map(
+          ([first, last, leader]) =>
+            `Slots ${first}–${last}, led by n${cluster.nodeAt(Number(listOf(leader)[1]))}`,
+        )
+    await settles(drawn, told)
+    const to = (await told())[0]?.endsWith('n3') ? 'n2' : 'n3'
+    await press(section(page, 'Shards').getByRole('row', { name: / 0–/ }), 'Transfer')
+    await confirm(page, { 'New leader': to })
+    await settles(async () => (await told())[0]?.slice(-2), to)
+    await press(page, 'Move slots')
+    await submit(page, { Slots: '100-109', To: 'shard 2' })
+    await page.getByRole('heading', { name: 'Move 10 slots to shard 2' }).waitFor()
+    await confirm(page)
+    await settles(async () => (await drawn())[1]?.slice(0, 13), 'Slots 100–109')
+    await settles(drawn, told)
+    await press(page, 'Rebalance')
+    await submit(page, { 'Even out': 'Only replicas and leaders' })
+    await page.getByRole('dialog').getByRole('listitem').first().waitFor()
+    await confirm(page)
+    await cluster.awaitHome()
+  }),
+)
+
+test('a node is maintained, a token is made, and settings are changed', needsChromium, () =>
+  stage().visit('cluster', async page => {
+    const row = section(page, 'Nodes').getByRole('row', { name: 'n3' })
+    for (const [action = '', state = ''] of [
+      ['Begin maintenance', 'maintenance'],
+      ['Activate', 'active'],
+    ]) {
+      await row.getByRole('button', { name: 'Details' }).click()
+      await page.getByText('n3 can stop now').waitFor()
+      await press(page, action)
+      await confirm(page)
+      await row.getByText(state, { exact: true }).waitFor()
+    }
+    await press(page, 'Add a node')
+    await submit(page)
+    assert.match(
+      await textOf(page.locator('dialog pre')),
+      /join: 127\.0\.0\.1:\d+.*\n {2}join_token: \S{16}/,
+    )
+    await page.keyboard.press('Escape')
+    await press(page, 'Change')
+    await confirm(page, { 'Replace a node after': '2 h' })
+    await settles(() => figure(page, 'Replace a node after'), '2 h')
+    await press(page, 'Hold the level')
+    await confirm(page)
+    await settles(async () => (await figure(page, 'Level')).endsWith('held'), true)
+  }),
+)

@@ -1,0 +1,76 @@
+// Makes the pictures of docs/console.md, of a new cluster with the example shop.
+//
+//   npm run screenshots [-- seconds]     how long the shop runs first, so that the charts have a history
+
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Page } from 'playwright-core'
+import { goTo, loaded, press } from './browser.ts'
+import { Stage } from './stage.ts'
+
+const FOLDER = join(import.meta.dirname, '../../docs/console')
+const WIDTH = 1_200
+const HEIGHT_MAX = 1_150
+const BILLING = 'streams/shop%3Aorders/groups/billing'
+const LEDGER = 'streams/shop%3Apayments/groups/ledger'
+/** By the name of the picture. */
+const PATHS = {
+  overview: '',
+  streams: 'streams',
+  stream: 'streams/shop%3Aorders',
+  group: BILLING,
+  'dead-letters': 'streams/shop%3Amails/groups/senders',
+  list: 'lists/shop%3Athumbnails',
+  channels: 'channels',
+  cluster: 'cluster',
+  clients: 'clients',
+  'slow-log': 'slowlog',
+}
+
+async function show(page: Page, path: string): Promise<void> {
+  await goTo(page, path)
+  await loaded(page, /./)
+  // The charts have no sign of loading.
+  await sleep(1_000)
+}
+
+async function shoot(page: Page, name: string, fixedHeight?: number): Promise<void> {
+  const bottom = await page
+    .locator('main')
+    .evaluate(main => main.offsetTop + main.offsetHeight - 48)
+  const { width = WIDTH } = page.viewportSize() ?? {}
+  await page.setViewportSize({ width, height: fixedHeight ?? Math.min(bottom, HEIGHT_MAX) })
+  await page.screenshot({ path: join(FOLDER, `${name}.png`) })
+}
+
+await Stage.run(async stage => {
+  // Otherwise the slow log would be empty.
+  await stage.configure('slowlog-log-slower-than', 5_000)
+  await stage.configure('slowlog-max-len', 3)
+  const shop = await stage.openShop()
+  try {
+    await sleep(1_000 * Number(process.argv[2] ?? 300))
+    const viewport = { width: WIDTH, height: 800 }
+    await stage.visit(
+      '',
+      async page => {
+        for (const [name, path] of Object.entries(PATHS)) {
+          await show(page, path)
+          await shoot(page, name)
+        }
+        await page.emulateMedia({ colorScheme: 'dark' })
+        await show(page, LEDGER)
+        await page.getByRole('button', { name: 'Look at the entry' }).click()
+        await page.locator('dialog pre').first().waitFor()
+        await shoot(page, 'entry', 640)
+        await page.setViewportSize({ width: 390, height: 760 })
+        await show(page, BILLING)
+        await press(page, 'Give them back')
+        await shoot(page, 'narrow', 760)
+      },
+      { viewport },
+    )
+  } finally {
+    shop.kill()
+  }
+})

@@ -1,0 +1,55 @@
+// The console of a standalone node that `npm start` runs from the sources, at the address that it prints.
+
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { ask, SlotcastProcess } from '../integration/slotcast-process.ts'
+import { freePortBase } from '../shared/ports.ts'
+import { cells, goTo, launch, loaded, needsChromium, settles, visit } from './browser.ts'
+
+test(
+  'a standalone node has every page, and offers no change of a cluster',
+  needsChromium,
+  async t => {
+    const directory = mkdtempSync(join(tmpdir(), 'slotcast-console-'))
+    const base = await freePortBase(1)
+    const node = new SlotcastProcess([
+      'dev',
+      '--nodes',
+      '1',
+      '--data-dir',
+      directory,
+      '--port-base',
+      String(base),
+    ])
+    t.after(async () => {
+      node.child.kill()
+      await node.ended
+      rmSync(directory, { recursive: true, force: true })
+    })
+    const url = (await node.line(/^console: /)).slice('console: '.length)
+    await ask(base + 1, ['XADD', 'orders', '*', 'item', 'book'])
+    await using browser = await launch()
+    await visit(browser, url, async page => {
+      await page.locator('.verdict.ok').waitFor()
+      const headings = {
+        'streams/orders': 'orders',
+        channels: 'Channels',
+        clients: 'Clients',
+        slowlog: 'Slow',
+        cluster: 'Cluster',
+      }
+      for (const [path, heading] of Object.entries(headings)) {
+        await goTo(page, path)
+        await loaded(page, heading)
+        assert.equal(await page.getByText(/cannot be shown|may not see/).count(), 0, path)
+      }
+      await page.getByText('This node is standalone').waitFor()
+      assert.equal(await page.locator('main button:has-text("…")').count(), 0)
+      await goTo(page, 'streams')
+      await settles(() => cells(page.locator('main'), 'Name', 'Length'), [['orders', '1']])
+    })
+  },
+)

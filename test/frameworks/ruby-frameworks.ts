@@ -1,0 +1,23 @@
+// The framework for Ruby. Sidekiq is used as it is installed, such as from Debian's ruby-sidekiq.
+
+import { type Framework, programPath } from './framework.ts'
+import { once, run } from './install.ts'
+
+/** Later versions are configured in another way. */
+const HAS_SIDEKIQ = 'gem "sidekiq", "~> 6.4"; gem "redis", "~> 4.8"'
+
+export const findSidekiq = once(() =>
+  run('/', 'ruby', '-e', HAS_SIDEKIQ).then(
+    () => false as const,
+    () => 'there is no Ruby with Sidekiq 6 and redis-rb 4.8',
+  ),
+)
+
+export const SIDEKIQ: Framework = {
+  name: 'sidekiq',
+  modes: ['plain', 'sentinel'],
+  flows: ['jobs', 'scheduled-set', 'retry', 'heartbeat'],
+  longFlows: ['remote-control'],
+  install: findSidekiq,
+  command: ['ruby', programPath('ruby/sidekiq_flows.rb')],
+}

@@ -1,0 +1,33 @@
+// The arguments of random SORT commands and commands on parts of strings, by the command's name.
+
+import fc from 'fast-check'
+import { keyOf, maybe, words } from './words.ts'
+
+const string = keyOf('x', 'y')
+const offset = fc.constantFrom('0', '3', '40', '2000')
+const end = fc.constantFrom('-3', '0', '5')
+const overflow = fc.constantFrom('WRAP', 'SAT', 'FAIL')
+const order = words(
+  keyOf('l', 'a'),
+  'ALPHA',
+  maybe('BY', 'nosort'),
+  maybe('DESC'),
+  maybe('LIMIT', '1', '5'),
+)
+
+export const SORT_WRITES = {
+  bitfield: words(string, 'OVERFLOW', overflow, 'INCRBY', 'u4', offset, end),
+  setbit: words(string, offset, fc.constantFrom('0', '1')),
+  setrange: words(string, offset, fc.constantFrom('', '7', 'word')),
+  sort: words(order, maybe('STORE', keyOf('l', 'm'))),
+}
+
+export const SORT_READS = {
+  bitcount: words(string, maybe(end, end)),
+  bitfield_ro: words(string, 'GET', 'i9', offset),
+  getbit: words(string, offset),
+  getrange: words(string, end, end),
+  lcs: words(string, string, maybe('IDX')),
+  sort_ro: order,
+  substr: words(string, end, end),
+}

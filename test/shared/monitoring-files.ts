@@ -1,0 +1,35 @@
+// The files of cluster/monitoring, parsed.
+
+import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { parse } from 'yaml'
+
+export const MONITORING = join(import.meta.dirname, '../../cluster/monitoring')
+
+export type Rule = {
+  readonly alert: string
+  readonly expr: string
+  readonly for?: string
+  readonly labels: { readonly severity: string }
+  readonly annotations: Readonly<Record<'summary' | 'action' | 'runbook', string>>
+}
+
+type Dashboard = {
+  readonly templating: { readonly list: readonly { name: string; query: string }[] }
+  readonly panels: readonly { title: string; targets?: readonly { expr: string }[] }[]
+}
+
+const read = (name: string): string => readFileSync(join(MONITORING, name), 'utf8')
+
+export const ruleGroups: readonly { name: string; rules: Rule[] }[] = parse(
+  read('alerts.yaml'),
+).groups
+export const rules = ruleGroups.flatMap(group => group.rules)
+export const dashboard: Dashboard = JSON.parse(read('dashboard.json'))
+export const prometheusConfig = parse(read('prometheus.yaml'))
+
+/** The reason to skip a test that needs `program`, or false. */
+export function lacks(program: 'prometheus' | 'promtool'): string | false {
+  return spawnSync(program, ['--version']).error === undefined ? false : `no ${program}`
+}

@@ -1,0 +1,42 @@
+// Planted bugs of scripts.
+
+import type { Planted } from './planted-bug.ts'
+
+export const scriptBugs: readonly Planted[] = [
+  {
+    name: 'script-keeps-memory',
+    what: 'a run begins with the memory that the run before it left, if that was of the same script (scripts.md)',
+    edits: [
+      {
+        file: 'src/machine/lua/engine.ts',
+        from: 'lua.vm.restore(image)',
+        to: 'if (image !== this.planted) lua.vm.restore(image); this.planted = image',
+      },
+    ],
+    caughtBy: { tests: 'test/sim/scripts.test.ts' },
+  },
+  {
+    name: 'script-without-replies-on-followers',
+    what: 'followers leave out the replies of the commands that a script calls (decisions/0026)',
+    edits: [
+      {
+        file: 'src/machine/scripts/script-runner.ts',
+        from: '...at, asked: true, kept: true',
+        to: '...at, kept: true',
+      },
+    ],
+    caughtBy: { tests: 'test/sim/scripts.test.ts' },
+  },
+  {
+    name: 'eval-trusts-the-table',
+    what: 'EVAL is proposed without its text while an entry that removes it is under way (decisions/0026)',
+    edits: [
+      {
+        file: 'src/broker/scripts/certainty.ts',
+        from: 'return this.#certainIn === this.#replica.term',
+        to: 'return true',
+      },
+    ],
+    caughtBy: { tests: 'test/unit/broker/scripts/texts.test.ts' },
+  },
+]

@@ -1,0 +1,142 @@
+// The reports of queues from whole nodes, while leaders change, slots move and nodes die.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Argv } from '../../src/base/argv.ts'
+import type { NodeId } from '../../src/base/types.ts'
+import * as reports from '../../src/broker/queues/reports.ts'
+import type { Reply } from '../../src/machine/reply.ts'
+import { figuresOfQueue, figuresOfTotals, recount } from '../unit/broker/queues/recount.ts'
+import { MOVING, MoveScenario, SOURCE, STAYING, STEPS } from './move-scenario.ts'
+
+const KEYS = [`${MOVING}list`, `${MOVING}s`, `${STAYING}s`, 'a', 'b', 'c', 'd'].sort()
+
+class QueueScenario extends MoveScenario {
+  readonly #client = this.client()
+
+  /** Each stream has three entries, of which `dead` has had one for a minute. */
+  constructor(name: string) {
+    super(name)
+    for (const key of KEYS) {
+      if (key.endsWith('list')) {
+        this.run(key, `RPUSH ${key} 1 2`)
+        continue
+      }
+      for (const id of [1, 2, 3]) this.run(key, `XADD ${key} ${id}-0 n 1`)
+      this.run(key, `XGROUP CREATE ${key} g 0`)
+      this.run(key, `XREADGROUP GROUP g dead COUNT 1 STREAMS ${key} >`)
+      this.run(key, `XCLAIM ${key} g dead 0 1-0 IDLE 60000`)
+    }
+  }
+
+  readonly run = (key: string, line: string): unknown =>
+    this.ask(this.#client, line.split(' '), { key, repeatable: true }).reply
+
+  report(id: NodeId, line: string): Reply {
+    const { broker } = this.node(id)
+    const replies: Reply[] = []
+    const session = broker.connect(
+      { answer: (_tag, reply) => replies.push(reply), resume: () => {}, close: () => {} },
+      { door: 'resp', ordered: true, address: '10.0.1.1:1', localAddress: '10.0.0.1:1' },
+    )
+    const argv = Argv.from(['SLOTCAST', ...line.split(' ')])
+    this.cluster.machine(id).process?.run(() => broker.execute(session, argv, 0, null))
+    this.until(line, () => replies.length > 0)
+    return replies[0] as Reply
+  }
+
+  overview(id: NodeId): reports.Overview {
+    return reports.OVERVIEW.read(this.report(id, 'OVERVIEW'))
+  }
+
+  /** Every node that runs reports what the commands of Redis count. */
+  check(missing: readonly string[] = []): void {
+    const counted = recount(this.run, KEYS)
+    for (const id of this.running) {
+      const overview = this.overview(id)
+      assert.deepEqual(
+        [figuresOfTotals(overview.totals), overview.missing],
+        [counted.totals, missing],
+      )
+      assert.equal(overview.nodes.length, this.running.length)
+      const first = reports.QUEUE_PAGE.read(this.report(id, 'QUEUES COUNT 4'))
+      const rest = reports.QUEUE_PAGE.read(this.report(id, `QUEUES AFTER ${first.next}`))
+      assert.deepEqual([...first.queues, ...rest.queues].map(figuresOfQueue), counted.queues)
+      const { findings, stuck } = reports.FINDINGS.read(this.report(id, 'FINDINGS COUNT 6'))
+      const streams = counted.groups.map(({ key }) => key)
+      assert.deepEqual([findings.map(({ key }) => key), stuck], [streams, 6])
+      assert.equal(reports.GROUPS.read(this.report(id, `GROUPS ${MOVING}s`)).groups[0]?.lag, 2)
+    }
+  }
+}
+
+test('all nodes report the same through a change of leader, a slot move, a crash and a restart', () => {
+  const scenario = new QueueScenario('queues')
+  scenario.pass(30_000)
+  scenario.check()
+  scenario.lead(SOURCE, 1)
+  scenario.check()
+  scenario.pad(8)
+  scenario.begin()
+  for (const step of STEPS.slice(0, 3)) scenario.reach(step)
+  assert.equal(scenario.overview(2).totals.groups, 6)
+  scenario.finishMove()
+  scenario.run(MOVING, `DEL ${MOVING}`)
+  scenario.check()
+  scenario.cluster.crash(3, 'kill')
+  assert.deepEqual(scenario.overview(1).missing, ['n3'])
+  scenario.pass(12_000)
+  scenario.check(['n3'])
+  scenario.cluster.start(3)
+  scenario.lead(3, 3)
+  scenario.pass(500)
+  scenario.check()
+  assert.equal(scenario.overview(3).totals.writeRate, 0)
+})
+
+test('an entry counts once, and the history survives a change of leader', () => {
+  const scenario = new QueueScenario('rates')
+  const key = `${STAYING}s`
+  scenario.pass(20_000)
+  const since = reports.HISTORY.read(scenario.report(1, 'HISTORY')).times.at(-1)
+  const write = (seconds: number): void => {
+    for (let i = 0; i < seconds * 5; i += 1) {
+      const end = scenario.scheduler.now + 200_000
+      scenario.run(key, `XADD ${key} * n 1`)
+      scenario.scheduler.runUntil(end)
+      if (i < 30 || i % 10 !== 0) continue
+      const { writeRate } = scenario.overview(3).totals
+      assert.ok(Math.abs(writeRate - 5) < 0.5, `${writeRate} entries a second`)
+    }
+  }
+  write(25)
+  scenario.lead(SOURCE, 1)
+  write(25)
+  for (const options of ['', ` KEY ${key}`]) {
+    const { series } = reports.HISTORY.read(scenario.report(3, `HISTORY SINCE ${since}${options}`))
+    const rates = series.writeRate?.slice(1).map(rate => Math.round(rate ?? 0))
+    assert.deepEqual(rates?.slice(0, 3), [5, 5, 5])
+  }
+})
+
+test('a blocked worker is alive, and a node that hangs is left out', () => {
+  const scenario = new QueueScenario('blocked')
+  const key = `${STAYING}s`
+  scenario.run(key, `XREADGROUP GROUP g dead NOACK STREAMS ${key} >`)
+  const line = scenario.line(2)
+  line.send(...`XREADGROUP GROUP g dead BLOCK 0 STREAMS ${key} >`.split(' '))
+  scenario.pass(31_000)
+  const causes = (): unknown =>
+    reports.GROUPS.read(scenario.report(1, `GROUPS ${key}`)).groups[0]?.findings.map(
+      ({ cause }) => cause,
+    )
+  assert.deepEqual(causes(), ['unacknowledged'])
+  line.hangUp()
+  assert.deepEqual(causes(), ['silent-consumer'])
+  scenario.cluster.network.filters.push((from, to, envelope) =>
+    from === 2 || to === 2 ? null : envelope,
+  )
+  const asked = scenario.scheduler.now
+  assert.deepEqual(scenario.overview(1).missing, ['n2'])
+  assert.ok(scenario.scheduler.now - asked < 1_600_000, `${scenario.scheduler.now - asked} us`)
+})

@@ -1,0 +1,96 @@
+// Clients that run scripts. What a random script answers proves nothing; that all replicas stay equal is what the
+// invariants watch. The counter's script shows that a run is atomic, and that a producer's runs once.
+
+import { Actor, type Stage } from './actor.ts'
+import type { Ending, Task } from './client.ts'
+import { randomScript } from './lua-grammar.ts'
+import { formatPlain, Refused } from './plain.ts'
+import type { Prng } from './prng.ts'
+
+export const SCRIPT_KEY = '{lua}'
+
+/** They write what the script has computed, also to keys that it does not name, and by what they read. */
+export const CALLS: readonly string[] = [
+  "redis.call('RPUSH', KEYS[1] .. 'l', seen) redis.call('LTRIM', KEYS[1] .. 'l', -8, -1)",
+  "redis.call('SET', KEYS[1] .. #seen % 5, seen, 'PX', 1 + #seen)",
+  "redis.pcall('APPEND', KEYS[1] .. 1, #(redis.call('GET', KEYS[1] .. 2) or ''))",
+  "redis.call('HSET', KEYS[1] .. 'h', #seen % 9, redis.sha1hex(seen .. math.random()))",
+  "redis.call('SET', KEYS[1] .. 'all', redis.sha1hex(table.concat(redis.call('HGETALL', KEYS[1] .. 'h'))))",
+  "redis.call('ZADD', KEYS[1] .. 'z', redis.call('TIME')[2], redis.call('HRANDFIELD', KEYS[1] .. 'h') or '')",
+  "redis.call('SADD', KEYS[1] .. 's', #seen % 20, redis.call('SPOP', KEYS[1] .. 's') or '')",
+  "redis.call('XADD', KEYS[1] .. 'x', 'MAXLEN', 5, '*', 'f', redis.call('LPOP', KEYS[1] .. 'l') or '')",
+  "redis.call('SET', KEYS[1] .. 'm', redis.call('MEMORY', 'USAGE', KEYS[1] .. ('lhzsx'):sub(#seen % 5 + 1):sub(1, 1)) or 0)",
+  "redis.call('PUBLISH', 'news', seen)",
+  "redis.pcall('SET', 'another slot', seen)",
+]
+
+/** Adds one to two keys. @returns both */
+const COUNT = "return {redis.call('INCR', KEYS[1] .. 'a'), redis.call('INCR', KEYS[1] .. 'b')}"
+/** Texts that an actor keeps, to run them again. */
+const TEXTS_KEPT = 4
+const NEW_TEXTS = 0.2
+const TRANSACTIONS = 0.1
+const FLUSHES = 0.05
+const COUNTS = 0.4
+
+export class Scripter extends Actor {
+  readonly #producer: string | null
+  readonly #texts: string[] = []
+  #sequence = 0
+  /** Counts that were begun, and those that were acknowledged. */
+  #begun = 0
+  #done = 0
+
+  constructor(stage: Stage, prng: Prng, id: number, producer: string | null) {
+    super(stage, prng, id)
+    this.#producer = producer
+  }
+
+  protected act(): void {
+    if (this.prng.chance(FLUSHES)) this.#flush()
+    else if (this.prng.chance(COUNTS)) this.#count()
+    else if (this.prng.chance(TRANSACTIONS))
+      this.#send({ args: ['EXEC'], transaction: [this.#next(), this.#next()] })
+    else this.#send({ args: this.#next() })
+  }
+
+  #send(what: Pick<Task, 'args' | 'transaction'>, note?: (ending: Ending) => void): void {
+    this.#sequence += 1
+    const id = this.#producer
+    const producer = id === null ? null : { id, epoch: 1, sequence: this.#sequence }
+    const rest = { key: SCRIPT_KEY, repeatable: false, block: 0, expects: 'any' as const }
+    this.perform({ ...what, ...rest, producer }, ending => {
+      if ([ending.reply].flat().some(each => each instanceof Refused && each.word === 'NOSCRIPT'))
+        this.stage.violations.push('EVAL was answered NOSCRIPT')
+      note?.(ending)
+    })
+  }
+
+  /** Reaches the leader of the scripts' slot, once the client knows it. */
+  #flush(): void {
+    const task = { args: ['SCRIPT', 'FLUSH'], key: SCRIPT_KEY, producer: null, block: 0 }
+    this.perform({ ...task, repeatable: true, expects: 'any' }, () => {})
+  }
+
+  #next(): string[] {
+    const texts = this.#texts
+    if (texts.length === 0 || this.prng.chance(NEW_TEXTS))
+      texts.push(randomScript(this.prng, { calls: CALLS }))
+    if (texts.length > TEXTS_KEPT) texts.shift()
+    return ['EVAL', this.prng.pick(texts), '1', SCRIPT_KEY]
+  }
+
+  #count(): void {
+    const least = this.#done + 1
+    this.#begun += 1
+    this.#send({ args: ['EVAL', COUNT, '1', `${SCRIPT_KEY}${this.client.id}`] }, end => {
+      // A cluster that is not upgraded yet refuses scripts.
+      if (end.outcome !== 'ok' || end.reply instanceof Refused) return
+      const text = formatPlain(end.reply)
+      const [a, b] = Array.isArray(end.reply) ? end.reply : []
+      if (a !== b || !(Number(a) >= least && Number(a) <= this.#begun))
+        this.stage.violations.push(`a script has counted ${text}, not ${least} to ${this.#begun}`)
+      this.#done += 1
+    })
+  }
+}

@@ -1,0 +1,81 @@
+// A run depends on its script alone. LUA_SCRIPTS=10000 runs more random scripts.
+
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { existsSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { delimiter, join, resolve } from 'node:path'
+import { test } from 'node:test'
+import { promisify } from 'node:util'
+import { build } from 'esbuild'
+import { LuaEngine } from '../../../../src/machine/lua/engine.ts'
+import { type Image, Instance } from '../../../../src/machine/lua/instance.ts'
+import { luaPort } from '../../../../src/system/lua.ts'
+import { SCRIPTS, sumOf } from './history.ts'
+import { engine, run } from './rig.ts'
+
+const execute = promisify(execFile)
+const sums = (on: LuaEngine) => SCRIPTS.map(source => sumOf(source, on))
+const expected = sums(engine)
+
+test('runs are equal whatever was run, cached or grown before', () => {
+  assert.deepEqual(sums(engine), expected)
+  const forgetful = new LuaEngine(luaPort, 0)
+  // This makes the engine replace its instance.
+  run(`local s, t = ('x'):rep(1000):rep(1000), {} for i = 1, 20 do t[i] = i .. s end`, {
+    engine: forgetful,
+  })
+  const backwards = SCRIPTS.toReversed().map(source => sumOf(source, forgetful))
+  assert.deepEqual(backwards.toReversed(), expected)
+})
+
+test('a planted fault is found: compilations do not begin with the image', t => {
+  const faulty = new LuaEngine(luaPort)
+  const { restore } = Instance.prototype
+  let first: Image | undefined
+  // A run needs the image of its script. Without the first image, that has what earlier scripts left behind.
+  t.mock.method(Instance.prototype, 'restore', function (this: Instance, image: Image) {
+    first ??= image
+    if (image !== first) restore.call(this, image)
+  })
+  const some = SCRIPTS.slice(3, 20).map(source => sumOf(source, faulty))
+  assert.equal(some[0], expected[3])
+  assert.notDeepEqual(some, expected.slice(3, 20))
+})
+
+test('runs are equal on each Node.js of this machine, with either compiler and three quarters of the stack', async t => {
+  const directory = mkdtempSync(join(tmpdir(), 'slotcast-lua-'))
+  t.after(() => rmSync(directory, { recursive: true }))
+  symlinkSync(
+    resolve(import.meta.dirname, '../../../../node_modules'),
+    join(directory, 'node_modules'),
+  )
+  const outfile = join(directory, 'sums.mjs')
+  const contents = `import { SCRIPTS, sumOf } from './history.ts'
+    import { engine } from './rig.ts'
+    console.log(JSON.stringify(SCRIPTS.map(source => sumOf(source, engine))))`
+  await build({
+    stdin: { contents, resolveDir: import.meta.dirname },
+    outfile,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+  })
+
+  const { PATH = '' } = process.env
+  const onPath = PATH.split(delimiter).map(folder => join(folder, 'node'))
+  const nodes = new Set(
+    [process.execPath, ...onPath.filter(existsSync)].map(path => realpathSync(path)),
+  )
+  for (const node of nodes) {
+    const version = await execute(node, ['--version']).catch(() => null)
+    const [major = 0, minor = 0] = (version?.stdout ?? '').slice(1).split('.').map(Number)
+    // `hash` of node:crypto came with 20.12.
+    if (major < 20 || (major === 20 && minor < 12)) continue
+    for (const flags of [['--liftoff-only', '--no-opt', '--stack-size=738'], ['--no-liftoff']]) {
+      const { stdout } = await execute(node, [...flags, outfile], { maxBuffer: 2 ** 28 })
+      assert.deepEqual(JSON.parse(stdout), expected, `${node} ${flags.join(' ')}`)
+      t.diagnostic(`${version?.stdout.trim()} ${flags.join(' ')}`)
+    }
+  }
+})

@@ -1,0 +1,36 @@
+// Runs scripts on an engine alone, against a host that a test chooses.
+
+import { Argv } from '../../../../src/base/argv.ts'
+import { LuaEngine, type Outcome } from '../../../../src/machine/lua/engine.ts'
+import type { ScriptHost } from '../../../../src/machine/lua/port.ts'
+import { OK } from '../../../../src/machine/reply.ts'
+import { luaPort } from '../../../../src/system/lua.ts'
+
+export const engine = new LuaEngine(luaPort)
+
+export type Options = {
+  engine?: LuaEngine
+  keys?: readonly string[]
+  args?: readonly (string | Uint8Array)[]
+  host?: Partial<ScriptHost>
+  workMax?: number
+}
+
+export function scriptOf(source: string) {
+  const text = Buffer.from(source, 'latin1')
+  return { sha: luaPort.sha1(text), text }
+}
+
+/** @param source one character for each byte */
+export function run(source: string, options: Options = {}): Outcome {
+  const { keys = [], args = [] } = options
+  const host = {
+    call: () => OK,
+    mayCall: () => true,
+    log: () => {},
+    seed: () => 0,
+    ...options.host,
+  }
+  const input = { argv: Argv.from([...keys, ...args]), from: 0, keyCount: keys.length }
+  return (options.engine ?? engine).run(scriptOf(source), input, host, options.workMax)
+}
