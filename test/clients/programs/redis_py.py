@@ -63,46 +63,48 @@ def equal(found, expected):
 
 
 class Ear:
-    """Listens in a thread of its own. A broadcast's subscription hangs on one node, which the client chose by the
-    channel's name: when that is gone, a user makes another, as there is no other way in redis-py. Sharded ones are
-    moved to their new nodes by a thread of redis-py's own. That may read a reply that this thread waits for, or the
-    other way round, or close the connection that is being read: then the move has failed, which redis-py logs, and is
-    only tried again when it is asked for."""
+    """Listens in a thread of its own, and subscribes anew after an error or when the server ends a subscription.
+
+    redis-py would move sharded subscriptions in a second thread, on the connections that this thread reads. One
+    thread may then take the other's reply, or subscribe before the other has logged in. So that thread is off."""
 
     def __init__(self, channels=(), patterns=(), shards=()):
         self.channels, self.patterns, self.shards = channels, patterns, shards
         self.subscribed = threading.Event()
-        self.again = 0
         threading.Thread(target=self.listen, daemon=True).start()
 
-    def subscribe(self):
-        pubsub = client.pubsub(ignore_subscribe_messages=False)
+    def subscribe(self, pubsub):
         if self.channels:
             pubsub.subscribe(*self.channels)
         if self.patterns:
             pubsub.psubscribe(*self.patterns)
         for channel in self.shards:
             pubsub.ssubscribe(channel)
-        return pubsub
+        self.subscribed.set()
 
     def listen(self):
-        pubsub = again(self.subscribe)
-        self.subscribed.set()
         while True:
             try:
-                if self.shards:
-                    pubsub.reinitialize_shard_subscriptions()
-                    message = pubsub.get_sharded_message(timeout=0.05)
-                else:
-                    message = pubsub.get_message(timeout=0.5)
-            except Exception as error:
+                with client.pubsub(ignore_subscribe_messages=False) as pubsub:
+                    pubsub.on_slots_changed = lambda: None
+                    self.subscribe(pubsub)
+                    self.read(pubsub)
+            except Exception as error:  # AttributeError, when a failed command has closed the connection
                 print(f"ear: {error!r}", file=sys.stderr)
-                time.sleep(0.05)
-                if not self.shards:
-                    pubsub.close()
-                    pubsub = again(self.subscribe)
+            time.sleep(0.05)
+
+    def read(self, pubsub):
+        """Returns when a sharded subscription has ended."""
+        while True:
+            if self.shards:
+                message = pubsub.get_sharded_message(timeout=0.05)
+            else:
+                message = pubsub.get_message(timeout=0.5)
+            if message is None:
                 continue
-            if message is not None and message["type"].endswith("message"):
+            if message["type"] == "sunsubscribe":
+                return
+            if message["type"].endswith("message"):
                 heard.add(f"{message['type']} {message['channel']} {message['data']}")
 
 
