@@ -18,6 +18,7 @@ type Fields = {
   index?: Index
   entries?: Message['entries']
   commit?: Index
+  commitTerm?: Term
   vote?: NodeId
   reject?: boolean
   rejectHint?: Index
@@ -39,6 +40,7 @@ export function makeMessage(type: MessageType, from: NodeId, to: NodeId, fields:
     index: fields.index ?? 0,
     entries: fields.entries ?? NOTHING,
     commit: fields.commit ?? 0,
+    commitTerm: fields.commitTerm ?? 0,
     vote: fields.vote ?? NO_NODE,
     reject: fields.reject ?? false,
     rejectHint: fields.rejectHint ?? 0,

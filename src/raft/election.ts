@@ -70,7 +70,10 @@ export function handleVoteRequest(core: Core, message: Message): void {
   const response = isPreVote ? 'pre-vote-response' : 'vote-response'
   // A candidate whose log is behind might lack committed entries (Raft §5.4.1).
   if (!free || !core.log.isUpToDate(message.index, message.logTerm)) {
-    core.sendAfterAppend(response, from, { term: core.term, reject: true, ...commitToTell(core) })
+    // A node that is no voter never campaigns, even if its log is the longest. The candidate may ask it only because
+    // it does not know that the removal of this node is committed (raft.md 6).
+    const commit = isVoter(core.tracker.conf, core.id) ? {} : commitToTell(core)
+    core.sendAfterAppend(response, from, { term: core.term, reject: true, ...commit })
     return
   }
   // A granted response carries the term of the request. For a pre-vote that is later than this node's own.
@@ -85,34 +88,25 @@ export function handleVoteRequest(core: Core, message: Message): void {
  * Takes the commit index from a candidate. A learner is asked because its promotion is committed. If it has the longest
  * log, it must learn that, since no other node can win (raft.md 6).
  */
-function learnPromotion(core: Core, { term, index, logTerm, commit }: Message): void {
+function learnPromotion(core: Core, { term, commit, commitTerm }: Message): void {
   if (core.role !== 'follower' || isVoter(core.tracker.conf, core.id)) return
-  // Both logs are equal up to the candidate's last entry.
-  if (commit <= core.log.committed || !core.log.matches(index, logTerm)) return
+  if (commit <= core.log.committed || !core.log.matches(commit, commitTerm)) return
   // A pre-vote names the term after the candidate's. A leader of a term before the candidate's may lack the entries.
   if (core.term < term - 1) core.becomeFollower(term - 1, NO_NODE)
   core.log.commitTo(commit)
 }
 
-/**
- * What a refusal says of the commit index. A node that is no voter never campaigns, even if its log is the longest. The
- * candidate may ask it only because it does not know that its removal is committed (raft.md 6).
- */
-function commitToTell({
-  id,
-  log,
-  tracker,
-  options,
-}: Core): Partial<Pick<Message, 'commit' | 'logTerm'>> {
-  if (!options.commitInVotes || isVoter(tracker.conf, id)) return {}
-  const logTerm = log.term(log.committed)
-  return typeof logTerm === 'number' ? { commit: log.committed, logTerm } : {}
+/** The commit index for a vote request or a refusal. Its term lets the receiver check that it has the same entry. */
+function commitToTell({ log, options }: Core): Partial<Pick<Message, 'commit' | 'commitTerm'>> {
+  if (!options.commitInVotes) return {}
+  const commitTerm = log.term(log.committed)
+  return typeof commitTerm === 'number' ? { commit: log.committed, commitTerm } : {}
 }
 
 /** Takes the commit index from a refused vote or pre-vote. Its term does not matter: a committed entry stays so. */
-export function learnCommit(core: Core, { commit, logTerm }: Message): void {
+export function learnCommit(core: Core, { commit, commitTerm }: Message): void {
   const { log } = core
-  if (core.role === 'leader' || commit <= log.committed || !log.matches(commit, logTerm)) return
+  if (core.role === 'leader' || commit <= log.committed || !log.matches(commit, commitTerm)) return
   log.commitTo(commit)
   // The configuration may be about to change, so the campaign ends, for the same reason as in `hup`.
   if (core.role !== 'follower') core.becomeFollower(core.term, NO_NODE)
@@ -171,8 +165,8 @@ function campaign(core: Core, kind: Campaign): void {
     core.role = 'candidate'
   }
   const term = isPre ? core.term + 1 : core.term
-  const commit = core.options.commitInVotes ? core.log.committed : 0
-  const request = { term, index: core.log.lastIndex, logTerm: core.log.lastTerm, commit }
+  const { lastIndex: index, lastTerm: logTerm } = core.log
+  const request = { term, index, logTerm, ...commitToTell(core) }
   const context = kind === 'transfer' ? TRANSFER : null
   const { conf } = core.tracker
   for (const { id } of core.tracker.all) {

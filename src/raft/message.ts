@@ -111,7 +111,7 @@ export type Message = {
   readonly term: Term
   /**
    * append: the term of the entry at `index`. append-response with `reject`: the term at `rejectHint`. vote
-   * and pre-vote: the term of the candidate's last entry. Their responses: the term of the entry at `commit`.
+   * and pre-vote: the term of the candidate's last entry.
    */
   readonly logTerm: Term
   /**
@@ -125,6 +125,8 @@ export type Message = {
    * and pre-vote: the candidate's. Their refusal: the sender's, if it is no voter (raft.md 6).
    */
   readonly commit: Index
+  /** vote, pre-vote and their refusals: the term of the entry at `commit`. */
+  readonly commitTerm: Term
   /**
    * storage-append: the vote to make durable, with `term` and `commit`. All three are 0
    * if the hard state did not change.

@@ -132,6 +132,7 @@ export class Repairs {
       index: 0,
       entries: [],
       commit: 0,
+      commitTerm: 0,
       vote: 0,
       reject: false,
       rejectHint: 0,

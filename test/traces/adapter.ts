@@ -192,6 +192,7 @@ function messageIn(message: Carried<trace.Message, Message>): Message {
     index: Number(message.index ?? 0),
     entries: isRead(type) ? [] : entries,
     commit: Number(message.commit ?? 0),
+    commitTerm: 0,
     vote: Number(message.vote ?? 0),
     reject: message.reject ?? false,
     rejectHint: Number(message.rejectHint ?? 0),

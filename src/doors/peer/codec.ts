@@ -61,7 +61,7 @@ const TYPE_NUMBERS = new Map(MESSAGE_TYPES.map((type, number) => [type, number])
 const ENTRY_KINDS: readonly (EntryKind | null)[] = [null, 'normal', 'conf-change', 'conf-change-v2']
 const KIND_NUMBERS = new Map(ENTRY_KINDS.map((kind, number) => [kind, number]))
 
-/** More than any item takes without its bytes and lists: 13 fields of at most 9 bytes, with its own tag and length. */
+/** More than any item takes without its bytes and lists: 14 fields of at most 9 bytes, with its own tag and length. */
 const ITEM_BYTES_MAX = 160
 const NUMBER_BYTES_MAX = 8
 
@@ -166,6 +166,7 @@ function writeMessage(shard: ShardId, message: Message): void {
   writer.uint(11, message.rejectHint)
   if (message.snapshot !== null) writeSnapshotMeta(writer, 12, message.snapshot)
   if (message.context !== null) writer.bytes(13, message.context, true)
+  writer.uint(14, message.commitTerm)
   writer.close(at)
 }
 
@@ -289,6 +290,7 @@ function readMessage(reader: ProtobufReader): { shard: ShardId; message: Message
     index: 0,
     entries: NO_ENTRIES,
     commit: 0,
+    commitTerm: 0,
     vote: 0,
     reject: false,
     rejectHint: 0,
@@ -339,6 +341,9 @@ function readMessageField(reader: ProtobufReader, tag: number, draft: Draft): vo
       break
     case (13 << 3) | BYTES:
       draft.context = reader.bytes()
+      break
+    case (14 << 3) | VARINT:
+      draft.commitTerm = reader.uint()
       break
     default:
       reader.skip(tag)

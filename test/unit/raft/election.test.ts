@@ -256,7 +256,7 @@ test('a replica that is no voter refuses a vote with its commit index', () => {
     const hardState = { term: 5, vote: 0, commit: 2 }
     const lone = new Lone({ conf: { ...THREE, voters, learners }, terms: [3, 4, 5], hardState })
     lone.step(message('pre-vote', 2, { term: 6, index: 2, logTerm: 4 }))
-    return lone.settle().map(m => [m.reject, m.commit, m.logTerm])
+    return lone.settle().map(m => [m.reject, m.commit, m.commitTerm])
   }
   assert.deepEqual(refusalIn([2], [1]), [[true, 2, 4]])
   assert.deepEqual(refusalIn([2], []), [[true, 2, 4]])
@@ -266,7 +266,7 @@ test('a replica that is no voter refuses a vote with its commit index', () => {
 test('a candidate takes the commit index of a refusal, also of an earlier term', () => {
   for (const term of [4, 5, 6]) {
     const lone = lastVoter()
-    lone.step(message('pre-vote-response', 2, { term, reject: true, commit: 2, logTerm: 5 }))
+    lone.step(message('pre-vote-response', 2, { term, reject: true, commit: 2, commitTerm: 5 }))
     assert.equal(lone.raft.role, 'follower')
     lone.settle()
     lone.raft.campaign()
@@ -277,8 +277,8 @@ test('a candidate takes the commit index of a refusal, also of an earlier term',
 
 test('a candidate commits nothing by a refusal that names an entry which it lacks', () => {
   for (const named of [
-    { commit: 2, logTerm: 4 },
-    { commit: 3, logTerm: 5 },
+    { commit: 2, commitTerm: 4 },
+    { commit: 3, commitTerm: 5 },
   ]) {
     const lone = lastVoter()
     lone.step(message('pre-vote-response', 2, { term: 5, reject: true, ...named }))
@@ -286,34 +286,40 @@ test('a candidate commits nothing by a refusal that names an entry which it lack
   }
 })
 
-test('promoted-unawares: a learner with the longest log learns from a candidate that it is a voter', () => {
-  const steps = [{ kind: 'add-voter', node: 1 }] as const
-  const data = encodeConfChange({ v1: false, transition: 'auto', steps })
-  const promotion = { term: 5, index: 2, kind: 'conf-change-v2', data } as const
-  const conf = { ...THREE, voters: [2, 3], learners: [1] }
-  const learner = new Lone({ conf, terms: [5], hardState: { term: 5, vote: 0, commit: 1 } })
-  learner.log.append([promotion, entry(5, 3)])
-  learner.restart()
-  const candidate = new Lone({ terms: [5, 5], hardState: { term: 5, vote: 0, commit: 2 } })
-  candidate.settle()
-  candidate.raft.campaign()
-  const [request] = ofType(candidate.settle(), 'vote')
-  assert.ok(request)
+for (const [name, candidateTerms] of [
+  ['promoted-unawares', [5, 5]],
+  ['promoted-with-another-tail', [5, 5, 5, 5]],
+] as const) {
+  test(`${name}: a learner with the newest log learns from a candidate that it is a voter`, () => {
+    const steps = [{ kind: 'add-voter', node: 1 }] as const
+    const data = encodeConfChange({ v1: false, transition: 'auto', steps })
+    const promotion = { term: 5, index: 2, kind: 'conf-change-v2', data } as const
+    const conf = { ...THREE, voters: [2, 3], learners: [1] }
+    const learner = new Lone({ conf, terms: [5], hardState: { term: 6, vote: 0, commit: 1 } })
+    learner.log.append([promotion, entry(6, 3)])
+    learner.restart()
+    const hardState = { term: 6, vote: 0, commit: 2 }
+    const candidate = new Lone({ terms: [...candidateTerms], hardState })
+    candidate.settle()
+    candidate.raft.campaign()
+    const [request] = ofType(candidate.settle(), 'vote')
+    assert.ok(request)
 
-  // This candidate ends with another entry, so its commit index says nothing about the learner's log.
-  learner.step({ ...request, from: 3, to: 1, logTerm: 4 })
-  assert.equal(learner.raft.committed, 1)
-  learner.step({ ...request, from: 2, to: 1 })
-  learner.settle()
-  learner.raft.campaign()
-  assert.deepEqual([learner.raft.committed, learner.raft.role], [2, 'candidate'])
-})
+    // This candidate has committed another entry than the learner has.
+    learner.step({ ...request, from: 3, to: 1, commitTerm: 4 })
+    assert.equal(learner.raft.committed, 1)
+    learner.step({ ...request, from: 2, to: 1 })
+    learner.settle()
+    learner.raft.campaign()
+    assert.deepEqual([learner.raft.committed, learner.raft.role], [2, 'candidate'])
+  })
+}
 
 test('committed-in-a-later-term: a learner that takes a commit index follows no earlier leader', () => {
   const conf = { ...THREE, voters: [2, 3, 4, 5, 6], learners: [1] }
   const learner = new Lone({ conf, terms: [1, 2], hardState: { term: 2, vote: 0, commit: 1 } })
   // The leader of term 4 has committed entry 2. That of term 3 has another entry there (Raft, figure 8).
-  learner.step(message('pre-vote', 2, { term: 5, index: 2, logTerm: 2, commit: 2 }))
+  learner.step(message('pre-vote', 2, { term: 5, index: 2, logTerm: 2, commit: 2, commitTerm: 2 }))
   learner.settle()
   assert.equal(learner.raft.committed, 2)
   const late = message('append', 3, { term: 3, index: 1, logTerm: 1, entries: [entry(3, 2)] })

@@ -48,6 +48,7 @@ export function message(
     index: 0,
     entries: [],
     commit: 0,
+    commitTerm: 0,
     vote: 0,
     reject: false,
     rejectHint: 0,

@@ -17,6 +17,7 @@ function append(to: number, commit: number, entries: readonly Entry[] = []): Mes
     index: 1,
     entries,
     commit,
+    commitTerm: 0,
     vote: 0,
     reject: false,
     rejectHint: 0,

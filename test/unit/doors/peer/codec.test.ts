@@ -58,6 +58,7 @@ const message: fc.Arbitrary<Message> = fc.record({
   index: number,
   entries: fc.array(entry, { maxLength: 4 }),
   commit: number,
+  commitTerm: number,
   vote: fc.constant(0),
   reject: fc.boolean(),
   rejectHint: number,

@@ -105,6 +105,7 @@ export function append(index: number, data = Buffer.from(`entry ${index}`)): Env
     index,
     entries: [{ term: 1, index: index + 1, kind: 'normal', data }],
     commit: 0,
+    commitTerm: 0,
     vote: 0,
     reject: false,
     rejectHint: 0,

@@ -766,7 +766,7 @@ export interface Message {
   to: number;
   /** The sender's term. In a pre-vote, the term of the election that the sender wants to start. */
   term: bigint;
-  /** The term of the entry at `index`, or at `reject_hint` in a rejection. In a refused vote, that of the entry at `commit`. */
+  /** The term of the entry at `index`, or at `reject_hint` in a rejection. */
   logTerm: bigint;
   /**
    * In an append, the index of the entry before the first of `entries`. In the response, the index that is acknowledged
@@ -786,7 +786,11 @@ export interface Message {
     | SnapshotMeta
     | undefined;
   /** Returned unchanged by the receiver. */
-  context?: Buffer | undefined;
+  context?:
+    | Buffer
+    | undefined;
+  /** In a vote, a pre-vote and their refusals, the term of the entry at `commit`. */
+  commitTerm: bigint;
 }
 
 /** An entry of the Raft log. */
@@ -4059,6 +4063,7 @@ function createBaseMessage(): Message {
     rejectHint: 0n,
     snapshot: undefined,
     context: undefined,
+    commitTerm: 0n,
   };
 }
 
@@ -4117,6 +4122,12 @@ export const Message: MessageFns<Message> = {
     }
     if (message.context !== undefined) {
       writer.uint32(106).bytes(message.context);
+    }
+    if (message.commitTerm !== 0n) {
+      if (BigInt.asUintN(64, message.commitTerm) !== message.commitTerm) {
+        throw new globalThis.Error("value provided for field message.commitTerm of type uint64 too large");
+      }
+      writer.uint32(112).uint64(message.commitTerm);
     }
     return writer;
   },
@@ -4238,6 +4249,14 @@ export const Message: MessageFns<Message> = {
             message.context = Buffer.from(reader.bytes());
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.commitTerm = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4269,6 +4288,11 @@ export const Message: MessageFns<Message> = {
         : 0n,
       snapshot: isSet(object.snapshot) ? SnapshotMeta.fromJSON(object.snapshot) : undefined,
       context: isSet(object.context) ? Buffer.from(bytesFromBase64(object.context)) : undefined,
+      commitTerm: isSet(object.commitTerm)
+        ? BigInt(object.commitTerm)
+        : isSet(object.commit_term)
+        ? BigInt(object.commit_term)
+        : 0n,
     };
   },
 
@@ -4313,6 +4337,9 @@ export const Message: MessageFns<Message> = {
     if (message.context !== undefined) {
       obj.context = base64FromBytes(message.context);
     }
+    if (message.commitTerm !== 0n) {
+      obj.commitTerm = message.commitTerm.toString();
+    }
     return obj;
   },
 
@@ -4338,6 +4365,9 @@ export const Message: MessageFns<Message> = {
       ? SnapshotMeta.fromPartial(object.snapshot)
       : undefined;
     message.context = object.context ?? undefined;
+    message.commitTerm = (object.commitTerm !== undefined && object.commitTerm !== null)
+      ? BigInt(object.commitTerm)
+      : 0n;
     return message;
   },
 };
