@@ -194,7 +194,7 @@ export const OPTIONS = {
     kind: 'integer',
     default: 256 * MiB,
     range: [1 * MiB, 64 * GiB],
-    doc: 'A shard writes a snapshot when its log has grown by this much since the last one, or by the size of the last snapshot if that is more. Limits the disk space and the duration of a restart.',
+    doc: 'A shard writes a snapshot when its log has grown by this much since the last one, or by the size of the last snapshot if that is more. Limits the disk space. A shard also writes one when the log since the last one took two seconds to apply, and five times as long as that snapshot took. Both rules limit the duration of a restart.',
   },
   'cluster.storage.log_tail_bytes': {
     kind: 'integer',

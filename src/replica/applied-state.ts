@@ -35,6 +35,8 @@ export class AppliedState<R> {
   /** Term of entry `index`; 0: none was applied since the start. Never falls. */
   #term: Term = 0
   #bytesSinceSnapshot = 0
+  /** The applier's `spentMs` at the last snapshot. */
+  #spentAtSnapshot: Ms = 0
   #installed: Index = 0
   /** A snapshot that is offered to Raft. `finish` replaces the machine's state, if Raft accepts it. */
   #offer: { readonly meta: SnapshotMeta; finish(): void } | null = null
@@ -71,6 +73,11 @@ export class AppliedState<R> {
     return this.#bytesSinceSnapshot
   }
 
+  /** The time that those bytes took to apply. */
+  get msSinceSnapshot(): Ms {
+    return this.#applier.spentMs - this.#spentAtSnapshot
+  }
+
   /** Index of the last snapshot that was installed from a leader; 0: none since the start. */
   get installed(): Index {
     return this.#installed
@@ -84,6 +91,7 @@ export class AppliedState<R> {
   /** A snapshot of the state as of now begins to be written. */
   snapshotBegun(): void {
     this.#bytesSinceSnapshot = 0
+    this.#spentAtSnapshot = this.#applier.spentMs
   }
 
   /** Raft hands over committed entries. */
@@ -125,7 +133,7 @@ export class AppliedState<R> {
     this.#index = index
     this.#term = term
     this.#installed = index
-    this.#bytesSinceSnapshot = 0
+    this.snapshotBegun()
     requests.restored(index)
   }
 

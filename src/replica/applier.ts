@@ -41,6 +41,8 @@ export class Applier<R> {
   #nextEntry = 0
   /** The entry that is applied in part; null: there is none. */
   #open: Open<R> | null = null
+  /** The time that `run` has taken since the start. */
+  spentMs: Ms = 0
 
   constructor(
     machine: StateMachine<R>,
@@ -69,8 +71,10 @@ export class Applier<R> {
 
   /** Applies entries until none is left or the time is over. @returns whether none is left */
   run(): boolean {
-    const until = this.#clock.monotonic() + this.#msMax
-    return this.#run(() => this.#clock.monotonic() < until)
+    const start = this.#clock.monotonic()
+    const isDone = this.#run(() => this.#clock.monotonic() < start + this.#msMax)
+    this.spentMs += this.#clock.monotonic() - start
+    return isDone
   }
 
   /** Applies all entries that are left, because a snapshot is about to replace the state. */

@@ -161,6 +161,11 @@ export class Replica<R> {
     return this.#state.bytesSinceSnapshot
   }
 
+  /** How long that log took to apply. */
+  get msSinceSnapshot(): Ms {
+    return this.#state.msSinceSnapshot
+  }
+
   /** Index of the last snapshot that was installed from a leader; 0: none since the start. */
   get installed(): Index {
     return this.#state.installed

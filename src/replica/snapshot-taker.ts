@@ -30,7 +30,9 @@ export type Subject = Pick<
   | 'machine'
   | 'raft'
   | 'applied'
+  | 'isAmid'
   | 'bytesSinceSnapshot'
+  | 'msSinceSnapshot'
   | 'installed'
   | 'snapshotBegun'
   | 'isLeader'
@@ -39,6 +41,14 @@ export type Subject = Pick<
 
 /** How long to wait after a failure. */
 const RETRY_MS: Ms = 1_000
+/** A snapshot is also taken when a restart would replay for longer than this. A few bytes of script can take long. */
+const REPLAY_MS_MAX: Ms = 2_000
+/** That rule waits until the log has taken so many times as long as the last snapshot. A large state is rarely written. */
+const REPLAY_PER_SNAPSHOT = 5
+
+/** The size of a snapshot, and the time from its beginning until it was on disk. */
+type Cost = { readonly bytes: number; readonly ms: Ms }
+const NO_COST: Cost = { bytes: 0, ms: 0 }
 
 /** The snapshot that is being taken. */
 type Taking = {
@@ -46,6 +56,8 @@ type Taking = {
   readonly meta: SnapshotMeta
   readonly reader: SnapshotReader
   readonly draft: SnapshotWriterFile
+  /** Monotonic. */
+  readonly begunAt: Ms
   /** Written so far. */
   bytes: number
 }
@@ -64,8 +76,8 @@ export class SnapshotTaker {
   readonly #wanted = new Set<ShardId>()
   /** No snapshot begins before this time: the last one failed, most often because the disk is full. Monotonic. */
   #notBefore: Ms = 0
-  /** Size of the last snapshot of each shard. */
-  readonly #lastBytes = new Map<ShardId, number>()
+  /** Of the last snapshot of each shard. */
+  readonly #lastCosts = new Map<ShardId, Cost>()
   /** Configurations with which a snapshot was begun. A new member takes only a snapshot that names it. */
   readonly #confs = new WeakSet<ConfState>()
   #onEnd: (shard: ShardId, ok: boolean) => void = () => {}
@@ -112,7 +124,7 @@ export class SnapshotTaker {
       taking.reader.close()
       taking.draft.abort()
     }
-    this.#lastBytes.delete(shard)
+    this.#lastCosts.delete(shard)
     // A round of snapshots must not wait for it.
     if (this.#wanted.delete(shard) || taking !== null) this.#onEnd(shard, true)
     return true
@@ -145,17 +157,22 @@ export class SnapshotTaker {
     }
     this.#wanted.delete(subject.shard)
     this.#confs.add(meta.conf)
-    this.#taking = { subject, meta, reader: subject.machine.snapshot(), draft, bytes: 0 }
+    const begunAt = this.#clock.monotonic()
+    this.#taking = { subject, meta, reader: subject.machine.snapshot(), draft, begunAt, bytes: 0 }
     subject.snapshotBegun()
     this.#schedule()
   }
 
   #due(subject: Subject): boolean {
-    if (subject.isDamaged) return false
+    // The machine would apply the rest of the entry at once, which may take longer than an election timeout.
+    if (subject.isDamaged || subject.isAmid) return false
     if (this.#wanted.has(subject.shard)) return true
     if (subject.raft.needsSnapshot && !this.#confs.has(subject.raft.conf)) return true
-    const last = this.#lastBytes.get(subject.shard) ?? 0
-    return subject.bytesSinceSnapshot >= Math.max(this.#options.logBytes, last)
+    const last = this.#lastCosts.get(subject.shard) ?? NO_COST
+    return (
+      subject.bytesSinceSnapshot >= Math.max(this.#options.logBytes, last.bytes) ||
+      subject.msSinceSnapshot >= Math.max(REPLAY_MS_MAX, last.ms * REPLAY_PER_SNAPSHOT)
+    )
   }
 
   #step(taking: Taking, busyUpTo: (shard: ShardId) => Index): void {
@@ -185,7 +202,7 @@ export class SnapshotTaker {
       this.#fail(shard, error)
       return
     }
-    this.#lastBytes.set(shard, bytes)
+    this.#lastCosts.set(shard, { bytes, ms: this.#clock.monotonic() - taking.begunAt })
     // A newer snapshot from the leader may have replaced the log meanwhile, or be about to.
     // If this one were recorded after it, acknowledged entries would be lost.
     if (subject.installed >= meta.index) {

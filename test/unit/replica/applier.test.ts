@@ -57,7 +57,7 @@ test('one large entry is applied over several turns, and later entries wait for 
   assert.deepEqual([applying.isAmid, applied.length], [true, 0])
   assert.equal(applying.run(), false)
   assert.equal(applying.run(), true)
-  assert.deepEqual(applied, [1, 2])
+  assert.deepEqual([applied, applying.spentMs], [[1, 2], 26])
   assert.deepEqual([applying.isAmid, applying.hasWork, responses.length], [false, false, 1])
 })
 
