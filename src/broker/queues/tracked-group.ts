@@ -94,7 +94,9 @@ export class TrackedGroup implements Standing {
   /** Ends a step of the history. */
   endStep(elapsed: Ms): void {
     this.group.deliveries?.endStep(elapsed)
-    this.rises = this.lag > this.#lagAtStep ? this.rises + 1 : 0
+    // The lag of a stuck or paused group does not show that its consumers are too few.
+    const isHeld = this.isStuck || this.troubles.some(({ cause }) => cause === 'paused')
+    this.rises = !isHeld && this.lag > this.#lagAtStep ? this.rises + 1 : 0
     this.#lagAtStep = this.lag
   }
 }

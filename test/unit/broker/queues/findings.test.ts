@@ -252,6 +252,25 @@ test('a stuck group is not told to add consumers', () => {
   )
 })
 
+test('lag from the time in which a group was stuck or paused does not count as growth', () => {
+  const poll = 'XREADGROUP GROUP g w COUNT 1 NOACK STREAMS s >'
+  for (const [cause, remedy] of [
+    ['XREADGROUP GROUP g dead STREAMS s >', 'XACK s g 1-0'],
+    ['XGROUP CFGSET s g PAUSE -1', 'XGROUP CFGSET s g PAUSE 0'],
+  ] as const) {
+    const rig = withGroup(1)
+    rig.broker.queues.start()
+    const slowly = (): void => rig.run('XADD s * n 1', 'XADD s * n 1', poll)
+    rig.run(cause)
+    rig.pass(70, slowly)
+    rig.run(remedy)
+    rig.pass(20, slowly)
+    assert.deepEqual([rig.causes(), stateOf(rig)], [[], 'behind'], cause)
+    rig.pass(20, slowly)
+    assert.match(rig.causes().join(), /^growing-lag \d+$/, cause)
+  }
+})
+
 test('a group has several findings, worst first, and names are safe in their texts', () => {
   const rig = withGroup(9, 'BACKOFF 0 0')
   const name = `\x1b[2J\xe2\x80\xae\n${'\xc3\xa4'.repeat(500)}`
