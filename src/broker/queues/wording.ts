@@ -110,7 +110,9 @@ const WORDS: Readonly<Record<Cause, (of: Case) => readonly [text: string, advice
   ],
   'dead-letters': ({ count }) => [
     `${counted(count, 'entry has', 'entries have')} failed and ${count === 1 ? 'is a dead letter' : 'are dead letters'}`,
-    'Read their reasons and mend the cause. Then redrive the dead letters, or delete them.',
+    count === 1
+      ? 'Read its reason and mend the cause. Then redrive the dead letter, or delete it.'
+      : 'Read their reasons and mend the cause. Then redrive the dead letters, or delete them.',
   ],
   paused: ({ row, count, now }) => {
     const until = row.group.management?.pausedUntil ?? now
