@@ -124,8 +124,13 @@ function Nodes({ nodes }: { nodes: readonly OverviewNode[] }) {
           'Memory',
           ({ load }) => load && <Memory used={load.memoryBytes} limit={load.memoryLimitBytes} />,
         ),
-        figure('Disk used', ({ load }) => size(load?.diskUsedBytes), minor),
-        figure('Disk free', ({ load }) => size(load?.diskFreeBytes)),
+        figure('Disk used', ({ load }) => size(load?.diskUsedBytes), {
+          ...minor,
+          hint: 'By the log and the snapshots',
+        }),
+        figure('Disk free', ({ load }) => size(load?.diskFreeBytes), {
+          hint: 'Without the reserve that the node keeps free',
+        }),
         figure('Up for', ({ load }) => duration(load?.uptimeMs), minor),
       ]}
     />

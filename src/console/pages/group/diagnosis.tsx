@@ -36,8 +36,8 @@ export function Diagnosis({ group }: { group: Group }) {
         ))}
         {isPreventable && may.includes('setGroupSettings') && (
           <Cause
-            text="The broker can do this by itself from now on."
-            advice="With a lease, the entries of a dead worker go to another. With a limit of deliveries, an entry whose lease ends too often is set aside."
+            text="The broker can deal with dead and crashing workers by itself."
+            advice="With a lease, the entries of a dead worker go to another. With a limit of deliveries, an entry whose lease ends too often is set aside. Neither acts while a worker keeps claiming its own entry."
           >
             <ActionButton may action={() => protect(group)}>
               Set a lease and a limit
