@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { Overview } from '../../src/api/schemas/overview.ts'
 import { Connection, fieldOf, listOf, pendingOf } from '../chaos/connection.ts'
 import {
   cells,
@@ -95,6 +96,34 @@ test(
       assert.equal(await figure(page, 'Size'), `${Math.round(kiB)} KiB`)
     })
   },
+)
+
+test('rates, CPU and memory stand under their titles, in their units', needsChromium, () =>
+  stage().visit('streams', async page => {
+    // Real figures change all the time. test/unit/broker/queues/load.test.ts compares them with INFO.
+    const real = (await (await fetch(new URL('/v1/overview', page.url()))).json()) as Overview
+    const load = {
+      ...{ commandRate: 1_234.4, clients: 7, cpu: 0.256, uptimeMs: 90_000 },
+      ...{ memoryBytes: 3 * 2 ** 20, memoryLimitBytes: 2 ** 31 },
+      ...{ diskUsedBytes: 64 * 2 ** 20, diskFreeBytes: 5 * 2 ** 30 },
+    }
+    const json = {
+      ...real,
+      totals: { ...real.totals, writeRate: 200, deliveryRate: 2.5, writeP99Ms: 24 },
+      nodes: [{ node: 'n1', up: true, state: 'active', leaders: 1, load }],
+    }
+    await page.route('**/v1/events', route => route.abort())
+    await page.route('**/v1/overview', route => route.fulfill({ json }))
+    await goTo(page, '')
+    await page.reload()
+    const titles = ['Commands', 'Clients', 'CPU', 'Memory', 'Disk used', 'Disk free', 'Up for']
+    await settles(
+      () => cells(section(page, 'Nodes'), ...titles),
+      [['1,234/s', '7', '26 %', '3 MiB of 2 GiB', '64 MiB', '5 GiB', '1.5 min']],
+    )
+    const charts = ['Written', 'Delivered', 'Write, p99'].map(title => figure(page, title))
+    assert.deepEqual(await Promise.all(charts), ['200/s', '2.5/s', '24 ms'])
+  }),
 )
 
 test('entries are paged, found by ID, deleted and trimmed', needsChromium, async () => {
