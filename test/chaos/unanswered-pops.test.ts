@@ -54,8 +54,18 @@ async function ask(cluster: LocalCluster, node: number, args: string[]): Promise
   return connection.ask(args, REPLY_MS_MAX).finally(() => connection.close())
 }
 
-async function failLeader(cluster: LocalCluster, fault: Fault): Promise<void> {
+/** The pops that `node` has put back since its start; NaN: the metric is missing. */
+async function putBackBy(cluster: LocalCluster, node: number): Promise<number> {
+  // A fault may have closed the connection that `fetch` has kept.
+  const text = await cluster.metrics(node).catch(() => cluster.metrics(node))
+  return Number(/^slotcast_pops_redelivered_total (\d+)$/m.exec(text)?.[1])
+}
+
+/** @returns the count of pops put back that the leader has lost with its process */
+async function failLeader(cluster: LocalCluster, fault: Fault): Promise<number> {
   const leader = await cluster.leaderOf('jobs')
+  const counted = await putBackBy(cluster, leader)
+  const { pid } = cluster.node(leader)
   const end = await fault(cluster, leader)
   await eventually(async () => {
     const question = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster']
@@ -64,6 +74,7 @@ async function failLeader(cluster: LocalCluster, fault: Fault): Promise<void> {
   })
   end()
   await cluster.awaitReady()
+  return cluster.node(leader).pid === pid ? 0 : counted
 }
 
 test('no job that BRPOP takes is lost with its leader', {
@@ -80,13 +91,14 @@ test('no job that BRPOP takes is lost with its leader', {
       const goal = taken.length + POPS_BETWEEN
       return eventually(() => taken.length >= goal)
     }
+    let putBack = 0
     let isOver = false
     const goesOn = (): boolean => !isOver && !cluster.isOver
     const workers = Array.from({ length: WORKERS }, () => work(cluster, taken, goesOn))
     for (let round = 0; round < Number(ROUNDS); round += 1)
       for (const fault of Object.values(FAULTS)) {
         await takeMore()
-        await failLeader(cluster, fault)
+        putBack += await failLeader(cluster, fault)
       }
     await takeMore()
     isOver = true
@@ -97,8 +109,11 @@ test('no job that BRPOP takes is lost with its leader', {
     const all = [...taken, ...left.map(Number)]
     const lost = JOBS - new Set(all).size
     const twice = all.length - new Set(all).size
-    context.diagnostic(`${taken.length} taken, ${lost} lost, ${twice} twice`)
+    for (const { number } of cluster.nodes) putBack += await putBackBy(cluster, number)
+    context.diagnostic(`${taken.length} taken, ${lost} lost, ${twice} twice, ${putBack} put back`)
     assert.equal(lost, 0)
     assert.ok(twice <= WORKERS * Object.keys(FAULTS).length * Number(ROUNDS), `${twice} twice`)
+    // A job exists twice only if a new leader has put it back.
+    assert.ok(putBack >= twice, `${twice} twice, but the metric counts ${putBack}`)
   })
 })
