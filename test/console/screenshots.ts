@@ -49,11 +49,12 @@ await Stage.run(async stage => {
   await stage.configure('slowlog-max-len', 3)
   const shop = await stage.openShop()
   try {
-    await sleep(1_000 * Number(process.argv[2] ?? 300))
     const viewport = { width: WIDTH, height: 800 }
     await stage.visit(
       '',
       async page => {
+        // The page is open meanwhile. Otherwise its start would show in the write latency of the first picture.
+        await sleep(1_000 * Number(process.argv[2] ?? 300))
         for (const [name, path] of Object.entries(PATHS)) {
           await show(page, path)
           await shoot(page, name)
