@@ -61,7 +61,7 @@ function crewOf(plan: Plan, { mode, ports }: Deployment, participant: Participan
   const database = mode === 'cluster' ? 0 : index
   return new Crew(participant, plan.directory, {
     ...environmentOf({ mode, ports, database }, QUEUE.prefix),
-    CAMPAIGN_RATE: String(plan.rate),
+    CAMPAIGN_RATE: String(Math.min(plan.rate, participant.rateMax ?? plan.rate)),
     CAMPAIGN_DELAYED_EVERY: String(DELAYED_EVERY),
     CAMPAIGN_DELAY_MS: String(DELAY_MS),
   })

@@ -19,6 +19,8 @@ export type Participant = Pick<Framework, 'name' | 'install' | 'command'> & {
   readonly hasCluster: boolean
   /** Null: it is the lock, and has no jobs. */
   readonly habits: Habits | null
+  /** Jobs a second, about half of its top speed. Absent: any rate of a campaign is far below that. */
+  readonly rateMax?: number
 }
 
 /** Processes of each framework that work or contend. */
@@ -57,6 +59,8 @@ export const PARTICIPANTS: readonly Participant[] = [
     hasCluster: false,
     // A worker takes a job by BLMOVE. It ends if it cannot report the end of a job, and that job is tried again.
     habits: { popsAtOnce: 0, repeatsAfterMs: 0 },
+    // A worker runs one job at a time, and waits for many replies for each.
+    rateMax: 8,
     ...withCeleryAndRq('rq_campaign.py'),
   },
   {

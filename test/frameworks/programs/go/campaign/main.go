@@ -67,9 +67,10 @@ func produce() {
 }
 
 // patientClient repeats a command through a failover. asynq does not repeat the report of a task's end with success,
-// so the task would run again after its lease.
+// so the task would run again after its lease. go-redis also repeats each question to a Sentinel that often, before it
+// asks another. So the retries of one question must take far less time than the lease.
 func patientClient() redis.UniversalClient {
-	const retries, pause = 300, 100 * time.Millisecond
+	const retries, pause = 50, 100 * time.Millisecond
 	if to, ok := connection.Options().(asynq.RedisFailoverClientOpt); ok {
 		return redis.NewFailoverClient(&redis.FailoverOptions{
 			MasterName: to.MasterName, SentinelAddrs: to.SentinelAddrs, DB: to.DB,
