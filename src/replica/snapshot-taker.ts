@@ -43,7 +43,7 @@ export type Subject = Pick<
 const RETRY_MS: Ms = 1_000
 /** A snapshot is also taken when a restart would replay for longer than this. A few bytes of script can take long. */
 const REPLAY_MS_MAX: Ms = 2_000
-/** That rule waits until the log has taken so many times as long as the last snapshot. A large state is rarely written. */
+/** That rule waits until the log has taken so many times as long as the last snapshot. */
 const REPLAY_PER_SNAPSHOT = 5
 
 /** The size of a snapshot, and the time from its beginning until it was on disk. */
