@@ -17,6 +17,8 @@ import type { Ms, NodeId } from '../base/types.ts'
 
 /** A clock that is off by less counts as right, because messages take time. */
 const TOLERANCE_MS: Ms = 250
+/** A right clock may seem behind the log by this much: stamps include the tolerance, and messages can be slow. */
+const BEHIND_MS: Ms = 2_000
 /** Readings that are kept of a peer's clock. The latest time of them counts, because that message was the fastest. */
 const READINGS = 8
 /** A clock that is off by more is logged. */
@@ -102,8 +104,8 @@ export class ClusterClock implements Clock, PeerClocks {
 
   /** The earlier of two clocks, or the later one if only the earlier is behind the log. */
   #ofTwo(own: Ms, peer: Ms): Ms {
-    const logged = this.#logTime()
-    const isBehind = own < logged !== peer + TOLERANCE_MS < logged
+    const floor = this.#logTime() - BEHIND_MS
+    const isBehind = own < floor !== peer < floor
     // The peer's clock counts only as far as it differs by more than the tolerance.
     const other = Math.min(Math.max(own, peer - TOLERANCE_MS), peer + TOLERANCE_MS)
     return Math.floor(isBehind ? Math.max(own, other) : Math.min(own, other))

@@ -125,3 +125,19 @@ test('quarter-second-jump: of two right clocks, one that is just behind the log 
   machine.logged = T + 2
   assert.equal(off(), 0)
 })
+
+test('stamped-within-the-tolerance: a right clock counts beside a wrong one, whatever that node has stamped', () => {
+  const wrong = setUp()
+  wrong.machine.offset = HOUR
+  wrong.hear(2, 0)
+  const right = setUp()
+  right.hear(1, HOUR)
+  right.machine.logged = wrong.cluster.now()
+  assert.equal(right.off(), 0)
+
+  // The first message of a node may be slow.
+  const restarted = setUp()
+  Object.assign(restarted.machine, { offset: HOUR, logged: T })
+  restarted.hear(2, -1_000)
+  assert.ok(Math.abs(restarted.off()) <= 1_000, `${restarted.off()}`)
+})
