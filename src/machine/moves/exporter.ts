@@ -31,6 +31,8 @@ const FILL_BYTES = 128 * 1024
 /** Keys or changes in one fill. Each takes the target some microseconds. */
 export const FILL_ITEMS_MAX = 500
 export const BACKLOG_BYTES_MAX = 64 * MiB
+/** The producers that were heard last move even if they seem silent, because the cluster's time may have jumped. */
+export const SILENT_PRODUCERS_MAX = 256
 
 /** What an export needs of its machine. */
 export interface Source {
@@ -83,7 +85,9 @@ export class Exporter implements SlotExport {
     return [...groups].flatMap(([sessions, slots]) => {
       const head = new Writer()
       writeRanges(head, rangesOfSlots(slots))
-      const producers = sessions.producers().filter(mayRepeat)
+      const producers = sessions
+        .producers()
+        .filter((producer, i) => i >= sessions.size - SILENT_PRODUCERS_MAX || mayRepeat(producer))
       return [
         framesOf(FRAME.LEDGER, [head.take()]),
         new ProducersCut(FRAME.PRODUCER, sessions, slots, producers),

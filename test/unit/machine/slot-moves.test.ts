@@ -6,7 +6,11 @@ import { moveCommand } from '../../../src/base/move-steps.ts'
 import { slotOfKey } from '../../../src/base/slot.ts'
 import { type Watched, writeTransaction } from '../../../src/base/transaction.ts'
 import { COMMANDS } from '../../../src/machine/commands/table.ts'
-import { BACKLOG_BYTES_MAX, FILL_ITEMS_MAX } from '../../../src/machine/moves/exporter.ts'
+import {
+  BACKLOG_BYTES_MAX,
+  FILL_ITEMS_MAX,
+  SILENT_PRODUCERS_MAX,
+} from '../../../src/machine/moves/exporter.ts'
 import { LEDGERS_MAX } from '../../../src/machine/moves/ledgers.ts'
 import { SWEPT_KEYS_MAX } from '../../../src/machine/moves/steps.ts'
 import { PRODUCER_KEPT_MS } from '../../../src/machine/sessions.ts'
@@ -217,6 +221,20 @@ test("a producer's commands for moved slots do not meet the floor of the target"
   assert.equal(target.machine.producers.size, 1)
   assert.match(String(send(target, 1, 'INCR a')), /^!INDOUBT/)
   assert.deepEqual([send(target, 4000, 'INCR a'), send(target, 3003, 'INCR c')], [4, 3000])
+})
+
+test('forgotten-by-a-jump: the producers that were heard last move with a slot, however long ago that seems', () => {
+  const [source, target] = shards()
+  const increment = (shard: Shard, id: number) =>
+    shard.apply([
+      Buffer.concat([markOf({ id: `${id}`, epoch: 1, sequence: 1 }), wire(['INCR', 'a'])]),
+    ])
+  for (let id = 0; id <= SILENT_PRODUCERS_MAX; id += 1) increment(source, id)
+  source.now += PRODUCER_KEPT_MS
+  source.run('SET', 'b', 1)
+  new Move(source, target, A).finish()
+  assert.deepEqual(increment(target, 1).map(plain), [2])
+  assert.deepEqual(increment(target, 0).map(plain), [SILENT_PRODUCERS_MAX + 2])
 })
 
 test('the floor and the epoch of the source move with its slots', () => {
