@@ -80,14 +80,12 @@ export class Exporter implements SlotExport {
     const groups = new Map<ProducerSessions, Set<Slot>>()
     for (const slot of this.slots)
       getOrMake(groups, this.#source.sessionsOf(slot), () => new Set<Slot>()).add(slot)
-    const mayRepeat = ({ heardAt, waiting }: ProducerState) =>
-      now - heardAt < PRODUCER_KEPT_MS || waiting.size > 0
+    const mayRepeat = ({ heardAt, waiting }: ProducerState, i: number, all: ProducerState[]) =>
+      now - heardAt < PRODUCER_KEPT_MS || waiting.size > 0 || all.length - i <= SILENT_PRODUCERS_MAX
     return [...groups].flatMap(([sessions, slots]) => {
       const head = new Writer()
       writeRanges(head, rangesOfSlots(slots))
-      const producers = sessions
-        .producers()
-        .filter((producer, i) => i >= sessions.size - SILENT_PRODUCERS_MAX || mayRepeat(producer))
+      const producers = sessions.producers().filter(mayRepeat)
       return [
         framesOf(FRAME.LEDGER, [head.take()]),
         new ProducersCut(FRAME.PRODUCER, sessions, slots, producers),
