@@ -32,6 +32,8 @@ def work():
 
 
 def stored():
+    # A worker that fails while it has this lock leaves it for 15 minutes. No stuck job is tried again meanwhile.
+    print("seconds left of the maintenance lock:", connection.ttl(queue.registry_cleaning_key))
     registries = (queue.scheduled_job_registry, queue.started_job_registry, queue.failed_job_registry)
     waiting = [id for registry in registries for id in registry.get_job_ids(cleanup=False)]
     return queue.get_job_ids() + queue.intermediate_queue.get_job_ids() + waiting
