@@ -85,7 +85,7 @@ export function handleVoteRequest(core: Core, message: Message): void {
 }
 
 /**
- * Takes the commit index from a candidate. A learner is asked because its promotion is committed. If it has the longest
+ * Takes the commit index from a candidate. A learner is asked because its promotion is committed. If it has the newest
  * log, it must learn that, since no other node can win (raft.md 6).
  */
 function learnPromotion(core: Core, { term, commit, commitTerm }: Message): void {

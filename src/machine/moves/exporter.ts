@@ -31,7 +31,7 @@ const FILL_BYTES = 128 * 1024
 /** Keys or changes in one fill. Each takes the target some microseconds. */
 export const FILL_ITEMS_MAX = 500
 export const BACKLOG_BYTES_MAX = 64 * MiB
-/** The producers that were heard last move even if they seem silent, because the cluster's time may have jumped. */
+/** The producers heard or merged last move even if they seem silent, because the cluster's time may have jumped. */
 export const SILENT_PRODUCERS_MAX = 256
 
 /** What an export needs of its machine. */
