@@ -153,3 +153,20 @@ test('raised-copy-rate: a throttled move goes on at once', () => {
   ask(scenario, 1, 'SLOTCAST SET copy-rate 10000000')
   scenario.until('the slot has moved', () => scenario.ownerOf('orders') === 2, 2_000)
 })
+
+test('well-with-two-voters: a cluster that has grown is well only when its meta shard survives a loss', () => {
+  for (const lost of [2, 3]) {
+    const scenario = new ElasticScenario(`two-voters-${lost}`, { nodes: 1, replicas: 1 })
+    scenario.join()
+    assert.match(health(scenario), /^healthy 1/)
+    scenario.joinLater()
+    scenario.until('n3 is a member', () => scenario.map.nodes.has(3))
+    const answers: string[] = []
+    while (answers.length < 10_000 && !answers.at(-1)?.startsWith('healthy 1'))
+      answers.push(ask(scenario, 1, 'SLOTCAST HEALTH'))
+    assert.deepEqual(scenario.map.meta.voters.toSorted(), [1, 2, 3])
+    assert.match(answers.join('\n'), /n3 has not finished joining.*2 of 3 voters/s)
+    scenario.cluster.crash(lost, 'kill')
+    assert.doesNotMatch(ask(scenario, 1, 'SLOTCAST TOKEN'), /^(ERR|INDOUBT|CLUSTERDOWN)/)
+  }
+})

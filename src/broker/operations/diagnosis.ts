@@ -5,6 +5,7 @@ import type { ClusterView } from '../../topology/cluster-view.ts'
 import { shardsText } from '../../topology/shards-text.ts'
 import type { NodeRecord, ShardRecord, SlotMap } from '../../topology/slot-map.ts'
 import { nodeNames } from '../../topology/steps/situation.ts'
+import { wantedVoters } from '../../topology/steps/voter-count.ts'
 import type { OperationsPort } from './port.ts'
 
 export type Problem = {
@@ -50,7 +51,14 @@ export function diagnose(
     [...map.shards.values()].filter(({ voters }) => voters.length < replicas),
     `fewer than ${replicas} replicas`,
   )
-  return problems
+  return [...problems, ...lackOfMetaVoters(map)]
+}
+
+/** The meta shard grows by one voter at a time. With two voters it needs both. */
+function lackOfMetaVoters(map: SlotMap): Problem[] {
+  const [voters, wanted] = [map.meta.voters.length, wantedVoters(map, map.meta)]
+  if (map.level < ELASTIC_LEVEL || voters >= wanted) return []
+  return [{ text: `the meta shard has ${voters} of ${wanted} voters` }]
 }
 
 function named(shards: readonly ShardRecord[]): string {
@@ -61,7 +69,8 @@ function hasMajority(view: ClusterView, { voters }: ShardRecord): boolean {
   return voters.filter(node => view.silent.has(node)).length * 2 < voters.length
 }
 
-function lagOf(map: SlotMap, view: ClusterView, { id, name }: NodeRecord): Problem[] {
+function lagOf(map: SlotMap, view: ClusterView, { id, name, state }: NodeRecord): Problem[] {
+  if (state === 'joining') return [{ text: `${name} has not finished joining` }]
   const behind = map
     .allShards()
     .filter(

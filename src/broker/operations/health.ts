@@ -39,7 +39,7 @@ function notesOf(map: SlotMap): readonly string[] {
   const notes = [...map.nodes.values()].flatMap(({ name, state, removeWhenEmpty }) => {
     if (removeWhenEmpty === true)
       return `${name} will be removed when it has no replicas: \`slotcast ctl activate ${name}\` keeps it`
-    if (state === 'active' || state === 'lost') return []
+    if (state === 'active' || state === 'lost' || state === 'joining') return []
     return `${name} is ${state === 'maintenance' ? 'in maintenance' : state}`
   })
   if (map.settings.replicas === 1 && map.nodes.size >= 3)
