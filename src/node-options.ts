@@ -76,6 +76,7 @@ export function replicaOptionsOf(
     inDoubtAfter: raft.electionTicks * raft.tickMs,
     campaignWithin: CAMPAIGN_WITHIN_MS,
     redeliversPops: cluster.mode === 'no-slots' && cluster.redeliverPops,
+    redeliverWindowMs: cluster.redeliverWindowMs,
     ...(settling === undefined ? {} : { settling }),
   }
 }

@@ -94,6 +94,7 @@ export type NodeConfig = {
     readonly sentinelName: string
     readonly forwardWrites: boolean
     readonly redeliverPops: boolean
+    readonly redeliverWindowMs: number
     /** Lets nodes join at this one. Absent: only tokens of the meta shard do. */
     readonly joinToken?: string
     readonly shards: number
@@ -322,6 +323,7 @@ function clusterConfigFrom(
     mode: modeOf(enabled, nodes <= 1 && !joins),
     forwardWrites: settings['cluster.forward_writes'],
     redeliverPops: settings['cluster.redeliver_pops'],
+    redeliverWindowMs: settings['cluster.redeliver_window_ms'],
     sentinelName: settings['cluster.sentinel_name'],
     shards: settings['cluster.shards'] || shardsAuto,
     replicasPerShard: settings['cluster.replicas_per_shard'] || replicasAuto,

@@ -45,6 +45,12 @@ export const OPTIONS = {
     default: true,
     doc: 'Without slots: a new leader puts back what `BLPOP`, `BRPOP` and the other blocking pops took, unless it knows that the last leader wrote the reply. Few cases then lose an element, and a failover may deliver twice what was popped just before it. False: it is never delivered twice, and is lost with its reply ([no-slots.md](no-slots.md#blocking-pops)).',
   },
+  'cluster.redeliver_window_ms': {
+    kind: 'integer',
+    default: 0,
+    range: [0, 5000],
+    doc: 'With `cluster.redeliver_pops`: a new leader also puts back the pops that were answered within this many milliseconds before the last leader failed. It is for workers that store a job after they have popped it, as those of Celery do. Each change of the leader may then deliver these jobs twice.',
+  },
   'cluster.shards': {
     kind: 'integer',
     default: 0,

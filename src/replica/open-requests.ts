@@ -104,7 +104,7 @@ export class OpenRequests<R> {
     this.#reads = this.#queries.rounds
     this.#putBacks = new PutBacks(blocking)
     if (options.redeliversPops && blocking !== null) {
-      this.pops = new UnansweredPops(leadership, this.#putBacks)
+      this.pops = new UnansweredPops(host, leadership, this.#putBacks, options.redeliverWindowMs)
       machine.popListener = this.pops
     }
     this.#leaderTasks = new LeaderTasks(host)

@@ -21,6 +21,8 @@ export type ReplicaOptions = {
   readonly level?: () => number
   /** A new leader puts back the blocking pops that the last one did not answer (unanswered-pops.ts). */
   readonly redeliversPops?: boolean
+  /** A pop counts as unanswered for so long after its reply. Absent: 0. */
+  readonly redeliverWindowMs?: Ms
   /** Requesters are told how far their writes are (`Requester.reaches`). */
   readonly isTraced?: boolean
   /** Gets the requesters of an entry once it is applied, before they are answered. */

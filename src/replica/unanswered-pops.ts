@@ -2,12 +2,14 @@
 //
 // A pop is committed before its reply is written. If the leader fails in between, the element is in no list and with no
 // client. So the leader sends its followers a reply mark right after it has written the replies of pops. Each replica
-// keeps the elements that were taken above the highest mark that it knows (docs/decisions/0029).
+// keeps the elements that were taken above the highest mark that it knows (docs/decisions/0029). With a window, the
+// mark follows the reply by that time.
 //
 // Nothing here is replicated state. A replica that has heard no leader since its start keeps nothing.
 
 import type { Argv } from '../base/argv.ts'
-import type { Index, Term } from '../base/types.ts'
+import type { Index, Ms, Term } from '../base/types.ts'
+import type { Host } from './host.ts'
 import type { Leadership } from './leadership.ts'
 import type { PopListener, ReplyMark } from './ports.ts'
 import type { PutBacks } from './put-backs.ts'
@@ -22,10 +24,12 @@ const BYTES_MAX = 64 * 1024 * 1024
 export class UnansweredPops implements PopListener {
   /** Pops that this replica has put back since its start. */
   redelivered = 0
+  readonly #host: Pick<Host, 'clock' | 'schedule'>
+  readonly #windowMs: Ms
   readonly #leadership: Pick<Leadership, 'isOurs' | 'isKnown' | 'term'>
   readonly #putBacks: Pick<PutBacks<unknown>, 'add' | 'isOpen'>
   /** In the order of the log. Invariant: all are above `#marked`. */
-  #pops: Pop[] = []
+  readonly #pops: Pop[] = []
   #bytes = 0
   /** Every pop up to this entry is answered or put back. Never falls. */
   #marked: Index = 0
@@ -35,6 +39,8 @@ export class UnansweredPops implements PopListener {
   readonly #markedTerms = new Set<Term>()
   /** The last term in which this replica has applied an entry as the leader. */
   #ledTerm: Term = 0
+  /** Counts the changes of the leader. A window that began before the last one raises no mark. */
+  #changes = 0
   /** The other replicas have to get the mark at the end of this turn. */
   #isDue = false
   /** The entry that is being applied, and the positions of its pops. */
@@ -42,10 +48,15 @@ export class UnansweredPops implements PopListener {
   #term: Term = 0
   readonly #positions = new Set<number>()
 
+  /** @param windowMs how long after its reply a pop is still put back */
   constructor(
+    host: Pick<Host, 'clock' | 'schedule'>,
     leadership: Pick<Leadership, 'isOurs' | 'isKnown' | 'term'>,
     putBacks: Pick<PutBacks<unknown>, 'add' | 'isOpen'>,
+    windowMs: Ms = 0,
   ) {
+    this.#host = host
+    this.#windowMs = windowMs
     this.#leadership = leadership
     this.#putBacks = putBacks
   }
@@ -93,7 +104,18 @@ export class UnansweredPops implements PopListener {
 
   /** The commands of the entry are answered. Their replies are written at the end of this turn. */
   answered(): void {
-    if (this.#positions.size > 0 && this.#isOwnEntry) this.#answered = this.#index
+    if (this.#positions.size === 0 || !this.#isOwnEntry) return
+    if (this.#windowMs === 0) this.#answered = this.#index
+    else this.#beginWindow(this.#index)
+  }
+
+  #beginWindow(index: Index): void {
+    const changes = this.#changes
+    this.#host.clock.after(this.#windowMs, () => {
+      if (changes !== this.#changes) return
+      this.#answered = Math.max(this.#answered, index)
+      this.#host.schedule()
+    })
   }
 
   /** Takes the mark of another replica. */
@@ -101,15 +123,16 @@ export class UnansweredPops implements PopListener {
     if (term > 0) this.#markedTerms.add(term)
     if (index <= this.#marked) return
     this.#marked = index
-    if (this.#pops.length === 0) return
-    this.#pops = this.#pops.filter(pop => pop.index > index)
-    this.#bytes = this.#pops.reduce((sum, { bytes }) => sum + bytes, 0)
+    const kept = this.#pops.findIndex(pop => pop.index > index)
+    for (const { bytes } of this.#pops.splice(0, kept < 0 ? this.#pops.length : kept))
+      this.#bytes -= bytes
   }
 
   /** The term or the leader has changed. The next leader needs the mark. */
   leaderChanged(): void {
     this.#advance()
     this.#answered = 0
+    this.#changes += 1
     if (this.#leadership.isOurs) this.#markedTerms.add(this.#leadership.term)
     this.repeat()
   }

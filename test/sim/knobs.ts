@@ -73,6 +73,7 @@ export type Knobs = {
   readonly noSlots?: 'refuse' | 'forward'
   /** `cluster.redeliver_pops`. It is off in random runs, whose checks allow no second delivery. */
   readonly redeliversPops?: boolean
+  readonly redeliverWindowMs?: number
   readonly raft: NodeConfig['cluster']['raft']
   readonly storage: NodeConfig['cluster']['storage']
   readonly links: LinkKnobs

@@ -56,6 +56,7 @@ export function configOf(
       mode,
       forwardWrites: knobs.noSlots === 'forward',
       redeliverPops: knobs.redeliversPops === true,
+      redeliverWindowMs: knobs.redeliverWindowMs ?? 0,
       sentinelName: 'mymaster',
       shards: knobs.shards,
       replicasPerShard: knobs.replicas,

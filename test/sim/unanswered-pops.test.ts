@@ -87,6 +87,42 @@ for (const [name, fault] of Object.entries({ kill, pause, cut })) {
   })
 }
 
+const transfer: Fault = scenario => {
+  assert.equal(ask(scenario, 'SENTINEL FAILOVER mymaster'), 'OK')
+  return () => {}
+}
+
+for (const [name, fault] of Object.entries({ kill, pause, cut, transfer })) {
+  test(`lost-before-it-was-stored: only the pops within the window come back: ${name}`, () => {
+    const knobs = { noSlots: 'refuse', redeliversPops: true, redeliverWindowMs: 2_000 } as const
+    const scenario = new Scenario(`window-${name}`, knobs)
+    ask(scenario, 'RPUSH jobs last second first old')
+    scenario.pass(4_000)
+    for (const ms of [1_900, 100, 100]) {
+      ask(scenario, 'BRPOP jobs 0')
+      scenario.pass(ms)
+    }
+    failOver(scenario, fault)
+    assert.deepEqual(ask(scenario, 'LRANGE jobs 0 -1'), ['last', 'second', 'first'])
+    // They come back once, and the window of the last pop ends without a further command.
+    ask(scenario, 'BRPOP jobs 0')
+    scenario.pass(2_100)
+    failOver(scenario, fault)
+    assert.equal(ask(scenario, 'LLEN jobs'), 2)
+  })
+}
+
+test('a window that ends while the shard has no leader keeps its pop', () => {
+  const knobs = { noSlots: 'refuse', redeliversPops: true, redeliverWindowMs: 4_000 } as const
+  const scenario = new Scenario('leaderless', knobs)
+  ask(scenario, 'RPUSH jobs a', 'BRPOP jobs 0')
+  for (const node of scenario.cluster.nodes) cut(scenario, node)
+  scenario.pass(6_000)
+  scenario.cluster.network.heal()
+  scenario.pass(4_000)
+  assert.equal(ask(scenario, 'LLEN jobs'), 1)
+})
+
 test('without the setting a killed leader loses an element, and none is delivered twice', () => {
   const counts = copies(start('off', false), kill)
   assert.ok(counts.includes(0) && !counts.includes(2), counts.join(''))
