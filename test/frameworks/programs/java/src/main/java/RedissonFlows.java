@@ -15,6 +15,7 @@ import org.redisson.api.RedissonClient;
 import org.redisson.api.TransactionOptions;
 import org.redisson.client.codec.StringCodec;
 import org.redisson.config.Config;
+import org.redisson.config.ReadMode;
 
 final class RedissonFlows {
   /** The lease of a lock, which its owner renews after a third. */
@@ -42,7 +43,8 @@ final class RedissonFlows {
     Config config = new Config().setLockWatchdogTimeout(LEASE_MS);
     var servers =
         switch (Flows.MODE) {
-          case "cluster" -> config.useClusterServers().addNodeAddress(addresses);
+          // A follower may lack the group of a reliable topic. Redisson then ends the listener without an error.
+          case "cluster" -> config.useClusterServers().setReadMode(ReadMode.MASTER).addNodeAddress(addresses);
           case "sentinel" ->
               config.useSentinelServers().setMasterName(Flows.MASTER).addSentinelAddress(addresses).setDatabase(Flows.DATABASE);
           default -> config.useSingleServer().setAddress(addresses[0]).setDatabase(Flows.DATABASE);
