@@ -70,7 +70,8 @@ function hasMajority(view: ClusterView, { voters }: ShardRecord): boolean {
 }
 
 function lagOf(map: SlotMap, view: ClusterView, { id, name, state }: NodeRecord): Problem[] {
-  if (state === 'joining') return [{ text: `${name} has not finished joining` }]
+  if (state === 'joining')
+    return [{ text: `${name} has not finished joining; if that lasts, see its log` }]
   const behind = map
     .allShards()
     .filter(
