@@ -27,6 +27,7 @@ import { DeposedLeader } from './deposed-leader.ts'
 import type { Host } from './host.ts'
 import { LeaderTasks } from './leader-tasks.ts'
 import type { Leadership } from './leadership.ts'
+import { PopWindows } from './pop-windows.ts'
 import type { MovedWait, Query, Refusal, Requester, StateMachine } from './ports.ts'
 import { ProposalBuffer } from './proposal-buffer.ts'
 import { Proposals } from './proposals.ts'
@@ -104,7 +105,8 @@ export class OpenRequests<R> {
     this.#reads = this.#queries.rounds
     this.#putBacks = new PutBacks(blocking)
     if (options.redeliversPops && blocking !== null) {
-      this.pops = new UnansweredPops(host, leadership, this.#putBacks, options.redeliverWindowMs)
+      const windows = new PopWindows(clock, this, options.redeliverWindowMs ?? 0)
+      this.pops = new UnansweredPops(leadership, this.#putBacks, windows)
       machine.popListener = this.pops
     }
     this.#leaderTasks = new LeaderTasks(host)

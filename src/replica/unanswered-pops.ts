@@ -3,29 +3,28 @@
 // A pop is committed before its reply is written. If the leader fails in between, the element is in no list and with no
 // client. So the leader sends its followers a reply mark right after it has written the replies of pops. Each replica
 // keeps the elements that were taken above the highest mark that it knows (docs/decisions/0029). With a window, the
-// mark follows the reply by that time.
+// mark waits for its end (pop-windows.ts).
 //
 // Nothing here is replicated state. A replica that has heard no leader since its start keeps nothing.
 
 import type { Argv } from '../base/argv.ts'
-import type { Index, Ms, Term } from '../base/types.ts'
-import type { Host } from './host.ts'
+import type { Index, Term } from '../base/types.ts'
 import type { Leadership } from './leadership.ts'
+import type { PopWindows } from './pop-windows.ts'
 import type { PopListener, ReplyMark } from './ports.ts'
 import type { PutBacks } from './put-backs.ts'
 
 /** What one pop took, as the commands that put it back. */
 type Pop = { readonly index: Index; readonly commands: readonly Argv[]; readonly bytes: number }
 
-/** Bounds of what a replica keeps while marks do not arrive. Pops above them are not put back. */
+/** Bounds of what a replica keeps without a mark. The oldest pops go first, because they are most likely answered. */
 const POPS_MAX = 100_000
 const BYTES_MAX = 64 * 1024 * 1024
 
 export class UnansweredPops implements PopListener {
   /** Pops that this replica has put back since its start. */
   redelivered = 0
-  readonly #host: Pick<Host, 'clock' | 'schedule'>
-  readonly #windowMs: Ms
+  readonly #windows: Pick<PopWindows, 'open' | 'abandon'>
   readonly #leadership: Pick<Leadership, 'isOurs' | 'isKnown' | 'term'>
   readonly #putBacks: Pick<PutBacks<unknown>, 'add' | 'isOpen'>
   /** In the order of the log. Invariant: all are above `#marked`. */
@@ -39,8 +38,6 @@ export class UnansweredPops implements PopListener {
   readonly #markedTerms = new Set<Term>()
   /** The last term in which this replica has applied an entry as the leader. */
   #ledTerm: Term = 0
-  /** Counts the changes of the leader. A window that began before the last one raises no mark. */
-  #changes = 0
   /** The other replicas have to get the mark at the end of this turn. */
   #isDue = false
   /** The entry that is being applied, and the positions of its pops. */
@@ -48,15 +45,12 @@ export class UnansweredPops implements PopListener {
   #term: Term = 0
   readonly #positions = new Set<number>()
 
-  /** @param windowMs how long after its reply a pop is still put back */
   constructor(
-    host: Pick<Host, 'clock' | 'schedule'>,
     leadership: Pick<Leadership, 'isOurs' | 'isKnown' | 'term'>,
     putBacks: Pick<PutBacks<unknown>, 'add' | 'isOpen'>,
-    windowMs: Ms = 0,
+    windows: Pick<PopWindows, 'open' | 'abandon'>,
   ) {
-    this.#host = host
-    this.#windowMs = windowMs
+    this.#windows = windows
     this.#leadership = leadership
     this.#putBacks = putBacks
   }
@@ -89,9 +83,16 @@ export class UnansweredPops implements PopListener {
     const index = this.#index
     if (index <= this.#marked || !this.#markedTerms.has(this.#term)) return
     const bytes = commands.reduce((sum, { start, end }) => sum + end - start, 0)
-    if (this.#pops.length >= POPS_MAX || this.#bytes + bytes > BYTES_MAX) return
+    if (bytes > BYTES_MAX) return
+    // A tenth goes at a time, so that a full list is not moved for each pop.
+    while (this.#pops.length >= POPS_MAX || this.#bytes + bytes > BYTES_MAX)
+      this.#dropOldest(Math.ceil(this.#pops.length / 10))
     this.#pops.push({ index, commands, bytes })
     this.#bytes += bytes
+  }
+
+  #dropOldest(count: number): void {
+    for (const { bytes } of this.#pops.splice(0, count)) this.#bytes -= bytes
   }
 
   /** Whether the command at `position` of the entry is a pop that a later leader puts back. It must get no reply. */
@@ -105,16 +106,9 @@ export class UnansweredPops implements PopListener {
   /** The commands of the entry are answered. Their replies are written at the end of this turn. */
   answered(): void {
     if (this.#positions.size === 0 || !this.#isOwnEntry) return
-    if (this.#windowMs === 0) this.#answered = this.#index
-    else this.#beginWindow(this.#index)
-  }
-
-  #beginWindow(index: Index): void {
-    const changes = this.#changes
-    this.#host.clock.after(this.#windowMs, () => {
-      if (changes !== this.#changes) return
+    const index = this.#index
+    this.#windows.open(() => {
       this.#answered = Math.max(this.#answered, index)
-      this.#host.schedule()
     })
   }
 
@@ -124,15 +118,14 @@ export class UnansweredPops implements PopListener {
     if (index <= this.#marked) return
     this.#marked = index
     const kept = this.#pops.findIndex(pop => pop.index > index)
-    for (const { bytes } of this.#pops.splice(0, kept < 0 ? this.#pops.length : kept))
-      this.#bytes -= bytes
+    this.#dropOldest(kept < 0 ? this.#pops.length : kept)
   }
 
   /** The term or the leader has changed. The next leader needs the mark. */
   leaderChanged(): void {
     this.#advance()
     this.#answered = 0
-    this.#changes += 1
+    this.#windows.abandon()
     if (this.#leadership.isOurs) this.#markedTerms.add(this.#leadership.term)
     this.repeat()
   }

@@ -123,6 +123,24 @@ test('a window that ends while the shard has no leader keeps its pop', () => {
   assert.equal(ask(scenario, 'LLEN jobs'), 1)
 })
 
+test('window-ended-amid-a-handover: a pop comes back if the write after it was never committed', () => {
+  const knobs = { noSlots: 'refuse', redeliversPops: true, redeliverWindowMs: 100 } as const
+  const scenario = new Scenario('slow-handover', knobs)
+  ask(scenario, 'RPUSH jobs a')
+  scenario.pass(4_000)
+  const old = scenario.leader()
+  const [next = 0] = scenario.followers()
+  const { cluster } = scenario
+  const store = new RedisClient(scenario, old)
+  cluster.machine(next).disk.faults.latency = () => 150
+  assert.deepEqual(ask(scenario, 'BRPOP jobs 0'), ['jobs', 'a'])
+  cluster.machine(old).process?.run(() => replicaOn(scenario, old).transferLeader(next))
+  store.send('HSET unacked a 1')
+  scenario.pass(4_000)
+  cluster.machine(next).mendDisk()
+  assert.deepEqual([scenario.leader(), store.hear(), ask(scenario, 'LLEN jobs')], [next, CLOSED, 1])
+})
+
 test('without the setting a killed leader loses an element, and none is delivered twice', () => {
   const counts = copies(start('off', false), kill)
   assert.ok(counts.includes(0) && !counts.includes(2), counts.join(''))
