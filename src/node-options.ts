@@ -77,6 +77,7 @@ export function replicaOptionsOf(
     campaignWithin: CAMPAIGN_WITHIN_MS,
     redeliversPops: cluster.mode === 'no-slots' && cluster.redeliverPops,
     redeliverWindowMs: cluster.redeliverWindowMs,
+    isWindowForAll: cluster.redeliverWindowFor === 'all',
     ...(settling === undefined ? {} : { settling }),
   }
 }

@@ -1,50 +1,94 @@
-// Carries reply marks between the nodes of a cluster without slots (replica/unanswered-pops.ts). They travel in
-// envelopes of their own.
+// Carries reply marks between the nodes of a cluster without slots, and to the node's next start
+// (replica/unanswered-pops.ts). They travel in envelopes of their own.
 
 import type { Metrics } from './base/metrics.ts'
 import { nodeOf } from './base/replica-id.ts'
 import type { ForwardingPeers } from './broker/forwarding/peers.ts'
-import type { NodeReplicas } from './node-replicas.ts'
+import type { HostedShard, NodeReplicas } from './node-replicas.ts'
 import { membersOf } from './raft/membership.ts'
 import type { Network, NetworkListener } from './replica/ports.ts'
 import { EMPTY_ENVELOPE } from './replica/traffic.ts'
+import {
+  ReplyMarkFile,
+  type ReplyMarkFilePorts,
+  removeReplyMarkFile,
+} from './storage/reply-mark-file.ts'
+import type { Storage } from './storage/storage.ts'
 
-type Shards = NodeReplicas['shards']
+type Ports = ReplyMarkFilePorts & { readonly metrics: Metrics }
 
-/** `listener`, with a branch to the replica of the only shard. */
-export function hearingMarks(listener: NetworkListener, shards: Shards): NetworkListener {
-  return {
-    ...listener,
-    receive(from, envelope) {
-      const { replyMark } = envelope
-      if (replyMark)
-        for (const { replica } of shards.values()) replica.requests.pops?.hear(replyMark)
-      listener.receive(from, envelope)
-    },
-    up(peer) {
-      for (const { replica } of shards.values()) replica.requests.pops?.repeat()
-      listener.up(peer)
-    },
+export class NodeReplyMarks {
+  readonly #shards: NodeReplicas['shards']
+  readonly #ports: Ports
+  readonly #storage: Storage
+  /** Null until a replica keeps pops. */
+  #file: ReplyMarkFile | null = null
+
+  constructor(ports: Ports, shards: NodeReplicas['shards'], storage: Storage) {
+    this.#shards = shards
+    this.#ports = ports
+    this.#storage = storage
+    ports.metrics.gauge({
+      name: 'pops_redelivered_total',
+      help: 'Pops that this node has put back as a new leader.',
+      read: () => [...shards.values()][0]?.replica.requests.pops?.redelivered ?? 0,
+    })
   }
-}
 
-/** Sends the mark if it is due. The doors must have written the replies of the turn. */
-export function sendMarks(network: Network | null, shards: Shards, peers: ForwardingPeers): void {
-  for (const { replica } of shards.values()) {
-    const replyMark = replica.requests.pops?.takeMark()
-    if (!replyMark) continue
-    // Replies to forwarded pops leave before their mark, too.
-    peers.flush()
-    for (const member of membersOf(replica.raft.conf))
-      if (member !== replica.id) network?.send(nodeOf(member), { ...EMPTY_ENVELOPE, replyMark })
-    network?.flush?.()
+  /** Gives a replica that has not applied its log yet the mark of the node's last run. */
+  restore({ replica }: HostedShard): void {
+    const { pops } = replica.requests
+    const { dataDir } = this.#storage
+    if (pops === null) removeReplyMarkFile(this.#ports.disk, dataDir.path)
+    if (pops === null || this.#file !== null) return
+    this.#file = new ReplyMarkFile(this.#ports, dataDir)
+    const { found } = this.#file
+    if (found === null) return
+    // In a copy of a running node's directory, the file may be newer than the log.
+    const index = Math.min(found.index, replica.raft.lastIndex)
+    const ended = Math.min(found.ended, index)
+    for (const term of [0, ...found.terms]) pops.hear({ index, ended, term, coversScripts: true })
   }
-}
 
-export function countRedeliveredPops(metrics: Metrics, shards: Shards): void {
-  metrics.gauge({
-    name: 'pops_redelivered_total',
-    help: 'Blocking pops that this node has put back as a new leader.',
-    read: () => [...shards.values()][0]?.replica.requests.pops?.redelivered ?? 0,
-  })
+  /** `listener`, with a branch to the replica of the only shard. */
+  hearing(listener: NetworkListener): NetworkListener {
+    return {
+      ...listener,
+      receive: (from, envelope) => {
+        const { replyMark } = envelope
+        if (replyMark) {
+          for (const { replica } of this.#shards.values()) replica.requests.pops?.hear(replyMark)
+          this.#store()
+        }
+        listener.receive(from, envelope)
+      },
+      up: peer => {
+        for (const { replica } of this.#shards.values()) replica.requests.pops?.repeat()
+        listener.up(peer)
+      },
+    }
+  }
+
+  /** Sends the mark if it is due. The doors must have written the replies of the turn. */
+  send(network: Network | null, peers: ForwardingPeers): void {
+    for (const { replica } of this.#shards.values()) {
+      const replyMark = replica.requests.pops?.takeMark()
+      if (!replyMark) continue
+      // Replies to forwarded pops leave before their mark, too.
+      peers.flush()
+      for (const member of membersOf(replica.raft.conf))
+        if (member !== replica.id) network?.send(nodeOf(member), { ...EMPTY_ENVELOPE, replyMark })
+      network?.flush?.()
+      this.#store()
+    }
+  }
+
+  stop(): void {
+    this.#file?.close()
+  }
+
+  #store(): void {
+    for (const { replica } of this.#shards.values())
+      if (replica.requests.pops !== null) this.#file?.note(replica.requests.pops.known)
+  }
 }

@@ -35,7 +35,7 @@ import { brokerOptionsOf, factsOf, replicaOptionsOf, settingsOf } from './node-o
 import { NodePeers } from './node-peers.ts'
 import type { NodePorts } from './node-ports.ts'
 import { NodeReplicas } from './node-replicas.ts'
-import { countRedeliveredPops, hearingMarks, sendMarks } from './node-reply-marks.ts'
+import { NodeReplyMarks } from './node-reply-marks.ts'
 import { ClusterClock } from './replica/cluster-clock.ts'
 import { Conditions } from './replica/conditions.ts'
 import { Leaders } from './replica/leaders.ts'
@@ -81,6 +81,7 @@ export class Node {
   readonly #members: NodeMembers
   readonly #memory: NodeMemory
   readonly #health: Health
+  readonly #marks: NodeReplyMarks
   #stopping = false
 
   constructor(ports: NodePorts, given: NodeConfig) {
@@ -97,6 +98,7 @@ export class Node {
     const { clock, logger } = this.#ports
     this.storage = this.#openStorage()
     this.#replicas = this.#makeReplicas()
+    this.#marks = new NodeReplyMarks(this.#ports, this.#replicas.shards, this.storage)
     this.facts = factsOf(config, this.storage.dataDir.incarnation)
     this.control = this.#makeControl()
     this.#peers = this.#makePeers({ config, roster })
@@ -143,12 +145,7 @@ export class Node {
       patience: cluster.raft.electionTicks * cluster.raft.tickMs,
     })
     this.leaders.onChange(() => this.broker.topologyChanged())
-    this.turn.onFlush(() => this.#replicas.look())
-    this.turn.onFlush(() => this.#members.changes.look())
-    // The reconciler runs before the broker sends replies, so that redirects use the newest map.
-    this.turn.onFlush(() => this.#reconciler.look())
-    this.turn.onFlush(() => this.#peers.runs.roster.look())
-    this.turn.onFlush(() => this.control.look())
+    this.#followMap()
     this.moves = joinMoves(this, this.#ports, this.#replicas.shards, this.#memory)
     this.turn.onFlush(() => this.#sendReplies())
     this.turn.onFlush(() => this.#memory.look())
@@ -237,15 +234,22 @@ export class Node {
     const isBusy = (): boolean => [...this.replicas()].some(replica => replica.open > 0)
     this.#handover.stop(isBusy, () => {
       this.turn.stop()
+      this.#marks.stop()
       this.storage.close()
       done()
     })
   }
 
+  /** These parts run before the broker sends replies, so that redirects use the newest map. */
+  #followMap(): void {
+    const { roster } = this.#peers.runs
+    const parts = [this.#replicas, this.#members.changes, this.#reconciler, roster, this.control]
+    for (const part of parts) this.turn.onFlush(() => part.look())
+  }
+
   #sendReplies(): void {
     this.broker.flush()
-    if (this.#config.cluster.enabled) return
-    sendMarks(this.#network, this.#replicas.shards, this.broker.forwarder.peers)
+    if (!this.#config.cluster.enabled) this.#marks.send(this.#network, this.broker.forwarder.peers)
   }
 
   #makeControl(): NodeControl {
@@ -310,7 +314,6 @@ export class Node {
     const { clock, random, logger, metrics, exit, network } = this.#ports
     const { node, cluster } = this.#config
     const peers = () => this.broker.forwarder.peers
-    countRedeliveredPops(metrics, this.#replicas.shards)
     return new Turn(
       {
         clock,
@@ -324,7 +327,7 @@ export class Node {
         conditions: this.#conditions,
         reports: () => this.#members.reports,
         network: listener => {
-          const all = hearingMarks(branched(listener, peers), this.#replicas.shards)
+          const all = this.#marks.hearing(branched(listener, peers))
           this.#network = network(all, this.#peers.runs)
           return this.#network
         },
@@ -363,7 +366,10 @@ export class Node {
         machine.replyBytesMax = () => this.broker.replyBytesMax
         machine.faults = this.broker.faults
       },
-      hosted: shard => this.broker.keyspaceEvents.attach(shard),
+      hosted: shard => {
+        this.broker.keyspaceEvents.attach(shard)
+        this.#marks.restore(shard)
+      },
       dropped: shard => this.broker.dropped(shard),
       forget: shard => this.#members.snapshots.forget(shard),
     })

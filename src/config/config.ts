@@ -95,6 +95,7 @@ export type NodeConfig = {
     readonly forwardWrites: boolean
     readonly redeliverPops: boolean
     readonly redeliverWindowMs: number
+    readonly redeliverWindowFor: 'relayed' | 'all'
     /** Lets nodes join at this one. Absent: only tokens of the meta shard do. */
     readonly joinToken?: string
     readonly shards: number
@@ -324,6 +325,7 @@ function clusterConfigFrom(
     forwardWrites: settings['cluster.forward_writes'],
     redeliverPops: settings['cluster.redeliver_pops'],
     redeliverWindowMs: settings['cluster.redeliver_window_ms'],
+    redeliverWindowFor: settings['cluster.redeliver_window_for'],
     sentinelName: settings['cluster.sentinel_name'],
     shards: settings['cluster.shards'] || shardsAuto,
     replicasPerShard: settings['cluster.replicas_per_shard'] || replicasAuto,

@@ -43,13 +43,19 @@ export const OPTIONS = {
   'cluster.redeliver_pops': {
     kind: 'flag',
     default: true,
-    doc: 'Without slots: a new leader puts back what `BLPOP`, `BRPOP` and the other blocking pops took, unless it knows that the last leader wrote the reply. Few cases then lose an element, and a failover may deliver twice what was popped just before it. False: it is never delivered twice, and is lost with its reply ([no-slots.md](no-slots.md#blocking-pops)).',
+    doc: 'Without slots: a new leader puts back what `BLPOP`, `BRPOP` and the other blocking pops took, or a script that pops from a sorted set, unless it knows that the last leader wrote the reply. Few cases then lose an element, and a failover may deliver twice what was popped just before it. False: it is never delivered twice, and is lost with its reply ([no-slots.md](no-slots.md#blocking-pops)).',
   },
   'cluster.redeliver_window_ms': {
     kind: 'integer',
-    default: 0,
+    default: 100,
     range: [0, 5000],
-    doc: 'With `cluster.redeliver_pops`: a new leader also puts back the pops that were answered within this many milliseconds before the last leader failed. It is for workers that store a job after they have popped it, as those of Celery do. Each change of the leader may then deliver these jobs twice.',
+    doc: 'With `cluster.redeliver_pops`: how long a client has to store a job that it has popped. A new leader also puts back the pops that were answered within this many milliseconds before the last leader failed. The window ends sooner when the clients pop again. Each change of the leader may then deliver these jobs twice. 0: there is no window.',
+  },
+  'cluster.redeliver_window_for': {
+    kind: 'choice',
+    default: 'relayed',
+    choices: ['relayed', 'all'],
+    doc: 'The pops that have that window. `relayed`: those of Celery, and scripts that take due jobs from a sorted set, as those of Sidekiq and Huey do. `all`: every blocking pop, too. Celery needs `all` if its options `sep` or `priority_steps` are changed.',
   },
   'cluster.shards': {
     kind: 'integer',

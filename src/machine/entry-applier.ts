@@ -13,7 +13,7 @@ import {
   databaseOf,
   parseMarked,
 } from '../base/database.ts'
-import { type Faults, vital } from '../base/faults.ts'
+import { vital } from '../base/faults.ts'
 import { DELIVERY_LEVEL, FIRST_LEVEL } from '../base/level.ts'
 import { readMoveStep } from '../base/move-steps.ts'
 import { parseNext } from '../base/multibulk.ts'
@@ -28,15 +28,14 @@ import {
   payloadStamp,
   readProducerMark,
 } from '../base/payload.ts'
+import type { Pop } from '../base/pop.ts'
 import { readTransaction, TRANSACTION_MARK, type Watched } from '../base/transaction.ts'
 import type { Index, Ms, Slot, Term } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
-import { putBackCommands } from './blocking.ts'
 import { type ApplyContext, type CommandSpec, isError } from './command.ts'
 import { CommandRunner, SPREAD } from './command-runner.ts'
 import { runScript } from './commands/scripts.ts'
 import { machineTable } from './commands/table.ts'
-import type { DeliveryCounters } from './delivery/counters.ts'
 import { type Election, isOutdated, NO_ELECTION } from './delivery/election.ts'
 import { NO_SLOT } from './key-record.ts'
 import type { Keyspace } from './keyspace.ts'
@@ -44,15 +43,17 @@ import { slotAt } from './moves/command-slot.ts'
 import type { Ownership } from './moves/ownership.ts'
 import { applyStep } from './moves/steps.ts'
 import type { Observer } from './observer.ts'
+import { blockingPop, scriptPop } from './pops.ts'
 import { Prng } from './prng.ts'
 import type { Queries } from './queries.ts'
 import { fail, internalError, NULL_ARRAY, type Reply } from './reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './reply-room.ts'
-import type { ScriptPorts } from './scripts/ports.ts'
+import { ScriptRemoval } from './scripts/script-removal.ts'
 import { askedCommand, termsOf } from './scripts/script-run.ts'
 import { ScriptRunner } from './scripts/script-runner.ts'
 import { transactionSpent } from './scripts/shared-work.ts'
 import { isKnown, type ProducerSessions, type ProducerState, sequenceTooLarge } from './sessions.ts'
+import type { Surroundings } from './surroundings.ts'
 import { TransactionRun, type TransactionSteps } from './transaction-run.ts'
 import { SLOW_WRITES } from './work.ts'
 
@@ -69,21 +70,6 @@ type Entry = {
   readonly view: DataView
   readonly outcomes: (Reply | Wait)[] | null
   readonly count: number
-}
-
-/** Settings and tools that the node provides. Not part of the state. */
-export interface Surroundings {
-  /** Sees the commands of entries for which this node has clients; null: none. */
-  readonly observer: Observer | null
-  /** Handles exceptions of reads in transactions; null: they propagate. */
-  readonly faults: Faults | null
-  readonly counters: DeliveryCounters | null
-  /** Null: nobody keeps what blocking pops take. */
-  readonly popListener: { popped(position: number, commands: readonly Argv[]): void } | null
-  /** Null: no entry has a script. */
-  readonly scriptPorts: ScriptPorts | null
-  /** Bytes that the reply to a query may take, or all replies to a transaction. */
-  readonly replyBytesMax: () => number
 }
 
 export class EntryApplier implements TransactionSteps {
@@ -350,12 +336,18 @@ export class EntryApplier implements TransactionSteps {
 
   /** Runs the blocking pop in `#argv`. For a listener the reply is made on every replica. */
   #pop(spec: CommandSpec, args: unknown, at: ApplyContext): Reply | Wait {
-    const listener = at.blocks && !at.kept ? this.#surroundings.popListener : null
-    if (listener === null) return this.runner.change(spec, args, this.#argv, at)
+    if (!this.#tellsPops(at)) return this.runner.change(spec, args, this.#argv, at)
     const outcome = this.runner.change(spec, args, this.#argv, { ...at, asked: true })
-    const commands = outcome instanceof Wait ? [] : putBackCommands(spec, args, outcome, this.#argv)
-    if (commands.length > 0) listener.popped(this.#position, commands)
+    this.#tellPop(blockingPop(spec, args, this.#argv, outcome))
     return outcome
+  }
+
+  #tellsPops(at: ApplyContext): boolean {
+    return at.blocks && !at.kept && this.#surroundings.popListener !== null
+  }
+
+  #tellPop(pop: Pop | null): void {
+    if (pop !== null) this.#surroundings.popListener?.popped(this.#position, pop)
   }
 
   /** Runs the command in `#argv` if it is one of those for scripts. */
@@ -365,7 +357,9 @@ export class EntryApplier implements TransactionSteps {
     observer?.begin(askedCommand(termsOf(this.#argv)), this.#position)
     const isHeard = (this.#entry as Entry).outcomes !== null
     const shared = this.#transaction?.meetScript() ?? null
-    const reply = this.scripts.apply(this.#argv, at, isHeard, shared)
+    const removal = this.#tellsPops(at) ? new ScriptRemoval() : null
+    const reply = this.scripts.apply(this.#argv, at, { isHeard, removal }, shared)
+    if (removal !== null) this.#tellPop(scriptPop(removal, this.#argv, reply))
     observer?.end(this.#argv, reply)
     this.mustPause = true
     return reply

@@ -23,7 +23,7 @@ import { AlarmClock, type AlarmSurroundings } from './delivery/alarm-clock.ts'
 import type { DeliveryCounters } from './delivery/counters.ts'
 import type { Election } from './delivery/election.ts'
 import type { Calendar } from './delivery/recurrence.ts'
-import { EntryApplier, type Surroundings } from './entry-applier.ts'
+import { EntryApplier } from './entry-applier.ts'
 import { isDeadAt } from './key-record.ts'
 import { Keyspace } from './keyspace.ts'
 import { Exporter } from './moves/exporter.ts'
@@ -37,6 +37,7 @@ import type { ScriptPorts } from './scripts/ports.ts'
 import { ScriptRunner } from './scripts/script-runner.ts'
 import type { ScriptTable } from './scripts/script-table.ts'
 import { SnapshotBuilder, SnapshotCut } from './snapshot.ts'
+import type { Surroundings } from './surroundings.ts'
 
 const SWEEP = moveCommand({ kind: 'sweep' })
 

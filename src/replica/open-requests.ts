@@ -14,6 +14,7 @@ import { assert } from '../base/assert.ts'
 import { bareKey } from '../base/database.ts'
 import { vital } from '../base/faults.ts'
 import { fitsEntry } from '../base/multibulk.ts'
+import { payloadNow } from '../base/payload.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
 import { slotOfKey } from '../base/slot.ts'
 import type { Index, Ms, Term } from '../base/types.ts'
@@ -105,8 +106,9 @@ export class OpenRequests<R> {
     this.#reads = this.#queries.rounds
     this.#putBacks = new PutBacks(blocking)
     if (options.redeliversPops && blocking !== null) {
-      const windows = new PopWindows(clock, this, options.redeliverWindowMs ?? 0)
-      this.pops = new UnansweredPops(leadership, this.#putBacks, windows)
+      const windows = new PopWindows(host, this, options.redeliverWindowMs ?? 0)
+      const parts = { leadership, putBacks: this.#putBacks, windows, reader: this }
+      this.pops = new UnansweredPops(parts, options.isWindowForAll === true)
       machine.popListener = this.pops
     }
     this.#leaderTasks = new LeaderTasks(host)
@@ -152,6 +154,7 @@ export class OpenRequests<R> {
     if (!fitsEntry(argv)) return 'too-large'
     if (grows && this.#host.diskFull) return 'disk-full'
     if (this.#proposals.bytes + this.#buffer.bytes > this.#options.openBytesMax) return 'overloaded'
+    this.pops?.proposing(requester, argv)
     if (producer === null && this.#isCaughtUp && this.#letWait(requester, tag, argv)) return null
     try {
       this.#buffer.add(requester, tag, argv, producer)
@@ -350,7 +353,10 @@ export class OpenRequests<R> {
 
   /** Answers the reads whose index is confirmed and applied. @returns false: some are left for the next turn */
   serveReads(applied: Index): boolean {
-    return this.#queries.serve(applied)
+    const isDone = this.#queries.serve(applied)
+    // A late pop is answered by a read, and its client may have left.
+    if (this.#putBacks.isOpen) this.applied()
+    return isDone
   }
 
   /** The batch of the entry that is applied next; null: nobody here waits for it. */
@@ -373,17 +379,22 @@ export class OpenRequests<R> {
     for (let i = 0; i < requesters.length; i += 1) {
       const requester = requesters[i] as Requester<R>
       const outcome = outcomes[i] as R | Wait
-      if (this.#isLateWait(requester, outcome)) requester.fail(tags[i] as number, 'timeout')
-      else if (this.pops?.withholds(i)) requester.fail(tags[i] as number, 'moved')
+      const tag = tags[i] as number
+      if (this.#isLateWait(requester, outcome)) requester.fail(tag, 'timeout')
+      else if (this.pops?.isPop(i))
+        this.pops.answer(i, { requester, tag, reply: outcome as R }, this.#isOld(batch))
       else if (!(outcome instanceof Wait)) {
         if (requester.closed) this.#putBacks.note(batch, i, outcome)
-        requester.answer(tags[i] as number, outcome)
-      } else if (!this.#leadership.isOurs)
-        this.#waiters.depose({ requester, tag: tags[i] as number })
+        requester.answer(tag, outcome)
+      } else if (!this.#leadership.isOurs) this.#waiters.depose({ requester, tag })
       else if (requester instanceof Waiter) requester.stillWaits(outcome)
-      else this.#waiters.add(requester, tags[i] as number, outcome, blockedWrite(batch, i))
+      else this.#waiters.add(requester, tag, outcome, blockedWrite(batch, i))
     }
-    this.pops?.answered()
+  }
+
+  /** Whether half an election timeout has passed since the batch was made. */
+  #isOld({ payload }: SealedBatch<R>): boolean {
+    return this.#host.clock.now() - payloadNow(payload) > this.#options.inDoubtAfter / 2
   }
 
   /** Whether the time of a waiter ended after the fence of its slot. */

@@ -3,6 +3,7 @@
 // `R` is the state machine's reply. A replica passes replies on and does not read them.
 
 import type { Argv } from '../base/argv.ts'
+import type { Pop } from '../base/pop.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
 import type { ReplicaId } from '../base/replica-id.ts'
 import type { SlotOwnership } from '../base/slot-ownership.ts'
@@ -63,20 +64,21 @@ export interface StateMachine<R> {
   refusalOf?(outcome: R | Wait): string | null
 }
 
-/** Hears of each blocking pop that takes something. Pops of producers and transactions are left out. */
+/** Hears of each blocking pop and each pop by a script. Those of producers and transactions are left out. */
 export interface PopListener {
-  /**
-   * @param position of the command in its entry, from 0
-   * @param commands put back what it took
-   */
-  popped(position: number, commands: readonly Argv[]): void
+  /** @param position of the command in its entry, from 0 */
+  popped(position: number, pop: Pop): void
 }
 
-/** Says that every blocking pop up to entry `index` is answered or put back (unanswered-pops.ts). */
+/** Says that every pop up to entry `index` is answered or put back (unanswered-pops.ts). */
 export type ReplyMark = {
   readonly index: Index
+  /** The windows of the pops up to this entry have ended, too. At most `index`. */
+  readonly ended: Index
   /** The term in which the sender leads; 0: it only passes the mark on. */
   readonly term: Term
+  /** False: the sender's build knows only blocking pops. */
+  readonly coversScripts: boolean
 }
 
 /** What a machine has to do at certain times, for the leader. */

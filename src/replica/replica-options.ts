@@ -19,10 +19,12 @@ export type ReplicaOptions = {
   readonly campaignWithin: Ms
   /** The cluster's level, for the entries of shards with slots. Absent: the first. */
   readonly level?: () => number
-  /** A new leader puts back the blocking pops that the last one did not answer (unanswered-pops.ts). */
+  /** A new leader puts back the pops that the last one did not answer (unanswered-pops.ts). */
   readonly redeliversPops?: boolean
-  /** A pop counts as unanswered for so long after its reply. Absent: 0. */
+  /** A relayed pop counts as unanswered for at most so long after its reply (pop-windows.ts). Absent: 0. */
   readonly redeliverWindowMs?: Ms
+  /** The other pops have that window, too. */
+  readonly isWindowForAll?: boolean
   /** Requesters are told how far their writes are (`Requester.reaches`). */
   readonly isTraced?: boolean
   /** Gets the requesters of an entry once it is applied, before they are answered. */

@@ -1,63 +1,78 @@
-// Blocking pops whose reply may not have left the leader. The next leader puts their elements back.
+// Pops whose reply may not have left the leader. The next leader puts their elements back.
 //
 // A pop is committed before its reply is written. If the leader fails in between, the element is in no list and with no
 // client. So the leader sends its followers a reply mark right after it has written the replies of pops. Each replica
-// keeps the elements that were taken above the highest mark that it knows (docs/decisions/0029). With a window, the
-// mark waits for its end (pop-windows.ts).
+// keeps the elements that were taken above the highest mark that it knows (docs/decisions/0029). A pop with a window is
+// kept until that has ended, too (pop-windows.ts).
 //
-// Nothing here is replicated state. A replica that has heard no leader since its start keeps nothing.
+// Nothing here is replicated state. A replica that starts learns its last mark from a file, and the pops from its log.
 
 import type { Argv } from '../base/argv.ts'
+import type { Pop } from '../base/pop.ts'
 import type { Index, Term } from '../base/types.ts'
+import { afterProposed, type Reader } from './after-proposed.ts'
+import { KeptPops } from './kept-pops.ts'
 import type { Leadership } from './leadership.ts'
 import type { PopWindows } from './pop-windows.ts'
-import type { PopListener, ReplyMark } from './ports.ts'
+import type { PopListener, ReplyMark, Requester } from './ports.ts'
 import type { PutBacks } from './put-backs.ts'
+import { Waiter } from './waiters.ts'
 
-/** What one pop took, as the commands that put it back. */
-type Pop = { readonly index: Index; readonly commands: readonly Argv[]; readonly bytes: number }
+type Parts = {
+  readonly leadership: Pick<Leadership, 'isOurs' | 'isKnown' | 'term'>
+  readonly putBacks: Pick<PutBacks<unknown>, 'add' | 'isOpen'>
+  readonly windows: Pick<PopWindows, 'open' | 'oldest' | 'hear' | 'abandon'>
+  readonly reader: Reader<unknown>
+}
 
-/** Bounds of what a replica keeps without a mark. The oldest pops go first, because they are most likely answered. */
-const POPS_MAX = 100_000
-const BYTES_MAX = 64 * 1024 * 1024
+type AppliedPop = Pop & { readonly index: Index; readonly term: Term }
+type Request<R> = { readonly requester: Requester<R>; readonly tag: number; readonly reply: R }
 
 export class UnansweredPops implements PopListener {
   /** Pops that this replica has put back since its start. */
   redelivered = 0
-  readonly #windows: Pick<PopWindows, 'open' | 'abandon'>
-  readonly #leadership: Pick<Leadership, 'isOurs' | 'isKnown' | 'term'>
-  readonly #putBacks: Pick<PutBacks<unknown>, 'add' | 'isOpen'>
-  /** In the order of the log. Invariant: all are above `#marked`. */
-  readonly #pops: Pop[] = []
-  #bytes = 0
-  /** Every pop up to this entry is answered or put back. Never falls. */
-  #marked: Index = 0
+  readonly #leadership: Parts['leadership']
+  readonly #putBacks: Parts['putBacks']
+  readonly #windows: Parts['windows']
+  readonly #reader: Parts['reader']
+  readonly #isWindowForAll: boolean
+  readonly #plain = new KeptPops()
+  /** Invariant: their mark is at most that of `#plain`. */
+  readonly #windowed = new KeptPops()
   /** The next mark of this leader. It waits while elements are being put back, because that may fail. */
   #answered: Index = 0
-  /** The terms whose leader has sent a mark, from that of the applied entry on. Other leaders may send none. */
-  readonly #markedTerms = new Set<Term>()
+  /** Pops whose reply waits until a majority confirms this leader, in the order of the log. */
+  readonly #late = new Set<AppliedPop>()
+  /** The terms whose leader has sent a mark, from that of the oldest kept pop on. Other leaders may send none. */
+  readonly #markedTerms = new Map<Term, { readonly coversScripts: boolean }>()
   /** The last term in which this replica has applied an entry as the leader. */
   #ledTerm: Term = 0
   /** The other replicas have to get the mark at the end of this turn. */
   #isDue = false
-  /** The entry that is being applied, and the positions of its pops. */
+  /** The entry that is being applied, and its pops by their positions. */
   #index: Index = 0
   #term: Term = 0
-  readonly #positions = new Set<number>()
+  readonly #current = new Map<number, Pop>()
 
-  constructor(
-    leadership: Pick<Leadership, 'isOurs' | 'isKnown' | 'term'>,
-    putBacks: Pick<PutBacks<unknown>, 'add' | 'isOpen'>,
-    windows: Pick<PopWindows, 'open' | 'abandon'>,
-  ) {
-    this.#windows = windows
+  /** @param isWindowForAll false: only relayed pops have a window */
+  constructor({ leadership, putBacks, windows, reader }: Parts, isWindowForAll: boolean) {
     this.#leadership = leadership
     this.#putBacks = putBacks
+    this.#windows = windows
+    this.#reader = reader
+    this.#isWindowForAll = isWindowForAll
   }
 
-  /** Whether this replica leads in the term of the entry that is being applied. */
-  get #isOwnEntry(): boolean {
-    return this.#leadership.isOurs && this.#leadership.term === this.#term
+  /** The highest mark, and the terms whose leaders send marks for all pops. */
+  get known(): { readonly index: Index; readonly ended: Index; readonly terms: readonly Term[] } {
+    const terms = [...this.#markedTerms].flatMap(([term, { coversScripts }]) =>
+      coversScripts ? term : [],
+    )
+    return { index: this.#plain.mark, ended: this.#windowed.mark, terms }
+  }
+
+  #leadsIn(term: Term): boolean {
+    return this.#leadership.isOurs && this.#leadership.term === term
   }
 
   /**
@@ -65,60 +80,96 @@ export class UnansweredPops implements PopListener {
    * their marks before they acknowledged it. So the leader puts back here what is still kept.
    */
   begin(index: Index, term: Term): void {
-    if (term > this.#term)
-      for (const marked of this.#markedTerms) if (marked < term) this.#markedTerms.delete(marked)
+    if (term > this.#term) this.#forgetTermsBefore(term)
     this.#index = index
     this.#term = term
-    if (this.#positions.size > 0) this.#positions.clear()
-    if (term === this.#ledTerm || !this.#isOwnEntry) return
-    for (const { commands } of this.#pops) this.#putBacks.add(commands)
-    this.redelivered += this.#pops.length
+    if (this.#current.size > 0) this.#current.clear()
+    if (term === this.#ledTerm || !this.#leadsIn(term)) return
+    const pops = [...this.#windowed.all, ...this.#plain.all].sort((a, b) => a.index - b.index)
+    for (const { commands } of pops) this.#putBacks.add(commands)
+    this.redelivered += pops.length
     this.#ledTerm = term
     this.#answered = index
     this.#isDue = true
   }
 
-  popped(position: number, commands: readonly Argv[]): void {
-    this.#positions.add(position)
-    const index = this.#index
-    if (index <= this.#marked || !this.#markedTerms.has(this.#term)) return
-    const bytes = commands.reduce((sum, { start, end }) => sum + end - start, 0)
-    if (bytes > BYTES_MAX) return
-    // A tenth goes at a time, so that a full list is not moved for each pop.
-    while (this.#pops.length >= POPS_MAX || this.#bytes + bytes > BYTES_MAX)
-      this.#dropOldest(Math.ceil(this.#pops.length / 10))
-    this.#pops.push({ index, commands, bytes })
-    this.#bytes += bytes
+  /** The term of a kept pop stays, because a replica that restarts needs it to keep the pop again. */
+  #forgetTermsBefore(term: Term): void {
+    const oldest = Math.min(this.#plain.all[0]?.term ?? term, this.#windowed.all[0]?.term ?? term)
+    for (const marked of this.#markedTerms.keys())
+      if (marked < oldest) this.#markedTerms.delete(marked)
   }
 
-  #dropOldest(count: number): void {
-    for (const { bytes } of this.#pops.splice(0, count)) this.#bytes -= bytes
+  popped(position: number, pop: Pop): void {
+    this.#current.set(position, pop)
+    if (!this.#isMarked(this.#term, pop)) return
+    const kept = this.#hasWindow(pop) ? this.#windowed : this.#plain
+    kept.add(this.#index, this.#term, pop.commands)
   }
 
-  /** Whether the command at `position` of the entry is a pop that a later leader puts back. It must get no reply. */
-  withholds(position: number): boolean {
-    if (!this.#positions.has(position) || this.#term > this.#ledTerm || this.#isOwnEntry)
-      return false
-    // A leader that sends no marks puts nothing back.
-    return !this.#leadership.isKnown || this.#markedTerms.has(this.#leadership.term)
+  #hasWindow({ isRelayed }: Pop): boolean {
+    return isRelayed || this.#isWindowForAll
   }
 
-  /** The commands of the entry are answered. Their replies are written at the end of this turn. */
-  answered(): void {
-    if (this.#positions.size === 0 || !this.#isOwnEntry) return
-    const index = this.#index
-    this.#windows.open(() => {
-      this.#answered = Math.max(this.#answered, index)
+  /** Whether the command at `position` of the entry is a pop. */
+  isPop(position: number): boolean {
+    return this.#current.size > 0 && this.#current.has(position)
+  }
+
+  /** Whether the leader of `term` sends marks for such pops. One that does not puts none back either. */
+  #isMarked(term: Term, { isScript }: Pop): boolean {
+    const marked = this.#markedTerms.get(term)
+    return marked !== undefined && (marked.coversScripts || !isScript)
+  }
+
+  /**
+   * Answers the pop at `position` of the entry, unless a later leader puts it back.
+   *
+   * @param isLate the entry is so old that there may be such a leader, as after a pause of this process
+   */
+  answer<R>(position: number, request: Request<R>, isLate: boolean): void {
+    const pop = { ...(this.#current.get(position) as Pop), index: this.#index, term: this.#term }
+    if (!isLate || !this.#leadsIn(pop.term)) {
+      this.#reply(pop, request)
+      return
+    }
+    this.#late.add(pop)
+    afterProposed(this.#reader, isConfirmed => {
+      this.#late.delete(pop)
+      if (isConfirmed || !this.#leadsIn(pop.term)) this.#reply(pop, request)
+      else {
+        this.#putBacks.add(pop.commands)
+        request.requester.fail(request.tag, 'moved')
+      }
     })
   }
 
-  /** Takes the mark of another replica. */
-  hear({ index, term }: ReplyMark): void {
-    if (term > 0) this.#markedTerms.add(term)
-    if (index <= this.#marked) return
-    this.#marked = index
-    const kept = this.#pops.findIndex(pop => pop.index > index)
-    this.#dropOldest(kept < 0 ? this.#pops.length : kept)
+  /** The reply is written at the end of this turn. */
+  #reply<R>(pop: AppliedPop, { requester, tag, reply }: Request<R>): void {
+    const leads = this.#leadsIn(pop.term)
+    const { isKnown, term } = this.#leadership
+    if (!leads && pop.term <= this.#ledTerm && (!isKnown || this.#isMarked(term, pop))) {
+      requester.fail(tag, 'moved')
+      return
+    }
+    const client = requester instanceof Waiter ? requester.requester : requester
+    if (client.closed) this.#putBacks.add(pop.commands)
+    requester.answer(tag, reply)
+    if (!leads) return
+    this.#answered = Math.max(this.#answered, pop.index)
+    if (!client.closed && this.#hasWindow(pop)) this.#windows.open(pop.index, client, pop)
+  }
+
+  /** `client` has sent the write `argv` to this leader. */
+  proposing(client: object, argv: Argv): void {
+    this.#windows.hear(client, argv)
+  }
+
+  /** Takes the mark of another replica, or of this one before its restart. */
+  hear({ index, ended, term, coversScripts }: ReplyMark): void {
+    if (term > 0) this.#markedTerms.set(term, { coversScripts })
+    this.#plain.raise(index)
+    this.#windowed.raise(ended)
   }
 
   /** The term or the leader has changed. The next leader needs the mark. */
@@ -126,7 +177,8 @@ export class UnansweredPops implements PopListener {
     this.#advance()
     this.#answered = 0
     this.#windows.abandon()
-    if (this.#leadership.isOurs) this.#markedTerms.add(this.#leadership.term)
+    if (this.#leadership.isOurs)
+      this.#markedTerms.set(this.#leadership.term, { coversScripts: true })
     this.repeat()
   }
 
@@ -138,16 +190,19 @@ export class UnansweredPops implements PopListener {
   /** The mark to send now, after the replies of this turn; null: there is nothing new. */
   takeMark(): ReplyMark | null {
     this.#advance()
-    if (!this.#isDue || this.#marked === 0) return null
+    if (!this.#isDue || this.#plain.mark === 0) return null
     this.#isDue = false
     // A leader names its term from its election on, because it takes pops before it has applied an entry.
     const { isOurs, term } = this.#leadership
-    return { index: this.#marked, term: isOurs ? term : 0 }
+    const { index, ended } = this.known
+    return { index, ended, term: isOurs ? term : 0, coversScripts: true }
   }
 
   #advance(): void {
-    if (this.#answered <= this.#marked || this.#putBacks.isOpen) return
-    this.hear({ index: this.#answered, term: 0 })
-    this.#isDue = true
+    if (this.#answered <= this.#windowed.mark || this.#putBacks.isOpen) return
+    const [late] = this.#late
+    const mark = late === undefined ? this.#answered : Math.min(this.#answered, late.index - 1)
+    if (this.#plain.raise(mark)) this.#isDue = true
+    if (this.#windowed.raise(Math.min(mark, this.#windows.oldest - 1))) this.#isDue = true
   }
 }

@@ -4,6 +4,7 @@
 //   identity    node, cluster and starts (identity.ts); replaced at each start
 //   cluster     id, level and nodes of the cluster (roster-file.ts)
 //   joining     the incarnation of a node that asks to join, until it has an identity
+//   reply-mark  which pops are answered, in a cluster without slots (reply-mark-file.ts)
 //   wal/        segments of the write-ahead log (segment.ts)
 //   snapshots/  snapshot files (snapshot-file.ts)
 //

@@ -117,3 +117,21 @@ test('no job that BRPOP takes is lost with its leader', {
     assert.ok(putBack >= twice, `${twice} twice, but the metric counts ${putBack}`)
   })
 })
+
+test('after a kill of all nodes, only the relayed pop comes back', async () => {
+  await LocalCluster.run(
+    { noSlots: true, settings: { redeliver_window_ms: 5_000 } },
+    async cluster => {
+      const leader = await cluster.leaderOf('jobs')
+      for (const key of ['jobs', 'tasks']) await ask(cluster, leader, ['LPUSH', key, 'a'])
+      await ask(cluster, leader, ['BRPOP', 'jobs', '0'])
+      await ask(cluster, leader, ['BRPOP', 'tasks', 'tasks\x06\x163', '0'])
+      await Promise.all(cluster.nodes.map(node => node.kill()))
+      for (const node of cluster.nodes) node.start()
+      await cluster.awaitReady()
+      const sizeOf = async (key: string) => ask(cluster, await cluster.leaderOf(key), ['LLEN', key])
+      await eventually(async () => (await sizeOf('tasks')) === 1)
+      assert.equal(await sizeOf('jobs'), 0)
+    },
+  )
+})

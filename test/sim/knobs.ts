@@ -74,6 +74,8 @@ export type Knobs = {
   /** `cluster.redeliver_pops`. It is off in random runs, whose checks allow no second delivery. */
   readonly redeliversPops?: boolean
   readonly redeliverWindowMs?: number
+  /** Absent: all. */
+  readonly redeliverWindowFor?: NodeConfig['cluster']['redeliverWindowFor']
   readonly raft: NodeConfig['cluster']['raft']
   readonly storage: NodeConfig['cluster']['storage']
   readonly links: LinkKnobs

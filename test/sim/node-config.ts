@@ -57,6 +57,7 @@ export function configOf(
       forwardWrites: knobs.noSlots === 'forward',
       redeliverPops: knobs.redeliversPops === true,
       redeliverWindowMs: knobs.redeliverWindowMs ?? 0,
+      redeliverWindowFor: knobs.redeliverWindowFor ?? 'all',
       sentinelName: 'mymaster',
       shards: knobs.shards,
       replicasPerShard: knobs.replicas,

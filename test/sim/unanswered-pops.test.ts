@@ -4,92 +4,54 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeId } from '../../src/base/types.ts'
 import { ElasticScenario } from './elastic-scenario.ts'
+import {
+  ask,
+  begin,
+  crashAll,
+  cut,
+  EVENTS_MAX,
+  type Fault,
+  failOver,
+  isMarkUnderWay,
+  kill,
+  pause,
+  replicaOn,
+  start,
+  transfer,
+} from './pop-faults.ts'
 import { CLOSED, RedisClient } from './redis-client.ts'
 import { Scenario } from './scenario.ts'
 
-/** Begins a fault. @returns what ends it */
-type Fault = (scenario: Scenario, node: NodeId) => () => void
-
-const kill: Fault = ({ cluster }, node) => {
-  cluster.crash(node, 'kill')
-  return () => cluster.start(node)
-}
-
-const pause: Fault = ({ cluster }, node) => {
-  const { process } = cluster.machine(node)
-  process?.pause()
-  return () => process?.resume()
-}
-
-const cut: Fault = ({ cluster }, node) => {
-  const others = cluster.nodes.filter(id => id !== node)
-  cluster.network.partition([node], others)
-  return () => cluster.network.heal()
-}
-
-function start(name: string, redeliversPops = true): Scenario {
-  return new Scenario(name, { noSlots: 'refuse', redeliversPops })
-}
-
-function replicaOn({ cluster }: Scenario, node: NodeId) {
-  const replica = [...(cluster.machine(node).node?.replicas() ?? [])].find(({ shard }) => shard > 0)
-  assert.ok(replica)
-  return replica
-}
-
-/** Asks the leader, in database 1. @returns the reply to the last command */
-function ask(scenario: Scenario, ...commands: string[]): unknown {
-  return new RedisClient(scenario, scenario.leader()).pipeline('SELECT 1', ...commands).at(-1)
-}
-
-/** Sends `command` to the leader, in database 1, and lets `events` events of the simulation pass. */
-function begin(scenario: Scenario, command: string, events: number): RedisClient {
-  const worker = new RedisClient(scenario, scenario.leader())
-  worker.ask('SELECT 1')
-  worker.send(command)
-  for (let i = 0; i < events; i += 1) scenario.scheduler.step()
-  return worker
-}
-
-function failOver(scenario: Scenario, fault: Fault): void {
-  const leader = scenario.leader()
-  const end = fault(scenario, leader)
-  scenario.pass(4_000)
-  assert.notEqual(scenario.leader(), leader)
-  end()
-  scenario.pass(2_000)
-}
-
-/** More than a pop takes from its client to its mark. */
-const EVENTS_MAX = 40
-
-/** For each moment of the fault: how often the popped element exists afterwards, with its worker or in its list. */
+/**
+ * For each moment of the fault: how often the popped element exists afterwards, with its worker or in its list.
+ * A second copy is not counted if a kill has met the mark on its way.
+ */
 function copies(scenario: Scenario, fault: Fault): number[] {
   return Array.from({ length: EVENTS_MAX }, (_, events) => {
     ask(scenario, 'DEL jobs', 'RPUSH jobs last next done', 'BRPOP jobs 0')
-    scenario.pass(50)
+    scenario.pass(250)
     const worker = begin(scenario, 'BRPOP jobs 0', events)
+    const mayRepeat = fault === kill && isMarkUnderWay(scenario)
     failOver(scenario, fault)
     const got = worker.hasHeard && Array.isArray(worker.hear()) ? 1 : 0
     const left = String(ask(scenario, 'LRANGE jobs 0 -1'))
     assert.match(left, /^last(,next)?$/)
-    return got + (left === 'last' ? 0 : 1)
+    return Math.min(got + (left === 'last' ? 0 : 1), mayRepeat ? 1 : 2)
   })
 }
 
-for (const [name, fault] of Object.entries({ kill, pause, cut })) {
+const killAll = crashAll('kill')
+const powerLoss = crashAll('power-hard')
+
+for (const [name, fault] of Object.entries({ kill, pause, cut, killAll, powerLoss })) {
   test(`no element is lost, at whichever moment of a pop its leader fails: ${name}`, () => {
     const counts = copies(start(name), fault)
     assert.ok(!counts.includes(0), counts.join(''))
-    // A cut drops a mark that is on its way, while the reply arrives.
+    // A cut drops a mark that is on its way, while the reply arrives. A loss of power drops one that is not synced.
+    if (fault === powerLoss) return
     if (fault !== cut) assert.ok(!counts.includes(2), counts.join(''))
     assert.equal(counts.at(-1), 1)
   })
-}
-
-const transfer: Fault = scenario => {
-  assert.equal(ask(scenario, 'SENTINEL FAILOVER mymaster'), 'OK')
-  return () => {}
 }
 
 for (const [name, fault] of Object.entries({ kill, pause, cut, transfer })) {
@@ -197,6 +159,60 @@ test('answered pops stay done through failovers and a restart of all nodes', () 
     fail()
     assert.equal(ask(scenario, 'LLEN jobs'), 5 - i)
   }
+})
+
+test('answered-after-a-pause: a leader that resumes does not answer a pop that the next one has put back', () => {
+  for (const seed of ['a', 'b', 'c']) {
+    const counts = copies(start(`resumed-${seed}`), pause)
+    assert.match(counts.join(''), /^1+$/)
+  }
+})
+
+test('a leader with slow disks answers a pop late, or puts it back if its client has left by then', () => {
+  const scenario = start('slow')
+  const { cluster } = scenario
+  for (let events = 0; events < EVENTS_MAX; events += 1) {
+    ask(scenario, 'DEL jobs', 'RPUSH jobs a')
+    const leader = replicaOn(scenario, scenario.leader())
+    const index = leader.raft.lastIndex + 1
+    const worker = begin(scenario, 'BRPOP jobs 0', 0)
+    for (const node of cluster.nodes) cluster.machine(node).disk.faults.latency = () => 700
+    scenario.until('the pop is applied', () => leader.applied >= index)
+    for (const node of cluster.nodes) cluster.machine(node).mendDisk()
+    for (let i = 0; i < events; i += 1) scenario.scheduler.step()
+    const hasHeard = worker.hasHeard
+    if (events === 0 || events === EVENTS_MAX - 1) assert.equal(hasHeard, events > 0)
+    worker.leave()
+    scenario.pass(4_000)
+    assert.equal(ask(scenario, 'LLEN jobs'), hasHeard ? 0 : 1)
+  }
+})
+
+test('an answered pop stays done through a loss of power, once its mark is synced', () => {
+  const scenario = start('synced')
+  ask(scenario, 'RPUSH jobs a b', 'BRPOP jobs 0')
+  scenario.pass(250)
+  failOver(scenario, powerLoss)
+  assert.equal(ask(scenario, 'LLEN jobs'), 1)
+})
+
+test('a mark from before a run without the setting puts nothing back', () => {
+  const scenario = start('interrupted')
+  const { cluster } = scenario
+  ask(scenario, 'RPUSH jobs a b', 'BRPOP jobs 0')
+  Object.assign(cluster.knobs, { redeliversPops: false })
+  for (const node of scenario.followers()) {
+    kill(scenario, node)()
+    scenario.pass(2_000)
+  }
+  const followers = scenario.followers()
+  ask(scenario, 'BRPOP jobs 0')
+  scenario.pass(250)
+  Object.assign(cluster.knobs, { redeliversPops: true })
+  killAll(scenario, 0)
+  for (const node of followers) cluster.start(node)
+  scenario.pass(6_000)
+  assert.equal(ask(scenario, 'LLEN jobs'), 0)
 })
 
 test('a follower that has missed a mark learns it from the voter that elects it', () => {

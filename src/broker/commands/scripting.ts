@@ -15,11 +15,11 @@ import {
 } from '../../machine/commands/scripts.ts'
 import { TEXT_BYTES_MAX } from '../../machine/lua/limits.ts'
 import { array, bulk, fail, OK, ONE, type Reply, text, ZERO } from '../../machine/reply.ts'
+import { afterProposed } from '../../replica/after-proposed.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { FanOutReply } from '../fan-out-reply.ts'
 import { LATER, NO_POSITION, type Run } from '../node-command.ts'
 import { overloaded } from '../refusals.ts'
-import { afterProposed } from '../scripts/certainty.ts'
 import { shaAt, tooLongHere } from '../scripts/scripts.ts'
 import type { Session } from '../session.ts'
 import { type Behaviours, container } from './define.ts'
@@ -110,7 +110,7 @@ function whenApplied(
   if (shards.length === 0 || position === NO_POSITION) return reply()
   session.markWait(position, null)
   const all = new FanOutReply(session, position, shards.length, reply)
-  for (const { replica } of shards) afterProposed(replica, () => all.answer(0, OK))
+  for (const { replica } of shards) afterProposed(replica.requests, () => all.answer(0, OK))
   return LATER
 }
 

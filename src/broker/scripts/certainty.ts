@@ -5,16 +5,8 @@
 // waits for all earlier writes shows that these are applied. Until then EVAL carries its text.
 
 import type { Term } from '../../base/types.ts'
-import { OK } from '../../machine/reply.ts'
+import { afterProposed } from '../../replica/after-proposed.ts'
 import type { ReplicaPort } from '../ports.ts'
-
-const NOTHING = { run: () => OK }
-
-/** Calls `done` once all that this leader has proposed is applied, or with false when that cannot be known. */
-export function afterProposed(replica: ReplicaPort, done: (isApplied: boolean) => void): void {
-  const requester = { closed: false, answer: () => done(true), fail: () => done(false) }
-  if (replica.requests.read(requester, 0, NOTHING, true) !== null) done(false)
-}
 
 export class Certainty {
   readonly #replica: ReplicaPort
@@ -44,7 +36,7 @@ export class Certainty {
     this.#isAsking = true
     const { term } = this.#replica
     const doubts = this.#doubts
-    afterProposed(this.#replica, isApplied => {
+    afterProposed(this.#replica.requests, isApplied => {
       this.#isAsking = false
       if (isApplied && doubts === this.#doubts) this.#certainIn = term
     })

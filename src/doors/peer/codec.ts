@@ -12,6 +12,7 @@ import type {
   CoalescedHeartbeats,
   Envelope,
   Lead,
+  ReplyMark,
   SnapshotAck,
   SnapshotChunk,
   Standing,
@@ -141,6 +142,11 @@ export function writeEnvelopeFrame(
     writer.uint(14, envelope.replyMark.term)
   }
   if (envelope.moves) for (const move of envelope.moves) writer.bytes(15, move)
+  if (envelope.replyMark?.coversScripts) {
+    // The writer's own tags have one byte.
+    writer.varint((16 << 3) | VARINT)
+    writer.varint(envelope.replyMark.index - envelope.replyMark.ended + 1)
+  }
   writer.close(at)
   return writer.position
 }
@@ -213,8 +219,7 @@ function readEnvelope(reader: ProtobufReader): Envelope {
   let moves: Uint8Array[] | null = null
   let forwarding: Buffer | null = null
   let heartbeats: CoalescedHeartbeats | null = null
-  let markIndex = 0
-  let markTerm = 0
+  const mark = { index: 0, term: 0, open: 0 }
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     switch (tag) {
       case (1 << 3) | BYTES:
@@ -255,10 +260,13 @@ function readEnvelope(reader: ProtobufReader): Envelope {
         freeBytes = reader.uint() - 1
         break
       case (13 << 3) | VARINT:
-        markIndex = reader.uint()
+        mark.index = reader.uint()
         break
       case (14 << 3) | VARINT:
-        markTerm = reader.uint()
+        mark.term = reader.uint()
+        break
+      case (16 << 3) | VARINT:
+        mark.open = reader.uint()
         break
       case (10 << 3) | BYTES:
         heartbeats = readHeartbeats(reader)
@@ -269,9 +277,11 @@ function readEnvelope(reader: ProtobufReader): Envelope {
   }
   // biome-ignore format: one line for each field would make the function too long
   const envelope = { messages, chunks, acks, leads, standings, facts, pubsub, condition, wall, freeBytes, heartbeats, moves, forwarding }
-  return markIndex === 0
-    ? envelope
-    : { ...envelope, replyMark: { index: markIndex, term: markTerm } }
+  return mark.index === 0 ? envelope : { ...envelope, replyMark: replyMarkOf(mark) }
+}
+
+function replyMarkOf({ index, term, open }: Record<'index' | 'term' | 'open', number>): ReplyMark {
+  return { index, ended: index - Math.max(0, open - 1), term, coversScripts: open > 0 }
 }
 
 /** A message while its fields are read. */

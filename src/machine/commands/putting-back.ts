@@ -33,7 +33,12 @@ export function addsBack(reply: Reply): readonly Argv[] {
   const words = pairs.flatMap(([member, score]): Word[] =>
     member?.kind === 'bulk' && score?.kind === 'double' ? [score.text, member.bytes] : [],
   )
-  return commandsOf(['ZADD', key.bytes, 'NX'], words, 2)
+  return addsScored(key.bytes, words)
+}
+
+/** @param words score, member, score, member, ... */
+export function addsScored(key: Uint8Array, words: readonly Word[]): readonly Argv[] {
+  return commandsOf(['ZADD', key, 'NX'], words, 2)
 }
 
 function itemsOf(reply: Reply): readonly Reply[] {

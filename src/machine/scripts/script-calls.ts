@@ -24,6 +24,7 @@ import { COPYING, copiedBytes, MICROSECOND, SAMPLES, unseenWork } from '../work.
 import { COMBINING } from '../zset-work.ts'
 import { findCallable, publish, select, spublish } from './callable.ts'
 import type { ScriptAudience, ScriptRights } from './ports.ts'
+import type { ScriptRemoval } from './script-removal.ts'
 
 /** An estimate assumes the worst. Above this work only a part of it counts. */
 const WHOLE_ESTIMATE_MAX = RUN_WORK_MAX / 8
@@ -86,6 +87,8 @@ export type Conditions = {
   readonly rights: ScriptRights
   /** Null: no client on this node has sent the script. */
   readonly audience: ScriptAudience | null
+  /** Null: nobody asks whether the run is a pop. */
+  readonly removal: ScriptRemoval | null
 }
 
 export class ScriptCalls implements ScriptHost {
@@ -184,10 +187,13 @@ export class ScriptCalls implements ScriptHost {
     if (isError(args)) return args
     meter.add(counted(unseenWork(this.#runner.keyspace, spec, argv, args) * MICROSECOND))
     if (meter.left < 0) return notRun
+    const { removal } = this.#conditions
+    removal?.before(this.#runner.keyspace, spec, argv)
     const outcome =
       spec.apply === undefined
         ? this.#read(spec, argv, meter)
         : this.#write(spec, args, argv, meter)
+    removal?.after(spec, outcome)
     return outcome instanceof Wait ? NULL_ARRAY : outcome
   }
 

@@ -14,6 +14,7 @@ import { type ErrorReply, fail, OK, type Reply } from '../reply.ts'
 import { ReplyRoom, replyBytes } from '../reply-room.ts'
 import type { ScriptPorts } from './ports.ts'
 import { ScriptCalls } from './script-calls.ts'
+import type { ScriptRemoval } from './script-removal.ts'
 import { TERMS, termsOf, WORD } from './script-run.ts'
 import { ScriptTable } from './script-table.ts'
 import { type SharedWork, transactionSpent } from './shared-work.ts'
@@ -34,6 +35,12 @@ const repliesTooLarge = fail(
 const stoppedBefore = fail('ERR the script did not run: it was stopped just before, try again')
 const notInCluster = fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 const declaresWrites = fail('ERR Can not execute a script with write flag using *_ro command.')
+
+type Watchers = {
+  /** The client of the run is on this node. */
+  readonly isHeard: boolean
+  readonly removal: ScriptRemoval | null
+}
 
 type Flags = ReadonlySet<ScriptFlag> | null
 
@@ -83,13 +90,8 @@ export class ScriptRunner {
     return OK
   }
 
-  /**
-   * Applies a run (script-run.ts).
-   *
-   * @param isHeard its client is on this node
-   * @param shared  null: it is in no transaction
-   */
-  apply(run: Argv, at: ApplyContext, isHeard: boolean, shared: SharedWork | null): Reply {
+  /** Applies a run (script-run.ts). @param shared null: it is in no transaction */
+  apply(run: Argv, at: ApplyContext, watchers: Watchers, shared: SharedWork | null): Reply {
     if (shared?.isSpent === true) return transactionSpent
     const terms = termsOf(run)
     const sha = run.key(WORD.SHA)
@@ -110,7 +112,7 @@ export class ScriptRunner {
     }
     // The script sees each reply, so all replicas must make the whole of it, and the same.
     const kept = { ...at, asked: true, kept: true, blocks: false, again: false, room: this.#room }
-    const { reply, work, checksum } = this.#run(script, run, kept, isHeard)
+    const { reply, work, checksum } = this.#run(script, run, kept, watchers)
     this.#runner.digest = Math.imul(this.#runner.digest ^ checksum, SPREAD) ^ work
     const bytes = replyBytes(reply)
     this.#replyBytes += bytes
@@ -121,10 +123,11 @@ export class ScriptRunner {
   /** Does a run outside the log. It has its text, and cannot write: by its terms, its flags, or for lack of keys. */
   evaluate(run: Argv, at: ApplyContext): Reply {
     const script = { sha: run.key(WORD.SHA), text: run.bytes(WORD.TEXT) }
-    return this.#run(script, run, { ...at, room: this.#room }, true).reply
+    return this.#run(script, run, { ...at, room: this.#room }, { isHeard: true, removal: null })
+      .reply
   }
 
-  #run(script: Script, run: Argv, at: ApplyContext, isHeard: boolean): Ended {
+  #run(script: Script, run: Argv, at: ApplyContext, { isHeard, removal }: Watchers): Ended {
     const terms = termsOf(run) | (this.#addedBytes > ENTRY_BYTES_MAX ? TERMS.MEMORY_FULL : 0)
     const shebang = parseShebang(script.text)
     if (isError(shebang)) return refused(shebang)
@@ -145,6 +148,7 @@ export class ScriptRunner {
       full,
       rights: ports.rightsOf(run.key(WORD.RULES)),
       audience,
+      removal,
     })
     const input = { argv: run, from: WORD.KEYS, keyCount }
     const { reply, work, isStopped } = ports.engine.run(script, input, calls)

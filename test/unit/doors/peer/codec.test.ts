@@ -129,7 +129,14 @@ const envelope: fc.Arbitrary<Required<Envelope>> = fc.record({
       { minLength: 1 },
     ),
   ),
-  replyMark: fc.record({ index: fc.integer({ min: 1, max: 2 ** 48 }), term: number }),
+  replyMark: fc
+    .tuple(fc.integer({ min: 1, max: 2 ** 48 }), number, number, fc.boolean())
+    .map(([index, ended, term, coversScripts]) => ({
+      index,
+      ended: coversScripts ? Math.min(index, ended) : index,
+      term,
+      coversScripts,
+    })),
   forwarding: fc.option(
     fc
       .record({ run: fc.integer({ min: 1 }), sent: number, received: number })

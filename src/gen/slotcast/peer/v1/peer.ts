@@ -484,12 +484,17 @@ export interface Envelope {
   forwarding:
     | Forwarding
     | undefined;
-  /** Without slots: every blocking pop up to this log index is answered or put back. 0 if not sent. */
+  /** Without slots: every pop up to this log index is answered or put back. 0 if not sent. */
   replyMarkIndex: bigint;
   /** The term in which the sender of the reply mark leads. 0 if it only passes the mark on. */
   replyMarkTerm: bigint;
   /** Messages of slot moves (docs/formats.md). Sent from level 2 on. */
   moves: Buffer[];
+  /**
+   * One more than the number of entries up to `reply_mark_index` whose pops may have an open window.
+   * 0 if the sender's build knows neither this field nor pops by scripts.
+   */
+  replyMarkOpen: bigint;
 }
 
 /**
@@ -2185,6 +2190,7 @@ function createBaseEnvelope(): Envelope {
     replyMarkIndex: 0n,
     replyMarkTerm: 0n,
     moves: [],
+    replyMarkOpen: 0n,
   };
 }
 
@@ -2246,6 +2252,12 @@ export const Envelope: MessageFns<Envelope> = {
     }
     for (const v of message.moves) {
       writer.uint32(122).bytes(v!);
+    }
+    if (message.replyMarkOpen !== 0n) {
+      if (BigInt.asUintN(64, message.replyMarkOpen) !== message.replyMarkOpen) {
+        throw new globalThis.Error("value provided for field message.replyMarkOpen of type uint64 too large");
+      }
+      writer.uint32(128).uint64(message.replyMarkOpen);
     }
     return writer;
   },
@@ -2383,6 +2395,14 @@ export const Envelope: MessageFns<Envelope> = {
             message.moves.push(Buffer.from(reader.bytes()));
             continue;
           }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.replyMarkOpen = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2428,6 +2448,11 @@ export const Envelope: MessageFns<Envelope> = {
       moves: globalThis.Array.isArray(object?.moves)
         ? object.moves.map((e: any) => Buffer.from(bytesFromBase64(e)))
         : [],
+      replyMarkOpen: isSet(object.replyMarkOpen)
+        ? BigInt(object.replyMarkOpen)
+        : isSet(object.reply_mark_open)
+        ? BigInt(object.reply_mark_open)
+        : 0n,
     };
   },
 
@@ -2478,6 +2503,9 @@ export const Envelope: MessageFns<Envelope> = {
     if (message.moves?.length) {
       obj.moves = message.moves.map((e) => base64FromBytes(e));
     }
+    if (message.replyMarkOpen !== 0n) {
+      obj.replyMarkOpen = message.replyMarkOpen.toString();
+    }
     return obj;
   },
 
@@ -2511,6 +2539,9 @@ export const Envelope: MessageFns<Envelope> = {
       ? BigInt(object.replyMarkTerm)
       : 0n;
     message.moves = object.moves?.map((e) => e) || [];
+    message.replyMarkOpen = (object.replyMarkOpen !== undefined && object.replyMarkOpen !== null)
+      ? BigInt(object.replyMarkOpen)
+      : 0n;
     return message;
   },
 };

@@ -1,0 +1,13 @@
+// A command that has removed elements, and has their only copy in its reply.
+
+import type { Argv } from './argv.ts'
+
+export type Pop = {
+  /** They put back what it took. */
+  readonly commands: readonly Argv[]
+  /** Its client is expected to write the elements to another key next, and to drop them if that fails. */
+  readonly isRelayed: boolean
+  readonly isScript: boolean
+  /** Whether `argv`, a command for the log, is the same blocking pop or the same script. Its arguments may differ. */
+  isRepeatedBy(argv: Argv): boolean
+}
