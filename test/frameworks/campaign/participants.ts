@@ -27,7 +27,7 @@ export type Participant = Pick<Framework, 'name' | 'install' | 'command'> & {
 export const WORKERS = 2
 
 /** Jobs have IDs, and stay in the server until their worker has reported their end or its lease is over. */
-const CAREFUL: Habits = { popsAtOnce: 0, repeatsAfterMs: 30_000 }
+const CAREFUL: Habits = { repeatsAfterMs: 30_000 }
 
 export const PARTICIPANTS: readonly Participant[] = [
   {
@@ -40,17 +40,15 @@ export const PARTICIPANTS: readonly Participant[] = [
   {
     name: 'celery',
     hasCluster: false,
-    // A worker takes a task by BRPOP, and then stores it as unacknowledged. After a broken connection it puts all
-    // unacknowledged tasks back, also those that run.
-    habits: { popsAtOnce: WORKERS, repeatsAfterMs: 0 },
+    // After a broken connection a worker puts all unacknowledged tasks back, also those that run.
+    habits: { repeatsAfterMs: 0 },
     ...withCeleryAndRq('celery_campaign.py'),
   },
   {
     name: 'sidekiq',
     hasCluster: false,
-    // Each of two threads takes jobs by BRPOP, and a third takes due jobs by a script. Only a new leader keeps a copy,
-    // of BRPOP, and not through a restart of all servers. The client sends LPUSH again when its reply is lost.
-    habits: { popsAtOnce: WORKERS * 3, repeatsAfterMs: 0 },
+    // The client sends LPUSH again when its reply is lost.
+    habits: { repeatsAfterMs: 0 },
     install: findSidekiq,
     command: ['ruby', programPath('ruby/sidekiq_campaign.rb')],
   },
@@ -58,7 +56,7 @@ export const PARTICIPANTS: readonly Participant[] = [
     name: 'rq',
     hasCluster: false,
     // A worker takes a job by BLMOVE. It ends if it cannot report the end of a job, and that job is tried again.
-    habits: { popsAtOnce: 0, repeatsAfterMs: 0 },
+    habits: { repeatsAfterMs: 0 },
     // A worker runs one job at a time, and waits for many replies for each.
     rateMax: 8,
     ...withCeleryAndRq('rq_campaign.py'),

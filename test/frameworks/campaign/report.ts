@@ -5,7 +5,7 @@ import type { Outcome } from './campaign.ts'
 import { violations } from './verdict.ts'
 
 const HEAD = [
-  ...['', 'acknowledged', 'lost', 'of these in\na lost reply', 'not run,\nstill stored'],
+  ...['', 'acknowledged', 'lost', 'not run,\nstill stored'],
   ...['ran again', 'of these\nin doubt', 'two\nowners', 'worker\nrestarts'],
   'pause after a kill\nmedian / longest',
 ]
@@ -13,8 +13,8 @@ const HEAD = [
 export function tableOf({ faults, rows, checksums }: Outcome): string {
   const table = new Table({ head: HEAD, style: { head: [], border: [], compact: true } })
   for (const { name, restarts, verdict } of rows) {
-    const { lost, lostInReply, waiting, repeated, repeatedInDoubt, holds, pausesMs } = verdict
-    const counts = [lost, lostInReply, waiting, repeated, repeatedInDoubt].map(jobs => jobs.length)
+    const { lost, waiting, repeated, repeatedInDoubt, holds, pausesMs } = verdict
+    const counts = [lost, waiting, repeated, repeatedInDoubt].map(jobs => jobs.length)
     const pauses = [pausesMs[pausesMs.length >> 1], pausesMs.at(-1)]
     table.push([
       name,

@@ -7,8 +7,8 @@ import { parseJournal } from './journal.ts'
 import { violationsOf } from './report.ts'
 import { DELAY_MS, DELAYED_EVERY, type Habits, judge, violations } from './verdict.ts'
 
-const CAREFUL: Habits = { popsAtOnce: 0, repeatsAfterMs: 30_000 }
-const POPPING: Habits = { popsAtOnce: 2, repeatsAfterMs: 0 }
+const CAREFUL: Habits = { repeatsAfterMs: 30_000 }
+const REPEATING: Habits = { repeatsAfterMs: 0 }
 const KILL: Fault = { kind: 'kill', from: 10_050, to: 11_000 }
 
 type Planted = { readonly notRun?: readonly number[]; readonly more?: readonly string[] }
@@ -32,7 +32,7 @@ test('jobs that each ran once pass, and the pause ends with the first job added 
 })
 
 test('an acknowledged job that neither ran nor is stored is lost, also during a fault', () => {
-  assert.deepEqual(violations(judged(CAREFUL, { notRun: [101] })), [
+  assert.deepEqual(violations(judged(REPEATING, { notRun: [101] })), [
     'acknowledged jobs were lost: 1 (101)',
   ])
 })
@@ -42,35 +42,14 @@ test('a stored job waits, and a job that was never acknowledged is not missed', 
   assert.deepEqual([verdict.lost, verdict.waiting], [[], [101]])
 })
 
-test('a job that was next in its queue when a fault began can be in a lost reply, and still counts as lost', () => {
-  // Job 70 is delayed, and due at the kill.
-  const verdict = judged(POPPING, { notRun: [70, 101] })
-  assert.deepEqual(verdict.lost, [70, 101])
-  assert.deepEqual(verdict.lostInReply, [70, 101])
-  assert.deepEqual(violations(verdict), [])
-})
-
-test('a lost reply explains no job whose turn was before or after the fault began', () => {
-  // Job 100 is added at the kill, and due long after it. Job 104 is added during the fault.
-  assert.deepEqual(violations(judged(POPPING, { notRun: [31, 100, 104, 151] })), [
-    'acknowledged jobs were lost: 4 (31, 100, 104, 151)',
-  ])
-})
-
-test('a lost reply explains nothing if more jobs are missing than pops were under way', () => {
-  assert.deepEqual(violations(judged(POPPING, { notRun: [101, 102, 103] })), [
-    'acknowledged jobs were lost: 3 (101, 102, 103)',
-  ])
-})
-
 test('a second run passes only if a fault met the job that makes its framework repeat', () => {
   const more = ['ran 99 12000', 'ran 31 12000']
   assert.deepEqual(violations(judged(CAREFUL, { more })), ['jobs ran again: 2 (31, 99)'])
-  assert.deepEqual(violations(judged(POPPING, { more })), ['jobs ran again: 1 (31)'])
+  assert.deepEqual(violations(judged(REPEATING, { more })), ['jobs ran again: 1 (31)'])
   const briefLease = { ...CAREFUL, repeatsAfterMs: KILL.to - KILL.from }
   assert.deepEqual(violations(judged(briefLease, { more })), ['jobs ran again: 1 (31)'])
   const often = ['ran 99 12000', 'ran 99 13000', 'ran 99 14000']
-  assert.deepEqual(violations(judged(POPPING, { more: often })), ['jobs ran again: 1 (99)'])
+  assert.deepEqual(violations(judged(REPEATING, { more: often })), ['jobs ran again: 1 (99)'])
 })
 
 test('a lock that is taken during any earlier hold has two owners', () => {

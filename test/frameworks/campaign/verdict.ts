@@ -1,6 +1,6 @@
 // Judges the journal of one framework.
 //
-// Every lost and every repeated job is counted. Some follow from the framework's own protocol when a connection breaks,
+// Every lost job is a violation. Some repeated jobs follow from the framework's own protocol when a connection breaks,
 // with any server. Such a job is no violation only if the framework has that habit, and a fault met that very job.
 
 import type { Fault } from './faults.ts'
@@ -9,12 +9,10 @@ import type { Job, Journal, Span } from './journal.ts'
 /** Every fifth job is delayed, so that the server holds jobs at all times. */
 export const DELAYED_EVERY = 5
 export const DELAY_MS = 3_000
-/** From the start of a run until its end has been reported, and between the starts of jobs that were taken together. */
+/** From the start of a run until its end has been reported. */
 const SLACK_MS = 250
 
 export type Habits = {
-  /** How many commands may be under way that remove a job and have its only copy in their reply. */
-  readonly popsAtOnce: number
   /**
    * A fault of at least this length makes it add or deliver a job again. It is the lease of a job, or 0 if a broken
    * connection is enough.
@@ -27,8 +25,6 @@ export type Verdict = {
   readonly acknowledged: number
   /** Acknowledged, never run, and not stored. */
   readonly lost: readonly number[]
-  /** Of the lost: due and next in their queue when a fault began, and no more than pops can be under way. */
-  readonly lostInReply: readonly number[]
   /** Acknowledged and never run, but stored. */
   readonly waiting: readonly number[]
   /** Run more than once. */
@@ -44,8 +40,6 @@ export type Verdict = {
   readonly hasResumed: boolean
 }
 
-const isDelayed = (job: Job): boolean => job.number % DELAYED_EVERY === 0
-const dueAt = (job: Job): number => job.addAt + (isDelayed(job) ? DELAY_MS : 0)
 const overlap = (a: Span, b: Span): boolean => a.from <= b.to && b.from <= a.to
 const numbersOf = (jobs: readonly Job[]): number[] => jobs.map(({ number }) => number)
 
@@ -58,7 +52,6 @@ export function judge(journal: Journal, faults: readonly Fault[], habits: Habits
   return {
     acknowledged: acknowledged.length,
     lost: numbersOf(lost),
-    lostInReply: numbersOf(lostInReply(lost, journal.jobs, faults, habits?.popsAtOnce ?? 0)),
     waiting: numbersOf(missing.filter(({ isStored }) => isStored)),
     repeated: numbersOf(repeated),
     repeatedInDoubt: numbersOf(repeated.filter(job => isInDoubt(job, grave))),
@@ -74,41 +67,15 @@ export function judge(journal: Journal, faults: readonly Fault[], habits: Habits
 
 /** What must not happen, as sentences. */
 export function violations(verdict: Verdict): string[] {
-  const lost = verdict.lost.filter(job => !verdict.lostInReply.includes(job))
+  const { lost } = verdict
   const repeated = verdict.repeated.filter(job => !verdict.repeatedInDoubt.includes(job))
-  const some = (jobs: number[]) => `${jobs.length} (${jobs.slice(0, 10).join(', ')})`
+  const some = (jobs: readonly number[]) => `${jobs.length} (${jobs.slice(0, 10).join(', ')})`
   return [
     lost.length > 0 && `acknowledged jobs were lost: ${some(lost)}`,
     repeated.length > 0 && `jobs ran again: ${some(repeated)}`,
     verdict.doubleHolds > 0 && `the lock had two owners: ${verdict.doubleHolds}`,
     !verdict.hasResumed && 'no work was done after the last fault',
   ].filter(text => text !== false)
-}
-
-function lostInReply(
-  lost: readonly Job[],
-  jobs: readonly Job[],
-  faults: readonly Fault[],
-  popsAtOnce: number,
-): Job[] {
-  const left = new Set(lost)
-  return faults.flatMap(fault => {
-    // A reply is lost when the fault begins. A job that was due only later was lost by the server.
-    const start = { from: fault.from, to: fault.from + SLACK_MS }
-    const met = [...left].filter(job => dueAt(job) <= start.to && overlap(turnOf(job, jobs), start))
-    // More than the pops can explain: then the server has lost writes, and nobody knows which.
-    if (met.length > popsAtOnce) return []
-    for (const job of met) left.delete(job)
-    return met
-  })
-}
-
-/** When a job that never ran was next in its queue: between the runs of its neighbours. */
-function turnOf(job: Job, jobs: readonly Job[]): Span {
-  const alike = jobs.filter(other => other.runs.length > 0 && isDelayed(other) === isDelayed(job))
-  const before = alike.findLast(({ number }) => number < job.number)?.runs[0] ?? job.addAt
-  const after = alike.find(({ number }) => number > job.number)?.runs[0] ?? Number.POSITIVE_INFINITY
-  return { from: Math.min(before, after) - SLACK_MS, to: Math.max(before, after) + SLACK_MS }
 }
 
 /** Each run but the last needs a fault between the job's beginning and the report of that run. */
