@@ -1,7 +1,8 @@
 // The file `reply-mark`: the highest reply mark that this node knows (replica/unanswered-pops.ts).
 //
 // Each change is written at once to the page cache, which outlives the process. It is synced in the background, so a
-// loss of power leaves an older mark. A file that is missing or damaged has no mark.
+// loss of power leaves an older mark. A new term is synced at once, because pops of other terms are not put back.
+// A file that is missing or damaged has no mark.
 //
 // One line, filled with spaces to one sector: checksum, index, ended, terms. For example `1a2b3c4d 907 903 4 5`. The
 // checksum also covers the incarnation, so a file that is left from an earlier directory does not count.
@@ -54,6 +55,9 @@ export class ReplyMarkFile {
   /** The numbers of the line: the newest, and those in the file. */
   #newest = ''
   #written = ''
+  /** The highest term: of the newest mark, and of the one whose sync began last. */
+  #term: Term = 0
+  #syncedTerm: Term = 0
   #timer: Timer | null = null
   /** Some file systems let a write wait for the sync of its page. So no write begins during a sync. */
   #isSyncing = false
@@ -79,6 +83,7 @@ export class ReplyMarkFile {
   note({ index, ended, terms }: StoredMark): void {
     const newest = terms.toSorted((a, b) => a - b).slice(-TERMS_MAX)
     this.#newest = `${index} ${ended} ${newest.join(' ')}`.trimEnd()
+    this.#term = newest.at(-1) ?? 0
     if (!this.#isSyncing) this.#write()
   }
 
@@ -98,14 +103,17 @@ export class ReplyMarkFile {
     try {
       this.#file.write(Buffer.from(this.#lineOf(this.#newest), 'latin1'), 0)
       this.#written = this.#newest
-      this.#timer ??= this.#ports.clock.after(SYNC_AFTER_MS, () => this.#sync())
+      if (this.#term > this.#syncedTerm) this.#sync()
+      else this.#timer ??= this.#ports.clock.after(SYNC_AFTER_MS, () => this.#sync())
     } catch (error) {
       this.#fail(asDiskError(error))
     }
   }
 
   #sync(): void {
+    this.#timer?.cancel()
     this.#timer = null
+    this.#syncedTerm = this.#term
     this.#isSyncing = true
     this.#file?.syncLater(error => {
       this.#isSyncing = false

@@ -53,6 +53,11 @@ export class RedisClient {
     return this.#session.closed
   }
 
+  /** False: the process of its node has ended. */
+  get isAlive(): boolean {
+    return this.#scenario.cluster.machines.some(({ process }) => process === this.#process)
+  }
+
   /** Whether `hear` would return at once. */
   get hasHeard(): boolean {
     return this.#replies.length > 0 || this.isClosed

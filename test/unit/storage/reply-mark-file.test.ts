@@ -35,7 +35,6 @@ test('a mark that comes during a sync is written after it', () => {
   const disk = rig.disk.view()
   const file = open(rig, 'a', disk)
   file.note(MARK)
-  rig.loop.step() // The sync begins.
   file.note({ ...MARK, index: 908 })
   assert.match(String(disk.readFile(PATH)), / 907 /)
   rig.loop.run()
