@@ -3,13 +3,12 @@
 import { type Framework, programPath } from './framework.ts'
 import { once, run } from './install.ts'
 
-/** Later versions are configured in another way. */
-const HAS_SIDEKIQ = 'gem "sidekiq", "~> 6.4"; gem "redis", "~> 4.8"'
+const HAS_SIDEKIQ = 'gem "sidekiq", ">= 6.4"; gem "redis", "~> 4.8" if Gem.loaded_specs["sidekiq"].version.to_s < "7"'
 
 export const findSidekiq = once(() =>
   run('/', 'ruby', '-e', HAS_SIDEKIQ).then(
     () => false as const,
-    () => 'there is no Ruby with Sidekiq 6 and redis-rb 4.8',
+    () => 'there is no Ruby with Sidekiq 7 or later, or with Sidekiq 6 and redis-rb 4.8',
   ),
 )
 

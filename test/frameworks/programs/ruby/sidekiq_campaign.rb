@@ -2,11 +2,8 @@
 
 require_relative "target"
 
-# The client sends a command again while there is no connection. Otherwise the poller drops a job that it has taken
-# from the scheduled set and cannot push.
-Sidekiq.redis = redis_options.merge(reconnect_attempts: 600, reconnect_delay: 0.1, reconnect_delay_max: 0.1)
-Sidekiq.options[:poll_interval_average] = 0.5
-Sidekiq.logger.level = Logger::WARN
+# The client has its defaults. So the poller drops a job that it has taken from the scheduled set and cannot push.
+configure({}, poll: 0.5, log_level: Logger::WARN)
 
 def note(event, number)
   File.write(ENV.fetch("CAMPAIGN_JOURNAL"), "#{event} #{number} #{(Time.now.to_f * 1000).to_i}\n", mode: "a")
@@ -24,7 +21,7 @@ end
 def add(number)
   is_delayed = (number % ENV.fetch("CAMPAIGN_DELAYED_EVERY").to_i).zero?
   Numbered.perform_in(is_delayed ? ENV.fetch("CAMPAIGN_DELAY_MS").to_f / 1000 : 0, number)
-rescue Redis::BaseError => error
+rescue USES_REDIS_RB ? Redis::BaseError : RedisClient::Error => error
   warn "#{Time.now.to_f} job #{number}: #{error.inspect}"
   sleep(0.1)
   retry

@@ -38,7 +38,7 @@ FLOWS = {
     Failing.perform_at(due, "scheduled")
     raise "the job ran early" if await("the job") { runs("scheduled").first } < due
 
-    equal(Sidekiq::ScheduledSet.new.find_job(later).delete, true)
+    equal(Sidekiq::ScheduledSet.new.find_job(later).delete, USES_REDIS_RB ? true : 1)
     equal(Sidekiq::ScheduledSet.new.find_job(later), nil)
   end,
 
@@ -58,8 +58,9 @@ FLOWS = {
     Failing.perform_async("slow", 0, PATIENCE)
     # An earlier beat may tell of other jobs.
     await("a beat with the job") do
-      work = Sidekiq::WorkSet.new.select { |_, _, job| job["queue"] == PREFIX }
-      work.map { |_, _, job| job["payload"]["args"].first } == ["slow"] && worker&.[]("busy") == 1
+      jobs = Sidekiq::WorkSet.new.map { |_, _, work| USES_REDIS_RB ? work["payload"] : work.job.item }
+      jobs.select { |job| job["queue"] == PREFIX }.map { |job| job["args"].first } == ["slow"] &&
+        worker&.[]("busy") == 1
     end
   end,
 

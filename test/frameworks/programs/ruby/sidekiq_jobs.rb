@@ -5,9 +5,7 @@ require_relative "target"
 # Far over what a flow needs, in seconds: machines that test are busy.
 PATIENCE = 120
 
-Sidekiq.redis = redis_options.merge(network_timeout: PATIENCE)
-Sidekiq.options[:poll_interval_average] = 0.2
-Sidekiq.logger.level = Logger::ERROR
+configure({network_timeout: PATIENCE}, poll: 0.2, log_level: Logger::ERROR)
 
 # The times of the runs of a job, in seconds since 1970. They are noted outside the server.
 def runs(name)
