@@ -65,7 +65,7 @@ export class Stack {
 
   type(index: number): number {
     if (index > 0 && index > this.top) return TYPE.none
-    return this.vm.ints[(this.#slot(index) + VALUE.type) >> 2] as number
+    return this.vm.ints[(this.slot(index) + VALUE.type) >> 2] as number
   }
 
   isTrue(index: number): boolean {
@@ -81,7 +81,7 @@ export class Stack {
 
   /** The value, which must be a number. */
   number(index: number): number {
-    return this.vm.doubles[this.#slot(index) >> 3] as number
+    return this.vm.doubles[this.slot(index) >> 3] as number
   }
 
   /** Where the bytes of the value are, which must be a string. A zero follows them. */
@@ -305,7 +305,8 @@ export class Stack {
     return ADDRESS.scratch
   }
 
-  #slot(index: number): number {
+  /** The address of a value. Valid until a call into the module. */
+  slot(index: number): number {
     const { ints } = this.vm
     return index > 0
       ? (ints[(this.state + STATE.base) >> 2] as number) + (index - 1) * VALUE.bytes
@@ -313,7 +314,7 @@ export class Stack {
   }
 
   #word(index: number): number {
-    return this.vm.ints[this.#slot(index) >> 2] as number
+    return this.vm.ints[this.slot(index) >> 2] as number
   }
 
   /** @returns the address of the new value */
