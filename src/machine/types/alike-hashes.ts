@@ -38,13 +38,33 @@ const kinds = new Map<string, Kind>()
 const sampled = Buffer.allocUnsafeSlow(TEXT_BYTES_MAX)
 const plain = Buffer.allocUnsafeSlow(TEXT_BYTES_MAX)
 const differing = Buffer.allocUnsafeSlow(HEAD_BYTES + TEXT_BYTES_MAX * (1 + ADDED_BYTES_MAX))
+/** For comparing four bytes at a time. */
+const sampledView = new DataView(sampled.buffer)
+const plainView = new DataView(plain.buffer)
 
 function unpack(target: Buffer, text: string): number {
   return target.latin1Write(text, 0, text.length)
 }
 
+/** The sample whose values are in `sampled`. */
+let unpacked: Sample | null = null
+
+function unpackSample(sample: Sample): void {
+  if (sample !== unpacked) unpack(sampled, sample.values)
+  unpacked = sample
+}
+
+/** The hash that was last taken apart or put together. A script uses the same one in many commands. */
+const last = { sample: null as Sample | null, differences: '', values: '' }
+
+function noteLast(sample: Sample, differences: string, values: string): void {
+  last.sample = sample
+  last.differences = differences
+  last.values = values
+}
+
 function differencesOf(sample: Sample, values: string): string {
-  unpack(sampled, sample.values)
+  unpackSample(sample)
   const used = unpack(plain, values)
   let end = differing.writeUInt16LE(used, 0)
   for (let at = 0, sampleAt = 0; at < used; ) {
@@ -56,6 +76,11 @@ function differencesOf(sample: Sample, values: string): string {
     sampleAt = sampleFrom + sampleLength
     const most = Math.min(length, sampleLength)
     let head = 0
+    while (
+      head + 4 <= most &&
+      plainView.getInt32(from + head) === sampledView.getInt32(sampleFrom + head)
+    )
+      head += 4
     while (head < most && plain[from + head] === sampled[sampleFrom + head]) head += 1
     if (head === length && length === sampleLength) {
       end = writeVarint(differing, end, 0)
@@ -73,8 +98,14 @@ function differencesOf(sample: Sample, values: string): string {
 /** The text of values of a hash that is kept as `fields` and `values`. */
 export function valuesOf(fields: string | Sample, values: string): string {
   if (typeof fields === 'string') return values
-  unpack(sampled, fields.values)
-  const used = unpack(differing, values)
+  if (fields !== last.sample || values !== last.differences)
+    noteLast(fields, values, restored(fields, values))
+  return last.values
+}
+
+function restored(sample: Sample, differences: string): string {
+  unpackSample(sample)
+  const used = unpack(differing, differences)
   let end = 0
   for (let at = HEAD_BYTES, sampleAt = 0; at < used; ) {
     const begin = sampleAt
@@ -125,5 +156,6 @@ export function keep(fields: string, values: string): Kept {
   if (kind.count % SAMPLE_EVERY === FIRST_SAMPLE) kind.sample = whole
   if (kind.sample === null) return whole
   const differences = differencesOf(kind.sample, values)
+  noteLast(kind.sample, differences, values)
   return differences.length < values.length ? { fields: kind.sample, values: differences } : whole
 }

@@ -179,6 +179,18 @@ test('hashes with the same fields keep their own values, however alike those are
   )
 })
 
+test('hashes of two kinds keep their values if they differ alike from their samples', () => {
+  const kinds = ['a', 'b'].map(letter => ({ letter, values: `\x28${letter.repeat(40)}` }))
+  for (let i = 0; i < 40; i += 1) {
+    const kept = kinds.map(({ letter, values }) => keep(`the fields of ${letter}`, values))
+    const back = kept.map(({ fields, values }) => valuesOf(fields, values))
+    assert.deepEqual(
+      back,
+      kinds.map(({ values }) => values),
+    )
+  }
+})
+
 test('a hash that is like those before it keeps a fraction of its bytes', () => {
   const job = (i: number) => `\x04send\x0d${1_700_000_000_000 + i}\x0e{"attempts":3}`
   const kept = Array.from({ length: 2000 }, (_, i) => keep('the fields of jobs', job(i)))
