@@ -47,7 +47,11 @@ export class CommandRunner {
   /** Runs a read between the writes of an entry. It has the entry's random numbers only if `at.kept`. */
   read(spec: CommandSpec, argv: Argv, at: ApplyContext): Reply | Wait {
     const args = spec.parse === undefined ? undefined : spec.parse(argv)
-    if (isError(args)) return args
+    return isError(args) ? args : this.query(spec, args, at)
+  }
+
+  /** The same. @param args what `spec.parse` made of its words */
+  query(spec: CommandSpec, args: unknown, at: ApplyContext): Reply | Wait {
     const { shared } = this.keyspace
     const context = at.kept ? at : this.#queries.context(at.now, at.room)
     try {

@@ -7,7 +7,6 @@
 
 import type { Argv } from '../base/argv.ts'
 import { qualifiedKey } from '../base/database.ts'
-import { getOrMake } from '../base/get-or-make.ts'
 import { limits } from '../base/limits.ts'
 import { type CommandSpec, isError } from './command.ts'
 import type { FieldArgs } from './commands/bit-fields.ts'
@@ -24,6 +23,7 @@ import { ENTRY_BYTES } from './reply-room.ts'
 import { PAGE_MEMBERS_MAX } from './types/member-page.ts'
 import { expandedBytes } from './types/rdb/values.ts'
 import type { AnyValue } from './types/value-types.ts'
+import { DIGITS_MAX, hasVastNumber, isVastNumber } from './vast-numbers.ts'
 import { type Amount, COMBINING, type Combination, combinationOf, STORES } from './zset-work.ts'
 
 // Approximate microseconds on one core of a cloud machine.
@@ -59,11 +59,6 @@ const FIELD = 3
 const CELL = 0.005
 /** To read an element or a key for SORT, with its share of the comparisons. */
 const SORTED = 2
-/** Digits, or the exponent, of a number whose arithmetic takes no notable time. */
-const DIGITS_MAX = 64
-const EXPONENT = /[ep]([+-]?\d+)$/i
-/** The shortest argument with a larger exponent. */
-const VAST_BYTES_MIN = 4
 /** Pending entries that XAUTOCLAIM visits for each one it may claim. */
 const AUTOCLAIM_LOOKS = 10
 /** Bytes of a string that count as one element. */
@@ -230,17 +225,19 @@ export function isSearching({ name }: CommandSpec, argv: Argv): boolean {
   if (WITH_TASKS.has(name) || COMBINING.has(name)) return true
   if (WORK[name] === undefined) return false
   const only = ONLY_WITH[name]
-  if (only === undefined) return true
-  for (let i = 2; i < argv.count && i < OPTION_WORDS_MAX; i += 1) if (argv.is(i, only)) return true
+  return only === undefined || hasOption(argv, only)
+}
+
+function hasOption(argv: Argv, upper: string): boolean {
+  for (let i = 2; i < argv.count && i < OPTION_WORDS_MAX; i += 1) if (argv.is(i, upper)) return true
   return false
 }
 
 /** The replies of these show how many elements they have visited. */
 const SHOWN =
   /^(hgetall|hkeys|hvals|hrandfield|lrange|smembers|srandmember|x(rev)?range|xread|xreadgroup|xinfo\|.*)$/
-const unseen = new Map<CommandSpec, Work | null>()
 
-function unseenWorkOf({ name }: CommandSpec): Work | null {
+function searchWorkOf({ name }: CommandSpec): Work | null {
   if (SHOWN.test(name)) return null
   if (/^l(insert|pos|rem)$/.test(name)) return call => looked(call) + call.bytes * SEARCHED_BYTE
   if (name === 'restore')
@@ -255,28 +252,45 @@ function unseenWorkOf({ name }: CommandSpec): Work | null {
  * Microseconds that a command of a script may take beyond what its words and its reply show. They are the same on all
  * replicas. The bound on a script's work counts them, so these estimates change only with a level.
  */
+export type Estimate = (state: Keyspace, argv: Argv, args: unknown) => number
+
 export function unseenWork(state: Keyspace, spec: CommandSpec, argv: Argv, args: unknown): number {
-  if (COMBINING.has(spec.name))
-    return combinationOf(spec.name, args, amountsOf(state, spec, argv)).micros
-  const hash = spec.group === 'hash' ? state.inspect(argv.key(1)) : null
-  if (hash?.type !== 'hash') return searchWork(state, spec, argv, args)
-  const isVast = spec.name === 'hincrbyfloat' && isVastNumber(counterText(hash, argv))
-  return hash.packedBytes * PACKED_BYTE + (isVast ? VAST : searchWork(state, spec, argv, args))
+  return estimateOf(spec)?.(state, argv, args) ?? 0
 }
 
-function searchWork(state: Keyspace, spec: CommandSpec, argv: Argv, args: unknown): number {
-  const work = getOrMake(unseen, spec, unseenWorkOf)
-  if (work === null || (ONLY_WITH[spec.name] !== undefined && !isSearching(spec, argv))) return 0
-  let size = 0
-  let bytes = 0
-  let isVast = spec.name.endsWith('float') && hasVastNumber(argv)
-  for (const word of keysOf(spec, argv)) {
-    const value = state.inspect(argv.key(word))
-    size += sizeOf(value)
-    bytes += value?.memoryBytes(SAMPLES) ?? 0
-    isVast ||= value?.type === 'string' && value.length > DIGITS_MAX
+/** Null: it is always 0. */
+export function estimateOf(spec: CommandSpec): Estimate | null {
+  const { name } = spec
+  if (COMBINING.has(name))
+    return (state, argv, args) => combinationOf(name, args, amountsOf(state, spec, argv)).micros
+  const search = searchOf(spec)
+  if (spec.group !== 'hash') return search
+  return (state, argv, args) => {
+    const hash = state.inspect(argv.key(1))
+    if (hash?.type !== 'hash') return search?.(state, argv, args) ?? 0
+    const isVast = name === 'hincrbyfloat' && isVastNumber(counterText(hash, argv))
+    return hash.packedBytes * PACKED_BYTE + (isVast ? VAST : (search?.(state, argv, args) ?? 0))
   }
-  return work({ argv, args, size, bytes, isVast, keys: state.size })
+}
+
+function searchOf(spec: CommandSpec): Estimate | null {
+  const work = searchWorkOf(spec)
+  if (work === null) return null
+  const option = ONLY_WITH[spec.name]
+  const isFloat = spec.name.endsWith('float')
+  return (state, argv, args) => {
+    if (option !== undefined && !hasOption(argv, option)) return 0
+    let size = 0
+    let bytes = 0
+    let isVast = isFloat && hasVastNumber(argv)
+    for (const word of keysOf(spec, argv)) {
+      const value = state.inspect(argv.key(word))
+      size += sizeOf(value)
+      bytes += value?.memoryBytes(SAMPLES) ?? 0
+      isVast ||= value?.type === 'string' && value.length > DIGITS_MAX
+    }
+    return work({ argv, args, size, bytes, isVast, keys: state.size })
+  }
 }
 
 function amountsOf(state: Keyspace, spec: CommandSpec, argv: Argv): Amount[] {
@@ -302,22 +316,6 @@ function sizeOf(value: AnyValue | null): number {
   for (const { pending, consumerCount } of value.groups.values())
     size += pending.size + consumerCount
   return size
-}
-
-/** Whether `text` may be a number with very many digits, such as `1e4900`. */
-function isVastNumber(text: string): boolean {
-  if (text.length > DIGITS_MAX) return true
-  const exponent = EXPONENT.exec(text)?.[1]
-  return exponent !== undefined && Math.abs(Number(exponent)) > DIGITS_MAX
-}
-
-function hasVastNumber(argv: Argv): boolean {
-  for (let i = 1; i < argv.count; i += 1) {
-    const length = argv.length(i)
-    if (length > DIGITS_MAX) return true
-    if (length >= VAST_BYTES_MIN && isVastNumber(argv.latin1(i))) return true
-  }
-  return false
 }
 
 /** Most elements that a SORT of `size` elements stores. */

@@ -59,6 +59,7 @@ class CallerRights implements ScriptRights {
 
   denial(name: string, argv: Argv): Denied | null {
     const user = this.#user
+    if (user.isUnrestricted) return null
     const refused = refusal(user, this.#index.acl.called(name), argv)
     if (refused === null) return null
     const reply = fail(`ERR ACL failure in script: ${shown(dryRunText(user, refused))}`)

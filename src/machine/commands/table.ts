@@ -71,6 +71,19 @@ export function wrongArity(spec: CommandSpec): ErrorReply {
   return fail(`ERR wrong number of arguments for '${spec.name}' command`)
 }
 
+export function fitsArity(arity: number, argv: Argv): boolean {
+  return arity < 0 ? argv.count >= -arity : argv.count === arity
+}
+
+/** A hash of word i that ignores its case. */
+export function nameHash(argv: Argv, i: number): number {
+  const to = argv.to(i)
+  let hash = argv.length(i)
+  for (let k = argv.from(i); k < to; k += 1)
+    hash = (Math.imul(hash, 31) + lowerByte(argv.buffer[k] as number)) | 0
+  return hash
+}
+
 /** Specs by name, in a hash table. */
 class Names {
   readonly #byHash = new Map<number, { readonly upper: string; readonly spec: CommandSpec }[]>()
@@ -85,11 +98,7 @@ class Names {
   }
 
   find(argv: Argv, i: number): CommandSpec | null {
-    const to = argv.to(i)
-    let hash = argv.length(i)
-    for (let k = argv.from(i); k < to; k += 1)
-      hash = (Math.imul(hash, 31) + lowerByte(argv.buffer[k] as number)) | 0
-    const rows = this.#byHash.get(hash)
+    const rows = this.#byHash.get(nameHash(argv, i))
     if (rows === undefined) return null
     for (const row of rows) if (argv.is(i, row.upper)) return row.spec
     return null
@@ -139,8 +148,7 @@ export class CommandTable {
       if (sub === null) return unknownSubcommand(spec, argv)
       spec = sub
     }
-    const fits = spec.arity < 0 ? argv.count >= -spec.arity : argv.count === spec.arity
-    return fits ? spec : wrongArity(spec)
+    return fitsArity(spec.arity, argv) ? spec : wrongArity(spec)
   }
 
   /** Finds a command by its name, in upper or lower case. Subcommands are written as `xgroup|create`. */

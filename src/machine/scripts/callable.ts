@@ -1,12 +1,14 @@
 // The commands that a script may call: those of the machine, and the few of a node whose answer every replica knows.
 
 import type { Argv } from '../../base/argv.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
 import { slotOf } from '../../base/slot.ts'
 import { type CommandFacts, type CommandSpec, isError } from '../command.ts'
 import { readTable } from '../commands/facts.ts'
 import { memoryInTransactions } from '../commands/memory.ts'
-import { COMMANDS, CommandTable, wrongArity } from '../commands/table.ts'
+import { COMMANDS, CommandTable, fitsArity, nameHash, wrongArity } from '../commands/table.ts'
 import { array, bulk, type ErrorReply, fail, integer, ONE, text, ZERO } from '../reply.ts'
+import { Callee } from './callee.ts'
 
 export const notInScript = fail('ERR This Redis command is not allowed from script')
 const unknown = fail('ERR Unknown Redis command called from script')
@@ -73,8 +75,24 @@ const table = new CommandTable([
   spublish,
 ])
 
+/** The commands that were called, by the hash of their name. Subcommands are only in `callees`. */
+const byHash = new Map<number, Callee>()
+const callees = new Map<CommandSpec, Callee>()
+
 /** The command in `argv`, or why no script can call it. */
-export function findCallable(argv: Argv): CommandSpec | ErrorReply {
+export function findCallable(argv: Argv): Callee | ErrorReply {
+  const hash = nameHash(argv, 0)
+  const known = byHash.get(hash)
+  if (known !== undefined && argv.is(0, known.upperName) && fitsArity(known.arity, argv))
+    return known
+  const spec = specOf(argv)
+  if (isError(spec)) return spec
+  const callee = getOrMake(callees, spec, () => new Callee(spec))
+  if (spec.subcommands === undefined && !spec.name.includes('|')) byHash.set(hash, callee)
+  return callee
+}
+
+function specOf(argv: Argv): CommandSpec | ErrorReply {
   const spec = table.find(argv)
   if (!isError(spec)) return spec.flags.includes('noscript') ? notInScript : spec
   if (spec.text.startsWith('ERR wrong number')) return wrongCount

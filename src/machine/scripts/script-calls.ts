@@ -4,7 +4,6 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
-import { crc32c } from '../../base/crc32c.ts'
 import { limits } from '../../base/limits.ts'
 import { fitsEntry } from '../../base/multibulk.ts'
 import { slotOf } from '../../base/slot.ts'
@@ -15,16 +14,18 @@ import { parseSelect } from '../commands/databases.ts'
 import { notUpgraded } from '../commands/delivery-options.ts'
 import { globWork } from '../glob.ts'
 import { NO_SLOT } from '../key-record.ts'
-import { keysOf, soleKey } from '../keys-of.ts'
+import { keysOf } from '../keys-of.ts'
 import { RUN_WORK_MAX } from '../lua/limits.ts'
 import type { Meter, ScriptHost } from '../lua/port.ts'
 import { channelTooLong, commandTooLarge, keyTooLong } from '../refusals.ts'
 import { type ErrorReply, fail, NULL_ARRAY, OK, type Reply, ZERO } from '../reply.ts'
-import { COPYING, copiedBytes, MICROSECOND, SAMPLES, unseenWork } from '../work.ts'
+import { copiedBytes, MICROSECOND, SAMPLES } from '../work.ts'
 import { COMBINING } from '../zset-work.ts'
 import { findCallable, publish, select, spublish } from './callable.ts'
+import { Callee } from './callee.ts'
 import type { ScriptAudience, ScriptRights } from './ports.ts'
 import type { ScriptRemoval } from './script-removal.ts'
+import type { WriteChecksum } from './write-checksum.ts'
 
 /** An estimate assumes the worst. Above this work only a part of it counts. */
 const WHOLE_ESTIMATE_MAX = RUN_WORK_MAX / 8
@@ -46,8 +47,6 @@ const READ_BYTES_MAX = 64 * 1024 * 1024
 /** A pattern that is literal up to the end of its hash tag. All keys that match it have that tag. */
 const TAGGED_PATTERN = /^[^{*?[\\]*\{[^}*?[\\]+\}/
 
-const SCANS: ReadonlySet<string> = new Set(['hscan', 'keys', 'scan', 'sscan', 'zscan'])
-
 /** The script is stopped, and does not see it. */
 const notRun = fail('ERR the script has no work left for this command')
 const readOnly = fail('ERR Write commands are not allowed from read-only scripts.')
@@ -68,7 +67,7 @@ function counted(estimate: number): number {
   return Math.min(work, COMMAND_WORK_MAX)
 }
 
-/** The work of reading the pattern of one of SCANS. */
+/** The work of reading the pattern of a scan. */
 function patternWork(argv: Argv): number {
   let work = 0
   for (let i = 1; i < argv.count; i += 1)
@@ -92,8 +91,6 @@ export type Conditions = {
 }
 
 export class ScriptCalls implements ScriptHost {
-  /** CRC-32C of the writes so far, in wire form. */
-  checksum = 0
   writes = 0
   /** About the most memory that they have added. */
   addedBytes = 0
@@ -101,28 +98,38 @@ export class ScriptCalls implements ScriptHost {
   readonly #runner: CommandRunner
   readonly #at: ApplyContext
   readonly #conditions: Conditions
+  readonly #checksum: WriteChecksum
 
-  /** @param at with `kept`, if the run is part of an entry */
-  constructor(runner: CommandRunner, at: ApplyContext, conditions: Conditions) {
+  /**
+   * @param at       with `kept`, if the run is part of an entry
+   * @param checksum takes the writes
+   */
+  constructor(
+    runner: CommandRunner,
+    at: ApplyContext,
+    conditions: Conditions,
+    checksum: WriteChecksum,
+  ) {
     this.#runner = runner
     this.#at = at
     this.#conditions = conditions
+    this.#checksum = checksum
   }
 
   call(argv: Argv, meter: Meter): Reply {
-    const spec = findCallable(argv)
-    if (isError(spec)) return spec
+    const callee = findCallable(argv)
+    if (!(callee instanceof Callee)) return callee
     const { rights, audience } = this.#conditions
     argv.database = this.#runner.keyspace.number
-    const denied = rights.denial(spec.name, argv)
+    const denied = rights.denial(callee.name, argv)
     meter.add(Math.ceil(rights.steps) * RIGHTS_STEP)
-    const refusal = denied?.reply ?? this.#refusal(spec, argv)
+    const refusal = denied?.reply ?? this.#refusal(callee, argv)
     if (refusal !== null) {
-      audience?.refused(spec, denied)
+      audience?.refused(callee.spec, denied)
       return refusal
     }
-    const reply = this.#run(spec, argv, meter)
-    audience?.called(spec, argv, reply)
+    const reply = this.#run(callee, argv, meter)
+    audience?.called(callee.spec, argv, reply)
     return reply
   }
 
@@ -141,22 +148,23 @@ export class ScriptCalls implements ScriptHost {
     this.#conditions.audience?.logged(level, text)
   }
 
-  #refusal(spec: CommandSpec, argv: Argv): ErrorReply | null {
+  #refusal(callee: Callee, argv: Argv): ErrorReply | null {
+    const { spec } = callee
     const { isReadOnly, full, hasSlots } = this.#conditions
-    if (isReadOnly && (spec.apply !== undefined || spec === publish || spec === spublish))
-      return readOnly
+    if (isReadOnly && (callee.isWrite || spec === publish || spec === spublish)) return readOnly
     if (!fitsEntry(argv)) return commandTooLarge
-    const misplaced = (hasSlots ? spec.withSlots?.(argv) : null) ?? this.#misplaced(spec, argv)
+    const misplaced = (hasSlots ? callee.withSlots?.(argv) : null) ?? this.#misplaced(callee, argv)
     if (misplaced !== null) return misplaced
-    if ((spec.level?.(argv) ?? 0) > this.#at.level) return notUpgraded
+    if ((callee.level?.(argv) ?? 0) > this.#at.level) return notUpgraded
     // As in Redis, a script that has written goes on: half of it would be worse than some more data.
-    const grows = full !== null && this.writes === 0 && spec.flags.includes('denyoom')
+    const grows = full !== null && this.writes === 0 && callee.addsData
     return grows && spec.isThere?.(this.#runner.keyspace, argv) !== true ? full : null
   }
 
-  #misplaced(spec: CommandSpec, argv: Argv): ErrorReply | null {
-    const sole = spec.moreKeys === undefined ? soleKey(spec) : 0
-    if (sole > 0) return this.#wrongKey(argv, sole)
+  #misplaced({ spec, soleKey }: Callee, argv: Argv): ErrorReply | null {
+    // Without slots only the length of a key can be wrong, and no key is longer than its command.
+    if (!this.#conditions.hasSlots && argv.end - argv.start <= limits.keyBytesMax) return null
+    if (soleKey > 0) return this.#wrongKey(argv, soleKey)
     const keys = keysOf(spec, argv)
     for (const key of keys) {
       const wrong = this.#wrongKey(argv, key)
@@ -178,33 +186,34 @@ export class ScriptCalls implements ScriptHost {
     return slot === NO_SLOT ? withoutKeys : otherSlot
   }
 
-  #run(spec: CommandSpec, argv: Argv, meter: Meter): Reply {
+  #run(callee: Callee, argv: Argv, meter: Meter): Reply {
+    const { spec, unseenWork } = callee
     if (spec === select) return this.#select(argv)
     if (spec === publish || spec === spublish) return this.#publish(argv, spec === spublish)
-    if (SCANS.has(spec.name)) meter.add(patternWork(argv))
+    if (callee.isScan) meter.add(patternWork(argv))
     if (meter.left < 0) return notRun
-    const args = spec.parse?.(argv)
+    const args = callee.parse?.(argv)
     if (isError(args)) return args
-    meter.add(counted(unseenWork(this.#runner.keyspace, spec, argv, args) * MICROSECOND))
+    if (unseenWork !== null)
+      meter.add(counted(unseenWork(this.#runner.keyspace, argv, args) * MICROSECOND))
     if (meter.left < 0) return notRun
     const { removal } = this.#conditions
     removal?.before(this.#runner.keyspace, spec, argv)
-    const outcome =
-      spec.apply === undefined
-        ? this.#read(spec, argv, meter)
-        : this.#write(spec, args, argv, meter)
+    const outcome = callee.isWrite
+      ? this.#write(callee, args, argv, meter)
+      : this.#read(callee, args, meter)
     removal?.after(spec, outcome)
     return outcome instanceof Wait ? NULL_ARRAY : outcome
   }
 
-  #read(spec: CommandSpec, argv: Argv, meter: Meter): Reply | Wait {
+  #read(callee: Callee, args: unknown, meter: Meter): Reply | Wait {
     const { room } = this.#at
     room.begin(READ_BYTES_MAX)
     const { shared } = this.#runner.keyspace
     let outcome: Reply | Wait
     try {
       shared.workLeft = meter.left
-      outcome = this.#runner.read(spec, argv, this.#at)
+      outcome = this.#runner.query(callee.spec, args, this.#at)
       meter.add(meter.left - shared.workLeft)
     } finally {
       shared.workLeft = Number.POSITIVE_INFINITY
@@ -212,35 +221,34 @@ export class ScriptCalls implements ScriptHost {
     // The engine counts replies, but this one was built and dropped.
     if (room.isSpent) meter.add(RUN_WORK_MAX / 2)
     // The values by which SORT_RO has sorted are not in its reply.
-    else if (spec.keyPatterns !== undefined) meter.add(READ_BYTES_MAX - room.left)
+    else if (callee.hasKeyPatterns) meter.add(READ_BYTES_MAX - room.left)
     return outcome
   }
 
-  #write(spec: CommandSpec, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
+  #write(callee: Callee, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
     assert(this.#at.kept, 'only a script of the log writes')
-    if (spec.prepared?.(args, argv, NO_CALENDAR, NO_CLOCK)) return needsLeader
-    const more = this.#expansion(spec, argv)
+    if (callee.prepared?.(args, argv, NO_CALENDAR, NO_CLOCK)) return needsLeader
+    const more = callee.expands ? this.#expansion(callee.spec, argv) : 0
     if (more * ADDED_BYTE > meter.left) return addsTooMuch
     meter.add(more * ADDED_BYTE)
     this.addedBytes += more + argv.end - argv.start
     this.writes += 1
-    if (this.#extensions < EXTENSIONS_MAX && !spec.flags.includes('denyoom')) {
+    if (this.#extensions < EXTENSIONS_MAX && !callee.addsData) {
       this.#extensions += 1
       meter.extend(REMOVAL_EXTENSION)
     }
-    this.checksum = crc32c(argv.buffer.subarray(argv.start, argv.end), this.checksum)
+    this.#checksum.add(argv)
     const { taking } = this.#at
     const room = taking.left
-    const outcome = this.#runner.change(spec, args, argv, this.#at)
+    const outcome = this.#runner.change(callee.spec, args, argv, this.#at)
     // SORT may store what its patterns find, and has taken room for that.
-    if (spec.keyPatterns !== undefined) this.addedBytes += room - taking.left
+    if (callee.hasKeyPatterns) this.addedBytes += room - taking.left
     return outcome
   }
 
   /** Bytes that a write may add beyond its arguments. */
   #expansion(spec: CommandSpec, argv: Argv): number {
     if (spec.expands !== undefined) return spec.expands(argv)
-    if (!COPYING.has(spec.name)) return 0
     const { keyspace } = this.#runner
     if (COMBINING.has(spec.name)) return copiedBytes(keyspace, spec, argv)
     return keyspace.inspect(argv.key(1))?.memoryBytes(SAMPLES) ?? 0

@@ -18,6 +18,7 @@ import type { ScriptRemoval } from './script-removal.ts'
 import { TERMS, termsOf, WORD } from './script-run.ts'
 import { ScriptTable } from './script-table.ts'
 import { type SharedWork, transactionSpent } from './shared-work.ts'
+import { WriteChecksum } from './write-checksum.ts'
 
 /**
  * The leader judges memory before it knows what scripts add, and a few bytes of a run may add many MiB. After so many
@@ -35,6 +36,9 @@ const repliesTooLarge = fail(
 const stoppedBefore = fail('ERR the script did not run: it was stopped just before, try again')
 const notInCluster = fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 const declaresWrites = fail('ERR Can not execute a script with write flag using *_ro command.')
+
+/** Runs never overlap, so all shards share it. */
+const written = new WriteChecksum()
 
 type Watchers = {
   /** The client of the run is on this node. */
@@ -141,7 +145,7 @@ export class ScriptRunner {
     const runner = this.#runner
     const keyCount = Number(run.key(WORD.KEY_COUNT))
     const audience = isHeard ? ports.audience : null
-    const calls = new ScriptCalls(runner, at, {
+    const conditions = {
       hasSlots: (terms & TERMS.SLOTS) !== 0,
       slot: keyCount === 0 ? NO_SLOT : slotOf(run.buffer, run.from(WORD.KEYS), run.to(WORD.KEYS)),
       isReadOnly: (terms & TERMS.READ_ONLY) !== 0 || flags?.has('no-writes') === true,
@@ -149,14 +153,17 @@ export class ScriptRunner {
       rights: ports.rightsOf(run.key(WORD.RULES)),
       audience,
       removal,
-    })
+    }
+    written.begin()
+    const calls = new ScriptCalls(runner, at, conditions, written)
     const input = { argv: run, from: WORD.KEYS, keyCount }
     const { reply, work, isStopped } = ports.engine.run(script, input, calls)
     runner.select(run.database)
     this.#addedBytes += calls.addedBytes
     audience?.ran(work, isStopped)
     if (isStopped) this.#stops.set(script.sha, (this.#stops.get(script.sha) ?? 0) + 1)
-    const { checksum, writes } = calls
+    const { writes } = calls
+    const checksum = written.value
     const isFull =
       full !== null && writes === 0 && isError(reply) && reply.text.startsWith(full.text)
     this.#lastFull = isFull ? reply : null

@@ -1,0 +1,49 @@
+// A command as scripts call it: all that a call asks about its spec, worked out once.
+//
+// Specs have dozens of shapes, and V8 reads a property of such objects by a search. A run of a job queue calls thirty
+// different commands, so it would do little else. All callees have one shape.
+
+import type { CommandSpec } from '../command.ts'
+import { soleKey } from '../keys-of.ts'
+import { COPYING, type Estimate, estimateOf } from '../work.ts'
+
+const SCANS: ReadonlySet<string> = new Set(['hscan', 'keys', 'scan', 'sscan', 'zscan'])
+
+export class Callee {
+  readonly spec: CommandSpec
+  readonly name: string
+  readonly upperName: string
+  readonly arity: number
+  readonly isWrite: boolean
+  readonly addsData: boolean
+  /** Whether it may add bytes that are not among its words. */
+  readonly expands: boolean
+  readonly isScan: boolean
+  readonly hasKeyPatterns: boolean
+  /** The position of its only key; 0: it may have none or several. */
+  readonly soleKey: number
+  /** Null: its words and its reply show all of its work. */
+  readonly unseenWork: Estimate | null
+  readonly parse: CommandSpec['parse']
+  readonly level: CommandSpec['level']
+  readonly withSlots: CommandSpec['withSlots']
+  readonly prepared: CommandSpec['prepared']
+
+  constructor(spec: CommandSpec) {
+    this.spec = spec
+    this.name = spec.name
+    this.upperName = spec.name.toUpperCase()
+    this.arity = spec.arity
+    this.isWrite = spec.apply !== undefined
+    this.addsData = spec.flags.includes('denyoom')
+    this.expands = spec.expands !== undefined || COPYING.has(spec.name)
+    this.isScan = SCANS.has(spec.name)
+    this.hasKeyPatterns = spec.keyPatterns !== undefined
+    this.soleKey = spec.moreKeys === undefined ? soleKey(spec) : 0
+    this.unseenWork = estimateOf(spec)
+    this.parse = spec.parse
+    this.level = spec.level
+    this.withSlots = spec.withSlots
+    this.prepared = spec.prepared
+  }
+}
