@@ -148,7 +148,7 @@ export class Node {
     this.#followMap()
     this.moves = joinMoves(this, this.#ports, this.#replicas.shards, this.#memory)
     this.turn.onFlush(() => this.#sendReplies())
-    this.turn.onFlush(() => this.#memory.look())
+    this.turn.onFlush(() => this.#memory.look(this.#replicas.shards))
     this.turn.onFlush(() => applyLog.flush())
     this.turn.onFlush(() => this.#handover.look())
     this.turn.onFlush(() => this.#balancer.look())

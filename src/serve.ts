@@ -18,6 +18,7 @@ import { prometheusText } from './doors/http/prometheus.ts'
 import { HttpDoor } from './doors/http/server.ts'
 import { PeerDoor } from './doors/peer/server.ts'
 import { RESP_LIMITS, RespDoor } from './doors/resp/server.ts'
+import { setKeySecret } from './machine/key-settings.ts'
 import { type Node, startNode } from './node.ts'
 import { type NodeTls, openTls } from './node-tls.ts'
 import { onceJoined } from './serve-join.ts'
@@ -76,6 +77,7 @@ type Opening = {
 /** Runs a node until a signal. */
 export function serveNode({ config, settings }: LoadedConfig): void {
   tuneMemory()
+  setKeySecret(systemRandom.bytes(8))
   const memoryBytes = config.node.memoryBytes ?? machineMemory()
   const log = makeLog(config.node.log.level, config.node.name)
   let faults: Faults | null = null

@@ -8,6 +8,7 @@ import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/log.ts'
 import type { ProcessPort } from '../base/process.ts'
 import type { Ms, NodeId, ShardId } from '../base/types.ts'
+import { keyReview, type Shards } from './key-review.ts'
 import { MemoryLimit } from './memory-limit.ts'
 import type { RuntimeSettings } from './runtime-settings.ts'
 
@@ -37,6 +38,7 @@ export class NodeMemory {
   readonly #facts: Uint8Array
   readonly #cluster: MemoryPeers
   readonly #limit: MemoryLimit
+  readonly #reviewKeys: (shards: Shards) => void
   /** Peers whose memory is full. */
   readonly #fullPeers = new Set<NodeId>()
 
@@ -49,6 +51,7 @@ export class NodeMemory {
   ) {
     this.#facts = facts
     this.#cluster = cluster
+    this.#reviewKeys = keyReview({ clock, process }, settings)
     let quietUntil = 0
     this.#limit = new MemoryLimit(clock, process, settings, full => {
       // It changes often when data is removed as fast as it is added.
@@ -67,7 +70,8 @@ export class NodeMemory {
   }
 
   /** Runs at the end of every turn. */
-  look(): void {
+  look(shards: Shards): void {
+    this.#reviewKeys(shards)
     this.#limit.look()
   }
 

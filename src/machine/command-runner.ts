@@ -36,6 +36,7 @@ export class CommandRunner {
   change(spec: CommandSpec, args: unknown, argv: Argv, at: ApplyContext): Reply | Wait {
     assert(spec.apply !== undefined, () => `${spec.name} changes nothing`)
     const { keyspace } = this
+    keyspace.pack()
     keyspace.shared.changeNumber += 1
     this.#ownership.exporter?.beforeWrite(spec, argv, at)
     const outcome = spec.apply(keyspace, args, at)

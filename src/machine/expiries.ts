@@ -1,111 +1,98 @@
-// The keys that will expire, the earliest first: a binary heap in which each record knows its place.
+// The keys that will expire, the earliest first: a heap in which each knows its place.
 //
-// So a change or a removal is as cheap as an insertion, and each key is in the heap at most once,
-// however often its expiry changes.
+// So each key is in the heap at most once, however often its expiry changes.
 
 import { SLOT_COUNT } from '../base/slot.ts'
-import type { Slot } from '../base/types.ts'
-import type { KeyRecord } from './key-record.ts'
+import type { Ms, Slot } from '../base/types.ts'
+import { Heap, NO_PLACE } from './heap.ts'
 
-/** A key's record, or the alarm of a stream (delivery/alarms.ts). */
-export type Expiring = Pick<KeyRecord, 'key' | 'number' | 'slot' | 'expiry' | 'place'>
+/** What is known of an item that expires: of the location of a key, or of an alarm (delivery/alarms.ts). */
+export interface Expiring<T> {
+  expiryOf(item: T): Ms
+  numberOf(item: T): number
+  slotOf(item: T): Slot
+  /** What `setPlace` has set; at first NO_PLACE. */
+  placeOf(item: T): number
+  setPlace(item: T, place: number): void
+}
 
-/** The place of a record that never expires. */
-export const NO_PLACE = -1
 /** Keys that one search passes because they must stay. The keys below them in the heap are removed later. */
 const SPARED_MAX = 10_000
 
-/** Equal times are ordered by number, so that the order is the same on every replica. */
-function isBefore(a: Expiring, b: Expiring): boolean {
-  return a.expiry < b.expiry || (a.expiry === b.expiry && a.number < b.number)
-}
-
-export class Expiries {
-  readonly #heap: Expiring[] = []
+export class Expiries<T> {
+  readonly #items: Expiring<T>
+  readonly #heap = new Heap<T>(this)
   /** Keys by slot. Created with the first key. */
   #counts: Int32Array | null = null
 
+  constructor(items: Expiring<T>) {
+    this.#items = items
+  }
+
+  /** For the heap. Equal times are ordered by number, so that the order is the same on every replica. */
+  isBefore(a: T, b: T): boolean {
+    const items = this.#items
+    const difference = items.expiryOf(a) - items.expiryOf(b)
+    return difference < 0 || (difference === 0 && items.numberOf(a) < items.numberOf(b))
+  }
+
+  /** For the heap. */
+  setPlace(item: T, place: number): void {
+    this.#items.setPlace(item, place)
+  }
+
   get size(): number {
-    return this.#heap.length
+    return this.#heap.size
   }
 
   /** The earliest, or null. */
-  get first(): Expiring | null {
-    return this.#heap[0] ?? null
+  get first(): T | null {
+    return this.#heap.at(0) ?? null
   }
 
   count(slot: Slot): number {
     return this.#counts?.[slot] ?? 0
   }
 
-  #add(slot: Slot, more: number): void {
+  #add(item: T, more: number): void {
+    const slot = this.#items.slotOf(item)
     this.#counts ??= new Int32Array(SLOT_COUNT)
     this.#counts[slot] = this.count(slot) + more
   }
 
-  /** Adds `record`, or moves it after its expiry changed. The expiry is not 0. */
-  put(record: Expiring): void {
-    if (record.place === NO_PLACE) {
-      record.place = this.#heap.length
-      this.#heap.push(record)
-      this.#add(record.slot, 1)
+  /** Adds `item`, or moves it after its expiry changed. If another item had its place so far, it replaces that. */
+  put(item: T): void {
+    const place = this.#items.placeOf(item)
+    if (place !== NO_PLACE) {
+      this.#heap.put(place, item)
+      return
     }
-    this.#settle(record)
+    this.#heap.add(item)
+    this.#add(item, 1)
   }
 
-  /** Removes `record` if it is here. */
-  remove(record: Expiring): void {
-    const { place } = record
+  /** Removes `item` if it is here. */
+  remove(item: T): void {
+    const place = this.#items.placeOf(item)
     if (place === NO_PLACE) return
-    record.place = NO_PLACE
-    this.#add(record.slot, -1)
-    const last = this.#heap.pop() as Expiring
-    if (last === record) return
-    last.place = place
-    this.#heap[place] = last
-    this.#settle(last)
+    this.#add(item, -1)
+    this.#heap.remove(place)
   }
 
-  /** Moves `record` up or down to restore the heap order. */
-  #settle(record: Expiring): void {
-    const heap = this.#heap
-    let at = record.place
-    while (at > 0) {
-      const parent = heap[(at - 1) >> 1] as Expiring
-      if (!isBefore(record, parent)) break
-      heap[at] = parent
-      parent.place = at
-      at = (at - 1) >> 1
-    }
-    for (;;) {
-      const left = heap[2 * at + 1]
-      if (left === undefined) break
-      const right = heap[2 * at + 2]
-      const child = right !== undefined && isBefore(right, left) ? right : left
-      if (!isBefore(child, record)) break
-      const from = child.place
-      heap[at] = child
-      child.place = at
-      at = from
-    }
-    heap[at] = record
-    record.place = at
-  }
-
-  /** At most `count` keys that expire at `now` or before, except in slots that it `spares`. */
-  due(now: number, count: number, spares: (slot: Slot) => boolean = () => false): string[] {
-    const keys: string[] = []
+  /** At most `count` items that expire at `now` or before, except in slots that it `spares`. */
+  due(now: number, count: number, spares: (slot: Slot) => boolean = () => false): T[] {
+    const due: T[] = []
     // Heap order: no descendant of a key that is not due can be due.
     const places = [0]
-    for (let spared = 0; keys.length < count && spared < SPARED_MAX; ) {
+    for (let spared = 0; due.length < count && spared < SPARED_MAX; ) {
       const place = places.pop()
       if (place === undefined) break
-      const record = this.#heap[place]
-      if (record === undefined || record.expiry > now) continue
-      if (spares(record.slot)) spared += 1
-      else keys.push(record.key)
+      const item = this.#heap.at(place)
+      if (item === undefined || this.#items.expiryOf(item) > now) continue
+      if (spares(this.#items.slotOf(item))) spared += 1
+      else due.push(item)
       places.push(2 * place + 2, 2 * place + 1)
     }
-    return keys
+    return due
   }
 }

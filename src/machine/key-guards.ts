@@ -3,19 +3,11 @@
 import type { Guard, KeyRecord } from './key-record.ts'
 
 export class KeyGuards {
-  /** Number of cuts that were ever begun. */
-  begun = 0
   readonly #guards: Guard[] = []
 
-  /**
-   * Begins a cut: until `remove`, `guard` is called before a command can change a record.
-   *
-   * @returns the cut's number: a record was dead before the cut if `died` is not 0 and at most this
-   */
-  add(guard: Guard): number {
+  /** Begins a cut: until `remove`, `guard` is called before a command can change a record. */
+  add(guard: Guard): void {
     this.#guards.push(guard)
-    this.begun += 1
-    return this.begun
   }
 
   remove(guard: Guard): void {

@@ -4,7 +4,7 @@
 
 import type { Watched } from '../base/transaction.ts'
 import type { Index, Ms } from '../base/types.ts'
-import { isDeadAt, type KeyRecord } from './key-record.ts'
+import { isDeadAt, type KeyFacts, type KeyRecord } from './key-record.ts'
 import type { KeyTable } from './key-table.ts'
 import { Removals } from './removals.ts'
 
@@ -17,14 +17,14 @@ export class KeyHistory {
   swapped: Index = 0
 
   /** Entry `index` removes `record`. For a WATCH that found it dead already, that is no change. */
-  noteRemoval(record: KeyRecord, index: Index, now: Ms): void {
+  noteRemoval(record: KeyFacts, index: Index, now: Ms): void {
     this.removals.note(record.key, isDeadAt(record, now) ? record.changed : index)
   }
 
   /** Entry `index` replaces the keys `gone` by the keys `come`. Either may be gone again when a watch is checked. */
   noteSwap(gone: KeyTable, come: KeyTable, index: Index, now: Ms): void {
     this.swapped = index
-    if (Math.max(gone.records.size, come.records.size) > SWAPPED_SINGLY_MAX)
+    if (Math.max(gone.store.size, come.store.size) > SWAPPED_SINGLY_MAX)
       this.removals.noteAll(index)
     else for (const table of [gone, come]) table.each(one => this.noteRemoval(one, index, now))
   }

@@ -1,64 +1,102 @@
-// The keys of a shard in the order of their creation: records by rising number, in pages.
+// The keys of a database in the order of their creation: by rising number, in pages (key-page.ts).
 //
-// A removed key keeps its place until half of its page is dead. Then the living records move to a new
-// page, and cuts keep reading the old one. So no change takes longer than one page. Places depend on
-// the replica's past: after a restore from a snapshot there are no dead records. Results that must be
-// the same on all replicas are found by number (`scan`) or by rank (`nth`), never by place.
+// A removed key keeps its place until half of its page is dead. Then the living keys move together. So no change takes
+// longer than one page. Locations depend on the replica's past: after a restore from a snapshot there are no dead
+// keys. Results that must be the same on all replicas are found by number (`from`) or by rank (`nth`), never by
+// location.
 
-import type { KeyRecord } from './key-record.ts'
+import { KeyPage, PAGE_PLACES, PLACE_BITS } from './key-page.ts'
+import { type KeyRecord, type Location, NOWHERE } from './key-record.ts'
 import type { Prng } from './prng.ts'
 
-/** With a million keys, a rank is found in a thousand steps over pages and a thousand within one. */
-const PAGE_PLACES = 1024
 /** A page with fewer living keys is joined with a neighbour if both together leave some room. */
 const PAGE_KEYS_MIN = PAGE_PLACES / 4
 const JOINED_KEYS_MAX = (PAGE_PLACES * 3) / 4
-/** Dead records in a page before it is packed. */
+/** Dead keys in a page before its gaps are closed. */
 const DEAD_MIN = 64
 /** Draws of a random key. At least one in six finds a living key, unless many have expired. */
 const DRAWS_MAX = 100
 /** After all draws have failed, a key is searched among this many of the oldest ones. */
 const OLDEST_MAX = 64
 
-type Page = { readonly records: KeyRecord[]; living: number }
-
-function pageOf(records: KeyRecord[]): Page {
-  return { records, living: records.length }
+/** The place of a location within its page. */
+export function placeOf(location: Location): number {
+  return location & (PAGE_PLACES - 1)
 }
 
 export class KeyOrder {
-  #pages: Page[] = []
+  /** By rising numbers. Each has a living key. */
+  readonly #pages: KeyPage[] = []
+  /** The same by the high bits of their locations, and the indexes in it that are free. */
+  readonly #byLocation: (KeyPage | null)[] = []
+  readonly #free: number[] = []
+  /** The last page, after it has lost all keys. A queue that is created and removed all the time uses it again. */
+  #spare: KeyPage | null = null
+  /** What `from` returned last. Walks ask for the key after it. */
+  #found: Location = 0
+  readonly #moved: (from: Location, to: Location) => void
 
-  /** Living and dead records, page by page. Pages only grow; packing replaces them by new ones. */
-  pages(): readonly (readonly KeyRecord[])[] {
-    return this.#pages.map(({ records }) => records)
+  /** @param moved is called after a key has got another location */
+  constructor(moved: (from: Location, to: Location) => void) {
+    this.#moved = moved
   }
 
-  /** Adds a record whose number is above all others. */
+  /** Number of places that living and dead keys take. */
+  get places(): number {
+    return this.#pages.reduce((sum, { length }) => sum + length, 0)
+  }
+
+  pageOf(location: Location): KeyPage {
+    return this.#byLocation[location >> PLACE_BITS] as KeyPage
+  }
+
+  isLast(page: KeyPage): boolean {
+    return page === this.#pages[this.#pages.length - 1]
+  }
+
+  /** Adds a record whose number is above all others, and sets its location. */
   push(record: KeyRecord): void {
-    let page = this.#pages[this.#pages.length - 1]
-    if (page === undefined || page.records.length === PAGE_PLACES) {
-      page = pageOf([])
+    let page = this.#pages.at(-1)
+    if (page === undefined || page.length === PAGE_PLACES) {
+      page = this.#spare ?? this.#makePage(page !== undefined)
+      this.#spare = null
       this.#pages.push(page)
     }
-    page.records.push(record)
-    page.living += 1
+    page.push(record)
   }
 
-  /** Tells that `record`, which is here, has died. */
-  noteDeath(record: KeyRecord): void {
-    const at = this.#find(record.number)
-    const page = this.#pages[at] as Page
-    page.living -= 1
-    const dead = page.records.length - page.living
-    if (page.living === 0) this.#pages.splice(at, 1)
-    else if (dead > DEAD_MIN && dead > page.living) this.#pack(at, page)
+  #makePage(isFilled: boolean): KeyPage {
+    const index = this.#free.pop() ?? this.#byLocation.length
+    const page = new KeyPage(index << PLACE_BITS, isFilled)
+    this.#byLocation[index] = page
+    return page
   }
 
-  #pack(at: number, { records }: Page): void {
-    const packed = pageOf(records.filter(({ died }) => died === 0))
-    this.#pages[at] = packed
-    if (packed.living < PAGE_KEYS_MIN && !this.#join(at - 1)) this.#join(at)
+  #drop({ base }: KeyPage): void {
+    this.#byLocation[base >> PLACE_BITS] = null
+    this.#free.push(base >> PLACE_BITS)
+  }
+
+  /** Removes the key at `location`. Other keys may move. */
+  remove(location: Location): void {
+    const page = this.pageOf(location)
+    page.remove(placeOf(location))
+    const dead = page.length - page.living
+    if (page.living > 0 && (dead <= DEAD_MIN || dead <= page.living)) return
+    const isLast = this.isLast(page)
+    if (page.living === 0 && isLast && this.#spare === null) {
+      page.closeGaps(this.#moved, true)
+      this.#spare = this.#pages.pop() as KeyPage
+      return
+    }
+    const at = this.#find(page.number(0))
+    if (page.living === 0) {
+      this.#pages.splice(at, 1)
+      this.#drop(page)
+      return
+    }
+    page.closeGaps(this.#moved, isLast)
+    if (page.living < PAGE_KEYS_MIN && !this.#join(at - 1)) this.#join(at)
   }
 
   /** Joins the page at `first` with the next one. @returns false: there is no next one, or both are too large */
@@ -67,8 +105,10 @@ export class KeyOrder {
     const high = this.#pages[first + 1]
     if (low === undefined || high === undefined) return false
     if (low.living + high.living > JOINED_KEYS_MAX) return false
-    const living = [...low.records, ...high.records].filter(({ died }) => died === 0)
-    this.#pages.splice(first, 2, pageOf(living))
+    low.closeGaps(this.#moved, true)
+    low.append(high, this.#moved)
+    this.#pages.splice(first + 1, 1)
+    this.#drop(high)
     return true
   }
 
@@ -78,78 +118,98 @@ export class KeyOrder {
     let high = this.#pages.length - 1
     while (low < high) {
       const middle = (low + high + 1) >>> 1
-      const [first] = (this.#pages[middle] as Page).records
-      if ((first as KeyRecord).number <= number) low = middle
+      if ((this.#pages[middle] as KeyPage).number(0) <= number) low = middle
       else high = middle - 1
     }
     return low
   }
 
+  /** The first living key whose number is at least `number`, or NOWHERE. */
+  from(number: number): Location {
+    const near = this.#byLocation[this.#found >> PLACE_BITS] ?? null
+    const before = placeOf(this.#found)
+    if (near !== null && before < near.length && near.number(before) === number - 1) {
+      const location = this.#livingFrom(near, before + 1)
+      if (location !== NOWHERE) return location
+    }
+    for (let at = this.#find(number); at < this.#pages.length; at += 1) {
+      const page = this.#pages[at] as KeyPage
+      let low = 0
+      for (let high = page.length; low < high; ) {
+        const middle = (low + high) >>> 1
+        if (page.number(middle) < number) low = middle + 1
+        else high = middle
+      }
+      const location = this.#livingFrom(page, low)
+      if (location !== NOWHERE) return location
+    }
+    return NOWHERE
+  }
+
+  #livingFrom(page: KeyPage, first: number): Location {
+    for (let place = first; place < page.length; place += 1) {
+      if (page.isDead(place)) continue
+      this.#found = page.base + place
+      return this.#found
+    }
+    return NOWHERE
+  }
+
   /**
-   * Visits at most `count` living records whose number is at least `from`, in order.
+   * Visits at most `count` living keys whose number is at least `from`, in order.
    *
    * @returns the number to continue from; 0: the end
    */
-  scan(from: number, count: number, visit: (record: KeyRecord) => void): number {
-    let left = count
-    for (let at = this.#find(from); at < this.#pages.length; at += 1) {
-      for (const record of (this.#pages[at] as Page).records) {
-        if (record.died !== 0 || record.number < from) continue
-        if (left === 0) return record.number
-        left -= 1
-        visit(record)
-      }
+  scan(from: number, count: number, visit: (location: Location) => void): number {
+    for (let left = count, location = this.from(from); location !== NOWHERE; left -= 1) {
+      const number = this.pageOf(location).number(placeOf(location))
+      if (left === 0) return number
+      visit(location)
+      location = this.from(number + 1)
     }
     return 0
   }
 
   /**
-   * A random record that `fits`, or null if none was found.
+   * A random key that `fits`, or NOWHERE if none was found.
    *
-   * @param size  number of living records
+   * @param size  number of living keys
    * @param alike the choice depends on the keys and `prng` alone, not on the history of this replica
    */
-  draw(
-    size: number,
-    prng: Prng,
-    alike: boolean,
-    fits: (record: KeyRecord) => boolean,
-  ): KeyRecord | null {
+  draw(size: number, prng: Prng, alike: boolean, fits: (location: Location) => boolean): Location {
     for (let draw = 0; size > 0 && draw < DRAWS_MAX; draw += 1) {
-      const record = alike ? this.nth(prng.below(size)) : this.any(prng)
-      if (record !== null && fits(record)) return record
+      const location = alike ? this.nth(prng.below(size)) : this.any(prng)
+      if (location !== NOWHERE && fits(location)) return location
     }
-    let found: KeyRecord | null = null
-    this.scan(0, OLDEST_MAX, record => {
-      if (fits(record)) found ??= record
+    let found = NOWHERE
+    this.scan(0, OLDEST_MAX, location => {
+      if (found === NOWHERE && fits(location)) found = location
     })
     return found
   }
 
-  /** The living record with `rank` living ones before it. It must exist. */
-  nth(rank: number): KeyRecord {
+  /** The living key with `rank` living ones before it. It must exist. */
+  nth(rank: number): Location {
     let left = rank
     let at = 0
-    for (; left >= (this.#pages[at] as Page).living; at += 1)
-      left -= (this.#pages[at] as Page).living
-    const { records, living } = this.#pages[at] as Page
-    if (living === records.length) return records[left] as KeyRecord
+    for (; left >= (this.#pages[at] as KeyPage).living; at += 1)
+      left -= (this.#pages[at] as KeyPage).living
+    const page = this.#pages[at] as KeyPage
+    if (page.living === page.length) return page.base + left
     for (let place = 0; ; place += 1) {
-      const record = records[place] as KeyRecord
-      if (record.died !== 0) continue
-      if (left === 0) return record
+      if (page.isDead(place)) continue
+      if (left === 0) return page.base + place
       left -= 1
     }
   }
 
-  /** The record at a random place, or null if it is dead. At least one draw in six finds a living record. */
-  any(prng: Prng): KeyRecord | null {
+  /** The key at a random place, or NOWHERE if it is dead. At least one draw in six finds a living key. */
+  any(prng: Prng): Location {
     const last = this.#pages.length - 1
-    if (last < 0) return null
-    const places = last * PAGE_PLACES + (this.#pages[last] as Page).records.length
-    const place = prng.below(places)
-    const page = this.#pages[Math.floor(place / PAGE_PLACES)] as Page
-    const record = page.records[place % PAGE_PLACES]
-    return record === undefined || record.died !== 0 ? null : record
+    if (last < 0) return NOWHERE
+    const drawn = prng.below(last * PAGE_PLACES + (this.#pages[last] as KeyPage).length)
+    const page = this.#pages[Math.floor(drawn / PAGE_PLACES)] as KeyPage
+    const place = drawn % PAGE_PLACES
+    return place >= page.length || page.isDead(place) ? NOWHERE : page.base + place
   }
 }

@@ -1,4 +1,4 @@
-// A key with its value and metadata. A keyspace consists of these records.
+// A key with its value and metadata. A key has such a record while it is open (key-store.ts).
 
 import type { Index, Ms, Slot } from '../base/types.ts'
 import type { Cut } from './types/part.ts'
@@ -7,6 +7,11 @@ import type { Value, ValueType } from './types/value.ts'
 /** In place of a slot: there is none, or it is not known. */
 export const NO_SLOT = -1
 
+/** Where a key is in memory: its page and its place there (key-page.ts). Not part of the state. */
+export type Location = number
+/** In place of a location: there is no such key. */
+export const NOWHERE: Location = -1
+
 /** Does not change after the key is deleted, because a cut may still have to write it. */
 export type KeyRecord = {
   readonly key: string
@@ -14,22 +19,25 @@ export type KeyRecord = {
   /** Number of the key in the order of creation. Never reused. */
   readonly number: number
   readonly slot: Slot
-  /** Unix ms at which the key expires; 0: never. */
+  /** Unix ms at which the key expires; 0: never. Only `KeyStore.setExpiry` changes it. */
   expiry: Ms
   /** Index of the log entry that changed it last. */
   changed: Index
-  /** Its place in the heap of keys that expire (expiries.ts). */
-  place: number
   /** Last access to the value on this node, as `KeyspaceShared.age`. Not part of the state. */
   used: Ms
-  /** 0 while the key exists; afterwards the number of cuts begun before its deletion, plus one. */
-  died: number
-  /** Neighbours in the list of the slot's keys. */
-  before: KeyRecord | null
-  after: KeyRecord | null
+  location: Location
+  /** Its place among the recently used records of its store, or NO_PLACE. */
+  recent: number
+  /** Its place among the busy records (busy-keys.ts), or NO_PLACE. */
+  busy: number
+  /** Whether it was looked up since the last review of the busy records. */
+  isUsed: boolean
 }
 
-export function isDeadAt({ expiry }: KeyRecord, now: Ms): boolean {
+/** What WATCH needs to know of a key that is removed. */
+export type KeyFacts = Pick<KeyRecord, 'key' | 'expiry' | 'changed'>
+
+export function isDeadAt({ expiry }: KeyFacts, now: Ms): boolean {
   return expiry !== 0 && expiry <= now
 }
 

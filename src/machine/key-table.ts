@@ -1,25 +1,19 @@
-// The records of one database, with their indexes: by name, by number, by slot and by expiry.
+// The keys of one database, with their alarms and the cuts that read them.
 //
-// SWAPDB exchanges two tables, and a snapshot replaces them. A cut keeps reading the table that it began with.
+// SWAPDB exchanges two tables, and a snapshot replaces them. A cut keeps reading the store that it began with.
 
 import { assert } from '../base/assert.ts'
-import { slotOfKey } from '../base/slot.ts'
 import type { Index, Ms } from '../base/types.ts'
 import { Alarms } from './delivery/alarms.ts'
-import { Expiries, NO_PLACE } from './expiries.ts'
 import { KeyGuards } from './key-guards.ts'
-import { KeyMap } from './key-map.ts'
-import { KeyOrder } from './key-order.ts'
-import type { KeyRecord } from './key-record.ts'
-import { SlotKeys } from './slot-keys.ts'
+import { placeOf } from './key-order.ts'
+import type { KeyFacts, KeyRecord } from './key-record.ts'
+import { KeyStore } from './key-store.ts'
 import { Stream } from './types/stream.ts'
 import type { Value } from './types/value.ts'
 
 export class KeyTable {
-  records = new KeyMap<KeyRecord>()
-  order = new KeyOrder()
-  slots = new SlotKeys()
-  expiries = new Expiries()
+  store = new KeyStore()
   /** Not part of the state. */
   alarms = new Alarms()
   readonly guards = new KeyGuards()
@@ -28,51 +22,29 @@ export class KeyTable {
 
   /** Adds a key that is not here. Numbers must rise from call to call. */
   add(key: string, value: Value, number: number, expiry: Ms, changed: Index, used: Ms): KeyRecord {
-    assert(!this.records.has(key), 'the key is free')
     assert(number >= this.nextNumber, 'numbers of keys rise')
-    const record: KeyRecord = {
-      key,
-      value,
-      number,
-      slot: slotOfKey(key),
-      expiry,
-      changed,
-      place: NO_PLACE,
-      used,
-      died: 0,
-      before: null,
-      after: null,
-    }
+    const record = this.store.add(key, value, number, changed, used)
     this.nextNumber = number + 1
-    this.records.set(key, record)
-    this.order.push(record)
-    this.slots.add(record)
-    if (expiry !== 0) this.expiries.put(record)
+    if (expiry !== 0) this.store.setExpiry(record, expiry)
     if (value instanceof Stream && !value.isPlain) this.alarms.adopt(key)
     return record
   }
 
   remove(record: KeyRecord): void {
     this.guards.beforeRemoval(record)
-    this.records.delete(record.key)
-    this.slots.remove(record)
-    this.expiries.remove(record)
+    this.store.remove(record)
     this.alarms.remove(record.key)
-    record.died = this.guards.begun + 1
-    this.order.noteDeath(record)
   }
 
   /** Removes all keys without a visit to any. Their numbers are not used again. */
   clear(): void {
-    this.records = new KeyMap()
-    this.slots = new SlotKeys()
-    this.expiries = new Expiries()
+    this.store = new KeyStore()
     this.alarms = new Alarms()
-    this.order = new KeyOrder()
   }
 
   /** Visits all keys, also the expired and the hidden ones, in order. */
-  each(visit: (record: KeyRecord) => void): void {
-    this.order.scan(0, Number.POSITIVE_INFINITY, visit)
+  each(visit: (facts: KeyFacts) => void): void {
+    const { order } = this.store
+    order.scan(0, Number.POSITIVE_INFINITY, at => visit(order.pageOf(at).read(placeOf(at))))
   }
 }

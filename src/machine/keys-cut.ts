@@ -5,8 +5,10 @@
 
 import type { Writer } from '../base/bytes.ts'
 import { beginFrame, endFrame, type Frames } from './frames.ts'
+import { Heap } from './heap.ts'
 import type { KeyGuards } from './key-guards.ts'
-import { cutOf, type Guard, type KeyCut, type KeyRecord } from './key-record.ts'
+import { cutOf, type Guard, type KeyCut, type KeyRecord, NOWHERE } from './key-record.ts'
+import type { KeyStore } from './key-store.ts'
 import type { Keyspace } from './keyspace.ts'
 import { type Cut, PART_BYTES } from './types/part.ts'
 import { VALUE_TYPES } from './types/value.ts'
@@ -14,32 +16,43 @@ import { VALUE_TYPES } from './types/value.ts'
 export const KEY = 2
 export const PART = 3
 
+const BY_NUMBER = {
+  isBefore: (a: KeyRecord, b: KeyRecord): boolean => a.number < b.number,
+  setPlace: (): void => {},
+}
+
 export class KeysCut implements Frames, Guard {
   /** Number of keys that are written. */
   count = 0
   readonly #guards: KeyGuards
-  readonly #pages: readonly (readonly KeyRecord[])[]
+  readonly #store: KeyStore
   readonly #nextNumber: number
-  readonly #cutNumber: number
-  /** Keys that were cut early, because they were about to change. */
-  readonly #early = new Map<KeyRecord, KeyCut>()
-  /** Page and place within it of the next key to write. */
-  #page = 0
-  #place = 0
+  /** Keys that were cut early, because they were about to change, by their numbers. */
+  readonly #early = new Map<number, KeyCut>()
+  /** Keys that left the store before they were written. */
+  readonly #removed = new Heap<KeyRecord>(BY_NUMBER)
   /** Keys below this number are written, or being written. */
   #begun = 0
   #current: Cut | null = null
 
-  constructor({ guards, pages, nextNumber }: Keyspace) {
+  constructor({ guards, store, nextNumber }: Keyspace) {
     this.#guards = guards
-    this.#pages = pages
+    this.#store = store
     this.#nextNumber = nextNumber
-    this.#cutNumber = guards.add(this)
+    guards.add(this)
+  }
+
+  #isPending({ number }: KeyRecord): boolean {
+    return number >= this.#begun && number < this.#nextNumber
   }
 
   beforeChange(record: KeyRecord): void {
-    if (record.number < this.#begun || record.number >= this.#nextNumber) return
-    if (!this.#early.has(record)) this.#early.set(record, cutOf(record))
+    if (!this.#isPending(record)) return
+    if (!this.#early.has(record.number)) this.#early.set(record.number, cutOf(record))
+  }
+
+  beforeRemoval(record: KeyRecord): void {
+    if (this.#isPending(record)) this.#removed.add(record)
   }
 
   write(writer: Writer): boolean {
@@ -62,35 +75,30 @@ export class KeysCut implements Frames, Guard {
     this.#guards.remove(this)
   }
 
-  /** Keys that were dead before the cut are not part of this state. */
+  /** The next key, or null at the end. The store may have keys that were added after the cut. */
   #nextKey(): KeyRecord | null {
-    for (let record = this.#here(); record !== null; record = this.#here()) {
-      this.#place += 1
-      if (record.died === 0 || record.died > this.#cutNumber) return record
+    const store = this.#store
+    const location = store.order.from(this.#begun)
+    const number = location === NOWHERE ? this.#nextNumber : store.numberOf(location)
+    const removed = this.#removed.at(0)
+    if (removed !== undefined && removed.number < number) {
+      this.#removed.remove(0)
+      return removed
     }
-    return null
-  }
-
-  /** The next key, or null at the end. The last page may contain keys that were added after the cut. */
-  #here(): KeyRecord | null {
-    for (; this.#page < this.#pages.length; this.#page += 1, this.#place = 0) {
-      const record = this.#pages[this.#page]?.[this.#place]
-      if (record !== undefined) return record.number < this.#nextNumber ? record : null
-    }
-    return null
+    return number < this.#nextNumber ? store.read(location) : null
   }
 
   #writeKey(writer: Writer, record: KeyRecord): void {
     const from = beginFrame(writer, KEY)
     writer.varint(record.number)
     writer.latin1(record.key)
-    const { type, expiry, changed, cut } = this.#early.get(record) ?? cutOf(record)
+    const { type, expiry, changed, cut } = this.#early.get(record.number) ?? cutOf(record)
     writer.u8(VALUE_TYPES.indexOf(type))
     writer.varint(expiry)
     writer.varint(changed)
     endFrame(writer, from)
     this.#current = cut
-    this.#early.delete(record)
+    this.#early.delete(record.number)
     this.#begun = record.number + 1
     this.count += 1
   }

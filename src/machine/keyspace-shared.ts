@@ -26,6 +26,8 @@ export class KeyspaceShared {
   index: Index = 0
   /** CLIENT NO-TOUCH: reads do not update the key's last-access time. */
   quiet = false
+  /** Whether this node has so much free memory that keys which are used often stay open (busy-keys.ts). */
+  hasRoom = false
   /** Whether a write on imported keys runs. */
   isAsSource = false
   /** Most entries of a new stream block; 0: only its bytes are limited. */

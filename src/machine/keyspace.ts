@@ -8,6 +8,8 @@
 // `value`, `stream` and the like are the only access to values, and tell the cuts first. No record
 // changes before the cuts were told.
 //
+// Small values are packed between commands (`pack`). So nobody keeps a string, hash or sorted set beyond one command.
+//
 // For WATCH, each key has the index of the entry that changed it last. A command that changes a value
 // calls `touch` if the change may serve or end a wait, else `noteChange`. Of removed keys only a hash
 // is remembered (removals.ts).
@@ -25,7 +27,8 @@ import type { Alarms } from './delivery/alarms.ts'
 import { EVENT } from './key-events.ts'
 import type { KeyGuards } from './key-guards.ts'
 import { KeyHistory } from './key-history.ts'
-import { isDeadAt, type KeyRecord, NO_SLOT } from './key-record.ts'
+import { isDeadAt, type KeyRecord, type Location, NO_SLOT, NOWHERE } from './key-record.ts'
+import type { KeyStore } from './key-store.ts'
 import { KeyTable } from './key-table.ts'
 import { KeyspaceShared } from './keyspace-shared.ts'
 import type { Prng } from './prng.ts'
@@ -49,8 +52,6 @@ export class Keyspace {
   states = new SlotStates()
   /** Notes changes of streams and lists; null: this node does not lead. Not part of the state. */
   queues: QueueChanges | null = null
-  /** The last record found: consecutive commands on one key skip the map. */
-  #last: KeyRecord | null = null
   /** Slot of the last key that was found or created. Not part of the state. */
   lastSlot: Slot = NO_SLOT
   /** Called before all keys are removed. */
@@ -72,6 +73,16 @@ export class Keyspace {
     return new Keyspace(number, this)
   }
 
+  /** All keys, expired and hidden ones included, for walks. After `clear` it is another one. */
+  get store(): KeyStore {
+    return this.#keys.store
+  }
+
+  /** Packs recently used keys of all databases, if they are many. No command may be under way. */
+  pack(): void {
+    for (const keyspace of this.databases) keyspace.#keys.store.pack(this.shared.hasRoom)
+  }
+
   get guards(): KeyGuards {
     return this.#keys.guards
   }
@@ -82,17 +93,17 @@ export class Keyspace {
 
   /** Number of keys, including hidden ones. */
   get stored(): number {
-    return this.#keys.records.size
+    return this.store.size
   }
 
   /** Number of keys, including expired ones that are not removed yet. */
   get size(): number {
-    return this.states.countVisible(this.stored, this.#keys.slots)
+    return this.states.countVisible(this.stored, this.store.slots)
   }
 
   /** Number of keys with an expiry. */
   get expiring(): number {
-    return this.states.countVisible(this.#keys.expiries.size, this.#keys.expiries)
+    return this.states.countVisible(this.store.expiries.size, this.store.expiries)
   }
 
   /** Sends a keyspace event. @param eventClass one of EVENT */
@@ -134,13 +145,8 @@ export class Keyspace {
 
   /** The record of `key`, or null if there is none or it is dead. Repeated lookups of one key are cheap. */
   #find(key: string): KeyRecord | null {
-    let record = this.#last
-    if (record === null || record.key !== key) {
-      const found = this.#keys.records.get(key)
-      if (found === undefined) return null
-      record = found
-      this.#last = found
-    }
+    const record = this.store.get(key)
+    if (record === null) return null
     this.lastSlot = record.slot
     return record.expiry !== 0 && this.#isDead(record) ? null : record
   }
@@ -185,12 +191,12 @@ export class Keyspace {
 
   /** The same, also if the key has expired. `peek` would remove such a key while an entry is applied. */
   inspect(key: string): AnyValue | null {
-    return (this.#keys.records.get(key)?.value ?? null) as AnyValue | null
+    return (this.store.get(key)?.value ?? null) as AnyValue | null
   }
 
   /** The record of `key`, also if it has expired or is hidden. The caller must not change it. */
   recordOf(key: string): KeyRecord | null {
-    return this.#keys.records.get(key) ?? null
+    return this.store.get(key)
   }
 
   /** The stream at `key`, null if there is no key, or WRONGTYPE. */
@@ -226,20 +232,19 @@ export class Keyspace {
     const record = this.#find(key)
     if (record === null || record.expiry === expiry) return
     this.guards.beforeChange(record)
-    record.expiry = expiry
     record.changed = this.shared.index
-    if (expiry === 0) this.#keys.expiries.remove(record)
-    else this.#keys.expiries.put(record)
+    this.store.setExpiry(record, expiry)
   }
 
   /** At most `count` keys of owned slots that are dead at `now` and not removed yet. */
   due(now: Ms, count: number): readonly string[] {
-    return this.#keys.expiries.due(now, count, slot => this.states.of(slot) !== 'owned')
+    const due = this.store.expiries.due(now, count, slot => this.states.of(slot) !== 'owned')
+    return due.map(location => this.store.keyAt(location))
   }
 
   /** Removes `key` if it has expired and its slot is owned, and ends the waits on it. */
   expireDue(key: string): void {
-    const slot = this.#keys.records.get(key)?.slot ?? NO_SLOT
+    const slot = this.store.get(key)?.slot ?? NO_SLOT
     if (this.shared.isAsSource || this.states.of(slot) === 'owned') this.#find(key)
   }
 
@@ -293,7 +298,6 @@ export class Keyspace {
   adopt(key: string, value: Value, number: number, expiry: Ms, changed: Index): void {
     const record = this.#keys.add(key, value, number, expiry, changed, this.shared.age)
     this.queues?.keys.count(record, 1)
-    this.#last = record
     this.lastSlot = record.slot
   }
 
@@ -313,15 +317,14 @@ export class Keyspace {
 
   /** Removes the oldest key of a hidden slot, without an event. @returns false: it has none */
   sweepOne(slot: Slot): boolean {
-    const record = this.#keys.slots.oldest(slot)
-    if (record !== null) this.#remove(record)
-    return record !== null
+    const [key] = this.store.keysIn(slot, 1)
+    if (key !== undefined) this.#remove(this.store.get(key) as KeyRecord)
+    return key !== undefined
   }
 
   #remove(record: KeyRecord): void {
     this.#keys.remove(record)
     this.queues?.keys.count(record, -1)
-    if (this.#last === record) this.#last = null
     this.wake(record.key)
   }
 
@@ -352,7 +355,6 @@ export class Keyspace {
 
   #take(keys: KeyTable): void {
     this.#keys = keys
-    this.#last = null
     this.queues?.keys.reset()
   }
 
@@ -376,17 +378,12 @@ export class Keyspace {
   }
 
   countInSlot(slot: Slot): number {
-    return this.states.hides(slot) ? 0 : this.#keys.slots.count(slot)
-  }
-
-  /** The head of the list of the keys of `slot`, also if they are hidden. */
-  oldestInSlot(slot: Slot): KeyRecord | null {
-    return this.#keys.slots.oldest(slot)
+    return this.states.hides(slot) ? 0 : this.store.slots.count(slot)
   }
 
   /** At most `count` keys of `slot`, oldest first. */
   keysInSlot(slot: Slot, count: number): string[] {
-    return this.states.hides(slot) ? [] : this.#keys.slots.first(slot, count)
+    return this.states.hides(slot) ? [] : this.store.keysIn(slot, count)
   }
 
   /**
@@ -394,20 +391,27 @@ export class Keyspace {
    *
    * @returns the number to continue from; 0: the end
    */
-  scan(from: number, count: number, visit: (key: string, record: KeyRecord) => void): number {
-    return this.#keys.order.scan(from, count, record => {
-      if (this.#isSeen(record)) visit(record.key, record)
+  scan(from: number, count: number, visit: (key: string, type: ValueType) => void): number {
+    const { store } = this
+    return store.order.scan(from, count, location => {
+      if (this.#isSeen(location)) visit(store.keyAt(location), store.typeOf(location))
     })
   }
 
-  readonly #isSeen = ({ expiry, slot }: KeyRecord): boolean =>
-    (expiry === 0 || expiry > this.shared.now) && !this.states.hides(slot)
+  readonly #isSeen = (location: Location): boolean => {
+    const expiry = this.store.expiryOf(location)
+    return (
+      (expiry === 0 || expiry > this.shared.now) && !this.states.hides(this.store.slotOf(location))
+    )
+  }
 
   /** A random key, or null if there is none. @param alike as for `KeyOrder.draw` */
   random(prng: Prng, alike: boolean): string | null {
-    const drawn = this.#keys.order.draw(this.stored, prng, alike, this.#isSeen)
+    const { store } = this
+    let drawn = store.order.draw(this.stored, prng, alike, this.#isSeen)
     // The draws also fail if nearly all keys are hidden.
-    return (drawn ?? (alike ? null : this.#keys.slots.find(this.#isSeen)))?.key ?? null
+    if (drawn === NOWHERE && !alike && store.size > 0) drawn = store.slots.find(this.#isSeen)
+    return drawn === NOWHERE ? null : store.keyAt(drawn)
   }
 
   /** Takes over all databases of `other`, a restored snapshot, which is not used any more. */
@@ -422,10 +426,5 @@ export class Keyspace {
     this.shared.blockEntries = other.shared.blockEntries
     this.shared.since = 0
     this.shared.age = 0
-  }
-
-  /** All records by number, dead ones included, in pages that only grow. For cuts. */
-  get pages(): readonly (readonly KeyRecord[])[] {
-    return this.#keys.order.pages()
   }
 }

@@ -224,6 +224,18 @@ export class Machine implements Surroundings, AlarmSurroundings {
   }
 
   /**
+   * Packs small keys that are not used any more. Nothing that a command can see changes. No command may be under way.
+   *
+   * @param now     ms of a monotonic clock
+   * @param hasRoom false: memory is short, so keys are packed even if they are used often
+   * @param most    keys to look at in each database
+   */
+  reviewKeys(now: Ms, hasRoom: boolean, most: number): void {
+    this.#keyspace.shared.hasRoom = hasRoom
+    for (const { store } of this.#keyspace.databases) store.review(now, hasRoom, most)
+  }
+
+  /**
    * A running hash over every applied entry, the IDs it generated and the number of keys and the
    * ownership epoch after it: the same on every replica at the same index. Snapshots contain it.
    * The rest of the state is compared by `checksum`.

@@ -53,6 +53,7 @@ export class Queries {
     assert(spec.query !== undefined, () => `${spec.name} is no query`)
     const { room } = at
     if (room.isSpent) return replyTooLarge
+    keyspace.pack()
     keyspace.shared.begin(at.now, null, quiet)
     const outcome = spec.query(keyspace, args, at)
     if (room.isSpent) return replyTooLarge

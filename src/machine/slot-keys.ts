@@ -1,59 +1,86 @@
-// The keys of each slot, the oldest first. The records form a linked list, which needs no other memory.
+// The keys of each slot, the oldest first. Their rows (key-page.ts) form a linked list.
 
-import { assert } from '../base/assert.ts'
+import { SLOT_COUNT } from '../base/slot.ts'
 import type { Slot } from '../base/types.ts'
-import type { KeyRecord } from './key-record.ts'
+import { type KeyOrder, placeOf } from './key-order.ts'
+import { AFTER, BEFORE, type Link } from './key-page.ts'
+import { type Location, NOWHERE } from './key-record.ts'
 
-type KeyList = { count: number; first: KeyRecord | null; last: KeyRecord | null }
+/** The heads of so many lists are made together, for the first key of one of them. */
+const GROUP_BITS = 7
+const GROUP_SLOTS = 1 << GROUP_BITS
+/** The words of a head. The first and the last key mean nothing while the count is 0. */
+const WORDS = 3
+const COUNT = 0
+const FIRST = 1
+const LAST = 2
 
 export class SlotKeys {
-  readonly #lists = new Map<Slot, KeyList>()
+  readonly #order: KeyOrder
+  readonly #heads = new Array<Int32Array | null>(SLOT_COUNT / GROUP_SLOTS).fill(null)
+
+  constructor(order: KeyOrder) {
+    this.#order = order
+  }
+
+  #get(slot: Slot, word: number): number {
+    return this.#heads[slot >> GROUP_BITS]?.[(slot % GROUP_SLOTS) * WORDS + word] ?? 0
+  }
+
+  #set(slot: Slot, word: number, value: number): void {
+    const heads = this.#heads[slot >> GROUP_BITS] ?? new Int32Array(GROUP_SLOTS * WORDS)
+    heads[(slot % GROUP_SLOTS) * WORDS + word] = value
+    this.#heads[slot >> GROUP_BITS] = heads
+  }
+
+  #link(location: Location, link: Link): Location {
+    return this.#order.pageOf(location).link(placeOf(location), link)
+  }
+
+  /** Makes two keys of `slot` neighbours. NOWHERE stands for an end of the list. */
+  #connect(slot: Slot, before: Location, after: Location): void {
+    if (before === NOWHERE) this.#set(slot, FIRST, after)
+    else this.#order.pageOf(before).setLink(placeOf(before), AFTER, after)
+    if (after === NOWHERE) this.#set(slot, LAST, before)
+    else this.#order.pageOf(after).setLink(placeOf(after), BEFORE, before)
+  }
 
   count(slot: Slot): number {
-    return this.#lists.get(slot)?.count ?? 0
+    return this.#get(slot, COUNT)
   }
 
-  oldest(slot: Slot): KeyRecord | null {
-    return this.#lists.get(slot)?.first ?? null
+  /** NOWHERE: the slot has no key. */
+  oldest(slot: Slot): Location {
+    return this.count(slot) === 0 ? NOWHERE : this.#get(slot, FIRST)
   }
 
-  /** The oldest key of some slot, if one `fits`. */
-  find(fits: (record: KeyRecord) => boolean): KeyRecord | null {
-    for (const { first } of this.#lists.values()) if (first !== null && fits(first)) return first
-    return null
+  /** The next key of the same slot, or NOWHERE. */
+  after(location: Location): Location {
+    return this.#link(location, AFTER)
   }
 
-  /** At most `count` keys of `slot`, oldest first. */
-  first(slot: Slot, count: number): string[] {
-    const keys: string[] = []
-    let record = this.oldest(slot)
-    for (; record !== null && keys.length < count; record = record.after) keys.push(record.key)
-    return keys
+  /** The oldest key of some slot, if one `fits`, or NOWHERE. */
+  find(fits: (location: Location) => boolean): Location {
+    for (let slot = 0; slot < SLOT_COUNT; slot += 1)
+      if (this.count(slot) > 0 && fits(this.oldest(slot))) return this.oldest(slot)
+    return NOWHERE
   }
 
-  add(record: KeyRecord): void {
-    let list = this.#lists.get(record.slot)
-    if (list === undefined) {
-      list = { count: 0, first: null, last: null }
-      this.#lists.set(record.slot, list)
-    }
-    record.before = list.last
-    if (list.last === null) list.first = record
-    else list.last.after = record
-    list.last = record
-    list.count += 1
+  add(slot: Slot, location: Location): void {
+    const count = this.count(slot)
+    this.#connect(slot, count === 0 ? NOWHERE : this.#get(slot, LAST), location)
+    this.#connect(slot, location, NOWHERE)
+    this.#set(slot, COUNT, count + 1)
   }
 
-  remove(record: KeyRecord): void {
-    const list = this.#lists.get(record.slot)
-    assert(list !== undefined, 'a key is in its slot')
-    if (record.before === null) list.first = record.after
-    else record.before.after = record.after
-    if (record.after === null) list.last = record.before
-    else record.after.before = record.before
-    record.before = null
-    record.after = null
-    list.count -= 1
-    if (list.count === 0) this.#lists.delete(record.slot)
+  remove(slot: Slot, location: Location): void {
+    this.#connect(slot, this.#link(location, BEFORE), this.after(location))
+    this.#set(slot, COUNT, this.count(slot) - 1)
+  }
+
+  /** The row of a key was copied to `location`. */
+  move(slot: Slot, location: Location): void {
+    this.#connect(slot, this.#link(location, BEFORE), location)
+    this.#connect(slot, location, this.after(location))
   }
 }

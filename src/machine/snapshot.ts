@@ -269,6 +269,7 @@ export class SnapshotBuilder {
     const { key, number, expiry, changed, builder } = this.#key
     const value = builder.finish()
     assert(typeof value !== 'string', () => `a snapshot has valid values: ${value}`)
+    this.#database.pack()
     this.#database.adopt(key, value, number, expiry, changed)
     this.#key = null
   }

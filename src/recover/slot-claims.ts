@@ -9,8 +9,10 @@ import { SLOT_COUNT } from '../base/slot.ts'
 import { rangesOfSlots, type SlotOwnership, slotsIn } from '../base/slot-ownership.ts'
 import { META_SHARD, type ShardId, type Slot } from '../base/types.ts'
 import { replayPorts } from '../broker/scripts/replay-ports.ts'
+import { setKeySecret } from '../machine/key-settings.ts'
 import { Machine } from '../machine/machine.ts'
 import { luaPort } from '../system/lua.ts'
+import { systemRandom } from '../system/ports.ts'
 import type { SlotOwners } from '../topology/meta-machine.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
 import { replay, type SkippedEntry, type Survey } from './survey.ts'
@@ -26,6 +28,7 @@ export async function slotOwnersOf(
   skipped: SkippedEntry | null,
 ): Promise<SlotOwners | null> {
   if (map.level < ELASTIC_LEVEL || (map.lastMove === 0 && shards[0]?.isServed === true)) return null
+  setKeySecret(systemRandom.bytes(8))
   const claims = new SlotClaims(map)
   const scriptPorts = replayPorts(luaPort)
   for (const { shard, copies, base } of shards) {

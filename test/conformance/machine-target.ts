@@ -9,10 +9,14 @@ import { AGAIN_MARK, PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../src/
 import { Wait } from '../../src/base/wait.ts'
 import { type CommandSpec, isError } from '../../src/machine/command.ts'
 import { machineTable } from '../../src/machine/commands/table.ts'
+import { keySettings } from '../../src/machine/key-settings.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import { NULL_ARRAY, type Reply } from '../../src/machine/reply.ts'
 import type { Target } from './target.ts'
 import { type Protocol, toWire, type Wire } from './wire.ts'
+
+// Every small key is packed between any two commands.
+keySettings.recentMax = 0
 
 /** Where the clock of every run stands at first. */
 const BEGIN = 1_700_000_000_000

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { LEVELS } from '../../src/base/level.ts'
 import type { Value } from '../../src/machine/types/value.ts'
-import { plain, Runner, snapshotBytes } from '../unit/machine/run.ts'
+import { plain, Runner, recordsOf, snapshotBytes } from '../unit/machine/run.ts'
 import { type ArgvBuilder, filled, writes } from './arguments.ts'
 
 const { SLOTCAST_COPIES = '100' } = process.env
@@ -22,8 +22,8 @@ function play(args: ArgvBuilder, [first, ...others]: readonly [Runner, ...Runner
 
 /** Replaces the values of `from` by copies. */
 function become(to: Runner, from: Runner): void {
-  const values = new Map(from.machine.keyspace.pages.flat().map(one => [one.number, one.value]))
-  for (const record of to.machine.keyspace.pages.flat())
+  const values = new Map(recordsOf(from.machine.keyspace).map(one => [one.number, one.value]))
+  for (const record of recordsOf(to.machine.keyspace))
     record.value = (values.get(record.number) as Value).copy()
 }
 

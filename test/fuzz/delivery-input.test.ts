@@ -12,6 +12,7 @@ import { deliveredOf, itemsOf, wordsOf } from '../delivery/answers.ts'
 import { Followers } from '../delivery/followers.ts'
 import { Leader, shown } from '../delivery/leader.ts'
 import { Prng } from '../sim/prng.ts'
+import { recordsOf } from '../unit/machine/run.ts'
 import { wire } from '../unit/machine/shard.ts'
 import { assertSound } from '../unit/machine/types/soundness.ts'
 
@@ -75,8 +76,7 @@ function use({ leader, followers }: ReturnType<typeof followed>): void {
   followers.restore()
   for (const key of itemsOf(leader.run('KEYS *')))
     assert.equal(slotOfKey(String(key)), slotOfKey('q'), `the slot of ${key}`)
-  for (const { died, value } of leader.machine.keyspace.pages.flat())
-    if (died === 0) assertSound(value)
+  for (const { value } of recordsOf(leader.machine.keyspace)) assertSound(value)
 }
 
 function naming(what: string, run: () => void): void {

@@ -8,7 +8,7 @@ import { crc32c } from '../../src/base/crc32c.ts'
 import { LEVELS } from '../../src/base/level.ts'
 import type { Keyspace } from '../../src/machine/keyspace.ts'
 import { VALUE_TYPES, type Value } from '../../src/machine/types/value.ts'
-import { plain, Runner, restored, snapshotBytes } from '../unit/machine/run.ts'
+import { plain, Runner, recordsOf, restored, snapshotBytes } from '../unit/machine/run.ts'
 import { assertSound } from '../unit/machine/types/soundness.ts'
 import { type ArgvBuilder, filled, KEYS, reads, writes } from './arguments.ts'
 
@@ -173,8 +173,7 @@ test('a forged dump is refused, or makes a consistent value', () => {
           const kept = snapshotBytes(other.machine)
           assert.deepEqual(snapshotBytes(restored(kept)), kept)
           play(other, later)
-          for (const record of other.machine.keyspace.pages.flat())
-            if (record.died === 0) assertSound(record.value)
+          for (const record of recordsOf(other.machine.keyspace)) assertSound(record.value)
           const bytesLater = snapshotBytes(other.machine)
           assert.deepEqual(snapshotBytes(restored(bytesLater)), bytesLater)
         }

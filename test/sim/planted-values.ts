@@ -97,7 +97,7 @@ export const valueBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/key-table.ts',
-        from: 'if (expiry !== 0) this.expiries.put(record)',
+        from: 'if (expiry !== 0) this.store.setExpiry(record, expiry)',
         to: 'record.expiry = 0',
       },
     ],
@@ -109,8 +109,8 @@ export const valueBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/keys-cut.ts',
-        from: 'if (!this.#early.has(record)) this.#early.set(record, cutOf(record))',
-        to: 'if (this.#early.size < 0) this.#early.set(record, cutOf(record))',
+        from: 'if (!this.#early.has(record.number)) this.#early.set(record.number, cutOf(record))',
+        to: 'if (this.#early.size < 0) this.#early.set(record.number, cutOf(record))',
       },
     ],
     caughtBy: { seeds: '1..200' },

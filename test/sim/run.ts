@@ -12,6 +12,7 @@
 // says what, and the story of the last events.
 
 import type { NodeId, ShardId } from '../../src/base/types.ts'
+import { keySettings } from '../../src/machine/key-settings.ts'
 import type { Operation } from '../checkers/history.ts'
 import { checkLog } from '../checkers/log-checker.ts'
 import { checkOwnership } from '../checkers/ownership-checker.ts'
@@ -116,6 +117,8 @@ class Run {
   constructor(seed: number, options: RunOptions) {
     this.#seed = seed
     this.#options = options
+    // A run has few keys. They are packed after every command, or after some.
+    keySettings.recentMax = (seed % 3) * 4
     this.#prng = new Prng(`seed ${seed}`)
     const usual = drawKnobs(this.#prng, options.isOperated)
     const drawn = options.noSlots === undefined ? usual : withoutSlots(usual, options.noSlots)

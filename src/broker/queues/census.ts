@@ -1,6 +1,6 @@
 // The number of streams and lists of a shard. One walk counts them, and then the count follows every change.
 
-import type { KeyRecord } from '../../machine/key-record.ts'
+import { type KeyRecord, NOWHERE } from '../../machine/key-record.ts'
 import type { Keyspace } from '../../machine/keyspace.ts'
 import type { Values } from '../../machine/types/value-types.ts'
 import type { Pace, Sliced } from './slices.ts'
@@ -24,22 +24,25 @@ export function queueAt(keyspace: Keyspace, key: string): QueueValue | null {
 /**
  * Visits the streams and lists that exist now, are still there at their turn, and are not hidden by a move.
  *
- * @param visit returns its work, in the units of slices.ts
+ * @param visit  returns its work, in the units of slices.ts
+ * @param passed gets the number of each key that the walk comes to
  */
 export function* eachQueue(
   keyspace: Keyspace,
   pace: Pace,
   visit: (record: QueueRecord) => number,
-  passed: (record: KeyRecord) => void = () => {},
+  passed: (number: number) => void = () => {},
 ): Sliced {
-  const { pages, nextNumber } = keyspace
-  for (const page of pages)
-    for (const record of page) {
-      if (record.number >= nextNumber) return
-      passed(record)
-      const isSeen = record.died === 0 && isQueue(keyspace, record)
-      if (pace.spend(isSeen ? 1 + visit(record) : 1)) yield
-    }
+  const { store, nextNumber } = keyspace
+  for (let location = store.order.from(0); location !== NOWHERE; ) {
+    const number = store.numberOf(location)
+    if (number >= nextNumber) return
+    passed(number)
+    const record = store.openAt(location)
+    const isSeen = record !== null && isQueue(keyspace, record)
+    if (pace.spend(isSeen ? 1 + visit(record) : 1)) yield
+    location = store.order.from(number + 1)
+  }
 }
 
 export class Census implements Counts {
@@ -93,7 +96,7 @@ export class Census implements Counts {
       this.count(record, 1)
       return visit(record)
     }
-    yield* eachQueue(keyspace, pace, count, ({ number }) => {
+    yield* eachQueue(keyspace, pace, count, number => {
       this.#passed = number
     })
     this.#end = 0

@@ -89,8 +89,8 @@ export const keyCommands: readonly CommandSpec[] = [
     },
     query(state, args, { room }) {
       const found: Reply[] = []
-      const next = state.scan(args.cursor, args.count, (key, record) => {
-        if (room.isSpent || (args.type !== null && args.type !== record.value.type)) return
+      const next = state.scan(args.cursor, args.count, (key, type) => {
+        if (room.isSpent || (args.type !== null && args.type !== type)) return
         if (keyFits(state, args.pattern, key) && room.item(key.length)) found.push(keyReply(key))
       })
       return array([text(String(next)), array(found)])

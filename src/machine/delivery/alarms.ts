@@ -4,14 +4,34 @@
 // early costs the leader one look (alarm-clock.ts). No entry and no lease has a timer of its own.
 
 import { slotOfKey } from '../../base/slot.ts'
-import type { Ms } from '../../base/types.ts'
-import { Expiries, type Expiring, NO_PLACE } from '../expiries.ts'
+import type { Ms, Slot } from '../../base/types.ts'
+import { Expiries, type Expiring } from '../expiries.ts'
+import { NO_PLACE } from '../heap.ts'
 
 const NEVER = Number.POSITIVE_INFINITY
 
+type Alarm = {
+  readonly key: string
+  readonly number: number
+  readonly slot: Slot
+  /** Unix ms at which it rings. */
+  expiry: Ms
+  place: number
+}
+
+const ALARMS: Expiring<Alarm> = {
+  expiryOf: alarm => alarm.expiry,
+  numberOf: alarm => alarm.number,
+  slotOf: alarm => alarm.slot,
+  placeOf: alarm => alarm.place,
+  setPlace(alarm, place) {
+    alarm.place = place
+  },
+}
+
 export class Alarms {
-  readonly #byKey = new Map<string, Expiring>()
-  readonly #heap = new Expiries()
+  readonly #byKey = new Map<string, Alarm>()
+  readonly #heap = new Expiries(ALARMS)
   #numbers = 0
   #added = 0
 
@@ -21,7 +41,7 @@ export class Alarms {
   }
 
   /** The stream with the earliest alarm, or null. */
-  get first(): Expiring | null {
+  get first(): Alarm | null {
     return this.#heap.first
   }
 

@@ -86,6 +86,7 @@ export function repeatWrite(reader: Reader, frame: Buffer, keyspace: Keyspace): 
     room,
     taking: room,
   }
+  keyspace.pack()
   keyspace.shared.asSource(now, blockEntries, () => spec.apply?.(keyspace, args, at))
 }
 

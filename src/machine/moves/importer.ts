@@ -107,6 +107,7 @@ export class Importer implements Importing {
     const { key, expiry, builder } = this.#open
     const value = builder.finish()
     assert(typeof value !== 'string', () => `a moving value is valid: ${value}`)
+    keyspace.pack()
     keyspace.adopt(key, value, keyspace.nextNumber, expiry, index)
     this.#open = null
   }

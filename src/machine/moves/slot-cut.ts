@@ -6,7 +6,8 @@
 import type { Writer } from '../../base/bytes.ts'
 import type { Slot } from '../../base/types.ts'
 import { beginFrame, endFrame, type Frames } from '../frames.ts'
-import { cutOf, type Guard, type KeyCut, type KeyRecord } from '../key-record.ts'
+import { cutOf, type Guard, type KeyCut, type KeyRecord, NOWHERE } from '../key-record.ts'
+import type { KeyStore } from '../key-store.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { type Cut, PART_BYTES } from '../types/part.ts'
 import { VALUE_TYPES } from '../types/value.ts'
@@ -14,32 +15,36 @@ import { FRAME } from './fill-format.ts'
 
 export class SlotCut implements Frames, Guard {
   readonly #keyspace: Keyspace
+  readonly #store: KeyStore
   /** Keys from this number on were created after the cut. */
   readonly #nextNumber: number
-  /** The next key of each slot that has one, by rising slot. */
-  readonly #next = new Map<Slot, KeyRecord>()
-  readonly #early = new Map<KeyRecord, KeyCut>()
+  /** The number of the next key of each slot that has one, by rising slot. */
+  readonly #next = new Map<Slot, number>()
+  /** By the numbers of the keys. */
+  readonly #early = new Map<number, KeyCut>()
   /** Keys that left their lists before they were written. */
   readonly #removed: KeyRecord[] = []
   #current: Cut | null = null
 
   constructor(keyspace: Keyspace, slots: Iterable<Slot>) {
     this.#keyspace = keyspace
+    this.#store = keyspace.store
     this.#nextNumber = keyspace.nextNumber
     for (const slot of slots) {
-      const record = keyspace.oldestInSlot(slot)
-      if (record !== null) this.#next.set(slot, record)
+      const oldest = this.#store.slots.oldest(slot)
+      if (oldest !== NOWHERE) this.#next.set(slot, this.#store.numberOf(oldest))
     }
     keyspace.guards.add(this)
   }
 
   #isPending({ slot, number }: KeyRecord): boolean {
     const next = this.#next.get(slot)
-    return next !== undefined && number >= next.number && number < this.#nextNumber
+    return next !== undefined && number >= next && number < this.#nextNumber
   }
 
   beforeChange(record: KeyRecord): void {
-    if (this.#isPending(record) && !this.#early.has(record)) this.#early.set(record, cutOf(record))
+    if (this.#isPending(record) && !this.#early.has(record.number))
+      this.#early.set(record.number, cutOf(record))
   }
 
   beforeRemoval(record: KeyRecord): void {
@@ -49,11 +54,18 @@ export class SlotCut implements Frames, Guard {
   }
 
   /** Goes on to the key after `record`, if that is the next of its slot. */
-  #pass(record: KeyRecord): void {
-    const { slot, after } = record
-    if (this.#next.get(slot) !== record) return
-    if (after === null || after.number >= this.#nextNumber) this.#next.delete(slot)
-    else this.#next.set(slot, after)
+  #pass({ slot, number, location }: KeyRecord): void {
+    if (this.#next.get(slot) !== number) return
+    const after = this.#store.slots.after(location)
+    const next = after === NOWHERE ? this.#nextNumber : this.#store.numberOf(after)
+    if (next >= this.#nextNumber) this.#next.delete(slot)
+    else this.#next.set(slot, next)
+  }
+
+  /** The next key of the first slot that has one. */
+  #first(): KeyRecord | undefined {
+    const number = this.#next.values().next().value
+    return number === undefined ? undefined : this.#store.read(this.#store.order.from(number))
   }
 
   /** Writes one part of a value, with the frames before the first and after the last. */
@@ -71,11 +83,11 @@ export class SlotCut implements Frames, Guard {
   }
 
   #beginKey(writer: Writer): Cut | null {
-    const record = this.#removed.pop() ?? this.#next.values().next().value
+    const record = this.#removed.pop() ?? this.#first()
     if (record === undefined) return null
     this.#pass(record)
-    const { type, expiry, cut } = this.#early.get(record) ?? cutOf(record)
-    this.#early.delete(record)
+    const { type, expiry, cut } = this.#early.get(record.number) ?? cutOf(record)
+    this.#early.delete(record.number)
     const from = beginFrame(writer, FRAME.KEY)
     writer.latin1(record.key)
     writer.u8(VALUE_TYPES.indexOf(type))

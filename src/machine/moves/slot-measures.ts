@@ -3,6 +3,7 @@
 import { Writer } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { type Ranges, slotsIn } from '../../base/slot-ownership.ts'
+import { NOWHERE } from '../key-record.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { SlotCut } from './slot-cut.ts'
 
@@ -19,11 +20,14 @@ export function estimate(keyspace: Keyspace, ranges: Ranges): SlotSize {
   if (keyspace.stored === 0) return sum
   const filled = slotsIn(ranges).filter(slot => keyspace.countInSlot(slot) > 0)
   const most = Math.ceil(SAMPLES / filled.length)
+  const { store } = keyspace
+  const { slots } = store
   for (const slot of filled) {
     let bytes = 0
     let count = 0
-    for (let at = keyspace.oldestInSlot(slot); at !== null && count < most; at = at.after) {
-      bytes += at.key.length + at.value.memoryBytes(BLOCK_SAMPLES)
+    for (let at = slots.oldest(slot); at !== NOWHERE && count < most; at = slots.after(at)) {
+      const { key, value } = store.read(at)
+      bytes += key.length + value.memoryBytes(BLOCK_SAMPLES)
       count += 1
     }
     const keys = keyspace.countInSlot(slot)

@@ -154,7 +154,7 @@ function sweep(shard: Ownership, most: number): void {
   for (const slot of keyspace.states.hidden) {
     if (!shard.isLeftover(slot)) continue
     while (left > 0 && keyspace.sweepOne(slot)) left -= 1
-    const isEmpty = keyspace.oldestInSlot(slot) === null
+    const isEmpty = keyspace.store.slots.count(slot) === 0
     if (shard.stateOf(slot) === 'importing') isReady &&= isEmpty
     else if (isEmpty) emptied.push(slot)
   }

@@ -141,6 +141,13 @@ export function fieldsOf(fields: string | Sample): string {
   return typeof fields === 'string' ? fields : fields.fields
 }
 
+/** The same as `fields`, if other hashes probably refer to it too, or null. */
+export function sharedFields(fields: string | Sample): string | Sample | null {
+  if (typeof fields !== 'string') return fields
+  const kind = kinds.get(fields)
+  return kind !== undefined && kind.count > 1 ? kind.fields : null
+}
+
 /** How to keep a hash that has just got these fields. */
 export function keep(fields: string, values: string): Kept {
   if (fields.length > TEXT_BYTES_MAX) return { fields, values }

@@ -54,3 +54,41 @@ export function halfSip(
   }
   return (v1 ^ v3) >>> 0
 }
+
+/** The same for the bytes of `text` (latin1), as a signed number. It saves a copy of the text. */
+export function halfSipOfText(key0: number, key1: number, text: string): number {
+  let v0 = key0 | 0
+  let v1 = key1 | 0
+  let v2 = C2 ^ key0
+  let v3 = C3 ^ key1
+  const { length } = text
+  const whole = length & ~3
+  for (let at = 0; at < whole + 16; at += 4) {
+    let word = 0
+    if (at < whole) {
+      word =
+        text.charCodeAt(at) |
+        (text.charCodeAt(at + 1) << 8) |
+        (text.charCodeAt(at + 2) << 16) |
+        (text.charCodeAt(at + 3) << 24)
+    } else if (at === whole) {
+      word = length << 24
+      for (let i = whole; i < length; i += 1) word |= text.charCodeAt(i) << ((i - whole) << 3)
+    } else if (at === whole + 4) {
+      v2 ^= 0xff
+    }
+    v3 ^= word
+    v0 = (v0 + v1) | 0
+    v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0
+    v0 = (v0 << 16) | (v0 >>> 16)
+    v2 = (v2 + v3) | 0
+    v3 = ((v3 << 8) | (v3 >>> 24)) ^ v2
+    v0 = (v0 + v3) | 0
+    v3 = ((v3 << 7) | (v3 >>> 25)) ^ v0
+    v2 = (v2 + v1) | 0
+    v1 = ((v1 << 13) | (v1 >>> 19)) ^ v2
+    v2 = (v2 << 16) | (v2 >>> 16)
+    v0 ^= word
+  }
+  return v1 ^ v3
+}

@@ -76,6 +76,16 @@ export class Hash implements Value {
       : 'hashtable'
   }
 
+  /** With `keptValues`, what the constructor takes for a small hash. */
+  get keptFields(): string | Sample {
+    return this.#fields
+  }
+
+  /** Null: the hash is a table. */
+  get keptValues(): string | null {
+    return typeof this.#values === 'string' ? this.#values : null
+  }
+
   /** Bytes that a lookup has to unpack. */
   get packedBytes(): number {
     if (typeof this.#values !== 'string') return 0

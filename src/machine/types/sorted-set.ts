@@ -58,6 +58,11 @@ export class SortedSet implements Value {
     return this.#size
   }
 
+  /** What the constructor takes for a small set; null: it is large. */
+  get entries(): string | null {
+    return typeof this.#content === 'string' ? this.#content : null
+  }
+
   get encoding(): string {
     return typeof this.#content === 'string' ? 'listpack' : 'skiplist'
   }

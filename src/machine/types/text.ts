@@ -1,6 +1,6 @@
 // A string value: an integer, a short text, or bytes.
 //
-// A string needs one object per key. 64-bit integers are stored as numbers, so that INCR only adds. Short
+// A string in use is one object. 64-bit integers are stored as numbers, so that INCR only adds. Short
 // strings are latin1 text, with an overhead of 12 bytes. Longer ones, and those that are changed in
 // parts, are buffers. Cuts and replies share a buffer. APPEND only writes behind what they see, and SETRANGE
 // copies a shared buffer first.
@@ -69,6 +69,11 @@ export class Text implements Value {
   /** A getter, because a property would take eight bytes in each string. */
   get type(): 'string' {
     return 'string'
+  }
+
+  /** A buffer may have spare bytes at its end. The caller must not change it. */
+  get content(): Content {
+    return this.#content
   }
 
   set(content: Content): void {

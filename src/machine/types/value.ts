@@ -8,6 +8,7 @@
 //   3. Add its commands (command.ts has the steps), and its group to the `group` of `CommandFacts`.
 //   4. Add its keyspace events (key-events.ts, broker/keyspace-events.ts).
 //   5. If commands wait for it (BZPOPMIN), name their queue in blocking-queues.ts and count in `Blocking.servable`.
+//   6. If many keys will have small values of it, give these a packed form (packed-value.ts).
 
 import type { Cut } from './part.ts'
 

@@ -16,7 +16,7 @@ import {
 import type { Machine } from '../../../src/machine/machine.ts'
 import { Removals } from '../../../src/machine/removals.ts'
 import { dump } from '../../../src/machine/types/dump.ts'
-import { Runner, restored, snapshotBytes } from '../../unit/machine/run.ts'
+import { Runner, recordsOf, restored, snapshotBytes } from '../../unit/machine/run.ts'
 
 const PATH = new URL('./machine.hex', import.meta.url)
 const NEWEST = 6
@@ -189,7 +189,7 @@ test('keys with an expiry from version 2 are read', () => {
 function withoutChanges(bytes: Buffer): Buffer {
   const machine = restored(bytes)
   speak(machine, 1_700_000_000_100, 1_000)
-  for (const record of machine.keyspace.pages.flat()) record.changed = 0
+  for (const record of recordsOf(machine.keyspace)) record.changed = 0
   machine.keyspace.history.removals = new Removals()
   machine.keyspace.shared.blockEntries = 100
   return snapshotBytes(machine)

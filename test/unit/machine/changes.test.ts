@@ -9,6 +9,7 @@ import { Writer } from '../../../src/base/bytes.ts'
 import type { Keyspace } from '../../../src/machine/keyspace.ts'
 import { transcripts } from '../../conformance/cases.ts'
 import { MachineTarget } from '../../conformance/machine-target.ts'
+import { recordsOf } from './run.ts'
 
 /** For WATCH, changes of groups and of the last ID are none. */
 const SILENT = new Set([
@@ -29,8 +30,7 @@ type Seen = { readonly bytes: string; readonly changed: number }
 
 function look(keyspace: Keyspace): Map<string, Seen> {
   const seen = new Map<string, Seen>()
-  for (const { key, value, expiry, changed, died } of keyspace.pages.flat()) {
-    if (died !== 0) continue
+  for (const { key, value, expiry, changed } of recordsOf(keyspace)) {
     const writer = new Writer()
     writer.varint(expiry)
     const cut = value.cut()
@@ -68,8 +68,7 @@ for (const [file, cases] of transcripts())
 /** Runs commands on the key `s`. @returns for each whether it reported a change of the key */
 async function told(commands: readonly string[]): Promise<boolean[]> {
   const target = new MachineTarget(2)
-  const changed = () =>
-    target.machine.keyspace.pages.flat().find(({ key }) => key === 's')?.changed ?? 0
+  const changed = () => target.machine.keyspace.recordOf('s')?.changed ?? 0
   const out: boolean[] = []
   for (const command of commands) {
     const before = changed()

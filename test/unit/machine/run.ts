@@ -12,9 +12,15 @@ import {
 import { Wait } from '../../../src/base/wait.ts'
 import { type CommandSpec, isError } from '../../../src/machine/command.ts'
 import { machineTable } from '../../../src/machine/commands/table.ts'
+import type { KeyRecord } from '../../../src/machine/key-record.ts'
+import { keySettings } from '../../../src/machine/key-settings.ts'
+import type { Keyspace } from '../../../src/machine/keyspace.ts'
 import { Machine } from '../../../src/machine/machine.ts'
 import type { Reply } from '../../../src/machine/reply.ts'
 import { formatId } from '../../../src/machine/types/stream-id.ts'
+
+// Tests have few keys, and these must be packed too.
+keySettings.recentMax = 1
 
 export type Word = string | number | Uint8Array
 
@@ -135,6 +141,16 @@ export class Runner {
     assert.equal(outcomes.length, 1)
     return outcomes[0] as Reply | Wait
   }
+}
+
+/** The records of all keys in their order, also of expired and hidden ones. Valid until the next command. */
+export function recordsOf(keyspace: Keyspace): KeyRecord[] {
+  const { store } = keyspace
+  const records: KeyRecord[] = []
+  store.order.scan(0, Number.POSITIVE_INFINITY, location =>
+    records.push(store.get(store.keyAt(location)) as KeyRecord),
+  )
+  return records
 }
 
 /** The bytes of a machine's snapshot, read in slices of `bytes`. */

@@ -95,7 +95,7 @@ test('without changes neither the history nor a console looks at a group or walk
   for (let i = 0; i < 50; i += 1) rig.run(`XGROUP CREATE s${i} g 0 MKSTREAM`, `XADD s${i} * n 1`)
   rig.pass(60)
   const looks = t.mock.method(Stream.prototype, 'counter')
-  const walks = t.mock.getter(rig.shard().machine.keyspace, 'pages')
+  const walks = t.mock.getter(rig.shard().machine.keyspace, 'nextNumber')
   const watch = (): void =>
     rig.run(
       'SLOTCAST OVERVIEW',
@@ -112,7 +112,7 @@ test('without changes neither the history nor a console looks at a group or walk
 test('only so many reports are under way, and that of a client who has left ends', t => {
   const rig = new QueueRig()
   rig.overview()
-  const walks = t.mock.getter(rig.shard().machine.keyspace, 'pages')
+  const walks = t.mock.getter(rig.shard().machine.keyspace, 'nextNumber')
   const clients = Array.from({ length: 513 }, () => rig.client())
   for (const client of clients) client.send('SLOTCAST', 'QUEUES')
   for (const client of clients.slice(1, 512)) client.close('it has left')
