@@ -3,7 +3,8 @@
 import { type Framework, programPath } from './framework.ts'
 import { once, run } from './install.ts'
 
-const HAS_SIDEKIQ = 'gem "sidekiq", ">= 6.4"; gem "redis", "~> 4.8" if Gem.loaded_specs["sidekiq"].version.to_s < "7"'
+const HAS_SIDEKIQ =
+  'gem "sidekiq", ">= 6.4"; gem "redis", "~> 4.8" if Gem.loaded_specs["sidekiq"].version.to_s < "7"'
 
 export const findSidekiq = once(() =>
   run('/', 'ruby', '-e', HAS_SIDEKIQ).then(
