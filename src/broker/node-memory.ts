@@ -8,6 +8,7 @@ import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/log.ts'
 import type { ProcessPort } from '../base/process.ts'
 import type { Ms, NodeId, ShardId } from '../base/types.ts'
+import { IdleCollection, type Replicas } from './idle-collection.ts'
 import { keyReview, type Shards } from './key-review.ts'
 import { MemoryLimit } from './memory-limit.ts'
 import type { RuntimeSettings } from './runtime-settings.ts'
@@ -39,6 +40,7 @@ export class NodeMemory {
   readonly #cluster: MemoryPeers
   readonly #limit: MemoryLimit
   readonly #reviewKeys: (shards: Shards) => void
+  readonly #idleCollection: IdleCollection
   /** Peers whose memory is full. */
   readonly #fullPeers = new Set<NodeId>()
 
@@ -52,6 +54,7 @@ export class NodeMemory {
     this.#facts = facts
     this.#cluster = cluster
     this.#reviewKeys = keyReview({ clock, process }, settings)
+    this.#idleCollection = new IdleCollection({ clock, process })
     let quietUntil = 0
     this.#limit = new MemoryLimit(clock, process, settings, full => {
       // It changes often when data is removed as fast as it is added.
@@ -70,7 +73,8 @@ export class NodeMemory {
   }
 
   /** Runs at the end of every turn. */
-  look(shards: Shards): void {
+  look(shards: Shards & Replicas): void {
+    this.#idleCollection.look(shards)
     this.#reviewKeys(shards)
     this.#limit.look()
   }
