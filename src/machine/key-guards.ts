@@ -5,6 +5,10 @@ import type { Guard, KeyRecord } from './key-record.ts'
 export class KeyGuards {
   readonly #guards: Guard[] = []
 
+  get isActive(): boolean {
+    return this.#guards.length > 0
+  }
+
   /** Begins a cut: until `remove`, `guard` is called before a command can change a record. */
   add(guard: Guard): void {
     this.#guards.push(guard)

@@ -2,7 +2,7 @@
 //
 // A key is open or packed (key-page.ts). A lookup by name opens it, so commands see only records and values. `pack`
 // turns the small ones among the keys that were used into bytes again. A change of a record or a value that was
-// found before `pack` would be lost, so it is called only between two commands.
+// found before `pack` would be lost, so it is never called within a write that holds one.
 //
 // Walks read keys by their locations and open none. A location is valid until a key is removed.
 
@@ -22,6 +22,9 @@ import type { Value, ValueType } from './types/value.ts'
 
 /** V8's Map grows by hashing all its keys again, which takes some milliseconds with so many. */
 const REPEATED_MAX = 1 << 17
+
+/** The estimates of a transaction may look at a million keys without a `pack` in between. */
+const LOOKED_MAX = 4096
 
 const nameBytes = Buffer.allocUnsafeSlow(1024)
 
@@ -63,6 +66,13 @@ export class KeyStore implements Expiring<Location> {
     this.#last = repeated
     repeated.isUsed = true
     return repeated
+  }
+
+  /** The same for a caller that changes nothing. After many lookups it opens no more keys, and returns copies. */
+  look(key: string): KeyRecord | null {
+    if (this.#recent.length < LOOKED_MAX) return this.get(key)
+    const location = this.#index.find(this.#index.hashOf(key), key)
+    return location === NOWHERE ? null : this.read(location)
   }
 
   #find(key: string): KeyRecord | null {

@@ -4,6 +4,7 @@
 // value as of the cut. A cut shares immutable data and takes microseconds.
 
 import type { Writer } from '../base/bytes.ts'
+import { closeEarly, cutEarly, type EarlyKey, writeEarly } from './early-key.ts'
 import { beginFrame, endFrame, type Frames } from './frames.ts'
 import { Heap } from './heap.ts'
 import type { KeyGuards } from './key-guards.ts'
@@ -16,8 +17,11 @@ import { VALUE_TYPES } from './types/value.ts'
 export const KEY = 2
 export const PART = 3
 
+/** A key that is not written yet. A small one that was removed has only its frames. */
+type Pending = KeyRecord | { readonly number: number; readonly frames: string }
+
 const BY_NUMBER = {
-  isBefore: (a: KeyRecord, b: KeyRecord): boolean => a.number < b.number,
+  isBefore: (a: Pending, b: Pending): boolean => a.number < b.number,
   setPlace: (): void => {},
 }
 
@@ -28,9 +32,9 @@ export class KeysCut implements Frames, Guard {
   readonly #store: KeyStore
   readonly #nextNumber: number
   /** Keys that were cut early, because they were about to change, by their numbers. */
-  readonly #early = new Map<number, KeyCut>()
+  readonly #early = new Map<number, EarlyKey>()
   /** Keys that left the store before they were written. */
-  readonly #removed = new Heap<KeyRecord>(BY_NUMBER)
+  readonly #removed = new Heap<Pending>(BY_NUMBER)
   /** Keys below this number are written, or being written. */
   #begun = 0
   #current: Cut | null = null
@@ -47,36 +51,39 @@ export class KeysCut implements Frames, Guard {
   }
 
   beforeChange(record: KeyRecord): void {
-    if (!this.#isPending(record)) return
-    if (!this.#early.has(record.number)) this.#early.set(record.number, cutOf(record))
+    if (!this.#isPending(record) || this.#early.has(record.number)) return
+    this.#early.set(record.number, cutEarly(record, writeAll))
   }
 
   beforeRemoval(record: KeyRecord): void {
-    if (this.#isPending(record)) this.#removed.add(record)
+    if (!this.#isPending(record)) return
+    this.beforeChange(record)
+    const { number } = record
+    const frames = this.#early.get(number)
+    if (typeof frames === 'string') this.#early.delete(number)
+    this.#removed.add(typeof frames === 'string' ? { number, frames } : record)
   }
 
   write(writer: Writer): boolean {
     if (this.#current !== null) {
-      const from = beginFrame(writer, PART)
-      if (this.#current.write(writer, PART_BYTES)) this.#current = null
-      endFrame(writer, from)
+      if (writePart(writer, this.#current)) this.#current = null
       return true
     }
-    const record = this.#nextKey()
-    if (record === null) this.#begun = this.#nextNumber
-    else this.#writeKey(writer, record)
-    return record !== null
+    const key = this.#nextKey()
+    if (key === null) this.#begun = this.#nextNumber
+    else this.#writeKey(writer, key)
+    return key !== null
   }
 
   close(): void {
     this.#current?.close?.()
-    for (const { cut } of this.#early.values()) cut.close?.()
+    closeEarly(this.#early.values())
     this.#early.clear()
     this.#guards.remove(this)
   }
 
   /** The next key, or null at the end. The store may have keys that were added after the cut. */
-  #nextKey(): KeyRecord | null {
+  #nextKey(): Pending | null {
     const store = this.#store
     const location = store.order.from(this.#begun)
     const number = location === NOWHERE ? this.#nextNumber : store.numberOf(location)
@@ -88,18 +95,42 @@ export class KeysCut implements Frames, Guard {
     return number < this.#nextNumber ? store.read(location) : null
   }
 
-  #writeKey(writer: Writer, record: KeyRecord): void {
-    const from = beginFrame(writer, KEY)
-    writer.varint(record.number)
-    writer.latin1(record.key)
-    const { type, expiry, changed, cut } = this.#early.get(record.number) ?? cutOf(record)
-    writer.u8(VALUE_TYPES.indexOf(type))
-    writer.varint(expiry)
-    writer.varint(changed)
-    endFrame(writer, from)
-    this.#current = cut
-    this.#early.delete(record.number)
-    this.#begun = record.number + 1
+  #writeKey(writer: Writer, key: Pending): void {
+    const kept = 'frames' in key ? key.frames : (this.#early.get(key.number) ?? cutOf(key))
+    if (typeof kept === 'string') writeEarly(writer, kept)
+    else {
+      writeHead(writer, key as KeyRecord, kept)
+      this.#current = kept.cut
+    }
+    this.#early.delete(key.number)
+    this.#begun = key.number + 1
     this.count += 1
   }
+}
+
+function writeHead(
+  writer: Writer,
+  { number, key }: KeyRecord,
+  { type, expiry, changed }: KeyCut,
+): void {
+  const from = beginFrame(writer, KEY)
+  writer.varint(number)
+  writer.latin1(key)
+  writer.u8(VALUE_TYPES.indexOf(type))
+  writer.varint(expiry)
+  writer.varint(changed)
+  endFrame(writer, from)
+}
+
+/** @returns whether it was the last one */
+function writePart(writer: Writer, cut: Cut): boolean {
+  const from = beginFrame(writer, PART)
+  const isLast = cut.write(writer, PART_BYTES)
+  endFrame(writer, from)
+  return isLast
+}
+
+function writeAll(writer: Writer, record: KeyRecord, key: KeyCut): void {
+  writeHead(writer, record, key)
+  while (!writePart(writer, key.cut));
 }

@@ -31,6 +31,7 @@ import { isDeadAt, type KeyRecord, type Location, NO_SLOT, NOWHERE } from './key
 import type { KeyStore } from './key-store.ts'
 import { KeyTable } from './key-table.ts'
 import { KeyspaceShared } from './keyspace-shared.ts'
+import { packer } from './packed-value.ts'
 import type { Prng } from './prng.ts'
 import type { QueueChanges } from './queues/queue-changes.ts'
 import { type ErrorReply, wrongType } from './reply.ts'
@@ -78,7 +79,7 @@ export class Keyspace {
     return this.#keys.store
   }
 
-  /** Packs recently used keys of all databases, if they are many. No command may be under way. */
+  /** Packs recently used keys of all databases, if they are many. Values found before must not be changed. */
   pack(): void {
     for (const keyspace of this.databases) keyspace.#keys.store.pack(this.shared.hasRoom)
   }
@@ -145,6 +146,8 @@ export class Keyspace {
 
   /** The record of `key`, or null if there is none or it is dead. Repeated lookups of one key are cheap. */
   #find(key: string): KeyRecord | null {
+    // A read changes no value, so it may keep stale ones. One read can name a million keys.
+    if (!this.shared.applies) this.store.pack(this.shared.hasRoom)
     const record = this.store.get(key)
     if (record === null) return null
     this.lastSlot = record.slot
@@ -167,7 +170,9 @@ export class Keyspace {
     const record = this.#find(key)
     if (!this.shared.applies) this.#count(key, record !== null)
     if (record === null) return null
-    this.guards.beforeChange(record)
+    // A read changes no small value, and a cut would keep a copy of it.
+    if (this.shared.applies || (this.guards.isActive && !packer.take(record.value)))
+      this.guards.beforeChange(record)
     if (!this.shared.quiet) record.used = this.shared.age
     return record
   }
@@ -191,12 +196,12 @@ export class Keyspace {
 
   /** The same, also if the key has expired. `peek` would remove such a key while an entry is applied. */
   inspect(key: string): AnyValue | null {
-    return (this.store.get(key)?.value ?? null) as AnyValue | null
+    return (this.store.look(key)?.value ?? null) as AnyValue | null
   }
 
   /** The record of `key`, also if it has expired or is hidden. The caller must not change it. */
   recordOf(key: string): KeyRecord | null {
-    return this.store.get(key)
+    return this.store.look(key)
   }
 
   /** The stream at `key`, null if there is no key, or WRONGTYPE. */

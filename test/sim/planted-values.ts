@@ -109,8 +109,8 @@ export const valueBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/keys-cut.ts',
-        from: 'if (!this.#early.has(record.number)) this.#early.set(record.number, cutOf(record))',
-        to: 'if (this.#early.size < 0) this.#early.set(record.number, cutOf(record))',
+        from: 'if (!this.#isPending(record) || this.#early.has(record.number)) return',
+        to: 'if (this.#early.size >= 0) return',
       },
     ],
     caughtBy: { seeds: '1..200' },

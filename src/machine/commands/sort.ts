@@ -82,6 +82,8 @@ function read(state: Keyspace, key: string): AnyValue | null {
 function lookUp(state: Keyspace, pattern: KeyPattern, element: string, room: ReplyRoom) {
   const { before, after, field } = pattern
   if (!room.word(before.length + element.length + after.length + (field?.length ?? 0))) return null
+  // Each element may name another key.
+  state.pack()
   const value = read(state, before + element + after)
   if (field === null)
     return value?.type === 'string' && room.word(value.length) ? value.latin1() : null

@@ -5,6 +5,7 @@
 
 import type { Writer } from '../../base/bytes.ts'
 import type { Slot } from '../../base/types.ts'
+import { closeEarly, cutEarly, type EarlyKey, writeEarly } from '../early-key.ts'
 import { beginFrame, endFrame, type Frames } from '../frames.ts'
 import { cutOf, type Guard, type KeyCut, type KeyRecord, NOWHERE } from '../key-record.ts'
 import type { KeyStore } from '../key-store.ts'
@@ -21,9 +22,9 @@ export class SlotCut implements Frames, Guard {
   /** The number of the next key of each slot that has one, by rising slot. */
   readonly #next = new Map<Slot, number>()
   /** By the numbers of the keys. */
-  readonly #early = new Map<number, KeyCut>()
-  /** Keys that left their lists before they were written. */
-  readonly #removed: KeyRecord[] = []
+  readonly #early = new Map<number, EarlyKey>()
+  /** Keys that left their lists before they were written. A small one has only its frames. */
+  readonly #removed: (KeyRecord | string)[] = []
   #current: Cut | null = null
 
   constructor(keyspace: Keyspace, slots: Iterable<Slot>) {
@@ -44,12 +45,15 @@ export class SlotCut implements Frames, Guard {
 
   beforeChange(record: KeyRecord): void {
     if (this.#isPending(record) && !this.#early.has(record.number))
-      this.#early.set(record.number, cutOf(record))
+      this.#early.set(record.number, cutEarly(record, writeAll))
   }
 
   beforeRemoval(record: KeyRecord): void {
     if (!this.#isPending(record)) return
-    this.#removed.push(record)
+    this.beforeChange(record)
+    const frames = this.#early.get(record.number)
+    if (typeof frames === 'string') this.#early.delete(record.number)
+    this.#removed.push(typeof frames === 'string' ? frames : record)
     this.#pass(record)
   }
 
@@ -70,36 +74,53 @@ export class SlotCut implements Frames, Guard {
 
   /** Writes one part of a value, with the frames before the first and after the last. */
   write(writer: Writer): boolean {
-    this.#current ??= this.#beginKey(writer)
-    if (this.#current === null) return false
-    const from = beginFrame(writer, FRAME.PART)
-    const isLast = this.#current.write(writer, PART_BYTES)
-    endFrame(writer, from)
-    if (isLast) {
-      endFrame(writer, beginFrame(writer, FRAME.KEY_END))
-      this.#current = null
+    if (this.#current === null) {
+      const key = this.#removed.pop() ?? this.#first()
+      if (key === undefined) return false
+      if (typeof key === 'string') writeEarly(writer, key)
+      else this.#beginKey(writer, key)
     }
+    if (this.#current !== null && writePart(writer, this.#current)) this.#current = null
     return true
   }
 
-  #beginKey(writer: Writer): Cut | null {
-    const record = this.#removed.pop() ?? this.#first()
-    if (record === undefined) return null
+  #beginKey(writer: Writer, record: KeyRecord): void {
     this.#pass(record)
-    const { type, expiry, cut } = this.#early.get(record.number) ?? cutOf(record)
+    const kept = this.#early.get(record.number) ?? cutOf(record)
     this.#early.delete(record.number)
-    const from = beginFrame(writer, FRAME.KEY)
-    writer.latin1(record.key)
-    writer.u8(VALUE_TYPES.indexOf(type))
-    writer.varint(expiry)
-    endFrame(writer, from)
-    return cut
+    if (typeof kept === 'string') writeEarly(writer, kept)
+    else {
+      writeHead(writer, record, kept)
+      this.#current = kept.cut
+    }
   }
 
   close(): void {
     this.#current?.close?.()
-    for (const { cut } of this.#early.values()) cut.close?.()
+    closeEarly(this.#early.values())
     this.#early.clear()
     this.#keyspace.guards.remove(this)
   }
+}
+
+function writeHead(writer: Writer, { key }: KeyRecord, { type, expiry }: KeyCut): void {
+  const from = beginFrame(writer, FRAME.KEY)
+  writer.latin1(key)
+  writer.u8(VALUE_TYPES.indexOf(type))
+  writer.varint(expiry)
+  endFrame(writer, from)
+}
+
+/** @returns whether it was the last one, which ends the key */
+function writePart(writer: Writer, cut: Cut): boolean {
+  const from = beginFrame(writer, FRAME.PART)
+  const isLast = cut.write(writer, PART_BYTES)
+  endFrame(writer, from)
+  if (isLast) endFrame(writer, beginFrame(writer, FRAME.KEY_END))
+  return isLast
+}
+
+function writeAll(writer: Writer, record: KeyRecord, key: KeyCut): void {
+  writeHead(writer, record, key)
+  while (!writePart(writer, key.cut));
 }
