@@ -4,11 +4,11 @@
 // value as of the cut. A cut shares immutable data and takes microseconds.
 
 import type { Writer } from '../base/bytes.ts'
-import { closeEarly, cutEarly, type EarlyKey, writeEarly } from './early-key.ts'
+import { EarlyKeys, type FramesAt } from './early-keys.ts'
 import { beginFrame, endFrame, type Frames } from './frames.ts'
 import { Heap } from './heap.ts'
 import type { KeyGuards } from './key-guards.ts'
-import { cutOf, type Guard, type KeyCut, type KeyRecord, NOWHERE } from './key-record.ts'
+import { type Guard, type KeyCut, type KeyRecord, NOWHERE } from './key-record.ts'
 import type { KeyStore } from './key-store.ts'
 import type { Keyspace } from './keyspace.ts'
 import { type Cut, PART_BYTES } from './types/part.ts'
@@ -18,7 +18,7 @@ export const KEY = 2
 export const PART = 3
 
 /** A key that is not written yet. A small one that was removed has only its frames. */
-type Pending = KeyRecord | { readonly number: number; readonly frames: string }
+type Pending = KeyRecord | { readonly number: number; readonly frames: FramesAt }
 
 const BY_NUMBER = {
   isBefore: (a: Pending, b: Pending): boolean => a.number < b.number,
@@ -31,8 +31,7 @@ export class KeysCut implements Frames, Guard {
   readonly #guards: KeyGuards
   readonly #store: KeyStore
   readonly #nextNumber: number
-  /** Keys that were cut early, because they were about to change, by their numbers. */
-  readonly #early = new Map<number, EarlyKey>()
+  readonly #early = new EarlyKeys(writeAll)
   /** Keys that left the store before they were written. */
   readonly #removed = new Heap<Pending>(BY_NUMBER)
   /** Keys below this number are written, or being written. */
@@ -51,17 +50,13 @@ export class KeysCut implements Frames, Guard {
   }
 
   beforeChange(record: KeyRecord): void {
-    if (!this.#isPending(record) || this.#early.has(record.number)) return
-    this.#early.set(record.number, cutEarly(record, writeAll))
+    if (this.#isPending(record)) this.#early.keep(record)
   }
 
   beforeRemoval(record: KeyRecord): void {
     if (!this.#isPending(record)) return
-    this.beforeChange(record)
-    const { number } = record
-    const frames = this.#early.get(number)
-    if (typeof frames === 'string') this.#early.delete(number)
-    this.#removed.add(typeof frames === 'string' ? { number, frames } : record)
+    const kept = this.#early.keepRemoved(record)
+    this.#removed.add(typeof kept === 'number' ? { number: record.number, frames: kept } : kept)
   }
 
   write(writer: Writer): boolean {
@@ -77,8 +72,7 @@ export class KeysCut implements Frames, Guard {
 
   close(): void {
     this.#current?.close?.()
-    closeEarly(this.#early.values())
-    this.#early.clear()
+    this.#early.close()
     this.#guards.remove(this)
   }
 
@@ -96,13 +90,12 @@ export class KeysCut implements Frames, Guard {
   }
 
   #writeKey(writer: Writer, key: Pending): void {
-    const kept = 'frames' in key ? key.frames : (this.#early.get(key.number) ?? cutOf(key))
-    if (typeof kept === 'string') writeEarly(writer, kept)
+    const kept = 'frames' in key ? key.frames : this.#early.take(key)
+    if (typeof kept === 'number') this.#early.write(writer, kept)
     else {
       writeHead(writer, key as KeyRecord, kept)
       this.#current = kept.cut
     }
-    this.#early.delete(key.number)
     this.#begun = key.number + 1
     this.count += 1
   }

@@ -109,8 +109,8 @@ export const valueBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/keys-cut.ts',
-        from: 'if (!this.#isPending(record) || this.#early.has(record.number)) return',
-        to: 'if (this.#early.size >= 0) return',
+        from: 'if (this.#isPending(record)) this.#early.keep(record)',
+        to: 'if (record.number < 0) this.#early.keep(record)',
       },
     ],
     caughtBy: { seeds: '1..200' },

@@ -5,9 +5,9 @@
 
 import type { Writer } from '../../base/bytes.ts'
 import type { Slot } from '../../base/types.ts'
-import { closeEarly, cutEarly, type EarlyKey, writeEarly } from '../early-key.ts'
+import { EarlyKeys, type FramesAt } from '../early-keys.ts'
 import { beginFrame, endFrame, type Frames } from '../frames.ts'
-import { cutOf, type Guard, type KeyCut, type KeyRecord, NOWHERE } from '../key-record.ts'
+import { type Guard, type KeyCut, type KeyRecord, NOWHERE } from '../key-record.ts'
 import type { KeyStore } from '../key-store.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { type Cut, PART_BYTES } from '../types/part.ts'
@@ -21,10 +21,9 @@ export class SlotCut implements Frames, Guard {
   readonly #nextNumber: number
   /** The number of the next key of each slot that has one, by rising slot. */
   readonly #next = new Map<Slot, number>()
-  /** By the numbers of the keys. */
-  readonly #early = new Map<number, EarlyKey>()
+  readonly #early = new EarlyKeys(writeAll)
   /** Keys that left their lists before they were written. A small one has only its frames. */
-  readonly #removed: (KeyRecord | string)[] = []
+  readonly #removed: (KeyRecord | FramesAt)[] = []
   #current: Cut | null = null
 
   constructor(keyspace: Keyspace, slots: Iterable<Slot>) {
@@ -44,16 +43,12 @@ export class SlotCut implements Frames, Guard {
   }
 
   beforeChange(record: KeyRecord): void {
-    if (this.#isPending(record) && !this.#early.has(record.number))
-      this.#early.set(record.number, cutEarly(record, writeAll))
+    if (this.#isPending(record)) this.#early.keep(record)
   }
 
   beforeRemoval(record: KeyRecord): void {
     if (!this.#isPending(record)) return
-    this.beforeChange(record)
-    const frames = this.#early.get(record.number)
-    if (typeof frames === 'string') this.#early.delete(record.number)
-    this.#removed.push(typeof frames === 'string' ? frames : record)
+    this.#removed.push(this.#early.keepRemoved(record))
     this.#pass(record)
   }
 
@@ -77,7 +72,7 @@ export class SlotCut implements Frames, Guard {
     if (this.#current === null) {
       const key = this.#removed.pop() ?? this.#first()
       if (key === undefined) return false
-      if (typeof key === 'string') writeEarly(writer, key)
+      if (typeof key === 'number') this.#early.write(writer, key)
       else this.#beginKey(writer, key)
     }
     if (this.#current !== null && writePart(writer, this.#current)) this.#current = null
@@ -86,9 +81,8 @@ export class SlotCut implements Frames, Guard {
 
   #beginKey(writer: Writer, record: KeyRecord): void {
     this.#pass(record)
-    const kept = this.#early.get(record.number) ?? cutOf(record)
-    this.#early.delete(record.number)
-    if (typeof kept === 'string') writeEarly(writer, kept)
+    const kept = this.#early.take(record)
+    if (typeof kept === 'number') this.#early.write(writer, kept)
     else {
       writeHead(writer, record, kept)
       this.#current = kept.cut
@@ -97,8 +91,7 @@ export class SlotCut implements Frames, Guard {
 
   close(): void {
     this.#current?.close?.()
-    closeEarly(this.#early.values())
-    this.#early.clear()
+    this.#early.close()
     this.#keyspace.guards.remove(this)
   }
 }

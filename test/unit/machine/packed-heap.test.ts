@@ -59,8 +59,8 @@ const USES: Readonly<Record<string, readonly [(runner: Runner) => unknown, numbe
   ],
   estimates: [({ machine }) => KEYS.every(key => machine.keyspace.inspect(key)), 100],
   'reads during a snapshot': [during(snapshot, readAll), 100],
-  'removals during a snapshot': [during(snapshot, removeAll), 240],
-  'removals during an export': [during(slotCut, removeAll), 240],
+  'removals during a snapshot': [during(snapshot, removeAll), 180],
+  'removals during an export': [during(slotCut, removeAll), 180],
 }
 
 for (const [name, [use, bytesMax]] of Object.entries(USES))
