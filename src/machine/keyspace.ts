@@ -8,7 +8,8 @@
 // `value`, `stream` and the like are the only access to values, and tell the cuts first. No record
 // changes before the cuts were told.
 //
-// Small values are packed between commands (`pack`). So nobody keeps a string, hash or sorted set beyond one command.
+// Small values are packed between commands, and between the lookups of a read (`pack`). So nobody keeps a string, hash
+// or sorted set beyond one command.
 //
 // For WATCH, each key has the index of the entry that changed it last. A command that changes a value
 // calls `touch` if the change may serve or end a wait, else `noteChange`. Of removed keys only a hash
