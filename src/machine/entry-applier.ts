@@ -187,6 +187,7 @@ export class EntryApplier implements TransactionSteps {
     const { payload, outcomes, count } = entry
     if (this.#position > 0 || this.#transaction !== null) this.#observer?.resumed()
     this.#keyspace.shared.begin(this.#at.now, this.index)
+    this.#keyspace.shared.level = this.#at.level
     this.#keyspace.shared.isAsked = outcomes !== null
     // Others may have called `parse` since, which may use the same object for all its results.
     this.#spec = null

@@ -2,6 +2,7 @@
 //
 // It is replicated state. SWAPDB exchanges the keys of two databases and leaves their histories in place.
 
+import type { Level } from '../base/level.ts'
 import type { Watched } from '../base/transaction.ts'
 import type { Index, Ms } from '../base/types.ts'
 import { isDeadAt, type KeyFacts, type KeyRecord } from './key-record.ts'
@@ -11,22 +12,25 @@ import { Removals } from './removals.ts'
 /** SWAPDB notes so many keys of a database one by one. With more, every watch on the two databases fails. */
 const SWAPPED_SINGLY_MAX = 1024
 
+/** The entry that is being applied. */
+type Applying = { readonly index: Index; readonly now: Ms; readonly level: Level }
+
 export class KeyHistory {
   removals = new Removals()
   /** The entry of the last SWAPDB; 0: there was none. */
   swapped: Index = 0
 
-  /** Entry `index` removes `record`. For a WATCH that found it dead already, that is no change. */
-  noteRemoval(record: KeyFacts, index: Index, now: Ms): void {
-    this.removals.note(record.key, isDeadAt(record, now) ? record.changed : index)
+  /** An entry removes `record`. For a WATCH that found it dead already, that is no change. */
+  noteRemoval(record: KeyFacts, { index, now, level }: Applying): void {
+    this.removals.note(record.key, isDeadAt(record, now) ? record.changed : index, level)
   }
 
-  /** Entry `index` replaces the keys `gone` by the keys `come`. Either may be gone again when a watch is checked. */
-  noteSwap(gone: KeyTable, come: KeyTable, index: Index, now: Ms): void {
-    this.swapped = index
+  /** An entry replaces the keys `gone` by the keys `come`. Either may be gone again when a watch is checked. */
+  noteSwap(gone: KeyTable, come: KeyTable, entry: Applying): void {
+    this.swapped = entry.index
     if (Math.max(gone.store.size, come.store.size) > SWAPPED_SINGLY_MAX)
-      this.removals.noteAll(index)
-    else for (const table of [gone, come]) table.each(one => this.noteRemoval(one, index, now))
+      this.removals.noteAll(entry.index)
+    else for (const table of [gone, come]) table.each(one => this.noteRemoval(one, entry))
   }
 
   /** Whether a key has changed since it was watched. @param record what the database has under it now */

@@ -2,6 +2,7 @@
 //
 // Only `blockEntries` is replicated state.
 
+import { FIRST_LEVEL, type Level } from '../base/level.ts'
 import type { Index, Ms } from '../base/types.ts'
 import type { KeyListener } from './key-events.ts'
 import { TouchedKeys } from './touched-keys.ts'
@@ -24,6 +25,8 @@ export class KeyspaceShared {
   applies = false
   /** Index of the entry that is being applied. */
   index: Index = 0
+  /** Its level. */
+  level: Level = FIRST_LEVEL
   /** CLIENT NO-TOUCH: reads do not update the key's last-access time. */
   quiet = false
   /** Whether this node has so much free memory that keys which are used often stay open (busy-keys.ts). */

@@ -41,7 +41,7 @@ import { Stream } from './types/stream.ts'
 import type { Value, ValueType } from './types/value.ts'
 import type { AnyValue, Values } from './types/value-types.ts'
 
-/** With more keys than this, practically every hash in removals.ts has one. */
+/** With more keys than this, practically every bucket in removals.ts has one. */
 const CLEARED_SINGLY_MAX = 1 << 16
 
 export class Keyspace {
@@ -159,7 +159,7 @@ export class Keyspace {
     if (!isDeadAt(record, this.shared.now)) return false
     if (this.shared.applies) {
       this.shared.expired += 1
-      this.history.noteRemoval(record, this.shared.index, this.shared.now)
+      this.history.noteRemoval(record, this.shared)
       this.#remove(record)
       this.notify(EVENT.EXPIRED, 'expired', record.key)
     }
@@ -316,7 +316,7 @@ export class Keyspace {
   delete(key: string): boolean {
     const record = this.#find(key)
     if (record === null) return false
-    this.history.removals.note(key, this.shared.index)
+    this.history.noteRemoval(record, this.shared)
     this.#remove(record)
     return true
   }
@@ -342,7 +342,7 @@ export class Keyspace {
       this.shared.wakeAll()
     } else
       this.#keys.each(record => {
-        this.history.noteRemoval(record, this.shared.index, this.shared.now)
+        this.history.noteRemoval(record, this.shared)
         this.wake(record.key)
       })
     this.#keys.clear()
@@ -352,8 +352,8 @@ export class Keyspace {
   /** Exchanges all keys with `other`. Commands that wait and keys that are watched stay with their database. */
   swap(other: Keyspace): void {
     const [own, theirs] = [this.#keys, other.#keys]
-    this.history.noteSwap(own, theirs, this.shared.index, this.shared.now)
-    other.history.noteSwap(theirs, own, this.shared.index, this.shared.now)
+    this.history.noteSwap(own, theirs, this.shared)
+    other.history.noteSwap(theirs, own, this.shared)
     this.#take(theirs)
     other.#take(own)
     this.shared.wakeAll()

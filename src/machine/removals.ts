@@ -1,71 +1,128 @@
 // When keys were last removed, for transactions that watch a key which does not exist.
 //
-// Redis aborts such a transaction if the key was created and removed again in between. Remembering
-// every removed key would grow without bound. So this keeps the index of the latest removal for each of
-// 4,096 hashes. It may abort a transaction needlessly, for 1 removal in 4,096; it never misses one.
+// Redis aborts such a transaction if the key was created and removed again in between. Remembering every removed key
+// would grow without bound. So only the latest 8,192 to 16,384 keys are kept singly, by a fingerprint of 53 bits. Older
+// ones share 4,096 buckets, each with the index of its latest removal. A transaction may be aborted needlessly for 1 in
+// 4,096 of these. No removal is missed.
 //
 // It is part of the replicated state, because the result of a transaction must not depend on which
 // replica has restarted.
 
 import type { Reader, Writer } from '../base/bytes.ts'
+import { EXACT_WATCH_LEVEL, type Level } from '../base/level.ts'
 import type { Index } from '../base/types.ts'
 
 /** A power of two. */
-const HASHES = 4096
+const BUCKETS = 4096
+/** Keys in one generation of recent removals. There are two generations. */
+export const GENERATION_KEYS = 8192
 /** FNV-1a, 32 bits. */
 const FNV_OFFSET = 0x811c9dc5
 const FNV_PRIME = 0x01000193
+/** From MurmurHash2. */
+const MURMUR_FACTOR = 0x5bd1e995
 
-function hashOf(key: string): number {
-  let hash = FNV_OFFSET
-  for (let i = 0; i < key.length; i += 1) hash = Math.imul(hash ^ key.charCodeAt(i), FNV_PRIME)
-  return (hash ^ (hash >>> 16)) & (HASHES - 1)
+/** A whole number below 2^53. Its low 32 bits are the folded FNV-1a of the key. */
+type Fingerprint = number
+/** The index of the latest removal of each key. */
+type Generation = Map<Fingerprint, Index>
+
+function fingerprintOf(key: string): Fingerprint {
+  let low = FNV_OFFSET
+  let high = key.length
+  for (let i = 0; i < key.length; i += 1) {
+    const code = key.charCodeAt(i)
+    low = Math.imul(low ^ code, FNV_PRIME)
+    high = Math.imul(high ^ (high >>> 15) ^ code, MURMUR_FACTOR)
+  }
+  return (high >>> 11) * 2 ** 32 + ((low ^ (low >>> 16)) >>> 0)
 }
 
-export class Removals {
-  /** By hash; 0: no removal. Created at the first removal. */
-  #indexes: Float64Array | null = null
+const bucketOf = (fingerprint: Fingerprint): number => fingerprint & (BUCKETS - 1)
 
-  /** @param index entry that removed the key or, if it expired, that changed it last */
-  note(key: string, index: Index): void {
-    this.#indexes ??= new Float64Array(HASHES)
-    const hash = hashOf(key)
-    this.#indexes[hash] = Math.max(index, this.#indexes[hash] as Index)
+export class Removals {
+  /** By bucket; 0: no removal. Created when it is first needed. */
+  #buckets: Float64Array | null = null
+  #young: Generation = new Map()
+  #old: Generation = new Map()
+
+  /**
+   * @param index entry that removed the key or, if it expired, that changed it last
+   * @param level of the entry that is being applied. Below EXACT_WATCH_LEVEL there are only buckets
+   */
+  note(key: string, index: Index, level: Level): void {
+    const fingerprint = fingerprintOf(key)
+    if (level < EXACT_WATCH_LEVEL) {
+      this.#noteInBucket(bucketOf(fingerprint), index)
+      return
+    }
+    this.#young.set(fingerprint, Math.max(index, this.#young.get(fingerprint) ?? 0))
+    if (this.#young.size < GENERATION_KEYS) return
+    for (const [oldest, at] of this.#old) this.#noteInBucket(bucketOf(oldest), at)
+    this.#old = this.#young
+    this.#young = new Map()
   }
 
-  /** Records a removal by entry `index` for every hash. */
+  /** Records a removal of every key by entry `index`. */
   noteAll(index: Index): void {
-    this.#indexes ??= new Float64Array(HASHES)
-    for (const [hash, before] of this.#indexes.entries())
-      this.#indexes[hash] = Math.max(index, before)
+    for (let bucket = 0; bucket < BUCKETS; bucket += 1) this.#noteInBucket(bucket, index)
+  }
+
+  #noteInBucket(bucket: number, index: Index): void {
+    this.#buckets ??= new Float64Array(BUCKETS)
+    this.#buckets[bucket] = Math.max(index, this.#buckets[bucket] as Index)
   }
 
   /** Whether `key` may have been removed by an entry after `index`. False is certain. */
   mayHave(key: string, index: Index): boolean {
-    return this.#indexes !== null && (this.#indexes[hashOf(key)] as Index) > index
+    const fingerprint = fingerprintOf(key)
+    const latest = Math.max(
+      this.#young.get(fingerprint) ?? 0,
+      this.#old.get(fingerprint) ?? 0,
+      this.#buckets?.[bucketOf(fingerprint)] ?? 0,
+    )
+    return latest > index
   }
 
-  /** varint count, then for each hash that saw a removal: varint hash, varint index. */
-  write(writer: Writer): void {
-    const indexes = this.#indexes ?? []
+  /** varint count, then for each bucket that saw a removal: varint bucket, varint index. */
+  writeBuckets(writer: Writer): void {
+    const indexes = this.#buckets ?? []
     let count = 0
     for (const index of indexes) if (index > 0) count += 1
     writer.varint(count)
-    for (const [hash, index] of indexes.entries()) {
+    for (const [bucket, index] of indexes.entries()) {
       if (index === 0) continue
-      writer.varint(hash)
+      writer.varint(bucket)
       writer.varint(index)
     }
   }
 
-  static read(reader: Reader): Removals {
+  /** Makes removals that have only the buckets. */
+  static readBuckets(reader: Reader): Removals {
     const removals = new Removals()
-    let left = reader.count()
-    if (left > 0) removals.#indexes = new Float64Array(HASHES)
-    for (; left > 0; left -= 1) {
-      const hash = reader.count() & (HASHES - 1)
-      if (removals.#indexes !== null) removals.#indexes[hash] = reader.count()
-    }
+    for (let left = reader.count(); left > 0; left -= 1)
+      removals.#noteInBucket(bucketOf(reader.count()), reader.count())
     return removals
+  }
+
+  get hasRecent(): boolean {
+    return this.#young.size + this.#old.size > 0
+  }
+
+  /** For the old generation, then the young one: varint count, and for each key f64 fingerprint, varint index. */
+  writeRecent(writer: Writer): void {
+    for (const generation of [this.#old, this.#young]) {
+      writer.varint(generation.size)
+      for (const [fingerprint, index] of generation) {
+        writer.f64(fingerprint)
+        writer.varint(index)
+      }
+    }
+  }
+
+  readRecent(reader: Reader): void {
+    for (const generation of [this.#old, this.#young])
+      for (let left = reader.count(); left > 0; left -= 1)
+        generation.set(reader.f64(), reader.count())
   }
 }

@@ -10,6 +10,7 @@
 //   PART     a part of the last key's value           (types/part.ts)
 //   DATABASE u8 number, varint number of its next key, removals, varint index of its last SWAPDB
 //            (from level 5 on; the keys that follow belong to it, those before the first to database 0)
+//   REMOVED  the recent removals of that database     (from level 6 on; removals.ts)
 //   SCRIPT   a script of the shard                    (scripts/script-table.ts)
 //   ...      producer sessions and slot moves         (moves/ownership-frames.ts)
 //   END      varint count of keys, u32 CRC-32C of all frames before this one
@@ -51,6 +52,7 @@ const HEAD = 1
 const END = 5
 const ELECTION = 10
 const DATABASE = 11
+const REMOVED = 13
 
 /** The complete state of a machine. */
 export type State = {
@@ -85,7 +87,7 @@ function headOf(state: State): Frames {
     writer.u32(digest)
     writer.varint(index)
     writer.varint(keyspace.nextNumber)
-    keyspace.history.removals.write(writer)
+    keyspace.history.removals.writeBuckets(writer)
     if (version > VERSION_WITHOUT_SETTINGS) writer.varint(keyspace.shared.blockEntries)
   })
 }
@@ -107,10 +109,14 @@ function databaseHeadOf({ number, nextNumber, history }: Keyspace): Frames[] {
     frame(DATABASE, writer => {
       writer.u8(number)
       writer.varint(nextNumber)
-      history.removals.write(writer)
+      history.removals.writeBuckets(writer)
       writer.varint(history.swapped)
     }),
   ]
+}
+
+function recentRemovalsOf({ history: { removals } }: Keyspace): Frames[] {
+  return removals.hasRecent ? [frame(REMOVED, writer => removals.writeRecent(writer))] : []
 }
 
 /** Reads the state as of the cut. */
@@ -128,7 +134,7 @@ export class SnapshotCut {
     for (const keyspace of state.keyspace.databases) {
       const keys = new KeysCut(keyspace)
       this.#keys.push(keys)
-      parts.push(allFrames([...databaseHeadOf(keyspace), keys]))
+      parts.push(allFrames([...databaseHeadOf(keyspace), ...recentRemovalsOf(keyspace), keys]))
     }
     parts.push(state.scripts.cut(), cutOwnership(state.ownership))
     this.#frames = allFrames(parts)
@@ -213,6 +219,7 @@ export class SnapshotBuilder {
     if (type === HEAD) this.#readHead(reader)
     else if (type === ELECTION) this.#election = { term: reader.count(), at: reader.count() }
     else if (type === DATABASE) this.#readDatabase(reader)
+    else if (type === REMOVED) this.#database.history.removals.readRecent(reader)
     else if (type === KEY) this.#readKey(reader)
     else if (type === SCRIPT_FRAME) this.#scripts.read(reader)
     else if (type === PRODUCER) this.#readProducer(reader)
@@ -231,7 +238,7 @@ export class SnapshotBuilder {
     this.#index = reader.count()
     this.#nextNumber = reader.count()
     if (this.#version > VERSION_WITHOUT_CHANGES)
-      this.#keyspace.history.removals = Removals.read(reader)
+      this.#keyspace.history.removals = Removals.readBuckets(reader)
     if (this.#version > VERSION_WITHOUT_SETTINGS)
       this.#keyspace.shared.blockEntries = reader.count()
   }
@@ -241,7 +248,7 @@ export class SnapshotBuilder {
     if (next !== this.#database) this.#database.skipTo(this.#nextNumber)
     this.#database = next
     this.#nextNumber = reader.count()
-    this.#database.history.removals = Removals.read(reader)
+    this.#database.history.removals = Removals.readBuckets(reader)
     this.#database.history.swapped = reader.count()
   }
 

@@ -92,7 +92,7 @@ export const PYTHON_FRAMEWORKS: readonly Framework[] = [
     name: 'arq',
     modes: ['plain', 'sentinel'],
     flows: [],
-    longFlows: ['results', 'delay', 'retry', 'worker-killed'],
+    longFlows: ['results', 'busy', 'delay', 'retry', 'worker-killed'],
     ...withArq('arq_flows.py'),
   },
 ]

@@ -49,6 +49,19 @@ async def results():
 
 
 @flow
+async def busy():
+    """enqueue_job watches a missing key, and adds nothing if its transaction is aborted."""
+    pool = await create_pool(SETTINGS, default_queue_name=target.PREFIX)
+    others = {f"{target.PREFIX}:other:{n}": 1 for n in range(200)}
+
+    async def add():
+        job, *_ = await asyncio.gather(pool.enqueue_job("failing"), pool.delete(*others), pool.mset(others))
+        return job
+
+    equal([await add() for _ in range(300)].count(None), 0)
+
+
+@flow
 async def delay():
     pool = await connect()
     due = time.time() + 1
