@@ -14,7 +14,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'settings of groups and streams: leases, dead letters, delays, standing trims',
   'nodes forward commands to each other',
   'hashes, sorted sets, scripts, sixteen databases',
-  'WATCH of a missing key ignores the removal of other keys',
+  'scripts move large backlogs and see microseconds, WATCH ignores the removal of other keys',
 ]
 
 /** The only level of builds that name none. */
@@ -27,8 +27,11 @@ export const DELIVERY_LEVEL: Level = 3
 export const FORWARDING_LEVEL: Level = 4
 /** From this level on there are hashes, sorted sets, scripts, and more databases than one. */
 export const SCRIPTING_LEVEL: Level = 5
-/** From this level on a shard knows the keys that were removed last one by one (machine/removals.ts). */
-export const EXACT_WATCH_LEVEL: Level = 6
+/**
+ * From this level on the bound of a script grows with its data (machine/scripts/work-allowance.ts), its TIME has
+ * microseconds, and a shard knows its latest removals one by one (machine/removals.ts).
+ */
+export const BACKLOG_LEVEL: Level = 6
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

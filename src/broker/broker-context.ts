@@ -89,6 +89,8 @@ export interface BrokerContext {
   readonly commandRate: Rate
   /** The highest `used_memory` that was read. */
   readonly peak: { bytes: number }
+  /** What TIME has answered last. */
+  readonly lastTime: { micros: number }
   /** Monotonic. */
   readonly startedAt: Ms
   /** All shards with a replica here, by number. */

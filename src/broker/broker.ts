@@ -130,11 +130,8 @@ export class Broker {
     this.settings = ports.settings ?? new RuntimeSettings()
     this.meter = new WorkMeter(clock, this.settings)
     this.pubsub = new PubSub({ clock, logger, metrics, random, schedule, self })
-    this.keyspaceEvents = new KeyspaceEvents(
-      this.pubsub,
-      this.settings,
-      ports.options.noSlots !== undefined,
-    )
+    const isWithoutSlots = ports.options.noSlots !== undefined
+    this.keyspaceEvents = new KeyspaceEvents(this.pubsub, this.settings, isWithoutSlots)
     const index = new CommandIndex(commands, NODE_COMMANDS)
     this.#tracing = ports.tracer ? this.#makeTracing(ports, ports.tracer, index) : null
     const maps = { byId: new Map<number, Session>(), clients: new Map<number, Session>() }
@@ -179,6 +176,7 @@ export class Broker {
       noSlots: this.#makeNoSlots(ports, maps.clients),
       commandRate: new Rate(startedAt),
       peak: { bytes: 0 },
+      lastTime: { micros: 0 },
       startedAt,
       shards: () => this.#shards(),
       ledShards: this.#ledShards,

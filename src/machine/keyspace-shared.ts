@@ -1,10 +1,11 @@
 // What all databases of a shard share: the time and the entry of the commands that run, and who is told of changes.
 //
-// Only `blockEntries` is replicated state.
+// Only `blockEntries` and `scriptTime` are replicated state.
 
 import { FIRST_LEVEL, type Level } from '../base/level.ts'
 import type { Index, Ms } from '../base/types.ts'
 import type { KeyListener } from './key-events.ts'
+import type { Micros } from './time-reply.ts'
 import { TouchedKeys } from './touched-keys.ts'
 import { BLOCK_ENTRIES } from './types/stream.ts'
 
@@ -35,6 +36,8 @@ export class KeyspaceShared {
   isAsSource = false
   /** Most entries of a new stream block; 0: only its bytes are limited. */
   blockEntries = BLOCK_ENTRIES
+  /** What TIME has answered last in a script; 0: nothing, or below level 6. */
+  scriptTime: Micros = 0
   /** The qualified keys (base/database.ts) that changed in a way that may end a wait. */
   readonly touched = new TouchedKeys()
   /** Number of writes that this node's machine has run. Orders changes and waits. */

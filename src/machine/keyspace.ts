@@ -430,6 +430,7 @@ export class Keyspace {
       own.#take(theirs.#keys)
     }
     this.shared.blockEntries = other.shared.blockEntries
+    this.shared.scriptTime = other.shared.scriptTime
     this.shared.since = 0
     this.shared.age = 0
   }

@@ -9,7 +9,7 @@
 // replica has restarted.
 
 import type { Reader, Writer } from '../base/bytes.ts'
-import { EXACT_WATCH_LEVEL, type Level } from '../base/level.ts'
+import { BACKLOG_LEVEL, type Level } from '../base/level.ts'
 import type { Index } from '../base/types.ts'
 
 /** A power of two. */
@@ -48,11 +48,11 @@ export class Removals {
 
   /**
    * @param index entry that removed the key or, if it expired, that changed it last
-   * @param level of the entry that is being applied. Below EXACT_WATCH_LEVEL there are only buckets
+   * @param level of the entry that is being applied. Below BACKLOG_LEVEL there are only buckets
    */
   note(key: string, index: Index, level: Level): void {
     const fingerprint = fingerprintOf(key)
-    if (level < EXACT_WATCH_LEVEL) {
+    if (level < BACKLOG_LEVEL) {
       this.#noteInBucket(bucketOf(fingerprint), index)
       return
     }

@@ -5,6 +5,7 @@
 //   HEAD     u8 version, u32 digest, varint index, varint number of the next key, removals,
 //            since version 5: varint most entries of a stream block
 //   ELECTION varint term, varint time                 (from level 3 on; delivery/election.ts)
+//   TIME     f64 the last answer to TIME in a script  (from level 6 on; time-reply.ts)
 //   KEY      varint number, key, u8 type, varint expiry, varint index of its last change
 //            (keys in the order of their numbers)
 //   PART     a part of the last key's value           (types/part.ts)
@@ -53,6 +54,7 @@ const END = 5
 const ELECTION = 10
 const DATABASE = 11
 const REMOVED = 13
+const TIME = 14
 
 /** The complete state of a machine. */
 export type State = {
@@ -102,6 +104,10 @@ function electionOf({ term, at }: Election): Frames[] {
   ]
 }
 
+function scriptTimeOf({ shared: { scriptTime } }: Keyspace): Frames[] {
+  return scriptTime === 0 ? [] : [frame(TIME, writer => writer.f64(scriptTime))]
+}
+
 /** The frame before the keys of a database. One that was only read has none, because other replicas lack it. */
 function databaseHeadOf({ number, nextNumber, history }: Keyspace): Frames[] {
   if (history.swapped === 0 && (number === 0 || nextNumber === 1)) return []
@@ -130,7 +136,7 @@ export class SnapshotCut {
   #checksum = 0
 
   constructor(state: State) {
-    const parts = [headOf(state), ...electionOf(state.election)]
+    const parts = [headOf(state), ...electionOf(state.election), ...scriptTimeOf(state.keyspace)]
     for (const keyspace of state.keyspace.databases) {
       const keys = new KeysCut(keyspace)
       this.#keys.push(keys)
@@ -218,6 +224,7 @@ export class SnapshotBuilder {
     this.#endKey()
     if (type === HEAD) this.#readHead(reader)
     else if (type === ELECTION) this.#election = { term: reader.count(), at: reader.count() }
+    else if (type === TIME) this.#keyspace.shared.scriptTime = reader.f64()
     else if (type === DATABASE) this.#readDatabase(reader)
     else if (type === REMOVED) this.#database.history.removals.readRecent(reader)
     else if (type === KEY) this.#readKey(reader)

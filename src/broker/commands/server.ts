@@ -4,6 +4,7 @@ import type { Argv } from '../../base/argv.ts'
 import { NO_NODE } from '../../base/types.ts'
 import { parseInteger } from '../../machine/integers.ts'
 import { array, fail, integer, notInteger, OK, syntaxError, text } from '../../machine/reply.ts'
+import { microsAfter, timeReply } from '../../machine/time-reply.ts'
 import { MONITORS_MAX } from '../monitors.ts'
 import { roleReply, withLeader } from '../no-slots/role.ts'
 import { LATER, NO_POSITION, type Run } from '../node-command.ts'
@@ -13,10 +14,9 @@ import type { Behaviours } from './define.ts'
 const SHUTDOWN_WORDS = ['NOSAVE', 'SAVE', 'NOW', 'FORCE', 'ABORT']
 
 const time: Run = context => {
-  const now = context.ports.clock.now()
-  const seconds = Math.floor(now / 1000)
-  const micros = Math.floor((now - seconds * 1000) * 1000)
-  return array([text(String(seconds)), text(String(micros))])
+  const { lastTime, ports } = context
+  lastTime.micros = microsAfter(lastTime.micros, ports.clock.now())
+  return timeReply(lastTime.micros)
 }
 
 /** A node that leads any shard is a leader to Redis clients. Otherwise it follows the leader of its first shard. */

@@ -1,7 +1,7 @@
 // One instance of Lua's module: its memory, its imports, its count of work, and images of its state.
 
 import { ADDRESS, PAGE_BYTES, STATE, VALUE } from './layout.ts'
-import { CODEC_DEPTH_MAX, COST, MEMORY_BYTES_MAX } from './limits.ts'
+import { CODEC_DEPTH_MAX, COST, MEMORY_BYTES_MAX, WRITER_MEMORY_BYTES_MAX } from './limits.ts'
 import type { Meter } from './port.ts'
 import { type Exports, type Imports, type Module, type Native, wasm } from './webassembly.ts'
 
@@ -40,6 +40,7 @@ export class Instance implements Meter {
   doubles!: Float64Array
   /** Work that the run may use in all. */
   bound = 0
+  #memoryBytesMax = MEMORY_BYTES_MAX
   readonly #adapter = new wasm.Module(ADAPTER)
 
   constructor(module: Module, hooks: Hooks) {
@@ -81,6 +82,10 @@ export class Instance implements Meter {
     this.ints[WORK_LEFT] = this.left + work
   }
 
+  extendMemory(): void {
+    this.#memoryBytesMax = WRITER_MEMORY_BYTES_MAX
+  }
+
   /** @throws SPENT if the run has not that much work left */
   charge(work: number): void {
     const left = (this.ints[WORK_LEFT] as number) - work
@@ -91,6 +96,7 @@ export class Instance implements Meter {
   /** Begins a run or a compilation. */
   begin(work: number): void {
     this.bound = work
+    this.#memoryBytesMax = MEMORY_BYTES_MAX
     this.ints[WORK_LEFT] = work
     this.c.stackRestore(ADDRESS.heap)
   }
@@ -150,8 +156,8 @@ export class Instance implements Meter {
 
   /** Costs no work, since an earlier run may have grown the memory. If the host has no memory, it throws. */
   #grow(size: number): number {
-    if (size > MEMORY_BYTES_MAX) return 0
-    const wanted = Math.min(Math.max(size, this.bytes.length * 2), MEMORY_BYTES_MAX)
+    if (size > this.#memoryBytesMax) return 0
+    const wanted = Math.min(Math.max(size, this.bytes.length * 2), this.#memoryBytesMax)
     this.c.memory.grow(Math.ceil((wanted - this.bytes.length) / PAGE_BYTES))
     this.#view()
     return 1

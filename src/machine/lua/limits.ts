@@ -7,6 +7,8 @@ const MIB = 1024 * KIB
 export const RUN_WORK_MAX = 250_000_000
 /** Memory of the engine: its data, its C stack and the heap of one run. */
 export const MEMORY_BYTES_MAX = 64 * MIB
+/** The same after the run has written. Lua collects garbage only when its heap has doubled. */
+export const WRITER_MEMORY_BYTES_MAX = 160 * MIB
 /** The text of a script. The longest of BullMQ has 40 KiB. */
 export const TEXT_BYTES_MAX = MIB
 /** The reply of a script. A producer session may have to keep it. */

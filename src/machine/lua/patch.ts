@@ -4,7 +4,7 @@
 // matcher, long chains in a hash table. So every function and every loop of the module charges for itself.
 
 import { ADDRESS, FUNCTION, INITIAL_PAGES, MATCH, PAGE_BYTES, TABLE } from './layout.ts'
-import { MEMORY_BYTES_MAX, PATTERN_DEPTH_MAX } from './limits.ts'
+import { PATTERN_DEPTH_MAX, WRITER_MEMORY_BYTES_MAX } from './limits.ts'
 import { type Instruction, leb, OP, WasmReader } from './wasm-reader.ts'
 
 const HEADER_BYTES = 8
@@ -83,7 +83,7 @@ export function patched(original: Uint8Array): Uint8Array {
         1,
         HAS_MAXIMUM,
         ...leb(INITIAL_PAGES),
-        ...leb(MEMORY_BYTES_MAX / PAGE_BYTES),
+        ...leb(WRITER_MEMORY_BYTES_MAX / PAGE_BYTES),
       ])
     }
     if (id === SECTION.code) {

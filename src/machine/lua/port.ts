@@ -34,4 +34,6 @@ export interface Meter {
   add(work: number): void
   /** Raises the bound of the run by `work`, unless it has met the bound. */
   extend(work: number): void
+  /** Raises the bound on the memory of the run to WRITER_MEMORY_BYTES_MAX. */
+  extendMemory(): void
 }

@@ -7,7 +7,8 @@ import { type CommandFacts, type CommandSpec, isError } from '../command.ts'
 import { readTable } from '../commands/facts.ts'
 import { memoryInTransactions } from '../commands/memory.ts'
 import { COMMANDS, CommandTable, fitsArity, nameHash, wrongArity } from '../commands/table.ts'
-import { array, bulk, type ErrorReply, fail, integer, ONE, text, ZERO } from '../reply.ts'
+import { array, bulk, type ErrorReply, fail, integer, ONE, ZERO } from '../reply.ts'
+import { timeReply } from '../time-reply.ts'
 import { Callee } from './callee.ts'
 
 export const notInScript = fail('ERR This Redis command is not allowed from script')
@@ -53,6 +54,9 @@ const keySlot = ofNode('cluster|keyslot', (_state, argv) =>
   integer(slotOf(argv.buffer, argv.from(2), argv.to(2))),
 )
 
+/** For a run outside the log, or below BACKLOG_LEVEL. script-calls.ts answers the others. */
+export const time = ofNode('time', (_state, _argv, { now }) => timeReply(now * 1000))
+
 // These three concern the run itself, and script-calls.ts answers them.
 export const select = ofNode('select')
 export const publish = ofNode('publish')
@@ -63,9 +67,7 @@ const table = new CommandTable([
   memoryInTransactions,
   ping,
   ofNode('echo', (_state, argv) => echo(argv)),
-  ofNode('time', (_state, _argv, { now }) =>
-    array([text(String(Math.floor(now / 1000))), text(String((now % 1000) * 1000))]),
-  ),
+  time,
   // No follower is known to have the writes of a script that still runs.
   ofNode('wait', () => ZERO),
   ofNode('waitaof', () => array([ONE, ZERO])),

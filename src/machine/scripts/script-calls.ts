@@ -4,6 +4,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
+import { BACKLOG_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { fitsEntry } from '../../base/multibulk.ts'
 import { slotOf } from '../../base/slot.ts'
@@ -19,12 +20,14 @@ import { RUN_WORK_MAX } from '../lua/limits.ts'
 import type { Meter, ScriptHost } from '../lua/port.ts'
 import { channelTooLong, commandTooLarge, keyTooLong } from '../refusals.ts'
 import { type ErrorReply, fail, NULL_ARRAY, OK, type Reply, ZERO } from '../reply.ts'
+import { type Micros, microsAfter, timeReply } from '../time-reply.ts'
 import { copiedBytes, MICROSECOND, SAMPLES } from '../work.ts'
 import { COMBINING } from '../zset-work.ts'
-import { findCallable, publish, select, spublish } from './callable.ts'
+import { findCallable, publish, select, spublish, time } from './callable.ts'
 import { Callee } from './callee.ts'
 import type { ScriptAudience, ScriptRights } from './ports.ts'
 import type { ScriptRemoval } from './script-removal.ts'
+import { WorkAllowance } from './work-allowance.ts'
 import type { WriteChecksum } from './write-checksum.ts'
 
 /** An estimate assumes the worst. Above this work only a part of it counts. */
@@ -54,6 +57,7 @@ const otherSlot = fail('ERR Script attempted to access keys that do not hash to 
 const withoutKeys = fail('ERR a script without KEYS cannot use keys in a cluster: name one of them')
 const allSlots = fail('ERR a script cannot use the keys of all slots in a cluster')
 const addsTooMuch = fail('ERR the command would add more data than a script may')
+const readsTooMuch = fail('ERR the reply is too large for a script: ask for less at a time')
 const needsLeader = fail(
   'ERR a script cannot use a cron rule: add the entry with a command of its own',
 )
@@ -95,6 +99,10 @@ export class ScriptCalls implements ScriptHost {
   /** About the most memory that they have added. */
   addedBytes = 0
   #extensions = 0
+  /** Null: the run cannot write, or its level has none. */
+  readonly #allowance: WorkAllowance | null
+  /** What TIME has answered in this run. */
+  #time: Micros | null = null
   readonly #runner: CommandRunner
   readonly #at: ApplyContext
   readonly #conditions: Conditions
@@ -114,6 +122,7 @@ export class ScriptCalls implements ScriptHost {
     this.#at = at
     this.#conditions = conditions
     this.#checksum = checksum
+    this.#allowance = at.kept && at.level >= BACKLOG_LEVEL ? new WorkAllowance() : null
   }
 
   call(argv: Argv, meter: Meter): Reply {
@@ -190,12 +199,17 @@ export class ScriptCalls implements ScriptHost {
     const { spec, unseenWork } = callee
     if (spec === select) return this.#select(argv)
     if (spec === publish || spec === spublish) return this.#publish(argv, spec === spublish)
+    if (spec === time && this.#allowance !== null) return this.#readTime()
+    this.#allow(callee, argv, meter)
     if (callee.isScan) meter.add(patternWork(argv))
     if (meter.left < 0) return notRun
     const args = callee.parse?.(argv)
     if (isError(args)) return args
-    if (unseenWork !== null)
-      meter.add(counted(unseenWork(this.#runner.keyspace, argv, args) * MICROSECOND))
+    if (unseenWork !== null) {
+      const estimate = unseenWork(this.#runner.keyspace, argv, args) * MICROSECOND
+      meter.add(counted(estimate))
+      this.#allowance?.reduce(Math.ceil(estimate - counted(estimate)))
+    }
     if (meter.left < 0) return notRun
     const { removal } = this.#conditions
     removal?.before(this.#runner.keyspace, spec, argv)
@@ -204,6 +218,28 @@ export class ScriptCalls implements ScriptHost {
       : this.#read(callee, args, meter)
     removal?.after(spec, outcome)
     return outcome instanceof Wait ? NULL_ARRAY : outcome
+  }
+
+  /** Raises the bounds of a run that has written, or is about to. */
+  #allow(callee: Callee, argv: Argv, meter: Meter): void {
+    const allowance = this.#allowance
+    if (allowance === null) return
+    const { firstKey } = callee
+    if (allowance.isSizing && firstKey > 0 && firstKey < argv.count)
+      allowance.meet(this.#runner.keyspace.inspect(argv.key(firstKey)))
+    if (this.writes === 0 && !callee.isWrite) return
+    allowance.refill(meter)
+    meter.extendMemory()
+  }
+
+  /** Time stands still within a run, and no two runs of a shard see the same. */
+  #readTime(): Reply {
+    const { shared } = this.#runner.keyspace
+    if (this.#time === null) {
+      this.#time = microsAfter(shared.scriptTime, this.#at.now)
+      shared.scriptTime = this.#time
+    }
+    return timeReply(this.#time)
   }
 
   #read(callee: Callee, args: unknown, meter: Meter): Reply | Wait {
@@ -222,6 +258,9 @@ export class ScriptCalls implements ScriptHost {
     if (room.isSpent) meter.add(RUN_WORK_MAX / 2)
     // The values by which SORT_RO has sorted are not in its reply.
     else if (callee.hasKeyPatterns) meter.add(READ_BYTES_MAX - room.left)
+    if (this.#allowance === null) return outcome
+    if (room.isSpent) return readsTooMuch
+    this.#allowance.read(READ_BYTES_MAX - room.left, meter)
     return outcome
   }
 
@@ -231,7 +270,6 @@ export class ScriptCalls implements ScriptHost {
     const more = callee.expands ? this.#expansion(callee.spec, argv) : 0
     if (more * ADDED_BYTE > meter.left) return addsTooMuch
     meter.add(more * ADDED_BYTE)
-    this.addedBytes += more + argv.end - argv.start
     this.writes += 1
     if (this.#extensions < EXTENSIONS_MAX && !callee.addsData) {
       this.#extensions += 1
@@ -240,9 +278,14 @@ export class ScriptCalls implements ScriptHost {
     this.#checksum.add(argv)
     const { taking } = this.#at
     const room = taking.left
+    const { keyspace } = this.#runner
+    const { nextNumber } = keyspace
     const outcome = this.#runner.change(callee.spec, args, argv, this.#at)
     // SORT may store what its patterns find, and has taken room for that.
-    if (callee.hasKeyPatterns) this.addedBytes += room - taking.left
+    const bytes = more + argv.end - argv.start + (callee.hasKeyPatterns ? room - taking.left : 0)
+    this.addedBytes += bytes
+    const created = Math.max(keyspace.nextNumber - nextNumber, callee.createsUnseen ? 1 : 0)
+    this.#allowance?.hold(bytes, created)
     return outcome
   }
 
@@ -264,6 +307,7 @@ export class ScriptCalls implements ScriptHost {
   /** @returns 0, because each node knows another number of subscribers */
   #publish(argv: Argv, isSharded: boolean): Reply {
     if (argv.length(1) > limits.channelBytesMax) return channelTooLong
+    this.#allowance?.hold(argv.end - argv.start, 1)
     this.#conditions.audience?.published(argv, isSharded)
     return ZERO
   }

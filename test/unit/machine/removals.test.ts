@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { EXACT_WATCH_LEVEL } from '../../../src/base/level.ts'
+import { BACKLOG_LEVEL } from '../../../src/base/level.ts'
 import type { Watched } from '../../../src/base/transaction.ts'
 import { GENERATION_KEYS } from '../../../src/machine/removals.ts'
 import { Runner, restored, snapshotBytes } from './run.ts'
@@ -24,7 +24,7 @@ const aborted = (r: Runner, watches: readonly Watched[]) =>
 
 test('job-not-added: the removal of 8,192 other keys aborts no transaction, whatever was removed before', () => {
   for (const before of [1, GENERATION_KEYS - 1, GENERATION_KEYS, 3 * GENERATION_KEYS - 1]) {
-    const r = new Runner(EXACT_WATCH_LEVEL)
+    const r = new Runner(BACKLOG_LEVEL)
     createAndRemove(r, keysOf('job', before))
     const watches = watchAll(r, keysOf('job', 20_000))
     createAndRemove(r, keysOf('result', GENERATION_KEYS))
@@ -33,7 +33,7 @@ test('job-not-added: the removal of 8,192 other keys aborts no transaction, what
 })
 
 test('a removal is never missed, however many follow, also on a restored replica', () => {
-  const r = new Runner(EXACT_WATCH_LEVEL)
+  const r = new Runner(BACKLOG_LEVEL)
   const keys = keysOf('watched', 100)
   const watches = watchAll(r, keys)
   createAndRemove(r, keys)
@@ -46,7 +46,7 @@ test('a removal is never missed, however many follow, also on a restored replica
 })
 
 test('a restored replica forgets the same removals as the others, in each database, and keeps a bounded number', () => {
-  const [first, second] = [new Runner(EXACT_WATCH_LEVEL), new Runner(EXACT_WATCH_LEVEL)]
+  const [first, second] = [new Runner(BACKLOG_LEVEL), new Runner(BACKLOG_LEVEL)]
   for (let round = 0; round < 20; round += 1) {
     for (const r of [first, second]) {
       r.database = (round % 2) * 5
@@ -60,7 +60,7 @@ test('a restored replica forgets the same removals as the others, in each databa
 })
 
 test('below level 6 a removal aborts what it did in earlier builds', () => {
-  const r = new Runner(EXACT_WATCH_LEVEL - 1)
+  const r = new Runner(BACKLOG_LEVEL - 1)
   const watches = watchAll(r, keysOf('job', 20_000))
   createAndRemove(r, keysOf('result', 100))
   assert.equal(aborted(r, watches), 499)

@@ -71,7 +71,12 @@ test('a loop of HKEYS counts the room that it makes for values', () => {
 test('a loop of RESTORE counts the elements that it builds', () => {
   const on = runner(['ZADD', 'z', ...many(20_000, i => [i, i])])
   on.run('SET', 'dump', Buffer.from(on.run('DUMP', 'z') as string, 'latin1'))
-  assertBounded(on, 12, "'RESTORE', 'k', 0, redis.call('GET', 'dump'), 'REPLACE'")
+  // It uses no key twice, because a large value would raise its bound.
+  assertBounded(
+    on,
+    12,
+    "'RESTORE', 'k' .. math.random(1e9), 0, redis.call('GET', 'dump'), 'REPLACE'",
+  )
 })
 
 test('a loop of XPENDING counts the consumers without entries', () => {

@@ -1,0 +1,136 @@
+// Scripts that move all due jobs at once, as those of Laravel and SAQ do, and the bounds that remain for them.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { BACKLOG_LEVEL, type Level } from '../../../../src/base/level.ts'
+import { runOf, shaOf, withScripts } from '../../../shared/scripts.ts'
+import { Runner, restored, snapshotBytes } from '../run.ts'
+
+const BOUND = 250e6
+
+/** Removes all jobs before it pushes the first. */
+const MOVE_ALL = `local jobs = redis.call('ZRANGEBYSCORE', 'due', '-inf', 1)
+  redis.call('ZREMRANGEBYRANK', 'due', 0, #jobs - 1)
+  for i = 1, #jobs, 100 do
+    redis.call('RPUSH', 'ready', unpack(jobs, i, math.min(i + 99, #jobs)))
+    for j = i, math.min(i + 99, #jobs) do redis.call('RPUSH', 'notify', 1) end
+  end`
+const MOVE_SINGLY = `for _, job in ipairs(redis.call('ZRANGEBYSCORE', 'due', '-inf', 1)) do
+    redis.call('ZREM', 'due', job)
+    redis.call('RPUSH', 'ready', job)
+  end`
+const MOVE_IN_PIECES = `repeat
+    local jobs = redis.call('ZRANGE', 'due', 0, 9)
+    if #jobs > 0 then redis.call('ZREM', 'due', unpack(jobs)) end
+    for _, job in ipairs(jobs) do redis.call('RPUSH', 'ready', job) end
+  until #jobs == 0`
+/** Makes more garbage than the usual memory has room for. */
+const MOVE_CHANGED = `local jobs = redis.call('ZRANGE', 'due', 0, -1)
+  redis.call('DEL', 'due')
+  for _, job in ipairs(jobs) do redis.call('RPUSH', 'ready', job .. '!') end`
+
+function withJobs(count: number, bytes: number, level: Level = BACKLOG_LEVEL): Runner {
+  const r = new Runner(level)
+  withScripts(r.machine)
+  for (let from = 0; from < count; from += 100) {
+    const jobs = Array.from({ length: 100 }, (_, i) => shaOf(`${from + i}`).padEnd(bytes, 'x'))
+    r.run('ZADD', 'due', ...jobs.flatMap(job => [1, job]))
+  }
+  return r
+}
+
+function evaluate(r: Runner, text: string): unknown {
+  const run = runOf(text, ['0'])
+  return r.run(...Array.from({ length: run.count }, (_, i) => run.bytes(i)))
+}
+
+function workAtStop(r: Runner, text: string): number {
+  const reply = String(evaluate(r, text))
+  assert.match(reply, /^!ERR script stopped/)
+  return Number(/after (\d+) units/.exec(reply)?.[1])
+}
+
+for (const [name, text, count, bytes] of [
+  ['all at once', MOVE_ALL, 70_000, 800],
+  ['all at once', MOVE_ALL, 200_000, 200],
+  ['all at once', MOVE_ALL, 500, 100_000],
+  ['singly', MOVE_SINGLY, 200_000, 40],
+  ['in pieces', MOVE_IN_PIECES, 150_000, 40],
+  ['with garbage', MOVE_CHANGED, 50_000, 900],
+] as const)
+  test(`backlog-half-moved: a script moves ${count} jobs of ${bytes} bytes ${name}`, () => {
+    const r = withJobs(count, bytes)
+    assert.equal(evaluate(r, text), null)
+    assert.deepEqual([r.run('ZCARD', 'due'), r.run('LLEN', 'ready')], [0, count])
+  })
+
+test('a backlog that does not fit the memory of a run stays where it is', () => {
+  for (const count of [6_600, 7_000]) {
+    const r = withJobs(count, 10_130)
+    assert.match(String(evaluate(r, MOVE_ALL)), /not enough memory|too large for a script/)
+    assert.equal(r.run('ZCARD', 'due'), count)
+  }
+})
+
+test('below level 6 a script is stopped where earlier builds stop it', () => {
+  const r = withJobs(40_000, 800, BACKLOG_LEVEL - 1)
+  assert.match(String(evaluate(r, MOVE_ALL)), /after 250010000 units of work; 29314 writes/)
+})
+
+test('small replies raise the bound only for a run that writes, and only by the data that it finds', () => {
+  const r = withJobs(10_000, 10)
+  const [size, write] = ["redis.call('ZCARD', 'due')", "redis.call('INCR', 'n')"]
+  assert.equal(workAtStop(r, `while true do ${size} end`), BOUND)
+  assert.equal(workAtStop(r, `while true do ${write} redis.call('GET', 'n') end`), BOUND)
+  assert.equal(workAtStop(r, `${size} ${write} while true do end`), BOUND)
+  assert.equal(workAtStop(r, `while true do ${size} ${write} end`), BOUND + 10_000 * 25_000)
+  const grown = workAtStop(r, "while true do redis.call('RPUSH', 'l', 1) end")
+  assert.equal(grown, BOUND + 999 * 25_000)
+})
+
+test('a collection raises the bound to 34 times the usual one at most, and large replies to 4 times', () => {
+  const r = withJobs(0, 0)
+  for (let i = 0; i < 50; i += 1) r.run('RPUSH', 'l', ...Array<string>(10_000).fill('x'))
+  // Each search counts 10 ms, and ends at once.
+  const text = "redis.call('INCR', 'n') while true do redis.call('LPOS', 'l', 'x') end"
+  assert.equal(workAtStop(r, text), 34 * BOUND)
+  assert.equal(workAtStop(r, "while true do redis.call('LRANGE', 'l', 0, 1e5) end"), 4 * BOUND)
+})
+
+test('commands that count only a part of their estimate use up the allowance by all of it', () => {
+  const r = withJobs(0, 0)
+  for (let i = 0; i < 50; i += 1) r.run('RPUSH', 'l', ...Array<string>(40_000).fill('x'))
+  const text = "redis.call('INCR', 'n') while true do redis.call('LPOS', 'l', 'x') end"
+  assert.ok(workAtStop(r, text) < 30 * BOUND)
+})
+
+test('the bound stops growing when the run has added 256 MiB', () => {
+  const r = withJobs(400_000, 8)
+  const begin = "redis.call('ZCARD', 'due') local big = ('x'):rep(1e5) for i = 1, 1e9 do"
+  workAtStop(r, `${begin} redis.call('RPUSH', 'l', big) end`)
+  assert.ok(Number(r.run('LLEN', 'l')) < 3_400)
+  workAtStop(r, `${begin} redis.call('SADD', 'k' .. i, 1) end`)
+  assert.ok(Number(r.run('DBSIZE')) < 400_000)
+  r.run('XADD', 's', '*', 'f', 'v')
+  r.run('XGROUP', 'CREATE', 's', 'g', 0)
+  for (const command of ["'XGROUP', 'CREATECONSUMER', 's', 'g', i", "'PUBLISH', 'c', i"])
+    assert.ok(
+      workAtStop(r, `redis.call('DEL', 'n') ${begin} redis.call(${command}) end`) < 6 * BOUND,
+    )
+})
+
+test('no two runs see the same TIME, also on a restored replica', () => {
+  const r = withJobs(0, 0)
+  const twice = "return {redis.call('TIME')[2], redis.call('TIME')[2]}"
+  r.now = 5_123
+  assert.deepEqual(evaluate(r, twice), ['123000', '123000'])
+  assert.deepEqual(evaluate(r, twice), ['123001', '123001'])
+  r.machine = withScripts(restored(snapshotBytes(r.machine)))
+  assert.deepEqual(evaluate(r, twice), ['123002', '123002'])
+  r.now += 1
+  assert.deepEqual(evaluate(r, twice), ['124000', '124000'])
+  r.now -= 2_000
+  assert.deepEqual(evaluate(r, twice), ['124000', '124000'])
+  const earlier = withJobs(0, 0, BACKLOG_LEVEL - 1)
+  assert.deepEqual(evaluate(earlier, twice), evaluate(earlier, twice))
+})
