@@ -5,6 +5,7 @@
 //   add JOB      the producer begins to add the job, and tries until it is acknowledged
 //   added JOB    the framework has acknowledged it
 //   ran JOB      a worker runs it
+//   report JOB   a worker begins to send the report of its end. Only a framework that may send it late notes this
 //   stored JOB   after the campaign, the framework still lists it as a job that has not succeeded
 //   held SINCE   a contender has held the lock from SINCE until TIME
 
@@ -19,12 +20,13 @@ export type Job = {
   /** Null: it was never acknowledged. */
   addedAt: number | null
   readonly runs: number[]
+  readonly reports: number[]
   isStored: boolean
 }
 
 export type Journal = { readonly jobs: readonly Job[]; readonly holds: readonly Span[] }
 
-const LINE = /^(add|added|ran|stored|held) (\d+) (\d+)$/
+const LINE = /^(add|added|ran|report|stored|held) (\d+) (\d+)$/
 
 /** @throws for a line of another form, and for a job that nobody has added */
 export function parseJournal(text: string): Journal {
@@ -38,10 +40,11 @@ export function parseJournal(text: string): Journal {
     if (event === undefined) throw new Error(`not a line of a journal: ${line}`)
     if (event === 'held') holds.push({ from: number, to: at })
     else if (event === 'add')
-      jobs.set(number, { number, addAt: at, addedAt: null, runs: [], isStored: false })
+      jobs.set(number, { number, addAt: at, addedAt: null, runs: [], reports: [], isStored: false })
     else if (job === undefined) throw new Error(`nobody has added this job: ${line}`)
     else if (event === 'added') job.addedAt = at
     else if (event === 'ran') job.runs.push(at)
+    else if (event === 'report') job.reports.push(at)
     else job.isStored = true
   }
   return { jobs: [...jobs.values()], holds }

@@ -52,6 +52,17 @@ test('a second run passes only if a fault met the job that makes its framework r
   assert.deepEqual(violations(judged(REPEATING, { more: often })), ['jobs ran again: 1 (99)'])
 })
 
+test('late-report: a second run passes if the worker had not sent its report before the fault', () => {
+  const again = (...more: string[]) =>
+    violations(judged(REPEATING, { more: ['report 1 150', ...more] }))
+  assert.deepEqual(again('ran 71 12000'), [])
+  assert.deepEqual(again('report 71 10100', 'ran 71 12000'), [])
+  assert.deepEqual(again('ran 71 12000', 'report 71 12030'), [])
+  const violation = ['jobs ran again: 1 (71)']
+  assert.deepEqual(again('report 71 7150', 'ran 71 12000'), violation, 'it was sent in time')
+  assert.deepEqual(again('ran 71 10000'), violation, 'no fault was between the runs')
+})
+
 test('a lock that is taken during any earlier hold has two owners', () => {
   const holding = (text: string) => violations(judge(parseJournal(text), [], null))
   assert.deepEqual(holding('held 100 200\nheld 200 300\n'), [])

@@ -9,7 +9,7 @@ import type { Job, Journal, Span } from './journal.ts'
 /** Every fifth job is delayed, so that the server holds jobs at all times. */
 export const DELAYED_EVERY = 5
 export const DELAY_MS = 3_000
-/** From the start of a run until its end has been reported. */
+/** From the start of a run, or from the note of its report, until the server has that report. */
 const SLACK_MS = 250
 
 export type Habits = {
@@ -49,12 +49,13 @@ export function judge(journal: Journal, faults: readonly Fault[], habits: Habits
   const lost = missing.filter(({ isStored }) => !isStored)
   const repeated = journal.jobs.filter(({ runs }) => runs.length > 1)
   const grave = faults.filter(({ from, to }) => to - from >= (habits?.repeatsAfterMs ?? 0))
+  const notesReports = journal.jobs.some(({ reports }) => reports.length > 0)
   return {
     acknowledged: acknowledged.length,
     lost: numbersOf(lost),
     waiting: numbersOf(missing.filter(({ isStored }) => isStored)),
     repeated: numbersOf(repeated),
-    repeatedInDoubt: numbersOf(repeated.filter(job => isInDoubt(job, grave))),
+    repeatedInDoubt: numbersOf(repeated.filter(job => isInDoubt(job, grave, notesReports))),
     holds: journal.holds.length,
     doubleHolds: doubleHolds(journal.holds),
     pausesMs: faults
@@ -79,12 +80,20 @@ export function violations(verdict: Verdict): string[] {
 }
 
 /** Each run but the last needs a fault between the job's beginning and the report of that run. */
-function isInDoubt({ addAt, runs }: Job, faults: readonly Fault[]): boolean {
-  return runs.slice(0, -1).every((run, i) => {
-    const span = { from: addAt, to: run + SLACK_MS }
+function isInDoubt(job: Job, faults: readonly Fault[], notesReports: boolean): boolean {
+  return job.runs.slice(1).every((next, i) => {
+    const run = job.runs[i] ?? next
+    const to = notesReports ? unreportedUntil(job, run, next) : run + SLACK_MS
+    const span = { from: job.addAt, to }
     // One fault can break the connections of the producer and of a worker.
     return faults.filter(fault => overlap(span, fault)).length * 2 > i
   })
+}
+
+/** Until when the server may lack the report of `run`. A report that was not sent before the `next` run is too late. */
+function unreportedUntil({ reports }: Job, run: number, next: number): number {
+  const sent = reports.find(at => run <= at && at <= next)
+  return sent === undefined ? next : sent + SLACK_MS
 }
 
 function doubleHolds(holds: readonly Span[]): number {

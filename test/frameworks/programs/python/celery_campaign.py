@@ -4,6 +4,7 @@ import json
 import os
 
 from celery import Celery
+from kombu.message import Message
 
 import campaign
 import target
@@ -27,7 +28,19 @@ def add(number, delay):
     job.apply_async([number], task_id=str(number), countdown=delay or None)
 
 
+def note_reports():
+    """A pool process runs a task, and the main process acknowledges it. That process may be busy for seconds."""
+    send = Message.ack
+
+    def ack(message, *args, **options):
+        campaign.note("report", message.headers["id"])
+        return send(message, *args, **options)
+
+    Message.ack = ack
+
+
 def work():
+    note_reports()
     name = f"--hostname={os.getpid()}@campaign"
     app.worker_main(["--quiet", "worker", "--concurrency=2", name, "--without-mingle", "--without-gossip"])
 
