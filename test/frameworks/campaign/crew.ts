@@ -40,8 +40,9 @@ export class Crew {
 
   /** Starts the processes, and waits until the first job has run or the lock was held. */
   async start(): Promise<void> {
-    const isLock = this.participant.habits === null
-    for (let i = 0; i < WORKERS; i += 1) this.#supervise(isLock ? ['contend', String(i)] : ['work'])
+    const { habits, workers = WORKERS } = this.participant
+    const isLock = habits === null
+    for (let i = 0; i < workers; i += 1) this.#supervise(isLock ? ['contend', String(i)] : ['work'])
     if (!isLock) this.#producer = this.#spawn(['produce'])
     await this.awaitProgress(0)
   }

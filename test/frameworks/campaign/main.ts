@@ -53,7 +53,7 @@ const command: Command = new Command('npm run campaign --')
     named,
   )
   .option('--seconds <n>', 'how long jobs are added', positive, 300)
-  .option('--rate <n>', 'jobs a second for each framework, but at most 8 for RQ', positive, 20)
+  .option('--rate <n>', 'jobs a second for each framework, but at most 4 for RQ', positive, 20)
   // RQ and asynq take back a job after up to two minutes.
   .option('--drain <n>', 'seconds that the workers get for the remaining jobs', positive, 130)
 const { target, frameworks, seconds, rate, drain } = command.parse().opts<Options>()

@@ -19,11 +19,13 @@ export type Participant = Pick<Framework, 'name' | 'install' | 'command'> & {
   readonly hasCluster: boolean
   /** Null: it is the lock, and has no jobs. */
   readonly habits: Habits | null
-  /** Jobs a second, about half of its top speed. Absent: any rate of a campaign is far below that. */
+  /** Jobs a second that its workers can do on a busy machine. Absent: any rate of a campaign is below that. */
   readonly rateMax?: number
+  /** Absent: `WORKERS`. */
+  readonly workers?: number
 }
 
-/** Processes of each framework that work or contend. */
+/** Processes of a framework that work or contend. */
 export const WORKERS = 2
 
 /** Jobs have IDs, and stay in the server until their worker has reported their end or its lease is over. */
@@ -57,8 +59,9 @@ export const PARTICIPANTS: readonly Participant[] = [
     hasCluster: false,
     // A worker takes a job by BLMOVE. It ends if it cannot report the end of a job, and that job is tried again.
     habits: { repeatsAfterMs: 0 },
-    // A worker runs one job at a time, and waits for many replies for each.
-    rateMax: 8,
+    // A worker runs one job at a time, and waits for 20 replies for each. On a busy machine it does 3 jobs a second.
+    rateMax: 4,
+    workers: 4,
     ...withCeleryAndRq('rq_campaign.py'),
   },
   {
