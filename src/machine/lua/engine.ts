@@ -110,7 +110,7 @@ export class LuaEngine {
       setArguments(lua, 'ARGV', argv, from + keyCount, argv.count)
       lua.setReadOnly(GLOBALS, true)
       reply = lua.tryCall(0, 1, HANDLER)
-        ? popReply(lua, run.protocol)
+        ? popReply(lua, run.protocol, run.host.replyBytesMax())
         : errorOf(lua, sha, run.place)
     })
     return reply ?? fail(`ERR Error running script ${sha}, not enough memory`)

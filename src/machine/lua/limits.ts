@@ -11,7 +11,7 @@ export const MEMORY_BYTES_MAX = 64 * MIB
 export const WRITER_MEMORY_BYTES_MAX = 160 * MIB
 /** The text of a script. The longest of BullMQ has 40 KiB. */
 export const TEXT_BYTES_MAX = MIB
-/** The reply of a script. A producer session may have to keep it. */
+/** The reply of a script that has not written. A producer session may have to keep it. */
 export const REPLY_BYTES_MAX = 16 * MIB
 /** Nesting of a reply. Encoders recurse. */
 export const REPLY_DEPTH_MAX = 128

@@ -25,6 +25,8 @@ export interface ScriptHost {
   log(level: number, text: string): void
   /** The 32-bit seed of `math.random`. Asked for at most once in a run, and only if the script draws. */
   seed(): number
+  /** The bound on the reply of the run, at least REPLY_BYTES_MAX. Asked for when the script has returned. */
+  replyBytesMax(): number
 }
 
 export interface Meter {

@@ -1,24 +1,25 @@
 // Turns the value that a script returns into a reply, by the rules of Redis. No metamethod runs.
 
 import { bulk, double, fail, integer, NULL, ONE, type Reply } from '../reply.ts'
-import { COST, REPLY_BYTES_MAX, REPLY_DEPTH_MAX } from './limits.ts'
+import { COST, REPLY_DEPTH_MAX } from './limits.ts'
 import { toInt64 } from './number-text.ts'
 import { copy, type Stack, TYPE } from './stack.ts'
 
-/** What a value counts towards the size of the reply, apart from its bytes. */
-const VALUE_BYTES = 16
+/** Beside its bytes, each value takes this share of the room for the reply. That is 16 bytes of 16 MiB. */
+const VALUE_SHARE = 2 ** -20
 /** Longer errors and statuses are cut. */
 const LINE_BYTES_MAX = 64 * 1024
 /** An element of a reply is an object of the host, which is kept, encoded and collected. */
 const ELEMENT_COST = 5 * COST.value
 const TOO_DEEP = fail('ERR reached lua stack limit')
-const TOO_LARGE = fail(`ERR the reply of the script is larger than ${REPLY_BYTES_MAX} bytes`)
 
 /** Pops the value on top. */
-export function popReply(lua: Stack, protocol: 2 | 3): Reply {
-  const converter = new Converter(lua, protocol)
+export function popReply(lua: Stack, protocol: 2 | 3, bytesMax: number): Reply {
+  const converter = new Converter(lua, protocol, bytesMax)
   const reply = converter.pop(0)
-  return converter.room < 0 ? TOO_LARGE : reply
+  return converter.room < 0
+    ? fail(`ERR the reply of the script is larger than ${bytesMax} bytes`)
+    : reply
 }
 
 /** A string or a number as one line of text, for an error or a status. Bytes that are no UTF-8 are replaced. */
@@ -32,11 +33,14 @@ export function lineAt(lua: Stack, index: number): string {
 
 class Converter {
   /** Bytes that the reply may still take. */
-  room = REPLY_BYTES_MAX
+  room: number
+  readonly #valueBytes: number
   readonly #lua: Stack
   readonly #protocol: 2 | 3
 
-  constructor(lua: Stack, protocol: 2 | 3) {
+  constructor(lua: Stack, protocol: 2 | 3, bytesMax: number) {
+    this.room = bytesMax
+    this.#valueBytes = Math.ceil(bytesMax * VALUE_SHARE)
     this.#lua = lua
     this.#protocol = protocol
   }
@@ -45,7 +49,7 @@ class Converter {
     const lua = this.#lua
     const top = lua.top
     lua.vm.charge(ELEMENT_COST)
-    this.room -= VALUE_BYTES
+    this.room -= this.#valueBytes
     const reply = this.#convert(depth)
     lua.pop(lua.top - top + 1)
     return reply

@@ -16,7 +16,7 @@ import { notUpgraded } from '../commands/delivery-options.ts'
 import { globWork } from '../glob.ts'
 import { NO_SLOT } from '../key-record.ts'
 import { keysOf } from '../keys-of.ts'
-import { RUN_WORK_MAX } from '../lua/limits.ts'
+import { REPLY_BYTES_MAX, RUN_WORK_MAX } from '../lua/limits.ts'
 import type { Meter, ScriptHost } from '../lua/port.ts'
 import { channelTooLong, commandTooLarge, keyTooLong } from '../refusals.ts'
 import { type ErrorReply, fail, NULL_ARRAY, OK, type Reply, ZERO } from '../reply.ts'
@@ -103,6 +103,8 @@ export class ScriptCalls implements ScriptHost {
   readonly #allowance: WorkAllowance | null
   /** What TIME has answered in this run. */
   #time: Micros | null = null
+  /** The room of its entry for a reply that removes data. */
+  readonly #takenBytesMax: number
   readonly #runner: CommandRunner
   readonly #at: ApplyContext
   readonly #conditions: Conditions
@@ -122,6 +124,7 @@ export class ScriptCalls implements ScriptHost {
     this.#at = at
     this.#conditions = conditions
     this.#checksum = checksum
+    this.#takenBytesMax = at.taking.left
     this.#allowance = at.kept && at.level >= BACKLOG_LEVEL ? new WorkAllowance() : null
   }
 
@@ -151,6 +154,12 @@ export class ScriptCalls implements ScriptHost {
 
   seed(): number {
     return this.#at.prng.next()
+  }
+
+  /** The reply of a run that has written may be all that is left of what it has removed. */
+  replyBytesMax(): number {
+    if (this.#allowance === null || this.writes === 0) return REPLY_BYTES_MAX
+    return Math.min(Math.max(this.#takenBytesMax, REPLY_BYTES_MAX), READ_BYTES_MAX)
   }
 
   log(level: number, text: string): void {

@@ -2,6 +2,7 @@
 
 import { Argv } from '../../../../src/base/argv.ts'
 import { LuaEngine, type Outcome } from '../../../../src/machine/lua/engine.ts'
+import { REPLY_BYTES_MAX } from '../../../../src/machine/lua/limits.ts'
 import type { ScriptHost } from '../../../../src/machine/lua/port.ts'
 import { OK } from '../../../../src/machine/reply.ts'
 import { luaPort } from '../../../../src/system/lua.ts'
@@ -29,6 +30,7 @@ export function run(source: string, options: Options = {}): Outcome {
     mayCall: () => true,
     log: () => {},
     seed: () => 0,
+    replyBytesMax: () => REPLY_BYTES_MAX,
     ...options.host,
   }
   const input = { argv: Argv.from([...keys, ...args]), from: 0, keyCount: keys.length }

@@ -72,6 +72,16 @@ test('a backlog that does not fit the memory of a run stays where it is', () => 
   }
 })
 
+test('a script that takes jobs may return as many bytes as a pop', () => {
+  const read = "local jobs = redis.call('ZRANGE', 'due', 0, -1)"
+  const r = withJobs(5_000, 10_000)
+  assert.match(String(evaluate(r, `${read} return jobs`)), /larger than 16777216 bytes/)
+  const taken = evaluate(r, `${read} redis.call('DEL', 'due') return jobs`)
+  assert.equal((taken as string[]).length, 5_000)
+  const many = "redis.call('DEL', 'due') local t = {} for i = 1, 2^20 do t[i] = 1 end return t"
+  assert.match(String(evaluate(r, many)), /larger than 67108864 bytes|script stopped/)
+})
+
 test('below level 6 a script is stopped where earlier builds stop it', () => {
   const r = withJobs(40_000, 800, BACKLOG_LEVEL - 1)
   assert.match(String(evaluate(r, MOVE_ALL)), /after 250010000 units of work; 29314 writes/)
