@@ -427,6 +427,7 @@ export class Node {
       settings,
       snapshots: this.#members.rounds,
       schedule: () => this.turn.schedule(),
+      tellCommits: () => this.turn.outbox.flushAll(),
       ...(shutdown === undefined ? {} : { shutdown }),
       ...(faults === undefined ? {} : { faults }),
       disk: this.storage,

@@ -153,6 +153,8 @@ export type BrokerPorts = {
   readonly settings?: RuntimeSettings
   /** Asks for a turn, which sends what waits for other nodes. Absent: there are no other nodes. */
   readonly schedule?: () => void
+  /** Tells all followers at once what is committed. Absent as `schedule` is. */
+  readonly tellCommits?: () => void
   /** Absent: there is no disk. */
   readonly snapshots?: SnapshotsPort
   /** Bytes of its log and snapshots, and those that can be written before it is full. Absent: there is no disk. */

@@ -97,6 +97,12 @@ export class Outbox {
     this.#network.flush?.()
   }
 
+  /** The same, with the commit indexes that are delayed. */
+  flushAll(): void {
+    this.#flushLingering()
+    this.flushNow()
+  }
+
   /** Sends all envelopes. They leave at the end of this turn at the latest. */
   flush(): void {
     if (this.#drafts.size === 0) return
@@ -114,9 +120,13 @@ export class Outbox {
     this.#timed = true
     this.#clock.after(LINGER_MS, () => {
       this.#timed = false
-      for (const [peer, messages] of this.#lingering) if (messages.size > 0) this.to(peer)
-      this.flush()
+      this.#flushLingering()
     })
+  }
+
+  #flushLingering(): void {
+    for (const [peer, messages] of this.#lingering) if (messages.size > 0) this.to(peer)
+    this.flush()
   }
 
   #join(peer: NodeId, draft: Draft): void {

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Machine } from '../../src/machine/machine.ts'
+import { Outbox } from '../../src/replica/outbox.ts'
 import { shaOf } from '../shared/scripts.ts'
 import { DirectSession } from './direct-session.ts'
 import { randomScript } from './lua-grammar.ts'
@@ -56,6 +57,24 @@ test('random scripts leave equal replicas through restarts and snapshots', () =>
   assert.equal(new Set(machines.map(machine => machine.checksum())).size, 1)
   assert.ok(machines.every(({ size, scripts }) => size > 5 && scripts.size > 20))
   assert.ok(installed > 0, 'a replica got a snapshot')
+})
+
+test('a leader tells the commit during a long script, so that followers run it at the same time', t => {
+  const story = new Scenario('a long script')
+  const session = new DirectSession(story, story.leader())
+  const told = t.mock.method(Outbox.prototype, 'flushAll').mock
+  const toldAfter = (commands: number) => {
+    session.send(
+      'EVAL',
+      `for i = 1, ${commands} do redis.call('INCR', KEYS[1]) end return 1`,
+      '1',
+      'n',
+    )
+    assert.equal(session.hear(), '1')
+    return told.callCount()
+  }
+  assert.deepEqual([600, 600, 5000].map(toldAfter), [0, 0, 1])
+  story.finish()
 })
 
 test('a loaded script outlasts its leader, and the restart of all nodes', () => {

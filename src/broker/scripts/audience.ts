@@ -19,6 +19,11 @@ import type { WorkMeter } from '../stats/work-meter.ts'
 
 /** Commands of one run that MONITOR shows. */
 const SHOWN_MAX = 1_000
+/**
+ * A run with so many commands may take seconds. Followers are told then that it is committed, so that they run it at
+ * the same time. Otherwise they would wait, miss their leader, and elect another.
+ */
+const LONG_RUN_COMMANDS = 1_000
 /** Lines of `redis.log` in a second, and the characters of one. The rest is dropped. */
 const LINES_MAX = 10
 const LINE_LENGTH_MAX = 1_024
@@ -44,7 +49,8 @@ export class Audience implements ScriptAudience {
   /** The broker's own commands by those that scripts call. Statistics belong to the former. */
   readonly #commands = new Map<CommandFacts, CommandFacts>()
   #messages: { readonly argv: Argv; readonly isSharded: boolean }[] = []
-  #shown = 0
+  /** Of the current run. */
+  #called = 0
   #linesLeft = LINES_MAX
   #linesUntil: Ms = 0
 
@@ -66,16 +72,16 @@ export class Audience implements ScriptAudience {
     this.#runs.add()
     this.#work.add(work)
     if (isStopped) this.#stopped.add()
-    this.#shown = 0
+    this.#called = 0
   }
 
   called(command: CommandFacts, argv: Argv, reply: Reply): void {
-    const { meter, monitors } = this.#context
+    const { meter, monitors, ports } = this.#context
     const own = this.#own(command)
     meter.stop(own, -1, reply)
-    if (!monitors.isWatched || this.#shown >= SHOWN_MAX) return
-    this.#shown += 1
-    monitors.showOfScript(own, argv)
+    this.#called += 1
+    if (this.#called === LONG_RUN_COMMANDS) ports.tellCommits?.()
+    if (monitors.isWatched && this.#called <= SHOWN_MAX) monitors.showOfScript(own, argv)
   }
 
   refused(command: CommandFacts, denied: Denied | null): void {

@@ -64,6 +64,15 @@ test('all messages to one peer in a turn are one envelope', () => {
   assert.deepEqual(sent, ['2: 1@5+1 7@3+1', '3: 1@5+1'])
 })
 
+test('flushAll sends a delayed append at once, and not again', () => {
+  const { outbox, sent, wake } = setUp()
+  outbox.message(1, append(2, 5))
+  outbox.flushAll()
+  assert.deepEqual(sent, ['2: 1@5+0'])
+  wake()
+  assert.equal(sent.length, 1)
+})
+
 test('an append without entries is delayed, and only the newest is sent', () => {
   const { outbox, sent, wake } = setUp()
   outbox.message(1, append(2, 5))
