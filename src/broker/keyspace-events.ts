@@ -57,6 +57,9 @@ export function showKeyEvents(flags: number): string {
   return classes + named(WAYS)
 }
 
+/** The most events of one turn. A script can cause many millions, which no subscriber's buffer would hold. */
+const GATHERED_MAX = 1_000_000
+
 export class KeyspaceEvents {
   readonly #pubsub: PubSub
   readonly #settings: RuntimeSettings
@@ -88,7 +91,8 @@ export class KeyspaceEvents {
     return {
       classes: this.flags,
       heard: (event, key, database) => {
-        const isWanted = channels.size > 0 || patterns.size > 0
+        const isWanted =
+          (channels.size > 0 || patterns.size > 0) && this.#gathered.length < GATHERED_MAX
         if (isWanted && (this.#atFollowers || shard.replica.isLeader))
           this.#gathered.push({ event, key, database })
       },

@@ -1,12 +1,14 @@
 // Turns the value that a script returns into a reply, by the rules of Redis. No metamethod runs.
 
 import { bulk, double, fail, integer, NULL, ONE, type Reply } from '../reply.ts'
-import { COST, REPLY_DEPTH_MAX } from './limits.ts'
+import { COST, REPLY_BYTES_MAX, REPLY_DEPTH_MAX } from './limits.ts'
 import { toInt64 } from './number-text.ts'
 import { copy, type Stack, TYPE } from './stack.ts'
 
-/** Beside its bytes, each value takes this share of the room for the reply. That is 16 bytes of 16 MiB. */
-const VALUE_SHARE = 2 ** -20
+/** What a value counts towards the size of the reply, apart from its bytes. */
+const VALUE_BYTES = 16
+/** A reply with room for more bytes has no room for more values, since each is an object of the host. */
+const VALUES_MAX = REPLY_BYTES_MAX / VALUE_BYTES
 /** Longer errors and statuses are cut. */
 const LINE_BYTES_MAX = 64 * 1024
 /** An element of a reply is an object of the host, which is kept, encoded and collected. */
@@ -34,13 +36,12 @@ export function lineAt(lua: Stack, index: number): string {
 class Converter {
   /** Bytes that the reply may still take. */
   room: number
-  readonly #valueBytes: number
+  #values = 0
   readonly #lua: Stack
   readonly #protocol: 2 | 3
 
   constructor(lua: Stack, protocol: 2 | 3, bytesMax: number) {
     this.room = bytesMax
-    this.#valueBytes = Math.ceil(bytesMax * VALUE_SHARE)
     this.#lua = lua
     this.#protocol = protocol
   }
@@ -49,7 +50,8 @@ class Converter {
     const lua = this.#lua
     const top = lua.top
     lua.vm.charge(ELEMENT_COST)
-    this.room -= this.#valueBytes
+    this.#values += 1
+    this.room = this.#values > VALUES_MAX ? -1 : this.room - VALUE_BYTES
     const reply = this.#convert(depth)
     lua.pop(lua.top - top + 1)
     return reply

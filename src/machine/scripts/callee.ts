@@ -8,12 +8,12 @@ import { soleKey } from '../keys-of.ts'
 import { COPYING, type Estimate, estimateOf } from '../work.ts'
 
 const SCANS: ReadonlySet<string> = new Set(['hscan', 'keys', 'scan', 'sscan', 'zscan'])
-
-function firstKeyOf({ keys: [first] }: CommandSpec): number {
-  return first !== undefined && first.find !== 'counted' && 'index' in first.begin
-    ? first.begin.index
-    : 0
-}
+/** Approximate memory of an element beside its bytes, and of a group, a consumer or a copy in another database. */
+const ELEMENT_BYTES = 48
+const OBJECT_BYTES = 1024
+const CREATING = /^(copy|xgroup\|.*|xreadgroup|x(auto)?claim)$/
+/** The fields of a stream entry are packed, so it counts as so many elements. */
+const ENTRY_ELEMENTS = 3
 
 export class Callee {
   readonly spec: CommandSpec
@@ -24,20 +24,17 @@ export class Callee {
   readonly addsData: boolean
   /** Whether it may add bytes that are not among its words. */
   readonly expands: boolean
-  /** Whether it may create a group, a consumer or a producer of a stream, or a key in another database. */
-  readonly createsUnseen: boolean
   readonly isScan: boolean
   readonly hasKeyPatterns: boolean
   /** The position of its only key; 0: it may have none or several. */
   readonly soleKey: number
-  /** The position of its first key; 0: it has none, or that depends on its words. */
-  readonly firstKey: number
   /** Null: its words and its reply show all of its work. */
   readonly unseenWork: Estimate | null
   readonly parse: CommandSpec['parse']
   readonly level: CommandSpec['level']
   readonly withSlots: CommandSpec['withSlots']
   readonly prepared: CommandSpec['prepared']
+  readonly #creates: boolean
 
   constructor(spec: CommandSpec) {
     this.spec = spec
@@ -47,15 +44,21 @@ export class Callee {
     this.isWrite = spec.apply !== undefined
     this.addsData = spec.flags.includes('denyoom')
     this.expands = spec.expands !== undefined || COPYING.has(spec.name)
-    this.createsUnseen = spec.group === 'stream' || spec.name === 'copy'
     this.isScan = SCANS.has(spec.name)
     this.hasKeyPatterns = spec.keyPatterns !== undefined
     this.soleKey = spec.moreKeys === undefined ? soleKey(spec) : 0
-    this.firstKey = firstKeyOf(spec)
     this.unseenWork = estimateOf(spec)
     this.parse = spec.parse
     this.level = spec.level
     this.withSlots = spec.withSlots
     this.prepared = spec.prepared
+    this.#creates = CREATING.test(spec.name)
+  }
+
+  /** Approximate memory that a write of `count` words adds, beside their bytes and new keys. */
+  heldBytes(count: number): number {
+    if (this.#creates) return OBJECT_BYTES + count * ELEMENT_BYTES
+    if (!this.addsData) return 0
+    return (this.name === 'xadd' ? ENTRY_ELEMENTS : count - 2) * ELEMENT_BYTES
   }
 }

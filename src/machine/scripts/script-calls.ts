@@ -47,6 +47,13 @@ const RIGHTS_STEP = 15
 const ADDED_BYTE = 2
 /** Room for the reply to one read. It would not fit the memory of a run beyond that. */
 const READ_BYTES_MAX = 64 * 1024 * 1024
+/** So many keys of a command count for the allowance. */
+const MET_KEYS_MAX = 16
+/** The estimate for a command on a stream visits each of its groups. */
+const GROUP_WORK = 100
+/** Approximate memory of a new key, and of a message that waits for the end of the turn, beside their bytes. */
+const KEY_BYTES = 1024
+const MESSAGE_BYTES = 512
 /** A pattern that is literal up to the end of its hash tag. All keys that match it have that tag. */
 const TAGGED_PATTERN = /^[^{*?[\\]*\{[^}*?[\\]+\}/
 
@@ -103,8 +110,6 @@ export class ScriptCalls implements ScriptHost {
   readonly #allowance: WorkAllowance | null
   /** What TIME has answered in this run. */
   #time: Micros | null = null
-  /** The room of its entry for a reply that removes data. */
-  readonly #takenBytesMax: number
   readonly #runner: CommandRunner
   readonly #at: ApplyContext
   readonly #conditions: Conditions
@@ -124,7 +129,6 @@ export class ScriptCalls implements ScriptHost {
     this.#at = at
     this.#conditions = conditions
     this.#checksum = checksum
-    this.#takenBytesMax = at.taking.left
     this.#allowance = at.kept && at.level >= BACKLOG_LEVEL ? new WorkAllowance() : null
   }
 
@@ -158,8 +162,7 @@ export class ScriptCalls implements ScriptHost {
 
   /** The reply of a run that has written may be all that is left of what it has removed. */
   replyBytesMax(): number {
-    if (this.#allowance === null || this.writes === 0) return REPLY_BYTES_MAX
-    return Math.min(Math.max(this.#takenBytesMax, REPLY_BYTES_MAX), READ_BYTES_MAX)
+    return this.#allowance === null || this.writes === 0 ? REPLY_BYTES_MAX : READ_BYTES_MAX
   }
 
   log(level: number, text: string): void {
@@ -207,7 +210,7 @@ export class ScriptCalls implements ScriptHost {
   #run(callee: Callee, argv: Argv, meter: Meter): Reply {
     const { spec, unseenWork } = callee
     if (spec === select) return this.#select(argv)
-    if (spec === publish || spec === spublish) return this.#publish(argv, spec === spublish)
+    if (spec === publish || spec === spublish) return this.#publish(argv, spec === spublish, meter)
     if (spec === time && this.#allowance !== null) return this.#readTime()
     this.#allow(callee, argv, meter)
     if (callee.isScan) meter.add(patternWork(argv))
@@ -217,7 +220,7 @@ export class ScriptCalls implements ScriptHost {
     if (unseenWork !== null) {
       const estimate = unseenWork(this.#runner.keyspace, argv, args) * MICROSECOND
       meter.add(counted(estimate))
-      this.#allowance?.reduce(Math.ceil(estimate - counted(estimate)))
+      this.#allowance?.withdraw(Math.ceil(estimate - counted(estimate)), meter)
     }
     if (meter.left < 0) return notRun
     const { removal } = this.#conditions
@@ -233,12 +236,20 @@ export class ScriptCalls implements ScriptHost {
   #allow(callee: Callee, argv: Argv, meter: Meter): void {
     const allowance = this.#allowance
     if (allowance === null) return
-    const { firstKey } = callee
-    if (allowance.isSizing && firstKey > 0 && firstKey < argv.count)
-      allowance.meet(this.#runner.keyspace.inspect(argv.key(firstKey)))
+    const { soleKey } = callee
+    if (soleKey > 0) this.#meet(allowance, callee, argv.key(soleKey), meter)
+    else
+      for (const i of keysOf(callee.spec, argv).slice(0, MET_KEYS_MAX))
+        this.#meet(allowance, callee, argv.key(i), meter)
     if (this.writes === 0 && !callee.isWrite) return
     allowance.refill(meter)
     meter.extendMemory()
+  }
+
+  #meet(allowance: WorkAllowance, { unseenWork }: Callee, key: string, meter: Meter): void {
+    const value = this.#runner.keyspace.inspect(key)
+    allowance.meet(key, value)
+    if (value?.type === 'stream' && unseenWork !== null) meter.add(value.groups.size * GROUP_WORK)
   }
 
   /** Time stands still within a run, and no two runs of a shard see the same. */
@@ -269,7 +280,7 @@ export class ScriptCalls implements ScriptHost {
     else if (callee.hasKeyPatterns) meter.add(READ_BYTES_MAX - room.left)
     if (this.#allowance === null) return outcome
     if (room.isSpent) return readsTooMuch
-    this.#allowance.read(READ_BYTES_MAX - room.left, meter)
+    this.#allowance.reply(READ_BYTES_MAX - room.left, meter)
     return outcome
   }
 
@@ -277,6 +288,9 @@ export class ScriptCalls implements ScriptHost {
     assert(this.#at.kept, 'only a script of the log writes')
     if (callee.prepared?.(args, argv, NO_CALENDAR, NO_CLOCK)) return needsLeader
     const more = callee.expands ? this.#expansion(callee.spec, argv) : 0
+    const bytes = more + argv.end - argv.start
+    this.#allowance?.hold(bytes + callee.heldBytes(argv.count), meter)
+    if (meter.left < 0) return notRun
     if (more * ADDED_BYTE > meter.left) return addsTooMuch
     meter.add(more * ADDED_BYTE)
     this.writes += 1
@@ -290,11 +304,13 @@ export class ScriptCalls implements ScriptHost {
     const { keyspace } = this.#runner
     const { nextNumber } = keyspace
     const outcome = this.#runner.change(callee.spec, args, argv, this.#at)
+    const taken = room - taking.left
     // SORT may store what its patterns find, and has taken room for that.
-    const bytes = more + argv.end - argv.start + (callee.hasKeyPatterns ? room - taking.left : 0)
-    this.addedBytes += bytes
-    const created = Math.max(keyspace.nextNumber - nextNumber, callee.createsUnseen ? 1 : 0)
-    this.#allowance?.hold(bytes, created)
+    const stored = callee.hasKeyPatterns ? taken : 0
+    this.addedBytes += bytes + stored
+    // SWAPDB may lower the number.
+    this.#allowance?.hold(stored + Math.max(keyspace.nextNumber - nextNumber, 0) * KEY_BYTES, meter)
+    this.#allowance?.reply(taken, meter)
     return outcome
   }
 
@@ -314,9 +330,9 @@ export class ScriptCalls implements ScriptHost {
   }
 
   /** @returns 0, because each node knows another number of subscribers */
-  #publish(argv: Argv, isSharded: boolean): Reply {
+  #publish(argv: Argv, isSharded: boolean, meter: Meter): Reply {
     if (argv.length(1) > limits.channelBytesMax) return channelTooLong
-    this.#allowance?.hold(argv.end - argv.start, 1)
+    this.#allowance?.hold(argv.end - argv.start + MESSAGE_BYTES, meter)
     this.#conditions.audience?.published(argv, isSharded)
     return ZERO
   }

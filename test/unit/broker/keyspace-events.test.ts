@@ -2,13 +2,22 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { readKeyEvents, showKeyEvents } from '../../../src/broker/keyspace-events.ts'
+import {
+  KeyspaceEvents,
+  readKeyEvents,
+  showKeyEvents,
+} from '../../../src/broker/keyspace-events.ts'
 import {
   OUTPUT_LIMITS,
   readOutputLimits,
   showOutputLimits,
   unlimitedBytes,
 } from '../../../src/broker/output-limits.ts'
+import type { Shard } from '../../../src/broker/ports.ts'
+import type { PubSub } from '../../../src/broker/pubsub/pubsub.ts'
+import type { RuntimeSettings } from '../../../src/broker/runtime-settings.ts'
+import { EVENT } from '../../../src/machine/key-events.ts'
+import { Machine } from '../../../src/machine/machine.ts'
 
 test('event classes are written in the order of Redis', () => {
   const cases: [string, string][] = [
@@ -29,6 +38,28 @@ test('event classes are written in the order of Redis', () => {
     assert.equal(showKeyEvents(flags as number), shown, given)
   }
   assert.equal(readKeyEvents('KEq'), "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
+})
+
+test('a turn gathers a million events at most, and the next one begins anew', () => {
+  let published = 0
+  const pubsub = {
+    subscriptions: { channels: new Set(['c']), patterns: new Set() },
+    publishHere: () => published++,
+  }
+  const settings = { keyEvents: readKeyEvents('EA'), onChange: () => {} }
+  const events = new KeyspaceEvents(
+    pubsub as unknown as PubSub,
+    settings as unknown as RuntimeSettings,
+    true,
+  )
+  events.flags = settings.keyEvents as number
+  const machine = new Machine()
+  events.attach({ machine } as unknown as Shard)
+  for (const count of [1_000_005, 3]) {
+    for (let i = 0; i < count; i += 1) machine.keyspace.notify(EVENT.STRING, 'set', 'k')
+    events.flush()
+  }
+  assert.equal(published, 1_000_003)
 })
 
 test('a value names the output limits that change, and an invalid one changes nothing', () => {

@@ -7,6 +7,7 @@ import { runOf, shaOf, withScripts } from '../../../shared/scripts.ts'
 import { Runner, restored, snapshotBytes } from '../run.ts'
 
 const BOUND = 250e6
+const ELEMENT_WORK = 100_000
 
 /** Removes all jobs before it pushes the first. */
 const MOVE_ALL = `local jobs = redis.call('ZRANGEBYSCORE', 'due', '-inf', 1)
@@ -28,6 +29,8 @@ const MOVE_IN_PIECES = `repeat
 const MOVE_CHANGED = `local jobs = redis.call('ZRANGE', 'due', 0, -1)
   redis.call('DEL', 'due')
   for _, job in ipairs(jobs) do redis.call('RPUSH', 'ready', job .. '!') end`
+const MOVE_POPPED = `local jobs = redis.call('ZMPOP', 1, 'due', 'MIN', 'COUNT', 1e6)[2]
+  for _, job in ipairs(jobs) do redis.call('RPUSH', 'ready', job[1]) end`
 
 function withJobs(count: number, bytes: number, level: Level = BACKLOG_LEVEL): Runner {
   const r = new Runner(level)
@@ -56,6 +59,8 @@ for (const [name, text, count, bytes] of [
   ['all at once', MOVE_ALL, 500, 100_000],
   ['singly', MOVE_SINGLY, 200_000, 40],
   ['in pieces', MOVE_IN_PIECES, 150_000, 40],
+  ['after a pop', MOVE_POPPED, 200_000, 40],
+  ['after a pop', MOVE_POPPED, 500, 100_000],
   ['with garbage', MOVE_CHANGED, 50_000, 900],
 ] as const)
   test(`backlog-half-moved: a script moves ${count} jobs of ${bytes} bytes ${name}`, () => {
@@ -72,14 +77,16 @@ test('a backlog that does not fit the memory of a run stays where it is', () => 
   }
 })
 
-test('a script that takes jobs may return as many bytes as a pop', () => {
+test('a script that takes jobs may return what it has read', () => {
   const read = "local jobs = redis.call('ZRANGE', 'due', 0, -1)"
-  const r = withJobs(5_000, 10_000)
+  const r = withJobs(300_000, 165)
   assert.match(String(evaluate(r, `${read} return jobs`)), /larger than 16777216 bytes/)
   const taken = evaluate(r, `${read} redis.call('DEL', 'due') return jobs`)
-  assert.equal((taken as string[]).length, 5_000)
-  const many = "redis.call('DEL', 'due') local t = {} for i = 1, 2^20 do t[i] = 1 end return t"
-  assert.match(String(evaluate(r, many)), /larger than 67108864 bytes|script stopped/)
+  assert.equal((taken as string[]).length, 300_000)
+  r.run('RPUSH', 'l', ...Array<string>(10_000).fill('x'))
+  const many =
+    "redis.call('LLEN', 'l') redis.call('DEL', 'l') local t = {} for i = 1, 2^20 do t[i] = 1 end return t"
+  assert.match(String(evaluate(r, many)), /larger than 67108864 bytes/)
 })
 
 test('below level 6 a script is stopped where earlier builds stop it', () => {
@@ -87,46 +94,69 @@ test('below level 6 a script is stopped where earlier builds stop it', () => {
   assert.match(String(evaluate(r, MOVE_ALL)), /after 250010000 units of work; 29314 writes/)
 })
 
-test('small replies raise the bound only for a run that writes, and only by the data that it finds', () => {
-  const r = withJobs(10_000, 10)
+test('a collection raises the bound only for a run that writes, and only once', () => {
+  const r = withJobs(1_000, 10)
   const [size, write] = ["redis.call('ZCARD', 'due')", "redis.call('INCR', 'n')"]
   assert.equal(workAtStop(r, `while true do ${size} end`), BOUND)
   assert.equal(workAtStop(r, `while true do ${write} redis.call('GET', 'n') end`), BOUND)
-  assert.equal(workAtStop(r, `${size} ${write} while true do end`), BOUND)
-  assert.equal(workAtStop(r, `while true do ${size} ${write} end`), BOUND + 10_000 * 25_000)
+  assert.equal(workAtStop(r, `while true do ${size} ${write} end`), BOUND + 1_000 * ELEMENT_WORK)
   const grown = workAtStop(r, "while true do redis.call('RPUSH', 'l', 1) end")
-  assert.equal(grown, BOUND + 999 * 25_000)
+  assert.equal(grown, BOUND + 64 * ELEMENT_WORK)
+  r.run('COPY', 'due', 'other')
+  const both = `redis.call('ZINTERCARD', 2, 'due', 'other') ${write} while true do end`
+  assert.equal(workAtStop(r, both), BOUND + 2_000 * ELEMENT_WORK)
 })
 
-test('a collection raises the bound to 34 times the usual one at most, and large replies to 4 times', () => {
+/** Each search counts 20 ns for an element, and ends at once. */
+function searchesIn(elements: number): Runner {
   const r = withJobs(0, 0)
-  for (let i = 0; i < 50; i += 1) r.run('RPUSH', 'l', ...Array<string>(10_000).fill('x'))
-  // Each search counts 10 ms, and ends at once.
-  const text = "redis.call('INCR', 'n') while true do redis.call('LPOS', 'l', 'x') end"
-  assert.equal(workAtStop(r, text), 34 * BOUND)
-  assert.equal(workAtStop(r, "while true do redis.call('LRANGE', 'l', 0, 1e5) end"), 4 * BOUND)
+  for (let i = 0; i < elements; i += 10_000) r.run('RPUSH', 'l', ...Array<string>(10_000).fill('x'))
+  return r
+}
+const SEARCH = "redis.call('LPOS', 'l', 'x')"
+
+test('collections raise the bound to 17 times the usual one at most, and replies to about 4 times', () => {
+  const r = searchesIn(500_000)
+  assert.equal(workAtStop(r, `redis.call('INCR', 'n') while true do ${SEARCH} end`), 17 * BOUND)
+  const reads = "while true do redis.call('LRANGE', 'l', 0, 1e5) end"
+  assert.equal(workAtStop(r, reads), BOUND + 12 * 2 ** 26)
 })
 
 test('commands that count only a part of their estimate use up the allowance by all of it', () => {
-  const r = withJobs(0, 0)
-  for (let i = 0; i < 50; i += 1) r.run('RPUSH', 'l', ...Array<string>(40_000).fill('x'))
-  const text = "redis.call('INCR', 'n') while true do redis.call('LPOS', 'l', 'x') end"
-  assert.ok(workAtStop(r, text) < 30 * BOUND)
+  const r = searchesIn(3_000_000)
+  workAtStop(r, `while true do redis.call('INCR', 'n') ${SEARCH} end`)
+  assert.ok(Number(r.run('GET', 'n')) < 80, String(r.run('GET', 'n')))
 })
 
-test('the bound stops growing when the run has added 256 MiB', () => {
-  const r = withJobs(400_000, 8)
-  const begin = "redis.call('ZCARD', 'due') local big = ('x'):rep(1e5) for i = 1, 1e9 do"
-  workAtStop(r, `${begin} redis.call('RPUSH', 'l', big) end`)
-  assert.ok(Number(r.run('LLEN', 'l')) < 3_400)
-  workAtStop(r, `${begin} redis.call('SADD', 'k' .. i, 1) end`)
-  assert.ok(Number(r.run('DBSIZE')) < 400_000)
+test('a command on a stream counts the groups that its estimate visits', () => {
+  const r = withJobs(0, 0)
+  r.run('XADD', 's', '*', 'f', 'v')
+  workAtStop(
+    r,
+    `for i = 1, 1e9 do redis.call('XGROUP', 'CREATE', 's', i, 0)
+    redis.call('XREADGROUP', 'GROUP', i, 'c', 'STREAMS', 's', '>') redis.call('INCR', 'n') end`,
+  )
+  assert.ok(Number(r.run('GET', 'n')) < 2_300, String(r.run('GET', 'n')))
+})
+
+test('a run loses its allowance when it has added 128 MiB', () => {
+  const r = withJobs(50_000, 8)
   r.run('XADD', 's', '*', 'f', 'v')
   r.run('XGROUP', 'CREATE', 's', 'g', 0)
-  for (const command of ["'XGROUP', 'CREATECONSUMER', 's', 'g', i", "'PUBLISH', 'c', i"])
-    assert.ok(
-      workAtStop(r, `redis.call('DEL', 'n') ${begin} redis.call(${command}) end`) < 6 * BOUND,
-    )
+  const begin = `redis.call('ZCARD', 'due') redis.call('SET', 'n', 0)
+    local big, words = ('x'):rep(1e5), {} for i = 1, 2000 do words[i] = 'm' .. i end`
+  for (const [command, most] of [
+    ["'RPUSH', 'l', big", 1_350],
+    ["'SETRANGE', 'r' .. i, 8e6, 'x'", 17],
+    ["'SADD', 'k', unpack(words)", 1_200],
+    ["'SADD', 'k' .. i, 1", 131_072],
+    ["'XGROUP', 'CREATECONSUMER', 's', 'g', i", 131_072],
+    ["'PUBLISH', 'c', i", 262_144],
+  ] as const) {
+    evaluate(r, `${begin} for i = 1, 1e9 do redis.call(${command}) redis.call('INCR', 'n') end`)
+    const count = Number(r.run('GET', 'n'))
+    assert.ok(count > most / 2 && count <= most, `${command}: ${count}`)
+  }
 })
 
 test('no two runs see the same TIME, also on a restored replica', () => {

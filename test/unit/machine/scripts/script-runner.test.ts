@@ -68,10 +68,8 @@ test('a script that reaches the bound is stopped, and its writes remain', () => 
 
 test('removals raise the bound, to four times the usual one at most', () => {
   const machine = withScripts()
-  apply(machine, Argv.from(['RPUSH', 'l', ...Array<string>(100_000).fill('x')]).buffer)
-  // Each search counts 2 ms, and ends at once.
   const boundAfter = (writes: number, command = "'DEL', 'a'") => {
-    const text = `for i = 1, ${writes} do redis.call(${command}) end while true do redis.call('LPOS', 'l', 'x') end`
+    const text = `for i = 1, ${writes} do redis.call(${command}) end while true do end`
     return Number(/stopped after (\d+) units/.exec(String(apply(machine, script(text))))?.[1])
   }
   assert.equal(boundAfter(1_000, "'INCR', 'a'"), 250e6)
