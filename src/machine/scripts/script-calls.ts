@@ -27,7 +27,7 @@ import { findCallable, publish, select, spublish, time } from './callable.ts'
 import { Callee } from './callee.ts'
 import type { ScriptAudience, ScriptRights } from './ports.ts'
 import type { ScriptRemoval } from './script-removal.ts'
-import { WorkAllowance } from './work-allowance.ts'
+import { LONG_REPLY_BYTES, WorkAllowance } from './work-allowance.ts'
 import type { WriteChecksum } from './write-checksum.ts'
 
 /** An estimate assumes the worst. Above this work only a part of it counts. */
@@ -47,6 +47,9 @@ const RIGHTS_STEP = 15
 const ADDED_BYTE = 2
 /** Room for the reply to one read. It would not fit the memory of a run beyond that. */
 const READ_BYTES_MAX = 64 * 1024 * 1024
+/** A short run looks at the size of a key only after a long reply. That saves a tenth of its time. */
+const SHORT_RUN_COMMANDS = 100
+const SHORT_RUN_WORK_LEFT = 0.9 * RUN_WORK_MAX
 /** So many keys of a command count for the allowance. */
 const MET_KEYS_MAX = 16
 /** The estimate for a command on a stream visits each of its groups. */
@@ -106,6 +109,7 @@ export class ScriptCalls implements ScriptHost {
   /** About the most memory that they have added. */
   addedBytes = 0
   #extensions = 0
+  #commands = 0
   /** Null: the run cannot write, or its level has none. */
   readonly #allowance: WorkAllowance | null
   /** What TIME has answered in this run. */
@@ -227,7 +231,7 @@ export class ScriptCalls implements ScriptHost {
     removal?.before(this.#runner.keyspace, spec, argv)
     const outcome = callee.isWrite
       ? this.#write(callee, args, argv, meter)
-      : this.#read(callee, args, meter)
+      : this.#read(callee, args, argv, meter)
     removal?.after(spec, outcome)
     return outcome instanceof Wait ? NULL_ARRAY : outcome
   }
@@ -236,20 +240,24 @@ export class ScriptCalls implements ScriptHost {
   #allow(callee: Callee, argv: Argv, meter: Meter): void {
     const allowance = this.#allowance
     if (allowance === null) return
-    const { soleKey } = callee
-    if (soleKey > 0) this.#meet(allowance, callee, argv.key(soleKey), meter)
-    else
-      for (const i of keysOf(callee.spec, argv).slice(0, MET_KEYS_MAX))
-        this.#meet(allowance, callee, argv.key(i), meter)
+    this.#commands += 1
+    const isShort = this.#commands <= SHORT_RUN_COMMANDS && meter.left > SHORT_RUN_WORK_LEFT
+    if (!isShort) this.#meetKeys(allowance, callee, argv, meter)
     if (this.writes === 0 && !callee.isWrite) return
     allowance.refill(meter)
     meter.extendMemory()
   }
 
-  #meet(allowance: WorkAllowance, { unseenWork }: Callee, key: string, meter: Meter): void {
-    const value = this.#runner.keyspace.inspect(key)
-    allowance.meet(key, value)
-    if (value?.type === 'stream' && unseenWork !== null) meter.add(value.groups.size * GROUP_WORK)
+  #meetKeys(allowance: WorkAllowance, callee: Callee, argv: Argv, meter: Meter): void {
+    const words =
+      callee.soleKey > 0 ? [callee.soleKey] : keysOf(callee.spec, argv).slice(0, MET_KEYS_MAX)
+    for (const word of words) {
+      const key = argv.key(word)
+      const value = this.#runner.keyspace.inspect(key)
+      allowance.meet(key, value)
+      if (value?.type === 'stream' && callee.unseenWork !== null)
+        meter.add(value.groups.size * GROUP_WORK)
+    }
   }
 
   /** Time stands still within a run, and no two runs of a shard see the same. */
@@ -262,7 +270,7 @@ export class ScriptCalls implements ScriptHost {
     return timeReply(this.#time)
   }
 
-  #read(callee: Callee, args: unknown, meter: Meter): Reply | Wait {
+  #read(callee: Callee, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
     const { room } = this.#at
     room.begin(READ_BYTES_MAX)
     const { shared } = this.#runner.keyspace
@@ -280,7 +288,10 @@ export class ScriptCalls implements ScriptHost {
     else if (callee.hasKeyPatterns) meter.add(READ_BYTES_MAX - room.left)
     if (this.#allowance === null) return outcome
     if (room.isSpent) return readsTooMuch
-    this.#allowance.reply(READ_BYTES_MAX - room.left, meter)
+    const bytes = READ_BYTES_MAX - room.left
+    if (bytes < LONG_REPLY_BYTES) return outcome
+    this.#meetKeys(this.#allowance, callee, argv, meter)
+    this.#allowance.read(bytes, meter)
     return outcome
   }
 
@@ -310,7 +321,7 @@ export class ScriptCalls implements ScriptHost {
     this.addedBytes += bytes + stored
     // SWAPDB may lower the number.
     this.#allowance?.hold(stored + Math.max(keyspace.nextNumber - nextNumber, 0) * KEY_BYTES, meter)
-    this.#allowance?.reply(taken, meter)
+    if (taken >= LONG_REPLY_BYTES) this.#allowance?.took(taken, meter)
     return outcome
   }
 

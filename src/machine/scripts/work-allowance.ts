@@ -13,9 +13,11 @@ const MIB = 1024 * 1024
 const ELEMENT_WORK = 100_000
 /** Smaller collections do not count, so most runs need not remember their keys. */
 const ELEMENTS_MIN = 64
-/** Work for a byte of a reply. The work for an element covers smaller replies. */
+/** Work for a byte of a long reply. The work for an element covers shorter ones. */
 const REPLY_BYTE_WORK = 12
-const REPLY_BYTES_MIN = 2048
+export const LONG_REPLY_BYTES = 2048
+/** The least room that an element takes in a reply. */
+const ELEMENT_BYTES_MIN = 24
 const REPLIES_BYTES_MAX = 64 * MIB
 /** A reply of this size raises the bound also before a write. Otherwise no large backlog could be read. */
 const LARGE_REPLY_BYTES = MIB
@@ -51,9 +53,14 @@ export class WorkAllowance {
     this.#elements += length
   }
 
-  /** The script is about to get a reply of `bytes`. */
-  reply(bytes: number, meter: Meter): void {
-    if (bytes < REPLY_BYTES_MIN) return
+  /** A write has made a long reply. Its elements may be gone from their key, so they count here. */
+  took(bytes: number, meter: Meter): void {
+    this.#elements += Math.floor(bytes / ELEMENT_BYTES_MIN)
+    this.read(bytes, meter)
+  }
+
+  /** The script is about to get a long reply of `bytes`. */
+  read(bytes: number, meter: Meter): void {
     this.#replyBytes = Math.min(this.#replyBytes + bytes, REPLIES_BYTES_MAX)
     if (bytes >= LARGE_REPLY_BYTES) this.#grant(this.#replyBytes * REPLY_BYTE_WORK, meter)
   }

@@ -35,8 +35,8 @@ const MOVE_POPPED = `local jobs = redis.call('ZMPOP', 1, 'due', 'MIN', 'COUNT', 
 function withJobs(count: number, bytes: number, level: Level = BACKLOG_LEVEL): Runner {
   const r = new Runner(level)
   withScripts(r.machine)
-  for (let from = 0; from < count; from += 100) {
-    const jobs = Array.from({ length: 100 }, (_, i) => shaOf(`${from + i}`).padEnd(bytes, 'x'))
+  for (let from = 0; from < count; from += 20) {
+    const jobs = Array.from({ length: 20 }, (_, i) => shaOf(`${from + i}`).padEnd(bytes, 'x'))
     r.run('ZADD', 'due', ...jobs.flatMap(job => [1, job]))
   }
   return r
@@ -60,7 +60,7 @@ for (const [name, text, count, bytes] of [
   ['singly', MOVE_SINGLY, 200_000, 40],
   ['in pieces', MOVE_IN_PIECES, 150_000, 40],
   ['after a pop', MOVE_POPPED, 200_000, 40],
-  ['after a pop', MOVE_POPPED, 500, 100_000],
+  ['after a pop', MOVE_POPPED, 100, 600_000],
   ['with garbage', MOVE_CHANGED, 50_000, 900],
 ] as const)
   test(`backlog-half-moved: a script moves ${count} jobs of ${bytes} bytes ${name}`, () => {
@@ -85,7 +85,7 @@ test('a script that takes jobs may return what it has read', () => {
   assert.equal((taken as string[]).length, 300_000)
   r.run('RPUSH', 'l', ...Array<string>(10_000).fill('x'))
   const many =
-    "redis.call('LLEN', 'l') redis.call('DEL', 'l') local t = {} for i = 1, 2^20 do t[i] = 1 end return t"
+    "redis.call('LRANGE', 'l', 0, -1) redis.call('DEL', 'l') local t = {} for i = 1, 2^20 do t[i] = 1 end return t"
   assert.match(String(evaluate(r, many)), /larger than 67108864 bytes/)
 })
 
@@ -101,9 +101,10 @@ test('a collection raises the bound only for a run that writes, and only once', 
   assert.equal(workAtStop(r, `while true do ${write} redis.call('GET', 'n') end`), BOUND)
   assert.equal(workAtStop(r, `while true do ${size} ${write} end`), BOUND + 1_000 * ELEMENT_WORK)
   const grown = workAtStop(r, "while true do redis.call('RPUSH', 'l', 1) end")
-  assert.equal(grown, BOUND + 64 * ELEMENT_WORK)
+  assert.equal(grown, BOUND + 100 * ELEMENT_WORK)
   r.run('COPY', 'due', 'other')
-  const both = `redis.call('ZINTERCARD', 2, 'due', 'other') ${write} while true do end`
+  const both = `for i = 1, 100 do ${size} end redis.call('ZINTERCARD', 2, 'due', 'other')
+    ${write} while true do end`
   assert.equal(workAtStop(r, both), BOUND + 2_000 * ELEMENT_WORK)
 })
 
@@ -143,7 +144,7 @@ test('a run loses its allowance when it has added 128 MiB', () => {
   const r = withJobs(50_000, 8)
   r.run('XADD', 's', '*', 'f', 'v')
   r.run('XGROUP', 'CREATE', 's', 'g', 0)
-  const begin = `redis.call('ZCARD', 'due') redis.call('SET', 'n', 0)
+  const begin = `redis.call('ZRANGE', 'due', 0, 99) redis.call('SET', 'n', 0)
     local big, words = ('x'):rep(1e5), {} for i = 1, 2000 do words[i] = 'm' .. i end`
   for (const [command, most] of [
     ["'RPUSH', 'l', big", 1_350],
