@@ -110,7 +110,7 @@ export class ScriptCalls implements ScriptHost {
   addedBytes = 0
   #extensions = 0
   #commands = 0
-  /** Null: the run cannot write, or its level has none. */
+  /** Null: the run is outside the log or below BACKLOG_LEVEL. Then its bounds are fixed, and TIME has whole ms. */
   readonly #allowance: WorkAllowance | null
   /** What TIME has answered in this run. */
   #time: Micros | null = null

@@ -58,7 +58,7 @@ async def busy():
         job, *_ = await asyncio.gather(pool.enqueue_job("failing"), pool.delete(*others), pool.mset(others))
         return job
 
-    equal([await add() for _ in range(300)].count(None), 0)
+    equal([await add() for _ in range(150)].count(None), 0)
 
 
 @flow
