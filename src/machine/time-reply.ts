@@ -9,7 +9,7 @@ export type Micros = number
 const MILLISECOND: Micros = 1000
 const SECOND: Micros = 1_000_000
 
-/** The time `now`, or one microsecond after `last` if that is later. A clock that was set back by a second counts. */
+/** The time `now`, or one microsecond after `last` if that is later. It is `now` if that is a second or more behind. */
 export function microsAfter(last: Micros, now: Ms): Micros {
   const micros = Math.floor(now * MILLISECOND)
   return last >= micros && last < micros + SECOND ? last + 1 : micros

@@ -77,6 +77,18 @@ test('a backlog that does not fit the memory of a run stays where it is', () => 
   }
 })
 
+test('a write raises the bound on memory for its own run only', () => {
+  const r = withJobs(0, 0)
+  const write = "redis.call('INCR', 'n')"
+  // Each table takes 32 MiB.
+  const fill =
+    'local a, b = {}, {} for i = 1, 2^21 - 1 do a[i] = 1 end for i = 1, 2^20 + 1 do b[i] = 1 end return 1'
+  assert.equal(evaluate(r, `${write} ${fill}`), 1)
+  // The engine is replaced after a run with much memory, and kept after this one.
+  assert.equal(evaluate(r, write), null)
+  assert.match(String(evaluate(r, fill)), /not enough memory/)
+})
+
 test('a script that takes jobs may return what it has read', () => {
   const read = "local jobs = redis.call('ZRANGE', 'due', 0, -1)"
   const r = withJobs(300_000, 165)
