@@ -119,7 +119,7 @@ function embeddedConsole(inputs) {
   return { name: 'console', setup: build => build.onLoad({ filter: /console-bundle\.ts$/ }, embed) }
 }
 
-/** Leaves out what `ctl` does not need (docs/decisions/0022). */
+/** Leaves out what `ctl` does not need (docs/internals/decisions/0022). */
 function onlyCtl() {
   const isOwn = importer => /[/\\]cli[/\\](ctl|completion)[/\\]/.test(importer)
   const setup = build => {

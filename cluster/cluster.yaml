@@ -1,4 +1,4 @@
-# What all nodes share: the same file on every node. docs/configuration.md explains each option.
+# What all nodes share: the same file on every node. docs/reference/configuration.md explains each option.
 cluster:
   name: demo
   shards: 3

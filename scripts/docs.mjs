@@ -8,10 +8,10 @@ import { configurationPage } from '../src/config/page.ts'
 import { errorsPage } from './docs/errors-page.ts'
 
 const pages = [
-  ['docs/configuration.md', configurationPage],
-  ['docs/commands.md', commandsPage],
-  ['docs/errors.md', errorsPage],
-  ['docs/openapi.json', () => `${JSON.stringify(openApi(), null, 2)}\n`],
+  ['docs/reference/configuration.md', configurationPage],
+  ['docs/reference/commands.md', commandsPage],
+  ['docs/reference/errors.md', errorsPage],
+  ['docs/reference/openapi.json', () => `${JSON.stringify(openApi(), null, 2)}\n`],
   ['src/client/command-table.ts', clientCommands],
 ]
 

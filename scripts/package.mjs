@@ -50,5 +50,5 @@ const manifest = {
   dependencies: Object.fromEntries([...used].sort().map(each => [each, `^${dependencies[each]}`])),
 }
 writeFileSync(join(out, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`)
-cpSync(join(root, 'docs/client.md'), join(out, 'README.md'))
+cpSync(join(root, 'docs/typescript.md'), join(out, 'README.md'))
 cpSync(join(root, 'LICENSE'), join(out, 'LICENSE'))

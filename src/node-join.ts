@@ -1,4 +1,4 @@
-// A new node joins its cluster, before it starts (docs/membership.md). Like node.ts, it needs only ports.
+// A new node joins its cluster, before it starts (docs/internals/membership.md). Like node.ts, it needs only ports.
 
 import type { Clock } from './base/clock.ts'
 import { OperationalError } from './base/errors.ts'
@@ -75,7 +75,7 @@ class Joining {
       return null
     }
     if (identity === null && disk.exists(`${dataDir}/identity`)) {
-      const advice = 'see "A node that lost its data directory" in docs/operating.md'
+      const advice = 'see "A node that lost its data directory" in docs/recovery.md'
       throw new OperationalError('CORRUPT', `${dataDir}/identity is damaged: ${advice}`)
     }
     // A member that has lost only its roster is known by its incarnation. No other directory with data may join.

@@ -5,7 +5,7 @@ metadata:
 data:
   # So many pods found the cluster, and all others join it. Set it to "0" once the cluster exists.
   founders: "3"
-  # What all nodes share (docs/configuration.md). The script `start` adds names and addresses.
+  # What all nodes share (docs/reference/configuration.md). The script `start` adds names and addresses.
   slotcast.yaml: |
     cluster:
       name: slotcast

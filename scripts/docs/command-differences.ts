@@ -1,4 +1,4 @@
-// How commands differ from Redis, for docs/commands.md.
+// How commands differ from Redis, for docs/reference/commands.md.
 
 import { MONITORS_MAX } from '../../src/broker/monitors.ts'
 import { limits } from '../../src/base/limits.ts'

@@ -1,4 +1,4 @@
-// The table of all limits for clients, for docs/commands.md.
+// The table of all limits for clients, for docs/reference/commands.md.
 
 import { limits } from '../../src/base/limits.ts'
 

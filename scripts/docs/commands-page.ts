@@ -1,4 +1,4 @@
-// Generates docs/commands.md from the tables of commands.
+// Generates docs/reference/commands.md from the tables of commands.
 
 import { NODE_COMMANDS } from '../../src/broker/commands/table.ts'
 import { DIFFERENCES } from './command-differences.ts'
@@ -48,7 +48,7 @@ export function documentedCommands(): readonly CommandFacts[] {
   return all.sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-/** The text of docs/commands.md. */
+/** The text of docs/reference/commands.md. */
 export function commandsPage(): string {
   const groups = new Map<string, CommandFacts[]>([...TITLES.keys()].map(group => [group, []]))
   for (const facts of documentedCommands()) {

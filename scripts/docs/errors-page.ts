@@ -1,4 +1,4 @@
-// Generates docs/errors.md from the table of errors.
+// Generates docs/reference/errors.md from the table of errors.
 
 import { CLIENT_ERRORS, type ClientError, type Retry } from '../../src/base/errors.ts'
 
@@ -54,7 +54,7 @@ function row({ word, text, grpc, reason, retry, advice }: ClientError): string {
   return `| \`${error}\` | \`${grpc}\` | \`${reason}\` | ${RETRY_TEXT[retry]} | ${advice} |\n`
 }
 
-/** The text of docs/errors.md. */
+/** The text of docs/reference/errors.md. */
 export function errorsPage(): string {
   return INTRODUCTION + CLIENT_ERRORS.map(row).join('') + TRANSPORT
 }

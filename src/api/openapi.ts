@@ -1,4 +1,4 @@
-// Makes the OpenAPI 3.1 document from routes.ts and operations.ts. `npm run docs` writes it to docs/openapi.json.
+// Makes the OpenAPI 3.1 document from routes.ts and operations.ts. `npm run docs` writes it to openapi.json.
 
 import * as z from 'zod'
 import { VERSION } from '../base/version.ts'

@@ -259,14 +259,14 @@ export const ERROR_TABLE = {
     text: "ERR unknown command '",
     grpc: 'UNIMPLEMENTED',
     retry: 'useless',
-    advice: 'See docs/commands.md.',
+    advice: 'See docs/reference/commands.md.',
   },
   UNKNOWN_SUBCOMMAND: {
     word: 'ERR',
     text: "ERR unknown subcommand '",
     grpc: 'UNIMPLEMENTED',
     retry: 'useless',
-    advice: 'See docs/commands.md.',
+    advice: 'See docs/reference/commands.md.',
   },
   CLUSTER_DISABLED: {
     word: 'ERR',

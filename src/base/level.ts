@@ -1,4 +1,4 @@
-// Levels: versions of all that nodes write, send and apply (docs/membership.md).
+// Levels: versions of all that nodes write, send and apply (docs/internals/membership.md).
 //
 // A build knows a range of levels, and the meta shard stores the level of the cluster. Nothing of a higher level is
 // written or sent, so two builds can run in one cluster.

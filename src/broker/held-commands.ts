@@ -1,4 +1,4 @@
-// Commands that wait while their slot changes its shard (docs/slot-moves.md). They are dispatched again in their order.
+// Commands that wait while their slot changes its shard (slot-moves.md). They are dispatched again in their order.
 //
 // An ordered session pauses with its command, because later replies would have to wait anyway. An unordered session
 // goes on with other slots: its command is set aside.

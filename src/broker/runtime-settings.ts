@@ -55,7 +55,7 @@ export class RuntimeSettings {
   keyEvents = 0
   /** Values of parameters that have no effect here, by name. */
   idle: ReadonlyMap<string, string> = new Map()
-  /** How long entries wait before their group is stuck (docs/queues.md). */
+  /** How long entries wait before their group is stuck (docs/stuck-groups.md). */
   stuckAfter: Ms = 30_000
   /** Groups with metrics of their own, and as many streams and lists. */
   seriesMax = 1_000

@@ -1,6 +1,6 @@
 // Passes a trace context on with an entry, in additional fields.
 //
-// OpenTelemetry's `propagation` fits with three lines (docs/client.md), so it is not a dependency.
+// OpenTelemetry's `propagation` fits with three lines (docs/typescript.md), so it is not a dependency.
 
 import type { Entry } from './entry.ts'
 

@@ -1,7 +1,7 @@
 // The kinds of options: what a row of table.ts says.
 
 type Common = {
-  /** Whole sentences, for docs/configuration.md. */
+  /** Whole sentences, for docs/reference/configuration.md. */
   readonly doc: string
   /** Equal on all nodes that found a cluster. */
   readonly agreed?: true

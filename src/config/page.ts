@@ -1,4 +1,4 @@
-// Prints the table of options, for docs/configuration.md and for `slotcast node --help`.
+// Prints the table of options, for docs/reference/configuration.md and for `slotcast node --help`.
 
 import type { Option } from './option.ts'
 import { environmentName, OPTION_KEYS, OPTIONS } from './table.ts'
@@ -22,7 +22,7 @@ change; the numbers of shards and replicas in the files have no effect any more.
 
 const LINE_MAX = 120
 
-/** The text of docs/configuration.md. */
+/** The text of docs/reference/configuration.md. */
 export function configurationPage(): string {
   const parts = [INTRODUCTION]
   let section = ''
@@ -53,7 +53,7 @@ export function configurationHelp(): string {
     const option: Option = OPTIONS[key]
     return `  ${key.padEnd(44)} ${describe(option)}`
   })
-  return `\nOptions of the configuration files (docs/configuration.md explains them):\n${lines.join('\n')}\n`
+  return `\nOptions of the configuration files (docs/reference/configuration.md explains them):\n${lines.join('\n')}\n`
 }
 
 function describe(option: Option): string {

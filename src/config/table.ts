@@ -1,6 +1,6 @@
 // The one table of options: key, kind, default, range, unit and a paragraph for each.
 //
-// Types, checks, environment variables, `--help` and docs/configuration.md are derived from it. A new
+// Types, checks, environment variables, `--help` and docs/reference/configuration.md are derived from it. A new
 // option of a section needs one row here, any other also a line in config.ts. Keys are those of the YAML
 // files; names end in the unit.
 //
@@ -439,7 +439,7 @@ export const OPTIONS = {
     kind: 'integer',
     default: 30_000,
     range: [1, 2 ** 31 - 1],
-    doc: 'How long entries wait for a consumer before their group counts as stuck ([queues.md](queues.md#findings)). `CONFIG SET stuck-after-ms` changes it until the node stops.',
+    doc: 'How long entries wait for a consumer before their group counts as stuck ([stuck-groups.md](stuck-groups.md#findings)). `CONFIG SET stuck-after-ms` changes it until the node stops.',
   },
   'node.queues.series_max': {
     kind: 'integer',

@@ -1,4 +1,4 @@
-// A member answers a node that asks to join (docs/membership.md).
+// A member answers a node that asks to join (docs/internals/membership.md).
 
 import type { Logger } from '../base/log.ts'
 import { modeOf } from '../base/mode.ts'

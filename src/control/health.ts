@@ -122,9 +122,9 @@ export class Health {
 /** What is wrong with a damaged replica, and what its repair waits for. */
 function describeDamage({ shard, damage, repairState }: ReplicaFacts): string {
   if (damage === 'forked')
-    return `shard ${shard} here holds what its leader's history does not have: it is kept and serves nothing, see docs/operating.md`
+    return `shard ${shard} here holds what its leader's history does not have: it is kept and serves nothing, see docs/recovery.md`
   if (damage === 'lost')
-    return `the log of shard ${shard} is damaged: waiting for its leader's snapshot. If no leader comes: \`slotcast recover plan\`, docs/operating.md`
+    return `the log of shard ${shard} is damaged: waiting for its leader's snapshot. If no leader comes: \`slotcast recover plan\`, docs/recovery.md`
   const others = repairState.awaited.map(node => `n${node}`).join(' and ')
   const wait =
     others === '' ? 'a leader whose log has everything' : `a leader, or word of ${others}`

@@ -1,4 +1,4 @@
-// Decides which replicas this node has, from the map and the logs on its disk (docs/membership.md).
+// Decides which replicas this node has, from the map and the logs on its disk (docs/internals/membership.md).
 //
 // After a start the node goes through old maps again. One of them may name a replica that was dropped since. If it
 // were made again, it would have forgotten its votes. So logs are made and dropped only by a *current* map: one that

@@ -1,4 +1,4 @@
-// Carries out the changes of members that the map has for the shards that this node leads (docs/membership.md).
+// Carries out the changes of members that the map has for the shards that this node leads (membership.md).
 
 import type { Clock } from '../base/clock.ts'
 import { ELASTIC_LEVEL } from '../base/level.ts'

@@ -1,4 +1,4 @@
-// The nodes to which this one keeps links, and their addresses (docs/membership.md).
+// The nodes to which this one keeps links, and their addresses (docs/internals/membership.md).
 //
 // The map in memory is old while the log is replayed, after a start or a join. So the roster of the newest map is kept
 // in a file, and never goes back. A node that was away while others joined needs a link to them to get the map that

@@ -1,4 +1,4 @@
-// Readmits a node whose data directory was lost, on request of an operator (docs/decisions/0003).
+// Readmits a node whose data directory was lost, on request of an operator (docs/internals/decisions/0003).
 //
 // The map stores the id of each node's data directory. Only the leader of the meta shard proposes a new
 // one. The entry names the directory that it replaces, so it has no effect if another change came first.

@@ -21,7 +21,7 @@ function say(text: string): void {
 export function addRecoverCommand(program: Command): void {
   const recover = program
     .command('recover')
-    .description('make a cluster start again that cannot by itself: docs/operating.md')
+    .description('make a cluster start again that cannot by itself: docs/recovery.md')
   recover
     .command('plan')
     .description(

@@ -106,7 +106,7 @@ export class Applier<R> {
       return this.#goOn(entry)
     } catch (error) {
       const name = `${this.#host.shard}/${entry.index}`
-      throw vital(error, `entry ${name} of the log cannot be applied (docs/operating.md)`)
+      throw vital(error, `entry ${name} of the log cannot be applied (docs/recovery.md)`)
     }
   }
 

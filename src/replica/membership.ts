@@ -1,4 +1,4 @@
-// How the leader of a shard changes its members (docs/membership.md). An object serves one term.
+// How the leader of a shard changes its members (docs/internals/membership.md). An object serves one term.
 //
 // The map says what is wanted, and the configuration says which step is next. Before each step the leader reports its
 // configuration to the meta shard, and waits until its own map shows the report. So it never acts on a map that is

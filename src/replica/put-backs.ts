@@ -2,7 +2,7 @@
 //
 // A pop takes its element on every replica when its entry is applied, a few milliseconds after it was proposed. If
 // the client left meanwhile, the element would be lost. So the leader proposes, in the same turn, a command that puts
-// the element back at its end of the list (docs/decisions/0004).
+// the element back at its end of the list (docs/internals/decisions/0004).
 
 import { Argv } from '../base/argv.ts'
 import { parseMarked } from '../base/database.ts'

@@ -1,4 +1,4 @@
-// Which slots a replica takes commands for, and the stamp of its entries (docs/slot-moves.md).
+// Which slots a replica takes commands for, and the stamp of its entries (docs/internals/slot-moves.md).
 //
 // A leader closes slots before it proposes their fence. So commands wait in the broker, in their order, and none stands
 // in the log behind the fence. Closing is not replicated, and safety does not rest on it: the machine checks ownership

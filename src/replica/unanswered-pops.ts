@@ -2,7 +2,7 @@
 //
 // A pop is committed before its reply is written. If the leader fails in between, the element is in no list and with no
 // client. So the leader sends its followers a reply mark right after it has written the replies of pops. Each replica
-// keeps the elements that were taken above the highest mark that it knows (docs/decisions/0029). A pop with a window is
+// keeps the elements that were taken above the highest mark that it knows (decisions/0029). A pop with a window is
 // kept until that has ended, too (pop-windows.ts).
 //
 // Nothing here is replicated state. A replica that starts learns its last mark from a file, and the pops from its log.

@@ -133,7 +133,7 @@ export function openDataDir(disk: Disk, facts: DataDirFacts, random: Random): Da
 export function unusable({ path, nodeId }: Pick<DataDir, 'path' | 'nodeId'>, why: string): Error {
   const advice =
     `If n${nodeId} has no other directory, move ${path} away, start the node, and run ` +
-    `\`slotcast ctl readmit n${nodeId}\` (docs/operating.md)`
+    `\`slotcast ctl readmit n${nodeId}\` (docs/recovery.md)`
   return new OperationalError('CORRUPT', `${why}. ${advice}`)
 }
 
@@ -154,7 +154,7 @@ function refuseOthers(identity: Identity, { directory, nodeId, cluster }: DataDi
     throw new OperationalError(
       'CONFIG',
       `${directory} was made with other first members, or other settings that are fixed once data exists ` +
-        '(docs/configuration.md: agreed). Restore them, or use another directory',
+        '(docs/reference/configuration.md: agreed). Restore them, or use another directory',
     )
   }
 }

@@ -3,7 +3,7 @@
 // The log and the snapshots are written once and hardly ever read, so they only push other files out of the
 // cache. On a virtual machine, the host must also provide memory for each page that is used for the first
 // time. With three nodes at 300,000 XADD/s that took a third of all CPU time
-// (docs/decisions/0002-direct-writes.md).
+// (docs/internals/decisions/0002-direct-writes.md).
 //
 // A write usually begins where the one before ended, inside a block. That block is written again with the same
 // bytes before the new ones, so a torn write does not change them. The rest of the last block becomes zeros.

@@ -1,4 +1,4 @@
-// The commands that any node can ask of the meta shard, and their outcomes (docs/membership.md).
+// The commands that any node can ask of the meta shard, and their outcomes (docs/internals/membership.md).
 //
 // All but LEVEL and HOLD need level 2.
 

@@ -1,4 +1,4 @@
-// The snapshot of the meta shard: one JSON document (docs/formats.md). Its version is the lowest that holds the state.
+// The snapshot of the meta shard: one JSON document (formats.md). Its version is the lowest that holds the state.
 
 import { assert } from '../base/assert.ts'
 import { ELASTIC_LEVEL } from '../base/level.ts'

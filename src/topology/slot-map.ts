@@ -39,7 +39,7 @@ export type NodeFacts = {
   readonly hold?: { readonly id: string; readonly serial: number; readonly isHeld: boolean }
 }
 
-/** docs/membership.md has the transitions. A removed node is in `SlotMap.removed` instead. */
+/** docs/internals/membership.md has the transitions. A removed node is in `SlotMap.removed` instead. */
 export type NodeState = 'joining' | 'active' | 'maintenance' | 'draining' | 'lost'
 
 export type NodeRecord = NodeFacts & {

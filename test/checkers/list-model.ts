@@ -82,7 +82,7 @@ function servedTo(state: State, words: readonly string[]): readonly string[] {
 
 /**
  * TAKE id command...: a pop for a client that has left. RETURN id: its leader puts back what it
- * took, as docs/decisions/0004 says. No client sends them.
+ * took, as docs/internals/decisions/0004 says. No client sends them.
  */
 const take: Handler = (state, [, id = '', ...words]) => {
   const served = servedTo(state, words)

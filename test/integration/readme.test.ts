@@ -52,7 +52,10 @@ test('features that README lists as missing are missing', () => {
   const list = README.match(/^Not yet:\n\n((?:- .*\n)+)/m)?.[1] ?? ''
   const named = list.match(/`[A-Z]+`/g) ?? []
   assert.ok(named.length > 5, 'the list names commands')
-  const commands = readFileSync(join(import.meta.dirname, '../../docs/commands.md'), 'utf8')
+  const commands = readFileSync(
+    join(import.meta.dirname, '../../docs/reference/commands.md'),
+    'utf8',
+  )
   assert.deepEqual(
     named.filter(name => commands.includes(`| ${name} |`)),
     [],

@@ -1,4 +1,4 @@
-// What clients see while a slot moves and nothing fails (docs/slot-moves.md). All times are virtual.
+// What clients see while a slot moves and nothing fails (docs/internals/slot-moves.md). All times are virtual.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

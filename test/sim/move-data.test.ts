@@ -1,4 +1,4 @@
-// What happens to the data of a slot that moves (docs/slot-moves.md). All times are virtual.
+// What happens to the data of a slot that moves (docs/internals/slot-moves.md). All times are virtual.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// A slot moves while nodes die, lag, or race with the decision (docs/slot-moves.md).
+// A slot moves while nodes die, lag, or race with the decision (docs/internals/slot-moves.md).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -179,7 +179,7 @@ test('rolled-back-unstarted: a peer remembers that entries were acknowledged whi
 test('forked: who has more than a majority that forgot stops serving, keeps its files and lives', () => {
   const scenario = new Scenario('forked')
   const { cluster } = scenario
-  // Two machines go back in time together, and nobody who is there knows: this is lost (docs/operating.md).
+  // Two machines go back in time together, and nobody who is there knows: this is lost (docs/recovery.md).
   cluster.invariants.mute()
   addMany(scenario, 10)
   scenario.pass(500)

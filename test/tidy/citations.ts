@@ -14,7 +14,7 @@ const DECISION = /\bdecisions\/([0-9]{4})/g
 /** Notes that were never in the repository. */
 const OUTSIDE = /\b(RAFT|COMMANDS|DECISIONS|HOUSE|COMPASS|MODELS|REVIEW)(\.md)? §?[0-9]/g
 
-const decisions = readdirSync('docs/decisions')
+const decisions = readdirSync('docs/internals/decisions')
 
 export function brokenCitations(file: TextFile): string[] {
   if (!ANY.test(file.text)) return []
@@ -27,7 +27,7 @@ export function brokenCitations(file: TextFile): string[] {
   check(DOCUMENT, ([name]) => !documentExists(name, dirname(file.path)))
   check(DECISION, ([, number = '']) => !decisions.some(name => name.startsWith(number)))
   check(SECTION, ([, document, section = '', kind, number]) => {
-    const text = sectionOf(readFileSync(`docs/${document}.md`, 'utf8'), section)
+    const text = sectionOf(readFileSync(`docs/internals/${document}.md`, 'utf8'), section)
     if (text === null) return true
     if (kind === 'rule') return !new RegExp(`^ *${number}\\. `, 'm').test(text)
     return kind === 'invariant' && !new RegExp(`^\\| ${number} \\|`, 'm').test(text)
@@ -35,10 +35,12 @@ export function brokenCitations(file: TextFile): string[] {
   return faults
 }
 
-/** A document is named by its path from the file, from docs/ or from the root. */
+/** A document is named by its path from the file, from a folder of docs/ or from the root. */
 function documentExists(citation: string, from: string): boolean {
   const [name = '', anchor] = citation.split('#')
-  const path = [from, 'docs', '.'].map(base => join(base, name)).find(existsSync)
+  const path = [from, 'docs', 'docs/internals', 'docs/reference', '.']
+    .map(base => join(base, name))
+    .find(existsSync)
   if (path === undefined) return false
   return anchor === undefined || anchorsOf(readFileSync(path, 'utf8')).has(anchor)
 }

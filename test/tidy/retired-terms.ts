@@ -1,4 +1,4 @@
-// Terms that were replaced by the field's own. docs/glossary.md defines the terms in use.
+// Terms that were replaced by the field's own. docs/internals/glossary.md defines the terms in use.
 
 import { eachMatch, type TextFile } from './files.ts'
 
@@ -48,7 +48,7 @@ export function retiredTerms(file: TextFile): string[] {
   for (const [old, instead, room = ''] of RETIRED) {
     if (!file.path.startsWith(room)) continue
     eachMatch(file, old, (match, place, line) => {
-      const isGlossary = file.path === 'docs/glossary.md' && /formerly/i.test(line)
+      const isGlossary = file.path === 'docs/internals/glossary.md' && /formerly/i.test(line)
       if (!isGlossary) found.push(`${place}: "${match[0]}" was replaced by: ${instead}`)
     })
   }

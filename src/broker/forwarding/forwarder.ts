@@ -1,4 +1,4 @@
-// Runs a command for a client on any node of the cluster (docs/decisions/0020).
+// Runs a command for a client on any node of the cluster (docs/internals/decisions/0020).
 //
 // A command is sent again only after a reply that says that it did not run.
 

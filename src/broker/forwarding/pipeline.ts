@@ -1,4 +1,4 @@
-// Commands of one RESP client that a follower forwards together, and their outcome (docs/decisions/0028).
+// Commands of one RESP client that a follower forwards together, and their outcome (docs/internals/decisions/0028).
 //
 // The leader keeps nothing between two pipelines. Each brings its databases and watched keys with it.
 

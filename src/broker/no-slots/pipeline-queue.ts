@@ -1,4 +1,4 @@
-// The commands of one RESP client on their way from a follower to the leader (docs/decisions/0028).
+// The commands of one RESP client on their way from a follower to the leader (docs/internals/decisions/0028).
 //
 // One pipeline is under way at a time, which keeps the order. Commands gather meanwhile. A command is sent again only
 // if it has had no effect. If that is unknown, its reply is INDOUBT, for which the door closes the connection.

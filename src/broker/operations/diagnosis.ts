@@ -40,7 +40,7 @@ export function diagnose(
   add(
     stopped,
     `no majority without ${nodeNames(missing)}`,
-    'If their data is gone for good: `slotcast recover plan`, docs/operating.md',
+    'If their data is gone for good: `slotcast recover plan`, docs/recovery.md',
   )
   add(
     leaderless.filter(shard => hasMajority(view, shard)),

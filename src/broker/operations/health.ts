@@ -31,7 +31,7 @@ function problemsOf(operation: Operation): readonly Problem[] {
       advice: '`slotcast ctl moves` shows all that cannot move',
     })
   const notice = ports.recovery?.notice() ?? null
-  if (notice !== null) problems.push({ text: notice, advice: 'See docs/operating.md' })
+  if (notice !== null) problems.push({ text: notice, advice: 'See docs/recovery.md' })
   return problems
 }
 

@@ -1,4 +1,4 @@
-// The streams, lists and groups of the shards that this node leads (docs/queues.md).
+// The streams, lists and groups of the shards that this node leads (docs/stuck-groups.md).
 
 import type { Timer } from '../../base/clock.ts'
 import type { Faults } from '../../base/faults.ts'

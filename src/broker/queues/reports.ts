@@ -1,4 +1,4 @@
-// The replies of SLOTCAST QUEUES, GROUPS, FINDINGS, OVERVIEW and HISTORY. docs/queues.md explains the fields.
+// The replies of SLOTCAST QUEUES, GROUPS, FINDINGS, OVERVIEW and HISTORY. docs/stuck-groups.md explains the fields.
 //
 // Doors take a reply apart with `read`, such as `QUEUE_PAGE.read(reply)`. Keys and names are latin1 text.
 

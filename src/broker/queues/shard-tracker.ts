@@ -1,4 +1,4 @@
-// What the leader of a shard knows of the streams, lists and groups of one database (docs/decisions/0021).
+// What the leader of a shard knows of the streams, lists and groups of one database (docs/internals/decisions/0021).
 //
 // The keyspace notes which streams with groups have changed. `settle` looks at those, and at those whose time has come.
 // All keys are walked only when the node begins to lead, and when keys were replaced or slots have moved.

@@ -1,4 +1,4 @@
-// The rules that say what is wrong with a group (docs/queues.md). wording.ts puts their results into words.
+// The rules that say what is wrong with a group (docs/stuck-groups.md). wording.ts puts their results into words.
 
 import type { Ms } from '../../base/types.ts'
 import { opensAt, readyCountOf } from '../../machine/delivery/allowance.ts'

@@ -50,7 +50,7 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
       ['keyslot <key>', 'slot of a key, and who serves it'],
       ['topology', 'the whole map as JSON'],
       ['users', 'users on each node: what they use of their quotas, and what was refused'],
-      ['readmit <node>', 'take back a node that lost its data directory: docs/operating.md'],
+      ['readmit <node>', 'take back a node that lost its data directory: docs/recovery.md'],
       [
         'recovery [acknowledge]',
         'what `slotcast recover` may have lost; `acknowledge` ends the notice',

@@ -1,4 +1,4 @@
-// A connection of `slotcast ctl` to one node: unary gRPC calls on node:http2 (docs/decisions/0022).
+// A connection of `slotcast ctl` to one node: unary gRPC calls on node:http2 (docs/internals/decisions/0022).
 
 import {
   type ClientHttp2Session,

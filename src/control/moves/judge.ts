@@ -1,4 +1,4 @@
-// What the map says of a shard's fence or import (docs/slot-moves.md).
+// What the map says of a shard's fence or import (docs/internals/slot-moves.md).
 //
 // The owner of the slots decides, not the record of the move. So a fence that is applied after its move was aborted and
 // forgotten is lifted all the same.

@@ -1,4 +1,4 @@
-// What nodes tell each other of a move (docs/formats.md). Any message may be lost, late or repeated.
+// What nodes tell each other of a move (docs/internals/formats.md). Any message may be lost, late or repeated.
 //
 //   u8 kind | f64 move | f64 attempt | f64 x the numbers of the kind | bytes     (little-endian)
 

@@ -1,4 +1,4 @@
-// This node's part in all slot moves (docs/slot-moves.md): as the leader of a source or a target, and as a donor.
+// This node's part in all slot moves (slot-moves.md): as the leader of a source or a target, and as a donor.
 //
 // `look` runs at the end of each turn, so each step follows the entry, message or map that allows it in the same turn.
 // A timer runs only during a move, for what was lost.

@@ -3,7 +3,7 @@
 const KIB = 1024
 const MIB = 1024 * KIB
 
-/** Work of one run, and of one compilation. A unit is about a nanosecond (docs/decisions/0025). */
+/** Work of one run, and of one compilation. A unit is about a nanosecond (docs/internals/decisions/0025). */
 export const RUN_WORK_MAX = 250_000_000
 /** Memory of the engine: its data, its C stack and the heap of one run. */
 export const MEMORY_BYTES_MAX = 64 * MIB

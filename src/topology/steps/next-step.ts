@@ -1,4 +1,4 @@
-// Placement: one pure function that names the next step, and is asked again after each (docs/membership.md).
+// Placement: one pure function that names the next step, and is asked again after each (docs/internals/membership.md).
 
 import { ELASTIC_LEVEL } from '../../base/level.ts'
 import type { Ms } from '../../base/types.ts'

@@ -295,7 +295,11 @@ test('every option is in the page and in the help, and the page on disk is curre
     assert.ok(configurationPage().includes(`### \`${key}\``), key)
     assert.ok(configurationHelp().includes(key), key)
   }
-  assert.equal(readFileSync('docs/configuration.md', 'utf8'), configurationPage(), 'npm run docs')
+  assert.equal(
+    readFileSync('docs/reference/configuration.md', 'utf8'),
+    configurationPage(),
+    'npm run docs',
+  )
 })
 
 test('a node that joins needs no id and no seeds, and a founder does not join', () => {

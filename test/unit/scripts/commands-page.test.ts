@@ -1,4 +1,4 @@
-// docs/commands.md: every command stands in it, and what is said to differ exists.
+// docs/reference/commands.md: every command stands in it, and what is said to differ exists.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -8,7 +8,7 @@ import { commandsPage, documentedCommands } from '../../../scripts/docs/commands
 
 test('the page on disk is current and has every command', () => {
   const page = commandsPage()
-  assert.equal(readFileSync('docs/commands.md', 'utf8'), page, 'npm run docs')
+  assert.equal(readFileSync('docs/reference/commands.md', 'utf8'), page, 'npm run docs')
   const names = documentedCommands().map(({ name }) => name)
   assert.ok(names.length > 100, `only ${names.length} commands`)
   for (const name of names) {

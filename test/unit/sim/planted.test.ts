@@ -19,7 +19,7 @@ test('each planted bug finds the text that it replaces, once', () => {
 })
 
 test('testing.md lists each planted bug with what catches it', () => {
-  const lines = readFileSync('docs/testing.md', 'utf8').split('\n')
+  const lines = readFileSync('docs/internals/testing.md', 'utf8').split('\n')
   const untrue = PLANTED.filter(({ name, caughtBy }) => {
     const by =
       'seeds' in caughtBy

@@ -113,7 +113,7 @@ export interface AdminServiceGetConfigResponse_SettingsEntry {
 
 /** Request message for AdminService.SetConfig. */
 export interface AdminServiceSetConfigRequest {
-  /** The new values by name; at least one. See docs/commands.md for the settings that can be changed. */
+  /** The new values by name; at least one. See docs/reference/commands.md for the settings that can be changed. */
   settings: { [key: string]: string };
 }
 
@@ -8704,7 +8704,7 @@ export const AdminServiceGetHistoryResponse: MessageFns<AdminServiceGetHistoryRe
 /**
  * Shows and changes the state of a node, and of the cluster.
  *
- * Each call behaves like the command in parentheses (docs/commands.md). The calls up to LastSnapshots only concern the
+ * Each call behaves like the command in parentheses (docs/reference/commands.md). The calls up to LastSnapshots only concern the
  * node that receives them (ClusterService.GetTopology lists all nodes). The calls from GetHealth on concern the
  * cluster, and any node answers them (docs/scaling.md). They return when a change is recorded, and the cluster then
  * carries it out. It is safe to repeat them.
@@ -9182,7 +9182,7 @@ export const AdminServiceService = {
   },
   /**
    * Lists streams and lists, a page at a time (SLOTCAST QUEUES). Like the calls after it, it shows only keys that the
-   * user may read (docs/queues.md).
+   * user may read (docs/stuck-groups.md).
    */
   listQueues: {
     path: "/slotcast.v1.AdminService/ListQueues" as const,
@@ -9337,7 +9337,7 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   setUpgrade: handleUnaryCall<AdminServiceSetUpgradeRequest, AdminServiceSetUpgradeResponse>;
   /**
    * Lists streams and lists, a page at a time (SLOTCAST QUEUES). Like the calls after it, it shows only keys that the
-   * user may read (docs/queues.md).
+   * user may read (docs/stuck-groups.md).
    */
   listQueues: handleUnaryCall<AdminServiceListQueuesRequest, AdminServiceListQueuesResponse>;
   /** Returns how the groups of a stream stand (SLOTCAST GROUPS). */
@@ -9926,7 +9926,7 @@ export interface AdminServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * Lists streams and lists, a page at a time (SLOTCAST QUEUES). Like the calls after it, it shows only keys that the
-   * user may read (docs/queues.md).
+   * user may read (docs/stuck-groups.md).
    */
   listQueues(
     request: AdminServiceListQueuesRequest,

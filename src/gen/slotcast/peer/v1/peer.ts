@@ -15,7 +15,7 @@ export const protobufFileName = "slotcast/peer/v1/peer.proto";
  * Communication between nodes. This is not a client API, and it is not stable: both nodes belong to the same cluster,
  * and Hello.protocol distinguishes incompatible builds.
  *
- * The messages are sent on TCP connections of their own, each with its length before it (docs/formats.md). The receiving
+ * The messages are sent on TCP connections of their own, each with its length before it (docs/internals/formats.md). The receiving
  * node opens the connections: each node opens two to each of its peers, and sends on those that its peers opened. So the
  * node that no longer receives detects the failure.
  */
@@ -488,7 +488,7 @@ export interface Envelope {
   replyMarkIndex: bigint;
   /** The term in which the sender of the reply mark leads. 0 if it only passes the mark on. */
   replyMarkTerm: bigint;
-  /** Messages of slot moves (docs/formats.md). Sent from level 2 on. */
+  /** Messages of slot moves (docs/internals/formats.md). Sent from level 2 on. */
   moves: Buffer[];
   /**
    * One more than the number of entries up to `reply_mark_index` whose pops may have an open window.
@@ -586,7 +586,7 @@ export interface Publication {
   sequence: bigint;
 }
 
-/** Messages about commands that one node runs for the clients of another (docs/formats.md). */
+/** Messages about commands that one node runs for the clients of another (docs/internals/formats.md). */
 export interface Forwarding {
   /** A random number of the sender's process. */
   run: bigint;
