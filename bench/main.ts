@@ -25,6 +25,7 @@ import { pendingPhase } from './phase-pending.ts'
 import { pubsubPhase } from './phase-pubsub.ts'
 import { listsPhase, readsPhase } from './phase-reads.ts'
 import { latencyPhase, redisPhase } from './phase-redis.ts'
+import { startPhase } from './phase-start.ts'
 import { weightPhase } from './phase-weight.ts'
 import { writesPhase } from './phase-writes.ts'
 import { stopAll } from './processes.ts'
@@ -66,6 +67,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   elastic: elasticPhase,
   idle: idlePhase,
   console: consolePhase,
+  start: startPhase,
 }
 const NAMES: readonly string[] = [...Object.keys(PHASES), ...MILLION_PHASES]
 

@@ -1,54 +1,83 @@
-// `npm run build`: builds the client in dist/package, as JavaScript with type declarations. `npm pack` makes an archive
-// of it (pack.mjs). Within this repository `slotcast/client` is the source itself and needs no build.
+// `npm run build`: compiles the package `slotcast` into lib/, and makes the package `slotcast-client` in dist/package.
 
 import { execFileSync } from 'node:child_process'
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { compile } from '../bin/compile.mjs'
 
-const root = resolve(fileURLToPath(import.meta.url), '../..')
-const out = join(root, 'dist/package')
+const root = resolve(import.meta.dirname, '..')
+const lib = join(root, 'lib')
+const CLIENT_FOLDERS = ['base', 'client', 'gen', 'net']
 /** Name of an imported package, without a path in it. */
 const IMPORTED = /(?:from|import) ['"]((?:@[^/'"]+\/)?[^/.'"@][^/'"]*)/g
-/**
- * Versions of Node.js for the client. test/integration/client-package.test.ts uses each. The cluster needs a newer one.
- */
-const engines = { node: '>=20' }
+/** The folder of the package that has a file. */
+const PACKAGE_FOLDER = /^.*node_modules\/(@[^/]+\/)?[^/]+/
 
-rmSync(out, { recursive: true, force: true })
-execFileSync(
-  process.execPath,
-  [join(root, 'node_modules/typescript/bin/tsc'), '-p', join(root, 'tsconfig.client.json')],
-  {
-    stdio: 'inherit',
-  },
-)
+const manifestOf = folder => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+const writeJson = (path, value) => writeFileSync(path, `${JSON.stringify(value, null, 2)}\n`)
 
-const { name, version, license, type, dependencies } = JSON.parse(
-  readFileSync(join(root, 'package.json'), 'utf8'),
-)
-const used = new Set()
-for (const entry of readdirSync(out, { withFileTypes: true, recursive: true })) {
-  if (!entry.isFile()) continue
-  const path = join(entry.parentPath, entry.name)
-  const text = readFileSync(path, 'utf8')
-  for (const [, found] of text.matchAll(IMPORTED)) if (!found.startsWith('node:')) used.add(found)
+function filesUnder(folder) {
+  return readdirSync(folder, { withFileTypes: true, recursive: true })
+    .filter(entry => entry.isFile())
+    .map(entry => join(entry.parentPath, entry.name))
+}
+
+/** The client and the helpers for tests, file by file and with declarations. */
+function compileLibrary() {
+  const tsc = join(root, 'node_modules/typescript/bin/tsc')
+  execFileSync(process.execPath, [tsc, '-p', join(root, 'tsconfig.lib.json')], { stdio: 'inherit' })
   // Declarations contain the extensions of the source, which not every compiler resolves.
-  if (path.endsWith('.d.ts'))
+  for (const path of filesUnder(lib).filter(path => path.endsWith('.d.ts'))) {
+    const text = readFileSync(path, 'utf8')
     writeFileSync(path, text.replace(/(['"]\.{1,2}\/[^'"]*)\.ts(['"])/g, '$1.js$2'))
+  }
 }
-const missing = [...used].filter(each => dependencies[each] === undefined)
-if (missing.length > 0) throw new Error(`not among the dependencies: ${missing.join(', ')}`)
-const manifest = {
-  ...{ name, version, description: 'The client of Slotcast, a distributed message broker.' },
-  ...{ license, type, engines },
-  exports: {
-    './client': { types: './client/index.d.ts', default: './client/index.js' },
-    './package.json': './package.json',
-  },
-  // Version ranges let an application share one copy of a package, such as gRPC for its credentials.
-  dependencies: Object.fromEntries([...used].sort().map(each => [each, `^${dependencies[each]}`])),
+
+/** @returns the files that went into it */
+async function compileProgram(name) {
+  const { main, inputs } = await compile(join(lib, name), name === 'ctl')
+  writeJson(join(lib, name, 'list.json'), { main, states: {} })
+  return inputs
 }
-writeFileSync(join(out, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`)
-cpSync(join(root, 'docs/typescript.md'), join(out, 'README.md'))
-cpSync(join(root, 'LICENSE'), join(out, 'LICENSE'))
+
+/** The licences of the packages that are compiled into the program ask for a copy of their text. */
+function writeLicences(inputs) {
+  const folders = new Set(inputs.flatMap(path => PACKAGE_FOLDER.exec(path)?.[0] ?? []))
+  const notices = [...folders].sort().map(each => {
+    const folder = join(root, each)
+    const { name, version, license } = manifestOf(folder)
+    const texts = readdirSync(folder)
+      .filter(file => /^(licen[cs]e|notice|copyright)/i.test(file))
+      .map(file => readFileSync(join(folder, file), 'utf8'))
+    return [`=== ${name} ${version} (${license})`, ...texts].join('\n\n')
+  })
+  writeFileSync(join(lib, 'THIRD-PARTY-LICENSES.txt'), `${notices.join('\n\n')}\n`)
+}
+
+function makeClientPackage(folder) {
+  rmSync(folder, { recursive: true, force: true })
+  for (const name of CLIENT_FOLDERS) cpSync(join(lib, name), join(folder, name), { recursive: true })
+  const imported = filesUnder(folder)
+    .flatMap(path => [...readFileSync(path, 'utf8').matchAll(IMPORTED)].map(([, name]) => name))
+    .filter(name => !name.startsWith('node:'))
+  const used = [...new Set(imported)].sort()
+  const { version, license, type, engines, dependencies } = manifestOf(root)
+  const missing = used.filter(name => dependencies[name] === undefined)
+  if (missing.length > 0) throw new Error(`not among the dependencies: ${missing.join(', ')}`)
+  const entry = { types: './client/index.d.ts', default: './client/index.js' }
+  writeJson(join(folder, 'package.json'), {
+    name: 'slotcast-client',
+    description: 'The client of Slotcast, a distributed message broker.',
+    ...{ version, license, type, engines, types: entry.types },
+    // `./client` is for projects that install this package under the name `slotcast`.
+    exports: { '.': entry, './client': entry, './package.json': './package.json' },
+    dependencies: Object.fromEntries(used.map(name => [name, dependencies[name]])),
+  })
+  cpSync(join(root, 'src/client/README.md'), join(folder, 'README.md'))
+  cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'))
+}
+
+rmSync(lib, { recursive: true, force: true })
+compileLibrary()
+writeLicences([...(await compileProgram('program')), ...(await compileProgram('ctl'))])
+makeClientPackage(join(root, 'dist/package'))

@@ -54,6 +54,7 @@ type DevFlags = {
   slots: boolean
   enableDebugCommand?: string
   tls?: boolean
+  temporary?: boolean
 }
 
 function makeProgram(): Command {
@@ -79,10 +80,18 @@ function makeProgram(): Command {
     .option('--tls', 'serve clients with TLS, by certificates made for it in the data directory')
     .option('--cluster', 'with one node: show slots and redirects to clients, and let nodes join')
     .addOption(noSlotsOption())
+    .addOption(
+      new Option(
+        '--temporary',
+        'keep the data in a new directory, and delete it at the end',
+      ).conflicts('dataDir'),
+    )
     .action(async (flags: DevFlags) => {
       const { Supervisor } = await import('./cli/supervisor.ts')
       const cluster = flags.cluster ?? (flags.slots && flags.nodes > 1)
-      await new Supervisor({ ...flags, cluster }).run()
+      const { temporaryDirectory } = await import('./cli/temporary-directory.ts')
+      const dataDir = flags.temporary ? temporaryDirectory() : flags.dataDir
+      await new Supervisor({ ...flags, cluster, dataDir }).run()
       // An IPC channel to a parent would keep this process alive.
       if (process.connected) process.disconnect()
     })

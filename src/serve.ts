@@ -362,8 +362,6 @@ function stopOnSignal(
   process.on('SIGINT', () => stop('SIGINT'))
   process.on('SIGHUP', () => stop('SIGHUP'))
   onceRunnerIsGone(stop)
-  // The channel closes when the supervisor ends, even by SIGKILL.
-  if (process.channel !== undefined) process.on('disconnect', () => stop('the supervisor is gone'))
   return stop
 }
 

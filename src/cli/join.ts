@@ -188,7 +188,7 @@ function run({ config, files, log, isMember }: Place, environment: Environment):
       child.kill('SIGTERM')
       setTimeout(() => child.kill('SIGKILL'), STOP_MS).unref()
     }
-    for (const event of ['SIGINT', 'SIGTERM', 'SIGHUP', 'disconnect']) process.on(event, stop)
+    for (const event of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(event, stop)
     onceRunnerIsGone(stop)
     readiness.begin()
   })

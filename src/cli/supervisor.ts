@@ -10,6 +10,7 @@ import { EXIT_REMOVED } from '../base/roster.ts'
 import { type Environment, formatAddress, type NodeConfig } from '../config/config.ts'
 import { environmentName } from '../config/table.ts'
 import { onceRunnerIsGone } from '../system/runner.ts'
+import type { ClusterReport } from '../testing/dev-process.ts'
 import { LocalCluster, type LocalClusterOptions, type LocalNode } from './local-cluster.ts'
 import { localNumbers } from './local-numbers.ts'
 import { type NodeEnd, STOP_MS, say, startNodeProcess } from './node-process.ts'
@@ -20,6 +21,8 @@ import type { TrialPaths } from './trial-paths.ts'
 export type SupervisorOptions = LocalClusterOptions & {
   /** Whether a node that fails is started again. */
   readonly restart: boolean
+  /** The data is deleted afterwards, so the nodes need not stop in order. */
+  readonly temporary?: boolean
 }
 
 const RESTART_MS = 1000
@@ -64,7 +67,12 @@ export class Supervisor {
       startsInVain: 0,
     }))
     const names = this.#children.map(({ name }) => name)
-    this.#readiness = new Readiness(names, say, seconds => this.#introduceCluster(seconds))
+    this.#readiness = new Readiness(names, say, seconds => {
+      this.#introduceCluster(seconds)
+      const report: ClusterReport = { dataDir: options.dataDir, nodes: this.#cluster.nodes }
+      // The parent may be gone already.
+      if (process.connected) process.send?.(report, () => {})
+    })
   }
 
   /** Resolves when all nodes were stopped by a signal. @throws OperationalError when the cluster cannot start */
@@ -97,7 +105,6 @@ export class Supervisor {
         for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
           process.on(signal, () => this.#stop(null))
         }
-        if (process.channel !== undefined) process.on('disconnect', () => this.#stop(null))
         onceRunnerIsGone(() => this.#stop(null))
         for (const child of this.#children) {
           this.#start(child)
@@ -204,7 +211,7 @@ export class Supervisor {
     this.#lock?.loosen()
     for (const child of this.#children) {
       if (child.restartTimer !== null) clearTimeout(child.restartTimer)
-      child.process?.kill('SIGTERM')
+      child.process?.kill(this.#options.temporary ? 'SIGKILL' : 'SIGTERM')
     }
     const kill = setTimeout(() => {
       for (const child of this.#children) child.process?.kill('SIGKILL')

@@ -1,4 +1,4 @@
-// Ends this process when the package manager that runs it as a script ends.
+// Ends this process when what runs it ends: a package manager, or a program with an IPC channel to it.
 //
 // npm forwards SIGTERM and SIGINT, but cannot forward SIGKILL. Other parents are ignored: a shell may end and leave
 // background jobs running, and under systemd or in a container the parent is process 1 from the start. A program
@@ -10,8 +10,12 @@ const LOOK_MS = 500
 /** npm sets its title to `npm start --nodes 1`, as one argument. Others appear as `node /usr/bin/yarn start`. */
 const MANAGERS = /(^|\/)(npm|npx|pnpm|pnpx|yarn|yarnpkg|bun)(-cli)?(\.[cm]?js)?( |$)/
 
-/** Calls `gone` once the package manager that runs this process has ended. Does not keep the process alive. */
+/** Calls `gone` once what runs this process has ended. */
 export function onceRunnerIsGone(gone: (why: string) => void): void {
+  // The channel closes even after SIGKILL, and may have done so while this process started.
+  const parentGone = (): void => gone('the supervisor is gone')
+  if (process.connected) process.once('disconnect', parentGone)
+  else if (process.send !== undefined) setImmediate(parentGone)
   // All package managers set this variable for their scripts.
   const { npm_lifecycle_event: event } = process.env
   if (event === undefined) return

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { after, before } from 'node:test'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
-import { type Client, connect } from 'slotcast/client'
+import { type Client, connect } from '../../src/client/index.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, type Plain } from '../chaos/connection.ts'
 import { launch, needsChromium, PATIENCE_MS, visit } from './browser.ts'
@@ -96,7 +96,11 @@ export class Stage {
 
   /** Starts examples/typescript/shop.ts, and waits until its workers run. The caller ends it. */
   async openShop(): Promise<ChildProcess> {
-    const args = [join(ROOT, 'examples/typescript/shop.ts'), this.cluster.grpcAddress(1)]
+    const args = [
+      '--conditions=slotcast-source',
+      join(ROOT, 'examples/typescript/shop.ts'),
+      this.cluster.grpcAddress(1),
+    ]
     const shop = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
     await Promise.race([once(shop.stdout, 'data'), once(shop, 'exit')])
     if (shop.exitCode !== null) throw new Error('the shop has ended')

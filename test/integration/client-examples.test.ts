@@ -12,6 +12,8 @@ import { LocalCluster } from '../chaos/cluster.ts'
 const run = promisify(execFile)
 const FOLDER = join(import.meta.dirname, '../../examples/typescript')
 const LAUNCHER = join(import.meta.dirname, '../../bin/node')
+/** Otherwise `slotcast/client` is the last build. */
+const FROM_SOURCE = '--conditions=slotcast-source'
 const TIMEOUT_MS = 180_000
 
 /** How many numbers below `count` leave `rest` when they are divided by `step`. */
@@ -55,7 +57,7 @@ const EXAMPLES: Readonly<Record<string, (count: number) => readonly string[]>> =
 
 async function check(name: string, address: string, count: number): Promise<void> {
   const args = [join(FOLDER, `${name}.ts`), address, String(count)]
-  const { stdout } = await run(LAUNCHER, args, { timeout: TIMEOUT_MS })
+  const { stdout } = await run(LAUNCHER, [FROM_SOURCE, ...args], { timeout: TIMEOUT_MS })
   const lines = stdout.trim().split('\n')
   for (const line of EXAMPLES[name]?.(count) ?? []) assert.ok(lines.includes(line), stdout)
 }
@@ -75,7 +77,7 @@ test('every example ends with true numbers', { timeout: 900_000 }, async () => {
   await LocalCluster.run({}, async cluster => {
     const address = cluster.grpcAddress(1)
     for (const name of Object.keys(EXAMPLES)) {
-      const killed = spawn(LAUNCHER, [join(FOLDER, `${name}.ts`), address, '1000000'])
+      const killed = spawn(LAUNCHER, [FROM_SOURCE, join(FOLDER, `${name}.ts`), address, '1000000'])
       await once(killed, 'spawn')
       // Two at a time, while another runs.
       await Promise.all([check(name, address, 0), check(name, address, 15)])
@@ -87,7 +89,7 @@ test('every example ends with true numbers', { timeout: 900_000 }, async () => {
 
 test('without a cluster, or with a count that is none, they say so in one line', async () => {
   for (const name of Object.keys(EXAMPLES)) {
-    const failed = run(LAUNCHER, [join(FOLDER, `${name}.ts`), '127.0.0.1:1'])
+    const failed = run(LAUNCHER, [FROM_SOURCE, join(FOLDER, `${name}.ts`), '127.0.0.1:1'])
     await assert.rejects(failed, {
       code: 1,
       stdout: '',

@@ -8,7 +8,6 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
-  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -102,11 +101,7 @@ test('starts at the same time do not disturb each other', async () => {
   assert.deepEqual(words, Array(4).fill('one compiled 1'))
 })
 
-test('without sources, as in the image, the compiled program runs wherever it was copied', async () => {
-  await start()
-  renameSync(join(path, 'src'), join(path, 'gone'))
-  cpSync(compiled, `${compiled}-copy`, { recursive: true })
-  rmSync(compiled, { recursive: true })
-  renameSync(`${compiled}-copy`, compiled)
-  assert.equal(await start(), 'one compiled 1')
+test('a package that was not built says so', async () => {
+  rmSync(join(path, 'src'), { recursive: true })
+  assert.match(await start(), /^slotcast: .* has no compiled program.*--ignore-scripts$/)
 })

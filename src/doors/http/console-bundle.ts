@@ -1,6 +1,6 @@
 // Compiles src/console into the files that a browser loads.
 //
-// bin/start.mjs does so once, and replaces this module by its result. Only a node that runs from the sources
+// bin/compile.mjs does so once, and replaces this module by its result. Only a node that runs from the sources
 // compiles them itself, in a child process, when the first browser comes.
 
 import { basename, extname, join } from 'node:path'
