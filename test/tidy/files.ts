@@ -22,15 +22,14 @@ export function textFiles(...roots: readonly string[]): TextFile[] {
     .map(path => ({ path, text: readFileSync(path, 'utf8') }))
 }
 
-/** Calls `visit` for each match, with its place as `file:line` and the text of that line. */
+/** Calls `visit` for each match, with its place as `file:line`. */
 export function eachMatch(
   { path, text }: TextFile,
   pattern: RegExp,
-  visit: (match: RegExpMatchArray, place: string, line: string) => void,
+  visit: (match: RegExpMatchArray, place: string) => void,
 ): void {
   for (const match of text.matchAll(pattern)) {
     const before = text.slice(0, match.index).split('\n')
-    const line = text.split('\n')[before.length - 1] ?? ''
-    visit(match, `${path}:${before.length}`, line)
+    visit(match, `${path}:${before.length}`)
   }
 }
