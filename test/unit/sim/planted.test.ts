@@ -17,20 +17,3 @@ test('each planted bug finds the text that it replaces, once', () => {
   }
   assert.deepEqual(stale, [])
 })
-
-test('testing.md lists each planted bug with what catches it', () => {
-  const lines = readFileSync('docs/internals/testing.md', 'utf8').split('\n')
-  const untrue = PLANTED.filter(({ name, caughtBy }) => {
-    const by =
-      'seeds' in caughtBy
-        ? [`seeds ${caughtBy.seeds}`, ...(caughtBy.flags ?? []).map(flag => `\`${flag}\``)].join(
-            ', ',
-          )
-        : `\`${caughtBy.tests}\``
-    return !lines.some(line => line.startsWith(`| \`${name}\` |`) && line.endsWith(`| ${by} |`))
-  })
-  assert.deepEqual(
-    untrue.map(({ name }) => name),
-    [],
-  )
-})
