@@ -5,8 +5,8 @@ cluster:
   replicas_per_shard: 3
   replica_port_offset: 400       # node 1 is a replica to Redis clients at 7401
   raft:
-    tick_ms: 50
-    heartbeat_ticks: 2           # a leader speaks every 100 ms
+    tick_ms: 50ms
+    heartbeat_ticks: 2           # a heartbeat every 100 ms
     election_ticks: 20           # 1 s, randomised to 1..2 s; at least 10 heartbeats
 # cluster/make-secrets makes these files once. Every node needs a copy.
 node:

@@ -1,4 +1,4 @@
-# Node 4's own. Addresses: listen is where it binds, advertise what others dial.
+# Node 4's own. Addresses: listen is where it binds, advertise where others connect.
 # Each may be overridden from the environment, as docker-compose.yml does:
 # SLOTCAST_NODE_RESP_ADVERTISE=host:port.
 node:

@@ -3,8 +3,11 @@
 // The larger commands are loaded on demand, which keeps the start fast. An operational error ends with one line on
 // standard error and exit code 1.
 
+import { wholeNumber, withChoices } from './cli/flag-values.ts'
+import { pathOfFlag, textOfFlag } from './config/command-line.ts'
+import { warnOfVariables } from './cli/variable-warnings.ts'
 import { enableCompileCache } from 'node:module'
-import { Command, InvalidArgumentError, Option } from 'commander'
+import { Command, Option } from 'commander'
 import { OperationalError } from './base/errors.ts'
 import { VERSION } from './base/version.ts'
 import { addAccessFlags } from './cli/access-flags.ts'
@@ -18,26 +21,19 @@ import { addRecoverCommand } from './recover/command.ts'
 
 const NODES_MAX = 99
 
-function whole(least: number, most: number): (text: string) => number {
-  return text => {
-    const value = Number(text)
-    if (!/^\d+$/.test(text) || value < least || value > most) {
-      throw new InvalidArgumentError(`A whole number in ${least}..${most} is needed.`)
-    }
-    return value
-  }
-}
-
 /** Like the setting `enable-debug-command` of Redis. */
 function debugOption(): Option {
-  return new Option('--enable-debug-command [who]', 'let clients use DEBUG')
-    .choices(['yes', 'local', 'no'])
-    .preset('yes')
+  const option = new Option('--enable-debug-command [who]', 'let clients use DEBUG')
+  return withChoices(option, ['yes', 'local', 'no']).preset('yes')
 }
 
 function noSlotsOption(): Option {
   const help = 'one shard on all nodes, for plain and Sentinel clients of Redis'
   return new Option('--no-slots', help).conflicts('cluster')
+}
+
+function dataDirOf(text: string): string {
+  return pathOfFlag('--data-dir', text)
 }
 
 function collect(value: string, previous: readonly string[]): string[] {
@@ -62,21 +58,22 @@ function makeProgram(): Command {
     .description("A message broker with Redis' vocabulary and a database's promise.")
     .version(VERSION)
     .showHelpAfterError('(slotcast --help shows the commands)')
+    .hook('preAction', (_, command) => warnOfVariables(command))
   program
     .command('dev')
-    .description('run a local cluster, each node a process, until Ctrl-C')
-    .option('--nodes <n>', 'number of nodes; 1: a standalone node', whole(1, NODES_MAX), 3)
-    .option('--data-dir <dir>', "directory of the nodes' data", './data')
+    .description('run a local cluster, one process per node, until Ctrl-C')
+    .option('--nodes <n>', 'number of nodes; 1 is a standalone node', wholeNumber(1, NODES_MAX), 3)
+    .option('--data-dir <dir>', "directory of the nodes' data", dataDirOf, './data')
     .option(
       '--port-base <p>',
       'node i: RESP p+i, gRPC p+100+i, peers p+200+i, HTTP p+300+i, RESP as a replica p+400+i',
-      whole(1, 65_000),
+      wholeNumber(1, 65_000),
       7000,
     )
-    .option('--host <host>', 'address to listen on', '127.0.0.1')
-    .option('--no-restart', 'leave a node dead that died')
+    .option('--host <host>', 'address to listen on', text => textOfFlag('--host', text), '127.0.0.1')
+    .option('--no-restart', 'do not restart a node that dies')
     .addOption(debugOption())
-    .option('--tls', 'serve clients with TLS, by certificates made for it in the data directory')
+    .option('--tls', 'serve clients with TLS, using certificates generated in the data directory')
     .option('--cluster', 'with one node: show slots and redirects to clients, and let nodes join')
     .addOption(noSlotsOption())
     .action(async (flags: DevFlags) => {
@@ -93,8 +90,8 @@ function makeProgram(): Command {
         .default('127.0.0.1:7101')
         .env('SLOTCAST_ADDRESS'),
     )
-    .option('--data-dir <dir>', "directory of the nodes' data (default: that of `dev`)")
-    .option('--node <name>', 'run as this node, also if it has lost its directory')
+    .option('--data-dir <dir>', "directory of the nodes' data (default: that of `dev`)", dataDirOf)
+    .option('--node <name>', 'run as this node, even if it has lost its directory')
     .action(async (flags: JoinFlags) => {
       const { joinLocally } = await import('./cli/join.ts')
       await joinLocally(flags).finally(() => process.connected && process.disconnect())
@@ -120,8 +117,8 @@ function makeProgram(): Command {
     })
   program
     .command('verify')
-    .description('check the data of a stopped node, changing nothing')
-    .requiredOption('--data-dir <dir>', "the node's data directory, such as ./data/n1")
+    .description('check the data of a stopped node without changing it')
+    .requiredOption('--data-dir <dir>', "the node's data directory, such as ./data/n1", dataDirOf)
     .option('--json', 'print JSON')
     .action(async (flags: { dataDir: string; json?: boolean }) => {
       const { verifyDataDir } = await import('./cli/verify.ts')

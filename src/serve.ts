@@ -1,5 +1,6 @@
 // One node as a process: its parts made from the configuration, its doors opened, and both ended in order.
 
+import { warnAtStart, warnOfPassword } from './serve-warnings.ts'
 import { flushCompileCache } from 'node:module'
 import { OperationalError } from './base/errors.ts'
 import type { Faults } from './base/faults.ts'
@@ -75,7 +76,7 @@ type Opening = {
 }
 
 /** Runs a node until a signal. */
-export function serveNode({ config, settings }: LoadedConfig): void {
+export function serveNode({ config, settings, warnings }: LoadedConfig): void {
   tuneMemory()
   setKeySecret(systemRandom.bytes(8))
   const memoryBytes = config.node.memoryBytes ?? machineMemory()
@@ -104,6 +105,7 @@ export function serveNode({ config, settings }: LoadedConfig): void {
     'starting',
   )
   log.logger.info(printableSettings(settings), 'effective configuration')
+  warnAtStart(warnings, log.logger)
   const openFiles = openFilesMax()
   measureProcess(metrics, openFiles)
   const withTls = Math.floor((memoryBytes * TLS_SHARE) / TLS_CONNECTION_BYTES)
@@ -119,7 +121,7 @@ export function serveNode({ config, settings }: LoadedConfig): void {
   onceJoined(config, log, tls, (own, ready) => {
     runNode(own, { log, metrics, descriptors, tls, ownProcess }, node => {
       faults = node.broker.faults
-      reportUntilReady(node, log, ready)
+      reportUntilReady(node, own, log, ready)
     })
   })
 }
@@ -189,12 +191,13 @@ function measureNode(metrics: Metrics, node: Node, config: NodeConfig): void {
 }
 
 /** Reports what the start waits for, to the supervisor at each change and to the log after a while. */
-function reportUntilReady(node: Node, { logger }: SystemLog, ready: () => void): void {
+function reportUntilReady(node: Node, config: NodeConfig, { logger }: SystemLog, ready: () => void): void {
   let told: string | null | undefined
   let logged: string | null = null
   let loggedAt = performance.now()
   const timer = setInterval(() => {
     const waitsFor = node.awaited()
+    if (waitsFor === null) warnOfPassword(config, node.broker.access, logger)
     if (waitsFor !== told && process.connected) process.send?.({ waitsFor } satisfies NodeReport)
     told = waitsFor
     if (waitsFor !== logged && performance.now() - loggedAt > WAIT_LOG_MS) {

@@ -1,6 +1,10 @@
 // How `ctl` and `bench` connect: with TLS or without, and as which user. Passwords come from the environment or a file,
 // because anybody on the machine can see the arguments of a process.
 
+import { UNDECODABLE } from '../base/text-encoding.ts'
+import { pathOfFlag, textOfFlag, warnOnce } from '../config/command-line.ts'
+import { type SecretText, secretInFile, secretInText } from '../config/secret-text.ts'
+import { expanded, isReference, trimmed, unquoted } from '../config/written.ts'
 import { readFileSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { OperationalError } from '../base/errors.ts'
@@ -17,9 +21,14 @@ export type Access = {
   readonly tls?: TlsOptions
   readonly username?: string
   readonly password?: string
+  /** Other readings of the same password, to try in turn if it is refused. A cluster may have stored any of them. */
+  readonly otherReadings?: readonly PasswordReading[]
   /** Absent: 0. */
   readonly database?: number
 }
+
+/** `how` follows "the password only works" in a warning. */
+type PasswordReading = { readonly password: string; readonly how: string }
 
 export function addAccessFlags(command: Command): Command {
   return addTlsFlags(command)
@@ -38,15 +47,18 @@ export function addAccessFlags(command: Command): Command {
 
 /** @throws OperationalError CONFIG when a file cannot be read, or a user has no password */
 export function accessOf(flags: AccessFlags): Access {
-  const { user, passwordFile } = flags
+  const user = flags.user === undefined ? undefined : textOfFlag('--user', flags.user)
   const tls = tlsOf(flags)
   const connection = tls === null ? {} : { tls }
-  const { SLOTCAST_PASSWORD: given, SLOTCAST_PASSWORD_FILE: file } = process.env
+  const { SLOTCAST_PASSWORD: given = '', SLOTCAST_PASSWORD_FILE: file = '' } = process.env
   // In a container the file may be older than the password.
-  const path = passwordFile ?? (given ? undefined : file)
-  const password = path ? read(path) : given
-  if (password !== undefined && password !== '')
-    return { ...connection, username: user ?? 'default', password }
+  const hasFile = trimmed(given) === '' && trimmed(file) !== ''
+  const path = flags.passwordFile ?? (hasFile ? file : '')
+  const [first, ...others] = readingsOf(path ? read(path) : secretInText(given))
+  if (first !== undefined) {
+    const login = { username: user ?? 'default', password: first.password }
+    return { ...connection, ...login, ...(others.length > 0 && { otherReadings: others }) }
+  }
   if (user === undefined) return connection
   throw new OperationalError(
     'CONFIG',
@@ -54,9 +66,52 @@ export function accessOf(flags: AccessFlags): Access {
   )
 }
 
-function read(path: string): string {
+/** By login: the reading of its password that was last accepted. */
+const accepted = new WeakMap<Access, PasswordReading>()
+
+/**
+ * Calls `attempt`, and again with each other reading of the password for as long as it fails with WRONGPASS. A node
+ * runs nothing for a wrong password, so nothing is done twice.
+ */
+export async function withEachReading<T>(access: Access, attempt: (access: Access) => Promise<T>): Promise<T> {
+  const { password = '', otherReadings = [] } = access
+  if (otherReadings.length === 0) return attempt(access)
+  const known = accepted.get(access)
+  let refusal: unknown
+  for (const reading of known ? [known] : [{ password, how: '' }, ...otherReadings]) {
+    try {
+      const result = await attempt({ ...access, password: reading.password })
+      accepted.set(access, reading)
+      if (reading.how !== '')
+        warnOnce(`the password only works ${reading.how} (docs/settings.md#passwords)`)
+      return result
+    } catch (error) {
+      if (!/\bWRONGPASS /.test((error as Error).message)) throw error
+      refusal = error
+    }
+  }
+  throw refusal
+}
+
+/** The most likely one comes first. */
+function readingsOf({ text, literal, dropped }: SecretText): readonly PasswordReading[] {
+  if (text.includes(UNDECODABLE))
+    warnOnce('the password is not valid UTF-8 (Latin-1, perhaps). If it is refused, save it as UTF-8')
+  const value = isReference(text) ? expanded(text, process.env, trimmed) : text
+  const readings = [
+    { password: value instanceof Error ? text : value, how: '' },
+    { password: literal, how: `as it is written${dropped === null ? '' : `, with ${dropped}`}` },
+    { password: unquoted(text), how: 'without the quotes around it' },
+  ]
+  return readings.filter(
+    ({ password }, i) => password !== '' && readings.findIndex(each => each.password === password) === i,
+  )
+}
+
+function read(written: string): SecretText {
+  const path = pathOfFlag('--password-file', written)
   try {
-    return readFileSync(path, 'utf8').replace(/\r?\n$/, '')
+    return secretInFile(readFileSync(path))
   } catch (error) {
     throw new OperationalError('CONFIG', `--password-file: ${(error as Error).message}`, error)
   }

@@ -3,8 +3,10 @@
 // Node n4 gets the ports and files that `npm start -- --nodes 4` would give it. A node that has joined before and does
 // not run is started again before a new one is made.
 
+import { readConfigFile } from '../config/files.ts'
+import { textOfFlag } from '../config/command-line.ts'
 import { createSocket, type Socket } from 'node:dgram'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { OperationalError } from '../base/errors.ts'
@@ -42,13 +44,13 @@ type Place = {
   readonly claim: Socket
 }
 
-const FOUNDING_MS = 30_000
+const BOOTSTRAP_MS = 30_000
 const LOOK_MS = 100
 
 /** Resolves when the node was stopped or removed. @throws OperationalError when it cannot join, or fails */
 export async function joinLocally(given: JoinFlags): Promise<void> {
   // SLOTCAST_ADDRESS may name several nodes for `ctl`.
-  const flags = { ...given, address: given.address.split(',', 1)[0] as string }
+  const flags = { ...given, address: textOfFlag('--address', given.address).split(',', 1)[0]?.trim() as string }
   process.stdout.on('error', () => {})
   const address = parseAddress(flags.address)
   if (address instanceof Error) throw new OperationalError('CONFIG', `--address ${address.message}`)
@@ -69,16 +71,16 @@ async function rosterOf(member: LocalMember): Promise<Roster> {
   if (member.config.cluster.mode === 'standalone')
     throw new OperationalError(
       'CONFIG',
-      'no node can join a standalone node: begin with `npm start -- --nodes 1 --cluster` and a new --data-dir',
+      'no node can join a standalone node: start with `slotcast dev --nodes 1 --cluster` and a new --data-dir',
     )
-  for (let waited = 0; waited < FOUNDING_MS; waited += LOOK_MS) {
+  for (let waited = 0; waited < BOOTSTRAP_MS; waited += LOOK_MS) {
     const { roster } = member
     if (roster !== null) return roster
     await sleep(LOOK_MS)
   }
   throw new OperationalError(
     'PEER',
-    `${member.config.node.name} is in no cluster yet: its /readyz says why`,
+    `${member.config.node.name} is not in a cluster yet: its /readyz says why`,
   )
 }
 
@@ -90,7 +92,7 @@ async function findPlace(
   wanted: string | undefined,
 ): Promise<Place> {
   const { founders, removed, nodes } = await rosterOf(member)
-  const common = member.files.slice(0, -1).map(file => ({ file, text: readFileSync(file, 'utf8') }))
+  const common = member.files.slice(0, -1).map(file => readConfigFile(file, environment))
   for (let number = 1; number <= LOCAL_NODES_MAX; number += 1) {
     if (founders.includes(number) || removed.includes(number)) continue
     if (wanted !== undefined && wanted !== `n${number}`) continue
@@ -118,7 +120,7 @@ async function findPlace(
   throw new OperationalError(
     'PORT',
     wanted !== undefined
-      ? `--node needs a name such as n4 that has free ports, and is neither removed nor a founder, not "${wanted}"`
+      ? `--node needs a name such as n4 that has free ports, and is neither removed nor one of the first nodes, not "${wanted}"`
       : `no number up to n${LOCAL_NODES_MAX} is unused and has free ports`,
   )
 }
@@ -165,7 +167,7 @@ function run({ config, files, log, isMember }: Place, environment: Environment):
   const readiness = new Readiness([node.name], say, () => {
     say(`joined as ${node.name}${isMember ? ' again' : ''}  ${doors.join('  ')}  log ${log}`)
     say(
-      `Ctrl-C stops it. To take it out for good: slotcast ctl drain ${node.name}, then slotcast ctl remove ${node.name}`,
+      `Ctrl-C stops it. To remove it permanently: slotcast ctl drain ${node.name}, then slotcast ctl remove ${node.name}`,
     )
   })
   const flags = flagsFor(node.memoryBytes ?? machineMemory(), cluster.limits.memoryBytesMax)

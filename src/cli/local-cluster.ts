@@ -2,6 +2,7 @@
 //
 // The configuration is written to files, so each node can also be started by hand.
 
+import { escaped } from '../config/written.ts'
 import { writeFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
@@ -86,7 +87,7 @@ export class LocalCluster {
     const last = options.portBase + REPLICA_PORT_OFFSET + options.nodes
     if (last > PORT_MAX) {
       const base = `--port-base ${options.portBase}`
-      throw new OperationalError('CONFIG', `${base} leaves no room: ${last} is no port`)
+      throw new OperationalError('CONFIG', `${base} is too high: the last port would be ${last}`)
     }
     const part = Math.floor(machineMemory() / Math.max(options.nodes, numbers?.length ?? 0))
     this.#memoryBytes = Math.max(part, MEMORY_BYTES_MIN)
@@ -163,7 +164,7 @@ export class LocalCluster {
 
   #tlsSettings(): object {
     const { ca, certificate, key } = trialPaths(this.#tlsDirectory)
-    return { certificate, key, ca, client_certificates: 'optional' }
+    return { certificate: escaped(certificate), key: escaped(key), ca: escaped(ca), client_certificates: 'optional' }
   }
 
   #nodeText(node: LocalNode): string {
@@ -175,7 +176,7 @@ export class LocalCluster {
     return stringify({
       node: {
         id: node.name,
-        data_dir: node.dataDir,
+        data_dir: escaped(node.dataDir),
         memory_bytes: this.#memoryBytes,
         resp: door('resp'),
         grpc: door('grpc'),

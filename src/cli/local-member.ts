@@ -1,8 +1,12 @@
 // A node that runs on this machine, found by its gRPC port. `slotcast join` makes further nodes like it.
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { readConfigFile } from '../config/files.ts'
+import { environmentName, OPTION_KEYS } from '../config/table.ts'
+import { escaped } from '../config/written.ts'
+import { readYaml } from '../config/yaml-source.ts'
+import { existsSync, readdirSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { parseDocument } from 'yaml'
+import { Document } from 'yaml'
 import { OperationalError } from '../base/errors.ts'
 import { isLoopback } from '../base/loopback.ts'
 import type { Address, Roster } from '../base/roster.ts'
@@ -20,7 +24,9 @@ export class LocalMember {
 
   private constructor(files: readonly string[]) {
     this.files = files
-    this.config = loadConfig(files, {}).config
+    // The files may refer to variables, but the options in this environment are not those of that node.
+    const unset = OPTION_KEYS.map(key => [environmentName(key), undefined])
+    this.config = loadConfig(files, { ...process.env, ...Object.fromEntries(unset) }).config
   }
 
   /**
@@ -46,7 +52,7 @@ export class LocalMember {
     }
     throw new OperationalError(
       'CONFIG',
-      `no node of \`npm start\` has the gRPC address ${formatAddress(address)}. Start it first, in this directory. Other clusters grow by \`slotcast node\` with node.join (docs/joining.md)`,
+      `no node of \`slotcast dev\` has the gRPC address ${formatAddress(address)}. Start it first, in this directory. Other clusters grow by \`slotcast node\` with node.join (docs/scaling.md)`,
     )
   }
 
@@ -55,7 +61,7 @@ export class LocalMember {
     return dirname(this.files.at(-1) as string)
   }
 
-  /** What it knows of the cluster now. Null: the cluster is not founded yet. */
+  /** What it knows of the cluster now. Null: the cluster is not bootstrapped yet. */
   get roster(): Roster | null {
     return readBelonging(new NodeDisk(), this.config.node.dataDir).roster
   }
@@ -63,11 +69,15 @@ export class LocalMember {
   /** The configuration file of node `number`: that of this node, with ports that differ as the numbers do. */
   textFor(number: number, dataDir: string): string {
     const { node } = this.config
-    const document = parseDocument(readFileSync(this.files.at(-1) as string, 'utf8'))
-    for (const key of ['seeds', 'host_label', 'join_token', 'join_token_file'])
-      document.deleteIn(['node', key])
+    const { file, text } = readConfigFile(this.files.at(-1) as string, process.env)
+    const document = new Document({})
+    for (const [key, written] of readYaml(file, text, []).values) {
+      if (/^node\.(seeds|host_label|join_token(_file)?)$/.test(key)) continue
+      const isPlainNumber = `${written.number}` === written.text
+      document.setIn(key.split('.'), isPlainNumber ? written.number : written.text)
+    }
     document.setIn(['node', 'id'], `n${number}`)
-    document.setIn(['node', 'data_dir'], resolve(dataDir))
+    document.setIn(['node', 'data_dir'], escaped(resolve(dataDir)))
     document.setIn(['node', 'join'], formatAddress(node.peer.advertise))
     for (const door of DOOR_NAMES) {
       for (const key of ['listen', 'advertise'] as const) {

@@ -1,4 +1,4 @@
-// Which nodes `slotcast dev` starts in a cluster that may have grown or shrunk since it was founded.
+// Which nodes `slotcast dev` starts in a cluster that may have grown or shrunk since its first start.
 
 import { join } from 'node:path'
 import { asOperationalError } from '../storage/disk.ts'

@@ -1,5 +1,6 @@
 // A node as a child of `slotcast dev` or `slotcast join`. It logs to a file, and ends when its IPC channel closes.
 
+import { warnOnce } from '../config/command-line.ts'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, createWriteStream, openSync } from 'node:fs'
 import type { Environment } from '../config/config.ts'
@@ -45,7 +46,10 @@ export function startNodeProcess(
   child.on('error', error => {
     lastWords = error.message
   })
-  child.on('message', (report: NodeReport) => told(report.waitsFor))
+  child.on('message', (report: NodeReport) => {
+    for (const warning of report.warnings ?? []) warnOnce(warning)
+    told(report.waitsFor)
+  })
   // Unlike 'exit', this event comes after the streams were read to their end.
   child.on('close', (code, signal) => {
     const why = lastWords === '' ? '' : `: ${lastWords.replace(/^slotcast: /, '')}`

@@ -6,7 +6,11 @@ const PATIENCE_MS = 3000
 const PAUSE_MS = 2000
 
 /** Message from a node to its supervisor: why it is not ready, or null once it is. */
-export type NodeReport = { readonly waitsFor: string | null }
+export type NodeReport = {
+  readonly waitsFor: string | null
+  /** About its configuration, for the user. */
+  readonly warnings?: readonly string[]
+}
 
 export class Readiness {
   /** Why each node is not ready, by name. Null: it is ready. */

@@ -89,7 +89,7 @@ export async function prepareStart(
   const lock = new SupervisorLock(dataDir)
   try {
     const hasOrphans = lock.wasLeft && cluster.nodes.some(node => holderOf(node) !== 0)
-    if (hasOrphans) say('waiting for the nodes of a cluster that was stopped before to end')
+    if (hasOrphans) say('waiting for the nodes of the previous run to exit')
     await within(hasOrphans ? ORPHANS_MS : 0, () => checkFree(cluster, environment))
     for (const node of cluster.nodes) {
       const made = clusterOf(node)
@@ -148,10 +148,10 @@ function cannotUse(dataDir: string, error: NodeJS.ErrnoException): OperationalEr
   const reasons: Readonly<Record<string, string>> = {
     EEXIST: 'it is a file or a broken link, not a directory',
     ENOENT: 'no directory can be made there',
-    ENOTDIR: 'a part of this path is a file, no directory',
+    ENOTDIR: 'a part of this path is a file, not a directory',
     EACCES: `${userInfo().username} may not write there`,
     EPERM: `${userInfo().username} may not write there`,
-    EROFS: 'it is on a filesystem that is read-only',
+    EROFS: 'it is on a read-only filesystem',
     ENOSPC: 'the disk is full',
   }
   const reason = reasons[error.code ?? ''] ?? error.message

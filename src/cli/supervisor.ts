@@ -54,7 +54,7 @@ export class Supervisor {
     if (numbers.length === 0)
       throw new OperationalError(
         'CONFIG',
-        `the nodes in ${options.dataDir} were removed from their cluster, or run already`,
+        `the nodes in ${options.dataDir} were removed from their cluster, or are already running`,
       )
     this.#cluster = new LocalCluster(options, numbers)
     this.#children = this.#cluster.nodes.map(node => ({
@@ -77,7 +77,7 @@ export class Supervisor {
       : passed
     if (ignored.length > 0) {
       say(
-        `ignored: ${ignored.join(', ')}; each node needs its own, which the options of this command give it`,
+        `ignored: ${ignored.join(', ')}; each node needs its own, which it gets from the flags of this command`,
       )
     }
     this.#lock = await prepareStart(this.#cluster, passed, say)
@@ -173,7 +173,7 @@ export class Supervisor {
       // Further restarts would only hide the reason.
       this.#stop(new OperationalError('CONFIG', how))
     } else if (!this.#options.restart || isInVain) {
-      const reason = isInVain ? `${STARTS_IN_VAIN_MAX} starts in vain` : '--no-restart'
+      const reason = isInVain ? `${STARTS_IN_VAIN_MAX} failed starts` : '--no-restart'
       say(`${how}; left dead (${reason})`)
       if (this.#isNoneLeft) {
         this.#stop(new OperationalError('CONFIG', 'no node is left'))

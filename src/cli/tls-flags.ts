@@ -1,5 +1,7 @@
 // The flags for TLS of commands that connect to nodes. They have the names of those of redis-cli.
 
+import { decodePem } from '../base/text-encoding.ts'
+import { pathOfFlag } from '../config/command-line.ts'
 import { readFileSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { OperationalError } from '../base/errors.ts'
@@ -16,10 +18,10 @@ export function addTlsFlags(command: Command): Command {
   const file = (flag: string, text: string, variable: string): Option =>
     new Option(`${flag} <file>`, text).env(variable)
   return command
-    .option('--tls', 'connect with TLS; the next three options do so, too')
-    .addOption(file('--cacert', 'authorities that sign the nodes, PEM', 'SLOTCAST_CACERT'))
-    .addOption(file('--cert', 'certificate to show to the nodes, PEM', 'SLOTCAST_CERT'))
-    .addOption(file('--key', 'its key, PEM', 'SLOTCAST_KEY'))
+    .option('--tls', 'connect with TLS; implied by the next three options')
+    .addOption(file('--cacert', 'CA certificates that sign the nodes (PEM)', 'SLOTCAST_CACERT'))
+    .addOption(file('--cert', 'client certificate (PEM)', 'SLOTCAST_CERT'))
+    .addOption(file('--key', 'private key of that certificate (PEM)', 'SLOTCAST_KEY'))
 }
 
 /** @returns null: connect without TLS. @throws OperationalError CONFIG when a file cannot be read */
@@ -34,9 +36,10 @@ export function tlsOf({ tls, cacert, cert, key }: TlsFlags): TlsOptions | null {
   }
 }
 
-function read(flag: string, path: string): Buffer {
+function read(flag: string, written: string): Buffer {
+  const path = pathOfFlag(flag, written)
   try {
-    return readFileSync(path)
+    return decodePem(readFileSync(path))
   } catch (error) {
     throw new OperationalError('CONFIG', `${flag}: ${(error as Error).message}`, error)
   }

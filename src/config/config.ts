@@ -5,20 +5,26 @@
 // would otherwise be ignored silently. The error suggests the nearest known key.
 
 import { createHash } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { OperationalError } from '../base/errors.ts'
 import { limits } from '../base/limits.ts'
 import { type Mode, modeOf } from '../base/mode.ts'
 import type { NodeId } from '../base/types.ts'
 import type { Address } from '../topology/slot-map.ts'
+import { type ConfigFile, keptDataDir, readConfigFile } from './files.ts'
+import { type Findings, settleDoubts } from './findings.ts'
 import { type JoinConfig, joinConfigFrom, tokenFrom } from './join.ts'
 import { isNumber } from './option.ts'
 import { type PeerLockConfig, peerLockFrom } from './peer-lock.ts'
-import { secretOf } from './secret.ts'
-import { type ConfigSource, readEnvironment, readYaml } from './sources.ts'
+import { PASSWORD, secretOf } from './secret.ts'
+import type { SecretText } from './secret-text.ts'
+import { type Reading, referredBy, type Settings, settingsFrom } from './settings.ts'
+import { readEnvironment } from './sources.ts'
 import { OPTION_KEYS, OPTIONS, type OptionKey } from './table.ts'
-import { parseOption, type Seed, type ValueOf } from './values.ts'
+import type { Seed, ValueOf } from './values.ts'
+import { ignoring, unknownVariables } from './variables.ts'
+import type { Environment } from './written.ts'
+import { readYaml } from './yaml-source.ts'
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
 
@@ -69,6 +75,8 @@ export type NodeConfig = {
     readonly security: {
       /** Of the user `default`, until somebody changes that user. Null: none is needed. */
       readonly password: string | null
+      /** How that password was read. Absent: there is none. */
+      readonly passwordText?: SecretText
       /** Serves clients on other machines although nobody needs a password. */
       readonly open: boolean
     }
@@ -114,11 +122,14 @@ export type NodeConfig = {
 
 export type { Seed } from './values.ts'
 
-/** Values by key, with defaults filled in. */
-export type Settings = { readonly [K in OptionKey]: ValueOf<K> }
+export type { Environment } from './written.ts'
 
-export type Environment = Readonly<Record<string, string | undefined>>
-export type LoadedConfig = { readonly config: NodeConfig; readonly settings: Settings }
+export type LoadedConfig = {
+  readonly config: NodeConfig
+  readonly settings: Settings
+  /** What operators should know about how it was read, one line each. */
+  readonly warnings: readonly string[]
+}
 
 /** Least number of heartbeats per election timeout, so that a few lost messages start no election. */
 const HEARTBEATS_PER_ELECTION = 10
@@ -130,27 +141,38 @@ const SHARDS_AUTO_MAX = 16
  *
  * @throws OperationalError CONFIG with all errors in one line
  */
-export function loadConfig(files: readonly string[], environment: Environment): LoadedConfig {
+export function loadConfig(paths: readonly string[], environment: Environment): LoadedConfig {
   return readConfig(
-    files.map(file => ({ file, text: readText(file) })),
+    paths.map(path => readConfigFile(path, environment)),
     environment,
   )
 }
 
 /** The same for texts that need not be files. */
-export function readConfig(
-  files: readonly { readonly file: string; readonly text: string }[],
-  environment: Environment,
-): LoadedConfig {
-  const faults: string[] = []
-  const sources: ConfigSource[] = files.map(({ file, text }) => readYaml(file, text, faults))
-  sources.push(readEnvironment(environment, faults))
-  const settings = settingsFrom(sources, faults)
-  const config = faults.length === 0 ? nodeConfigFrom(settings, faults) : null
+export function readConfig(files: readonly ConfigFile[], environment: Environment): LoadedConfig {
+  const findings: Findings = { faults: [], warnings: [], doubts: [] }
+  const { faults, warnings } = findings
+  const reading = { environment, findings }
+  const sources = files.map(({ file, text }) => readYaml(file, text, faults))
+  const isUnread = faults.length > 0 && sources.some(({ values }) => values.size === 0)
+  sources.push(readEnvironment(environment))
+  const referred = sources.flatMap(({ values }) => [...values.values()].flatMap(referredBy))
+  // A node must not start without the password or the limit that a misspelt option was to give it.
+  const unknown = unknownVariables(environment, referred)
+  faults.push(...unknown.filter(({ isOption }) => isOption).map(({ message }) => message))
+  const ignored = unknown.filter(({ isOption }) => !isOption).map(ignoring)
+  warnings.push(...ignored)
+  const read = settingsFrom(sources, reading)
+  const dataDir = keptDataDir(read['node.data_dir'], files, sources, reading)
+  const settings = { ...read, 'node.data_dir': dataDir }
+  if (settings['node.id'] === '' && settings['node.join'].length === 0)
+    if (!isUnread && !faults.some(isAboutId)) faults.push('node.id is missing')
+  const config = faults.length === 0 ? nodeConfigFrom(settings, reading) : null
+  settleDoubts(findings, dataDir, (config?.node.join?.addresses.length ?? 0) > 0)
   if (config === null || faults.length > 0) {
-    throw new OperationalError('CONFIG', `configuration: ${faults.join('; ')}`)
+    throw new OperationalError('CONFIG', `configuration: ${[...faults, ...ignored].join('; ')}`)
   }
-  return { config, settings }
+  return { config, settings, warnings }
 }
 
 /** The settings as text, by key, for YAML and the log. */
@@ -159,7 +181,7 @@ export function printableSettings(settings: Settings): Record<string, unknown> {
   for (const key of OPTION_KEYS) {
     const value: unknown = settings[key]
     if (isAddress(value)) printable[key] = formatAddress(value)
-    else if (OPTIONS[key].kind === 'secret') printable[key] = value === '' ? '' : '(hidden)'
+    else if (OPTIONS[key].kind === 'secret') printable[key] = (value as SecretText).text === '' ? '' : '(hidden)'
     else if (key === 'node.seeds') printable[key] = settings[key].map(formatSeed)
     else printable[key] = value === null && isNumber(OPTIONS[key]) ? 'auto' : value
   }
@@ -180,46 +202,20 @@ function isAddress(value: unknown): value is Address {
   return typeof value === 'object' && value !== null && 'port' in value
 }
 
-function readText(file: string): string {
-  try {
-    return readFileSync(file, 'utf8')
-  } catch (error) {
-    throw new OperationalError('CONFIG', `configuration: ${(error as Error).message}`, error)
-  }
-}
-
-function settingsFrom(sources: readonly ConfigSource[], faults: string[]): Settings {
-  const settings: Record<string, unknown> = {}
-  for (const key of OPTION_KEYS) {
-    const option = OPTIONS[key]
-    let value: unknown = parseOption(option, option.default)
-    for (const source of sources) {
-      const raw = source.values.get(key)
-      if (raw === undefined) continue
-      const isEmpty = raw === '' && 'guards' in option
-      const parsed = isEmpty ? new Error('is empty') : parseOption(option, raw)
-      if (parsed instanceof Error) faults.push(`${source.nameOf(key)} ${parsed.message}`)
-      else value = parsed
-    }
-    settings[key] = value
-  }
-  if (settings['node.id'] === '' && String(settings['node.join']) === '' && !faults.some(isAboutId))
-    faults.push('node.id is missing')
-  return settings as Settings
-}
-
 function isAboutId(fault: string): boolean {
   return /node[._](id|join) /i.test(fault)
 }
 
-function nodeConfigFrom(settings: Settings, faults: string[]): NodeConfig {
+function nodeConfigFrom(settings: Settings, reading: Reading): NodeConfig {
+  const { faults } = reading.findings
+  const password = secretOf(settings[PASSWORD], settings[`${PASSWORD}_file`], { key: PASSWORD, ...reading })
   const name = settings['node.id']
   const id = Number(name.slice(1))
   const peerListen = settings['node.peer.listen']
   const own = settings['node.seeds'].find(seed => seed.id === id)
   const peerAdvertise = settings['node.peer.advertise'] ?? own ?? peerListen
-  const join = own === undefined ? joinConfigFrom(settings, faults) : null
-  const joinToken = tokenFrom(settings, 'cluster.join_token', faults)
+  const join = own === undefined ? joinConfigFrom(settings, reading) : null
+  const joinToken = tokenFrom(settings, 'cluster.join_token', reading)
   const seeds: readonly Seed[] =
     settings['node.seeds'].length > 0 || join !== null
       ? [...settings['node.seeds']].sort((a, b) => a.id - b.id)
@@ -249,12 +245,8 @@ function nodeConfigFrom(settings: Settings, faults: string[]): NodeConfig {
         allowHosts: settings['node.admin.allow_hosts'],
       },
       security: {
-        password: secretOf(
-          'node.security.password',
-          settings['node.security.password'],
-          settings['node.security.password_file'],
-          faults,
-        ),
+        password: password?.text ?? null,
+        ...(password === null ? {} : { passwordText: password }),
         open: settings['node.security.open'],
       },
       seeds,
@@ -373,7 +365,7 @@ function checkRelations({ node, cluster }: NodeConfig, faults: string[]): void {
   }
   // A longer one is refused at each login.
   if (Buffer.byteLength(node.security.password ?? '') > limits.passwordBytesMax) {
-    faults.push(`node.security.password may have ${limits.passwordBytesMax} bytes`)
+    faults.push(`node.security.password may have at most ${limits.passwordBytesMax} bytes`)
   }
   checkAddresses(node, faults)
   checkReplicaPort(node, cluster.replicaPortOffset, faults)
@@ -392,7 +384,7 @@ function checkAddresses(node: NodeConfig['node'], faults: string[]): void {
     if (other !== undefined) faults.push(`node.${name}.listen ${listen} is also ${other}`)
     taken.set(listen, `node.${name}.listen`)
     if (isWildcard(door.advertise)) {
-      faults.push(`node.${name}.advertise is missing: nobody can dial ${listen}`)
+      faults.push(`node.${name}.advertise is missing: nobody can connect to ${listen}`)
     }
   }
 }
@@ -407,7 +399,7 @@ function checkReplicaPort(
   if (offset === 0) return
   if (Math.max(port, resp.advertise.port + offset) > 65_535 || others.includes(port)) {
     faults.push(
-      `cluster.replica_port_offset ${offset} leads to port ${port}, which is taken or none`,
+      `cluster.replica_port_offset ${offset} leads to port ${port}, which is taken or invalid`,
     )
   }
 }

@@ -3,7 +3,8 @@
 import { existsSync } from 'node:fs'
 import type { Address } from '../base/roster.ts'
 import { secretOf } from './secret.ts'
-import { parseAddress, type ValueOf } from './values.ts'
+import type { Reading, Settings } from './settings.ts'
+import { parseAddress } from './values.ts'
 
 export type JoinConfig = {
   /** Peer addresses of members. Empty: the node waits for CLUSTER MEET. */
@@ -13,26 +14,23 @@ export type JoinConfig = {
 }
 
 type TokenKey = 'node.join_token' | 'cluster.join_token'
-type Settings = {
-  readonly [K in 'node.join' | 'node.data_dir' | TokenKey | `${TokenKey}_file`]: ValueOf<K>
-}
 
 const TOKEN = /^[\x21-\x7e]{16,256}$/
 
 /** @returns null: `node.join` is not set */
-export function joinConfigFrom(settings: Settings, faults: string[]): JoinConfig | null {
+export function joinConfigFrom(settings: Settings, reading: Reading): JoinConfig | null {
   const items = settings['node.join']
   if (items.length === 0) return null
   const addresses = items.filter(item => item !== 'wait').map(item => parseAddress(item) as Address)
   // The file with the token may be gone by then.
   const hasJoined = existsSync(`${settings['node.data_dir']}/identity`)
-  return { addresses, token: hasJoined ? null : tokenFrom(settings, 'node.join_token', faults) }
+  return { addresses, token: hasJoined ? null : tokenFrom(settings, 'node.join_token', reading) }
 }
 
 /** @returns null: neither the option nor its file is set */
-export function tokenFrom(settings: Settings, key: TokenKey, faults: string[]): string | null {
-  const token = secretOf(key, settings[key], settings[`${key}_file`], faults)
+export function tokenFrom(settings: Settings, key: TokenKey, reading: Reading): string | null {
+  const token = secretOf(settings[key], settings[`${key}_file`], { key, ...reading })?.text ?? null
   if (token !== null && !TOKEN.test(token))
-    faults.push(`${key} needs 16 to 256 characters, without spaces`)
+    reading.findings.faults.push(`${key} needs 16 to 256 characters of ASCII, without spaces`)
   return token
 }

@@ -1,20 +1,30 @@
 // The kinds of options: what a row of table.ts says.
 
+import type { Shape } from './shapes.ts'
+
 type Common = {
-  /** Whole sentences, for docs/reference/configuration.md. */
+  /** For docs/reference/configuration.md. */
   readonly doc: string
-  /** Equal on all nodes that found a cluster. */
+  /** Equal on all nodes that bootstrap a cluster. */
   readonly agreed?: true
-  /** Keeps strangers out. Given as an empty text it is a fault: that comes from a variable that is not set. */
+  /** Keeps strangers out. Given as an empty string it is a fault: that comes from a variable that is not set. */
   readonly guards?: true
 }
 
 export type Option = Common &
   (
     | {
-        readonly kind: 'integer'
+        /** A size is in bytes. */
+        readonly kind: 'integer' | 'size'
         /** Null: `auto`, as the doc explains. */
         readonly default: number | null
+        readonly range: readonly [number, number]
+      }
+    | {
+        readonly kind: 'duration'
+        /** Of its value, its range and a bare number. Absent: milliseconds. */
+        readonly unit?: 'us'
+        readonly default: number
         readonly range: readonly [number, number]
       }
     /** A number from 0 to 1. Null: `auto`, as the doc explains. */
@@ -23,8 +33,9 @@ export type Option = Common &
     | {
         readonly kind: 'text'
         readonly default: string
-        readonly shape?: RegExp
+        readonly shape?: Shape
       }
+    | { readonly kind: 'path'; readonly default: string }
     /** Text that is not shown anywhere: not in the log, not in errors. */
     | { readonly kind: 'secret'; readonly default: '' }
     | { readonly kind: 'choice'; readonly default: string; readonly choices: readonly string[] }
@@ -42,5 +53,5 @@ export type Option = Common &
 
 /** Its value is a number, or `auto`. */
 export function isNumber({ kind }: Option): boolean {
-  return kind === 'integer' || kind === 'fraction'
+  return kind === 'integer' || kind === 'size' || kind === 'fraction'
 }

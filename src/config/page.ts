@@ -1,44 +1,52 @@
 // Prints the table of options, for docs/reference/configuration.md and for `slotcast node --help`.
 
 import type { Option } from './option.ts'
-import { environmentName, OPTION_KEYS, OPTIONS } from './table.ts'
+import { OPTION_KEYS, OPTIONS, type OptionKey } from './table.ts'
+import { writtenNumber } from './values.ts'
 
 const INTRODUCTION = `# Configuration
 
-Generated from \`src/config/table.ts\` by \`npm run docs\`. Change it there.
+These are all options of a node. [Settings](../settings.md) explains files, variables and how values are written. The
+variable of an option is its name in capitals: \`node.log.level\` is \`SLOTCAST_NODE_LOG_LEVEL\`.
 
-A node reads YAML files and the environment:
+- *Agreed* options, and the names of the seeds, must be the same on all nodes that bootstrap a cluster. Afterwards
+  \`cluster.name\` and \`cluster.enabled\` cannot change, and the configured numbers of shards and replicas have no effect.
+- *Live* names the \`CONFIG SET\` parameter that changes an option until the node stops.
+- *Reloaded* files are used within seconds of a change, without a restart.
 
-    slotcast node --config cluster/cluster.yaml --config cluster/node-1.yaml
-
-The first file has the options that all nodes share, the second one the node's own options.
-Precedence: environment > later file > earlier file > default. An unknown key is an error that
-suggests the nearest known key. The node logs its effective configuration when it starts.
-
-Options marked *agreed*, and the names of the seeds, must be the same on all nodes that found a cluster.
-Afterwards nodes recognise each other by the id of the cluster. \`cluster.name\` and \`cluster.enabled\` never
-change; the numbers of shards and replicas in the files have no effect any more.
+\`npm run docs\` generates this page from \`src/config/table.ts\`.
 `
+
+/** The heading of each table, and the keys in it. The first match counts. */
+const TABLES: readonly (readonly [title: string, keys: RegExp])[] = [
+  ['Node', /^node\.(id|host_label|data_dir|memory_bytes|seeds|join\w*)$/],
+  ['Addresses', /\.(listen|advertise|allow_\w+)$/],
+  ['Passwords and TLS for clients', /^node\.(security|tls)\./],
+  ['Security between nodes', /^node\.peer\./],
+  ['Logs and diagnostics', /^node\./],
+  ['Cluster', /^cluster\.\w+$/],
+  ['Limits', /^cluster\.(limits|grpc|peers)\./],
+  ['Storage', /^cluster\.storage\./],
+  ['Raft', /^cluster\./],
+]
 
 const LINE_MAX = 120
 
 /** The text of docs/reference/configuration.md. */
 export function configurationPage(): string {
-  const parts = [INTRODUCTION]
-  let section = ''
-  for (const key of OPTION_KEYS) {
-    const option: Option = OPTIONS[key]
-    const top = key.slice(0, key.indexOf('.'))
-    if (top !== section) {
-      section = top
-      parts.push(`## \`${section}\`\n`)
-    }
-    parts.push(
-      `### \`${key}\`\n\n${describe(option)}${option.agreed ? ' *Agreed.*' : ''}\n` +
-        `Environment: \`${environmentName(key)}\`\n\n${wrap(option.doc)}\n`,
-    )
-  }
-  return parts.join('\n')
+  const tables = TABLES.map(table => {
+    const keys = OPTION_KEYS.filter(key => TABLES.find(([, own]) => own.test(key)) === table)
+    const head = '| Option | Default (allowed) | Meaning |\n|---|---|---|'
+    return `## ${table[0]}\n\n${head}\n${keys.map(rowOf).join('\n')}\n`
+  })
+  return [INTRODUCTION, ...tables].join('\n')
+}
+
+function rowOf(key: OptionKey): string {
+  const option: Option = OPTIONS[key]
+  const anchor = `<a id="${key.replaceAll('.', '')}"></a>`
+  const values = valuesOf(option, text => `\`${text}\``)
+  return `| ${anchor}\`${key}\` | ${values} | ${option.doc}${option.agreed ? ' Agreed.' : ''} |`
 }
 
 /** Breaks `text` into lines of at most LINE_MAX characters. All but the first begin with `indent`. */
@@ -51,34 +59,38 @@ export function wrap(text: string, indent = ''): string {
 export function configurationHelp(): string {
   const lines = OPTION_KEYS.map(key => {
     const option: Option = OPTIONS[key]
-    return `  ${key.padEnd(44)} ${describe(option)}`
+    return `  ${key.padEnd(42)}${KIND_WORDS[option.kind].padEnd(18)}${valuesOf(option, String)}`.trimEnd()
   })
-  return `\nOptions of the configuration files (docs/reference/configuration.md explains them):\n${lines.join('\n')}\n`
+  return `\nOptions of the configuration files, with their defaults (see docs/reference/configuration.md):\n${lines.join('\n')}\n`
 }
 
-function describe(option: Option): string {
-  switch (option.kind) {
-    case 'integer':
-      return `integer, ${option.range[0]}..${option.range[1]}, default ${option.default ?? 'auto'}.`
-    case 'fraction':
-      return 'number, 0..1, default auto.'
-    case 'flag':
-      return `true or false, default ${option.default}.`
-    case 'choice':
-      return `${option.choices.join(' | ')}, default ${option.default}.`
-    case 'address':
-      return `host:port, default ${option.default ?? 'see below'}.`
-    case 'members':
-      return 'list of host:port, or `wait`, default empty.'
-    case 'seeds':
-      return 'list of name=host:port, default empty.'
-    case 'origins':
-      return 'list of origins, default empty.'
-    case 'secret':
-      return 'text that the node never shows, default empty.'
-    case 'names':
-      return 'list of host names, default empty.'
-    case 'text':
-      return `text, default ${option.default || 'empty'}.`
+const KIND_WORDS: Readonly<Record<Option['kind'], string>> = {
+  integer: 'integer',
+  size: 'size',
+  duration: 'duration',
+  fraction: 'number',
+  flag: 'true or false',
+  choice: 'choice',
+  text: 'string',
+  path: 'path',
+  secret: 'secret',
+  address: 'host:port',
+  members: 'host:port,...',
+  seeds: 'n1=host:port,...',
+  origins: 'origin,...',
+  names: 'host,...',
+}
+
+/** The default, and what else is allowed. @param code marks a value */
+function valuesOf(option: Option, code: (text: string) => string): string {
+  if ('range' in option) {
+    const range = option.range.map(end => writtenNumber(option, end)).join('–')
+    return `${code(option.default === null ? 'auto' : writtenNumber(option, option.default))} (${range})`
   }
+  if (option.kind === 'fraction') return `${code('auto')} (0–1)`
+  if (option.kind === 'choice') {
+    const others = option.choices.filter(choice => choice !== option.default)
+    return `${code(option.default)} (${others.map(code).join(', ')})`
+  }
+  return option.default === null || option.default === '' ? '' : code(`${option.default}`)
 }

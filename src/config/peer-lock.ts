@@ -1,7 +1,7 @@
 // How nodes recognise each other, from the options `node.peer.*`.
 
 import { resolve } from 'node:path'
-import type { ValueOf } from './values.ts'
+import type { Settings } from './settings.ts'
 
 /** Null in place of it: whoever reaches the port for peers is trusted. Paths are absolute. */
 export type PeerLockConfig = {
@@ -18,19 +18,8 @@ export type PeerLockConfig = {
   } | null
 }
 
-type Settings = {
-  readonly [K in
-    | 'node.peer.mode'
-    | 'node.peer.secret'
-    | 'node.peer.secret_file'
-    | 'node.peer.tls.certificate'
-    | 'node.peer.tls.key'
-    | 'node.peer.tls.ca'
-    | 'node.peer.tls.refused']: ValueOf<K>
-}
-
 export function peerLockFrom(settings: Settings, faults: string[]): PeerLockConfig | null {
-  const secret = settings['node.peer.secret']
+  const secret = settings['node.peer.secret'].text
   const secretFile = settings['node.peer.secret_file']
   const certificate = settings['node.peer.tls.certificate']
   const key = settings['node.peer.tls.key']

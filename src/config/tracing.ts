@@ -6,14 +6,13 @@
 import type { NodeConfig } from './config.ts'
 import { OPTIONS } from './table.ts'
 import { parseOption } from './values.ts'
+import type { Environment } from './written.ts'
 
 export type TracingPlan = {
   /** Takes OTLP over HTTP. */
   readonly url: string
   readonly ratio: number
 }
-
-type Environment = Readonly<Record<string, string | undefined>>
 
 const TRACES_PATH = '/v1/traces'
 
@@ -47,7 +46,7 @@ function urlIn(environment: Environment): string | Error | null {
   if ((own || common) === 'grpc') return new Error('OTLP is sent over HTTP, and not over gRPC')
   // The error must not repeat the URL, which may have a password.
   if (!/^https?:\/\//.test(url) || !URL.canParse(url))
-    return new Error('the OTLP endpoint is no URL with http or https')
+    return new Error('the OTLP endpoint is not a URL with http or https')
   return url
 }
 

@@ -4,6 +4,7 @@
 // replaced, as Kubernetes does, and files on filesystems that report no changes. While a new certificate waits for its
 // key, and when new files are bad, the old certificate stays in use.
 
+import { decodePem } from '../base/text-encoding.ts'
 import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
@@ -200,7 +201,7 @@ function isSame(a: PemTexts, b: PemTexts): boolean {
 
 function readNow(path: string): Buffer {
   try {
-    return readFileSync(path)
+    return decodePem(readFileSync(path))
   } catch (error) {
     throw unreadable(path, error as NodeJS.ErrnoException)
   }
@@ -208,7 +209,7 @@ function readNow(path: string): Buffer {
 
 async function read(path: string): Promise<Buffer> {
   try {
-    return await readFile(path)
+    return decodePem(await readFile(path))
   } catch (error) {
     throw unreadable(path, error as NodeJS.ErrnoException)
   }

@@ -3,6 +3,7 @@
 // It is looked at every few seconds instead of being watched, for the reasons of certificate-files.ts. A text counts
 // when two looks have found it, since the file may be written in several steps.
 
+import { decodeText } from '../base/text-encoding.ts'
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { OperationalError } from '../base/errors.ts'
@@ -12,7 +13,7 @@ import type { Ms } from '../base/types.ts'
 export type WatchedFileOptions<T> = {
   readonly path: string
   /** Reads the text. The message of an Error that it throws is logged, and must not contain anything of the text. */
-  readonly parse: (text: string) => T
+  readonly parse: (text: string, bytes: Buffer) => T
   readonly logger: Logger
   /** Time between two looks at the file. */
   readonly lookMs?: Ms
@@ -25,9 +26,9 @@ export class WatchedFile<T> {
   readonly #listeners: (() => void)[] = []
   readonly #timer: NodeJS.Timeout
   #current: T
-  #text: string
-  /** The text at the last look. */
-  #seen: string
+  #bytes: Buffer
+  /** The contents at the last look. */
+  #seen: Buffer
   /** Why the file as it is now is not in use; empty: it is. */
   #fault = ''
   #isLooking = false
@@ -37,9 +38,9 @@ export class WatchedFile<T> {
     this.#options = options
     const { path, parse, lookMs = LOOK_MS } = options
     try {
-      this.#text = readFileSync(path, 'utf8')
-      this.#seen = this.#text
-      this.#current = parse(this.#text)
+      this.#bytes = readFileSync(path)
+      this.#seen = this.#bytes
+      this.#current = parse(decodeText(this.#bytes), this.#bytes)
     } catch (error) {
       throw new OperationalError('CONFIG', `${path}: ${reasonOf(error)}`, error)
     }
@@ -71,13 +72,13 @@ export class WatchedFile<T> {
     const { path, parse, logger } = this.#options
     let fault = ''
     try {
-      const text = await readFile(path, 'utf8')
-      const isSettled = text === this.#seen
-      this.#seen = text
+      const bytes = await readFile(path)
+      const isSettled = bytes.equals(this.#seen)
+      this.#seen = bytes
       if (!isSettled) fault = this.#fault
-      else if (text !== this.#text) {
-        this.#current = parse(text)
-        this.#text = text
+      else if (!bytes.equals(this.#bytes)) {
+        this.#current = parse(decodeText(bytes), bytes)
+        this.#bytes = bytes
         logger.info({ path }, 'a changed file is in use')
         for (const listener of this.#listeners) listener()
       }

@@ -41,8 +41,6 @@ ACL DRYRUN default XLEN s
 ACL DRYRUN default XLEN
 ACL DRYRUN default nosuch
 ACL DRYRUN nosuch XLEN s
-ACL SAVE
-ACL LOAD
 ACL nosuch
 CLIENT
 CLIENT nosuch
@@ -253,6 +251,9 @@ const ALIKE = [
   'BGSAVE SCHEDULE',
 ]
 
+/** The error of Redis, followed by a sentence of our own. */
+const EXTENDED = ['ACL SAVE', 'ACL LOAD']
+
 /** Differences that are meant. */
 const KNOWN: ReadonlyMap<string, string> = new Map([
   ['CONFIG SET loglevel nosuch', 'there is a level more since 7.2'],
@@ -316,6 +317,12 @@ suite('the broker answers as Redis 7.0 answers', { skip: RedisServer.missing }, 
         const got = ordered(await ask(client, rig, line, protocol), line)
         if (JSON.stringify(got) !== JSON.stringify(want) && !KNOWN.has(line))
           different.push(`${line}\n  ours  ${printWire(got)}\n  Redis ${printWire(want)}`)
+      }
+      for (const line of EXTENDED) {
+        const want = JSON.stringify(await redis.ask(line.split(' ')))
+        const got = JSON.stringify(await ask(client, rig, line, protocol))
+        assert.match(got, / Slotcast needs neither, and refuses CONFIG REWRITE/)
+        assert.equal(got.replace(/ Slotcast needs neither[^"]*/, ''), want)
       }
       for (const line of ALIKE) {
         const want = await redis.ask(line.split(' '))

@@ -63,7 +63,7 @@ async function entries({ ctl, json, command, environment }: Bench): Promise<void
     environment,
     '{"a":"1"}\n\nnot json\n{"a":"2"}',
   )
-  assert.match(bad.stderr, /^slotcast: line 3: .*no JSON object.*before it are added\n$/)
+  assert.match(bad.stderr, /^slotcast: line 3: .*not a JSON object.*before it were added\n$/)
   const all = linesOf(await ctl('tail orders --no-follow'))
   assert.equal(all[0], `${first} item=book note="a=b c"`)
   assert.match(

@@ -1,5 +1,6 @@
 // `slotcast ctl` without a cluster: addresses, contexts, completion, what a start loads, and nodes of an older build.
 
+import { ENCODINGS } from '../shared/encodings.ts'
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -73,7 +74,7 @@ test('of several addresses, the first that answers is asked', patience, async ()
     {},
     /^slotcast: --address takes no login(?!.*hunter2)/,
   )
-  await refused('health --address 7101', {}, /--address is no host:port/)
+  await refused('health --address 7101', {}, /--address is not host:port/)
 })
 
 test(
@@ -129,13 +130,18 @@ test(
     assert.equal(JSON.parse((await ctl('context show a --json', home)).stdout).current, false)
     await refused('health --context b', home, /there is no context b; .* has a\n/)
 
+    const edited = `{\n\u00a0"current": "a",\n"contexts": { "a": { "address": "${one.address} ", "tls": "no" } }\n}\n`
+    for (const encode of Object.values(ENCODINGS)) {
+      writeFileSync(file, encode(edited))
+      assert.equal(await asked(''), 'one')
+    }
     writeFileSync(file, '{ "contexts": { "a": { "address": "h:1", "password": "hunter2" } } }')
-    await refused('health', home, /contexts.json: context a: password is none of(?!.*hunter2)/)
+    await refused('health', home, /contexts.json: context a: password is not one of(?!.*hunter2)/)
     writeFileSync(file, '{ "password": hunter2 }')
     await refused(
       'context list',
       home,
-      /^slotcast: .*contexts.json: it is no JSON(?!.*hunter2).*\n$/,
+      /^slotcast: .*contexts.json: it is not valid JSON(?!.*hunter2).*\n$/,
     )
     assert.equal(await asked(`--address ${one.address}`), 'one')
   },

@@ -12,11 +12,15 @@ export class SlotcastProcess {
   readonly ended: Promise<{ code: number | null; signal: NodeJS.Signals | null }>
   readonly #waits: { pattern: RegExp; from: number; resolve: (line: string) => void }[] = []
 
-  /** @param openFiles as many files and sockets may be open (ulimit -n); 0: as here */
-  constructor(args: readonly string[], environment: Record<string, string> = {}, openFiles = 0) {
+  /**
+   * @param openFiles as many files and sockets may be open (ulimit -n); 0: as here
+   * @param place     another build's main file, and the working directory
+   */
+  constructor(args: readonly string[], environment: Record<string, string> = {}, openFiles = 0, { main = MAIN, cwd = '.' } = {}) {
     const limit = openFiles === 0 ? '' : `ulimit -n ${openFiles} && `
     const shell = ['-c', `${limit}exec "$0" "$@"`]
-    this.child = spawn('/bin/sh', [...shell, process.execPath, MAIN, ...args], {
+    this.child = spawn('/bin/sh', [...shell, process.execPath, main, ...args], {
+      cwd,
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, ...environment },
     })

@@ -90,7 +90,7 @@ test('a node that cannot start again is left dead after a few attempts', patienc
   await process.line(/^n2 ended/)
   const thief = createServer().listen(base + 2, '127.0.0.1')
   await process.line(
-    /^n2 ended .* the port is in use by process \d+ .*; left dead \(5 starts in vain\)$/,
+    /^n2 ended .* the port is in use by process \d+ .*; left dead \(5 failed starts\)$/,
   )
   thief.close()
   assert.match(await ask(base + 1, ['PING']), /PONG/)

@@ -3,7 +3,7 @@
 // It is the last one that did not know the highest level: the parent of the commit that added that level's line.
 // SLOTCAST_EARLIER_BUILD names another commit, such as `HEAD~1` or a tag. It runs with the packages of this build.
 
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { LEVELS } from '../../src/base/level.ts'
@@ -23,7 +23,8 @@ function levelOf(commit: string): number {
   return (features[1] as string).split('\n').filter(line => line.endsWith(',')).length
 }
 
-function findCommit(): string | null {
+function findCommit(wanted: string | undefined): string | null {
+  if (wanted !== undefined) return spawnSync('git', ['cat-file', '-e', wanted], { cwd: ROOT }).status === 0 ? wanted : null
   const { SLOTCAST_EARLIER_BUILD: named } = process.env
   if (named) return git('rev-parse', '--verify', `${named}^{commit}`)
   if (!existsSync(join(ROOT, '.git'))) return null
@@ -34,9 +35,12 @@ function findCommit(): string | null {
 /** Why tests of two builds are skipped where `earlierBuild` finds none. */
 export const NO_EARLIER_BUILD = 'the history of git has no earlier build'
 
-/** @returns the directory with its `src`. Null: this is no clone, or a shallow one */
-export function earlierBuild(): string | null {
-  const commit = findCommit()
+/**
+ * @param wanted a commit, for a test of what only that build does
+ * @returns the directory with its `src`. Null: this is no clone, or a shallow one
+ */
+export function earlierBuild(wanted?: string): string | null {
+  const commit = findCommit(wanted)
   if (commit === null) return null
   // Below the project, so that imports find its packages.
   const parent = join(ROOT, '.tmp')

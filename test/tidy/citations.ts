@@ -45,7 +45,7 @@ function documentExists(citation: string, from: string): boolean {
   return anchor === undefined || anchorsOf(readFileSync(path, 'utf8')).has(anchor)
 }
 
-/** Anchors of headings, as GitHub makes them. */
+/** Anchors of headings, as GitHub makes them, and explicit ones. */
 function anchorsOf(markdown: string): ReadonlySet<string> {
   const titles = [...markdown.matchAll(/^#+ (.*)$/gm)].map(([, title = '']) => title)
   const anchor = (title: string): string =>
@@ -53,7 +53,8 @@ function anchorsOf(markdown: string): ReadonlySet<string> {
       .toLowerCase()
       .replace(/[^\p{L}\p{N} _-]/gu, '')
       .replaceAll(' ', '-')
-  return new Set(titles.map(anchor))
+  const named = [...markdown.matchAll(/<a id="([^"]+)">/g)].map(([, id = '']) => id)
+  return new Set([...titles.map(anchor), ...named])
 }
 
 /**

@@ -9,7 +9,8 @@ import { READS, WRITES } from './acl-commands.ts'
 import { type Credentials, type LoginSource, type Logins, wrongPassword } from './logins.ts'
 import type { Rights } from './rights.ts'
 import type { Throttle } from './throttle.ts'
-import type { Users } from './users.ts'
+import type { User } from './user.ts'
+import { DEFAULT_USER, type Users } from './users.ts'
 
 /** A client that logs in with a request. */
 export type Visitor = LoginSource & {
@@ -45,6 +46,11 @@ export class Access {
   /** The node does not know its users yet, and lets nobody in. */
   get isLoading(): boolean {
     return this.#users.isLoading
+  }
+
+  /** Null: the node does not know its users yet. */
+  get defaultUser(): User | null {
+    return this.isLoading ? null : this.#users.find(DEFAULT_USER)
   }
 
   /** The clients that are served without a password. */

@@ -37,7 +37,7 @@ const PASSWORD_BITS_MAX = 4096
 const BLANK = /[\0\t-\r ]/
 
 const noFile = fail(
-  'ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration.',
+  'ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration. Slotcast needs neither, and refuses CONFIG REWRITE: ACL SETUSER stores users durably on all nodes.',
 )
 const badName = fail("ERR Usernames can't contain spaces or null characters")
 const nameTooLong = fail(`ERR the name of a user is longer than ${limits.userNameBytesMax} bytes`)

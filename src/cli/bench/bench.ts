@@ -1,8 +1,11 @@
 // `slotcast bench`: the flags of the load generator, and its output.
 
+import { isAmbiguousNumber, readDuration, readInteger, readSize } from '../../config/quantities.ts'
+import { flagValue, withChoices } from '../flag-values.ts'
+import { textOfFlag } from '../../config/command-line.ts'
 import type { Histogram } from 'node:perf_hooks'
-import { type Command, InvalidArgumentError } from 'commander'
-import { type AccessFlags, accessOf, addAccessFlags } from '../access-flags.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type AccessFlags, accessOf, addAccessFlags, withEachReading } from '../access-flags.ts'
 import type { LoadOptions, LoadResult } from './load.ts'
 
 type BenchFlags = AccessFlags & {
@@ -28,17 +31,19 @@ const RESP_DEFAULT = { address: '127.0.0.1:7001', pipeline: 16, frame: 16 }
 const PROBE_MS = 1_000
 const PERCENTILES = [50, 90, 99, 99.9] as const
 
-function numberFrom(least: number): (text: string) => number {
+function numberFrom(least: number, read: (text: string) => number | Error = readInteger): (text: string) => number {
   return text => {
-    const value = Number(text)
-    if (!(value >= least)) throw new InvalidArgumentError(`A number from ${least} on is needed.`)
+    // Plain numbers may also be written as 1e6 or 0.5.
+    const isPlain = !Number.isNaN(Number(text)) && (read === readSeconds || !isAmbiguousNumber(text))
+    const value = isPlain ? Number(text) : flagValue(read(text))
+    if (value < least) throw new InvalidArgumentError(`It must be at least ${least}.`)
     return value
   }
 }
 
-function mixOf(text: string): 'xadd' | 'group' {
-  if (text !== 'xadd' && text !== 'group') throw new InvalidArgumentError('xadd or group.')
-  return text
+function readSeconds(text: string): number | Error {
+  const ms = readDuration(text, 'ms', 's')
+  return ms instanceof Error ? ms : ms / 1000
 }
 
 export function addBenchCommand(program: Command): void {
@@ -47,21 +52,21 @@ export function addBenchCommand(program: Command): void {
     .description('load a running cluster and print throughput and latencies')
     .option('--address <host:port>', 'any node: its gRPC address, with --resp its RESP address')
     .option('--resp', 'speak RESP instead of a gRPC Session')
-    .option('--mix <name>', 'xadd, or group: XADD, XREADGROUP, XACK of each entry', mixOf, 'xadd')
+    .addOption(withChoices(new Option('--mix <name>', 'group runs XADD, XREADGROUP and XACK for each entry'), ['xadd', 'group']).default('xadd'))
     .option('--clients <n>', 'clients, each with a connection to each node', one, 4)
-    .option('--pipeline <n>', 'commands in flight a client (256; RESP: 16)', one)
+    .option('--pipeline <n>', 'commands in flight per client (256; RESP: 16)', one)
     .option(
       '--frame <n>',
-      'commands of one frame or write (64; RESP: 16); 0: as answers come',
+      'commands per frame or write (64; RESP: 16); 0: as answers come',
       numberFrom(0),
     )
-    .option('--value-size <bytes>', 'bytes of the one field', numberFrom(0), 128)
+    .option('--value-size <size>', 'size of the one field, such as 1kb', numberFrom(0, readSize), 128)
     .option('--keys <n>', 'streams, used in turn', one, 3)
     .option('--key-prefix <text>', 'their names begin with this', 'bench')
-    .option('--warmup <s>', 'seconds that are not counted', numberFrom(0), 1)
-    .option('--duration <s>', 'seconds that are counted', numberFrom(0.1), 10)
-    .option('--count <n>', 'commands after which it ends earlier', one, Infinity)
-    .option('--rate <n>', 'commands begun a second; 0: as answers come', numberFrom(0), 0)
+    .option('--warmup <time>', 'time that is not measured, in seconds or with a unit', numberFrom(0, readSeconds), 1)
+    .option('--duration <time>', 'time that is measured, in seconds or with a unit', numberFrom(0.1, readSeconds), 10)
+    .option('--count <n>', 'end early after this many commands', one, Infinity)
+    .option('--rate <n>', 'commands started per second; 0: as answers come', numberFrom(0), 0)
     .option('--json', 'print JSON')
     .action(runBench)
 }
@@ -77,7 +82,7 @@ async function runBench(flags: BenchFlags): Promise<void> {
       : null
   let result: LoadResult
   try {
-    result = await runLoad(options, progress)
+    result = await withEachReading(options.access ?? {}, access => runLoad({ ...options, access }, progress))
   } catch (error) {
     throw new OperationalError('PEER', (error as Error).message, error)
   }
@@ -111,7 +116,7 @@ async function optionsOf(flags: BenchFlags): Promise<LoadOptions> {
       : (await import('./grpc.ts')).sessionProtocol
   const pipeline = Math.floor(flags.pipeline ?? usual.pipeline)
   return {
-    address: flags.address ?? usual.address,
+    address: textOfFlag('--address', flags.address ?? usual.address),
     protocol,
     mix: flags.mix,
     clients: Math.floor(flags.clients),

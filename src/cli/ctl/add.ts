@@ -7,7 +7,7 @@ import {
   StreamServiceService as streams,
 } from '../../gen/slotcast/v1/stream_service.ts'
 import { isPassing } from './any-node.ts'
-import { fieldsOfJson, fieldsOfWords, linesOf } from './entry-input.ts'
+import { decodedInput, fieldsOfJson, fieldsOfWords, jsonTextsOf, linesOf } from './entry-input.ts'
 import type { ControlCommand, ControlFlags } from './flags.ts'
 import { requireStream, withNames } from './keyed.ts'
 import { refuse, toJson } from './output.ts'
@@ -39,7 +39,7 @@ function add(flags: ControlFlags, [stream = '', ...words]: string[]): Promise<vo
       process.stdout.write(`${flags.json ? toJson({ id }, 0) : id}\n`)
     }
     if (given !== null) return append(given)
-    await eachLine(line =>
+    await eachLine(field === undefined, line =>
       append(
         field === undefined ? fieldsOfJson(line) : [{ name: Buffer.from(field), value: line }],
       ),
@@ -48,21 +48,25 @@ function add(flags: ControlFlags, [stream = '', ...words]: string[]): Promise<vo
 }
 
 /** Skips empty lines. The first failure ends it, with the number of its line. */
-async function eachLine(handle: (line: Buffer) => Promise<void>): Promise<void> {
+async function eachLine(isJson: boolean, handle: (line: Buffer) => Promise<void>): Promise<void> {
   let number = 1
   try {
-    for await (const line of linesOf(process.stdin)) {
-      if (line.length > 0) await handle(line)
-      number += 1
+    for await (const line of linesOf(decodedInput(process.stdin, isJson))) {
+      const texts = isJson ? jsonTextsOf(line) : [line]
+      for (const text of texts) {
+        if (text.length > 0) await handle(text)
+        number += 1
+      }
+      if (texts.length === 0) number += 1
     }
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error
-    const before = number === 1 ? '' : '. The lines before it are added'
+    const before = number === 1 ? '' : '. The lines before it were added'
     throw new OperationalError(error.code, `line ${number}: ${error.message}${before}`, error.cause)
   }
 }
 
 function inDoubt(error: unknown): never {
   if (!isPassing(error)) throw error
-  return refuse(`${(error as Error).message}; look with \`tail\` whether the entry was added`)
+  return refuse(`${(error as Error).message}; check with \`tail\` whether the entry was added`)
 }

@@ -9,7 +9,7 @@ import { ClusterSettings } from '../../gen/slotcast/v1/operations.ts'
 import { AnyNode } from './any-node.ts'
 import type { ControlCommand, ControlFlags } from './flags.ts'
 import { refuse, show } from './output.ts'
-import { bytesText, durationText, parseBytes, parseCount, parseDuration } from './values.ts'
+import { bytesText, durationText, parseBoolean, parseBytes, parseCount, parseDuration } from './values.ts'
 import { watch, workLeft } from './watch.ts'
 
 export const CLUSTER_COMMANDS: Readonly<Record<string, ControlCommand>> = { set, upgrade }
@@ -23,8 +23,7 @@ function parseSetting(name: string, value: string): Partial<ClusterSettings> {
     case 'replace-after':
       return { replaceAfter: parseDuration(name, value) }
     case 'auto-balance':
-      if (value !== 'on' && value !== 'off') refuse(`${name} needs on or off, not "${value}"`)
-      return { autoBalance: value === 'on' }
+      return { autoBalance: parseBoolean(name, value) }
     default:
       return refuse(`"${name}" is none of replicas, copy-rate, replace-after, auto-balance`)
   }

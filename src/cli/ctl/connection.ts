@@ -13,7 +13,7 @@ import { OperationalError } from '../../base/errors.ts'
 import type { TlsOptions } from '../../client/tls.ts'
 import { MessageReader, prefixed } from '../../net/grpc-message.ts'
 import { STATUS } from '../../net/grpc-status.ts'
-import type { Access } from '../access-flags.ts'
+import { type Access, withEachReading } from '../access-flags.ts'
 
 /** Timeout for a node that accepts a connection and does not answer. */
 export const PROBE_MS = 1_000
@@ -42,7 +42,7 @@ export class Connection {
   /** Null once the other side has shown that it speaks HTTP/2. No password is sent before. */
   readonly #opened: Promise<Error | null>
 
-  /** @param address host:port. @throws OperationalError CONFIG if the files for TLS are no PEM texts */
+  /** @param address host:port. @throws OperationalError CONFIG if the files for TLS are not in PEM format */
   constructor(address: string, access: Access) {
     const { tls } = access
     this.#address = address
@@ -79,7 +79,7 @@ export class Connection {
     const refusal = await this.#opened
     try {
       if (refusal !== null) throw refusal
-      return await this.#exchange(path, request, timeoutMs)
+      return await withEachReading(this.#access, access => this.#exchange(access, path, request, timeoutMs))
     } catch (error) {
       if (refusal === null && error instanceof CallError) throw error
       this.#session.destroy()
@@ -87,9 +87,9 @@ export class Connection {
     }
   }
 
-  #exchange(path: string, request: Uint8Array, timeoutMs: number): Promise<Buffer> {
+  #exchange(access: Access, path: string, request: Uint8Array, timeoutMs: number): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      const { username, password, database } = this.#access
+      const { username, password, database } = access
       const stream = this.#session.request({
         ':method': 'POST',
         ':path': path,
@@ -135,7 +135,7 @@ export class Connection {
   async #explain(error: Error & { code?: unknown; reason?: string }): Promise<string> {
     if (error.code === 'ECONNREFUSED') return 'connection refused'
     const code = `${error.code}`
-    if (UNKNOWN_AUTHORITY.test(code)) return `${error.message}; name its authority with --cacert`
+    if (UNKNOWN_AUTHORITY.test(code)) return `${error.message}; name its CA with --cacert`
     const isNoGrpc = /HTTP2_ERROR|NO_APPLICATION_PROTOCOL/.test(code)
     // Nodes with TLS count a probe as a failed handshake.
     if (
@@ -146,7 +146,7 @@ export class Connection {
       return error.reason ?? error.message
     const { probePort } = await import('../../client/routes/port-probe.ts')
     const { speaks, text } = await probePort(this.#address, PROBE_MS)
-    if (speaks === 'tls' && this.#access.tls && isNoGrpc) return `${text}, but no gRPC`
+    if (speaks === 'tls' && this.#access.tls && isNoGrpc) return `${text}, but not gRPC`
     if (speaks === 'tls') return this.#access.tls ? error.message : `${text}; add --tls`
     if (speaks !== 'grpc') return text
     return this.#access.tls ? `${text} without TLS` : LOST
@@ -163,7 +163,7 @@ function refusalOf(head: IncomingHttpHeaders): CallError | null {
   if (code === undefined)
     return http === undefined || `${http}` === '200'
       ? null
-      : new CallError(STATUS.UNAVAILABLE, `the answer is HTTP ${http}, and no gRPC`)
+      : new CallError(STATUS.UNAVAILABLE, `the answer is HTTP ${http}, not gRPC`)
   if (code === `${STATUS.OK}`) return new CallError(STATUS.INTERNAL, 'the answer is empty')
   try {
     return new CallError(Number(code), decodeURIComponent(`${text}`))
@@ -176,7 +176,7 @@ function secureOptions({ ca, cert, key }: TlsOptions): SecureClientSessionOption
   if ((cert === undefined) !== (key === undefined))
     throw new OperationalError('CONFIG', '--cert and --key need each other')
   try {
-    // bin/slotcast keeps Node.js from loading its usual authorities at each start.
+    // bin/slotcast keeps Node.js from loading its usual CAs at each start.
     const trusted = ca ?? [...getCACertificates('bundled'), ...getCACertificates('extra')]
     return { secureContext: createSecureContext({ ca: trusted, cert, key }) }
   } catch (error) {

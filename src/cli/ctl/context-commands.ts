@@ -1,5 +1,6 @@
 // `slotcast ctl context`: adds, chooses, shows and removes contexts. No node is asked.
 
+import { pathOfFlag } from '../../config/command-line.ts'
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import { columns } from './columns.ts'
@@ -43,20 +44,20 @@ export function addContextCommands(ctl: Command): void {
     .action((name?: string) => showOne(ctl.opts(), name))
   context
     .command('remove <context>')
-    .description('forget a context')
+    .description('remove a context')
     .action((name: string) => remove(ctl.opts(), name))
 }
 
 function add(ctl: Command, name: string, force: boolean): void {
   if (!CONTEXT_NAME.test(name))
     refuse(
-      `${shown(name)} is no name for a context: use up to 64 letters, digits, "_", "." and "-"`,
+      `${shown(name)} is not a valid name for a context: use up to 64 letters, digits, "_", "." and "-"`,
     )
   // What the environment says may be meant for another cluster.
   const given = CONTEXT_FIELDS.filter(field => ctl.getOptionValueSource(field) === 'cli')
   if (!given.includes('address')) refuse('a context needs --address')
   const fields = Object.fromEntries(given.map(field => [field, ctl.getOptionValue(field)]))
-  for (const field of PATH_FIELDS) if (field in fields) fields[field] = resolve(fields[field])
+  for (const field of PATH_FIELDS) if (field in fields) fields[field] = resolve(pathOfFlag(field, fields[field]))
   const context: Context = { ...fields, address: parseAddresses(fields['address']).join() }
   const { current, contexts } = readContexts()
   if (contexts.has(name) && !force) refuse(`the context ${name} exists: --force replaces it`)

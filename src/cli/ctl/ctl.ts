@@ -3,6 +3,7 @@
 import { type Command, Option } from 'commander'
 import { addAccessFlags } from '../access-flags.ts'
 import { addCompletionCommand } from '../completion/command.ts'
+import { withChoices } from '../flag-values.ts'
 import { CLUSTER_SECTIONS } from './cluster-rows.ts'
 import { addContextCommands } from './context-commands.ts'
 import type { ControlFlags } from './flags.ts'
@@ -85,5 +86,5 @@ function addSection(ctl: Command, { load, rows }: Section): void {
 function optionOf([words, help, parse]: Flag): Option {
   const option = new Option(words, help)
   if (parse === undefined) return option
-  return typeof parse === 'function' ? option.argParser(parse) : option.choices(parse)
+  return typeof parse === 'function' ? option.argParser(parse) : withChoices(option, parse)
 }

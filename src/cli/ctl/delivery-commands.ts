@@ -54,7 +54,7 @@ async function pending(flags: ControlFlags, cluster: AnyNode, names: Names): Pro
   const count = parseCount('--count', flags.count ?? PENDING_LISTED, PENDING_MAX)
   const found = await cluster.askLeader(groups.pendingEntries, {
     ...names,
-    minIdle: minIdle === undefined ? undefined : parseDuration('--min-idle', minIdle),
+    minIdle: minIdle === undefined ? undefined : parseDuration('--min-idle', minIdle, 'ms'),
     start: after === undefined ? '-' : `(${parseId(after)}`,
     end: '+',
     count: BigInt(count + 1),

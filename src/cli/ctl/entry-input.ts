@@ -1,11 +1,14 @@
 // The fields of an entry as operators give them: words, JSON, and lines. The readers throw OperationalError CONFIG.
 
+import { decode, type Encoding, encodingOf, markedEncodingOf, unitBytesOf } from '../../base/text-encoding.ts'
+import { jsonAdvice } from './contexts.ts'
 import { isUtf8 } from 'node:buffer'
 import type { Field } from '../../gen/slotcast/v1/stream.ts'
 import { refuse } from './output.ts'
 import { shown } from './untrusted.ts'
 
 const LINE_BYTES_MAX = 16 * 1024 * 1024
+const MARK_BYTES_MAX = 4
 const NEWLINE = 0x0a
 const RETURN = 0x0d
 
@@ -26,7 +29,7 @@ export function fieldsOfWords(args: readonly string[]): Field[] {
     return fieldsOfJson(Buffer.from(first))
   return args.map(word => {
     const at = word.indexOf('=')
-    if (at < 1) refuse(`${shown(word)} is no field=value`)
+    if (at < 1) refuse(`${shown(word)} is not field=value`)
     return { name: Buffer.from(word.slice(0, at)), value: Buffer.from(word.slice(at + 1)) }
   })
 }
@@ -40,7 +43,7 @@ export function fieldsOfJson(json: Buffer): Field[] {
     Array.isArray(object) ||
     EXACT_JSON.isRawJSON(object)
   )
-    refuse(`${shown(json)} is no JSON object; with --field NAME, each line of the input is a value`)
+    refuse(`${shown(json)} is not a JSON object${jsonAdvice(`${json}`)}. Give one object per line, or use --field NAME to take each line as a value`)
   const fields = Object.entries(object).map(([name, value]) => ({
     name: Buffer.from(name),
     value: Buffer.from(typeof value === 'string' ? value : JSON.stringify(value)),
@@ -48,7 +51,7 @@ export function fieldsOfJson(json: Buffer): Field[] {
   return fields.length > 0 ? fields : refuse('an entry needs at least one field')
 }
 
-/** Numbers keep their digits, also beyond 2^53. @returns null: it is no JSON */
+/** Numbers keep their digits, also beyond 2^53. @returns null: it is not JSON */
 function parseExactly(text: string): unknown {
   try {
     return EXACT_JSON.parse(text, (_, value, { source }) =>
@@ -57,6 +60,50 @@ function parseExactly(text: string): unknown {
   } catch {
     return null
   }
+}
+
+/**
+ * The JSON texts in one line: none if it is blank, and several if a lone CR ends them. A byte order mark may begin any
+ * line of files that were concatenated.
+ */
+export function jsonTextsOf(line: Buffer): readonly Buffer[] {
+  if (!isUtf8(line)) return [line]
+  const texts = line.toString().split(/(?<=\})\s*\r\s*(?=\{)/)
+  return texts.flatMap(text => (text.trim() === '' ? [] : Buffer.from(text.trim())))
+}
+
+/**
+ * `input` as UTF-8, without a byte order mark.
+ *
+ * @param isText it cannot be binary data, so UTF-16 is also recognised without a mark
+ */
+export async function* decodedInput(input: AsyncIterable<Buffer>, isText: boolean): AsyncIterable<Buffer> {
+  let encoding: Encoding | null = null
+  let kept: Buffer = Buffer.alloc(0)
+  let isFirst = true
+  const take = (isLast: boolean): Buffer => {
+    encoding ??= isText ? encodingOf(kept) : (markedEncodingOf(kept) ?? 'UTF-8')
+    const end = isLast ? kept.length : wholeCharactersIn(kept, encoding)
+    const piece = encoding === 'UTF-8' ? kept : Buffer.from(decode(kept.subarray(0, end), encoding))
+    const isMarked = isFirst && markedEncodingOf(piece) === 'UTF-8'
+    kept = kept.subarray(end)
+    isFirst &&= piece.length === 0
+    return isMarked ? piece.subarray(3) : piece
+  }
+  for await (const chunk of input) {
+    kept = kept.length === 0 ? chunk : Buffer.concat([kept, chunk])
+    // A mark may come in pieces. A short line must not wait for more.
+    if (encoding !== null || kept.length >= MARK_BYTES_MAX || kept.includes(NEWLINE)) yield take(false)
+  }
+  if (kept.length > 0) yield take(true)
+}
+
+/** How many of `bytes` can be decoded before more arrive. */
+function wholeCharactersIn(bytes: Buffer, encoding: Encoding): number {
+  const size = unitBytesOf(encoding)
+  const end = bytes.length - (bytes.length % size)
+  const isHalf = size === 2 && /[\ud800-\udbff]/.test(decode(bytes.subarray(Math.max(end - 2, 0), end), encoding))
+  return isHalf ? end - 2 : end
 }
 
 /** The lines of `input` as bytes, without their ends. It reads on only when the next line is asked for. */

@@ -1,5 +1,6 @@
 // IDs of entries and places in a stream, as operators type them. The parsers throw OperationalError CONFIG.
 
+import { tidied } from '../../config/written.ts'
 import { refuse } from './output.ts'
 import { shown } from './untrusted.ts'
 import { parseMs } from './values.ts'
@@ -8,11 +9,16 @@ import { parseMs } from './values.ts'
 export const BEFORE_ALL = '0-0'
 const PART_MAX = 2n ** 64n - 1n
 
-/** @returns milliseconds and sequence number, or null if `text` is no ID. The second may be left out */
+/** @returns milliseconds and sequence number, or null if `text` is not an ID. The second may be left out */
 function partsOf(text: string): readonly [bigint, bigint] | null {
   const [, ms, sequence = '0'] = /^(\d{1,20})(?:-(\d{1,20}))?$/.exec(text) ?? []
   if (ms === undefined || BigInt(ms) > PART_MAX || BigInt(sequence) > PART_MAX) return null
   return [BigInt(ms), BigInt(sequence)]
+}
+
+/** Whether `text` is `word`, in any letter case. */
+export function isWord(text: string, word: string): boolean {
+  return tidied(text).toLowerCase() === word
 }
 
 export function isId(text: string): boolean {
@@ -21,7 +27,7 @@ export function isId(text: string): boolean {
 
 /** @returns the ID as `ms-seq` */
 export function parseId(text: string): string {
-  return partsOf(text)?.join('-') ?? refuse(`${shown(text)} is no ID such as 1798223000900-0`)
+  return partsOf(text)?.join('-') ?? refuse(`${shown(text)} is not an ID such as 1798223000900-0`)
 }
 
 export function isAfter(id: string, other: string): boolean {
@@ -39,14 +45,14 @@ export function isAfter(id: string, other: string): boolean {
  * @param text `start`, an ID, a time in ISO 8601, or a duration such as `10m` that lies before `nowMs`
  */
 export function idBefore(what: string, text: string, nowMs: number): string {
-  if (text === 'start') return BEFORE_ALL
+  if (isWord(text, 'start')) return BEFORE_ALL
   const [ms, sequence] = partsOf(text) ?? [BigInt(Math.max(0, parseTime(what, text, nowMs))), 0n]
   if (sequence > 0n) return `${ms}-${sequence - 1n}`
   return ms === 0n ? BEFORE_ALL : `${ms - 1n}-${PART_MAX}`
 }
 
 function parseTime(what: string, text: string, nowMs: number): number {
-  if (/^\d+[a-z]+$/.test(text)) return nowMs - parseMs(what, text)
+  if (/^\s*\d[\d.,]*\s*[a-z]/i.test(text)) return nowMs - parseMs(what, text.replace(/\s+ago\s*$/i, ''))
   const ms = /^\d{4}-\d\d-\d\d(?:$|[T ])/.test(text) ? Date.parse(text) : Number.NaN
   if (Number.isNaN(ms))
     refuse(

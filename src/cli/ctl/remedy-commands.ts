@@ -1,5 +1,6 @@
 // The commands of `slotcast ctl` that get a stuck group going. api/remedies.ts has the steps, as for the console.
 
+import { readBoolean } from '../../config/quantities.ts'
 import { Remedies, RemedyRefused } from '../../api/remedies.ts'
 import type { Outcome } from '../../api/schemas/groups.ts'
 import { GroupSettings } from '../../gen/slotcast/v1/delivery.ts'
@@ -7,7 +8,7 @@ import { GroupServiceService as groups } from '../../gen/slotcast/v1/group_servi
 import type { ControlCommand, ControlFlags } from './flags.ts'
 import { withNames } from './keyed.ts'
 import { refuse, show } from './output.ts'
-import { idBefore, isId, parseId } from './positions.ts'
+import { idBefore, isId, isWord, parseId } from './positions.ts'
 import { groupFacts, printGroup } from './print-delivery.ts'
 import { nextMark } from './producer.ts'
 import { runner } from './runner.ts'
@@ -107,7 +108,7 @@ function configure(flags: ControlFlags, args: string[]): Promise<void> {
   const { lease, maxDeliveries: limit, pause, resume } = flags
   if (pause && resume) refuse('--pause and --resume exclude each other')
   const settings = GroupSettings.create()
-  if (lease !== undefined) settings.lease = isOff(lease) ? NO_TIME : parseDuration('--lease', lease)
+  if (lease !== undefined) settings.lease = isOff(lease) ? NO_TIME : parseDuration('--lease', lease, 'ms')
   if (limit !== undefined)
     settings.maxDeliveries = isOff(limit) ? 0 : parseCount('--max-deliveries', limit)
   if (pause || resume) settings.pause = pause ? ENDLESS : NO_TIME
@@ -126,12 +127,12 @@ function configure(flags: ControlFlags, args: string[]): Promise<void> {
 }
 
 function isOff(text: string): boolean {
-  return text === 'off' || text === '0'
+  return readBoolean(text) === false
 }
 
 function seek(flags: ControlFlags, args: string[]): Promise<void> {
   const [, , place = ''] = args
-  const id = place === 'end' ? '$' : isId(place) ? place : idBefore('seek', place, Date.now())
+  const id = isWord(place, 'end') ? '$' : isId(place) ? place : idBefore('seek', place, Date.now())
   return withNames(flags, args, async (cluster, names) => {
     const position = async () => {
       const all = await cluster.askLeader(groups.listGroups, names)

@@ -2,6 +2,8 @@
 //
 // A context is used as a whole or not at all. So its login never goes to an address that was given otherwise.
 
+import { textOfFlag } from '../../config/command-line.ts'
+import { tidied, trimmed } from '../../config/written.ts'
 import type { Command } from 'commander'
 import { DATABASE_COUNT, databaseOfText } from '../../base/database.ts'
 import { parseAddress } from '../../config/values.ts'
@@ -33,21 +35,21 @@ export function targetOf(ctl: Command): Target {
   const given = ctl.opts<Given>()
   // An empty variable counts as unset.
   const rank = (flag: keyof Given): number =>
-    given[flag] === '' && ctl.getOptionValueSource(flag) === 'env'
+    tidied(`${given[flag]}`) === '' && ctl.getOptionValueSource(flag) === 'env'
       ? 0
       : (RANKS[ctl.getOptionValueSource(flag) ?? ''] ?? 0)
   const hasAddress = rank('address') > 0 && rank('address') >= rank('context')
   if (hasAddress && rank('context') === RANKS['cli'])
     process.stderr.write('slotcast: --address is given, so nothing of the context is used\n')
-  const context = hasAddress ? null : chosenContext(given.context || null)
+  const context = hasAddress ? null : chosenContext(tidied(given.context ?? '') || null)
   const isNamedByFlag = rank('context') === RANKS['cli']
   const flags: Given = {
     ...given,
     ...(context && inEffect(context, given, flag => rank(flag) < (isNamedByFlag ? 2 : 1))),
   }
   // The password of the environment is no value of a flag.
-  const { SLOTCAST_PASSWORD, SLOTCAST_PASSWORD_FILE } = process.env
-  const isOverridden = !isNamedByFlag && Boolean(SLOTCAST_PASSWORD || SLOTCAST_PASSWORD_FILE)
+  const { SLOTCAST_PASSWORD = '', SLOTCAST_PASSWORD_FILE = '' } = process.env
+  const isOverridden = !isNamedByFlag && trimmed(SLOTCAST_PASSWORD + SLOTCAST_PASSWORD_FILE) !== ''
   const passwordFile = isOverridden ? given.passwordFile : flags.passwordFile
   return {
     addresses: parseAddresses(hasAddress ? given.address : (context?.address ?? DEFAULT_ADDRESS)),
@@ -58,7 +60,7 @@ export function targetOf(ctl: Command): Target {
 
 function databaseOf(given: Given): Pick<Access, 'database'> {
   if (given.database === undefined) return {}
-  const database = databaseOfText(given.database)
+  const database = databaseOfText(tidied(given.database))
   if (database === null) refuse(`--database must be 0 to ${DATABASE_COUNT - 1}`)
   return { database }
 }
@@ -76,7 +78,7 @@ function inEffect(
   isOpen: (flag: keyof Context) => boolean,
 ): Partial<Context> {
   // The password belongs to the context's user.
-  const isOtherUser = !isOpen('user') && given.user !== (context.user ?? 'default')
+  const isOtherUser = !isOpen('user') && tidied(given.user ?? '') !== (context.user ?? 'default')
   const fields = CONTEXT_FIELDS.filter(
     field => field in context && isOpen(field) && !(field === 'passwordFile' && isOtherUser),
   )
@@ -94,21 +96,22 @@ function invocationOf(ctl: Command): string {
 }
 
 /**
- * Reads `host:port,host:port`. The scheme and the path of a URL are dropped: if the port is no gRPC port, its node
+ * Reads `host:port,host:port`. The scheme and the path of a URL are dropped: if the port is not a gRPC port, its node
  * names the right one.
  *
  * @throws OperationalError CONFIG
  */
-export function parseAddresses(text: string): readonly string[] {
+export function parseAddresses(written: string): readonly string[] {
+  const text = textOfFlag('--address', written)
   // The error does not repeat the text, since it has a password.
   if (text.includes('@'))
     refuse('--address takes no login: give host:port of gRPC, with --user and SLOTCAST_PASSWORD')
   return text.split(',').map(item => {
-    const address = item.trim().replace(/^[a-z]+:\/\/([^/]*).*$/i, '$1')
+    const address = tidied(item).replace(/^[a-z]+:\/\/([^/]*).*$/i, '$1')
     const parsed = parseAddress(address)
     if (parsed instanceof Error) refuse(`--address ${parsed.message}`)
     if (!URL.canParse(`http://${address}`) || /[/?#\\]/.test(address))
-      refuse(`--address is no host:port: ${shellWord(address)}`)
+      refuse(`--address is not host:port: ${shellWord(address)}`)
     return address
   })
 }

@@ -1,5 +1,7 @@
 // Sizes, durations and numbers as operators type and read them. The parsers throw OperationalError CONFIG.
 
+import { orRefuse } from '../../config/command-line.ts'
+import { readBoolean, readDuration, readInteger, readSize } from '../../config/quantities.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Duration } from '../../gen/google/protobuf/duration.ts'
 import { refuse } from './output.ts'
@@ -11,34 +13,38 @@ const MS_BY_UNIT: Readonly<Record<string, Ms>> = {
   h: 3_600_000,
   d: 86_400_000,
 }
+const COUNT_MAX = 999_999_999
+/** A smaller number without a unit may well mean seconds. */
+const BARE_MS_MIN = 1000
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
 
 /** @param what the name of the value, for the error */
-export function parseCount(what: string, text: string, most = Number.POSITIVE_INFINITY): number {
-  if (!/^[1-9]\d{0,8}$/.test(text)) refuse(`${what} needs a whole number from 1 on, not "${text}"`)
-  if (Number(text) > most) refuse(`${what} is at most ${most}`)
-  return Number(text)
+export function parseCount(what: string, text: string, most = COUNT_MAX): number {
+  const count = orRefuse(what, readInteger(text))
+  if (count < 1) refuse(`${what} must be at least 1`)
+  if (count > most) refuse(`${what} is at most ${most}`)
+  return count
 }
 
-/** Reads `500ms`, `30s`, `10m`, `1h` or `7d`. */
-export function parseMs(what: string, text: string): Ms {
-  const [, count, unit = ''] = /^(\d{1,8})(ms|[smhd])$/.exec(text) ?? []
-  return (
-    Number(count) *
-    (MS_BY_UNIT[unit] ?? refuse(`${what} needs a time such as 30s, 10m or 1h, not "${text}"`))
-  )
+/** @param bare `ms`: the Redis command takes milliseconds, so a number without a unit does too */
+export function parseMs(what: string, text: string, bare: 'ms' | null = null): Ms {
+  const count = readInteger(text)
+  const isEvident = typeof count === 'number' && count >= BARE_MS_MIN
+  return orRefuse(what, readDuration(text, 'ms', isEvident ? bare : null))
 }
 
-export function parseDuration(what: string, text: string): Duration {
-  const ms = parseMs(what, text)
+export function parseDuration(what: string, text: string, bare: 'ms' | null = null): Duration {
+  const ms = parseMs(what, text, bare)
   return { seconds: BigInt(Math.floor(ms / 1000)), nanos: (ms % 1000) * 1e6 }
 }
 
-/** Reads `65536`, `64K`, `8M`, `8MiB` or `1G`. All units are powers of 1024. */
+/** Reads bytes per second. Unlike in Redis, `8M` is 8 MiB here, which scripts rely on. */
 export function parseBytes(what: string, text: string): bigint {
-  const [, count, unit = 'B'] = /^(\d{1,10})(?:([KMG])(?:I?B)?)?$/.exec(text.toUpperCase()) ?? []
-  if (count === undefined) refuse(`${what} needs a size such as 512K or 8M, not "${text}"`)
-  return BigInt(count) * 1024n ** BigInt('BKMG'.indexOf(unit))
+  return BigInt(orRefuse(what, readSize(text.replace(/\/s\s*$/i, ''), 1024)))
+}
+
+export function parseBoolean(what: string, text: string): boolean {
+  return orRefuse(what, readBoolean(text))
 }
 
 export function bytesText(bytes: bigint): string {

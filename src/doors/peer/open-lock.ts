@@ -8,7 +8,7 @@ import type { CertificateFiles } from '../../tls/certificate-files.ts'
 import { WatchedFile } from '../../tls/watched-file.ts'
 import { CertificateLock, contextOf, fingerprintsIn } from './certificate-lock.ts'
 import type { Lock } from './lock.ts'
-import { keysIn, type PeerKeys, SecretLock } from './secret-lock.ts'
+import { keysIn, keysInFile, type PeerKeys, SecretLock } from './secret-lock.ts'
 
 export type LockOptions = {
   readonly isOptional: boolean
@@ -34,7 +34,7 @@ const OPTIONAL = 'node.peer.mode is optional: whoever reaches the port for peers
 export function openLock(options: LockOptions): OpenedLock {
   const { certificates, refused, secretFile, isOptional, logger } = options
   const watched: WatchedFile<unknown>[] = []
-  const watch = <T>(path: string, parse: (text: string) => T): WatchedFile<T> => {
+  const watch = <T>(path: string, parse: (text: string, bytes: Buffer) => T): WatchedFile<T> => {
     const file = new WatchedFile({ path, parse, logger })
     watched.push(file)
     return file
@@ -44,7 +44,7 @@ export function openLock(options: LockOptions): OpenedLock {
     ...watched.flatMap(({ ailment }) => ailment ?? []),
   ]
   if (certificates === null) {
-    const keys = secretFile === null ? fixedKeys(options.secret) : watch(secretFile, keysIn)
+    const keys = secretFile === null ? fixedKeys(options.secret) : watch(secretFile, keysInFile)
     return { lock: new SecretLock(keys, isOptional), ailments }
   }
   examine(certificates.current)

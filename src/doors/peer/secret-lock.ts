@@ -4,6 +4,7 @@
 // known later does not open what was recorded before. It has no certificate that strangers could read. TLS 1.3 has the
 // same, but there a server may answer with any certificate instead.
 
+import { encodingOf } from '../../base/text-encoding.ts'
 import { constants, scryptSync } from 'node:crypto'
 import { connect, createServer, type Server, type TLSSocket } from 'node:tls'
 import type { Connecting, Lock } from './lock.ts'
@@ -31,6 +32,8 @@ export type PeerKey = {
   readonly bytes: Buffer
   /** Tells others which secret is meant. It is sent unencrypted. */
   readonly name: string
+  /** The same secret, read in another way. It is tried at a peer that refuses this one. */
+  readonly twin?: PeerKey
 }
 
 /**
@@ -54,6 +57,26 @@ export function keysIn(text: string): readonly PeerKey[] {
   })
 }
 
+/**
+ * The same for a file. Nodes of an earlier build take its bytes as UTF-8 whatever the encoding, so the keys of both
+ * readings are accepted.
+ */
+export function keysInFile(text: string, bytes: Buffer): readonly PeerKey[] {
+  const [literal, ...others] = encodingOf(bytes) === 'UTF-8' ? [] : usableKeysIn(bytes.toString())
+  if (literal === undefined) return keysIn(text)
+  const decoded = usableKeysIn(text)
+  const [twin] = decoded
+  return [{ ...literal, ...(twin && { twin }) }, ...others, ...decoded]
+}
+
+function usableKeysIn(text: string): readonly PeerKey[] {
+  try {
+    return keysIn(text)
+  } catch {
+    return []
+  }
+}
+
 /** Where the secrets are: the first one is used, all are accepted. */
 export interface PeerKeys {
   readonly current: readonly PeerKey[]
@@ -65,6 +88,8 @@ export class SecretLock implements Lock {
   readonly #keys: PeerKeys
   /** Names of the keys with which connections were made. */
   readonly #used = new WeakMap<TLSSocket, string>()
+  /** Addresses at which the twin of the first key is used. */
+  readonly #twinAt = new Set<string>()
 
   constructor(keys: PeerKeys, isOptional: boolean) {
     this.#keys = keys
@@ -72,7 +97,9 @@ export class SecretLock implements Lock {
   }
 
   connect(options: Connecting): TLSSocket {
-    const [key] = this.#keys.current as [PeerKey]
+    const [first] = this.#keys.current as [PeerKey]
+    const address = `${options.host}:${options.port}`
+    const key = (this.#twinAt.has(address) && first.twin) || first
     const socket = connect({
       ...options,
       ...TLS,
@@ -81,6 +108,12 @@ export class SecretLock implements Lock {
       checkServerIdentity: () => undefined,
     })
     this.#used.set(socket, key.name)
+    if (first.twin !== undefined) {
+      const tryOther = (): unknown => (key === first ? this.#twinAt.add(address) : this.#twinAt.delete(address))
+      // An error between these two events is a failed handshake.
+      socket.once('connect', () => socket.once('error', tryOther))
+      socket.once('secureConnect', () => socket.off('error', tryOther))
+    }
     return socket
   }
 

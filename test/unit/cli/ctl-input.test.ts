@@ -4,9 +4,10 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
-import { fieldsOfJson, fieldsOfWords, linesOf } from '../../../src/cli/ctl/entry-input.ts'
+import { decodedInput, fieldsOfJson, fieldsOfWords, jsonTextsOf, linesOf } from '../../../src/cli/ctl/entry-input.ts'
 import { idBefore, isAfter, parseId } from '../../../src/cli/ctl/positions.ts'
 import { nameWord, parseName } from '../../../src/cli/ctl/shell-words.ts'
+import { ENCODINGS } from '../../shared/encodings.ts'
 
 const LAST = '18446744073709551615'
 
@@ -21,9 +22,11 @@ test('a read after `idBefore` begins at the ID or the time', () => {
     '0-0',
     `1999-${LAST}`,
   ])
-  for (const text of ['', 'monday', '5 min', '10w', '2026-13-01', '1-2-3', `1${LAST}`])
+  for (const text of ['', 'monday', '2026-13-01', '1-2-3', `1${LAST}`])
     assert.throws(() => before(text), /--from needs/, text)
-  assert.throws(() => parseId('1-18446744073709551616'), /is no ID/)
+  assert.deepEqual([' START', '1 min ago', '0.5m'].map(before), ['0-0', `39999-${LAST}`, `69999-${LAST}`])
+  assert.throws(() => before('10x'), /--from is not a duration/)
+  assert.throws(() => parseId('1-18446744073709551616'), /is not an ID/)
   assert.ok(isAfter('10-0', `9-${LAST}`) && !isAfter('9-2', '9-10') && !isAfter('1-1', '1-1'))
 })
 
@@ -61,7 +64,7 @@ test('fields come from words and from JSON', () => {
   for (const word of ['a', '=b', '{}', '{"a": }'])
     assert.throws(() => pairs(word), { code: 'CONFIG' }, word)
   for (const json of ['[1]', '7', '"a"', 'null', '{"a": "\xff"}'])
-    assert.throws(() => fieldsOfJson(Buffer.from(json, 'latin1')), /no JSON object/, json)
+    assert.throws(() => fieldsOfJson(Buffer.from(json, 'latin1')), /not a JSON object/, json)
 })
 
 test('lines are cut wherever the input comes in pieces, and have a bound', async () => {
@@ -78,4 +81,24 @@ test('lines are cut wherever the input comes in pieces, and have a bound', async
       'last',
     ])
   await assert.rejects(lines(Array(17).fill(Buffer.alloc(1024 * 1024))), /longer than 16 MiB/)
+})
+
+test('JSON lines are read in each encoding, wherever the input is cut', async () => {
+  for (const [name, encode] of Object.entries(ENCODINGS)) {
+    const input = encode('{"a":"zwölf 😀"}\n  \n{"b":2}\n')
+    for (let at = 0; at <= input.length; at += 1) {
+      const pieces = Readable.from([input.subarray(0, at), input.subarray(at)])
+      const lines = await Readable.from(linesOf(decodedInput(pieces, true))).toArray()
+      assert.deepEqual(lines.flatMap(jsonTextsOf).map(String), ['{"a":"zwölf 😀"}', '{"b":2}'], `${name}, ${at}`)
+    }
+  }
+})
+
+test('the lines of a field stay bytes, unless a mark names their encoding', async () => {
+  const read = async (input: Buffer): Promise<Buffer> =>
+    Buffer.concat(await Readable.from(decodedInput(Readable.from([input]), false)).toArray())
+  const binary = Buffer.from('a\0b\0\xff\0\r\0', 'latin1')
+  assert.deepEqual(await read(binary), binary)
+  assert.equal(`${await read(Buffer.from('\ufeffone\n', 'utf16le'))}`, 'one\n')
+  assert.equal(`${await read(Buffer.from('\ufeff'))}`, '')
 })

@@ -8,6 +8,7 @@ import {
   parseBytes,
   parseCount,
   parseDuration,
+  parseMs,
 } from '../../../src/cli/ctl/values.ts'
 
 test('sizes and durations are read with their units, and printed', () => {
@@ -24,6 +25,16 @@ test('sizes and durations are read with their units, and printed', () => {
 test('anything else is refused under the name of the value', () => {
   for (const parse of [parseBytes, parseCount, parseDuration])
     for (const text of ['', '-1', '1.5', '1e3', '8X', '9'.repeat(20)])
-      assert.throws(() => parse('--x', text), /--x needs/)
-  assert.throws(() => parseDuration('--x', '10'), /such as 30s/)
+      assert.throws(() => parse('--x', text), /: --x (is|needs) /)
+  assert.throws(() => parseDuration('--x', '10'), /needs a unit, such as 10s or 10ms/)
+})
+
+test('a bare number is milliseconds only where Redis has it so, and seconds are not likely meant', () => {
+  assert.equal(parseMs('--lease', '30000', 'ms'), 30_000)
+  assert.throws(() => parseMs('--lease', '30', 'ms'), /--lease needs a unit/)
+  assert.throws(() => parseMs('--ttl', '30000'), /--ttl needs a unit/)
+})
+
+test('a copy rate counts in 1024s, and is read as it is printed', () => {
+  for (const text of ['8M', '8m', '8mb', '8.0 MiB/s']) assert.equal(parseBytes('x', text), 8n << 20n)
 })

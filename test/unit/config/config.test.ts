@@ -137,7 +137,7 @@ for (const text of [
 ]) {
   test(`${text} is refused as an origin`, () => {
     const message = fault(['node: { id: n1 }'], { SLOTCAST_NODE_ADMIN_ALLOW_ORIGINS: text })
-    assert.match(message, /SLOTCAST_NODE_ADMIN_ALLOW_ORIGINS has an item that is no origin like/)
+    assert.match(message, /SLOTCAST_NODE_ADMIN_ALLOW_ORIGINS has an item that is not an origin like/)
   })
 }
 
@@ -148,7 +148,7 @@ test('host names are read from a list or a line', () => {
   assert.deepEqual(hosts('[a_b.example]').node.admin.allowHosts, ['a_b.example'])
   for (const text of ['http://a.org', 'a.org:80', 'a.*.org', 'a,,b', '.a.org']) {
     const message = fault(['node: { id: n1 }'], { SLOTCAST_NODE_ADMIN_ALLOW_HOSTS: text })
-    assert.match(message, /SLOTCAST_NODE_ADMIN_ALLOW_HOSTS has an item that is no host name like/)
+    assert.match(message, /SLOTCAST_NODE_ADMIN_ALLOW_HOSTS has an item that is not a host name like/)
   }
 })
 
@@ -191,31 +191,31 @@ test('every error in a file is reported with the name of the file', () => {
   const message = fault([
     'cluster: { shards: 5000, name: "No Good" }\nnode: { log: { level: loud } }',
   ])
-  assert.match(message, /\.yaml: cluster\.shards is not in 0\.\.1024: 5000/)
-  assert.match(message, /cluster\.name does not match/)
-  assert.match(message, /node\.log\.level is none of debug, info, warn, error: "loud"/)
+  assert.match(message, /\.yaml: cluster\.shards must be from 0 to 1024: "5000"/)
+  assert.match(message, /cluster\.name must be up to 63 lowercase letters/)
+  assert.match(message, /node\.log\.level must be one of debug, info, warn, error: "loud"/)
   assert.match(message, /node\.id is missing/)
 })
 
 test('values of the wrong kind are refused', () => {
   const one = (text: string) => fault([`node: { id: n1 }\n${text}`])
-  assert.match(one('cluster: { shards: "3 " }'), /is no whole number/)
-  assert.match(one('cluster: { shards: 2.5 }'), /is no whole number: 2\.5/)
-  assert.match(one('cluster: { enabled: maybe }'), /is neither true nor false/)
-  assert.match(one('cluster: 3'), /cluster is no map of options/)
-  assert.match(one('cluster: { name: 3 }'), /is no text: 3/)
-  assert.match(fault(['node: { id: x1 }']), /node\.id does not match/)
-  assert.match(fault(['node: { id: n1, resp: { listen: "7001" } }']), /is no host:port: "7001"/)
+  assert.match(one('cluster: { shards: "3 x" }'), /is not a whole number/)
+  assert.match(one('cluster: { shards: 2.5 }'), /is not a whole number: "2\.5"/)
+  assert.match(one('cluster: { enabled: maybe }'), /must be true or false/)
+  assert.match(one('cluster: 3'), /cluster must be a map of options/)
+  assert.match(one('cluster: { name: [a] }'), /needs one value, not a list/)
+  assert.match(fault(['node: { id: x1 }']), /node\.id must be a lowercase n and a number/)
+  assert.match(fault(['node: { id: n1, resp: { listen: "7001" } }']), /is not host:port: "7001"/)
   assert.match(
     fault(['node: { id: n1, resp: { listen: "a:70000" } }']),
-    /has no port in 1\.\.65535/,
+    /needs a port from 1 to 65535/,
   )
   assert.match(
     fault(['node: { id: n1, seeds: [a:7201] }']),
-    /an item that is no n1=host:port: "a:7201"/,
+    /an item that is not n1=host:port: "a:7201"/,
   )
   assert.match(fault(['node: { id: n1, seeds: [n1=a:1, n1=b:2] }']), /names n1 twice/)
-  assert.match(fault(['- a\n- b']), /the file is no map of options/)
+  assert.match(fault(['- a\n- b']), /the file must be a map of options/)
 })
 
 test('invalid YAML is reported with its line', () => {
@@ -292,7 +292,7 @@ test('the fingerprint depends only on agreed options and the names of the seeds'
 
 test('every option is in the page and in the help, and the page on disk is current', () => {
   for (const key of OPTION_KEYS) {
-    assert.ok(configurationPage().includes(`### \`${key}\``), key)
+    assert.ok(configurationPage().includes(`\`${key}\` |`), key)
     assert.ok(configurationHelp().includes(key), key)
   }
   assert.equal(
@@ -311,6 +311,6 @@ test('a node that joins needs no id and no seeds, and a founder does not join', 
     assert.deepEqual(load([`node: { join: ${text} }`]).node.join, { addresses, token: null })
   assert.deepEqual(load(['node: { join: wait }']).node.join?.addresses, [])
   assert.equal(load(['node: { id: n1, seeds: n1=a:1, join: b:2 }']).node.join, undefined)
-  assert.match(fault(['node: { join: [a] }']), /node.join has an item that is no host:port: "a"$/)
+  assert.match(fault(['node: { join: [a] }']), /node.join has an item that is not host:port: "a"$/)
   assert.match(fault(['node: { join: a:1, join_token: short }']), /needs 16 to 256 characters/)
 })

@@ -1,5 +1,6 @@
 // Certificate files are checked at the start, and changed ones are used without a restart.
 
+import { ENCODINGS } from '../../shared/encodings.ts'
 import assert from 'node:assert/strict'
 import {
   copyFileSync,
@@ -183,4 +184,14 @@ test('the log and the health outputs warn of a certificate that expires within 1
     asking.ailments[1],
     `the authority Slotcast trial CA of clients expires at ${new Date(end).toISOString()}`,
   )
+})
+
+test('PEM files are read in each encoding, and with blanks around their lines', () => {
+  const paths = copy()
+  for (const [name, encode] of Object.entries(ENCODINGS)) {
+    for (const field of ['certificate', 'key'] as const)
+      writeFileSync(paths[field], encode(readFileSync(first[field], 'utf8').replace(/^.+$/gm, '  $& ')))
+    const { current } = new CertificateFiles({ paths, audience: 'clients', logger: new LogLines() })
+    assert.deepEqual([current.cert, current.key], [readFileSync(first.certificate), readFileSync(first.key)], name)
+  }
 })

@@ -5,9 +5,10 @@ import { randomBytes } from 'node:crypto'
 import { connect as connectTcp } from 'node:net'
 import { after, test } from 'node:test'
 import { type ConnectionOptions, connect } from 'node:tls'
+import { decodeText } from '../../../../src/base/text-encoding.ts'
 import { openingFrame } from '../../../../src/doors/peer/frames.ts'
 import { helloOf } from '../../../../src/doors/peer/hello.ts'
-import { keysIn, type PeerKeys, SecretLock } from '../../../../src/doors/peer/secret-lock.ts'
+import { keysIn, keysInFile, type PeerKeys, SecretLock } from '../../../../src/doors/peer/secret-lock.ts'
 import { freePorts } from '../../../shared/ports.ts'
 import { append, End } from './end.ts'
 
@@ -158,4 +159,17 @@ test('secrets are random words of at least 32 characters, and never in an error'
   assert.throws(() => keysIn(' \n'), /^Error: has no secret$/)
   assert.throws(() => keysIn(`${OLD} short`), /^Error: has a secret with fewer than 32 characters$/)
   assert.throws(() => keysIn('changeme'.repeat(4)), /can be guessed: make one with `openssl/)
+})
+
+test('a secret in UTF-16 fits both the plain secret and the bytes taken as UTF-8', async () => {
+  const bytes = Buffer.from(`\ufeff${OLD}`, 'utf16le')
+  for (const other of [OLD, bytes.toString()]) {
+    const ports = await freePorts(2)
+    const secrets = new Secrets(OTHER)
+    secrets.current = keysInFile(decodeText(bytes), bytes)
+    const one = await make(1, ports, secrets)
+    const two = await make(2, ports, new Secrets(other))
+    await one.until(() => one.events.includes('up 2'))
+    await two.until(() => two.events.includes('up 1'))
+  }
 })

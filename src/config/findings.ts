@@ -1,0 +1,38 @@
+// What reading a configuration finds wrong with it. No message contains a secret.
+
+import { readFileSync } from 'node:fs'
+import { PASSWORD } from './secret.ts'
+
+/**
+ * A secret that cannot be read with certainty. It refuses a first start. In a cluster that exists it is only a warning,
+ * because that cluster may depend on the text as it is written.
+ */
+type Doubt = { readonly key: string; readonly cause: string; readonly cure: string }
+
+export type Findings = {
+  /** Each refuses the start. */
+  readonly faults: string[]
+  readonly warnings: string[]
+  readonly doubts: Doubt[]
+}
+
+/**
+ * Makes a fault or a warning of each doubt.
+ *
+ * @param joins the node joins a cluster, and gets its users from there
+ */
+export function settleDoubts(findings: Findings, dataDir: string, joins: boolean): void {
+  for (const { key, cause, cure } of findings.doubts) {
+    const isKept = hasCluster(dataDir) || (joins && key === PASSWORD)
+    findings[isKept ? 'warnings' : 'faults'].push(`${cause}. ${cure}`)
+  }
+}
+
+/** Whether the data belongs to a cluster that has been bootstrapped (storage/roster-file.ts). */
+function hasCluster(dataDir: string): boolean {
+  try {
+    return /"clusterId":"[^"]/.test(readFileSync(`${dataDir}/cluster`, 'latin1'))
+  } catch {
+    return false
+  }
+}
