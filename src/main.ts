@@ -3,9 +3,6 @@
 // The larger commands are loaded on demand, which keeps the start fast. An operational error ends with one line on
 // standard error and exit code 1.
 
-import { wholeNumber, withChoices } from './cli/flag-values.ts'
-import { pathOfFlag, textOfFlag } from './config/command-line.ts'
-import { warnOfVariables } from './cli/variable-warnings.ts'
 import { enableCompileCache } from 'node:module'
 import { Command, Option } from 'commander'
 import { OperationalError } from './base/errors.ts'
@@ -14,7 +11,10 @@ import { addAccessFlags } from './cli/access-flags.ts'
 import { addBenchCommand } from './cli/bench/bench.ts'
 import { addCompletionCommand } from './cli/completion/command.ts'
 import { addControlCommands } from './cli/ctl/ctl.ts'
+import { wholeNumber, withChoices } from './cli/flag-values.ts'
 import type { JoinFlags } from './cli/join.ts'
+import { warnOfVariables } from './cli/variable-warnings.ts'
+import { pathOfFlag, textOfFlag } from './config/command-line.ts'
 import { configurationHelp } from './config/page.ts'
 import { environmentName } from './config/table.ts'
 import { addRecoverCommand } from './recover/command.ts'
@@ -53,12 +53,14 @@ type DevFlags = {
 }
 
 function makeProgram(): Command {
-  const program = new Command('slotcast')
-  program
+  return new Command('slotcast')
     .description("A message broker with Redis' vocabulary and a database's promise.")
     .version(VERSION)
     .showHelpAfterError('(slotcast --help shows the commands)')
     .hook('preAction', (_, command) => warnOfVariables(command))
+}
+
+function addNodeCommands(program: Command): void {
   program
     .command('dev')
     .description('run a local cluster, one process per node, until Ctrl-C')
@@ -70,7 +72,12 @@ function makeProgram(): Command {
       wholeNumber(1, 65_000),
       7000,
     )
-    .option('--host <host>', 'address to listen on', text => textOfFlag('--host', text), '127.0.0.1')
+    .option(
+      '--host <host>',
+      'address to listen on',
+      text => textOfFlag('--host', text),
+      '127.0.0.1',
+    )
     .option('--no-restart', 'do not restart a node that dies')
     .addOption(debugOption())
     .option('--tls', 'serve clients with TLS, using certificates generated in the data directory')
@@ -124,13 +131,13 @@ function makeProgram(): Command {
       const { verifyDataDir } = await import('./cli/verify.ts')
       process.exitCode = verifyDataDir(flags.dataDir, flags.json ?? false)
     })
-  return program
 }
 
 async function main(): Promise<void> {
   // For starts without bin/start.mjs, as by tests: Node.js keeps what it compiled.
   enableCompileCache()
   const program = makeProgram()
+  addNodeCommands(program)
   addRecoverCommand(program)
   addControlCommands(program)
   addBenchCommand(program)

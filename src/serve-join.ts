@@ -62,7 +62,8 @@ export function onceJoined(config: NodeConfig, log: SystemLog, tls: NodeTls, sta
   }
   const { password, passwordText, open } = security
   // Scripts may send the password as it stands in its file. A reference to a variable could be guessed.
-  const literal = passwordText?.dropped && !passwordText.literal.includes('${') ? [passwordText.literal] : []
+  const literal =
+    passwordText?.dropped && !passwordText.literal.includes('${') ? [passwordText.literal] : []
   const door = new MeetDoor({
     ...resp,
     peerPort: peer.advertise.port,
@@ -70,7 +71,10 @@ export function onceJoined(config: NodeConfig, log: SystemLog, tls: NodeTls, sta
     isPassword:
       password === null
         ? null
-        : given => [password, ...literal].some(own => sha256(Buffer.from(given)) === sha256(Buffer.from(own))),
+        : given =>
+            [password, ...literal].some(
+              own => sha256(Buffer.from(given)) === sha256(Buffer.from(own)),
+            ),
     isOpen: open,
     meet: (address, done) => {
       let attempts = 0

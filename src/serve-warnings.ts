@@ -1,11 +1,11 @@
 // What a starting node tells its operator about its configuration: in the log, and in the terminal of `slotcast dev`.
 
-import { sha256 } from './system/sha256.ts'
 import type { Logger } from './base/log.ts'
 import type { Access } from './broker/acl/access.ts'
 import type { NodeReport } from './cli/readiness.ts'
 import type { NodeConfig } from './config/config.ts'
 import { passwordWarning } from './config/stored-password.ts'
+import { sha256 } from './system/sha256.ts'
 
 export function warnAtStart(warnings: readonly string[], logger: Logger): void {
   for (const warning of warnings) logger.warn({}, warning)
@@ -18,7 +18,8 @@ export function warnOfPassword({ node }: NodeConfig, access: Access, logger: Log
   const { passwordText } = node.security
   const user = access.defaultUser
   if (passwordText === undefined || user === null || !user.isOn) return
-  const isStored = (password: string): boolean => user.proofOf(Buffer.from(password), sha256) !== null
+  const isStored = (password: string): boolean =>
+    user.proofOf(Buffer.from(password), sha256) !== null
   const warning = passwordWarning(passwordText, user.isOpen ? null : isStored)
   if (warning !== null) warnAtStart([warning], logger)
 }

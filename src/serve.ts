@@ -1,6 +1,5 @@
 // One node as a process: its parts made from the configuration, its doors opened, and both ended in order.
 
-import { warnAtStart, warnOfPassword } from './serve-warnings.ts'
 import { flushCompileCache } from 'node:module'
 import { OperationalError } from './base/errors.ts'
 import type { Faults } from './base/faults.ts'
@@ -23,6 +22,7 @@ import { setKeySecret } from './machine/key-settings.ts'
 import { type Node, startNode } from './node.ts'
 import { type NodeTls, openTls } from './node-tls.ts'
 import { onceJoined } from './serve-join.ts'
+import { warnAtStart, warnOfPassword } from './serve-warnings.ts'
 import { NodeDisk } from './storage/node-disk.ts'
 import { EXIT_OPERATIONAL, exitWith, handleUncaught } from './system/exit.ts'
 import { makeLog, type SystemLog, silenceGrpc } from './system/log.ts'
@@ -191,7 +191,12 @@ function measureNode(metrics: Metrics, node: Node, config: NodeConfig): void {
 }
 
 /** Reports what the start waits for, to the supervisor at each change and to the log after a while. */
-function reportUntilReady(node: Node, config: NodeConfig, { logger }: SystemLog, ready: () => void): void {
+function reportUntilReady(
+  node: Node,
+  config: NodeConfig,
+  { logger }: SystemLog,
+  ready: () => void,
+): void {
   let told: string | null | undefined
   let logged: string | null = null
   let loggedAt = performance.now()

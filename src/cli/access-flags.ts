@@ -1,14 +1,14 @@
 // How `ctl` and `bench` connect: with TLS or without, and as which user. Passwords come from the environment or a file,
 // because anybody on the machine can see the arguments of a process.
 
-import { UNDECODABLE } from '../base/text-encoding.ts'
-import { pathOfFlag, textOfFlag, warnOnce } from '../config/command-line.ts'
-import { type SecretText, secretInFile, secretInText } from '../config/secret-text.ts'
-import { expanded, isReference, trimmed, unquoted } from '../config/written.ts'
 import { readFileSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { OperationalError } from '../base/errors.ts'
+import { UNDECODABLE } from '../base/text-encoding.ts'
 import type { TlsOptions } from '../client/tls.ts'
+import { pathOfFlag, textOfFlag, warnOnce } from '../config/command-line.ts'
+import { type SecretText, secretInFile, secretInText } from '../config/secret-text.ts'
+import { expanded, isReference, trimmed, unquoted } from '../config/written.ts'
 import { addTlsFlags, type TlsFlags, tlsOf } from './tls-flags.ts'
 
 export type AccessFlags = TlsFlags & {
@@ -73,7 +73,10 @@ const accepted = new WeakMap<Access, PasswordReading>()
  * Calls `attempt`, and again with each other reading of the password for as long as it fails with WRONGPASS. A node
  * runs nothing for a wrong password, so nothing is done twice.
  */
-export async function withEachReading<T>(access: Access, attempt: (access: Access) => Promise<T>): Promise<T> {
+export async function withEachReading<T>(
+  access: Access,
+  attempt: (access: Access) => Promise<T>,
+): Promise<T> {
   const { password = '', otherReadings = [] } = access
   if (otherReadings.length === 0) return attempt(access)
   const known = accepted.get(access)
@@ -96,7 +99,9 @@ export async function withEachReading<T>(access: Access, attempt: (access: Acces
 /** The most likely one comes first. */
 function readingsOf({ text, literal, dropped }: SecretText): readonly PasswordReading[] {
   if (text.includes(UNDECODABLE))
-    warnOnce('the password is not valid UTF-8 (Latin-1, perhaps). If it is refused, save it as UTF-8')
+    warnOnce(
+      'the password is not valid UTF-8 (Latin-1, perhaps). If it is refused, save it as UTF-8',
+    )
   const value = isReference(text) ? expanded(text, process.env, trimmed) : text
   const readings = [
     { password: value instanceof Error ? text : value, how: '' },
@@ -104,7 +109,8 @@ function readingsOf({ text, literal, dropped }: SecretText): readonly PasswordRe
     { password: unquoted(text), how: 'without the quotes around it' },
   ]
   return readings.filter(
-    ({ password }, i) => password !== '' && readings.findIndex(each => each.password === password) === i,
+    ({ password }, i) =>
+      password !== '' && readings.findIndex(each => each.password === password) === i,
   )
 }
 

@@ -3,15 +3,15 @@
 // Node n4 gets the ports and files that `npm start -- --nodes 4` would give it. A node that has joined before and does
 // not run is started again before a new one is made.
 
-import { readConfigFile } from '../config/files.ts'
-import { textOfFlag } from '../config/command-line.ts'
 import { createSocket, type Socket } from 'node:dgram'
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { OperationalError } from '../base/errors.ts'
 import { EXIT_REMOVED, type Roster } from '../base/roster.ts'
+import { textOfFlag } from '../config/command-line.ts'
 import { type Environment, formatAddress, type NodeConfig, readConfig } from '../config/config.ts'
+import { readConfigFile } from '../config/files.ts'
 import { flagsFor, machineMemory } from '../config/memory-plan.ts'
 import { environmentName } from '../config/table.ts'
 import { parseAddress } from '../config/values.ts'
@@ -50,7 +50,10 @@ const LOOK_MS = 100
 /** Resolves when the node was stopped or removed. @throws OperationalError when it cannot join, or fails */
 export async function joinLocally(given: JoinFlags): Promise<void> {
   // SLOTCAST_ADDRESS may name several nodes for `ctl`.
-  const flags = { ...given, address: textOfFlag('--address', given.address).split(',', 1)[0]?.trim() as string }
+  const flags = {
+    ...given,
+    address: textOfFlag('--address', given.address).split(',', 1)[0]?.trim() as string,
+  }
   process.stdout.on('error', () => {})
   const address = parseAddress(flags.address)
   if (address instanceof Error) throw new OperationalError('CONFIG', `--address ${address.message}`)

@@ -2,7 +2,6 @@
 //
 // The configuration is written to files, so each node can also be started by hand.
 
-import { escaped } from '../config/written.ts'
 import { writeFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
@@ -11,6 +10,7 @@ import { OperationalError } from '../base/errors.ts'
 import { type Environment, formatAddress, type NodeConfig, readConfig } from '../config/config.ts'
 import { flagsFor, machineMemory } from '../config/memory-plan.ts'
 import { environmentName, OPTION_KEYS } from '../config/table.ts'
+import { escaped } from '../config/written.ts'
 import type { Address } from '../topology/slot-map.ts'
 import { type TrialPaths, trialPaths } from './trial-paths.ts'
 
@@ -164,7 +164,12 @@ export class LocalCluster {
 
   #tlsSettings(): object {
     const { ca, certificate, key } = trialPaths(this.#tlsDirectory)
-    return { certificate: escaped(certificate), key: escaped(key), ca: escaped(ca), client_certificates: 'optional' }
+    return {
+      certificate: escaped(certificate),
+      key: escaped(key),
+      ca: escaped(ca),
+      client_certificates: 'optional',
+    }
   }
 
   #nodeText(node: LocalNode): string {

@@ -1,8 +1,8 @@
 // A node as a child of `slotcast dev` or `slotcast join`. It logs to a file, and ends when its IPC channel closes.
 
-import { warnOnce } from '../config/command-line.ts'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, createWriteStream, openSync } from 'node:fs'
+import { warnOnce } from '../config/command-line.ts'
 import type { Environment } from '../config/config.ts'
 import type { NodeReport } from './readiness.ts'
 

@@ -1,11 +1,11 @@
 // The flags for TLS of commands that connect to nodes. They have the names of those of redis-cli.
 
-import { decodePem } from '../base/text-encoding.ts'
-import { pathOfFlag } from '../config/command-line.ts'
 import { readFileSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { OperationalError } from '../base/errors.ts'
+import { decodePem } from '../base/text-encoding.ts'
 import type { TlsOptions } from '../client/tls.ts'
+import { pathOfFlag } from '../config/command-line.ts'
 
 export type TlsFlags = {
   readonly tls?: boolean

@@ -10,7 +10,9 @@ export function warnOfVariables(command: Command): void {
   // Nodes do so themselves, because their files may refer to any variable.
   if (['node', 'dev', 'join', 'completion'].includes(command.name())) return
   if (unknownVariables(process.env, []).length === 0) return
-  const referred = [...process.argv, ...Object.values(process.env), savedContexts()].flatMap(text => variablesIn(text ?? ''))
+  const referred = [...process.argv, ...Object.values(process.env), savedContexts()].flatMap(text =>
+    variablesIn(text ?? ''),
+  )
   for (const unknown of unknownVariables(process.env, referred)) warnOnce(ignoring(unknown))
 }
 

@@ -14,12 +14,15 @@ export function warnOnce(text: string): void {
 
 /** @param name of the flag, for messages. @throws OperationalError CONFIG */
 export function pathOfFlag(name: string, written: string): string {
-  return orRefuse(name, readPath(written, process.env, text => warnOnce(`${name} ${text}`)))
+  return orRefuse(
+    name,
+    readPath(written, process.env, text => warnOnce(`${name} ${text}`)),
+  )
 }
 
 /** The same for a name or an address. */
 export function textOfFlag(name: string, written: string): string {
-  return orRefuse(name, expanded(tidied(written), process.env))
+  return orRefuse<string>(name, expanded(tidied(written), process.env))
 }
 
 /** The result of a parser. @throws OperationalError CONFIG with its error, after `name` */

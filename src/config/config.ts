@@ -12,11 +12,11 @@ import { type Mode, modeOf } from '../base/mode.ts'
 import type { NodeId } from '../base/types.ts'
 import type { Address } from '../topology/slot-map.ts'
 import { type ConfigFile, keptDataDir, readConfigFile } from './files.ts'
-import { type Findings, settleDoubts } from './findings.ts'
+import { type Findings, PASSWORD, settleDoubts } from './findings.ts'
 import { type JoinConfig, joinConfigFrom, tokenFrom } from './join.ts'
 import { isNumber } from './option.ts'
 import { type PeerLockConfig, peerLockFrom } from './peer-lock.ts'
-import { PASSWORD, secretOf } from './secret.ts'
+import { secretOf } from './secret.ts'
 import type { SecretText } from './secret-text.ts'
 import { type Reading, referredBy, type Settings, settingsFrom } from './settings.ts'
 import { readEnvironment } from './sources.ts'
@@ -158,10 +158,10 @@ export function readConfig(files: readonly ConfigFile[], environment: Environmen
   sources.push(readEnvironment(environment))
   const referred = sources.flatMap(({ values }) => [...values.values()].flatMap(referredBy))
   // A node must not start without the password or the limit that a misspelt option was to give it.
-  const unknown = unknownVariables(environment, referred)
-  faults.push(...unknown.filter(({ isOption }) => isOption).map(({ message }) => message))
-  const ignored = unknown.filter(({ isOption }) => !isOption).map(ignoring)
-  warnings.push(...ignored)
+  const ignored: string[] = []
+  for (const unknown of unknownVariables(environment, referred))
+    if (unknown.isOption) faults.push(unknown.message)
+    else ignored.push(ignoring(unknown))
   const read = settingsFrom(sources, reading)
   const dataDir = keptDataDir(read['node.data_dir'], files, sources, reading)
   const settings = { ...read, 'node.data_dir': dataDir }
@@ -172,7 +172,7 @@ export function readConfig(files: readonly ConfigFile[], environment: Environmen
   if (config === null || faults.length > 0) {
     throw new OperationalError('CONFIG', `configuration: ${[...faults, ...ignored].join('; ')}`)
   }
-  return { config, settings, warnings }
+  return { config, settings, warnings: [...ignored, ...warnings] }
 }
 
 /** The settings as text, by key, for YAML and the log. */
@@ -181,7 +181,8 @@ export function printableSettings(settings: Settings): Record<string, unknown> {
   for (const key of OPTION_KEYS) {
     const value: unknown = settings[key]
     if (isAddress(value)) printable[key] = formatAddress(value)
-    else if (OPTIONS[key].kind === 'secret') printable[key] = (value as SecretText).text === '' ? '' : '(hidden)'
+    else if (OPTIONS[key].kind === 'secret')
+      printable[key] = (value as SecretText).text === '' ? '' : '(hidden)'
     else if (key === 'node.seeds') printable[key] = settings[key].map(formatSeed)
     else printable[key] = value === null && isNumber(OPTIONS[key]) ? 'auto' : value
   }
@@ -208,7 +209,10 @@ function isAboutId(fault: string): boolean {
 
 function nodeConfigFrom(settings: Settings, reading: Reading): NodeConfig {
   const { faults } = reading.findings
-  const password = secretOf(settings[PASSWORD], settings[`${PASSWORD}_file`], { key: PASSWORD, ...reading })
+  const password = secretOf(settings[PASSWORD], settings[`${PASSWORD}_file`], {
+    key: PASSWORD,
+    ...reading,
+  })
   const name = settings['node.id']
   const id = Number(name.slice(1))
   const peerListen = settings['node.peer.listen']

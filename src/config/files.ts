@@ -47,7 +47,9 @@ export function keptDataDir(
   const hasData = (directory: string): boolean => existsSync(`${directory}/identity`)
   for (const { file, isOneComment } of hasData(dataDir) ? files : [])
     if (isOneComment)
-      findings.warnings.push(`${file} has CR line ends, so earlier builds ignored all its options. Check them, and save it with LF line ends`)
+      findings.warnings.push(
+        `${file} has CR line ends, so earlier builds ignored all its options. Check them, and save it with LF line ends`,
+      )
   const file = files[sources.findLastIndex(({ values }) => values.has(key))]
   if (!file?.isOneComment || hasData(dataDir)) return dataDir
   const other = sources.findLast(({ values }, i) => values.has(key) && !files[i]?.isOneComment)

@@ -1,7 +1,8 @@
 // What reading a configuration finds wrong with it. No message contains a secret.
 
 import { readFileSync } from 'node:fs'
-import { PASSWORD } from './secret.ts'
+
+export const PASSWORD = 'node.security.password'
 
 /**
  * A secret that cannot be read with certainty. It refuses a first start. In a cluster that exists it is only a warning,

@@ -41,11 +41,13 @@ function meantBy(text: string, environment: Environment): string | Error {
   // `${DATA}/n1` must not become `/n1`.
   const strict = expanded(text.replace(/(?<!\$)(\$\{\w+)\}/g, '$1:?}'), environment)
   if (strict instanceof Error) return strict
-  if (/^~(?:\/|$)/.test(path)) return (tidied(environment['HOME'] ?? '') || homedir()) + path.slice(1)
+  if (/^~(?:\/|$)/.test(path))
+    return (tidied(environment['HOME'] ?? '') || homedir()) + path.slice(1)
   if (path.startsWith('~'))
     return new Error(`begins with ~ but not with ~/: ${quoted(text)}. Write the full path`)
   const variable = /^(?:\$([A-Za-z_]\w*)|%([A-Za-z_]\w*)%)(?:[/\\]|$)/.exec(text)?.slice(1).join('')
-  if (variable !== undefined) return new Error(`has a variable without braces: ${quoted(text)}. Write \${${variable}}`)
+  if (variable !== undefined)
+    return new Error(`has a variable without braces: ${quoted(text)}. Write \${${variable}}`)
   // `dev` writes paths into the files of its nodes, where `./~/x` must not turn into `~/x`.
   return /^[\p{L}\p{N}_/.]/u.test(normalize(path)) ? path : resolve(path)
 }

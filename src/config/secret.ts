@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { UNDECODABLE } from '../base/text-encoding.ts'
-import type { Findings } from './findings.ts'
+import { type Findings, PASSWORD } from './findings.ts'
 import { type SecretText, secretInFile, secretInText } from './secret-text.ts'
 import type { Written } from './sources.ts'
 import {
@@ -16,7 +16,6 @@ import {
   variablesIn,
 } from './written.ts'
 
-export const PASSWORD = 'node.security.password'
 /** As in doors/peer/secret-lock.ts. */
 const PEER_SECRET_LENGTH_MIN = 32
 /** What other tools would have replaced. */
@@ -33,12 +32,14 @@ export type SecretPlace = {
 
 /** Reads a secret that is the value of an option. */
 export function secretOfOption(
-  { text: written, isExact, isVariable }: Written & { readonly text: string },
+  { text: written, isExact = false, isVariable }: Written & { readonly text: string },
   place: SecretPlace,
 ): SecretText {
   const plain = isExact ? exactly(written) : secretInText(written)
-  // Whatever starts the process has replaced references in variables, so a `${` inside one is part of the secret.
-  const refers = isVariable ? isReference(plain.text) : /\$\$\{/.test(written) || variablesIn(written).length > 0
+  // A shell has replaced the references in a variable already, so a `${` inside one is part of the secret.
+  const refers = isVariable
+    ? isReference(plain.text)
+    : /\$\$\{/.test(written) || variablesIn(written).length > 0
   if (place.key === 'node.peer.secret') return peerSecretOf(written, refers, place)
   if (!refers) return examined(plain, place, isExact)
   let dropped = plain.dropped
@@ -61,7 +62,11 @@ export function secretOfOption(
  * @param file its path; empty: there is none. The key of that option has `_file` at its end
  * @returns null: there is no secret, or a fault was found
  */
-export function secretOf(given: SecretText, file: string, place: Omit<SecretPlace, 'name'>): SecretText | null {
+export function secretOf(
+  given: SecretText,
+  file: string,
+  place: Omit<SecretPlace, 'name'>,
+): SecretText | null {
   const { key, findings } = place
   if (file === '') return given.text === '' ? null : given
   if (given.text !== '') {
@@ -101,15 +106,19 @@ function examined(secret: SecretText, place: SecretPlace, isExact: boolean): Sec
   if (/^\$\{.*\}$/.test(inner) || bare.startsWith('SLOTCAST_') || Object.hasOwn(environment, bare))
     return doubt(
       'is the name of a variable instead of its value, which is easy to guess',
-      'Give the value itself, or write ${NAME} in a YAML file',
+      `Give the value itself, or write \${NAME} in a YAML file`,
     )
   if (dropped !== null && key === PASSWORD) {
-    const advice = dropped.includes('space') ? '. To keep a space, put the password in quotes in YAML' : ''
+    const advice = dropped.includes('space')
+      ? '. To keep a space, put the password in quotes in YAML'
+      : ''
     warn(`has ${dropped}, which is not taken as part of the password${advice}`)
   }
-  if (PLACEHOLDER.test(text)) warn('looks like a placeholder that was not replaced, and is used as it is')
+  if (PLACEHOLDER.test(text))
+    warn('looks like a placeholder that was not replaced, and is used as it is')
   else if (isExact) return secret
-  else if (inner !== text) warn('is in quotes, which count as part of it. Remove them unless that is meant')
+  else if (inner !== text)
+    warn('is in quotes, which count as part of it. Remove them unless that is meant')
   else if (hasInvisible(text)) warn('has an invisible character inside, which counts as part of it')
   return secret
 }
@@ -124,7 +133,7 @@ function withoutVariable(
   const isMeant = isReference(text) || /^[A-Z]+(?:_[A-Z\d]+)+$/.test(variable)
   findings.doubts.push({
     key,
-    cause: `${name} ${isMeant ? message : 'contains ${...}, and no such variable is set'}`,
+    cause: `${name} ${isMeant ? message : `contains \${...}, and no such variable is set`}`,
     cure: 'Set the variable, or write $${ if the characters ${ are part of the secret',
   })
   // Anybody could guess such a token.

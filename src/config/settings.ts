@@ -29,7 +29,8 @@ export function settingsFrom(sources: readonly ConfigSource[], reading: Reading)
     for (const source of naming) {
       const written = source.values.get(key) as Written
       // A value that is overridden is still checked, unless that depends on the environment or the disk.
-      const isPlain = option.kind !== 'secret' && option.kind !== 'path' && referredBy(written).length === 0
+      const isPlain =
+        option.kind !== 'secret' && option.kind !== 'path' && referredBy(written).length === 0
       if (source !== naming.at(-1) && !isPlain) continue
       const name = source.nameOf(key)
       const value = readValue(key, name, written, reading)
@@ -51,15 +52,24 @@ function readValue(key: OptionKey, name: string, written: Written, reading: Read
   const { text, isExact = false, number } = written
   if (text === '' && option.guards) return new Error('is empty')
   if (typeof text === 'string' && option.kind === 'secret')
-    return text === '' ? exactly('') : secretOfOption({ ...written, text }, { key, name, ...reading })
+    return text === ''
+      ? exactly('')
+      : secretOfOption({ ...written, text }, { key, name, ...reading })
   if (typeof text === 'string' && option.kind === 'path') {
-    const path = readPath(text, environment, what => findings.warnings.push(`${name} ${what}`), isExact)
+    const path = readPath(
+      text,
+      environment,
+      what => findings.warnings.push(`${name} ${what}`),
+      isExact,
+    )
     return path === '' && option.guards ? new Error('is empty') : path
   }
   if (text === null) return parseOption(option, null)
   // YAML also has numbers such as 1e6 and 0x10.
   const isYamlNumber = number !== undefined && 'range' in option && !isAmbiguousNumber(`${text}`)
-  const items = [isYamlNumber ? `${number}` : text].flat().map(item => expanded(tidied(item), environment))
+  const items = [isYamlNumber ? `${number}` : text]
+    .flat()
+    .map(item => expanded(tidied(item), environment))
   const unset = items.find(item => item instanceof Error)
   if (unset !== undefined) return unset
   const value = parseOption(option, typeof text === 'string' ? `${items[0]}` : (items as string[]))

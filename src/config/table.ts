@@ -4,8 +4,8 @@
 // option of a section needs one row here, any other also a line in config.ts. Keys are those of the YAML
 // files; names end in the unit.
 //
-// `agreed` options are equal on all nodes that bootstrap a cluster. Their hash, the fingerprint, is written into the data
-// directory, and two nodes compare it until both know the id of the cluster. Timings and sizes are not `agreed`,
+// `agreed` options are equal on all nodes that bootstrap a cluster. Their hash, the fingerprint, is written into the
+// data directory, and two nodes compare it until both know the id of the cluster. Timings and sizes are not `agreed`,
 // so they can be changed node by node while the cluster runs.
 
 import { limits } from '../base/limits.ts'
@@ -453,7 +453,7 @@ export const OPTIONS = {
     kind: 'choice',
     default: 'no',
     choices: ['no', 'yes', 'local'],
-    doc: 'Who may run `DEBUG`, which can block the node. Also the flag `--enable-debug-command`.',
+    doc: 'The clients that may run `DEBUG`, which can block the node. Also the flag `--enable-debug-command`.',
   },
   'node.memory_bytes': {
     kind: 'size',

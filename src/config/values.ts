@@ -4,7 +4,16 @@ import { UNDECODABLE } from '../base/text-encoding.ts'
 import type { NodeId } from '../base/types.ts'
 import type { Address } from '../topology/slot-map.ts'
 import type { Option } from './option.ts'
-import { readBoolean, readChoice, readDuration, readFraction, readInteger, readSize, writtenDuration, writtenSize } from './quantities.ts'
+import {
+  readBoolean,
+  readChoice,
+  readDuration,
+  readFraction,
+  readInteger,
+  readSize,
+  writtenDuration,
+  writtenSize,
+} from './quantities.ts'
 import type { SecretText } from './secret-text.ts'
 import type { OPTIONS, OptionKey } from './table.ts'
 import { quoted, tidied } from './written.ts'
@@ -30,20 +39,31 @@ type Read<O> = O extends { kind: 'integer' | 'size' | 'duration' | 'fraction' }
             ? readonly Seed[]
             : O extends { kind: 'origins' | 'names' | 'members' }
               ? readonly string[]
-              : O extends { kind: 'secret' } ? SecretText : string
+              : O extends { kind: 'secret' }
+                ? SecretText
+                : string
 
 /** The type of a key's value. */
 export type ValueOf<K extends OptionKey> = Read<(typeof OPTIONS)[K]>
 
-type Value = number | boolean | string | Address | SecretText | readonly Seed[] | readonly string[] | null
+type Value =
+  | number
+  | boolean
+  | string
+  | Address
+  | SecretText
+  | readonly Seed[]
+  | readonly string[]
+  | null
 type Ranged = Extract<Option, { range: unknown }>
 type Raw = string | readonly string[] | null
 
 /** The value of an option that nothing sets. */
 export function defaultOf(option: Option): Value {
   if (option.kind === 'secret') return { text: '', literal: '', dropped: null }
-  const isText = option.kind === 'address' || option.default === null
-  return isText ? (parseOption(option, option.default) as Value) : option.default
+  const value = option.default
+  if (option.kind === 'address') return parseOption(option, option.default) as Value
+  return value ?? (parseOption(option, null) as Value)
 }
 
 /**
@@ -56,7 +76,9 @@ export function parseOption(option: Option, raw: Raw): Value | Error {
     case 'seeds':
       return parseSeeds(raw)
     case 'members':
-      return `${raw}`.toLowerCase() === 'wait' ? ['wait'] : parseTexts(raw, addressTextOf, 'host:port')
+      return `${raw}`.toLowerCase() === 'wait'
+        ? ['wait']
+        : parseTexts(raw, addressTextOf, 'host:port')
     case 'origins':
       return parseTexts(raw, originOf, ORIGIN_WORDS)
     case 'names':
@@ -68,8 +90,10 @@ export function parseOption(option: Option, raw: Raw): Value | Error {
       : new Error('has no value. If it is ~ or null, or begins with # or &, put it in quotes')
   if (typeof raw !== 'string')
     return new Error('needs one value, not a list. If it has brackets, put it in quotes')
-  if (raw.includes(UNDECODABLE)) return new Error(`is not valid UTF-8: ${quoted(raw)}. Save it as UTF-8`)
-  if (option.kind === 'address') return option.default === null && raw === '' ? null : parseAddress(raw)
+  if (raw.includes(UNDECODABLE))
+    return new Error(`is not valid UTF-8: ${quoted(raw)}. Save it as UTF-8`)
+  if (option.kind === 'address')
+    return option.default === null && raw === '' ? null : parseAddress(raw)
   if (option.default === null && raw.toLowerCase() === 'auto') return null
   switch (option.kind) {
     case 'integer':
@@ -104,7 +128,9 @@ function inRange(value: number | Error, option: Ranged, raw: string): number | E
   const range = `from ${writtenNumber(option, least)} to ${writtenNumber(option, most)}`
   const unit = option.kind === 'duration' ? (option.unit ?? 'ms') : 'bytes'
   const isBare = option.kind !== 'integer' && /^\d+$/.test(raw)
-  return new Error(`must be ${range}: ${quoted(raw)}${isBare ? `, which without a unit is in ${unit}` : ''}`)
+  return new Error(
+    `must be ${range}: ${quoted(raw)}${isBare ? `, which without a unit is in ${unit}` : ''}`,
+  )
 }
 
 /** Reads `host:port` or `[v6]:port`. */

@@ -57,7 +57,9 @@ export function expanded(
     const value = given === undefined ? undefined : clean(given)
     if (value !== undefined && (value !== '' || !operator.startsWith(':'))) return value
     if (operator.endsWith('-') && !other.includes('${')) return other
-    const state = operator.endsWith('-') ? 'is not set, and a default cannot refer to another one' : undefined
+    const state = operator.endsWith('-')
+      ? 'is not set, and a default cannot refer to another one'
+      : undefined
     unset ??= new UnsetVariable(name, state ?? (value === '' ? 'is empty' : undefined))
     return ''
   })

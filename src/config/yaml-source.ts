@@ -53,7 +53,7 @@ export function readYaml(file: string, text: string, faults: string[]): ConfigSo
   const reader = new YamlReader(text)
   const format = reader.faults.length > 0 && reader.values.size === 0 ? otherFormatOf(text) : null
   const found = format === null ? reader.faults : [`this looks like ${format}`]
-  faults.push(...[...new Set(found)].map(fault => `${file}: ${fault}`))
+  for (const fault of new Set(found)) faults.push(`${file}: ${fault}`)
   return { values: reader.values, nameOf: key => `${file}: ${key}` }
 }
 
@@ -112,7 +112,8 @@ class YamlReader {
     for (const [name, pair] of this.#pairsOf(node)) {
       const key = prefix === '' ? name : `${prefix}.${name}`
       if (Object.hasOwn(OPTIONS, key)) this.#readOption(key as OptionKey, pair.value)
-      else if (OPTION_KEYS.some(known => known.startsWith(`${key}.`))) this.#readSection(pair.value, key)
+      else if (OPTION_KEYS.some(known => known.startsWith(`${key}.`)))
+        this.#readSection(pair.value, key)
       // Keys such as `x-defaults` only hold anchors, as in compose files.
       else if (prefix === '' && name.startsWith('x-')) continue
       else if (node.flow && pair.value === null && Object.hasOwn(OPTIONS, previous)) {
@@ -149,8 +150,9 @@ class YamlReader {
       for (const item of isSeq(value) ? value.items : [value]) {
         const other = this.#resolved(item)
         if (isMap(other))
-          for (const entry of this.#pairsOf(other)) merged.has(entry[0]) || merged.set(...entry)
-        else if (other !== null) this.faults.push(`<< needs the alias of a map${this.#at(pair.key)}`)
+          for (const [key, each] of this.#pairsOf(other)) merged.set(key, merged.get(key) ?? each)
+        else if (other !== null)
+          this.faults.push(`<< needs the alias of a map${this.#at(pair.key)}`)
       }
     }
     return new Map([...merged, ...own])
@@ -173,7 +175,9 @@ class YamlReader {
     } else if (items?.every(item => isScalar(item))) {
       this.values.set(key, { text: items.map(item => this.#textOf(item as Scalar)) })
     } else {
-      this.faults.push(`${key} needs a value, not a map${this.#at(node)}. If it has braces or a colon, put it in quotes`)
+      this.faults.push(
+        `${key} needs a value, not a map${this.#at(node)}. If it has braces or a colon, put it in quotes`,
+      )
     }
   }
 

@@ -1,7 +1,7 @@
 // `slotcast recover`: its arguments and flags.
 
-import { pathOfFlag } from '../config/command-line.ts'
 import { type Command, InvalidArgumentError } from 'commander'
+import { pathOfFlag } from '../config/command-line.ts'
 import type { ApplyFlags } from './recover.ts'
 import type { SkippedEntry } from './survey.ts'
 
@@ -41,13 +41,14 @@ export function addRecoverCommand(program: Command): void {
     .command('apply')
     .description('make a new data directory for every node from the best copy of each shard')
     .argument('<dir...>', DIRECTORIES)
-    .requiredOption('--out <dir>', 'where the new directories go; it must not exist', text => pathOfFlag('--out', text))
-    .option('--accept-loss', 'continue without the acknowledged writes that only the lost copies had')
-    .option(
-      '--skip <shard/index>',
-      'skip a log entry that no node can apply',
-      parseEntry,
+    .requiredOption('--out <dir>', 'where the new directories go; it must not exist', text =>
+      pathOfFlag('--out', text),
     )
+    .option(
+      '--accept-loss',
+      'continue without the acknowledged writes that only the lost copies had',
+    )
+    .option('--skip <shard/index>', 'skip a log entry that no node can apply', parseEntry)
     .option(
       '--forget-users',
       'remove all users and passwords; only local clients are served until you set a password',

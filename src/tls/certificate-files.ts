@@ -4,7 +4,6 @@
 // replaced, as Kubernetes does, and files on filesystems that report no changes. While a new certificate waits for its
 // key, and when new files are bad, the old certificate stays in use.
 
-import { decodePem } from '../base/text-encoding.ts'
 import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
@@ -12,6 +11,7 @@ import { isoTime } from '../base/clock.ts'
 import { OperationalError } from '../base/errors.ts'
 import type { Logger } from '../base/log.ts'
 import type { Metrics } from '../base/metrics.ts'
+import { decodePem } from '../base/text-encoding.ts'
 import type { Ms } from '../base/types.ts'
 import {
   type Certificate,

@@ -3,11 +3,11 @@
 // It is looked at every few seconds instead of being watched, for the reasons of certificate-files.ts. A text counts
 // when two looks have found it, since the file may be written in several steps.
 
-import { decodeText } from '../base/text-encoding.ts'
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { OperationalError } from '../base/errors.ts'
 import type { Logger } from '../base/log.ts'
+import { decodeText } from '../base/text-encoding.ts'
 import type { Ms } from '../base/types.ts'
 
 export type WatchedFileOptions<T> = {

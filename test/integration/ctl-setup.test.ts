@@ -1,6 +1,5 @@
 // `slotcast ctl` without a cluster: addresses, contexts, completion, what a start loads, and nodes of an older build.
 
-import { ENCODINGS } from '../shared/encodings.ts'
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -14,6 +13,7 @@ import { fileURLToPath } from 'node:url'
 import { AdminServiceGetHealthResponse } from '../../src/gen/slotcast/v1/admin_service.ts'
 import { GetTopologyResponse } from '../../src/gen/slotcast/v1/cluster_service.ts'
 import { prefixed } from '../../src/net/grpc-message.ts'
+import { ENCODINGS } from '../shared/encodings.ts'
 import { BIN, type Environment, NO_TERMINAL, run, SLOTCAST, Terminal } from './ctl-process.ts'
 
 const patience = { timeout: 120_000 }

@@ -16,7 +16,12 @@ export class SlotcastProcess {
    * @param openFiles as many files and sockets may be open (ulimit -n); 0: as here
    * @param place     another build's main file, and the working directory
    */
-  constructor(args: readonly string[], environment: Record<string, string> = {}, openFiles = 0, { main = MAIN, cwd = '.' } = {}) {
+  constructor(
+    args: readonly string[],
+    environment: Record<string, string> = {},
+    openFiles = 0,
+    { main = MAIN, cwd = '.' } = {},
+  ) {
     const limit = openFiles === 0 ? '' : `ulimit -n ${openFiles} && `
     const shell = ['-c', `${limit}exec "$0" "$@"`]
     this.child = spawn('/bin/sh', [...shell, process.execPath, main, ...args], {

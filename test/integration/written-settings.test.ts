@@ -37,7 +37,11 @@ class Site {
     return join(this.path, name)
   }
 
-  start(args: readonly string[], variables: Variables = {}, build: string | null = null): SlotcastProcess {
+  start(
+    args: readonly string[],
+    variables: Variables = {},
+    build: string | null = null,
+  ): SlotcastProcess {
     const place = { cwd: this.path, ...(build && { main: join(build, 'src/main.ts') }) }
     const started = new SlotcastProcess(args, { HOME: this.path, ...variables }, 0, place)
     this.#started.push(started)
@@ -57,7 +61,12 @@ function addresses(id: number, ports: readonly number[]): Variables {
 }
 
 function ready(ports: readonly number[]): Promise<void> {
-  return eventually(() => fetch(`http://127.0.0.1:${ports[3]}/readyz`).then(({ ok }) => ok, () => false))
+  return eventually(() =>
+    fetch(`http://127.0.0.1:${ports[3]}/readyz`).then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  )
 }
 
 const MISREAD: Readonly<Record<string, readonly [Buffer, RegExp]>> = {
@@ -67,55 +76,83 @@ const MISREAD: Readonly<Record<string, readonly [Buffer, RegExp]>> = {
 }
 
 for (const [name, [bytes, cause]] of Object.entries(MISREAD))
-  test(`a password that was stored with ${name} still works, and the cure does`, upgrade, async t => {
+  test(
+    `a password that was stored with ${name} still works, and the cure does`,
+    upgrade,
+    async t => {
+      const site = new Site(t)
+      const ports = await freePorts(4)
+      const file = site.write('password', bytes)
+      const variables = {
+        ...addresses(1, ports),
+        SLOTCAST_CLUSTER_ENABLED: 'false',
+        SLOTCAST_NODE_DATA_DIR: '~/data',
+        SLOTCAST_NODE_SECURITY_PASSWORD_FILE: file,
+      }
+      const login = ['--address', `127.0.0.1:${ports[1]}`, '--password-file', file]
+      const exec = (...words: string[]) =>
+        run([SLOTCAST, 'ctl', ...login, 'exec', '--', ...words], {})
+      const earlier = site.start(['node'], variables, LITERAL)
+      await ready(ports)
+      assert.equal((await exec('SET', 'key', 'kept')).code, 0)
+      await stop(earlier)
+
+      const node = site.start(['node'], variables)
+      assert.match(await node.line(/differs from the stored password/), cause)
+      await node.line(/"warn".*DATA_DIR is taken literally/)
+      assert.ok(!existsSync(join(site.path, 'data')))
+      const read = await exec('GET', 'key')
+      assert.match(read.stdout, /kept/)
+      assert.match(
+        read.stderr,
+        /^slotcast: warning: the password only works as it is written, with [^\n]*\n$/,
+      )
+      const bench = site.start([
+        'bench',
+        ...login,
+        '--warmup',
+        '0',
+        '--duration',
+        '200ms',
+        '--value-size',
+        '1kb',
+      ])
+      assert.equal((await bench.ended).code, 0, bench.lines.join('\n'))
+      await exec('ACL', 'SETUSER', 'default', 'resetpass', '>hunter2')
+      assert.equal(await ask(ports[0] as number, ['AUTH', 'hunter2']), '+OK\r\n')
+      assert.equal((await exec('GET', 'key')).stderr, '')
+      assert.doesNotMatch(node.lines.join(), /hunter2/)
+    },
+  )
+
+test(
+  'a cluster whose password is an unreplaced reference starts, and a new one does not',
+  upgrade,
+  async t => {
     const site = new Site(t)
     const ports = await freePorts(4)
-    const file = site.write('password', bytes)
-    const variables = {
-      ...addresses(1, ports),
-      SLOTCAST_CLUSTER_ENABLED: 'false',
-      SLOTCAST_NODE_DATA_DIR: '~/data',
-      SLOTCAST_NODE_SECURITY_PASSWORD_FILE: file,
-    }
-    const login = ['--address', `127.0.0.1:${ports[1]}`, '--password-file', file]
-    const exec = (...words: string[]) => run([SLOTCAST, 'ctl', ...login, 'exec', '--', ...words], {})
-    const earlier = site.start(['node'], variables, LITERAL)
-    await ready(ports)
-    assert.equal((await exec('SET', 'key', 'kept')).code, 0)
-    await stop(earlier)
-
-    const node = site.start(['node'], variables)
-    assert.match(await node.line(/differs from the stored password/), cause)
-    await node.line(/"warn".*DATA_DIR is taken literally/)
+    const args = [
+      'node',
+      '--config',
+      site.write('a.yaml', 'node.security.password: ${MY_PASSWORD}'),
+    ]
+    await site.start(args, addresses(1, ports)).line(/variable MY_PASSWORD, which is not set/)
     assert.ok(!existsSync(join(site.path, 'data')))
-    const read = await exec('GET', 'key')
-    assert.match(read.stdout, /kept/)
-    assert.match(read.stderr, /^slotcast: warning: the password only works as it is written, with [^\n]*\n$/)
-    const bench = site.start(['bench', ...login, '--warmup', '0', '--duration', '200ms', '--value-size', '1kb'])
-    assert.equal((await bench.ended).code, 0, bench.lines.join('\n'))
-    await exec('ACL', 'SETUSER', 'default', 'resetpass', '>hunter2')
-    assert.equal(await ask(ports[0] as number, ['AUTH', 'hunter2']), '+OK\r\n')
-    assert.equal((await exec('GET', 'key')).stderr, '')
-    assert.doesNotMatch(node.lines.join(), /hunter2/)
-  })
-
-test('a cluster whose password is an unreplaced reference starts, and a new one does not', upgrade, async t => {
-  const site = new Site(t)
-  const ports = await freePorts(4)
-  const args = ['node', '--config', site.write('a.yaml', 'node.security.password: ${MY_PASSWORD}')]
-  await site.start(args, addresses(1, ports)).line(/variable MY_PASSWORD, which is not set/)
-  assert.ok(!existsSync(join(site.path, 'data')))
-  const earlier = site.start(args, addresses(1, ports), LITERAL)
-  await ready(ports)
-  await stop(earlier)
-  for (const [own, warning] of [[{}, /"warn".*which is not set/], [{ MY_PASSWORD: 'x' }, /"warn".*easy to guess/]] as const) {
-    const node = site.start(args, { ...addresses(1, ports), ...own })
-    await node.line(warning)
+    const earlier = site.start(args, addresses(1, ports), LITERAL)
     await ready(ports)
-    assert.equal(await ask(ports[0] as number, ['AUTH', '${MY_PASSWORD}']), '+OK\r\n')
-    await stop(node)
-  }
-})
+    await stop(earlier)
+    for (const [own, warning] of [
+      [{}, /"warn".*which is not set/],
+      [{ MY_PASSWORD: 'x' }, /"warn".*easy to guess/],
+    ] as const) {
+      const node = site.start(args, { ...addresses(1, ports), ...own })
+      await node.line(warning)
+      await ready(ports)
+      assert.equal(await ask(ports[0] as number, ['AUTH', '${MY_PASSWORD}']), '+OK\r\n')
+      await stop(node)
+    }
+  },
+)
 
 test('nodes of both builds agree on a secret in UTF-16', upgrade, async t => {
   const site = new Site(t)
@@ -127,26 +164,51 @@ test('nodes of both builds agree on a secret in UTF-16', upgrade, async t => {
     SLOTCAST_NODE_SEEDS: ports.map((own, i) => `n${i + 1}=127.0.0.1:${own[2]}`).join(),
   }
   for (const [i, own] of ports.entries())
-    site.start(['node'], { ...common, ...addresses(i + 1, own), SLOTCAST_NODE_DATA_DIR: `n${i}` }, i === 0 ? LITERAL : null)
+    site.start(
+      ['node'],
+      { ...common, ...addresses(i + 1, own), SLOTCAST_NODE_DATA_DIR: `n${i}` },
+      i === 0 ? LITERAL : null,
+    )
   await Promise.all(ports.map(ready))
 })
 
 test('`dev` shows each warning once, and `ctl` reads what Windows writes', patience, async t => {
   const site = new Site(t)
   const base = await freePortBase(3)
-  const args = ['dev', '--port-base', `${base}\r`, '--data-dir', '~/dev\r', '--enable-debug-command', 'False']
+  const args = [
+    'dev',
+    '--port-base',
+    `${base}\r`,
+    '--data-dir',
+    '~/dev\r',
+    '--enable-debug-command',
+    'False',
+  ]
   const first = site.start(args, { SLOTCAST_NODE_SECURITY_PASSWORD: 'hunter2\r' })
   await first.line(/^ready/)
   assert.equal(await ask(base + 1, ['AUTH', 'hunter2']), '+OK\r\n')
   await stop(first)
-  const dev = site.start(args, { SLOTCAST_NODE_SECURITY_PASSWORD: 'other', SLOTCAST_LOG_LEVEL: 'debug' })
+  const dev = site.start(args, {
+    SLOTCAST_NODE_SECURITY_PASSWORD: 'other',
+    SLOTCAST_LOG_LEVEL: 'debug',
+  })
   await dev.line(/^ready/)
   const warnings = dev.lines.filter(line => line.startsWith('slotcast: warning: '))
   assert.equal(warnings.length, 2, dev.lines.join('\n'))
-  assert.match(warnings.join(), /did you mean SLOTCAST_NODE_LOG_LEVEL.*differs from the stored password/)
-  assert.match(readFileSync(join(site.path, 'dev/n2.log'), 'utf8'), /"warn".*differs from the stored/)
+  assert.match(
+    warnings.join(),
+    /did you mean SLOTCAST_NODE_LOG_LEVEL.*differs from the stored password/,
+  )
+  assert.match(
+    readFileSync(join(site.path, 'dev/n2.log'), 'utf8'),
+    /"warn".*differs from the stored/,
+  )
 
-  const variables = { SLOTCAST_ADDRESS: `"127.0.0.1:${base + 101}"\r`, SLOTCAST_PASSWORD: 'hunter2\r', SLOTCAST_USER: 'default\r' }
+  const variables = {
+    SLOTCAST_ADDRESS: `"127.0.0.1:${base + 101}"\r`,
+    SLOTCAST_PASSWORD: 'hunter2\r',
+    SLOTCAST_USER: 'default\r',
+  }
   const add = new Program([SLOTCAST, 'ctl', 'add', 'jobs'], { ...variables, SLOTCAST_ADRESS: 'x' })
   add.child.stdin.end(Buffer.from('\ufeff{"a":1}\r\n{"a":2}\r\n', 'utf16le'))
   const added = await add.ended
@@ -158,7 +220,8 @@ test('`dev` shows each warning once, and `ctl` reads what Windows writes', patie
     return stdout
   }
   await ctl('exec', '--', 'XGROUP', 'CREATE', 'jobs', 'workers', '0')
-  assert.equal(await ctl('configure', 'jobs', 'workers', '--lease', '90000'), await ctl('configure', 'jobs', 'workers', '--lease', '1.5 min'))
+  assert.match(await ctl('configure', 'jobs', 'workers', '--lease', '30000'), /lease +30s\n/)
+  assert.match(await ctl('configure', 'jobs', 'workers', '--lease', '1.5 min'), /lease +1m 30s\n/)
   await ctl('set', 'auto-balance', 'False')
   await ctl('set', 'replace-after', '1h30m')
   assert.match(await ctl('set'), /replace-after +1h 30m\nauto-balance +off/)

@@ -24,7 +24,8 @@ function levelOf(commit: string): number {
 }
 
 function findCommit(wanted: string | undefined): string | null {
-  if (wanted !== undefined) return spawnSync('git', ['cat-file', '-e', wanted], { cwd: ROOT }).status === 0 ? wanted : null
+  if (wanted !== undefined)
+    return spawnSync('git', ['cat-file', '-e', wanted], { cwd: ROOT }).status === 0 ? wanted : null
   const { SLOTCAST_EARLIER_BUILD: named } = process.env
   if (named) return git('rev-parse', '--verify', `${named}^{commit}`)
   if (!existsSync(join(ROOT, '.git'))) return null

@@ -1,11 +1,11 @@
 // `slotcast bench`: the flags of the load generator, and its output.
 
-import { isAmbiguousNumber, readDuration, readInteger, readSize } from '../../config/quantities.ts'
-import { flagValue, withChoices } from '../flag-values.ts'
-import { textOfFlag } from '../../config/command-line.ts'
 import type { Histogram } from 'node:perf_hooks'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { textOfFlag } from '../../config/command-line.ts'
+import { isAmbiguousNumber, readDuration, readInteger, readSize } from '../../config/quantities.ts'
 import { type AccessFlags, accessOf, addAccessFlags, withEachReading } from '../access-flags.ts'
+import { flagValue, withChoices } from '../flag-values.ts'
 import type { LoadOptions, LoadResult } from './load.ts'
 
 type BenchFlags = AccessFlags & {
@@ -31,10 +31,14 @@ const RESP_DEFAULT = { address: '127.0.0.1:7001', pipeline: 16, frame: 16 }
 const PROBE_MS = 1_000
 const PERCENTILES = [50, 90, 99, 99.9] as const
 
-function numberFrom(least: number, read: (text: string) => number | Error = readInteger): (text: string) => number {
+function numberFrom(
+  least: number,
+  read: (text: string) => number | Error = readInteger,
+): (text: string) => number {
   return text => {
     // Plain numbers may also be written as 1e6 or 0.5.
-    const isPlain = !Number.isNaN(Number(text)) && (read === readSeconds || !isAmbiguousNumber(text))
+    const isPlain =
+      !Number.isNaN(Number(text)) && (read === readSeconds || !isAmbiguousNumber(text))
     const value = isPlain ? Number(text) : flagValue(read(text))
     if (value < least) throw new InvalidArgumentError(`It must be at least ${least}.`)
     return value
@@ -52,7 +56,12 @@ export function addBenchCommand(program: Command): void {
     .description('load a running cluster and print throughput and latencies')
     .option('--address <host:port>', 'any node: its gRPC address, with --resp its RESP address')
     .option('--resp', 'speak RESP instead of a gRPC Session')
-    .addOption(withChoices(new Option('--mix <name>', 'group runs XADD, XREADGROUP and XACK for each entry'), ['xadd', 'group']).default('xadd'))
+    .addOption(
+      withChoices(
+        new Option('--mix <name>', 'group runs XADD, XREADGROUP and XACK for each entry'),
+        ['xadd', 'group'],
+      ).default('xadd'),
+    )
     .option('--clients <n>', 'clients, each with a connection to each node', one, 4)
     .option('--pipeline <n>', 'commands in flight per client (256; RESP: 16)', one)
     .option(
@@ -60,11 +69,26 @@ export function addBenchCommand(program: Command): void {
       'commands per frame or write (64; RESP: 16); 0: as answers come',
       numberFrom(0),
     )
-    .option('--value-size <size>', 'size of the one field, such as 1kb', numberFrom(0, readSize), 128)
+    .option(
+      '--value-size <size>',
+      'size of the one field, such as 1kb',
+      numberFrom(0, readSize),
+      128,
+    )
     .option('--keys <n>', 'streams, used in turn', one, 3)
     .option('--key-prefix <text>', 'their names begin with this', 'bench')
-    .option('--warmup <time>', 'time that is not measured, in seconds or with a unit', numberFrom(0, readSeconds), 1)
-    .option('--duration <time>', 'time that is measured, in seconds or with a unit', numberFrom(0.1, readSeconds), 10)
+    .option(
+      '--warmup <time>',
+      'time that is not measured, in seconds or with a unit',
+      numberFrom(0, readSeconds),
+      1,
+    )
+    .option(
+      '--duration <time>',
+      'time that is measured, in seconds or with a unit',
+      numberFrom(0.1, readSeconds),
+      10,
+    )
     .option('--count <n>', 'end early after this many commands', one, Infinity)
     .option('--rate <n>', 'commands started per second; 0: as answers come', numberFrom(0), 0)
     .option('--json', 'print JSON')
@@ -82,7 +106,9 @@ async function runBench(flags: BenchFlags): Promise<void> {
       : null
   let result: LoadResult
   try {
-    result = await withEachReading(options.access ?? {}, access => runLoad({ ...options, access }, progress))
+    result = await withEachReading(options.access ?? {}, access =>
+      runLoad({ ...options, access }, progress),
+    )
   } catch (error) {
     throw new OperationalError('PEER', (error as Error).message, error)
   }

@@ -9,7 +9,14 @@ import { ClusterSettings } from '../../gen/slotcast/v1/operations.ts'
 import { AnyNode } from './any-node.ts'
 import type { ControlCommand, ControlFlags } from './flags.ts'
 import { refuse, show } from './output.ts'
-import { bytesText, durationText, parseBoolean, parseBytes, parseCount, parseDuration } from './values.ts'
+import {
+  bytesText,
+  durationText,
+  parseBoolean,
+  parseBytes,
+  parseCount,
+  parseDuration,
+} from './values.ts'
 import { watch, workLeft } from './watch.ts'
 
 export const CLUSTER_COMMANDS: Readonly<Record<string, ControlCommand>> = { set, upgrade }

@@ -79,7 +79,9 @@ export class Connection {
     const refusal = await this.#opened
     try {
       if (refusal !== null) throw refusal
-      return await withEachReading(this.#access, access => this.#exchange(access, path, request, timeoutMs))
+      return await withEachReading(this.#access, access =>
+        this.#exchange(access, path, request, timeoutMs),
+      )
     } catch (error) {
       if (refusal === null && error instanceof CallError) throw error
       this.#session.destroy()

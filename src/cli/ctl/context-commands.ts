@@ -1,8 +1,8 @@
 // `slotcast ctl context`: adds, chooses, shows and removes contexts. No node is asked.
 
-import { pathOfFlag } from '../../config/command-line.ts'
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
+import { pathOfFlag } from '../../config/command-line.ts'
 import { columns } from './columns.ts'
 import {
   CONTEXT_FIELDS,
@@ -57,7 +57,8 @@ function add(ctl: Command, name: string, force: boolean): void {
   const given = CONTEXT_FIELDS.filter(field => ctl.getOptionValueSource(field) === 'cli')
   if (!given.includes('address')) refuse('a context needs --address')
   const fields = Object.fromEntries(given.map(field => [field, ctl.getOptionValue(field)]))
-  for (const field of PATH_FIELDS) if (field in fields) fields[field] = resolve(pathOfFlag(field, fields[field]))
+  for (const field of PATH_FIELDS)
+    if (field in fields) fields[field] = resolve(pathOfFlag(field, fields[field]))
   const context: Context = { ...fields, address: parseAddresses(fields['address']).join() }
   const { current, contexts } = readContexts()
   if (contexts.has(name) && !force) refuse(`the context ${name} exists: --force replaces it`)

@@ -1,11 +1,11 @@
 // The file with the contexts of `slotcast ctl`: names for the addresses of a cluster and the way to log in there.
 
-import { decodeText, UNDECODABLE } from '../../base/text-encoding.ts'
-import { readBoolean } from '../../config/quantities.ts'
-import { trimmed } from '../../config/written.ts'
 import { mkdirSync, readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, isAbsolute, join } from 'node:path'
+import { decodeText, UNDECODABLE } from '../../base/text-encoding.ts'
+import { readBoolean } from '../../config/quantities.ts'
+import { trimmed } from '../../config/written.ts'
 import type { AccessFlags } from '../access-flags.ts'
 import { refuse } from './output.ts'
 import { safeText, shown } from './untrusted.ts'
@@ -43,7 +43,10 @@ export function readContexts(): Contexts {
     if (code === 'ENOENT' || code === 'ENOTDIR') return { current: null, contexts: new Map() }
     // The parser's message quotes the file, into which somebody may have written a password.
     const place = /\(line .*\)$/.exec(message)?.[0] ?? ''
-    const reason = error instanceof SyntaxError ? `${`it is not valid JSON ${place}`.trim()}${jsonAdvice(text)}` : message
+    const reason =
+      error instanceof SyntaxError
+        ? `${`it is not valid JSON ${place}`.trim()}${jsonAdvice(text)}`
+        : message
     return refuse(`${path}: ${safeText(reason)}. Fix or delete the file, or give --address`)
   }
 }

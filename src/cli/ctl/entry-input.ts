@@ -1,9 +1,15 @@
 // The fields of an entry as operators give them: words, JSON, and lines. The readers throw OperationalError CONFIG.
 
-import { decode, type Encoding, encodingOf, markedEncodingOf, unitBytesOf } from '../../base/text-encoding.ts'
-import { jsonAdvice } from './contexts.ts'
 import { isUtf8 } from 'node:buffer'
+import {
+  decode,
+  type Encoding,
+  encodingOf,
+  markedEncodingOf,
+  unitBytesOf,
+} from '../../base/text-encoding.ts'
 import type { Field } from '../../gen/slotcast/v1/stream.ts'
+import { jsonAdvice } from './contexts.ts'
 import { refuse } from './output.ts'
 import { shown } from './untrusted.ts'
 
@@ -43,7 +49,9 @@ export function fieldsOfJson(json: Buffer): Field[] {
     Array.isArray(object) ||
     EXACT_JSON.isRawJSON(object)
   )
-    refuse(`${shown(json)} is not a JSON object${jsonAdvice(`${json}`)}. Give one object per line, or use --field NAME to take each line as a value`)
+    refuse(
+      `${shown(json)} is not a JSON object${jsonAdvice(`${json}`)}. Give one object per line, or use --field NAME to take each line as a value`,
+    )
   const fields = Object.entries(object).map(([name, value]) => ({
     name: Buffer.from(name),
     value: Buffer.from(typeof value === 'string' ? value : JSON.stringify(value)),
@@ -77,7 +85,10 @@ export function jsonTextsOf(line: Buffer): readonly Buffer[] {
  *
  * @param isText it cannot be binary data, so UTF-16 is also recognised without a mark
  */
-export async function* decodedInput(input: AsyncIterable<Buffer>, isText: boolean): AsyncIterable<Buffer> {
+export async function* decodedInput(
+  input: AsyncIterable<Buffer>,
+  isText: boolean,
+): AsyncIterable<Buffer> {
   let encoding: Encoding | null = null
   let kept: Buffer = Buffer.alloc(0)
   let isFirst = true
@@ -93,7 +104,8 @@ export async function* decodedInput(input: AsyncIterable<Buffer>, isText: boolea
   for await (const chunk of input) {
     kept = kept.length === 0 ? chunk : Buffer.concat([kept, chunk])
     // A mark may come in pieces. A short line must not wait for more.
-    if (encoding !== null || kept.length >= MARK_BYTES_MAX || kept.includes(NEWLINE)) yield take(false)
+    if (encoding !== null || kept.length >= MARK_BYTES_MAX || kept.includes(NEWLINE))
+      yield take(false)
   }
   if (kept.length > 0) yield take(true)
 }
@@ -102,7 +114,9 @@ export async function* decodedInput(input: AsyncIterable<Buffer>, isText: boolea
 function wholeCharactersIn(bytes: Buffer, encoding: Encoding): number {
   const size = unitBytesOf(encoding)
   const end = bytes.length - (bytes.length % size)
-  const isHalf = size === 2 && /[\ud800-\udbff]/.test(decode(bytes.subarray(Math.max(end - 2, 0), end), encoding))
+  const isHalf =
+    size === 2 &&
+    /[\ud800-\udbff]/.test(decode(bytes.subarray(Math.max(end - 2, 0), end), encoding))
   return isHalf ? end - 2 : end
 }
 

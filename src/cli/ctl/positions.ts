@@ -52,7 +52,8 @@ export function idBefore(what: string, text: string, nowMs: number): string {
 }
 
 function parseTime(what: string, text: string, nowMs: number): number {
-  if (/^\s*\d[\d.,]*\s*[a-z]/i.test(text)) return nowMs - parseMs(what, text.replace(/\s+ago\s*$/i, ''))
+  if (/^\s*\d[\d.,]*\s*[a-z]/i.test(text))
+    return nowMs - parseMs(what, text.replace(/\s+ago\s*$/i, ''))
   const ms = /^\d{4}-\d\d-\d\d(?:$|[T ])/.test(text) ? Date.parse(text) : Number.NaN
   if (Number.isNaN(ms))
     refuse(

@@ -1,8 +1,8 @@
 // The commands of `slotcast ctl` that get a stuck group going. api/remedies.ts has the steps, as for the console.
 
-import { readBoolean } from '../../config/quantities.ts'
 import { Remedies, RemedyRefused } from '../../api/remedies.ts'
 import type { Outcome } from '../../api/schemas/groups.ts'
+import { readBoolean } from '../../config/quantities.ts'
 import { GroupSettings } from '../../gen/slotcast/v1/delivery.ts'
 import { GroupServiceService as groups } from '../../gen/slotcast/v1/group_service.ts'
 import type { ControlCommand, ControlFlags } from './flags.ts'
@@ -108,7 +108,8 @@ function configure(flags: ControlFlags, args: string[]): Promise<void> {
   const { lease, maxDeliveries: limit, pause, resume } = flags
   if (pause && resume) refuse('--pause and --resume exclude each other')
   const settings = GroupSettings.create()
-  if (lease !== undefined) settings.lease = isOff(lease) ? NO_TIME : parseDuration('--lease', lease, 'ms')
+  if (lease !== undefined)
+    settings.lease = isOff(lease) ? NO_TIME : parseDuration('--lease', lease, 'ms')
   if (limit !== undefined)
     settings.maxDeliveries = isOff(limit) ? 0 : parseCount('--max-deliveries', limit)
   if (pause || resume) settings.pause = pause ? ENDLESS : NO_TIME

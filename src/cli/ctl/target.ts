@@ -2,11 +2,11 @@
 //
 // A context is used as a whole or not at all. So its login never goes to an address that was given otherwise.
 
-import { textOfFlag } from '../../config/command-line.ts'
-import { tidied, trimmed } from '../../config/written.ts'
 import type { Command } from 'commander'
 import { DATABASE_COUNT, databaseOfText } from '../../base/database.ts'
+import { textOfFlag } from '../../config/command-line.ts'
 import { parseAddress } from '../../config/values.ts'
+import { tidied, trimmed } from '../../config/written.ts'
 import { type Access, type AccessFlags, accessOf } from '../access-flags.ts'
 import { CONTEXT_FIELDS, type Context, contextNamed, readContexts } from './contexts.ts'
 import { refuse } from './output.ts'

@@ -1,8 +1,8 @@
 // Sizes, durations and numbers as operators type and read them. The parsers throw OperationalError CONFIG.
 
+import type { Ms } from '../../base/types.ts'
 import { orRefuse } from '../../config/command-line.ts'
 import { readBoolean, readDuration, readInteger, readSize } from '../../config/quantities.ts'
-import type { Ms } from '../../base/types.ts'
 import type { Duration } from '../../gen/google/protobuf/duration.ts'
 import { refuse } from './output.ts'
 

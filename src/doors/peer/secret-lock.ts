@@ -4,9 +4,9 @@
 // known later does not open what was recorded before. It has no certificate that strangers could read. TLS 1.3 has the
 // same, but there a server may answer with any certificate instead.
 
-import { encodingOf } from '../../base/text-encoding.ts'
 import { constants, scryptSync } from 'node:crypto'
 import { connect, createServer, type Server, type TLSSocket } from 'node:tls'
+import { encodingOf } from '../../base/text-encoding.ts'
 import type { Connecting, Lock } from './lock.ts'
 
 const TLS = {
@@ -109,7 +109,8 @@ export class SecretLock implements Lock {
     })
     this.#used.set(socket, key.name)
     if (first.twin !== undefined) {
-      const tryOther = (): unknown => (key === first ? this.#twinAt.add(address) : this.#twinAt.delete(address))
+      const tryOther = (): unknown =>
+        key === first ? this.#twinAt.add(address) : this.#twinAt.delete(address)
       // An error between these two events is a failed handshake.
       socket.once('connect', () => socket.once('error', tryOther))
       socket.once('secureConnect', () => socket.off('error', tryOther))

@@ -4,7 +4,13 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
-import { decodedInput, fieldsOfJson, fieldsOfWords, jsonTextsOf, linesOf } from '../../../src/cli/ctl/entry-input.ts'
+import {
+  decodedInput,
+  fieldsOfJson,
+  fieldsOfWords,
+  jsonTextsOf,
+  linesOf,
+} from '../../../src/cli/ctl/entry-input.ts'
 import { idBefore, isAfter, parseId } from '../../../src/cli/ctl/positions.ts'
 import { nameWord, parseName } from '../../../src/cli/ctl/shell-words.ts'
 import { ENCODINGS } from '../../shared/encodings.ts'
@@ -24,7 +30,11 @@ test('a read after `idBefore` begins at the ID or the time', () => {
   ])
   for (const text of ['', 'monday', '2026-13-01', '1-2-3', `1${LAST}`])
     assert.throws(() => before(text), /--from needs/, text)
-  assert.deepEqual([' START', '1 min ago', '0.5m'].map(before), ['0-0', `39999-${LAST}`, `69999-${LAST}`])
+  assert.deepEqual([' START', '1 min ago', '0.5m'].map(before), [
+    '0-0',
+    `39999-${LAST}`,
+    `69999-${LAST}`,
+  ])
   assert.throws(() => before('10x'), /--from is not a duration/)
   assert.throws(() => parseId('1-18446744073709551616'), /is not an ID/)
   assert.ok(isAfter('10-0', `9-${LAST}`) && !isAfter('9-2', '9-10') && !isAfter('1-1', '1-1'))
@@ -89,7 +99,11 @@ test('JSON lines are read in each encoding, wherever the input is cut', async ()
     for (let at = 0; at <= input.length; at += 1) {
       const pieces = Readable.from([input.subarray(0, at), input.subarray(at)])
       const lines = await Readable.from(linesOf(decodedInput(pieces, true))).toArray()
-      assert.deepEqual(lines.flatMap(jsonTextsOf).map(String), ['{"a":"zwölf 😀"}', '{"b":2}'], `${name}, ${at}`)
+      assert.deepEqual(
+        lines.flatMap(jsonTextsOf).map(String),
+        ['{"a":"zwölf 😀"}', '{"b":2}'],
+        `${name}, ${at}`,
+      )
     }
   }
 })

@@ -36,5 +36,6 @@ test('a bare number is milliseconds only where Redis has it so, and seconds are 
 })
 
 test('a copy rate counts in 1024s, and is read as it is printed', () => {
-  for (const text of ['8M', '8m', '8mb', '8.0 MiB/s']) assert.equal(parseBytes('x', text), 8n << 20n)
+  for (const text of ['8M', '8m', '8mb', '8.0 MiB/s'])
+    assert.equal(parseBytes('x', text), 8n << 20n)
 })

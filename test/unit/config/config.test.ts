@@ -137,7 +137,10 @@ for (const text of [
 ]) {
   test(`${text} is refused as an origin`, () => {
     const message = fault(['node: { id: n1 }'], { SLOTCAST_NODE_ADMIN_ALLOW_ORIGINS: text })
-    assert.match(message, /SLOTCAST_NODE_ADMIN_ALLOW_ORIGINS has an item that is not an origin like/)
+    assert.match(
+      message,
+      /SLOTCAST_NODE_ADMIN_ALLOW_ORIGINS has an item that is not an origin like/,
+    )
   })
 }
 
@@ -148,7 +151,10 @@ test('host names are read from a list or a line', () => {
   assert.deepEqual(hosts('[a_b.example]').node.admin.allowHosts, ['a_b.example'])
   for (const text of ['http://a.org', 'a.org:80', 'a.*.org', 'a,,b', '.a.org']) {
     const message = fault(['node: { id: n1 }'], { SLOTCAST_NODE_ADMIN_ALLOW_HOSTS: text })
-    assert.match(message, /SLOTCAST_NODE_ADMIN_ALLOW_HOSTS has an item that is not a host name like/)
+    assert.match(
+      message,
+      /SLOTCAST_NODE_ADMIN_ALLOW_HOSTS has an item that is not a host name like/,
+    )
   }
 })
 

@@ -67,9 +67,15 @@ test('a cluster without a password is not shut without a word', () => {
 test('the password file gets no invisible characters, and no name of a variable', t => {
   const directory = mkdtempSync(join(tmpdir(), 'slotcast-prepare-'))
   t.after(() => rmSync(directory, { recursive: true }))
-  const given = (password: string) => ({ SLOTCAST_PUBLISH: '127.0.0.1', SLOTCAST_PASSWORD: password })
+  const given = (password: string) => ({
+    SLOTCAST_PUBLISH: '127.0.0.1',
+    SLOTCAST_PASSWORD: password,
+  })
   assert.throws(() => prepare(directory, given(`\${PASSWORD}`)), /is the name of a variable/)
-  assert.match(prepare(directory, given('\ufeffpà $x y\u00a0 \r')), /^WARNING: SLOTCAST_PASSWORD has/)
+  assert.match(
+    prepare(directory, given('\ufeffpà $x y\u00a0 \r')),
+    /^WARNING: SLOTCAST_PASSWORD has/,
+  )
   assert.equal(readFileSync(join(directory, 'password'), 'utf8'), 'pà $x y\n')
   assert.deepEqual(access({ SLOTCAST_PUBLISH: '127.0.0.1\r', SLOTCAST_PASSWORD: '\r' }), open)
 })

@@ -3,7 +3,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { readBoolean, readChoice, readDuration, readFraction, readInteger, readSize, writtenDuration, writtenSize } from '../../../src/config/quantities.ts'
+import {
+  readBoolean,
+  readChoice,
+  readDuration,
+  readFraction,
+  readInteger,
+  readSize,
+  writtenDuration,
+  writtenSize,
+} from '../../../src/config/quantities.ts'
 
 type Read = (text: string) => unknown
 const readMs: Read = text => readDuration(text, 'ms', 'ms')
@@ -17,7 +26,18 @@ function refuses(read: Read, why: RegExp, ...texts: string[]): void {
 }
 
 test('sizes have the meanings of Redis', () => {
-  reads(readSize, 2 ** 30, '1gb', '1 GB', '1GiB', '1Gi', ' 1024\u00a0mb\r', '"1gb"', '1073741824', '1,073,741,824')
+  reads(
+    readSize,
+    2 ** 30,
+    '1gb',
+    '1 GB',
+    '1GiB',
+    '1Gi',
+    ' 1024\u00a0mb\r',
+    '"1gb"',
+    '1073741824',
+    '1,073,741,824',
+  )
   reads(readSize, 1000, '1k', '1K', '1000b', '1 000 bytes', '1_000')
   reads(readSize, 1536, '1.5kb', '1.50 KiB')
   reads(readSize, 2 ** 27, '0.125gb', '.125gb')
@@ -43,7 +63,9 @@ test('what is printed is read back', () => {
   fc.assert(
     fc.property(fc.nat(), fc.constantFrom(1, 1000, 1024, 60_000, 2 ** 20), (count, unit) => {
       const value = count * unit
-      return readSize(writtenSize(value)) === value && readMs(writtenDuration(value, 'ms')) === value
+      return (
+        readSize(writtenSize(value)) === value && readMs(writtenDuration(value, 'ms')) === value
+      )
     }),
   )
 })

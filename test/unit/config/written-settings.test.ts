@@ -56,7 +56,8 @@ function password(contents: string, environment: Environment = {}): [string | nu
   return [config.node.security.password, warnings.join()]
 }
 const inYaml = (value: string): string => `node:\n  security:\n    password: ${value}\n`
-const inFile = (contents: string | Buffer): string => `node.security.password_file: ${file(contents)}`
+const inFile = (contents: string | Buffer): string =>
+  `node.security.password_file: ${file(contents)}`
 
 const CLEAN = `# A node
 node:
@@ -126,7 +127,10 @@ test('a refusal names its cause, and no secret', () => {
     ['node.data_dir: ~', /has no value/],
     ['cluster.shards: ${MY_PASSWORD}', /invalid value from the variable MY_PASSWORD/],
     ['node.tracing.endpoint: http://me:hunter2@host', /without a login/],
-    ['node: { security: { password:hunter2 } }', /password must be followed by a colon and a plain space/],
+    [
+      'node: { security: { password:hunter2 } }',
+      /password must be followed by a colon and a plain space/,
+    ],
     ['node: { security: { password: a,hunter2 } }', /followed by a comma/],
     [inYaml('*hunter2'), /begins with \* in quotes/],
     [inYaml('!hunter2'), /is a tag in YAML/],
@@ -135,7 +139,8 @@ test('a refusal names its cause, and no secret', () => {
     [inYaml('{hunter2}'), /put it in quotes/],
     ['node: &a { <<: [*a, *a] }', /aliases form a cycle/],
   ]
-  for (const [text, cause] of cases) assert.match(fault(text, { EMPTY: '', MY_PASSWORD: 'hunter2' }), cause)
+  for (const [text, cause] of cases)
+    assert.match(fault(text, { EMPTY: '', MY_PASSWORD: 'hunter2' }), cause)
 })
 
 test('a path that exists as it is written stays in use, with a warning', () => {
@@ -163,15 +168,37 @@ test('the encoding of a password file is no part of the password, and is named',
   for (const [name, encode] of Object.entries(ENCODINGS)) {
     const [text, warning] = password(inFile(encode('hunter2 ü\n')))
     assert.equal(text, 'hunter2 ü', name)
-    assert.match(warning, /^(plain|CRLF)$/.test(name) ? /^$/ : /not taken as part of the password/, name)
+    assert.match(
+      warning,
+      /^(plain|CRLF)$/.test(name) ? /^$/ : /not taken as part of the password/,
+      name,
+    )
   }
-  assert.match(password(inFile('hunter2 \n\n')).join(), /^hunter2,.*line break and a leading or trailing space/)
-  assert.match(password('', { SLOTCAST_NODE_SECURITY_PASSWORD: 'hunter2\r' }).join(), /^hunter2,.*carriage return/)
+  assert.match(
+    password(inFile('hunter2 \n\n')).join(),
+    /^hunter2,.*line break and a leading or trailing space/,
+  )
+  assert.match(
+    password('', { SLOTCAST_NODE_SECURITY_PASSWORD: 'hunter2\r' }).join(),
+    /^hunter2,.*carriage return/,
+  )
   assert.match(password(inYaml('${P}'), { P: 'hunter2\r' }).join(), /^hunter2,.*carriage return/)
 })
 
 test('what can be seen of a password is never changed', () => {
-  for (const text of ['123456', '0123', '1e3', 'true', '0x1F', '1.10', 'a$b', '$$', 'a${', '~/a', 'a\u00e9'])
+  for (const text of [
+    '123456',
+    '0123',
+    '1e3',
+    'true',
+    '0x1F',
+    '1.10',
+    'a$b',
+    '$$',
+    'a${',
+    '~/a',
+    'a\u00e9',
+  ])
     assert.deepEqual(password(inYaml(text)), [text, ''])
   assert.deepEqual(password(inYaml('"hunter2 "')), ['hunter2 ', ''])
   assert.deepEqual(password(inYaml('a$${b}')), ['a${b}', ''])
@@ -184,7 +211,11 @@ test('what can be seen of a password is never changed', () => {
 
 test('a doubtful password refuses a first start, and stays as it is written for a member', () => {
   const cases: readonly (readonly [string, string, RegExp])[] = [
-    [inYaml('${SLOTCAST_PASSWORD}'), '${SLOTCAST_PASSWORD}', /variable SLOTCAST_PASSWORD, which is not set/],
+    [
+      inYaml('${SLOTCAST_PASSWORD}'),
+      '${SLOTCAST_PASSWORD}',
+      /variable SLOTCAST_PASSWORD, which is not set/,
+    ],
     [inYaml('${EMPTY}'), '${EMPTY}', /variable EMPTY, which is empty/],
     [inYaml('a${hunter2}'), 'a${hunter2}', /write \$\$\{/],
     [inYaml('$SLOTCAST_PASSWORD'), '$SLOTCAST_PASSWORD', /easy to guess/],
@@ -213,7 +244,10 @@ test('tokens and the secret between nodes are never a reference that can be gues
   const long = '${THE_SECRET_BETWEEN_ALL_OUR_NODES}'
   const set = { THE_SECRET_BETWEEN_ALL_OUR_NODES: value }
   assert.match(fault(`node.peer.secret: ${long}`, set), /node\.peer\.secret_file/)
-  assert.equal(load(`node.peer.secret: ${long}`, { ...set, ...OF_MEMBER }).config.node.peer.lock?.secret, long)
+  assert.equal(
+    load(`node.peer.secret: ${long}`, { ...set, ...OF_MEMBER }).config.node.peer.lock?.secret,
+    long,
+  )
 })
 
 test('the warning about the stored password says how it differs', () => {
@@ -242,10 +276,28 @@ test('an unknown variable gets a warning with the nearest name', () => {
 })
 
 test('the variables of Kubernetes and of our own files get none', () => {
-  const files = ['docker-compose.yml', 'cluster/no-slots/compose.yaml', 'cluster/Dockerfile', 'cluster/health', 'cluster/kubernetes/stateful-set.yaml']
-  const names = files.flatMap(path => readFileSync(join(ROOT, path), 'utf8').match(/SLOTCAST_\w+/g) ?? [])
-  const links = ['SERVICE_HOST', 'SERVICE_PORT_RESP', 'PORT', 'PORT_7001_TCP_ADDR', 'NODE_PORT', 'CLUSTER_SERVICE_PORT']
+  const files = [
+    'docker-compose.yml',
+    'cluster/no-slots/compose.yaml',
+    'cluster/Dockerfile',
+    'cluster/health',
+    'cluster/kubernetes/stateful-set.yaml',
+  ]
+  const names = files.flatMap(
+    path => readFileSync(join(ROOT, path), 'utf8').match(/SLOTCAST_\w+/g) ?? [],
+  )
+  const links = [
+    'SERVICE_HOST',
+    'SERVICE_PORT_RESP',
+    'PORT',
+    'PORT_7001_TCP_ADDR',
+    'NODE_PORT',
+    'CLUSTER_SERVICE_PORT',
+  ]
   const all = [...names, ...links.map(name => `SLOTCAST_${name}`)]
   assert.ok(names.length > 20)
-  assert.deepEqual(unknownVariables(Object.fromEntries(all.map(name => [name, 'tcp://10.0.0.1:7001'])), []), [])
+  assert.deepEqual(
+    unknownVariables(Object.fromEntries(all.map(name => [name, 'tcp://10.0.0.1:7001'])), []),
+    [],
+  )
 })

@@ -1,6 +1,5 @@
 // Certificate files are checked at the start, and changed ones are used without a restart.
 
-import { ENCODINGS } from '../../shared/encodings.ts'
 import assert from 'node:assert/strict'
 import {
   copyFileSync,
@@ -19,6 +18,7 @@ import type { TrialPaths } from '../../../src/cli/trial-paths.ts'
 import type { CertificatePaths } from '../../../src/tls/certificate.ts'
 import { CertificateFiles } from '../../../src/tls/certificate-files.ts'
 import { makeCertificates } from '../../shared/certificates.ts'
+import { ENCODINGS } from '../../shared/encodings.ts'
 import { LogLines } from '../../shared/logger.ts'
 import { until } from '../../shared/until.ts'
 
@@ -190,8 +190,15 @@ test('PEM files are read in each encoding, and with blanks around their lines', 
   const paths = copy()
   for (const [name, encode] of Object.entries(ENCODINGS)) {
     for (const field of ['certificate', 'key'] as const)
-      writeFileSync(paths[field], encode(readFileSync(first[field], 'utf8').replace(/^.+$/gm, '  $& ')))
+      writeFileSync(
+        paths[field],
+        encode(readFileSync(first[field], 'utf8').replace(/^.+$/gm, '  $& ')),
+      )
     const { current } = new CertificateFiles({ paths, audience: 'clients', logger: new LogLines() })
-    assert.deepEqual([current.cert, current.key], [readFileSync(first.certificate), readFileSync(first.key)], name)
+    assert.deepEqual(
+      [current.cert, current.key],
+      [readFileSync(first.certificate), readFileSync(first.key)],
+      name,
+    )
   }
 })

@@ -8,7 +8,12 @@ import { type ConnectionOptions, connect } from 'node:tls'
 import { decodeText } from '../../../../src/base/text-encoding.ts'
 import { openingFrame } from '../../../../src/doors/peer/frames.ts'
 import { helloOf } from '../../../../src/doors/peer/hello.ts'
-import { keysIn, keysInFile, type PeerKeys, SecretLock } from '../../../../src/doors/peer/secret-lock.ts'
+import {
+  keysIn,
+  keysInFile,
+  type PeerKeys,
+  SecretLock,
+} from '../../../../src/doors/peer/secret-lock.ts'
 import { freePorts } from '../../../shared/ports.ts'
 import { append, End } from './end.ts'
 
