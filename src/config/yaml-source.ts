@@ -31,6 +31,7 @@ const REDIS_LINE =
 
 /** Files that are given by mistake, by their first line that is not a comment. */
 const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [
+  [/^\s*```/, 'Markdown. Remove the lines with ``` around the YAML'],
   [/^-----BEGIN /, 'a PEM file, not YAML. Name it in an option such as node.tls.certificate'],
   [
     /^\s*(?:export\s+)?[A-Z_][A-Z\d_]*=/,

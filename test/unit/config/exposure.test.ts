@@ -38,6 +38,9 @@ test('a port for nodes that others can reach needs a secret', () => {
 })
 
 test('a password that no login could match is refused', () => {
-  assert.throws(() => load(`security: { password: ${'é'.repeat(2049)} }`), /may have at most 4096 bytes/)
+  assert.throws(
+    () => load(`security: { password: ${'é'.repeat(2049)} }`),
+    /may have at most 4096 bytes/,
+  )
   load(`security: { password: ${'é'.repeat(2048)} }`)
 })

@@ -115,6 +115,7 @@ test('a refusal names its cause, and no secret', () => {
     ['requirepass "hunter2: x"\nsave ""\n', /a redis\.conf/],
     ['export SLOTCAST_PASSWORD=hunter2\n', /an env file/],
     ['[node]\nid = "n1"\n', /TOML/],
+    ['```yaml\nnode: {}\n```\n', /Markdown/],
     ['hunter2\n', /the file must be a map/],
     ['cluster: { name: My Cluster }', /must be up to 63 lowercase letters[^^]*"My Cluster"$/],
     ['cluster.limits.connections_max: 10.000', /is ambiguous/],
