@@ -10,6 +10,7 @@ import { OperationalError } from '../base/errors.ts'
 import { type Environment, formatAddress, type NodeConfig, readConfig } from '../config/config.ts'
 import { flagsFor, machineMemory } from '../config/memory-plan.ts'
 import { environmentName, OPTION_KEYS } from '../config/table.ts'
+import { escaped } from '../config/written.ts'
 import type { Address } from '../topology/slot-map.ts'
 import { type TrialPaths, trialPaths } from './trial-paths.ts'
 
@@ -86,7 +87,7 @@ export class LocalCluster {
     const last = options.portBase + REPLICA_PORT_OFFSET + options.nodes
     if (last > PORT_MAX) {
       const base = `--port-base ${options.portBase}`
-      throw new OperationalError('CONFIG', `${base} leaves no room: ${last} is no port`)
+      throw new OperationalError('CONFIG', `${base} is too high: the last port would be ${last}`)
     }
     const part = Math.floor(machineMemory() / Math.max(options.nodes, numbers?.length ?? 0))
     this.#memoryBytes = Math.max(part, MEMORY_BYTES_MIN)
@@ -163,7 +164,12 @@ export class LocalCluster {
 
   #tlsSettings(): object {
     const { ca, certificate, key } = trialPaths(this.#tlsDirectory)
-    return { certificate, key, ca, client_certificates: 'optional' }
+    return {
+      certificate: escaped(certificate),
+      key: escaped(key),
+      ca: escaped(ca),
+      client_certificates: 'optional',
+    }
   }
 
   #nodeText(node: LocalNode): string {
@@ -175,7 +181,7 @@ export class LocalCluster {
     return stringify({
       node: {
         id: node.name,
-        data_dir: node.dataDir,
+        data_dir: escaped(node.dataDir),
         memory_bytes: this.#memoryBytes,
         resp: door('resp'),
         grpc: door('grpc'),

@@ -2,6 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, createWriteStream, openSync } from 'node:fs'
+import { warnOnce } from '../config/command-line.ts'
 import type { Environment } from '../config/config.ts'
 import type { NodeReport } from './readiness.ts'
 
@@ -45,7 +46,10 @@ export function startNodeProcess(
   child.on('error', error => {
     lastWords = error.message
   })
-  child.on('message', (report: NodeReport) => told(report.waitsFor))
+  child.on('message', (report: NodeReport) => {
+    for (const warning of report.warnings ?? []) warnOnce(warning)
+    told(report.waitsFor)
+  })
   // Unlike 'exit', this event comes after the streams were read to their end.
   child.on('close', (code, signal) => {
     const why = lastWords === '' ? '' : `: ${lastWords.replace(/^slotcast: /, '')}`

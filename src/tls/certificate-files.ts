@@ -11,6 +11,7 @@ import { isoTime } from '../base/clock.ts'
 import { OperationalError } from '../base/errors.ts'
 import type { Logger } from '../base/log.ts'
 import type { Metrics } from '../base/metrics.ts'
+import { decodePem } from '../base/text-encoding.ts'
 import type { Ms } from '../base/types.ts'
 import {
   type Certificate,
@@ -200,7 +201,7 @@ function isSame(a: PemTexts, b: PemTexts): boolean {
 
 function readNow(path: string): Buffer {
   try {
-    return readFileSync(path)
+    return decodePem(readFileSync(path))
   } catch (error) {
     throw unreadable(path, error as NodeJS.ErrnoException)
   }
@@ -208,7 +209,7 @@ function readNow(path: string): Buffer {
 
 async function read(path: string): Promise<Buffer> {
   try {
-    return await readFile(path)
+    return decodePem(await readFile(path))
   } catch (error) {
     throw unreadable(path, error as NodeJS.ErrnoException)
   }

@@ -18,6 +18,7 @@ import type { TrialPaths } from '../../../src/cli/trial-paths.ts'
 import type { CertificatePaths } from '../../../src/tls/certificate.ts'
 import { CertificateFiles } from '../../../src/tls/certificate-files.ts'
 import { makeCertificates } from '../../shared/certificates.ts'
+import { ENCODINGS } from '../../shared/encodings.ts'
 import { LogLines } from '../../shared/logger.ts'
 import { until } from '../../shared/until.ts'
 
@@ -183,4 +184,21 @@ test('the log and the health outputs warn of a certificate that expires within 1
     asking.ailments[1],
     `the authority Slotcast trial CA of clients expires at ${new Date(end).toISOString()}`,
   )
+})
+
+test('PEM files are read in each encoding, and with blanks around their lines', () => {
+  const paths = copy()
+  for (const [name, encode] of Object.entries(ENCODINGS)) {
+    for (const field of ['certificate', 'key'] as const)
+      writeFileSync(
+        paths[field],
+        encode(readFileSync(first[field], 'utf8').replace(/^.+$/gm, '  $& ')),
+      )
+    const { current } = new CertificateFiles({ paths, audience: 'clients', logger: new LogLines() })
+    assert.deepEqual(
+      [current.cert, current.key],
+      [readFileSync(first.certificate), readFileSync(first.key)],
+      name,
+    )
+  }
 })
