@@ -89,9 +89,9 @@ function checkOptions(options: ClusterOptions): void {
 
 export class TestCluster {
   /** They also serve as the startup nodes of a Redis Cluster client, and without slots as the Sentinels. */
-  readonly nodes: readonly TestNode[]
+  readonly nodes: TestNode[]
   /** The gRPC addresses, for `connect({ seeds })`. */
-  readonly seeds: readonly string[]
+  readonly seeds: string[]
   /** `redis://…` of the first node, with the password. */
   readonly redisUrl: string
   /** It is deleted when the cluster stops. */
