@@ -5,7 +5,10 @@ import { DeliveryCounters } from './machine/delivery/counters.ts'
 
 /** @returns the counters for the machines of this node */
 export function deliveryMetrics(metrics: Metrics): DeliveryCounters {
-  const delays = metrics.histogram('due_delay_seconds', 'How late a lease or an entry has ended.')
+  const delays = metrics.histogram(
+    'due_delay_seconds',
+    'How late a lease, TTL or delay was processed after it expired.',
+  )
   const counters = new DeliveryCounters(delay => delays.observe(delay / 1000))
   const total = (name: string, help: string, read: () => number): void =>
     metrics.gauge({ name: `${name}_total`, help, read })
@@ -23,9 +26,9 @@ export function deliveryMetrics(metrics: Metrics): DeliveryCounters {
     })
   totals('deliveries', 'Entries that XREADGROUP has delivered.', 'kind', counters.deliveries)
   totals('failures', 'Deliveries of managed groups that have failed.', 'cause', counters.failures)
-  totals('ends', 'Entries whose TTL or delay has ended.', 'how', counters.ends)
+  totals('ends', 'Entries whose TTL or delay has expired.', 'how', counters.ends)
   total('dead_letters', 'Entries that have become dead letters.', () => counters.deadLetters)
-  total('redriven', 'Dead letters that were given back to their group.', () => counters.redriven)
+  total('redriven', 'Dead letters that were redriven.', () => counters.redriven)
   total('moves_refused', 'Entries that their target stream could not take.', () => counters.refused)
   return counters
 }

@@ -1,7 +1,7 @@
 // Which node of which cluster this is. The configuration says so at the first start, and the data directory afterwards.
 
 import { OperationalError } from './base/errors.ts'
-import { knowsLevel, LEVELS, levelsText } from './base/level.ts'
+import { knowsLevel, LEVELS, versionsText } from './base/level.ts'
 import { modeOf } from './base/mode.ts'
 import type { Roster } from './base/roster.ts'
 import type { NodeConfig } from './config/config.ts'
@@ -55,6 +55,6 @@ function misfitOf(roster: Roster, cluster: NodeConfig['cluster']): string | null
       ? 'belongs to a cluster without slots, and cannot become standalone: give node.seeds or node.join'
       : 'belongs to a standalone node, which cannot get other nodes'
   if (!knowsLevel(LEVELS, level))
-    return `belongs to a cluster of level ${level}, and this build knows ${levelsText(LEVELS)}`
+    return `belongs to a cluster of version ${level}, and this build supports ${versionsText(LEVELS)}`
   return null
 }

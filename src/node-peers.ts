@@ -68,7 +68,7 @@ export class NodePeers {
     for (const peer of runs.takeReplaced())
       this.#network()?.part?.(peer, 'another data directory counts for it now')
     for (const peer of runs.takeOutdated())
-      this.#network()?.part?.(peer, 'its build does not know the level of the cluster')
+      this.#network()?.part?.(peer, 'its build does not support the cluster version')
     runs.keep()
   }
 }

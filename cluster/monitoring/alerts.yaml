@@ -14,7 +14,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ or $labels.instance "The job slotcast" }} does not answer Prometheus.'
-          action: Start the node, or read the end of its log. If it runs, see the error on the Targets page of Prometheus. Stop no other node meanwhile.
+          action: Start the node, or read the end of its log. If it runs, see the error on the Targets page of Prometheus. Do not stop another node in the meantime.
           runbook: docs/monitoring.md#slotcastnodedown
 
       - alert: SlotcastShardWithoutLeader
@@ -23,7 +23,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} shards have no leader. Their keys can be neither read nor written."
-          action: Bring back a majority of their nodes, or the network between them. `slotcast ctl health` names them. Delete no data directory.
+          action: Bring back a majority of their nodes, or the network between them. `slotcast ctl health` names them. Do not delete any data directory.
           runbook: docs/monitoring.md#slotcastshardwithoutleader
 
       - alert: SlotcastShardShortOfReplicas
@@ -37,7 +37,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} shards have a replica that is not in sync. Another failure may stop them."
-          action: "`slotcast ctl health` names the node, and says whether it is down, behind or damaged. Mend or replace it before you stop another."
+          action: "`slotcast ctl health` names the node, and says whether it is down, behind or damaged. Fix or replace it before you stop another."
           runbook: docs/monitoring.md#slotcastshardshortofreplicas
 
       - alert: SlotcastFollowerBehind
@@ -70,8 +70,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "A tenth of the log's flushes on {{ $labels.instance }} take over {{ $value | humanizeDuration }}."
-          action: Find what else uses that disk, and whether its volume is throttled. Give the node a faster disk.
+          summary: "10% of log flushes on {{ $labels.instance }} take over {{ $value | humanizeDuration }}."
+          action: Find out what else uses that disk, and whether its volume is throttled. Give the node a faster disk.
           runbook: docs/monitoring.md#slotcastslowflush
 
       - alert: SlotcastSlowWrites
@@ -82,8 +82,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "One write in a hundred takes over {{ $value | humanizeDuration }}."
-          action: If flushes are slow too, mend the disks. If a node uses a whole core, add nodes. Otherwise look at the slow log and the network.
+          summary: "1% of writes take over {{ $value | humanizeDuration }}."
+          action: If flushes are slow too, fix the disks. If a node uses a whole core, add nodes. Otherwise look at the slow log and the network.
           runbook: docs/monitoring.md#slotcastslowwrites
 
       - alert: SlotcastMemoryLow
@@ -94,7 +94,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A node uses {{ $value | humanizePercentage }} of its memory for data."
-          action: Trim the largest streams and give them a retention, or add memory or nodes.
+          action: Trim the largest streams and set a retention for them, or add memory or nodes.
           runbook: docs/monitoring.md#slotcastmemorylow
 
       - alert: SlotcastMemoryFull
@@ -120,8 +120,8 @@ groups:
         expr: sum by (cluster) (increase(slotcast_internal_errors_total[15m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: Requests have failed by a bug of Slotcast.
-          action: Search the logs for lines with a `stack`, and report them. The nodes go on serving.
+          summary: Requests have failed because of a bug in Slotcast.
+          action: Search the logs for lines with a `stack`, and report them. The nodes keep serving.
           runbook: docs/monitoring.md#slotcastinternalerrors
 
       - alert: SlotcastCertificateExpires
@@ -129,7 +129,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'A certificate for {{ $labels.audience }} expires in {{ $value | printf "%.1f" }} days.'
-          action: Replace the files on each node. Nodes read them without a restart. Check the authority's certificate too.
+          action: Replace the files on each node. Nodes read them without a restart. Check the CA certificate too.
           runbook: docs/monitoring.md#slotcastcertificateexpires
 
   - name: slotcast-queues
@@ -140,7 +140,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The group {{ $labels.group }} of {{ $labels.stream }} is stuck."
-          action: Open the console, or run `slotcast ctl groups STREAM`. Both name the cause and the remedy.
+          action: Open the console, or run `slotcast ctl groups STREAM`. Both name the cause and the fix.
           runbook: docs/monitoring.md#slotcastgroupstuck
 
       - alert: SlotcastGroupLagGrows
@@ -152,7 +152,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The group {{ $labels.group }} of {{ $labels.stream }} is {{ $value | humanize }} entries behind, and falls further."
+          summary: "The group {{ $labels.group }} of {{ $labels.stream }} is {{ $value | humanize }} entries behind, and the lag is growing."
           action: Start more consumers, or find out why they have become slower.
           runbook: docs/monitoring.md#slotcastgrouplaggrows
 
@@ -161,5 +161,5 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The group {{ $labels.group }} of {{ $labels.stream }} has {{ $value }} dead letters."
-          action: Read their reasons in the console. Mend the cause, then redrive or delete them.
+          action: Read their reasons in the console. Fix the cause, then redrive or delete them.
           runbook: docs/monitoring.md#slotcastdeadletters

@@ -4,6 +4,7 @@
 // that needs either makes the group managed, with the default settings. Those have no lease: a slow worker keeps its
 // entries, as before. No remedy loses an entry, wherever it is interrupted, and each can be repeated.
 
+import { nameText } from './display.ts'
 import type { Outcome } from './schemas/groups.ts'
 import { type Arg, bufferOf, fieldsOf, listOf, numberOf, type Run, textOf } from './value.ts'
 
@@ -19,10 +20,10 @@ const SEARCHED = 10_000
 const DEFAULT_SETTING = ['HISTORY', '0']
 /** An entry with a shorter idle time cannot be told from one that another consumer has just got. */
 const FRESH_MS = 1_000
-const REASON = 'set aside by an operator'
+const REASON = 'rejected by an operator'
 
 const MADE_MANAGED =
-  'The group is managed now, with default settings and no lease, because a plain group can neither deliver an entry again nor keep dead letters.'
+  'The group is now managed, with default settings and no lease, because a plain group can neither redeliver entries nor keep dead letters.'
 
 /** The remedy would not be safe or cannot work. Nothing has changed. */
 export class RemedyRefused extends Error {}
@@ -65,9 +66,9 @@ export class Remedies {
         ? await inSteps(which.ids, STEP, ids => this.#nack('SILENT', ids))
         : await this.#releaseAll(which.consumer)
     const next = settings.isPaused
-      ? 'The group is paused, and delivers nothing until the pause ends.'
-      : 'Workers get them with their next read.'
-    return outcome(progress, madeManaged, `Gave back ${entries(progress.done)}. ${next}`)
+      ? 'The group is paused, and delivers nothing until it is resumed.'
+      : 'Workers receive them on their next read.'
+    return outcome(progress, madeManaged, `Nacked ${entries(progress.done)}. ${next}`)
   }
 
   /** Makes pending entries dead letters, from which `redrive` brings them back. */
@@ -83,14 +84,14 @@ export class Remedies {
     const progress = await inSteps(ids, LETTERS_STEP, some =>
       this.#nack('FATAL', some, 'REASON', reason),
     )
-    const text = `Moved ${entries(progress.done)} to the dead letters in ${settings.deadLetterKey}.`
+    const text = `Rejected ${entries(progress.done)}. The dead letters are in ${settings.deadLetterKey}.`
     return outcome(progress, madeManaged, text)
   }
 
   /** Makes `consumer` the owner of pending entries. Their delivery counts stay. */
   async claim(consumer: Arg, which: { ids: readonly string[] } | { from: Arg }): Promise<Outcome> {
     if ('from' in which && bufferOf(which.from).equals(bufferOf(consumer)))
-      throw new RemedyRefused('the consumer has these entries already')
+      throw new RemedyRefused('the consumer already has these entries')
     const { hasLease } = await this.#settings()
     const claim = async (ids: readonly string[], minIdle = 0): Promise<number> => {
       const args = ['XCLAIM', ...this.#names, consumer, String(minIdle), ...ids, 'JUSTID']
@@ -98,7 +99,7 @@ export class Remedies {
     }
     const progress =
       'ids' in which ? await inSteps(which.ids, STEP, claim) : await this.#walk(which.from, claim)
-    const text = `${textOf(consumer)} has claimed ${entries(progress.done)}. A worker that asks only for new entries gets them ${hasLease ? 'when their lease ends' : 'only if you give them back'}.`
+    const text = `${nameText(consumer)} has claimed ${entries(progress.done)}. A worker that asks only for new entries gets them ${hasLease ? 'when their lease expires' : 'only if you nack them'}.`
     return outcome(progress, false, progress.done === 0 ? 'No such entry is pending.' : text)
   }
 
@@ -116,30 +117,30 @@ export class Remedies {
       if (moved === 0) missesLeft -= 1
     }
     const remaining = missesLeft === 0 || done === 0 ? 0 : wanted - done
-    const text = `Gave ${entries(done)} from the dead letters to the group again.`
+    const text = `Redrove ${entries(done)}.`
     return outcome({ done, remaining }, false, text)
   }
 
   /** @param force gives its pending entries back first; without it, a consumer that has any is refused */
   async deleteConsumer(consumer: Arg, force: boolean): Promise<Outcome> {
-    const name = textOf(consumer)
+    const name = nameText(consumer)
     const settings = await this.#settings()
     const pending = await this.#pendingOf(consumer)
     if (pending > 0 && !force)
       throw new RemedyRefused(
-        `${name} has ${entries(pending)} pending: give them back, or force it`,
+        `${name} has ${entries(pending)} pending: nack them, or force the deletion`,
       )
     // The consumer may get an entry at any moment. A managed group gives it back, a plain one would drop it. The group
     // stays managed, because another remedy may rely on that meanwhile.
     const madeManaged = await this.#manage(settings)
     const released = pending > 0 ? await this.#releaseAll(consumer) : NOTHING
     if (released.remaining > 0) {
-      const text = `Gave back ${entries(released.done)}. ${name} has more.`
+      const text = `Nacked ${entries(released.done)}. ${name} has more.`
       return outcome(released, madeManaged, text)
     }
     const late = numberOf(await this.#run(['XGROUP', 'DELCONSUMER', ...this.#names, consumer]))
     const done = released.done + late
-    const text = `${done > 0 ? `Gave back ${entries(done)}. ` : ''}Deleted ${name}.`
+    const text = `${done > 0 ? `Nacked ${entries(done)}. ` : ''}Deleted ${name}.`
     return outcome({ done, remaining: 0 }, madeManaged, text)
   }
 
@@ -151,7 +152,7 @@ export class Remedies {
       isPaused: numberOf(fields.get('paused')) === 1,
       hasLease: numberOf(fields.get('lease')) > 0,
       deadLetters: numberOf(fields.get('dead')),
-      deadLetterKey: deadLetterKey === null ? null : textOf(deadLetterKey),
+      deadLetterKey: deadLetterKey === null ? null : nameText(bufferOf(deadLetterKey)),
     }
   }
 

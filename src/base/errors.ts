@@ -43,7 +43,7 @@ export type GrpcStatus =
   | 'INTERNAL'
   | 'UNIMPLEMENTED'
 
-const WAIT = 'Wait as long as RetryInfo says, then retry with growing pauses.'
+const WAIT = 'Wait as long as RetryInfo says, then retry with backoff.'
 
 /** gRPC clients see the keys as the reason in ErrorInfo. */
 export const ERROR_TABLE = {
@@ -51,7 +51,8 @@ export const ERROR_TABLE = {
     word: 'MOVED',
     grpc: 'FAILED_PRECONDITION',
     retry: 'elsewhere',
-    advice: 'Ask the node named in the text and in SlotMoved, and remember it for the whole range.',
+    advice:
+      'Ask the node named in the message and in SlotMoved, and remember it for the whole range.',
   },
   ASK: {
     word: 'ASK',
@@ -69,7 +70,8 @@ export const ERROR_TABLE = {
     word: 'MASTERDOWN',
     grpc: 'UNAVAILABLE',
     retry: 'elsewhere',
-    advice: 'A follower without slots reaches no leader. The command has had no effect.',
+    advice:
+      'In a cluster without slots, this follower cannot reach the leader. The command has had no effect.',
   },
   INPROG: {
     word: 'INPROG',
@@ -87,13 +89,13 @@ export const ERROR_TABLE = {
     word: 'NOQUORUM',
     grpc: 'UNAVAILABLE',
     retry: 'later',
-    advice: 'This node reaches too few others to elect a leader.',
+    advice: 'This node cannot reach enough nodes to elect a leader.',
   },
   NOTBUSY: {
     word: 'NOTBUSY',
     grpc: 'FAILED_PRECONDITION',
     retry: 'useless',
-    advice: 'SCRIPT KILL finds no script, because a script stops by itself.',
+    advice: 'SCRIPT KILL has nothing to kill, because scripts stop automatically.',
   },
   CLUSTERDOWN: {
     word: 'CLUSTERDOWN',
@@ -119,7 +121,7 @@ export const ERROR_TABLE = {
     text: 'TRYAGAIN the quota of user ',
     grpc: 'RESOURCE_EXHAUSTED',
     retry: 'later',
-    advice: `The clients of this user use as much of the node as they may (ACL QUOTA). ${WAIT}`,
+    advice: `This user has reached a quota on this node (ACL QUOTA). ${WAIT}`,
   },
   TRYAGAIN: {
     word: 'TRYAGAIN',
@@ -131,7 +133,7 @@ export const ERROR_TABLE = {
     word: 'OOM',
     grpc: 'RESOURCE_EXHAUSTED',
     retry: 'later',
-    advice: `The memory is full. Commands that free it (acks, trims, deletes) still work. ${WAIT}`,
+    advice: `Memory is full. Commands that free it (acks, trims, deletes) still work. ${WAIT}`,
   },
   MISCONF: {
     word: 'MISCONF',
@@ -156,7 +158,7 @@ export const ERROR_TABLE = {
     word: 'NOSCRIPT',
     grpc: 'NOT_FOUND',
     retry: 'useless',
-    advice: 'No script has this SHA-1. Nothing has run. Send its text.',
+    advice: 'No script has this SHA-1. Nothing has run. Send the script itself.',
   },
   NOGROUP: {
     word: 'NOGROUP',
@@ -168,13 +170,13 @@ export const ERROR_TABLE = {
     word: 'BUSYGROUP',
     grpc: 'ALREADY_EXISTS',
     retry: 'useless',
-    advice: 'The group exists already. Continue.',
+    advice: 'The group already exists. Continue.',
   },
   BUSYKEY: {
     word: 'BUSYKEY',
     grpc: 'ALREADY_EXISTS',
     retry: 'useless',
-    advice: 'The key exists already.',
+    advice: 'The key already exists.',
   },
   CROSSSLOT: {
     word: 'CROSSSLOT',
@@ -186,7 +188,7 @@ export const ERROR_TABLE = {
     word: 'EXECABORT',
     grpc: 'ABORTED',
     retry: 'useless',
-    advice: 'No command of the transaction was executed. Correct what the text names.',
+    advice: 'No command of the transaction was executed. Fix the cause that the message names.',
   },
   NOPROTO: {
     word: 'NOPROTO',
@@ -198,7 +200,8 @@ export const ERROR_TABLE = {
     word: 'WRONGPASS',
     grpc: 'UNAUTHENTICATED',
     retry: 'useless',
-    advice: 'Name and password, or the token, are wrong, or the user is off. Nobody is told which.',
+    advice:
+      'The name, password or token is wrong, or the user is disabled. The error does not say which.',
   },
   NOAUTH: {
     word: 'NOAUTH',
@@ -210,14 +213,15 @@ export const ERROR_TABLE = {
     word: 'NOPERM',
     grpc: 'PERMISSION_DENIED',
     retry: 'useless',
-    advice: 'The user may not do this. The text names the command, and ACL LOG the key or channel.',
+    advice:
+      'The user lacks a permission. The message names the command, and ACL LOG the key or channel.',
   },
   DENIED: {
     word: 'DENIED',
     grpc: 'FAILED_PRECONDITION',
     retry: 'useless',
     advice:
-      'The user `default` needs no password, so only clients on the same machine are served. Set one, as the text says.',
+      'The user `default` needs no password, so only clients on the same machine are served. Set one, as the message describes.',
   },
   NO_SUCH_KEY: {
     word: 'ERR',
@@ -287,7 +291,7 @@ export const ERROR_TABLE = {
     text: 'ERR Background save already in progress',
     grpc: 'ABORTED',
     retry: 'later',
-    advice: 'Snapshots are being written already. Wait until they are done.',
+    advice: 'Snapshots are already being written. Wait until they are done.',
   },
   INTERNAL: {
     word: 'ERR',
@@ -295,7 +299,7 @@ export const ERROR_TABLE = {
     grpc: 'INTERNAL',
     retry: 'unknown',
     advice:
-      'This is a bug in the node. Please report it with the lines of its log. A write may have been executed.',
+      'This is a bug in the node. Please report it with the lines from its log. A write may have been executed.',
   },
   SAVE_FAILED: {
     word: 'ERR',
@@ -308,7 +312,7 @@ export const ERROR_TABLE = {
     word: 'ERR',
     grpc: 'INVALID_ARGUMENT',
     retry: 'useless',
-    advice: 'The call is invalid. The text says why.',
+    advice: 'The call is invalid. The message says why.',
   },
   // Operational errors. Clients never see these rows.
   DISK: { word: 'ERR', grpc: 'INTERNAL', retry: 'useless' },

@@ -88,7 +88,7 @@ export class Faults {
     this.#ports = ports
     this.#count = ports.metrics.counter(
       'internal_errors_total',
-      'Requests that failed by a bug of this program. Anything above 0 is worth a report',
+      'Requests that failed because of a bug in Slotcast. Please report any value above 0',
     )
   }
 
@@ -117,6 +117,9 @@ export class Faults {
     this.#logged += 1
     const fields = { where, ...described(error), unlogged: this.#unlogged }
     this.#unlogged = 0
-    this.#ports.logger.error(fields, 'internal error: a request failed by a bug, please report it')
+    this.#ports.logger.error(
+      fields,
+      'internal error: a request failed because of a bug, please report it',
+    )
   }
 }

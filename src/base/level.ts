@@ -11,7 +11,7 @@ export type LevelRange = { readonly min: Level; readonly max: Level }
 export const LEVEL_FEATURES: readonly string[] = [
   'a cluster of fixed nodes, replicas and slots',
   'nodes join and leave, replicas and slots move',
-  'settings of groups and streams: leases, dead letters, delays, standing trims',
+  'settings of groups and streams: leases, dead letters, delays, retention',
   'nodes forward commands to each other',
   'hashes, sorted sets, scripts, sixteen databases',
   'scripts move large backlogs and see microseconds, WATCH ignores the removal of other keys',
@@ -40,7 +40,12 @@ export function knowsLevel({ min, max }: LevelRange, level: Level): boolean {
   return min <= level && level <= max
 }
 
-/** `level 1`, or `levels 1 to 2`. */
+/** `cluster version 1`, or `cluster versions 1 to 2`. */
+export function versionsText({ min, max }: LevelRange): string {
+  return min === max ? `cluster version ${min}` : `cluster versions ${min} to ${max}`
+}
+
+/** `level 1`, or `levels 1 to 2`, for refusals of the meta shard. It stores them, so their words are fixed. */
 export function levelsText({ min, max }: LevelRange): string {
   return min === max ? `level ${min}` : `levels ${min} to ${max}`
 }

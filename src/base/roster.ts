@@ -62,7 +62,7 @@ export type JoinAnswer =
 export const EXIT_REMOVED = 78
 
 export function removalOf(node: NodeId): string {
-  return `n${node} was removed from the cluster. To join anew, empty its data directory and set node.join, without this node.id`
+  return `n${node} was removed from the cluster. To join again, empty its data directory and set node.join, without this node.id`
 }
 
 export function isSameAddress(a: Address, b: Address): boolean {

@@ -36,5 +36,5 @@ export function readmissionHint(node: NodeId, holdsData: boolean): string {
   const readmit = `\`slotcast ctl readmit n${node}\``
   return holdsData
     ? `Start n${node} with that one. If it is lost, empty this one, start again, and then ${readmit}`
-    : `If that one is lost, ${readmit} takes the node back`
+    : `If that one is lost, ${readmit} readmits the node`
 }

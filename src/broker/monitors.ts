@@ -63,7 +63,7 @@ export class Monitors {
       if (this.#ports.allows(account, ['MONITOR'])) this.#sessions.set(session, account.user)
       else {
         this.remove(session)
-        this.#ports.kill(session, 'its user may not monitor any more')
+        this.#ports.kill(session, 'its user lost the permission to monitor')
       }
     }
   }

@@ -47,7 +47,7 @@ export const clusterDown = fail('CLUSTERDOWN The cluster is down')
 /** A standalone node that has not won its own election yet. */
 export const loading = fail('LOADING The node does not lead its shard yet')
 /** The command has had no effect, because this node has stopped leading. */
-export const leaderChanged = fail('TRYAGAIN This node does not lead any more')
+export const leaderChanged = fail('TRYAGAIN This node is no longer the leader')
 /** Without slots: a read at a follower that reaches no leader. */
 export const leaderDown = fail(LEADER_DOWN_TEXT)
 export const waitAtFollower = fail('ERR WAIT cannot be used with replica instances.')

@@ -86,12 +86,18 @@ export class Sessions implements SessionOwner {
     this.received = new ByteBudget(
       'clients sent too much',
       settings.receivedMax,
-      metrics.counter(RECEIVED_CUTS, 'Clients cut off because all had sent too much'),
+      metrics.counter(
+        RECEIVED_CUTS,
+        'Clients disconnected because the total input limit was reached',
+      ),
     )
     this.unread = new ByteBudget(
       'clients read too little',
       settings.unreadMax,
-      metrics.counter(UNREAD_CUTS, 'Clients cut off because all had left too much unread'),
+      metrics.counter(
+        UNREAD_CUTS,
+        'Clients disconnected because the total limit on unread replies was reached',
+      ),
     )
     this.#inDoubt = metrics.counter('broker_in_doubt_total', 'Commands answered with INDOUBT')
     settings.onChange(() => {

@@ -59,15 +59,15 @@ function print(report: Report, directory: string): string {
     const name = shard === 0 ? 'meta shard' : `shard ${shard}`
     const entries = last < first ? 'no entries' : `entries ${first}..${last}`
     lines.push(
-      `  ${name}: ${entries}, term ${term}, commit ${commit}, snapshot ${snapshot || 'none'}, ${damaged ?? 'whole'}`,
+      `  ${name}: ${entries}, term ${term}, commit ${commit}, snapshot ${snapshot || 'none'}, ${damaged ?? 'intact'}`,
     )
   }
   for (const fault of report.faults) lines.push(`  ${fault}`)
   const damaged = report.shards.filter(shard => shard.damaged !== null).length
   lines.push(
     damaged === 0 && report.faults.length === 0
-      ? 'ok: all records and snapshots are whole'
-      : `damaged: ${damaged} of ${report.shards.length} shards; a start repairs them from their leaders`,
+      ? 'ok: all records and snapshots are intact'
+      : `damaged: ${damaged} of ${report.shards.length} shards; starting the node repairs them from their leaders`,
   )
   return `${lines.join('\n')}\n`
 }

@@ -20,7 +20,7 @@ export function wrongWords(args: readonly Word[]): UsageError | null {
     else if (isBytes(word)) bytesAtMost += word.length
     else if (word === undefined || typeof word === 'object' || typeof word === 'function')
       return new UsageError(
-        `word ${i + 1} of ${args[0]} is ${kindOf(word)}, not a text, a number or bytes`,
+        `argument ${i + 1} of ${args[0]} is ${kindOf(word)}, not a string, a number or bytes`,
       )
     else bytesAtMost += NUMBER_BYTES_MAX
   }
@@ -30,7 +30,7 @@ export function wrongWords(args: readonly Word[]): UsageError | null {
   const { valueBytesMax, commandBytesMax } = limits
   if (bytes <= commandBytesMax && args.every(word => bytesOf(word) <= valueBytesMax)) return null
   return new UsageError(
-    `${args[0]} has ${bytes} bytes; a command may have ${commandBytesMax}, each of its words ${valueBytesMax}`,
+    `${args[0]} has ${bytes} bytes; the limit is ${commandBytesMax} for a command, and for each argument ${valueBytesMax}`,
   )
 }
 
@@ -42,7 +42,7 @@ export function checkList(streams: readonly string[]): void {
 /** @throws UsageError unless `value` is absent, or a whole number from `least` on */
 export function checkWhole(name: string, value: number | undefined, least = 0): void {
   if (value !== undefined && !(Number.isSafeInteger(value) && value >= least))
-    throw new UsageError(`${name} must be a whole number from ${least} on, not ${value}`)
+    throw new UsageError(`${name} must be a whole number of at least ${least}, not ${value}`)
 }
 
 /** A misspelled setting would otherwise be ignored. @throws UsageError if `given` has a name that is not `known` */

@@ -19,7 +19,7 @@ export type AccessOptions = {
 /** @returns null: neither TLS nor a login. @throws UsageError when the options do not fit together */
 export function credentialsOf(options: AccessOptions): ChannelCredentials | null {
   const { tls = false, credentials: given, username, password } = options
-  if (tls && given !== undefined) throw new UsageError('tls and credentials exclude each other')
+  if (tls && given !== undefined) throw new UsageError('tls and credentials cannot be combined')
   const connection = given ?? (tls ? tlsCredentials(tls === true ? {} : tls) : null)
   if (password === undefined) {
     if (username !== undefined) throw new UsageError('username needs a password')

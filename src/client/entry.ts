@@ -83,6 +83,6 @@ export function optionalOf(value: Value | undefined): number | null {
 
 export function itemsOf(value: Value | undefined): readonly Value[] {
   if (value instanceof Pairs) return value.items
-  if (!Array.isArray(value)) throw new ProtocolError('an answer is no array')
+  if (!Array.isArray(value)) throw new ProtocolError('a reply is not an array')
   return value
 }

@@ -69,7 +69,7 @@ export class QueueFullError extends SlotcastError {
   override readonly name = 'QueueFullError'
 
   constructor(limit: number) {
-    super('QUEUEFULL', `${limit} calls are unanswered already`, true)
+    super('QUEUEFULL', `${limit} calls are already in flight`, true)
   }
 }
 
@@ -87,7 +87,7 @@ export class SlowSubscriberError extends SlotcastError {
   override readonly name = 'SlowSubscriberError'
 
   constructor(limit: number) {
-    super('SLOWSUBSCRIBER', `${limit} bytes of messages wait already`, true)
+    super('SLOWSUBSCRIBER', `${limit} bytes of messages are already queued`, true)
   }
 }
 

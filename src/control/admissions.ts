@@ -114,7 +114,7 @@ export class Admissions {
     }
     // The link to a machine that has just failed is up for some seconds.
     if (this.#isRunning(id))
-      return { kind: 'later', reason: `${name} runs already, at ${peer.host}:${peer.port}` }
+      return { kind: 'later', reason: `${name} is already running at ${peer.host}:${peer.port}` }
     return this.#admission(id)
   }
 

@@ -107,7 +107,11 @@ export class Controller {
       this.#notUpgradedAt = now
     if (map.isLevelHeld || now - this.#notUpgradedAt < RAISE_AFTER_MS) return null
     const command = { ...levelCommand(map, levelsOf), unlessHeld: true }
-    return { command, text: `raise the level to ${command.level}: all nodes know it`, bytes: 0 }
+    return {
+      command,
+      text: `upgrade to cluster version ${command.level}: all nodes support it`,
+      bytes: 0,
+    }
   }
 
   #take({ command, text, bytes }: Step, version: number): void {

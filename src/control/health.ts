@@ -39,9 +39,9 @@ const OPEN_TO_ALL =
 const OPEN_TO_NONE =
   'no password is set for the user `default`, so clients on other machines are refused: see "Turning passwords on" in docs/security.md'
 const OPEN_TO_NODES =
-  'nodes have neither a secret nor certificates: everybody who can reach node.peer.listen can pass for a node, and read and change all data'
+  'nodes have neither a secret nor certificates: everybody who can reach node.peer.listen can impersonate a node, and read and change all data'
 const CUT_OFF =
-  'this node hears no leader of shard 0: the users and addresses that it knows may be old'
+  'this node cannot reach the leader of the meta shard: its users and addresses may be out of date'
 
 export class Health {
   readonly #ports: HealthPorts
@@ -66,7 +66,7 @@ export class Health {
     if (map().epoch === 0)
       return peerRuns.knowsCluster
         ? 'waiting for the map, which shard 0 has'
-        : 'the cluster is not made yet: waiting for all seeds'
+        : 'the cluster has not formed yet: waiting for all seeds'
     for (const { shard, isVoter } of replicas())
       if (shard !== META_SHARD && isVoter && leaderOf(shard) === NO_NODE)
         return `shard ${shard} has no leader`

@@ -1,6 +1,6 @@
 // The level that a cluster could have, by what its nodes have said in their hellos.
 
-import { LEVELS, type Level, type LevelRange, levelsText } from '../base/level.ts'
+import { LEVELS, type Level, type LevelRange, versionsText } from '../base/level.ts'
 import type { NodeId } from '../base/types.ts'
 import type { MetaCommand } from '../topology/meta-command.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
@@ -29,8 +29,9 @@ export function levelCommand(map: SlotMap, levelsOf: LevelsOf): MetaCommand<'LEV
 export function levelAdvice(map: SlotMap, levelsOf: LevelsOf): string {
   for (const { id, name } of map.nodes.values()) {
     const levels = levelsOf(id)
-    if (levels === null) return `${name} is down, and the level rises only while all nodes are up`
-    if (levels.max <= map.level) return `${name} knows only ${levelsText(levels)}`
+    if (levels === null)
+      return `${name} is down, and the cluster version is upgraded only while all nodes are up`
+    if (levels.max <= map.level) return `${name} supports only ${versionsText(levels)}`
   }
-  return '`slotcast ctl upgrade --apply` raises it'
+  return '`slotcast ctl upgrade --apply` upgrades it'
 }

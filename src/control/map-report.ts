@@ -14,7 +14,7 @@ export function addMapGauges(metrics: Metrics, map: () => SlotMap): void {
     [...map().nodes.values()].filter(node => node.state === state).length
   metrics.gauge({
     name: 'cluster_level',
-    help: 'Level of the formats that the cluster uses.',
+    help: 'The cluster version, which determines the formats in use.',
     read: () => map().level,
   })
   metrics.gauge({
@@ -43,7 +43,7 @@ export function logMapChange(logger: Logger, before: SlotMap, after: SlotMap): v
   if (notice !== null) logger.warn({}, notice)
   if (before.epoch === 0) return
   if (after.level !== before.level)
-    logger.info({ clusterLevel: after.level }, 'the cluster has a new level')
+    logger.info({ clusterLevel: after.level }, 'the cluster version was upgraded')
   for (const { id, name, state, reason } of after.nodes.values()) {
     if (state === before.nodes.get(id)?.state) continue
     logger[state === 'lost' ? 'warn' : 'info'](

@@ -28,7 +28,7 @@ const REQUEST_BYTES_MAX = 128 * 1024
 
 const UNANSWERED = {
   'no-leader': 'the meta shard has no leader: that takes a majority of its voters',
-  'in-doubt': 'the meta shard has not answered: the change may take effect yet',
+  'in-doubt': 'the meta shard has not answered: the change may still take effect',
 } as const
 
 export class MetaRequests implements RequestObserver {
@@ -91,7 +91,7 @@ export class MetaRequests implements RequestObserver {
     }
     const entry = requestCommand(id, meta.outcomes.count, command)
     return entry.end > REQUEST_BYTES_MAX
-      ? refused(`a request may have ${REQUEST_BYTES_MAX} bytes`)
+      ? refused(`a request may have at most ${REQUEST_BYTES_MAX} bytes`)
       : entry
   }
 

@@ -39,12 +39,12 @@ export function readmit(
   const applicant = ports.applicant(node.id)
   if (ports.isUp(node.id)) done(`${name} is up, and needs no readmission`)
   else if (applicant === null) {
-    done(`${name} has not asked to be let in: start it, with an empty data directory`)
+    done(`${name} has not asked to be readmitted: start it, with an empty data directory`)
   } else if (applicant.incarnation === node.incarnation) {
     done(`${name} has the data directory that the cluster knows, and needs no readmission`)
   } else if (applicant.holdsData) {
     done(
-      `${name} runs on another data directory than the cluster knows, and that is not empty: start ${name} with the right one, or with an empty one if that is lost`,
+      `${name} runs on a data directory that the cluster does not know, and that is not empty: start ${name} with the right one, or with an empty one if that is lost`,
     )
   } else {
     const { incarnation } = applicant

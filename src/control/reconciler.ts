@@ -109,7 +109,10 @@ export class Reconciler {
     const { random, shardCount, replicasPerShard, defaultRules, logger } = this.#ports
     const shards = place(nodes, shardCount, replicasPerShard)
     const clusterId = Buffer.from(random.bytes(CLUSTER_ID_BYTES)).toString('hex')
-    logger.info({ nodes: nodes.length, shards: shards.length, clusterId }, 'making the cluster')
+    logger.info(
+      { nodes: nodes.length, shards: shards.length, clusterId },
+      'bootstrapping the cluster',
+    )
     const level = commonLevel(this.#ports.members, this.#ports.levelsOf)
     const bootstrap =
       level < ELASTIC_LEVEL

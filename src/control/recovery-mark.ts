@@ -9,7 +9,7 @@ export function noticeOf({ recovery }: Pick<SlotMap, 'recovery'>): string | null
   if (recovery === null) return null
   const { at, losses } = recovery
   const what = losses.length === 0 ? 'nothing is known to be lost' : losses.join('; ')
-  return `the cluster was recovered at ${at}: ${what}. \`slotcast ctl recovery acknowledge\` ends this notice`
+  return `the cluster was recovered at ${at}: ${what}. \`slotcast ctl recovery acknowledge\` clears this notice`
 }
 
 /** @param done gets null when the notice is removed, or the reason why not */

@@ -24,7 +24,7 @@ const LATE_MS: Ms = 1_000
 
 const TOO_LARGE: ChangeOutcome = {
   kind: 'refused',
-  reason: `a change of users may have ${limits.userChangeBytesMax} bytes: change fewer at a time`,
+  reason: `a change of users may have at most ${limits.userChangeBytesMax} bytes: change fewer at a time`,
 }
 
 export class UserChanges implements UsersObserver {

@@ -50,7 +50,7 @@ export async function apply(paths: readonly string[], flags: ApplyFlags, say: Sa
   }
   const around = paths.find(path => out.startsWith(`${resolve(path)}/`))
   if (around !== undefined) {
-    throw new OperationalError('CONFIG', `--out lies in ${around}: name a directory beside it`)
+    throw new OperationalError('CONFIG', `--out is inside ${around}: name a directory beside it`)
   }
   await withDirectories(paths, async directories => {
     const unlocks: (() => void)[] = []
@@ -99,7 +99,7 @@ async function write(
   const found = await survey(directories, skip)
   if (!acceptLoss && found.shards.some(({ isServed }) => !isServed)) {
     const text =
-      'acknowledged writes may be lost: see `slotcast recover plan`, then say --accept-loss'
+      'acknowledged writes may be lost: see `slotcast recover plan`, then pass --accept-loss'
     throw new OperationalError('CONFIG', text)
   }
   const skipped = skip === null ? null : await dataOf(found, skip)
@@ -167,7 +167,7 @@ function nextSteps({ meta }: Survey, out: string, losses: readonly string[]): st
     ...(losses.length === 0 ? ['Nothing is lost.'] : losses.map(loss => `  ${loss}`)),
     'For each node: move its old data directory aside, put the new one in its place, and start it.',
     ...[...nodes.values()].map(({ name }) => `  ${name}: ${join(out, name)}`),
-    'When all is well: slotcast ctl recovery acknowledge',
+    'When the cluster is healthy: slotcast ctl recovery acknowledge',
   ].join('\n')
 }
 

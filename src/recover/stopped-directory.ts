@@ -72,7 +72,7 @@ function identityOf(disk: Disk, path: string): Identity {
   if (identity !== null) return identity
   const owner = ownerOf(disk, `${path}/wal`)
   if (owner === null && text === undefined) {
-    throw new OperationalError('CONFIG', `${path} is no node's data directory`)
+    throw new OperationalError('CONFIG', `${path} is not the data directory of a node`)
   }
   if (owner === null) {
     throw new OperationalError('CORRUPT', `${path}: neither the identity nor the log can be read`)

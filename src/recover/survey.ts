@@ -121,7 +121,7 @@ function clusterOf(directories: readonly StoppedDirectory[]): string {
   const clusters = new Set(directories.map(({ identity }) => identity.cluster).filter(Boolean))
   const [cluster] = clusters
   if (cluster === undefined) {
-    throw new OperationalError('CORRUPT', 'the file `identity` of one directory must be whole')
+    throw new OperationalError('CORRUPT', 'the file `identity` of one directory must be intact')
   }
   if (clusters.size > 1) {
     const text = 'these directories were made with different settings: they are not of one cluster'

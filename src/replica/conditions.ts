@@ -93,7 +93,7 @@ export class Conditions {
     for (const problem of CONDITIONS.slice(1)) {
       ports.metrics.gauge({
         name: `node_ill_${problem.replace('-', '_')}`,
-        help: `1 while this node leaves leading to others because of its condition: ${problem}.`,
+        help: `1 while this node is not eligible to lead because of its condition: ${problem}.`,
         read: () => (this.#has(problem) ? 1 : 0),
       })
     }
@@ -197,7 +197,7 @@ export class Conditions {
       episode.signAt = now
     } else if (now - episode.signAt >= episode.rest) {
       episode.isOver = true
-      this.#logger.info({ condition: problem }, 'this node is fit to lead again')
+      this.#logger.info({ condition: problem }, 'this node is eligible to lead again')
     }
   }
 }

@@ -153,7 +153,7 @@ function refuseOthers(identity: Identity, { directory, nodeId, cluster }: DataDi
   if (identity.cluster !== cluster) {
     throw new OperationalError(
       'CONFIG',
-      `${directory} was made with other first members, or other settings that are fixed once data exists ` +
+      `${directory} was made with other seed nodes, or other settings that are fixed once data exists ` +
         '(docs/reference/configuration.md: agreed). Restore them, or use another directory',
     )
   }

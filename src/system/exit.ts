@@ -26,7 +26,7 @@ export function handleUncaught(log: SystemLog, faults: () => Faults | null): voi
     const isVital = thrown instanceof VitalFailure
     const survivor = isVital ? null : faults()
     if (survivor !== null) {
-      survivor.survive(thrown, 'a callback of a door')
+      survivor.survive(thrown, 'a callback of a server')
       return
     }
     const error = isVital ? thrown.cause : thrown

@@ -45,7 +45,11 @@ export function measureProcess(metrics: Metrics, openFilesMax: number): void {
   })
   const memory = (of: keyof NodeJS.MemoryUsage) => (): number => process.memoryUsage()[of]
   gauge('nodejs_heap_size_total_bytes', 'Memory reserved for the heap.', memory('heapTotal'))
-  gauge('nodejs_heap_size_used_bytes', 'Objects in the heap, with garbage.', memory('heapUsed'))
+  gauge(
+    'nodejs_heap_size_used_bytes',
+    'Objects in the heap, including garbage.',
+    memory('heapUsed'),
+  )
   gauge('nodejs_external_memory_bytes', 'Memory outside the heap.', memory('external'))
   gauge('nodejs_array_buffers_bytes', 'Of that memory, the buffers.', memory('arrayBuffers'))
   measureLoop(metrics)
@@ -90,13 +94,13 @@ function measureLoop(metrics: Metrics): void {
   const lag = (name: string, which: string, read: () => number): void =>
     metrics.gauge({
       name: `nodejs_eventloop_lag_${name}_seconds`,
-      help: `Lateness of the event loop since the last scrape: ${which}.`,
+      help: `Event loop delay since the last scrape: ${which}.`,
       read: () => read() / NS_PER_SECOND,
     })
   for (const percent of [50, 90, 99])
     lag(`p${percent}`, `${percent}th percentile`, () => timerDelay.percentile(percent))
   // Gauges are read in the order of their registration, so the last one begins the next period.
-  lag('max', 'the most', () => {
+  lag('max', 'maximum', () => {
     const { max } = timerDelay
     timerDelay.reset()
     return max

@@ -117,7 +117,7 @@ export class CertificateFiles {
     const dates: [string, Ms][] = [[`the certificate for ${audience}`, expiresAt]]
     for (const authority of authorities) {
       const name = commonNameOf(authority) ?? authority.serialNumber
-      dates.push([`the authority ${name} of ${audience}`, Date.parse(authority.validTo)])
+      dates.push([`the CA ${name} of ${audience}`, Date.parse(authority.validTo)])
     }
     const now = Date.now()
     return dates
@@ -183,7 +183,7 @@ export class CertificateFiles {
 export function measureExpiry(metrics: Metrics, files: readonly CertificateFiles[]): void {
   metrics.gauge({
     name: 'tls_certificate_expiry_time_seconds',
-    help: 'When the first of the certificates in use expires, authorities included, as Unix time.',
+    help: 'When the first of the certificates in use expires, CAs included, as Unix time.',
     label: 'audience',
     read: () => new Map(files.map(({ audience, current }) => [audience, firstEnd(current) / 1000])),
   })

@@ -66,7 +66,7 @@ export class ClientTls {
     this.#failed = metrics.counter('tls_handshakes_failed_total', 'TLS handshakes that failed')
     this.plain = metrics.counter(
       'tls_plain_connections_total',
-      'Connections without TLS, and HTTP requests without it that are no health checks',
+      'Connections without TLS, and HTTP requests without it that are not health checks',
     )
     metrics.gauge({
       name: 'tls_handshakes_unfinished',
@@ -175,8 +175,7 @@ export class ClientTls {
       // Each takes a fraction of a millisecond.
       if (checked % CHECKED_AT_ONCE === 0) await setImmediate()
     }
-    if (ended > 0)
-      logger.warn({ ended }, 'clients cut off: their authority is not trusted any more')
+    if (ended > 0) logger.warn({ ended }, 'clients cut off: their CA is no longer trusted')
   }
 }
 

@@ -81,7 +81,7 @@ test('a node with a certificate joins, changes its address, and is removed', pat
     const moved = await run('n7', { ID: '', JOIN_TOKEN: '', JOIN_TOKEN_FILE: '/gone' })
     await said(() => ask(cluster.respPort(1), ['CLUSTER', 'NODES']), new RegExp(`:${moved.port}@`))
     const clone = await run('copy')
-    await said(clone.readyz, new RegExp(`n7 runs already, at 127.0.0.1:${moved.port + 200}`))
+    await said(clone.readyz, new RegExp(`n7 is already running at 127.0.0.1:${moved.port + 200}`))
     await clone.kill()
 
     for (const verb of ['drain', 'remove']) {

@@ -28,7 +28,7 @@ test('a node without its data directory is named, taken back, and counts again',
         '--address',
         cluster.grpcAddress(asked),
       )
-      assert.match(text, /^slotcast: .* n1 (has not asked to be let in|has the data directory)/)
+      assert.match(text, /^slotcast: .* n1 (has not asked to be readmitted|has the data directory)/)
     }
     lost.start()
     await said(() => cluster.readiness(1), /slotcast ctl readmit n1/)
@@ -41,7 +41,7 @@ test('a node without its data directory is named, taken back, and counts again',
       /n3 is up, and needs no readmission/,
     )
     assert.deepEqual(await slotcast('ctl', 'readmit', 'n1', ...address), {
-      text: 'n1 is let in, and gets its data from the others\n',
+      text: 'n1 is readmitted, and copies its data from the other nodes\n',
       code: 0,
     })
     await cluster.awaitReady()

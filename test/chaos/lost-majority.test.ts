@@ -42,7 +42,7 @@ test('two of three logs with flipped bits: refused, planned, recovered, and told
     assert.equal(plan.code, 10)
     const apply = ['recover', 'apply', '--out', out]
     const unasked = await slotcast(...apply, ...dirs)
-    assert.match(unasked.text, /then say --accept-loss/)
+    assert.match(unasked.text, /then pass --accept-loss/)
     assert.ok(!existsSync(out))
     const done = await slotcast(...apply, '--accept-loss', ...dirs)
     assert.equal(done.code, 0, done.text)

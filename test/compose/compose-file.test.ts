@@ -104,7 +104,7 @@ test(
       // On a busy machine a node may miss the second that it has to answer.
       await eventually(() => {
         const { stdout } = runCompose('exec', '-T', node, 'slotcast', 'ctl', 'status')
-        return stdout.startsWith('The cluster is well: 3 nodes, 3 shards')
+        return stdout.startsWith('The cluster is healthy: 3 nodes, 3 shards')
       })
     }
   },

@@ -116,7 +116,7 @@ test('rates, CPU and memory stand under their titles, in their units', needsChro
     await page.route('**/v1/overview', route => route.fulfill({ json }))
     await goTo(page, '')
     await page.reload()
-    const titles = ['Commands', 'Clients', 'CPU', 'Memory', 'Disk used', 'Disk free', 'Up for']
+    const titles = ['Commands', 'Clients', 'CPU', 'Memory', 'Disk used', 'Disk free', 'Uptime']
     await settles(
       () => cells(section(page, 'Nodes'), ...titles),
       [['1,234/s', '7', '26 %', '3 MiB of 2 GiB', '64 MiB', '5 GiB', '1.5 min']],
@@ -170,48 +170,44 @@ test('a list shows its items, and is deleted', needsChromium, async () => {
 const pending = async () =>
   pendingOf(await run('work', 'XPENDING work g - + 100')).map(({ id, consumer, deliveries }) => [
     id,
-    consumer || 'waits for a worker',
+    consumer || 'waiting for a worker',
     String(deliveries),
   ])
 
-test(
-  'selected entries are handed over, acknowledged, given back and set aside',
-  needsChromium,
-  async () => {
-    await fill('work', 6)
-    await run('work', 'XGROUP CREATE work g 0')
-    await run('work', 'XREADGROUP GROUP g w1 COUNT 4 STREAMS work >')
-    await run('work', 'XREADGROUP GROUP g w2 COUNT 1 STREAMS work >')
-    await stage().visit('streams/work/groups/g', async page => {
-      const table = section(page, 'Pending entries')
-      await settles(
-        () => cells(section(page, 'Consumers'), 'Name', 'Pending'),
-        [
-          ['w1', '4'],
-          ['w2', '1'],
-        ],
-      )
-      assert.deepEqual([await figure(page, 'Lag'), await figure(page, 'Pending')], ['1', '5'])
-      const steps = {
-        '1-0': 'Hand over',
-        '2-0': 'Acknowledge',
-        '3-0': 'Give back',
-        '4-0': 'Set aside',
-      }
-      for (const [id, action] of Object.entries(steps)) {
-        await table.getByLabel(`Select ${id}`).check()
-        await press(table, action)
-        await confirm(page)
-        await settles(() => cells(table, 'ID', 'Consumer', 'Deliveries'), pending)
-        if (await table.getByLabel(`Select ${id}`).isVisible())
-          await table.getByLabel(`Select ${id}`).uncheck()
-      }
-      const owners = (await pending()).map(([id, consumer]) => `${id} ${consumer}`)
-      assert.deepEqual(owners, ['1-0 w2', '3-0 waits for a worker', '5-0 w2'])
-      await settles(() => cells(section(page, 'Dead letters'), 'Entry', 'Fields'), [['4-0', 'n 4']])
-    })
-  },
-)
+test('selected entries are claimed, acked, nacked and rejected', needsChromium, async () => {
+  await fill('work', 6)
+  await run('work', 'XGROUP CREATE work g 0')
+  await run('work', 'XREADGROUP GROUP g w1 COUNT 4 STREAMS work >')
+  await run('work', 'XREADGROUP GROUP g w2 COUNT 1 STREAMS work >')
+  await stage().visit('streams/work/groups/g', async page => {
+    const table = section(page, 'Pending entries')
+    await settles(
+      () => cells(section(page, 'Consumers'), 'Name', 'Pending'),
+      [
+        ['w1', '4'],
+        ['w2', '1'],
+      ],
+    )
+    assert.deepEqual([await figure(page, 'Lag'), await figure(page, 'Pending')], ['1', '5'])
+    const steps = {
+      '1-0': 'Claim',
+      '2-0': 'Ack',
+      '3-0': 'Nack',
+      '4-0': 'Reject',
+    }
+    for (const [id, action] of Object.entries(steps)) {
+      await table.getByLabel(`Select ${id}`).check()
+      await press(table, action)
+      await confirm(page)
+      await settles(() => cells(table, 'ID', 'Consumer', 'Deliveries'), pending)
+      if (await table.getByLabel(`Select ${id}`).isVisible())
+        await table.getByLabel(`Select ${id}`).uncheck()
+    }
+    const owners = (await pending()).map(([id, consumer]) => `${id} ${consumer}`)
+    assert.deepEqual(owners, ['1-0 w2', '3-0 waiting for a worker', '5-0 w2'])
+    await settles(() => cells(section(page, 'Dead letters'), 'Entry', 'Fields'), [['4-0', 'n 4']])
+  })
+})
 
 test(
   'its settings, pause, position and consumers are changed, and it is deleted',
@@ -221,7 +217,11 @@ test(
       const setting = async (name: string) =>
         fieldOf(await run('work', 'XINFO SETTINGS work g'), name)
       await press(page, 'Settings')
-      await confirm(page, { Lease: '2 h', 'First retry after': '250 ms', 'For each consumer': '9' })
+      await confirm(page, {
+        Lease: '2 h',
+        'First retry after': '250 ms',
+        'Prefetch per consumer': '9',
+      })
       assert.deepEqual(await Promise.all(['lease', 'backoff', 'prefetch'].map(setting)), [
         7_200_000,
         [250, 60_000],
@@ -234,9 +234,9 @@ test(
       await press(page.locator('.verdict'), 'Resume')
       await confirm(page)
       assert.equal(await setting('paused'), 0)
-      await press(page, 'Set the position')
-      await confirm(page, { 'Read on after': '$' })
-      await press(section(page, 'Consumers').getByRole('row', { name: 'w1' }), 'Remove')
+      await press(page, 'Seek')
+      await confirm(page, { 'Continue after': '$' })
+      await press(section(page, 'Consumers').getByRole('row', { name: 'w1' }), 'Delete')
       await confirm(page)
       const [group] = listOf(await run('work', 'XINFO GROUPS work'))
       assert.deepEqual(
@@ -260,17 +260,25 @@ test('channels, clients and the slow log are those of all nodes', needsChromium,
   for (const listener of listeners) await listener.ask(['SUBSCRIBE', 'news'])
   await stage().ask(3, 'CONFIG', 'SET', 'slowlog-log-slower-than', 0)
   await stage().ask(3, 'ECHO', 'a slow one')
+  await stage().ask(1, 'SLOTCAST', 'OVERVIEW')
   await stage().ask(3, 'CONFIG', 'SET', 'slowlog-log-slower-than', -1)
   await stage().visit('channels', async page => {
     const main = page.locator('main')
     await settles(() => cells(main, 'Name', 'Subscribers', 'On nodes'), [['news', '2', 'n2, n3']])
     await goTo(page, 'clients?match=reporter')
-    await settles(() => cells(main, 'Node', 'Last command'), [['n2', 'subscribe subscribes']])
+    await settles(
+      () => cells(main, 'Node', 'Protocol', 'Last command'),
+      [['n2', 'RESP', 'subscribe subscribed']],
+    )
     await press(page, 'Disconnect')
     await confirm(page)
     await settles(async () => listeners.map(({ isOpen }) => isOpen), [false, true])
     await goTo(page, 'slowlog')
-    await main.getByRole('row', { name: /ECHO a slow one.*n3/ }).waitFor()
+    await main.getByRole('row', { name: /ECHO "a slow one".*n3/ }).waitFor()
+    const reports = main.getByRole('row', { name: /SLOTCAST OVERVIEW.*LOCAL/ })
+    assert.equal(await reports.count(), 0)
+    await main.getByRole('button', { name: 'Show all' }).click()
+    await reports.first().waitFor()
     await press(page, 'Clear')
     await confirm(page)
     assert.equal(await stage().ask(3, 'SLOWLOG', 'LEN'), 0)
@@ -278,12 +286,60 @@ test('channels, clients and the slow log are those of all nodes', needsChromium,
   for (const listener of listeners) listener.close()
 })
 
+test('a gRPC connection with several calls is one client', needsChromium, async () => {
+  // A consumer has a session beside that of the client's commands.
+  await fill('calls', 1)
+  await run('calls', 'XGROUP CREATE calls g 0')
+  const consumer = stage().client.consume({ group: 'g', consumer: 'w', streams: ['calls'] })
+  await consumer.next()
+  await stage().visit('clients', async page => {
+    const rows = () => cells(page.locator('main'), 'Node', 'Client', 'Protocol')
+    await settles(
+      async () => (await rows()).some(row => /^gRPC \d+ sessions$/.test(`${row[2]}`)),
+      true,
+    )
+    const clients = (await rows()).map(([node, client]) => `${node} ${client}`)
+    assert.deepEqual(clients, [...new Set(clients)])
+  })
+  await consumer.stop()
+})
+
+test('the overview and the cluster page agree on what a node leads', needsChromium, () =>
+  stage().visit('', async page => {
+    await stage().cluster.awaitHome()
+    const leads = async () => (await cells(section(page, 'Nodes'), 'Leads')).flat()
+    await settles(leads, ['1 shard', '1 shard', '1 shard'])
+    await goTo(page, 'cluster')
+    await loaded(page, 'Cluster')
+    const texts = await leads()
+    assert.equal(texts.filter(text => /^1 shard \(#\d( \+ meta)?\)$/.test(text)).length, 3)
+    assert.equal(texts.filter(text => text.includes('meta')).length, 1)
+  }),
+)
+
+test(
+  'a group that has work and delivers nothing is not shown as flowing',
+  needsChromium,
+  async () => {
+    await fill('slow', 1)
+    await run('slow', 'XGROUP CREATE slow g 0')
+    await run('slow', 'XREADGROUP GROUP g w1 STREAMS slow >')
+    await run('slow', 'XCLAIM slow g w1 0 1-0 IDLE 74000 JUSTID')
+    await stage().visit('streams?match=slow', async page => {
+      await settles(() => cells(page.locator('main'), 'State', 'Pending'), [['waiting', '1']])
+      await goTo(page, 'streams/slow')
+      const groups = () => cells(section(page, 'Groups'), 'State', 'Oldest pending')
+      await settles(async () => /^waiting,(\d+ s|[2-9] min)$/.test(`${await groups()}`), true)
+    })
+  },
+)
+
 test('a leader is transferred, slots move, and the picture follows', needsChromium, () =>
   stage().visit('cluster', async page => {
     const { cluster } = stage()
     // Otherwise the cluster may even the leaders out before the rebalance does.
     await press(page, 'Change')
-    await confirm(page, { 'Automatic balance': 'off' })
+    await confirm(page, { 'Auto-balance': 'off' })
     await cluster.awaitHome()
     const drawn = () =>
       page
@@ -308,7 +364,7 @@ test('a leader is transferred, slots move, and the picture follows', needsChromi
     await settles(async () => (await drawn())[1]?.slice(0, 13), 'Slots 100–109')
     await settles(drawn, told)
     await press(page, 'Rebalance')
-    await submit(page, { 'Even out': 'Only replicas and leaders' })
+    await submit(page, { Balance: 'Only replicas and leaders' })
     await page.getByRole('dialog').getByRole('listitem').first().waitFor()
     await confirm(page)
     await cluster.awaitHome()
@@ -319,7 +375,7 @@ test('a node is maintained, a token is made, and settings are changed', needsChr
   stage().visit('cluster', async page => {
     const row = section(page, 'Nodes').getByRole('row', { name: 'n3' })
     for (const [action = '', state = ''] of [
-      ['Begin maintenance', 'maintenance'],
+      ['Start maintenance', 'maintenance'],
       ['Activate', 'active'],
     ]) {
       await row.getByRole('button', { name: 'Details' }).click()
@@ -338,8 +394,8 @@ test('a node is maintained, a token is made, and settings are changed', needsChr
     await press(page, 'Change')
     await confirm(page, { 'Replace a node after': '2 h' })
     await settles(() => figure(page, 'Replace a node after'), '2 h')
-    await press(page, 'Hold the level')
+    await press(page, 'Hold the version')
     await confirm(page)
-    await settles(async () => (await figure(page, 'Level')).endsWith('held'), true)
+    await settles(async () => (await figure(page, 'Cluster version')).endsWith('held'), true)
   }),
 )

@@ -79,13 +79,36 @@ test('names make no elements, and no page is wider than a phone or a desktop', n
     eachPage(page, async path => {
       assert.equal(await page.locator('body img, body script').count(), 0, path)
       assert.doesNotMatch(await textOf(page.locator('body')), /[\u202e\0]/, path)
-      for (const width of [390, 1280]) {
+      for (const width of [375, 1280]) {
         await page.setViewportSize({ width, height: 800 })
         await settles(async () => [path, await overflow(page)], [path, 0])
       }
     }),
   ),
 )
+
+test('a phone shows every tab, and the whole name of a stuck stream', needsChromium, async () => {
+  const { streams, groups } = stage().client
+  const key = 'shop:payments:eu'
+  await streams.append(key, { n: 1 })
+  await groups.create(key, 'ledger')
+  await groups.read(key, 'ledger', 'a\nb')
+  await stage().visit('findings', async page => {
+    await page.setViewportSize({ width: 375, height: 800 })
+    const isCut = (each: { scrollWidth: number; clientWidth: number }) =>
+      each.scrollWidth > each.clientWidth
+    const name = page.locator('main .name', { hasText: key })
+    assert.equal(await name.evaluate(isCut), false)
+    assert.equal(await page.locator('header nav').evaluate(isCut), false)
+    await goTo(page, `streams/${segmentOf(key)}/groups/ledger`)
+    await loaded(page, key)
+    assert.equal(await name.evaluate(isCut), false)
+    // The table and the finding spell the consumer alike.
+    await settles(() => cells(section(page, 'Consumers'), 'Name'), [['"a\\nb"']])
+    await page.locator('.verdict').getByText('is waiting for "a\\nb"').waitFor()
+  })
+  await stage().client.command('DEL', key)
+})
 
 test('a payload is shown as text, JSON or hex', needsChromium, () =>
   stage().visit(HOSTILE_STREAM, async page => {
@@ -94,7 +117,7 @@ test('a payload is shown as text, JSON or hex', needsChromium, () =>
     const values = page.locator('dialog pre')
     await values.first().waitFor()
     const [text, json, hex, huge] = await values.allTextContents()
-    assert.ok(text?.startsWith(`${HTML}\\u{202e}\\x00/`), text)
+    assert.ok(text?.startsWith(`${HTML}\\u202e\\u0000/`), text)
     assert.equal(json, '{\n  "n": 12345678901234567890\n}')
     assert.match(hex ?? '', /^000000 {2}ff 00 41 +\.\.A$/)
     assert.equal(huge?.length, 32 * 1024)
@@ -106,7 +129,7 @@ test('a payload is shown as text, JSON or hex', needsChromium, () =>
 
 test('keys that a path cannot hold have a page, and a wrong address has none', needsChromium, () =>
   stage().visit('', async page => {
-    for (const name of ['..', '\\xff\\x00A']) {
+    for (const name of ['..', '"\\xff\\x00A"']) {
       await goTo(page, 'streams')
       await page.getByRole('link', { name, exact: true }).click()
       await settles(() => cells(section(page, 'Entries'), 'Fields'), [['n 1']])
@@ -114,7 +137,7 @@ test('keys that a path cannot hold have a page, and a wrong address has none', n
     await goTo(page, 'streams/%E0%A4')
     await page.getByText('There is no such page').waitFor()
     await goTo(page, `streams/${'n'.repeat(60_000)}`)
-    await page.getByText('The name is too long for a web address').waitFor()
+    await page.getByText('The name is too long for a URL').waitFor()
     await goTo(page, 'streams/absent')
     await page.getByText('There is no such stream').waitFor()
   }),
@@ -142,14 +165,14 @@ test(
       await keyboard.type('jjj')
       await keyboard.press('ArrowDown')
       await keyboard.type('x')
-      await press(page, 'Set aside')
+      await press(page, 'Reject')
       await keyboard.type('typed')
       await refreshed(page, '/groups/g')
       await keyboard.type(' on')
       assert.match(await page.getByLabel('Reason').inputValue(), /typed on/)
       await keyboard.press('Escape')
       assert.equal(await box.isChecked(), true)
-      assert.equal(await textOf(page.locator(':focus')), 'Set aside…')
+      assert.equal(await textOf(page.locator(':focus')), 'Reject…')
     }),
 )
 
@@ -210,7 +233,7 @@ test(
     t.after(() => setUser('default nopass'))
     await stage().visit('', async page => {
       await logIn(page, 'reader', 'wrong')
-      await page.getByText('The user or the password is wrong').waitFor()
+      await page.getByText('Wrong user name or password').waitFor()
       await logIn(page, 'reader', 'sécret')
       await eachPage(page, async path => {
         assert.deepEqual(
@@ -219,7 +242,7 @@ test(
           path,
         )
       })
-      await page.getByText('You may not see this').waitFor()
+      await page.getByText('You do not have permission to see this').waitFor()
       assert.deepEqual(await page.locator('nav a').allTextContents(), [
         'Overview',
         'Streams',

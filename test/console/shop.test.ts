@@ -36,18 +36,18 @@ test('the entries of a dead worker go to the living ones', needsChromium, () =>
   stage().visit('', async page => {
     const { groups } = stage().client
     const lost = await pendingOf('shop:orders', 'billing', 'worker-3')
-    const row = finding(page, /shop:orders \/ billing.*12 entries wait for worker-3/)
+    const row = finding(page, /shop:orders \/ billing.*12 entries are waiting for worker-3/)
     await row.getByRole('link', { name: 'Show the group' }).click()
     await page.getByRole('heading', { name: 'This group is stuck' }).waitFor()
     await section(page, 'Consumers')
       .getByRole('row', { name: /worker-3 12/ })
       .waitFor()
     await finding(page, /worker-3/)
-      .getByRole('button', { name: 'Look at the first' })
+      .getByRole('button', { name: 'View the first' })
       .click()
     assert.ok((await textOf(page.getByRole('dialog'))).includes(`${lost[0]}`))
     await page.keyboard.press('Escape')
-    await press(finding(page, /worker-3/), 'Give them back')
+    await press(finding(page, /worker-3/), 'Nack them')
     assert.match(await textOf(page.getByRole('dialog')), /12 entries of worker-3.*becomes managed/)
     assert.match(await confirm(page), /12 entries/)
     await settles(
@@ -60,17 +60,17 @@ test('the entries of a dead worker go to the living ones', needsChromium, () =>
   }),
 )
 
-test('a poison entry is looked at and set aside, and the group catches up', needsChromium, () =>
+test('a poison entry is viewed and rejected, and the group catches up', needsChromium, () =>
   stage().visit('', async page => {
     const { groups, streams } = stage().client
     await finding(page, /shop:payments \/ ledger.*was delivered/)
       .getByRole('link')
       .click()
-    await page.getByRole('button', { name: 'Look at the entry' }).click()
+    await page.getByRole('button', { name: 'View the entry' }).click()
     await page.getByRole('dialog').getByText('12,50 €').waitFor()
     const [poison] = await pendingOf('shop:payments', 'ledger', 'bookkeeper-1')
     const behind = await streams.append('shop:payments', { order: 1, amount: 1 })
-    await press(page.getByRole('dialog'), 'Set aside')
+    await press(page.getByRole('dialog'), 'Reject')
     await confirm(page, { Reason: 'a comma in the amount' })
     const letters = section(page, 'Dead letters')
     await settles(() => cells(letters, 'Entry', 'Reason'), [[poison, 'a comma in the amount']])
@@ -83,7 +83,7 @@ test('a poison entry is looked at and set aside, and the group catches up', need
     await confirm(page, { Lease: '20 s', 'Delivery limit': '3' })
     const { settings } = await groups.describe('shop:payments', 'ledger')
     assert.deepEqual([settings.leaseMs, settings.maxDeliveries], [20_000, 3])
-    await press(finding(page, /was delivered/), 'Set it aside')
+    await press(finding(page, /was delivered/), 'Reject it')
     await confirm(page)
     await goTo(page, '')
     await settles(async () => /stuck/.test(await textOf(page.locator('.verdict'))), false)
@@ -131,7 +131,7 @@ test(
       await cluster.awaitReady()
       await cluster.node(1).kill()
       const banner = page.getByRole('alert')
-      await banner.getByText('n1 does not answer').waitFor()
+      await banner.getByText('n1 is not responding').waitFor()
       assert.equal(
         await page.locator('main.old').getByText('shop:orders', { exact: true }).count(),
         1,

@@ -44,7 +44,11 @@ test(
       for (const [path, heading] of Object.entries(headings)) {
         await goTo(page, path)
         await loaded(page, heading)
-        assert.equal(await page.getByText(/cannot be shown|may not see/).count(), 0, path)
+        assert.equal(
+          await page.getByText(/cannot be shown|do not have permission/).count(),
+          0,
+          path,
+        )
       }
       await page.getByText('This node is standalone').waitFor()
       assert.equal(await page.locator('main button:has-text("…")').count(), 0)

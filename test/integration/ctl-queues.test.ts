@@ -101,7 +101,7 @@ async function entries({ ctl, json, command, environment }: Bench): Promise<void
   for (const line of [
     'pending orders g',
     'ack orders g 1',
-    'release orders g 1',
+    'nack orders g 1',
     'configure orders g --pause',
   ])
     await ctl(line, /^slotcast: orders has no group g /, 1)
@@ -136,9 +136,9 @@ async function stuckGroups({ ctl, json, command }: Bench): Promise<void> {
   )
   await command('XCLAIM', 'mails', 'g', 'w1', '0', '1-0', 'RETRYCOUNT', '21')
   await eventually(async () => (await json('groups')).stuck === 2)
-  await ctl('health --cluster', /^The cluster is well[^\n]*\n$/)
-  await ctl('health --wait', /^The cluster is well[^\n]*\n$/)
-  await ctl('groups mails', /\ng +stuck +0 +1 .*set-aside mails g 1-0\n/s)
+  await ctl('health --cluster', /^The cluster is healthy[^\n]*\n$/)
+  await ctl('health --wait', /^The cluster is healthy[^\n]*\n$/)
+  await ctl('groups mails', /\ng +stuck +0 +1 .*reject mails g 1-0\n/s)
   await ctl('pending mails g', /^ID .*\n1-0 +w1 +\d+s +21\n$/)
   await command(
     'ACL',
@@ -163,15 +163,11 @@ async function stuckGroups({ ctl, json, command }: Bench): Promise<void> {
   // What `health` prints is pasted into a shell.
   const told = await ctl('health', /2 groups are stuck/, 11)
   const remedies = [...told.matchAll(/^ +slotcast ctl (.*)$/gm)].map(found => found[1] ?? '')
-  assert.deepEqual(remedies.map(line => line.split(' ')[0]).sort(), [
-    'release',
-    'set-aside',
-    'tail',
-  ])
+  assert.deepEqual(remedies.map(line => line.split(' ')[0]).sort(), ['nack', 'reject', 'tail'])
   for (const line of remedies) await ctl(line)
   assert.deepEqual(await read(HOSTILE, 'w2'), ['1-0', '2-0', '3-0'])
   await eventually(async () => (await json('groups')).warnings === 1)
-  await ctl('health', /No group is stuck, 1 needs a look.*slotcast ctl redrive mails g\n/s)
+  await ctl('health', /No group is stuck, 1 needs attention.*slotcast ctl redrive mails g\n/s)
 }
 
 async function remedies({ ctl, json, command }: Bench): Promise<void> {
@@ -185,9 +181,12 @@ async function remedies({ ctl, json, command }: Bench): Promise<void> {
     /\n1-0 +w3 .*\nThere are more: add --after 1-0\n$/,
   )
   await ctl('ack tasks g 1-0 2-0 9-0', /Acknowledged 2 of 3/)
-  await ctl('release tasks g --consumer nobody', /g has no consumer nobody/, 1)
-  await ctl('release tasks g --consumer w1', /No such entry/)
-  await ctl('set-aside tasks g 1-0', /No such entry/, 1)
+  await ctl('nack tasks g --consumer nobody', /g has no consumer nobody/, 1)
+  for (const name of ['nack', 'release'])
+    await ctl(`${name} tasks g --consumer w1`, /No such entry/)
+  for (const name of ['reject', 'set-aside']) await ctl(`${name} tasks g 1-0`, /No such entry/, 1)
+  for (const line of ['--help', 'nack --help', 'reject --help', 'completion bash'])
+    assert.doesNotMatch(await ctl(line, /nack|reject/), /(?<!-)\brelease\b|set-aside/, line)
   assert.deepEqual(
     (await json('pending tasks g')).entries.map(({ id }: { id: string }) => id),
     ['3-0'],
@@ -197,7 +196,7 @@ async function remedies({ ctl, json, command }: Bench): Promise<void> {
   const resumed = (await json('configure tasks g --lease off --resume')).settings
   assert.deepEqual([resumed.leaseMs, resumed.maxDeliveries, resumed.pauseMs], [0, 4, 0])
   assert.deepEqual(await json('seek tasks g 1'), { position: '1-0', before: '3-0' })
-  await ctl('seek tasks g end', /after 3-0\. `slotcast ctl seek tasks g 1-0` sets it back/)
+  await ctl('seek tasks g end', /after 3-0\. `slotcast ctl seek tasks g 1-0` undoes this/)
 }
 
 /** The lines of the last whole frame. */
@@ -211,7 +210,7 @@ function screenOf({ stdout }: Terminal): string[] {
 async function top({ ctl, environment }: Bench, t: TestContext): Promise<void> {
   await ctl(
     'top --sort length',
-    /^The cluster is well.*\nNODE .*\nn1 .*\nn2 .*\nn3 .*\nNAME [^\n]*\norders /s,
+    /^The cluster is healthy.*\nNODE .*\nn1 .*\nn2 .*\nn3 .*\nNAME [^\n]*\norders /s,
   )
   for (const [ending, code] of [
     [{ keys: 'q' }, 0],
@@ -264,7 +263,7 @@ async function deathOfLeader({ cluster, ctl, environment }: Bench, t: TestContex
   assert.deepEqual(linesOf(tail.stdout).slice(1), expected)
   assert.deepEqual(linesOf(await ctl('tail orders -n 200 --no-follow')), expected)
   await terminal?.until(() =>
-    /is not well.*\norders +stream +204 /s.test(screenOf(terminal).join('\n')),
+    /is not healthy.*\norders +stream +204 /s.test(screenOf(terminal).join('\n')),
   )
 
   tail.child.stdout.destroy()
@@ -274,7 +273,7 @@ async function deathOfLeader({ cluster, ctl, environment }: Bench, t: TestContex
     { code, stderr: stderr.replace(/.*still trying\n/g, '') },
     { code: 0, stderr: '' },
   )
-  await ctl('health', new RegExp(`not well.*n${leader} is down`, 's'), 10, environment)
+  await ctl('health', new RegExp(`not healthy.*n${leader} is down`, 's'), 10, environment)
 }
 
 /** @returns texts that must be in no bundle */

@@ -81,7 +81,7 @@ test(
   patience,
   async () => {
     const { code, stdout } = await ctl(`health --address ${one.address}`)
-    assert.match(stdout, /^The cluster is well.*\nNote: the groups are not checked: .*too old/)
+    assert.match(stdout, /^The cluster is healthy.*\nNote: the groups are not checked: .*too old/)
     assert.equal(code, 0)
     await refused(`streams --address ${one.address}`, {}, /its build is too old for this command/)
   },

@@ -132,7 +132,7 @@ async function lostMachine(cluster: LocalCluster, started: SlotcastProcess[]): P
   await ctl(cluster, 'can-stop n3', /must not be stopped/, 10)
   await ctl(cluster, 'status', /n1 is down.*run `slotcast ctl remove n1`/, 10)
   await ctl(cluster, 'remove n1', /n1 is removed/)
-  await ctl(cluster, 'health --wait', /is well/)
+  await ctl(cluster, 'health --wait', /is healthy/)
   for (const shard of await json(cluster, 'shards'))
     assert.deepEqual(shard.replicaNodeIds.sort(), ['n2', 'n3', 'n4'])
 }
@@ -153,7 +153,7 @@ test('ctl and redis-cli grow, repair and shrink a cluster', { timeout: 600_000 }
       if (HAS_REDIS_CLI) await withRedisCli(cluster, started)
       else await t.test('redis-cli --cluster', { skip: 'redis-cli is not installed' })
       await ctl(cluster, 'moves --watch --json', /"changes":\[\].*\n$/)
-      await ctl(cluster, 'upgrade --hold', /held there/)
+      await ctl(cluster, 'upgrade --hold', /and it is held/)
       await ctl(cluster, 'exec STRLEN orders', new RegExp(`${VALUE.length}`))
     } finally {
       for (const { child } of started) child.kill('SIGKILL')

@@ -32,7 +32,7 @@ function start(base: number): SlotcastProcess {
 test('a node that waits for others says so', TIMEOUT, async () => {
   const node = start(await freePortBase(3))
   const line = await node.line(/"not ready"/)
-  assert.match(line, /"waitsFor":"the cluster is not made yet/)
+  assert.match(line, /"waitsFor":"the cluster has not formed yet/)
   node.child.kill()
   await node.ended
 })

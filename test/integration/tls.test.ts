@@ -55,7 +55,10 @@ test('dev --tls prints what its users need, and all of it works', {
   assert.equal(String(await client.command('GET', 'k')), 'v')
   await client.close()
   const address = `127.0.0.1:${grpc}`
-  assert.match(await slotcast('ctl', 'status', '--address', address, ...flags), /cluster is well/)
+  assert.match(
+    await slotcast('ctl', 'status', '--address', address, ...flags),
+    /cluster is healthy/,
+  )
   const short = ['--count', '100', '--warmup', '0', ...flags]
   assert.match(await slotcast('bench', '--address', address, ...short), / 0 errors/)
   const own = ['--resp', '--address', `127.0.0.1:${resp}`]

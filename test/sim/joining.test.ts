@@ -187,7 +187,7 @@ test('a new node gets the address of a member only while that is down', () => {
     return answer.kind === 'admitted' ? `n${answer.node}` : answer.reason
   }
   scenario.settle()
-  for (const node of [0, 3, 4]) assert.match(ask(node), /^n3 runs already/)
+  for (const node of [0, 3, 4]) assert.match(ask(node), /^n3 is already running/)
   scenario.cluster.crash(3, 'kill')
   scenario.pass(3_000)
   assert.equal(ask(0), 'n3')

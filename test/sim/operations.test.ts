@@ -43,7 +43,7 @@ const REFUSALS: readonly (readonly [command: string, reason: RegExp])[] = [
   ['SLOTCAST SET replicas 2', /one of 1, 3, 5/],
   ['SLOTCAST SET replicas 5', /need 5 nodes/],
   ['SLOTCAST SET replicas 1 copy-rate', /must be a whole number/],
-  ['SLOTCAST SET colour red', /is none of/],
+  ['SLOTCAST SET colour red', /is not one of/],
   ['SLOTCAST UPGRADE NOW', /syntax error/],
   ['CLUSTER SETSLOT 16384 STABLE', /out of range/],
   ['CLUSTER SETSLOT 0 NODE n2', /slot 0 is not on n2/],

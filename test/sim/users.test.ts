@@ -80,7 +80,7 @@ test('users-behind: a client that got in at a node that was cut off when the clu
   cluster.network.partition([cutOff], [leader, ...others])
   close(scenario, leader)
   scenario.pass(5_000)
-  assert.match(cluster.machine(cutOff).node?.ailments().join() ?? '', /users .* may be old/)
+  assert.match(cluster.machine(cutOff).node?.ailments().join() ?? '', /users .* may be out of date/)
   // It goes on with the users that it knows.
   const stranger = new Guest(scenario, cutOff)
   assert.equal(stranger.ask('PING'), 'PONG')

@@ -42,7 +42,7 @@ export const NodeStatus = z.object({
   shardIds: z.array(Count),
   ledShardIds: z.array(Count),
   bytes: Count,
-  load: Count.describe('Commands a second.'),
+  load: Count.describe('Commands per second.'),
 })
 export type NodeStatus = z.infer<typeof NodeStatus>
 
@@ -77,7 +77,7 @@ const Steps = {
 
 export const Moves = z.object({
   version: Count,
-  current: z.boolean().describe('False: this node does not hear the leader of the meta shard.'),
+  current: z.boolean().describe('False: this node cannot reach the leader of the meta shard.'),
   rebalancing: z.boolean(),
   requests: z.array(
     z.object({
@@ -108,7 +108,7 @@ export type Moves = z.infer<typeof Moves>
 
 export const ClusterSettings = z.strictObject({
   replicas: Count,
-  copyRate: Count.describe('Bytes a second.'),
+  copyRate: Count.describe('Bytes per second.'),
   replaceAfterMs: Count,
   autoBalance: z.boolean(),
 })
@@ -117,7 +117,7 @@ export type ClusterSettings = z.infer<typeof ClusterSettings>
 export const Level = z.object({
   level: Count,
   held: z.boolean(),
-  next: z.string().describe('What the next level brings.'),
+  next: z.string().describe('What the next cluster version adds.'),
   awaitedNodeIds: Names,
 })
 export type Level = z.infer<typeof Level>

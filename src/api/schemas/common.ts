@@ -5,7 +5,7 @@ import { OPERATION_IDS } from '../routes.ts'
 
 export const Bytes = z
   .union([z.string(), z.strictObject({ base64: z.base64() })])
-  .meta({ id: 'Bytes', description: 'A string if the bytes are text in UTF-8, otherwise base64.' })
+  .meta({ id: 'Bytes', description: 'A string if the bytes are valid UTF-8, otherwise base64.' })
 export type Bytes = z.infer<typeof Bytes>
 
 export const Count = z.int().nonnegative()

@@ -8,8 +8,8 @@ import { Attempt, Entry } from './streams.ts'
 export const Consumer = z.object({
   name: Bytes,
   pending: Count,
-  idleMs: z.number().describe('Since it last asked.'),
-  inactiveMs: z.number().nullable().describe('Since it last got an entry; null: never.'),
+  idleMs: z.number().describe('Time since its last read or claim.'),
+  inactiveMs: z.number().nullable().describe('Time since it last received an entry; null: never.'),
 })
 export type Consumer = z.infer<typeof Consumer>
 
@@ -58,8 +58,8 @@ export const PendingQuery = z.object({
 
 export const PendingEntry = z.object({
   id: z.string(),
-  consumer: Bytes.nullable().describe('Null: it was given back or has failed.'),
-  idleMs: z.number().nullable().describe('Since its last delivery; null without a consumer.'),
+  consumer: Bytes.nullable().describe('Null: it was nacked or has failed.'),
+  idleMs: z.number().nullable().describe('Time since its last delivery; null without a consumer.'),
   deliveries: z.number(),
 })
 export type PendingEntry = z.infer<typeof PendingEntry>
@@ -83,7 +83,7 @@ export type DeadLetter = z.infer<typeof DeadLetter>
 
 export const DeadLetterPage = z.object({
   key: Bytes.nullable().describe('The dead-letter stream.'),
-  entries: z.array(DeadLetter).describe('The oldest first.'),
+  entries: z.array(DeadLetter).describe('Oldest first.'),
   next: Next,
 })
 export type DeadLetterPage = z.infer<typeof DeadLetterPage>
@@ -113,7 +113,7 @@ export const Position = z.strictObject({
 })
 
 export const ConsumerQuery = z.object({
-  force: z.boolean().default(false).describe('Gives its pending entries back first.'),
+  force: z.boolean().default(false).describe('Nacks its pending entries first.'),
 })
 
 export const Outcome = z
@@ -121,7 +121,7 @@ export const Outcome = z
     done: Count.describe('The entries that this request has handled.'),
     remaining: Count.describe('Above 0: send the request again.'),
     madeManaged: z.boolean().describe('The group was plain, and is managed now.'),
-    text: z.string().describe('What has happened, in words.'),
+    text: z.string().describe('A human-readable summary.'),
   })
   .meta({ id: 'Outcome' })
 export type Outcome = z.infer<typeof Outcome>

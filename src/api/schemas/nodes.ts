@@ -26,14 +26,18 @@ export type ChannelPage = z.infer<typeof ChannelPage>
 
 export const ClientsQuery = z.object({
   node: z.string().optional().describe('Only the clients of this node.'),
-  search: z.string().optional().describe('Only clients whose line in CLIENT LIST has this text.'),
+  search: z
+    .string()
+    .optional()
+    .describe('Only clients whose line in CLIENT LIST contains this string.'),
   count: pageSize(200, 1_000),
 })
 
 export const Client = z.object({
   node: z.string(),
   id: Count,
-  address: z.string(),
+  address: z.string().describe('The sessions of one gRPC or HTTP connection have the same.'),
+  protocol: z.string().describe('`resp`, `grpc`, `http`, or `forwarded` by another node.'),
   name: z.string(),
   user: z.string(),
   library: z.string(),
@@ -71,7 +75,7 @@ export const SlowCommand = z.object({
 export type SlowCommand = z.infer<typeof SlowCommand>
 
 export const SlowLog = z.object({
-  entries: z.array(SlowCommand).describe('The newest first.'),
+  entries: z.array(SlowCommand).describe('Newest first.'),
   missing: Missing,
   may: May,
 })

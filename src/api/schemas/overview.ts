@@ -18,7 +18,7 @@ export type Session = z.infer<typeof Session>
 
 export const Totals = z
   .object({
-    writeRate: z.number().describe('Entries added to streams and lists, a second.'),
+    writeRate: z.number().describe('Entries added to streams and lists per second.'),
     deliveryRate: z.number(),
     commandRate: z.number().nullable().describe('Null for a user who may not run INFO.'),
     writeP99Ms: z.number().nullable(),

@@ -3,7 +3,7 @@
 import * as z from 'zod'
 import { Bytes, Count, Missing, pageSize, UnixMs } from './common.ts'
 
-const Rate = z.number().nullable().describe('Entries a second; null until it is measured.')
+const Rate = z.number().nullable().describe('Entries per second; null until it is measured.')
 
 export const GroupState = z.enum(['idle', 'flowing', 'behind', 'stuck'])
 export type GroupState = z.infer<typeof GroupState>
@@ -27,14 +27,14 @@ export const Finding = z
     advice: z.string().describe('What to do.'),
     consumer: Bytes.nullable(),
     entryId: z.string().nullable(),
-    count: Count.describe('The entries that are concerned.'),
+    count: Count.describe('The number of affected entries.'),
   })
   .meta({ id: 'Finding' })
 export type Finding = z.infer<typeof Finding>
 
 export const Findings = z
   .object({
-    findings: z.array(Finding).describe('The worst first.'),
+    findings: z.array(Finding).describe('Worst first.'),
     stuck: Count.describe('Groups that are stuck.'),
     warnings: Count.describe('Other groups with findings.'),
     missing: Missing,
@@ -52,7 +52,7 @@ export const GroupSummary = z
     pending: Count.describe('Entries that were delivered and not acknowledged.'),
     consumers: Count,
     lastDeliveredId: z.string(),
-    oldestPendingMs: z.number().nullable().describe('Since the last delivery of that entry.'),
+    oldestPendingMs: z.number().nullable().describe('Time since the last delivery of that entry.'),
     maxDeliveries: z.number().describe('The highest delivery count of a pending entry.'),
     deliveryRate: Rate,
     deadLetters: Count,
@@ -68,13 +68,14 @@ export const Queue = z
     length: Count,
     bytes: Count,
     writeRate: Rate,
-    oldestAt: UnixMs.nullable().describe('The time in its first ID, if that is one.'),
+    oldestAt: UnixMs.nullable().describe('The time in its first ID, if the ID is a timestamp.'),
     firstId: z.string().nullable(),
     lastId: z.string().nullable(),
     groupCount: Count,
     lag: Count.describe('The largest lag of its groups.'),
     pending: Count.describe('The sum over its groups.'),
     state: GroupState.nullable().describe('The worst state of its groups.'),
+    deliveryRate: Rate.describe('The sum over its groups; null if it has none.'),
     shard: Count,
     node: z.string().describe('The leader of its shard.'),
   })

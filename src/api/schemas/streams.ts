@@ -11,7 +11,7 @@ export const StreamSettings = z.object({
   maxAgeMs: Limit,
   maxBytes: Limit,
   references: z.enum(['KEEPREF', 'DELREF', 'ACKED']),
-  deadLetterKey: Bytes.nullable().describe('Where entries go when their TTL ends.'),
+  deadLetterKey: Bytes.nullable().describe('Where entries go when their TTL expires.'),
   trimmedUnread: Count.describe('Entries that were trimmed while a group still needed them.'),
 })
 export type StreamSettings = z.infer<typeof StreamSettings>
@@ -30,8 +30,8 @@ export const Entry = z
   .object({
     id: z.string(),
     fields: Fields,
-    bytes: Count.describe('Of all names and values, before any is cut.'),
-    truncated: z.boolean().describe('Values were cut or fields left out.'),
+    bytes: Count.describe('Of all names and values, before truncation.'),
+    truncated: z.boolean().describe('Values were truncated or fields left out.'),
   })
   .meta({ id: 'Entry' })
 export type Entry = z.infer<typeof Entry>
@@ -73,7 +73,7 @@ export const EntryDetail = z.object({
 export type EntryDetail = z.infer<typeof EntryDetail>
 
 export const Trim = z.union([
-  z.strictObject({ maxLength: Count.describe('Keeps so many of the newest entries.') }),
+  z.strictObject({ maxLength: Count.describe('Keeps this many of the newest entries.') }),
   z.strictObject({ minId: EntryId.describe('Deletes the entries before this ID or Unix ms.') }),
 ])
 
@@ -106,7 +106,7 @@ export const ConsumeQuery = z.object({
   ...TailQuery.shape,
   consumer: Bytes,
   prefetch: pageSize(32, 1_000).describe('The most pending entries of this consumer.'),
-  claim_min_idle: Count.optional().describe('Takes over entries pending for so many ms.'),
+  claim_min_idle: Count.optional().describe('Takes over entries pending for this many ms.'),
   create: z.string().optional().describe('Creates a missing group that begins after this ID.'),
 })
 

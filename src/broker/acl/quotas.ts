@@ -9,8 +9,8 @@ import { type ErrorReply, fail } from '../../machine/reply.ts'
 /** What they limit, in the words of refusals. */
 export const QUOTA_UNITS = {
   connections: 'connections',
-  commands: 'commands a second',
-  bytes: 'bytes a second',
+  commands: 'commands per second',
+  bytes: 'bytes per second',
   memory: 'bytes in queues',
   waits: 'waiting commands',
 } as const
@@ -40,7 +40,7 @@ export function changedQuotas(quotas: Quotas, args: readonly string[]): Quotas |
     const [given = '', value = ''] = args.slice(i, i + 2)
     const name = given.toLowerCase()
     if (!isName(name))
-      return fail(`ERR Unknown quota '${shown(given)}'. There are: ${QUOTA_NAMES.join(', ')}`)
+      return fail(`ERR Unknown quota '${shown(given)}'. Valid quotas: ${QUOTA_NAMES.join(', ')}`)
     if (!NUMBER.test(value)) return fail(`ERR The quota '${name}' must be a number, or 0 for none`)
     next[name] = Number(value)
   }

@@ -44,7 +44,7 @@ export class Standing {
       if (!accounts.has(account) || account.isUnrestricted) continue
       if (account.isRemoved) this.#ports.kill(session, 'its user or password was removed')
       else if (hasLostChannel(session)) {
-        this.#ports.kill(session, 'its user may not listen to these channels any more')
+        this.#ports.kill(session, 'its user lost access to these channels')
       } else {
         this.#judgeWaits(session)
         // Commands that are in the log now may begin to wait later.

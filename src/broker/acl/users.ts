@@ -240,7 +240,10 @@ export class Users {
     const { name, rules } = row
     const user: User | ErrorReply = userOf(name, rules, this.#ports.commands)
     if (!isError(user)) return user
-    this.#ports.logger.error({ user: name }, 'the rules of a user cannot be read: it is off')
+    this.#ports.logger.error(
+      { user: name },
+      'the rules of a user cannot be read, so the user is disabled',
+    )
     return newUser(name)
   }
 

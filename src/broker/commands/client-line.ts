@@ -37,6 +37,11 @@ export function isBlocked(context: BrokerContext, session: Session): boolean {
   return session.blocked.size > 0 || context.pause.has(session)
 }
 
+function protocolOf({ door, via }: Session['options']): string {
+  if (via !== undefined) return 'forwarded'
+  return door === 'admin' ? 'http' : door
+}
+
 export function clientLine(context: BrokerContext, session: Session): string {
   const { subscriptions, options } = session
   const now = context.ports.clock.monotonic()
@@ -65,5 +70,7 @@ export function clientLine(context: BrokerContext, session: Session): string {
     `tot-net-out=${session.bytesOut}`,
     `tot-cmds=${session.commandCount}`,
     'read-events=0 avg-pipeline-len-sum=0 avg-pipeline-len-cnt=0',
+    // Some Redis clients refuse a field that they do not know in their own line.
+    ...(options.door === 'resp' ? [] : [`protocol=${protocolOf(options)}`]),
   ].join(' ')
 }

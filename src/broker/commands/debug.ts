@@ -36,11 +36,11 @@ const HELP = [
   'OBJECT <key>',
   '    Show low level info about a key and its value.',
   'QUICKLIST-PACKED-THRESHOLD <size>',
-  '    Accepted; values are all kept alike here.',
+  '    Accepted, but has no effect.',
   'RELOAD [option ...]',
   '    Write each shard led here as a snapshot and read it back in place.',
   'SET-ACTIVE-EXPIRE <0|1>',
-  '    0: keys expire only when somebody asks for them.',
+  '    0: keys expire only when they are accessed.',
   'SLEEP <seconds>',
   '    Stop the node for <seconds>. Decimals allowed.',
 ]
@@ -58,7 +58,10 @@ function reload(context: BrokerContext, argv: Argv): Reply {
       return reloadOptions
   for (const { replica, machine } of context.ledShards()) {
     if (machine.reload()) continue
-    context.ports.logger.error({ shard: replica.shard }, 'a snapshot is not what it was made of')
+    context.ports.logger.error(
+      { shard: replica.shard },
+      'a snapshot differs from the state that it was made from',
+    )
     return reloadFailed
   }
   return OK

@@ -42,7 +42,7 @@ client|setname 3 2.6.9 noscript loading stale
 client|getname 2 2.6.9 noscript loading stale
   Returns the name of the connection.
 client|setinfo 4 7.2.0 noscript loading stale
-  Sets facts about the client library.
+  Sets the name or version of the client library.
 client|info 2 6.2.0 noscript loading stale
   Returns information about the connection.
 client|list -2 2.4.0 admin noscript loading stale
@@ -72,11 +72,11 @@ client|getredir 2 6.0.0 noscript loading stale
 client|help 2 5.0.0 noscript loading stale
   Print this help.
 command -1 2.8.13 loading stale, categories connection
-  Returns facts about all commands.
+  Returns information about all commands.
 command|count 2 2.8.13 loading stale
   Returns a count of commands.
 command|info -2 2.8.13 loading stale
-  Returns facts about commands.
+  Returns information about commands.
 command|docs -2 7.0.0 loading stale
   Returns the documentation of commands.
 command|list -2 7.0.0 loading stale
@@ -94,7 +94,7 @@ time 1 2.6.0 loading stale fast
 role 1 2.8.12 noscript loading stale fast, categories admin dangerous
   Returns whether the node leads or follows.
 shutdown -1 1.0.0 admin noscript loading stale no_multi allow_busy
-  Stops the node in order.
+  Shuts the node down gracefully.
 failover -1 6.2.0 admin noscript stale
   Refused: the cluster moves leaders itself.
 replicaof 3 5.0.0 admin noscript stale
@@ -124,13 +124,13 @@ sentinel|failover 3 2.8.4 admin noscript stale no_multi
 sentinel|help 2 6.2.0 loading stale
   Print this help.
 sync 1 1.0.0 admin noscript no_async_loading no_multi
-  Refused: there are no RDB files and no replication stream.
+  Refused: there is no replication stream.
 psync -3 2.8.0 admin noscript no_async_loading no_multi
-  Refused: there are no RDB files and no replication stream.
+  Refused: there is no replication stream.
 replconf -1 3.0.0 admin noscript loading stale allow_busy
-  Refused: there are no RDB files and no replication stream.
+  Refused: there is no replication stream.
 monitor 1 1.0.0 admin noscript loading stale
-  Shows the commands that this node runs, as they come.
+  Shows the commands that this node runs, in real time.
 save 1 1.0.0 admin noscript no_async_loading no_multi
   Writes all shards of the node as snapshots.
 bgsave -1 1.0.0 admin noscript no_async_loading
@@ -158,7 +158,7 @@ acl|load 2 6.0.0 admin noscript loading stale
 acl|log -2 6.0.0 admin noscript loading stale
   Lists refused logins and commands of this node.
 acl|quota -2 7.0.0 admin noscript loading stale
-  Shows or changes what the clients of a user may use of each node.
+  Shows or changes the per-node quotas of a user.
 acl|save 2 6.0.0 admin noscript loading stale
   Refused: there is no ACL file.
 acl|setuser -3 6.0.0 admin noscript loading stale
@@ -176,7 +176,7 @@ config|get -3 2.0.0 admin noscript loading stale
 config|set -4 2.0.0 admin noscript loading stale
   Changes parameters until the process ends.
 config|resetstat 2 2.0.0 admin noscript loading stale
-  Resets the counts of INFO.
+  Resets the statistics of INFO.
 config|rewrite 2 2.8.0 admin noscript loading stale
   Refused: the node does not write its configuration file.
 config|help 2 5.0.0 loading stale
@@ -284,7 +284,7 @@ script|exists -3 2.6.0 noscript, tips request_policy:all_shards response_policy:
 script|flush -2 2.6.0 noscript, tips request_policy:all_nodes response_policy:all_succeeded
   Removes all server-side Lua scripts from the script cache.
 script|kill 2 2.6.0 noscript allow_busy, tips request_policy:all_shards response_policy:one_succeeded
-  Answers that no script is running: each one is stopped by a bound on its work.
+  Always returns NOTBUSY: scripts stop at a work limit.
 script|load 3 2.6.0 noscript stale, tips request_policy:all_nodes response_policy:all_succeeded
   Loads a server-side Lua script to the script cache.
   O(N) with N being the length in bytes of the script body.
@@ -318,7 +318,7 @@ unwatch 1 2.2.0 noscript loading stale fast allow_busy
 cluster -2 3.0.0
   A container for cluster commands.
 cluster|info 2 3.0.0 loading stale
-  Returns facts about the state of the cluster.
+  Returns information about the state of the cluster.
 cluster|nodes 2 3.0.0 loading stale
   Returns the nodes and the slots that they lead.
 cluster|slots 2 3.0.0 loading stale
@@ -336,37 +336,37 @@ cluster|countkeysinslot 3 3.0.0 loading stale
 cluster|getkeysinslot 4 3.0.0 loading stale
   Returns keys of a slot.
 cluster|readmit 3 7.0.0 admin stale no_multi
-  Takes back a node that lost its data directory.
+  Readmits a node that lost its data directory.
 cluster|replicas 3 5.0.0 admin loading stale
   Lists the replicas of a node.
 cluster|${REPLICAS_OLD_WORD} 3 3.0.0 admin loading stale
   Lists the replicas of a node.
 cluster|addslots -2 3.0.0 admin stale
-  Refused: the cluster does it itself.
+  Refused: this is automatic.
 cluster|addslotsrange -2 3.0.0 admin stale
-  Refused: the cluster does it itself.
+  Refused: this is automatic.
 cluster|bumpepoch -2 3.0.0 admin stale
-  Refused: the cluster does it itself.
+  Refused: this is automatic.
 cluster|delslots -2 3.0.0 admin stale
-  Refused: the cluster does it itself.
+  Refused: this is automatic.
 cluster|delslotsrange -2 3.0.0 admin stale
-  Refused: the cluster does it itself.
+  Refused: this is automatic.
 cluster|failover -2 3.0.0 admin stale no_multi
-  Waits until this node leads the shards that are at home on it.
+  Waits until this node leads the shards whose home it is.
 cluster|flushslots -2 3.0.0 admin stale
-  Refused: the cluster does it itself.
+  Refused: this is automatic.
 cluster|forget 3 3.0.0 admin stale no_multi
   Drains and removes a node that leads no slots.
 cluster|meet -2 3.0.0 admin stale
-  Refused by members: only a node with node.join: wait takes it.
+  Accepted only by a node that waits to join (node.join: wait).
 cluster|replicate -2 3.0.0 admin stale
-  Refused: the cluster does it itself.
+  Refused: this is automatic.
 cluster|reset -2 3.0.0 admin stale no_multi
   Waits until this node, which is being removed, has no replicas.
 cluster|saveconfig -2 3.0.0 admin stale
-  Refused: the cluster does it itself.
+  Refused: this is automatic.
 cluster|set-config-epoch -2 3.0.0 admin stale
-  Refused: the cluster does it itself.
+  Refused: this is automatic.
 cluster|setslot -4 3.0.0 admin stale no_multi
   Moves a slot to another node.
 cluster|migration -3 8.4.0 admin stale no_multi
@@ -394,12 +394,12 @@ slotcast|plan -2 7.0.0 admin loading stale
 slotcast|settings 2 7.0.0 admin loading stale
   Returns the settings of the cluster.
 slotcast|level 2 7.0.0 admin loading stale
-  Returns the level of the cluster, and what the next one needs.
+  Returns the cluster version, and what the next one needs.
 slotcast|queues -2 7.0.0 readonly stale no_multi, categories stream list, tips nondeterministic_output
   Lists the streams and lists of the cluster, a page at a time.
   O(N) where N is the number of keys in the cluster, or of those after KEYS.
 slotcast|groups -3 7.0.0 readonly stale no_multi, key 2 RO ACCESS, categories stream, tips nondeterministic_output
-  Returns how the groups of a stream stand.
+  Returns the state of the groups of a stream.
   O(N) where N is the number of its groups.
 slotcast|findings -2 7.0.0 readonly stale no_multi, categories stream, tips nondeterministic_output
   Returns which groups are stuck, why, and what to do.
@@ -414,7 +414,7 @@ slotcast|diagnose -3 7.0.0 admin loading stale no_multi
 slotcast|token -2 7.0.0 admin stale no_multi
   Creates a token with which nodes can join.
 slotcast|activate 3 7.0.0 admin stale no_multi
-  Lets a node have replicas and leaders again.
+  Lets a node host replicas and lead shards again.
 slotcast|maintenance 3 7.0.0 admin stale no_multi
   Moves the leaders of a node away.
 slotcast|drain 3 7.0.0 admin stale no_multi
@@ -426,13 +426,13 @@ slotcast|transfer 4 7.0.0 admin stale no_multi
 slotcast|move-slots -4 7.0.0 admin stale no_multi
   Moves slots to a shard or a node.
 slotcast|cancel 3 7.0.0 admin stale no_multi
-  Ends a request to move slots.
+  Cancels a request to move slots.
 slotcast|rebalance -2 7.0.0 admin stale no_multi
-  Evens out the nodes, or stops that.
+  Starts or stops a rebalance.
 slotcast|set -4 7.0.0 admin stale no_multi
   Changes settings of the cluster.
 slotcast|upgrade 3 7.0.0 admin stale no_multi
-  Holds or raises the level of the cluster.
+  Holds, releases or upgrades the cluster version.
 slotcast|help 2 7.0.0 loading stale
   Print this help.
 `,

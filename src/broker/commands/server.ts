@@ -100,7 +100,7 @@ const monitor: Run = (context, session, _argv, position) => {
   if (session.isMonitor) return null
   return context.monitors.add(session)
     ? OK
-    : fail(`ERR this node has ${MONITORS_MAX} monitors already`)
+    : fail(`ERR this node already has ${MONITORS_MAX} monitors`)
 }
 
 export const SERVER_COMMANDS: Behaviours = {

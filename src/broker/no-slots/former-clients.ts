@@ -9,7 +9,7 @@ import type { Session } from '../session.ts'
 const LOOK_MS: Ms = 10
 /** How long a connection may wait for its replies. A write is in doubt sooner. */
 const PATIENCE_MS: Ms = 3_000
-const REASON = 'this node does not lead any more'
+const REASON = 'this node is no longer the leader'
 
 export class FormerClients {
   readonly #clock: Clock

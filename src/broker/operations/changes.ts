@@ -35,7 +35,7 @@ export function setNodeState(state: 'active' | 'maintenance' | 'draining'): Oper
   return (operation, argv) =>
     operation.withNode(wordAt(argv, 2), node => {
       if (node.state === 'joining')
-        return `${node.name} is still joining, and becomes active by itself`
+        return `${node.name} is still joining, and will become active automatically`
       return operation.ask({ kind: 'STATE', node: node.id, state, reason })
     })
 }
@@ -96,7 +96,7 @@ export const setSettings: Operate = (operation, argv) => {
     else if (name === 'copy-rate') settings.copyBytesPerSecond = numberAt(argv, i + 1)
     else if (name === 'replace-after') settings.replaceAfterMs = numberAt(argv, i + 1)
     else if (name !== 'auto-balance')
-      return `'${name}' is none of replicas, copy-rate, replace-after, auto-balance`
+      return `'${name}' is not one of replicas, copy-rate, replace-after, auto-balance`
     else if (value === 'on' || value === 'off') settings.autoBalance = value === 'on'
     else return 'auto-balance must be on or off'
   }

@@ -21,7 +21,7 @@ export const diagnose: Run = ({ ports, forwarder }, session, argv, position) => 
   const part = wordAt(argv, 2).toLowerCase()
   const command = COMMANDS.get(part)
   if (command === undefined)
-    return fail(`ERR the part is none of ${[...COMMANDS.keys()].join(', ')}`)
+    return fail(`ERR the part must be one of ${[...COMMANDS.keys()].join(', ')}`)
   const name = wordAt(argv, 3)
   const node =
     argv.count === 3

@@ -40,7 +40,7 @@ export function diagnose(
   add(
     stopped,
     `no majority without ${nodeNames(missing)}`,
-    'If their data is gone for good: `slotcast recover plan`, docs/recovery.md',
+    'If their data is permanently lost: `slotcast recover plan`, docs/recovery.md',
   )
   add(
     leaderless.filter(shard => hasMajority(view, shard)),
@@ -71,7 +71,7 @@ function hasMajority(view: ClusterView, { voters }: ShardRecord): boolean {
 
 function lagOf(map: SlotMap, view: ClusterView, { id, name, state }: NodeRecord): Problem[] {
   if (state === 'joining')
-    return [{ text: `${name} has not finished joining; if that lasts, see its log` }]
+    return [{ text: `${name} has not finished joining; if this persists, see its log` }]
   const behind = map
     .allShards()
     .filter(
@@ -82,7 +82,7 @@ function lagOf(map: SlotMap, view: ClusterView, { id, name, state }: NodeRecord)
     ? []
     : [
         {
-          text: `${name} has not caught up in ${named(behind)}; if that lasts, its /readyz says why`,
+          text: `${name} has not caught up in ${named(behind)}; if this persists, its /readyz says why`,
         },
       ]
 }
@@ -105,7 +105,7 @@ function downNode(
   if (applicant !== null && applicant.incarnation !== node.incarnation) {
     const [kind, advice] = applicant.holdsData
       ? ['another', `Start it with its own, or with an empty one and run ${readmit}`]
-      : ['an empty', `If the old one is gone for good, run ${readmit}`]
+      : ['an empty', `If the old one is permanently lost, run ${readmit}`]
     return { text: `${name} runs with ${kind} data directory${missing}`, advice }
   }
   const refill = `If its disk is lost, start it with an empty one and run ${readmit}`

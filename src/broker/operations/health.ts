@@ -28,7 +28,7 @@ function problemsOf(operation: Operation): readonly Problem[] {
   if (obstacle !== undefined)
     problems.push({
       text: obstacle.reason,
-      advice: '`slotcast ctl moves` shows all that cannot move',
+      advice: '`slotcast ctl moves` shows everything that cannot move',
     })
   const notice = ports.recovery?.notice() ?? null
   if (notice !== null) problems.push({ text: notice, advice: 'See docs/recovery.md' })
@@ -44,10 +44,10 @@ function notesOf(map: SlotMap): readonly string[] {
   })
   if (map.settings.replicas === 1 && map.nodes.size >= 3)
     notes.push(
-      'each shard has one replica, so a lost disk loses data: `slotcast ctl set replicas 3` adds two',
+      'each shard has one replica, so losing a disk loses data: `slotcast ctl set replicas 3` adds two',
     )
   if (isMoving(map)) notes.push('slots or replicas are moving')
   if (map.epoch > 0 && map.level < LEVELS.max)
-    notes.push(`the cluster is at level ${map.level}, and this node knows level ${LEVELS.max}`)
+    notes.push(`the cluster version is ${map.level}, and this node supports version ${LEVELS.max}`)
   return notes
 }

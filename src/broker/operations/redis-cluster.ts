@@ -87,7 +87,7 @@ const forget: Operate = (operation, argv) => {
     if (hasSlots) return `${node.name} leads slots: move them away first`
     const others = [...map.nodes.values()].filter(each => each !== node && each.state === 'active')
     if (others.length < map.settings.replicas)
-      return `${map.settings.replicas} replicas need as many active nodes beside ${node.name}: add a node first`
+      return `${map.settings.replicas} replicas need as many active nodes besides ${node.name}: add a node first`
     return operation.ask(dismissal(operation, node), () => OK)
   })
 }

@@ -56,7 +56,7 @@ export const moveSlots: Operate = (operation, argv) => {
   const isDry = argv.count === 5 && argv.is(4, 'DRYRUN')
   if (argv.count > 4 && !isDry)
     return 'syntax error: SLOTCAST MOVE-SLOTS ranges shard|node [DRYRUN]'
-  if (argv.length(2) > RANGES_BYTES_MAX) return `a request may have ${RANGES_MAX} ranges`
+  if (argv.length(2) > RANGES_BYTES_MAX) return `a request may have at most ${RANGES_MAX} ranges`
   const ranges = parseRanges(argv.latin1(2))
   if (typeof ranges === 'string') return ranges
   const toShard = (to: ShardId): Result => {

@@ -69,19 +69,19 @@ export class Peers {
     this.#toldAt = now
     this.#sentMessages = metrics.counter(
       'pubsub_peer_sent_messages_total',
-      'Messages on channels sent to peers where somebody listens.',
+      'Pub/sub messages sent to peers that have subscribers.',
     )
     this.#sentBytes = metrics.counter(
       'pubsub_peer_sent_bytes_total',
-      'Bytes of messages on channels sent to peers.',
+      'Bytes of pub/sub messages sent to peers.',
     )
     this.#subscriptionUpdateBytes = metrics.counter(
       'pubsub_peer_interest_bytes_total',
-      'Bytes with which peers were told what somebody here listens to.',
+      'Bytes of subscription updates sent to peers.',
     )
     this.#dropped = metrics.counter(
       'pubsub_peer_dropped_messages_total',
-      'Messages on channels that did not go to a peer because its link was down or slow.',
+      'Pub/sub messages that were not sent to a peer because its link was down or slow.',
     )
   }
 

@@ -85,19 +85,19 @@ export class PubSub implements PubSubBatchReader {
     )
     this.#delivered = metrics.counter(
       'pubsub_delivered_total',
-      'Messages handed to subscribers of this node, once for each subscription.',
+      'Messages delivered to subscribers of this node, once for each subscription.',
     )
     this.#received = metrics.counter(
       'pubsub_peer_received_messages_total',
-      'Messages on channels that came from peers.',
+      'Pub/sub messages received from peers.',
     )
     this.#receivedBytes = metrics.counter(
       'pubsub_peer_received_bytes_total',
-      'Bytes of messages on channels, and of the names of these, that came from peers.',
+      'Bytes of pub/sub messages and channel names received from peers.',
     )
     this.#moved = metrics.counter(
       'pubsub_moved_total',
-      'Subscriptions to sharded channels that ended because the channel is led elsewhere now.',
+      'Subscriptions to sharded channels that ended because another node became the leader.',
     )
     const { subscriptions } = this
     const { channels, patterns, shardChannels } = subscriptions

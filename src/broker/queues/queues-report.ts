@@ -109,6 +109,7 @@ function rowOf(candidate: Candidate, sort: Sort, { now, node }: Scene): Queue {
     lag: figure('lag'),
     pending: sumOf(groups, ({ pending }) => pending),
     state: GROUP_STATES[worst] ?? null,
+    deliveryRate: groups.length === 0 ? null : sumOf(groups, group => group.rate(now)),
   }
 }
 

@@ -71,6 +71,8 @@ const QUEUE = recordOf({
   lag: WHOLE,
   pending: WHOLE,
   state: orNull(word<GroupState>()),
+  /** Absent in the part of a node with an older build. */
+  deliveryRate: orNull(DECIMAL),
   shard: WHOLE,
   node: TEXT,
 })

@@ -1,5 +1,6 @@
 // A group's trouble in words: what is wrong, and what to do.
 
+import { spellAge, spellName } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
 import { FOR_EVER } from '../../machine/types/management.ts'
 import { DELIVERIES_MAX } from '../../machine/types/pending.ts'
@@ -10,27 +11,8 @@ import { isStuck, type Trouble } from './trouble.ts'
 
 /** Characters of a name in a sentence. */
 const NAME_MAX = 48
-/** UTF-8 needs at most this many bytes for a character. */
-const CHARACTER_BYTES = 4
-const UNITS: readonly (readonly [string, Ms])[] = [
-  ['days', 86_400_000],
-  ['h', 3_600_000],
-  ['min', 60_000],
-  ['s', 1_000],
-]
-
-/** A name (latin1) for a sentence: cut, and without characters that steer a terminal or reorder text. */
-function safeName(name: string): string {
-  if (name === '') return '""'
-  const start = Buffer.from(name.slice(0, (NAME_MAX + 1) * CHARACTER_BYTES), 'latin1')
-  const characters = [...start.toString('utf8').replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')]
-  return characters.slice(0, NAME_MAX).join('') + (characters.length > NAME_MAX ? '...' : '')
-}
-
-function duration(ms: Ms): string {
-  const [unit, size] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['ms', 1]
-  return `${Math.max(0, Math.floor(ms / size))} ${unit}`
-}
+/** Enough bytes for that, and to see that there are more. */
+const NAME_BYTES_MAX = 4 * (NAME_MAX + 2)
 
 function counted(count: number, one: string, many: string): string {
   return `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')} ${count === 1 ? one : many}`
@@ -49,7 +31,7 @@ type Case = {
 }
 
 function waiting(count: number): string {
-  return counted(count, 'entry waits', 'entries wait')
+  return counted(count, 'entry is waiting', 'entries are waiting')
 }
 
 function fateOf(deliveries: number): string {
@@ -60,17 +42,17 @@ function fateOf(deliveries: number): string {
 
 function leaseAdvice({ group }: TrackedGroup): string {
   return (group.management?.settings.lease ?? 0) > 0
-    ? 'Its lease is over: check that the dead-letter key of the group is a stream.'
-    : 'With a lease on the group, the broker does that by itself.'
+    ? 'Its lease has expired: check that the dead-letter key of the group is a stream.'
+    : 'With a lease on the group, the broker does this automatically.'
 }
 
 function limitAdvice({ group }: TrackedGroup): string {
   const { lease = 0, maxDeliveries = 0 } = group.management?.settings ?? {}
   if (maxDeliveries > 0)
-    return 'The delivery limit acts only when a lease ends or a consumer reports a failure, and not while consumers claim or read the entry again.'
+    return 'The delivery limit applies only when a lease expires or a consumer reports a failure, not while consumers claim or read the entry again.'
   return lease > 0
-    ? 'With a delivery limit on the group, the broker sets such entries aside by itself.'
-    : 'A lease and a delivery limit on the group do that, too, if the lease ends before a consumer takes the entry again.'
+    ? 'With a delivery limit on the group, the broker makes such entries dead letters automatically.'
+    : 'A lease and a delivery limit on the group do this automatically, provided that the lease expires before a consumer takes the entry again.'
 }
 
 const WORDS: Readonly<Record<Cause, (of: Case) => readonly [text: string, advice: string]>> = {
@@ -78,29 +60,29 @@ const WORDS: Readonly<Record<Cause, (of: Case) => readonly [text: string, advice
     silent === null
       ? `${waiting(count)} for ${who}, which has not answered for ${waited}`
       : `${waiting(count)} for ${who}, which was last seen ${silent} ago`,
-    `Start ${who} again, or give its entries back so that other consumers get them. ${leaseAdvice(row)} If the next consumer dies too, entry ${id} may be the cause: set it aside.`,
+    `Restart ${who}, or nack its entries so that other consumers receive them. ${leaseAdvice(row)} If the next consumer dies too, entry ${id} may be the cause: reject it.`,
   ],
   'poison-entry': ({ row, count, id }) => [
     `Entry ${id} ${fateOf(row.survey.maxDeliveries)}${
       count === 1 ? '' : `; ${counted(count - 1, 'more entry keeps', 'more entries keep')} failing`
     }`,
-    `Look at the entry and at the log of its consumer. Set the entry aside as a dead letter, or mend the consumer. ${
+    `Check the entry and the log of its consumer. Fix the consumer, or reject the entry to make it a dead letter. ${
       count === 1
         ? limitAdvice(row)
-        : 'Begin with this one: others may fail only because they are read together with it.'
+        : 'Start with this one: others may fail only because they are read together with it.'
     }`,
   ],
   unacknowledged: ({ row, count, who, waited }) => [
     `${who} is alive, but has not acknowledged ${counted(count, 'entry', 'entries')} for up to ${waited}`,
-    `Check that ${who} acknowledges what it has finished. If it has lost the entries, give them back so that they are delivered again. ${leaseAdvice(row)}`,
+    `Check that ${who} acknowledges what it has finished. If it has lost the entries, nack them so that they are redelivered. ${leaseAdvice(row)}`,
   ],
   'given-back': ({ count, waited }) => [
-    `${counted(count, 'entry was', 'entries were')} given back at least ${waited} ago, and no consumer claims ${count === 1 ? 'it' : 'them'}`,
-    'Ordinary reads of a group without settings skip such entries. Give the group a setting, such as a lease, or hand the entries to a consumer.',
+    `${counted(count, 'entry was', 'entries were')} nacked at least ${waited} ago, and no consumer claims ${count === 1 ? 'it' : 'them'}`,
+    'Ordinary reads of a group without settings skip such entries. Give the group a setting, such as a lease, or claim the entries for a consumer.',
   ],
   'no-consumer': ({ row, count, silent }) => [
     silent === null
-      ? `${waiting(count)}, and ${row.group.consumerCount === 0 ? 'the group has no consumer' : 'no consumer reads'}`
+      ? `${waiting(count)}, and ${row.group.consumerCount === 0 ? 'the group has no consumer' : 'no consumer is reading'}`
       : `${waiting(count)}, and no consumer has read for ${silent}`,
     'Start a consumer for this group, or delete the group if nobody needs it.',
   ],
@@ -111,15 +93,15 @@ const WORDS: Readonly<Record<Cause, (of: Case) => readonly [text: string, advice
   'dead-letters': ({ count }) => [
     `${counted(count, 'entry has', 'entries have')} failed and ${count === 1 ? 'is a dead letter' : 'are dead letters'}`,
     count === 1
-      ? 'Read its reason and mend the cause. Then redrive the dead letter, or delete it.'
-      : 'Read their reasons and mend the cause. Then redrive the dead letters, or delete them.',
+      ? 'Read its reason and fix the cause. Then redrive the dead letter, or delete it.'
+      : 'Read their reasons and fix the cause. Then redrive the dead letters, or delete them.',
   ],
   paused: ({ row, count, now }) => {
     const until = row.group.management?.pausedUntil ?? now
-    const left = until === FOR_EVER ? '' : ` for another ${duration(until - now)}`
+    const left = until === FOR_EVER ? '' : ` for another ${spellAge(until - now)}`
     return [
       `The group is paused${left}${count === 0 ? '' : `, and ${waiting(count)}`}`,
-      'End the pause in the settings of the group when it should go on.',
+      'Resume the group when you are ready.',
     ]
   },
 }
@@ -129,10 +111,10 @@ export function findingOf(row: TrackedGroup, trouble: Trouble, now: Ms): Finding
   const entryId = trouble.id === undefined ? null : formatId(trouble.id)
   const [text, advice] = WORDS[cause]({
     ...{ row, count, now },
-    who: safeName(consumer ?? ''),
+    who: spellName(Buffer.from((consumer ?? '').slice(0, NAME_BYTES_MAX), 'latin1'), NAME_MAX),
     id: entryId ?? '',
-    waited: duration(now - since),
-    silent: Number.isFinite(seenAt) ? duration(now - seenAt) : null,
+    waited: spellAge(now - since),
+    silent: Number.isFinite(seenAt) ? spellAge(now - seenAt) : null,
   })
   const severity = isStuck(trouble) ? 'stuck' : 'warning'
   return { key: row.key, group: row.name, severity, cause, text, advice, consumer, entryId, count }

@@ -64,7 +64,7 @@ export class Audience implements ScriptAudience {
     )
     this.#stopped = metrics.counter(
       'script_stops_total',
-      'Runs that were stopped because they reached the bound on work.',
+      'Runs that were stopped because they reached the work limit.',
     )
   }
 

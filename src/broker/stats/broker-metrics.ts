@@ -30,14 +30,14 @@ export function exposeMetrics(context: BrokerContext, clients: Sessions, gate: G
   )
   gauge(
     'broker_commands_total',
-    'Commands taken since the start or CONFIG RESETSTAT',
+    'Commands received since the start or CONFIG RESETSTAT',
     () => tally.commands,
   )
   gauge('keyspace_hits_total', 'Reads that found their key', () => tally.keyHits)
   gauge('keyspace_misses_total', 'Reads that did not find their key', () => tally.keyMisses)
   gauge(
     'memory_used_bytes',
-    'Memory that counts for the limit: objects and buffers, with garbage',
+    'Memory that counts toward the limit: objects and buffers, including garbage',
     () => usedBytes(ports.process),
   )
   gauge(

@@ -26,7 +26,7 @@ export class ReplyTimes {
     this.#clock = ports.clock
     this.histogram = ports.metrics.histogram(
       'command_duration_seconds',
-      'Time until a shard answers a command, with disk and replication. Commands that wait for data are left out.',
+      'Time until a shard answers a command, including disk and replication. Commands that wait for data are left out.',
       { kind },
     )
   }

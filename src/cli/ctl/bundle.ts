@@ -17,14 +17,14 @@ export const BUNDLE_COMMANDS: Readonly<Record<string, ControlCommand>> = { bundl
 async function bundle(flags: ControlFlags, [given]: string[]): Promise<void> {
   const name = `slotcast-bundle-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}`
   const path = given ?? `${name}.tar.gz`
-  if (existsSync(path) && !statSync(path).isFile()) refuse(`${path} is no file`)
+  if (existsSync(path) && !statSync(path).isFile()) refuse(`${path} is not a file`)
   if (existsSync(path) && !flags.force) refuse(`${path} exists: --force replaces it`)
   const { files, missing } = await collect(await AnyNode.at(flags.address))
   await writeArchive(path, name, files, flags.force === true)
   show(flags, { path, files: [...files.keys()], missing }, () =>
     [
       `Wrote ${path} with ${files.size} files.`,
-      ...(missing.length > 0 ? ['Not in it:'] : []),
+      ...(missing.length > 0 ? ['Not included:'] : []),
       ...missing.map(line => `  ${safeText(line)}`),
       'It has no passwords and no payloads. It has addresses, and the names of keys, groups, consumers and users.',
     ].join('\n'),

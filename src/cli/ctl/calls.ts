@@ -130,7 +130,7 @@ export function isNotServed(error: unknown): boolean {
 /** Why a call failed, for a terminal. */
 export function reasonOf(error: unknown): string {
   if (codeOf(error) === STATUS.UNIMPLEMENTED)
-    return 'this port speaks gRPC, but it is no node of Slotcast'
+    return 'this port speaks gRPC, but it is not a Slotcast node'
   return safeText((error as Error).message)
 }
 

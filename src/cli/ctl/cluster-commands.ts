@@ -1,6 +1,6 @@
 // The commands of `slotcast ctl` for the settings and the level of a cluster.
 
-import { levelsText } from '../../base/level.ts'
+import { versionsText } from '../../base/level.ts'
 import {
   type AdminServiceGetUpgradeResponse,
   AdminServiceService as admin,
@@ -26,7 +26,7 @@ function parseSetting(name: string, value: string): Partial<ClusterSettings> {
       if (value !== 'on' && value !== 'off') refuse(`${name} needs on or off, not "${value}"`)
       return { autoBalance: value === 'on' }
     default:
-      return refuse(`"${name}" is none of replicas, copy-rate, replace-after, auto-balance`)
+      return refuse(`"${name}" is not one of replicas, copy-rate, replace-after, auto-balance`)
   }
 }
 
@@ -55,18 +55,18 @@ async function showSettings(flags: ControlFlags): Promise<void> {
 
 async function upgrade(flags: ControlFlags): Promise<void> {
   const [action, other] = (['hold', 'release', 'apply'] as const).filter(name => flags[name])
-  if (other !== undefined) refuse(`--${action} and --${other} exclude each other`)
+  if (other !== undefined) refuse(`--${action} and --${other} cannot be combined`)
   const cluster = await AnyNode.at(flags.address)
   if (action !== undefined) await cluster.ask(admin.setUpgrade, { action })
   const state = await cluster.ask(admin.getUpgrade, {})
   const { nodes } = await cluster.ask(admin.listNodes, {})
   const builds = nodes.map(
     ({ nodeId, minLevel: min, maxLevel: max }) =>
-      `  ${nodeId}: ${max === 0 ? 'unknown' : levelsText({ min, max })}`,
+      `  ${nodeId}: ${max === 0 ? 'unknown' : versionsText({ min, max })}`,
   )
   show(flags, { ...state, nodes }, () =>
     [
-      `The cluster is at level ${state.level}${state.held ? ', and held there' : ''}. The builds of its nodes know:`,
+      `The cluster version is ${state.level}${state.held ? ', and it is held' : ''}. Its nodes support:`,
       ...builds,
       outlook(state),
     ].join('\n'),
@@ -74,9 +74,9 @@ async function upgrade(flags: ControlFlags): Promise<void> {
 }
 
 function outlook({ level, held, next, awaitedNodeIds }: AdminServiceGetUpgradeResponse): string {
-  if (next === '') return 'The asked node knows no higher level.'
-  const brings = `At level ${level + 1}, ${next}.`
+  if (next === '') return 'The node that answered supports no newer version.'
+  const brings = `New in version ${level + 1}: ${next}.`
   if (awaitedNodeIds.length > 0)
-    return `${brings} First run a build that knows it on ${awaitedNodeIds.join(', ')}.`
-  return `${brings} ${held ? '' : 'The level will rise by itself. '}\`slotcast ctl upgrade --apply\` raises it now, for good.`
+    return `${brings} First run a build that supports it on ${awaitedNodeIds.join(', ')}.`
+  return `${brings} ${held ? '' : 'The cluster will upgrade automatically. '}\`slotcast ctl upgrade --apply\` upgrades it now, which cannot be undone.`
 }

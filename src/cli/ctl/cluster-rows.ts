@@ -11,10 +11,10 @@ const TIMEOUT: Flag = [
 /** For commands that begin work of the cluster. */
 const WAITS: readonly Flag[] = [
   ['--wait', 'show the progress until the work is done (default)'],
-  ['--no-wait', 'end as soon as the cluster has taken the work'],
+  ['--no-wait', 'return as soon as the cluster has accepted the request'],
   TIMEOUT,
 ]
-const UNTIL_YES: readonly Flag[] = [['--wait', 'ask until the answer is good'], TIMEOUT]
+const UNTIL_YES: readonly Flag[] = [['--wait', 'retry until the answer is yes'], TIMEOUT]
 const DRY_RUN: Flag = ['--dry-run', 'show what would move, and change nothing']
 
 export const CLUSTER_SECTIONS: readonly Section[] = [
@@ -24,8 +24,8 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
       [
         'health',
         'what is wrong with the cluster or its groups, and what to do; exit code 0, 10 or 11',
-        ['--cluster', 'look only at nodes and shards, not at groups'],
-        ['--wait', 'ask until the cluster is well; looks only at the cluster'],
+        ['--cluster', 'check only nodes and shards, not at groups'],
+        ['--wait', 'wait until the cluster is healthy; ignores groups'],
         TIMEOUT,
       ],
     ],
@@ -43,17 +43,17 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
   {
     load: async () => (await import('./map-commands.ts')).MAP_COMMANDS,
     rows: [
-      ['status', 'one verdict, nodes and shards; exit code 10 when not well'],
+      ['status', 'overall health, nodes and shards; exit code 10 if unhealthy'],
       ['nodes', 'nodes, their states and addresses, what they lead'],
       ['shards', 'shards, their slots, leaders, replicas, sizes and load'],
       ['slots [key]', 'the owners of all slots, or of the slot of a key'],
       ['keyslot <key>', 'slot of a key, and who serves it'],
       ['topology', 'the whole map as JSON'],
       ['users', 'users on each node: what they use of their quotas, and what was refused'],
-      ['readmit <node>', 'take back a node that lost its data directory: docs/recovery.md'],
+      ['readmit <node>', 'readmit a node that lost its data directory: docs/recovery.md'],
       [
         'recovery [acknowledge]',
-        'what `slotcast recover` may have lost; `acknowledge` ends the notice',
+        'what `slotcast recover` may have lost; `acknowledge` clears the notice',
       ],
       ['exec <word...>', 'send a command, following redirects: ctl exec -- XLEN orders'],
     ],
@@ -63,7 +63,7 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
     rows: [
       [
         'token',
-        'make a token with which new nodes can join',
+        'create a join token for new nodes',
         ['--uses <n>', 'how many nodes (default: 1)'],
         ['--ttl <time>', 'how long it is valid (default: 1h)'],
       ],
@@ -74,7 +74,7 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
       ],
       ['maintenance <node>', 'move the leaders of a node away', ...WAITS],
       ['drain <node>', 'move the leaders and replicas of a node away', ...WAITS],
-      ['activate <node>', 'end the maintenance or the drain of a node'],
+      ['activate <node>', 'return a node to service after maintenance or a drain'],
       ['remove <node>', 'remove a drained node, or replace and remove one that is down', ...WAITS],
     ],
   },
@@ -84,10 +84,10 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
       [
         'moves',
         'slots and replicas that move: progress, rate, time left',
-        ['--watch', 'go on until nothing is left; with --json a line for each report'],
+        ['--watch', 'keep reporting until nothing is left; with --json, one line per report'],
         TIMEOUT,
       ],
-      ['transfer <shard> <node>', 'let a node lead a shard from now on', ...WAITS],
+      ['transfer <shard> <node>', 'make a node the leader of a shard', ...WAITS],
       [
         'move-slots <ranges...>',
         'move slots: ctl move-slots 0-1999,5000 --to 2',
@@ -95,14 +95,14 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
         DRY_RUN,
         ...WAITS,
       ],
-      ['cancel <request>', 'end a request of move-slots'],
+      ['cancel <request>', 'cancel a move-slots request'],
       [
         'rebalance',
-        'even out replicas, leaders and slots',
+        'balance replicas, leaders and slots across the nodes',
         DRY_RUN,
-        ['--apply', 'do it'],
-        ['--stop', 'end the rebalance that is under way'],
-        ['--keep-slots', 'move no slots, and make no shards'],
+        ['--apply', 'start the rebalance'],
+        ['--stop', 'stop the rebalance in progress'],
+        ['--keep-slots', 'do not move slots or create shards'],
         ...WAITS,
       ],
     ],
@@ -117,10 +117,10 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
       ],
       [
         'upgrade',
-        'the level of the cluster, and the levels that its nodes know',
-        ['--hold', 'keep the level, so that the old build can come back'],
-        ['--release', 'let the level rise by itself again'],
-        ['--apply', 'raise the level now'],
+        'the cluster version, and the versions that its nodes support',
+        ['--hold', 'hold the cluster version, so that you can roll back'],
+        ['--release', 'let the cluster version upgrade automatically again'],
+        ['--apply', 'upgrade the cluster version now'],
       ],
     ],
   },

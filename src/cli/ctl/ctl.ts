@@ -13,7 +13,7 @@ import { DEFAULT_ADDRESS, targetOf } from './target.ts'
 
 const EXAMPLES = `
 Examples:
-  slotcast ctl health                      what is wrong, and the command that helps
+  slotcast ctl health                      what is wrong, and the command that fixes it
   slotcast ctl streams 'orders*' --sort lag
   slotcast ctl groups orders
   slotcast ctl add orders item=book count=2
@@ -21,15 +21,18 @@ Examples:
   slotcast ctl context add prod --address n1.example.com:7101,n2.example.com:7101`
 
 const EXIT_CODES = `
-Exit codes: 0 done, 1 refused or failed, 10 not well, not allowed now or not finished, 11 a group is stuck.
-See docs/ctl.md and docs/scaling.md.`
+Exit codes: 0 done, 1 refused or failed, 10 unhealthy, not allowed now or not finished, 11 a group is stuck.
+See docs/ctl.md, docs/scaling.md and docs/upgrading.md.`
+
+/** Other names of commands, which scripts may use. Help and completion leave them out. */
+const ALIASES: Readonly<Record<string, string>> = { nack: 'release', reject: 'set-aside' }
 
 export function addControlCommands(program: Command): void {
   // These flags may stand before or after the command.
   const ctl = program
     .command('ctl')
     .addOption(
-      new Option('--address <host:port>', 'gRPC address of any node, or several with commas')
+      new Option('--address <host:port>', 'gRPC address of any node, or a comma-separated list')
         .default(DEFAULT_ADDRESS)
         .env('SLOTCAST_ADDRESS'),
     )
@@ -38,15 +41,12 @@ export function addControlCommands(program: Command): void {
         'SLOTCAST_CONTEXT',
       ),
     )
-  ctl.option(
-    '--database <number>',
-    'the database of the queues, where there are no slots; default: 0',
-  )
+  ctl.option('--database <number>', 'the database to use, in a cluster without slots; default: 0')
   addAccessFlags(ctl)
     .option('--json', 'print JSON')
     .configureHelp({ showGlobalOptions: true })
     .showHelpAfterError('(slotcast ctl --help shows the commands)')
-    .description('look at the queues and the nodes of a running cluster, and change them')
+    .description('inspect and manage the queues and nodes of a running cluster')
     .addHelpText('after', EXAMPLES)
     .addHelpText('afterAll', EXIT_CODES)
   ctl.commandsGroup('Queues:')
@@ -62,6 +62,9 @@ export function addControlCommands(program: Command): void {
 function addSection(ctl: Command, { load, rows }: Section): void {
   for (const [args, text, ...own] of rows) {
     const command = ctl.command(args)
+    // Commander's help shows only the first alias, so an empty one hides the other.
+    const alias = ALIASES[command.name()]
+    if (alias !== undefined) command.aliases(['', alias])
     for (const flag of own) command.addOption(optionOf(flag))
     for (const argument of command.registeredArguments)
       if (argument.name() === 'node') argument.argParser(text => text.replace(/^\d{1,5}$/, 'n$&'))

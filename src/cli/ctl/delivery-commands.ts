@@ -17,8 +17,7 @@ import {
 } from './print-delivery.ts'
 import { pendingFacts, printPending } from './print-queues.ts'
 import { nextMark } from './producer.ts'
-import { parseName } from './shell-words.ts'
-import { shown } from './untrusted.ts'
+import { parseName, shownName } from './shell-words.ts'
 import { parseCount, parseDuration } from './values.ts'
 
 const PENDING_LISTED = '100'
@@ -82,7 +81,7 @@ function entry(flags: ControlFlags, [stream = '', id = '']: string[]): Promise<v
 
 async function deadLetters(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
   const count = flags.count === undefined ? LISTED : parseCount('--count', flags.count)
-  if (count > LISTED_MAX) refuse(`--count is at most ${LISTED_MAX}; go on with --after`)
+  if (count > LISTED_MAX) refuse(`--count is at most ${LISTED_MAX}; continue with --after`)
   const { settings } = await cluster.askLeader(groups.describe, names)
   const key = settings?.deadLetterKey ?? refuse('this group has no dead-letter stream')
   const found: DeadLetter[] = []
@@ -101,7 +100,9 @@ async function deadLetters(flags: ControlFlags, cluster: AnyNode, names: Names):
   show(flags, { key, deadLetters: found, after }, () =>
     [
       ...found.map(printDeadLetter),
-      ...(found.length === 0 ? [`There are no dead letters of this group in ${shown(key)}.`] : []),
+      ...(found.length === 0
+        ? [`There are no dead letters of this group in ${shownName(key)}.`]
+        : []),
       ...(after === null ? [] : [`There are more: add --after ${after}`]),
     ].join('\n'),
   )

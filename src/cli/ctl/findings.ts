@@ -13,13 +13,13 @@ function remediesOf({ key, group, cause, consumer, entryId }: Finding): string[]
   switch (cause) {
     case 'silent-consumer':
     case 'unacknowledged':
-      return [`release ${names} ${owner}`]
+      return [`nack ${names} ${owner}`]
     case 'given-back':
-      return [`release ${names} ${entryId}`]
+      return [`nack ${names} ${entryId}`]
     case 'poison-entry':
       return [
         `tail ${nameWord(key)} --from ${entryId} --count 1 --no-follow`,
-        `set-aside ${names} ${entryId}`,
+        `reject ${names} ${entryId}`,
       ]
     case 'dead-letters':
       return [`dead-letters ${names}`, `redrive ${names}`]
@@ -71,7 +71,7 @@ export function groupsVerdict({
       ? `No group is stuck${missing.length > 0 ? ' on the nodes that answer' : ''}`
       : `${stuck} ${stuck === 1n ? 'group is' : 'groups are'} stuck`
   if (warnings === 0n) return `${first}.`
-  return `${first}, ${warnings}${stuck === 0n ? '' : ' more'} ${warnings === 1n ? 'needs' : 'need'} a look.`
+  return `${first}, ${warnings}${stuck === 0n ? '' : ' more'} ${warnings === 1n ? 'needs' : 'need'} attention.`
 }
 
 /** No line if all nodes have answered. */

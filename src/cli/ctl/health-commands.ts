@@ -62,11 +62,13 @@ function healthOfMap({ map, seesMap }: AnyNode): Health {
   const texts = map.shards
     .filter(({ leaderNodeId }) => leaderNodeId === '')
     .map(({ shardId }) => `shard ${shardId} has no leader`)
-  if (seesMap && map.shards.length === 0) texts.push('this node is in no cluster yet')
+  if (seesMap && map.shards.length === 0) texts.push('this node is not in a cluster yet')
   return Health.create({
     healthy: texts.length === 0,
     problems: texts.map(text => ({ text })),
-    notes: ['nodes and replicas are not checked: this user has no right to `slotcast|health`'],
+    notes: [
+      'nodes and replicas are not checked: this user lacks the permission for `slotcast|health`',
+    ],
   })
 }
 
@@ -84,10 +86,10 @@ function findingsOf(cluster: AnyNode, isClusterWell: boolean): Promise<Findings 
 
 function printHealth(
   { healthy, problems, notes }: Health,
-  well = 'The cluster is well: all nodes are up, and all replicas in sync.',
+  well = 'The cluster is healthy: all nodes are up, and all replicas are in sync.',
 ): string {
   return [
-    healthy ? well : 'The cluster is not well:',
+    healthy ? well : 'The cluster is not healthy:',
     ...problems.map(problem => `  - ${printProblem(problem)}`),
     ...notes.map(note => `Note: ${note}.`),
   ].join('\n')

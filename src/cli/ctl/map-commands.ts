@@ -55,7 +55,8 @@ async function status(flags: ControlFlags): Promise<void> {
   for (const shard of map.shards) {
     if (shard.leaderNodeId === '') faults.push(`shard ${shard.shardId} has no leader`)
   }
-  if (map.shards.length === 0) faults.push('this node is in no cluster yet: its /readyz says why')
+  if (map.shards.length === 0)
+    faults.push('this node is not in a cluster yet: its /readyz says why')
   if (notice !== null && !problems.some(({ text }) => text === notice)) faults.push(notice)
   const healthy = faults.length === 0
   const warnings = problems.filter(({ advice }) => advice === '').map(printProblem)
@@ -139,7 +140,11 @@ async function readmit(flags: ControlFlags, [name = '']: string[]): Promise<void
   await askMapLeader(flags, async address => {
     await call(address, AdminServiceService.readmitNode, { nodeId: name }, CALL_MS)
   })
-  show(flags, { readmitted: name }, () => `${name} is let in, and gets its data from the others`)
+  show(
+    flags,
+    { readmitted: name },
+    () => `${name} is readmitted, and copies its data from the other nodes`,
+  )
 }
 
 async function recovery(flags: ControlFlags, [word]: string[]): Promise<void> {

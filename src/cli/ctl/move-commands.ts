@@ -70,7 +70,7 @@ async function moveSlots(flags: ControlFlags, words: string[]): Promise<void> {
     },
     done:
       slots === 0
-        ? `shard ${shardId} owns these slots already`
+        ? `shard ${shardId} already owns these slots`
         : `${count} moved to shard ${shardId}`,
     undo: `cancel ${requestId}`,
   })
@@ -99,7 +99,7 @@ async function rebalance(flags: ControlFlags): Promise<void> {
   }
   if (stop) {
     const response = await cluster.ask(admin.setBalance, { keepSlots: false, stop })
-    show(flags, response, () => 'the rebalance is stopped; steps that have begun go on')
+    show(flags, response, () => 'the rebalance is stopped; steps in progress will finish')
     return
   }
   const { requests } = await cluster.ask(admin.listMoves, {})

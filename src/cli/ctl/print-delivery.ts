@@ -4,6 +4,7 @@ import { entryStateToJSON } from '../../gen/slotcast/v1/delivery.ts'
 import type { GroupServiceDescribeResponse } from '../../gen/slotcast/v1/group_service.ts'
 import type { StreamServiceEntryResponse } from '../../gen/slotcast/v1/stream_service.ts'
 import { type DeadLetter, type Failure, isoTime } from './dead-letter.ts'
+import { shownName } from './shell-words.ts'
 import { shown } from './untrusted.ts'
 import { durationText, msOf } from './values.ts'
 
@@ -80,9 +81,9 @@ function settingsOf({ settings }: GroupFacts): Row[] {
     ['lease', leaseMs ? msText(leaseMs) : 'no limit'],
     ['max deliveries', settings.maxDeliveries || 'no limit'],
     ['backoff', `${msText(backoffMs.min)} to ${msText(backoffMs.max)}`],
-    ['dead letters to', deadLetterKey && shown(deadLetterKey)],
-    ['order by', orderBy && shown(orderBy)],
-    ['filter', filter && `${shown(filter.field)} ${shown(filter.pattern)}`],
+    ['dead letters to', deadLetterKey && shownName(deadLetterKey)],
+    ['order by', orderBy && shownName(orderBy)],
+    ['filter', filter && `${shownName(filter.field)} ${shownName(filter.pattern)}`],
     ['max in flight', settings.maxInFlight],
     ['prefetch', settings.prefetch],
     ['rate', rate && `${rate.count} per ${msText(rate.periodMs)}`],
@@ -125,12 +126,12 @@ export function printEntry({ id, present, endsAt, groups }: ReturnType<typeof en
   for (const { group, state, consumer, deliveries, since, until, history } of groups) {
     const parts = [
       state,
-      consumer && `consumer ${shown(consumer)}`,
+      consumer && `consumer ${shownName(consumer)}`,
       `deliveries ${deliveries}`,
       since && `since ${since}`,
       until && `until ${until}`,
     ]
-    lines.push(`group ${shown(group)}: ${parts.filter(Boolean).join(', ')}`)
+    lines.push(`group ${shownName(group)}: ${parts.filter(Boolean).join(', ')}`)
     for (const failure of history) lines.push(printFailure(failure))
   }
   return lines.join('\n')
@@ -141,12 +142,14 @@ export function printDeadLetter(letter: DeadLetter): string {
   const more = fields.length - FIELDS_SHOWN
   return [
     `${id}: was ${shown(originalId)}, deliveries ${deliveries}, reason ${shown(reason)}`,
-    ...fields.slice(0, FIELDS_SHOWN).map(({ name, value }) => `  ${shown(name)} = ${shown(value)}`),
+    ...fields
+      .slice(0, FIELDS_SHOWN)
+      .map(({ name, value }) => `  ${shownName(name)} = ${shown(value)}`),
     ...(more > 0 ? [`  and ${more} more fields`] : []),
     ...history.map(printFailure),
   ].join('\n')
 }
 
 function printFailure({ time, consumer, reason }: Failure): string {
-  return `  ${time ?? '-'} ${shown(consumer)}: ${shown(reason)}`
+  return `  ${time ?? '-'} ${shownName(consumer)}: ${shown(reason)}`
 }

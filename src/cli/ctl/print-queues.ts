@@ -1,5 +1,6 @@
 // Streams, lists, groups and pending entries in the output of `slotcast ctl`. The facts are what `--json` prints.
 
+import { stateText } from '../../api/display.ts'
 import type { PendingDelivery } from '../../gen/slotcast/v1/group_service.ts'
 import type { GroupSummary, Queue } from '../../gen/slotcast/v1/queues.ts'
 import { columns } from './columns.ts'
@@ -36,7 +37,7 @@ export function printQueues(queues: readonly Queue[], nameMax = Number.POSITIVE_
       ofGroups(queue.groupCount),
       ofGroups(queue.lag),
       ofGroups(queue.pending),
-      queue.state || '-',
+      stateText(queue.state, queue.deliveryRate) || '-',
     ]
   })
   return columns(
@@ -59,7 +60,7 @@ export function summaryFacts({ oldestPending, ...summary }: GroupSummary, invoca
 export function printGroups(groups: readonly GroupSummary[]): string {
   const rows = groups.map(group => [
     shownName(group.group),
-    group.state,
+    stateText(group.state, group.deliveryRate),
     `${group.lag}`,
     `${group.pending}`,
     ageText(msOf(group.oldestPending)),

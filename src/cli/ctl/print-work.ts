@@ -33,8 +33,10 @@ export function printMoves(moves: Moves): string {
   return [
     ...(current
       ? []
-      : ['Warning: this node hears no leader of shard 0, so this may be out of date.']),
-    isIdle ? 'Nothing is moving.' : printProgress('Under way', moves),
+      : [
+          'Warning: this node cannot reach the leader of the meta shard, so this may be out of date.',
+        ]),
+    isIdle ? 'Nothing is moving.' : printProgress('In progress', moves),
     ...section('Planned:', steps.map(printStep)),
     ...section('Cannot move:', obstacles.map(printObstacle)),
     ...section('Ended:', ended.slice(-ENDED_SHOWN).map(printRequest)),

@@ -42,8 +42,8 @@ export function printStatus(
 ): string {
   const verdict =
     faults.length === 0
-      ? `The cluster is well: ${nodes.length} node${nodes.length === 1 ? '' : 's'}, ${shards.length} shard${shards.length === 1 ? '' : 's'}, all with a leader.`
-      : `The cluster is not well:\n${faults.map(fault => `  - ${fault}`).join('\n')}`
+      ? `The cluster is healthy: ${nodes.length} node${nodes.length === 1 ? '' : 's'}, ${shards.length} shard${shards.length === 1 ? '' : 's'}, all with a leader.`
+      : `The cluster is not healthy:\n${faults.map(fault => `  - ${fault}`).join('\n')}`
   const more = warnings.map(warning => `Warning: ${warning}.\n`).join('')
   return `${verdict}\n${more}${printNodes(nodes)}\n${printShards(shards)}`
 }

@@ -30,7 +30,7 @@ async function streams(flags: ControlFlags, [pattern]: string[]): Promise<void> 
   const none =
     pattern === undefined
       ? `There are no ${type === '' ? 'streams or lists' : `${type}s`}.`
-      : `No ${type || 'stream or list'} matches ${shown(pattern)}. In a pattern, * stands for any text.`
+      : `No ${type || 'stream or list'} matches ${shown(pattern)}. In a pattern, * matches any characters.`
   show(flags, { queues: queues.map(queueFacts), total, next: next || null, missing }, () =>
     [
       total === 0n ? none : printQueues(queues),

@@ -10,7 +10,7 @@ const sort = (usual: string): Flag => [
   SORTS,
 ]
 const count = (usual: number): Flag => ['--count <n>', `how many (default: ${usual})`]
-const AFTER_ID: Flag = ['--after <id>', 'only those after this one']
+const AFTER_ID: Flag = ['--after <id>', 'start after this ID']
 
 export const QUEUE_SECTIONS: readonly Section[] = [
   {
@@ -22,11 +22,11 @@ export const QUEUE_SECTIONS: readonly Section[] = [
         ['--type <type>', 'only streams, or only lists', ['stream', 'list']],
         sort('name'),
         count(100),
-        ['--after <cursor>', 'the next page, as the page before names it'],
+        ['--after <cursor>', 'the cursor that the previous page printed'],
       ],
       [
         'groups [stream]',
-        'the groups of a stream; without one, all groups that need a look, and what helps',
+        'the groups of a stream; without one, all groups that need attention, with fixes',
         count(100),
       ],
     ],
@@ -36,9 +36,9 @@ export const QUEUE_SECTIONS: readonly Section[] = [
     rows: [
       [
         'top [pattern]',
-        'nodes and queues, live\n\nKeys: n, l, r, b and g sort by name, length, rate, bytes and lag; q quits.\nPrints one frame if the output is no terminal.',
+        'nodes and queues, live\n\nKeys: n, l, r, b and g sort by name, length, rate, bytes and lag; q quits.\nPrints one frame if the output is not a terminal.',
         sort('rate'),
-        ['--interval <time>', 'time between two frames (default: 2s)'],
+        ['--interval <time>', 'time between refreshes (default: 2s)'],
       ],
     ],
   },
@@ -47,15 +47,15 @@ export const QUEUE_SECTIONS: readonly Section[] = [
     rows: [
       [
         'tail <stream>',
-        'the last entries of a stream, and new ones as they come\n\nExample: slotcast ctl tail orders --from 10m --no-follow --json',
-        ['-n, --last <n>', 'begin with the last n entries (default: 10)'],
+        'the last entries of a stream, and new ones as they arrive\n\nExample: slotcast ctl tail orders --from 10m --no-follow --json',
+        ['-n, --last <n>', 'start with the last n entries (default: 10)'],
         [
           '--from <id|time>',
-          'begin at an ID, at a time such as 2026-01-31T09:00Z, 10m ago, or at start',
+          'start at an ID, at a time such as 2026-01-31T09:00Z, 10m ago, or at start',
         ],
-        ['--count <n>', 'end after n entries'],
+        ['--count <n>', 'stop after n entries'],
         ['-f, --follow', 'wait for new entries until Ctrl-C (default)'],
-        ['--no-follow', 'end at the last entry'],
+        ['--no-follow', 'stop at the last entry'],
       ],
     ],
   },
@@ -72,7 +72,7 @@ Examples:
   slotcast ctl add orders < orders.jsonl
   slotcast ctl add logs --field line < app.log`,
         ['--field <name>', 'each line is the value of this field, instead of a JSON object'],
-        ['--no-create', 'refuse if the stream does not exist'],
+        ['--no-create', 'fail if the stream does not exist'],
       ],
     ],
   },
@@ -83,8 +83,8 @@ Examples:
       [
         'pending <stream> <group>',
         'entries that were delivered and not acknowledged',
-        ['--consumer <name>', 'only those of this consumer'],
-        ['--min-idle <time>', 'only those that were last delivered so long ago, such as 5m'],
+        ['--consumer <name>', 'only entries of this consumer'],
+        ['--min-idle <time>', 'only entries idle for at least this long, such as 5m'],
         count(100),
         AFTER_ID,
       ],
@@ -97,7 +97,7 @@ Examples:
       ],
       [
         'redrive <stream> <group>',
-        'give dead letters back to their group',
+        'redeliver dead letters to their group',
         ['--count <n>', 'only the oldest n (default: all)'],
       ],
     ],
@@ -106,32 +106,35 @@ Examples:
     load: async () => (await import('./remedy-commands.ts')).REMEDY_COMMANDS,
     rows: [
       [
-        'release <stream> <group> [ids...]',
-        'give pending entries back, so that other workers get them\n\nExample: slotcast ctl release orders billing --consumer worker-7',
+        'nack <stream> <group> [ids...]',
+        'return pending entries to the group, so that other workers receive them\n\nThe last delivery does not count as a failure (XNACK SILENT).\n\nExample: slotcast ctl nack orders billing --consumer worker-7',
         ['--consumer <name>', 'all entries of this consumer'],
       ],
       [
-        'set-aside <stream> <group> <ids...>',
-        'make pending entries dead letters, such as one that crashes its workers',
-        ['--reason <text>', 'kept with the dead letter'],
+        'reject <stream> <group> <ids...>',
+        'turn pending entries into dead letters, such as one that crashes its workers',
+        ['--reason <text>', 'stored with the dead letter'],
       ],
-      ['ack <stream> <group> <ids...>', 'count pending entries as done; no worker gets them again'],
+      [
+        'ack <stream> <group> <ids...>',
+        'acknowledge pending entries, so that no worker receives them again',
+      ],
       [
         'claim <stream> <group> <to> [ids...]',
-        'hand pending entries to the consumer <to>',
+        'assign pending entries to the consumer <to>',
         ['--from <consumer>', 'all entries of this consumer'],
       ],
       [
         'configure <stream> <group>',
         'change the lease or the delivery limit of a group, or pause it\n\nExample: slotcast ctl configure orders billing --lease 1m --max-deliveries 5',
-        ['--lease <time>', 'how long a consumer may keep an entry; off: for ever'],
-        ['--max-deliveries <n>', 'an entry that fails so often is a dead letter; off: no limit'],
+        ['--lease <time>', 'how long a consumer may keep an entry; off: no limit'],
+        ['--max-deliveries <n>', 'failures before an entry becomes a dead letter; off: no limit'],
         ['--pause', 'deliver nothing until --resume'],
-        ['--resume', 'end a pause'],
+        ['--resume', 'resume a paused group'],
       ],
       [
         'seek <stream> <group> <position>',
-        'set where a group reads on: start, end, after an ID, or at a time\n\nA time is one such as 2026-01-31T09:00Z, or 10m for ten minutes ago.',
+        'move the position of a group: to start, end, after an ID, or to a time\n\nWrite a time as 2026-01-31T09:00Z, or as 10m for ten minutes ago.',
       ],
     ],
   },

@@ -20,23 +20,23 @@ const ENDLESS = { seconds: 315_576_000_000n, nanos: 0 }
 const NO_TIME = { seconds: 0n, nanos: 0 }
 
 export const REMEDY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
-  release,
-  'set-aside': setAside,
+  nack,
+  reject,
   ack,
   claim,
   configure,
   seek,
 }
 
-function release(flags: ControlFlags, args: string[]): Promise<void> {
+function nack(flags: ControlFlags, args: string[]): Promise<void> {
   const ids = args.slice(2).map(parseId)
   const { consumer } = flags
-  if (ids.length > 0 === (consumer !== undefined)) refuse('release needs either IDs or --consumer')
+  if (ids.length > 0 === (consumer !== undefined)) refuse('nack needs either IDs or --consumer')
   const which = consumer === undefined ? { ids } : { consumer: parseName(consumer) }
   return apply(flags, args, which.consumer, remedies => remedies.release(which))
 }
 
-function setAside(flags: ControlFlags, args: string[]): Promise<void> {
+function reject(flags: ControlFlags, args: string[]): Promise<void> {
   const ids = args.slice(2).map(parseId)
   return apply(flags, args, undefined, remedies => remedies.setAside(ids, flags.reason))
 }
@@ -105,7 +105,7 @@ function ack(flags: ControlFlags, args: string[]): Promise<void> {
 
 function configure(flags: ControlFlags, args: string[]): Promise<void> {
   const { lease, maxDeliveries: limit, pause, resume } = flags
-  if (pause && resume) refuse('--pause and --resume exclude each other')
+  if (pause && resume) refuse('--pause and --resume cannot be combined')
   const settings = GroupSettings.create()
   if (lease !== undefined) settings.lease = isOff(lease) ? NO_TIME : parseDuration('--lease', lease)
   if (limit !== undefined)
@@ -144,7 +144,7 @@ function seek(flags: ControlFlags, args: string[]): Promise<void> {
     show(
       flags,
       { position: after, before },
-      () => `The group reads on after ${after}. \`${undo}\` sets it back.`,
+      () => `The group continues after ${after}. \`${undo}\` undoes this.`,
     )
   })
 }

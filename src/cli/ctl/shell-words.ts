@@ -3,17 +3,22 @@
 // `b64=<base64url>` stands for any bytes, as in the paths of the JSON API.
 
 import { isUtf8 } from 'node:buffer'
+import { nameText } from '../../api/display.ts'
 import { refuse } from './output.ts'
-import { safeText, shown } from './untrusted.ts'
+import { safeText } from './untrusted.ts'
 
 const ENCODED = 'b64='
+/** Longer names are cut. `--json` has them whole. */
+const SHOWN_MAX = 256
 const UNQUOTED = /^[\w:@./,+][\w:@./,+=-]*$/
 
 /** @throws OperationalError CONFIG */
 export function parseName(text: string): Buffer {
   if (!text.startsWith(ENCODED)) return Buffer.from(text)
   const digits = text.slice(ENCODED.length)
-  if (!/^[\w-]*$/.test(digits)) refuse(`${ENCODED} needs base64url, not ${shellWord(digits)}`)
+  // `--json` prints base64, so that is taken too.
+  if (!/^[\w+/-]*={0,2}$/.test(digits))
+    refuse(`${ENCODED} needs base64 or base64url, not ${shellWord(digits)}`)
   return Buffer.from(digits, 'base64url')
 }
 
@@ -26,8 +31,8 @@ export function nameWord(name: Buffer): string {
 }
 
 /** A name in a table or a sentence. */
-export function shownName(name: Buffer): string {
-  return isUtf8(name) ? shown(name) : shown(nameWord(name))
+export function shownName(name: Buffer | string): string {
+  return nameText(name, SHOWN_MAX)
 }
 
 export function shellWord(text: string): string {

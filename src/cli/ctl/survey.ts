@@ -58,7 +58,7 @@ export async function survey(flags: ControlFlags): Promise<{ map: Topology; node
         const own = await askTopology(grpc, PROBE_MS)
         // The node answers, but its peers refuse it.
         if (own.shards.length === 0 && map.shards.length > 0 && status?.up !== true)
-          fault = `is not let in: if its data directory was lost, slotcast ctl readmit ${node.nodeId}`
+          fault = `is not admitted: if its data directory was lost, slotcast ctl readmit ${node.nodeId}`
       } catch (error) {
         fault = reasonOf(error)
       }

@@ -27,7 +27,7 @@ export const TAIL_COMMANDS: Readonly<Record<string, ControlCommand>> = { tail }
 
 function tail(flags: ControlFlags, args: string[]): Promise<void> {
   const { from, follow = true } = flags
-  if (from !== undefined && flags.last !== undefined) refuse('--last and --from exclude each other')
+  if (from !== undefined && flags.last !== undefined) refuse('--last and --from cannot be combined')
   const last = flags.last === '0' ? 0 : parseCount('--last', flags.last ?? LAST)
   const start = from === undefined ? null : idBefore('--from', from, Date.now())
   let left =

@@ -48,7 +48,7 @@ export function frameFacts({ overview, page, groups, health }: Frame, invocation
 export function frameLines(frame: Frame, size: Size): string[] {
   const { at, address, sort, overview, page, groups, health } = frame
   const totals = overview.totals ?? Totals.create()
-  const verdict = health === null ? '' : `The cluster is ${health.healthy ? '' : 'not '}well. `
+  const verdict = health === null ? '' : `The cluster is ${health.healthy ? '' : 'not '}healthy. `
   const p99 = totals.writeP99Ms === undefined ? '-' : `${totals.writeP99Ms.toFixed(1)} ms`
   const head = [
     `${verdict}${groupsVerdict(groups)}  (${address}, ${at.toTimeString().slice(0, 8)})`,

@@ -33,7 +33,7 @@ export const TOP_COMMANDS: Readonly<Record<string, ControlCommand>> = { top }
 async function top(flags: ControlFlags, [pattern = '']: string[]): Promise<void> {
   const intervalMs = parseMs('--interval', flags.interval ?? '2s')
   if (intervalMs < INTERVAL_MIN_MS || intervalMs > INTERVAL_MAX_MS)
-    refuse('--interval is from 100ms to 1h')
+    refuse('--interval must be from 100ms to 1h')
   const match = parseName(pattern)
   const isLive = process.stdout.isTTY && !flags.json && process.env['TERM'] !== 'dumb'
   const cluster = await AnyNode.at(flags.address)
@@ -79,7 +79,7 @@ async function live(
   let wake = (): void => {}
   const screen = new Screen(
     size => [
-      trouble === null ? KEYS : `These figures are old. ${trouble}`,
+      trouble === null ? KEYS : `These figures are out of date. ${trouble}`,
       ...frameLines(frame, { ...size, rows: size.rows - 1 }),
     ],
     key => {

@@ -1,25 +1,19 @@
 // Names and payloads that clients have written, as text for a terminal. No control character gets through.
 
-/** Controls, invisible formats such as a change of direction, and line separators. */
-const UNSAFE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu
+import { escapeHidden } from '../../base/readable.ts'
+
 const PLAIN = /^[\w{}:@./*-]+$/
 /** Longer texts are cut. `--json` has them whole. */
 const SHOWN_MAX = 256
 
 /** JSON text with the same value, in which only the line breaks of the layout are control characters. */
 export function safeJson(json: string): string {
-  return json.replace(UNSAFE, found =>
-    found === '\n' ? found : found.split('').map(escaped).join(''),
-  )
+  return escapeHidden(json, '\n')
 }
 
 /** A sentence that may repeat names, in one line. */
 export function safeText(text: string): string {
-  return text.replace(UNSAFE, found => found.split('').map(escaped).join(''))
-}
-
-function escaped(unit: string): string {
-  return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+  return escapeHidden(text)
 }
 
 /** A simple word as it is, any other text in quotes and with escapes. */

@@ -46,7 +46,7 @@ export function workLeft({
 }: Work): string | null {
   const begun = changes.length + requests.filter(({ state }) => state === 'open').length
   if (begun + steps.length + obstacles.length === 0 && !rebalancing) return null
-  return `steps: ${begun} under way, ${steps.length} planned`
+  return `steps: ${begun} in progress, ${steps.length} planned`
 }
 
 /** Asks once, and with `--wait` until the answer is good or the time is up. Sets exit code 10 if it is not good. */
@@ -67,8 +67,8 @@ export async function askUntil<R>(
 
 /** Waits for `goal`, and prints the result. Sets exit code 10 if the time is up, or if nothing can move. */
 export async function watch(cluster: AnyNode, flags: ControlFlags, goal: Goal): Promise<void> {
-  const undo = goal.undo === undefined ? '' : `, \`slotcast ctl ${goal.undo}\` ends it`
-  const goesOn = `The cluster goes on with the work: \`slotcast ctl moves --watch\` shows it${undo}.`
+  const undo = goal.undo === undefined ? '' : `, \`slotcast ctl ${goal.undo}\` stops it`
+  const goesOn = `The work continues in the background: \`slotcast ctl moves --watch\` shows it${undo}.`
   if (flags.wait === false) {
     show(flags, goal.response, () => goesOn)
     return
@@ -124,7 +124,7 @@ async function follow(
 async function workAt(address: string, version: bigint): Promise<Work> {
   const moves = await call(address, AdminServiceService.listMoves, {}, CALL_MS)
   if (!moves.current || moves.version < version)
-    throw new Error('the node does not follow a leader of shard 0: see `slotcast ctl health`')
+    throw new Error('the node cannot reach the leader of the meta shard: see `slotcast ctl health`')
   return { ...moves, ...(await call(address, AdminServiceService.listNodes, {}, CALL_MS)) }
 }
 

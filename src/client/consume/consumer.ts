@@ -33,7 +33,7 @@ const ENTRY_BYTES = 32
 /** The nack for an entry that the application has not finished when the consumer ends. */
 const STOPPED: Failure = { delayMs: 0, reason: 'stopped' }
 const LOSSES: Readonly<Record<LossReason, string>> = {
-  lease: 'the lease of the entry has ended',
+  lease: 'the lease of the entry has expired',
   hold: 'the entry was held for longer than maxHoldMs',
   stop: 'the consumer has stopped',
 }

@@ -71,10 +71,10 @@ export type ConsumePlan = {
 
 export function planOf(options: ConsumeOptions): ConsumePlan {
   const { group, consumer, streams, credit = 256, heartbeatMs = 1_000, claimMinIdleMs } = options
-  if (group === '' || consumer === '') throw new UsageError('group and consumer must have names')
+  if (group === '' || consumer === '') throw new UsageError('group and consumer must not be empty')
   checkList(streams)
   if (streams.length === 0 || new Set(streams).size < streams.length)
-    throw new UsageError('streams must be at least one, each once')
+    throw new UsageError('streams must name at least one stream, without duplicates')
   if (!(credit >= 1)) throw new UsageError('credit must be at least 1')
   const { createFrom = '0', creditBytes } = options
   if (creditBytes !== undefined && !(creditBytes >= 1))
@@ -84,7 +84,7 @@ export function planOf(options: ConsumeOptions): ConsumePlan {
   for (const [stream, priority] of Object.entries(priorities)) {
     if (!streams.includes(stream)) throw new UsageError(`priorities: ${stream} is not in streams`)
     if (priority !== (priority | 0))
-      throw new UsageError(`priorities: ${priority} is not a whole number of 32 bits`)
+      throw new UsageError(`priorities: ${priority} is not a 32-bit integer`)
   }
   return {
     open: {

@@ -76,7 +76,7 @@ function exchange(address: string, limitMs: number, wanted: Wanted): Promise<Fin
     }
     const timeOut = (): void => {
       if (answer.length > 0) finish(judge(answer, wanted))
-      else finish(nothing(isConnected ? 'accepts connections and says nothing' : 'ETIMEDOUT'))
+      else finish(nothing(isConnected ? 'accepts connections but does not respond' : 'ETIMEDOUT'))
     }
     let timer = setTimeout(timeOut, limitMs)
     socket.on('connect', () => {

@@ -81,7 +81,7 @@ export class SeedSurvey {
     }
     try {
       const topology = await askMap(seed, credentials, silenceMs)
-      this.#answers.set(seed, 'the node is not ready: its cluster is not made yet')
+      this.#answers.set(seed, 'the node is not ready: its cluster has not formed yet')
       if (topology !== undefined && !this.#isOver) this.#found(topology)
       return false
     } catch (error) {

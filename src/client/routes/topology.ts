@@ -103,7 +103,7 @@ export class TopologyWatch {
   offer(topology: Topology): void {
     this.#take(topology)
     if (this.#cache.addresses.length > 0 && !this.#isPushed && this.#watched !== null)
-      this.#lost(new Error(`${this.#watched.address} does not tell the map`))
+      this.#lost(new Error(`${this.#watched.address} did not send the slot map`))
   }
 
   /** A connection to the node broke. If it pushes the map, another node is asked to do so. */
@@ -144,7 +144,7 @@ export class TopologyWatch {
       if (isOurs()) this.#lost(error)
     }
     const first = setTimeout(
-      () => lost(new Error(`${address} does not tell the map`)),
+      () => lost(new Error(`${address} did not send the slot map`)),
       // A node may be overloaded, so each attempt has more time.
       this.#options.silenceMs * 2 ** Math.min(this.#failures, PATIENCE_DOUBLINGS),
     )

@@ -351,7 +351,7 @@ export class Dispatcher implements NodeHost {
   #unproven(call: Call): SlotcastError | null {
     if (call.reads || !(call.isSent || call.isDoubtful)) return null
     const why = call.lastError?.message ?? 'no answer came'
-    return new InDoubtError(`given up while its outcome was open: ${why}`, call.lastError)
+    return new InDoubtError(`gave up while the outcome was unknown: ${why}`, call.lastError)
   }
 
   #fail(call: Call, error: Error): void {

@@ -52,7 +52,7 @@ function addArrival(
   if ([delayMs, at, every].filter(option => option !== undefined).length > 1)
     throw new UsageError('only one of delayMs, at and every can be given')
   if (id !== '*' || maxLength !== undefined)
-    throw new UsageError('an entry that arrives later cannot have id or maxLength')
+    throw new UsageError('a delayed entry cannot have id or maxLength')
   if (every !== undefined) args.push('EVERY', every.name, every.rule)
   else if (delayMs !== undefined) {
     checkWhole('delayMs', delayMs)

@@ -17,9 +17,9 @@ export function ChannelsPage() {
   const query = search === '' ? {} : { match: patternOf(search) }
   const page = useResource('listChannels', {}, { query, everyMs: EVERY_MS })
   const empty = (
-    <Empty title={search === '' ? 'No channel has subscribers' : 'No channel matches'}>
-      A channel exists while a client listens to it, as with <code>SUBSCRIBE news</code>. Its
-      messages are not stored.
+    <Empty title={search === '' ? 'No channels have subscribers' : 'No channels match'}>
+      A channel exists while a client is subscribed to it, for example with{' '}
+      <code>SUBSCRIBE news</code>. Its messages are not stored.
     </Empty>
   )
   return (

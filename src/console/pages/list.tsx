@@ -13,7 +13,7 @@ import { figure, Table } from '../parts/table.tsx'
 import { call } from '../state/request.ts'
 import { useResource } from '../state/resource.ts'
 import { go } from '../state/route.ts'
-import { short } from '../text/bytes.ts'
+import { short, shortName } from '../text/bytes.ts'
 import { counted, size } from '../text/format.ts'
 
 type Item = List['items'][number]
@@ -36,7 +36,7 @@ export function ListPage({ name: key }: { name: Bytes }) {
   const absent = <Empty title="There is no such list">A list exists only while it has items.</Empty>
   return (
     <>
-      <Heading title={short(key)} tools={tools}>
+      <Heading title={shortName(key)} tools={tools}>
         <a href="#/lists">Lists /</a> <Name of={key} />
       </Heading>
       <Loaded of={list} absent={absent}>
@@ -61,7 +61,7 @@ function Items({ items }: { items: readonly Item[] }) {
       `Item ${index}`,
       <div class="stack">
         <Payload name="value" value={value} />
-        {truncated && <p class="note">This is the beginning of {size(bytes)}.</p>}
+        {truncated && <p class="note">Showing only the start of {size(bytes)}.</p>}
       </div>,
       { isWide: true },
     )
@@ -69,7 +69,7 @@ function Items({ items }: { items: readonly Item[] }) {
     <Table<Item>
       rows={items}
       keyOf={({ index }) => index}
-      empty={<Empty title="The list has become shorter than this" />}
+      empty={<Empty title="The list no longer has this many items" />}
       columns={[
         figure('Index', item => (
           <button type="button" class="link id" onClick={() => show(item)}>
@@ -89,7 +89,7 @@ function Items({ items }: { items: readonly Item[] }) {
 
 function deleteList({ key, length }: List): Action {
   return {
-    title: `Delete the list ${short(key)}`,
+    title: `Delete the list ${shortName(key)}`,
     says: `This deletes the list and its ${counted(length, 'item')}. It cannot be undone.`,
     verb: 'Delete the list',
     isDangerous: true,
@@ -97,7 +97,7 @@ function deleteList({ key, length }: List): Action {
     run: async () => {
       await call('deleteList', { key })
       go('lists')
-      return `The list ${short(key)} is deleted.`
+      return `Deleted the list ${shortName(key)}.`
     },
   }
 }

@@ -69,7 +69,7 @@ function Verdict({ of }: { of: Overview }) {
         <GroupRows groups={groups.slice(0, GROUPS_SHOWN)} />
         {(stuck ?? 0) + (warnings ?? 0) > Math.min(groups.length, GROUPS_SHOWN) && (
           <li tabIndex={-1}>
-            <a href="#/findings">Show all groups that need a look</a>
+            <a href="#/findings">Show all groups that need attention</a>
           </li>
         )}
         {notes?.map(text => (
@@ -116,7 +116,11 @@ function Nodes({ nodes }: { nodes: readonly OverviewNode[] }) {
             </>
           ),
         },
-        figure('Leads', ({ leaders }) => count(leaders), { hint: 'Shards that it leads' }),
+        figure(
+          'Leads',
+          ({ leaders }) => (leaders === null ? count(null) : counted(leaders, 'shard')),
+          { hint: 'Without the meta shard' },
+        ),
         figure('Commands', ({ load }) => rate(load?.commandRate), minor),
         figure('Clients', ({ load }) => count(load?.clients), minor),
         figure('CPU', ({ load }) => percent(load?.cpu), { ...minor, hint: 'Of one core' }),
@@ -126,12 +130,12 @@ function Nodes({ nodes }: { nodes: readonly OverviewNode[] }) {
         ),
         figure('Disk used', ({ load }) => size(load?.diskUsedBytes), {
           ...minor,
-          hint: 'By the log and the snapshots',
+          hint: 'Log and snapshots',
         }),
         figure('Disk free', ({ load }) => size(load?.diskFreeBytes), {
-          hint: 'Without the reserve that the node keeps free',
+          hint: 'Excluding the reserve that the node keeps free',
         }),
-        figure('Up for', ({ load }) => duration(load?.uptimeMs), minor),
+        figure('Uptime', ({ load }) => duration(load?.uptimeMs), minor),
       ]}
     />
   )

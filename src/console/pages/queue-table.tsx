@@ -69,9 +69,9 @@ export function QueueTable({ queues, type, empty, sorting }: Props) {
         },
         hasGroups && {
           title: 'State',
-          hint: 'The worst of its groups',
+          hint: 'The worst state among its groups',
           cell: queue =>
-            queue.type === 'list' ? <Tag tone="plain">list</Tag> : <State of={queue.state} />,
+            queue.type === 'list' ? <Tag tone="plain">list</Tag> : <State of={queue} />,
         },
         figure('Length', ({ length }) => count(length), { head: headOf('length') }),
         figure('Written', ({ writeRate }) => rate(writeRate), {
@@ -92,7 +92,7 @@ export function QueueTable({ queues, type, empty, sorting }: Props) {
             ofGroups(({ lag }) => <Amount of={lag} />),
             {
               head: headOf('lag'),
-              hint: 'The most entries that one of its groups has not received yet',
+              hint: 'The largest lag among its groups',
             },
           ),
         hasGroups &&
@@ -111,7 +111,7 @@ export function NoQueues({ may }: { may: readonly OperationId[] }) {
   const address = new URL('v1/streams/orders', location.href)
   return (
     <Empty title="There are no streams yet">
-      A stream begins with its first entry:
+      Adding the first entry creates a stream:
       <pre>{`curl -L -d '{"item": "book"}' ${address}`}</pre>
       <p>
         In a checkout, <code>npm run shop</code> fills the cluster with the traffic of a small shop.{' '}

@@ -67,8 +67,9 @@ export function QueuesPage({ type, may }: Props) {
 function Nothing({ search, type, may }: Props & { search: string }) {
   if (search !== '') {
     return (
-      <Empty title="No name matches">
-        Case matters. <code>*</code> stands for any text, and <code>?</code> for one character.
+      <Empty title="No names match">
+        The search is case-sensitive. <code>*</code> matches any characters, and <code>?</code>{' '}
+        matches one.
       </Empty>
     )
   }

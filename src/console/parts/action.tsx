@@ -68,7 +68,7 @@ function ActionForm({ action }: { action: Action }) {
   const submit = async (form: HTMLFormElement): Promise<void> => {
     const answers = new Answers(new FormData(form))
     if (action.name !== undefined && answers.raw('confirmation') !== action.name) {
-      setFailure('The name is not the same. Nothing was changed.')
+      setFailure('The name does not match. Nothing was changed.')
       return
     }
     setBusy(true)

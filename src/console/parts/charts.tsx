@@ -10,9 +10,9 @@ const EVERY_MS = 10_000
 
 // biome-ignore format: a table
 const SERIES = {
-  writeRate: { title: 'Written', hint: 'Entries added each second', format: rate, brief: compact },
-  deliveryRate: { title: 'Delivered', hint: 'Entries delivered to consumers each second', format: rate, brief: compact },
-  length: { title: 'Length', hint: 'Entries that are stored', format: count, brief: compact },
+  writeRate: { title: 'Written', hint: 'Entries added per second', format: rate, brief: compact },
+  deliveryRate: { title: 'Delivered', hint: 'Entries delivered to consumers per second', format: rate, brief: compact },
+  length: { title: 'Length', hint: 'Stored entries', format: count, brief: compact },
   lag: { title: 'Lag', hint: 'Entries that no consumer has received yet', format: count, brief: compact },
   pending: { title: 'Pending', hint: 'Entries that were delivered and not acknowledged', format: count, brief: compact },
   writeP99Ms: { title: 'Write, p99', hint: 'The time within which 99 % of writes are answered', format: duration },

@@ -73,7 +73,7 @@ export function Empty({ title, children }: Parent & { title: string }) {
 /** Names the nodes whose part of an answer is missing. */
 export function Missing({ nodes }: { nodes: readonly string[] }) {
   if (nodes.length === 0) return null
-  return <p class="note warning">This is not complete: {nodes.join(', ')} did not answer.</p>
+  return <p class="note warning">Incomplete: {nodes.join(', ')} did not answer.</p>
 }
 
 type LoadedProps<T> = {
@@ -90,7 +90,7 @@ export function Loaded<T>({ of: { data, error }, absent, children }: LoadedProps
       <div class={error === null ? 'stack' : 'stack old'}>
         {/* The banner tells of a node that does not answer. */}
         {error !== null && error.status !== 0 && (
-          <p class="note warning">This is old. {failureOf(error)}</p>
+          <p class="note warning">This data is out of date. {failureOf(error)}</p>
         )}
         {children(data)}
       </div>
@@ -98,6 +98,9 @@ export function Loaded<T>({ of: { data, error }, absent, children }: LoadedProps
   }
   if (error === null) return <div class="empty loading">Loading…</div>
   if (error.status === 404 && absent) return <>{absent}</>
-  const title = error.status === 403 ? 'You may not see this' : 'This cannot be shown now'
+  const title =
+    error.status === 403
+      ? 'You do not have permission to see this'
+      : 'This cannot be shown right now'
   return <Empty title={title}>{failureOf(error)}</Empty>
 }

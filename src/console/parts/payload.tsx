@@ -46,7 +46,7 @@ export function Payload({ name, value }: { name: Bytes; value: Bytes }) {
       <pre class={view === 'Hex' ? 'hex' : ''}>{text}</pre>
       {bytes.length > SHOWN_BYTES_MAX && (
         <p class="note">
-          These are the first {size(SHOWN_BYTES_MAX)}.{' '}
+          Showing the first {size(SHOWN_BYTES_MAX)}.{' '}
           <button type="button" class="link" onClick={() => download(bytes)}>
             Download the value
           </button>

@@ -48,7 +48,7 @@ export function SlotMap({ slots, moving = [] }: Props) {
             key={`m${range.first}`}
             class="moving"
             style={placeOf(range)}
-            title="These slots move"
+            title="These slots are moving"
           />
         ))}
       </div>

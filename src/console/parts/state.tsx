@@ -1,11 +1,13 @@
 // The state of a group, and its figures.
 
+import { stateText } from '../../api/display.ts'
 import type { GroupState } from '../../api/schemas/queues.ts'
 import { count } from '../text/format.ts'
 import { Tag, type Tone } from './layout.tsx'
 
-const TONES: Readonly<Record<GroupState, Tone>> = {
+const TONES: Readonly<Record<GroupState | 'waiting', Tone>> = {
   idle: 'plain',
+  waiting: 'plain',
   flowing: 'ok',
   behind: 'warning',
   stuck: 'bad',
@@ -14,8 +16,13 @@ const TONES: Readonly<Record<GroupState, Tone>> = {
 export const LAG_HINT = 'Entries that no consumer has received yet'
 export const PENDING_HINT = 'Entries that were delivered and not acknowledged'
 
-export function State({ of }: { of: GroupState | null }) {
-  return of === null ? null : <Tag tone={TONES[of]}>{of}</Tag>
+/** A group, or a stream with the worst state of its groups. */
+type Stated = { state: GroupState | null; deliveryRate: number | null }
+
+export function State({ of: { state, deliveryRate } }: { of: Stated }) {
+  if (state === null) return null
+  const text = stateText(state, deliveryRate)
+  return <Tag tone={TONES[text]}>{text}</Tag>
 }
 
 /** A count that steps back if it is 0, and has a tone otherwise. */

@@ -71,8 +71,8 @@ function Page({ session }: { session: Session }) {
   const shown = useStore(route)
   if (error === undefined) return pageOf(shown, session)
   return (
-    <Empty title="This page has failed">
-      If the node was upgraded, load the page again. {String(error)}
+    <Empty title="This page failed to load">
+      If the node was upgraded, reload the page. {String(error)}
     </Empty>
   )
 }

@@ -17,8 +17,8 @@ export function Banner({ node }: { node: string }) {
     const others = nodes.filter(({ name }) => name !== node).slice(0, LINKS_MAX)
     return (
       <div class="banner bad" role="alert">
-        <b>{node} does not answer.</b> This page is from {moment(since)}, and goes on by itself when
-        the node is back.
+        <b>{node} is not responding.</b> This page shows data from {moment(since)}, and will resume
+        when the node is back.
         {others.map(other => (
           <a
             key={other.name}

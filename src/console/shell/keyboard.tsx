@@ -43,7 +43,7 @@ export function showKeys(): void {
   const keys = [
     ['/', 'Find a key'],
     ...NAVIGATION.map(({ letter, title }) => [`g ${letter}`, `Go to: ${title}`]),
-    ['j k', 'The next or the previous row; then also the arrows'],
+    ['j k', 'Next or previous row; the arrow keys then work too'],
     ['Enter', 'Open the row'],
     ['x', 'Select the row'],
     ['Esc', 'Close a dialog, or leave an input'],

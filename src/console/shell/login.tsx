@@ -26,7 +26,7 @@ export function Login() {
     } catch (error) {
       login.set(null)
       const isWrong = asRequestError(error).status === 401
-      setFailure(isWrong ? 'The user or the password is wrong.' : failureOf(error))
+      setFailure(isWrong ? 'Wrong user name or password.' : failureOf(error))
     }
   }
   return (

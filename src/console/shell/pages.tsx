@@ -61,7 +61,9 @@ export function pageOf({ segments }: Route, session: Session): VNode {
   return (
     <>
       <Heading title={place.title} />
-      <Empty title="You may not see this">The user {session.user} lacks the right.</Empty>
+      <Empty title="You do not have permission to see this">
+        You are logged in as {session.user}.
+      </Empty>
     </>
   )
 }

@@ -52,7 +52,7 @@ export function basicLogin(user: string, password: string): string {
  */
 export async function open(address: string, init: RequestInit): Promise<Response> {
   if (address.length > ADDRESS_CHARACTERS_MAX)
-    throw new RequestError(414, 'the name is too long for a web address: use slotcast ctl')
+    throw new RequestError(414, 'the name is too long for a URL: use slotcast ctl')
   const headers = new Headers(init.headers)
   if (login.value !== null) headers.set('authorization', login.value)
   // Without it the node asks the browser to show a login form of its own.
@@ -92,7 +92,7 @@ export async function call<Id extends OperationId>(
 }
 
 function silence(): never {
-  throw new RequestError(0, 'the node does not answer')
+  throw new RequestError(0, 'the node is not responding')
 }
 
 function reasonIn(body: string): string {

@@ -1,10 +1,9 @@
 // Names and values, which may be any bytes: in addresses, and as text that is safe to show.
 
 import { BASE64_MARK, segmentOf } from '../../api/address.ts'
+import { nameText, valueText } from '../../api/display.ts'
 import type { Bytes } from '../../api/schemas/common.ts'
 
-/** Controls, marks that change the direction or have no width, and separators of lines. */
-const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu
 const HEX_COLUMNS = 16
 
 export function bytesOf(value: Bytes): Uint8Array {
@@ -36,21 +35,17 @@ const hex = (byte: number): string => byte.toString(16).padStart(2, '0')
 const isPrintable = (byte: number): boolean => byte >= 0x20 && byte < 0x7f
 
 /**
- * Text in which each character can be seen, and none changes the others: `\x00`, `\u{202e}`.
+ * Text in which each character can be seen, and none changes the others: `\n`, `\u202e`.
  *
  * @param kept characters that stay as they are, such as line ends
  */
 export function visible(value: Bytes, kept = ''): string {
-  if (typeof value !== 'string') {
-    const shown = (byte: number) =>
-      isPrintable(byte) ? String.fromCharCode(byte) : `\\x${hex(byte)}`
-    return Array.from(bytesOf(value), shown).join('')
-  }
-  return value.replace(INVISIBLE, character => {
-    if (kept.includes(character)) return character
-    const code = character.codePointAt(0) ?? 0
-    return code < 0x80 ? `\\x${hex(code)}` : `\\u{${code.toString(16)}}`
-  })
+  return valueText(typeof value === 'string' ? value : bytesOf(value), kept)
+}
+
+/** A name as findings and `slotcast ctl` spell it, cut after `max` characters. */
+export function shortName(name: Bytes, max?: number): string {
+  return nameText(bytesOf(name), max)
 }
 
 /** As `visible`, on one line of at most `max` characters and an ellipsis. */

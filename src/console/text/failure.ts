@@ -13,7 +13,7 @@ export function failureOf(error: unknown, isChange = false): string {
   const reason = sentence(short(message.replace(/^[A-Z]{3,} /, ''), REASON_CHARACTERS_MAX))
   if (!(error instanceof RequestError)) return reason
   if (isChange && (error.status === 0 || error.status === 500))
-    return `${reason} The change may have been made: look before you repeat it.`
+    return `${reason} The change may have been made: check before you retry.`
   if (isChange && error.status === 503) return `${reason} Try again in a moment.`
   return reason
 }

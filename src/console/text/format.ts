@@ -1,5 +1,7 @@
 // Numbers, sizes and times in words. A figure that is not known is a dash.
 
+import { age } from '../../api/display.ts'
+
 type Figure = number | null | undefined
 
 const UNKNOWN = '–'
@@ -28,6 +30,7 @@ export const size = known(bytes => {
   return `${rough(bytes / 1024 ** power)} ${SIZE_UNITS[power]}`
 })
 
+/** A latency or an estimate. Ages are written by `age`, so that they agree with findings. */
 export const duration = known(ms => {
   const [unit, length] = Object.entries(TIME_UNITS).find(([, each]) => ms >= each) ?? ['ms', 1]
   return `${rough(Math.max(ms, 0) / length)} ${unit}`
@@ -63,7 +66,7 @@ export const moment = known(unixMs => {
   return `${date.toLocaleDateString('sv-SE')} ${time}`
 })
 
-export const ago = known(unixMs => `${duration(Date.now() - unixMs)} ago`)
+export const ago = known(unixMs => `${age(Date.now() - unixMs)} ago`)
 
 /** @returns Unix ms; null if the ID is no time */
 export function timeOfId(id: string): number | null {

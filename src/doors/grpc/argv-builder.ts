@@ -104,7 +104,7 @@ export class ArgvBuilder {
     const digits = digitsOf(this.argv.count)
     const start = HEAD_BYTES - digits - 3
     if (this.#tooLarge || this.#position - start > limits.commandBytesMax) {
-      return `a word is over ${limits.valueBytesMax} bytes, or the command over ${limits.commandBytesMax}`
+      return `an argument is over ${limits.valueBytesMax} bytes, or the command over ${limits.commandBytesMax}`
     }
     const argv = this.argv
     if (argv.count > limits.argsMax) return `the command has over ${limits.argsMax} args`

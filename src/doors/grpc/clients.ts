@@ -85,7 +85,7 @@ export class Clients {
       },
       left: client => this.#leave(client),
       call: (stream, headers, client) => this.#answer(stream, headers, client),
-      failed: error => logger.error({ error: error.message }, 'gRPC door'),
+      failed: error => logger.error({ error: error.message }, 'gRPC server error'),
     })
     metrics.gauge({
       name: 'grpc_connections',

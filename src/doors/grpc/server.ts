@@ -146,7 +146,7 @@ export class GrpcDoor {
     const metrics = options.metrics ?? new Metrics()
     this.#slow = metrics.counter(
       'grpc_output_limit_total',
-      'Subscribers cut because too much waited for them (client-output-buffer-limit)',
+      'Subscribers disconnected because their output buffer was full (client-output-buffer-limit)',
     )
     this.#clients = new Clients(broker, {
       host: options.host,
@@ -178,7 +178,7 @@ export class GrpcDoor {
         done(new OperationalError('PORT', `gRPC cannot listen on ${authority}`, error), 0)
         return
       }
-      logger.info({ host, port: bound }, 'grpc door open')
+      logger.info({ host, port: bound }, 'listening for gRPC')
       this.#lookAtHealth()
       this.#healthTimer = setInterval(() => this.#lookAtHealth(), HEALTH_MS)
       this.#healthTimer.unref()

@@ -78,7 +78,7 @@ async function load(): Promise<ReadonlyMap<string, Asset>> {
 function send(request: IncomingMessage, response: ServerResponse, asset: Asset | undefined): void {
   if (asset === undefined) {
     response.writeHead(404, { 'content-type': TEXT, 'cache-control': 'no-store' })
-    response.end('no such file of the console; load the page again\n')
+    response.end('no such file of the console; reload the page\n')
     return
   }
   if (request.headers['if-none-match']?.includes(asset.headers.etag)) {

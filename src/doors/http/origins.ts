@@ -98,9 +98,9 @@ export class Origins {
       return isForeign && url.startsWith(API) ? 'pages of other origins may not do this' : null
     }
     if (isOwn(origin, request) || this.#isAllowed(origin)) return null
-    if (origin !== 'null') return `pages of ${origin} may not use this door`
+    if (origin !== 'null') return `pages of ${origin} may not use this API`
     if (this.#pass.isSigned(url)) return null
-    return 'a page without an origin, such as a file, may not use this door; serve it over HTTP'
+    return 'a page without an origin, such as a file, may not use this API; serve it over HTTP'
   }
 
   #unnamed(request: IncomingMessage): string | null {

@@ -174,7 +174,7 @@ export class HttpDoor {
     this.#server.listen({ host, port }, () => {
       this.#server.removeListener('error', failed)
       this.#server.on('error', error => {
-        this.#options.logger.warn({ reason: error.message }, 'admin door')
+        this.#options.logger.warn({ reason: error.message }, 'HTTP server error')
       })
       done(null)
     })

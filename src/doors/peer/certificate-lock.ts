@@ -34,7 +34,7 @@ export function fingerprintsIn(text: string): ReadonlySet<string> {
   const lines = text.split('\n').map(line => line.replace(/#.*|^.*=/g, '').trim())
   const fingerprints = lines.filter(line => line !== '').map(line => line.toUpperCase())
   if (!fingerprints.every(line => /^[0-9A-F]{2}(:[0-9A-F]{2}){31}$/.test(line)))
-    throw new Error('has a line that is no SHA-256 fingerprint')
+    throw new Error('has a line that is not a SHA-256 fingerprint')
   return new Set(fingerprints)
 }
 
@@ -96,8 +96,7 @@ export class CertificateLock implements Lock {
     if (!socket.authorized) return 'its certificate is not valid'
     if (this.#refused?.current.has(certificate.fingerprint256)) return 'its certificate is refused'
     const { ca } = this.#own.current
-    if (ca !== undefined && shown?.ca?.equals(ca) !== true)
-      return 'other authorities are trusted now'
+    if (ca !== undefined && shown?.ca?.equals(ca) !== true) return 'the trusted CAs have changed'
     if (peer === undefined || !this.#isOf(peer, certificate))
       return 'its certificate is not that of the node'
     return null

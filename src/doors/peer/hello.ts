@@ -1,6 +1,6 @@
 // The handshake: what two nodes check before they accept messages from each other.
 
-import { FIRST_LEVEL, knowsLevel, LEVELS, type LevelRange, levelsText } from '../../base/level.ts'
+import { FIRST_LEVEL, knowsLevel, LEVELS, type LevelRange, versionsText } from '../../base/level.ts'
 import { type Address, isDialable, removalOf } from '../../base/roster.ts'
 import { isOutrun, isReturned, type RunMark, readmissionHint } from '../../base/run-mark.ts'
 import type { NodeId } from '../../base/types.ts'
@@ -91,7 +91,7 @@ export function refusalOf(identity: PeerIdentity, hello: Hello | undefined): str
   if (node === id) return `n${node} is taken`
   if (roster.isRemoved(node)) return removalOf(node)
   if (hello.removed) return removalOf(id)
-  if (!roster.peers.has(node)) return `n${node} is no member, as far as n${id} knows`
+  if (!roster.peers.has(node)) return `n${node} is not a member, as far as n${id} knows`
   return levelDifference(identity, hello) ?? directoryDifference(identity, hello)
 }
 
@@ -102,7 +102,7 @@ export function clusterDifference(identity: PeerIdentity, hello: Hello): string 
   if (hello.clusterId === '' || roster.clusterId === '') {
     return hello.fingerprint === fingerprint
       ? null
-      : `n${hello.node} and n${id} differ in options that all founders must agree on`
+      : `n${hello.node} and n${id} differ in options that must be the same on all seed nodes`
   }
   return hello.clusterId === roster.clusterId
     ? null
@@ -114,7 +114,7 @@ function levelDifference({ id, roster }: PeerIdentity, hello: Hello): string | n
   const levels = levelsOf(hello)
   const level = Math.max(roster.level, hello.level) || Math.max(levels.min, LEVELS.min)
   if (knowsLevel(levels, level) && knowsLevel(LEVELS, level)) return null
-  return `the cluster needs level ${level}: the build of n${hello.node} knows ${levelsText(levels)}, that of n${id} ${levelsText(LEVELS)}`
+  return `the cluster needs version ${level}: the build of n${hello.node} supports ${versionsText(levels)}, that of n${id} ${versionsText(LEVELS)}`
 }
 
 /** The levels that the sender's build knows. */
@@ -131,7 +131,7 @@ function directoryDifference(identity: PeerIdentity, hello: Hello): string | nul
   const known = identity.knownOf(node)
   if (known === null) return null
   if (known.incarnation !== hello.incarnation) return otherDirectory(node, hello.holdsData)
-  if (isReturned(hello, known)) return `n${node} is taken back, and does not know it yet`
+  if (isReturned(hello, known)) return `n${node} was readmitted, and does not know it yet`
   if (isOutrun(hello, known)) {
     return `n${node} has an old copy of its data directory: start ${known.boot} was met, this is start ${hello.boot}`
   }

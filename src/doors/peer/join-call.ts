@@ -54,7 +54,8 @@ export function askToJoin(
 function answerIn(bytes: Buffer): JoinAnswer | null {
   try {
     const frame = decodeFrame(bytes)
-    if (frame.kind === 'refusal') return { kind: 'later', reason: 'its build lets no nodes join' }
+    if (frame.kind === 'refusal')
+      return { kind: 'later', reason: 'its build does not support joining' }
     return frame.kind === 'join-answer' ? JSON.parse(frame.json) : null
   } catch {
     return null

@@ -213,7 +213,7 @@ export class Link {
   drop(): void {
     this.#dialer.stop()
     this.#bulkDialer.stop()
-    this.#gone('it is no member')
+    this.#gone('it is not a member')
   }
 
   /** Logs each new reason once, since a refused peer tries again every second. */

@@ -103,7 +103,7 @@ export class PeerDoor implements Network {
       rejected: (address, reason) => this.#rejections.add(address, reason),
       opened: (opening, socket, caller) => this.#answer(opening, socket, caller),
       strayed: socket => redirect(socket, options.grpcPort),
-      failed: error => logger.error({ error: error.message }, 'peer door'),
+      failed: error => logger.error({ error: error.message }, 'peer server error'),
     })
   }
 
@@ -254,7 +254,7 @@ export class PeerDoor implements Network {
     const reason = refusalOf(identity, hello)
     const isSameDirectory = identity.knownOf(hello.node)?.incarnation === hello.incarnation
     if (link?.isTaken(hello) && (reason === null || isSameDirectory))
-      return { reason: `n${hello.node} runs already, at ${link.address}`, duplicate: true }
+      return { reason: `n${hello.node} is already running at ${link.address}`, duplicate: true }
     if (reason !== null) return { reason, duplicate: false }
     link?.admit(hello)
     identity.met(hello.node, hello, levelsOf(hello))

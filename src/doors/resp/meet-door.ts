@@ -29,7 +29,7 @@ const RECEIVED_BYTES_MAX = 64 * 1024
 const IDLE_MS = 60_000
 /** As for wrong logins at a node that runs. */
 const WRONG_LOGIN_MS = 500
-const WAITING = '-CLUSTERDOWN this node is in no cluster: it waits for CLUSTER MEET\r\n'
+const WAITING = '-CLUSTERDOWN this node is not in a cluster: it waits for CLUSTER MEET\r\n'
 
 export class MeetDoor {
   readonly #options: MeetDoorOptions

@@ -90,7 +90,7 @@ export class RespDoor implements Door {
     this.#rejected = metrics.counter('resp_rejected_total', 'Connections over the limit')
     this.#slow = metrics.counter(
       'resp_output_limit_total',
-      'Connections cut because too much waited for their client (client-output-buffer-limit)',
+      'Connections closed because their output buffer was full (client-output-buffer-limit)',
     )
     metrics.gauge({
       name: 'resp_connections',
@@ -136,7 +136,7 @@ export class RespDoor implements Door {
     server.once('error', onError)
     server.listen({ host, port, backlog: BACKLOG }, () => {
       server.off('error', onError)
-      server.on('error', error => this.#logger.error({ error: error.message }, 'RESP door'))
+      server.on('error', error => this.#logger.error({ error: error.message }, 'RESP server error'))
       done(null)
     })
   }

@@ -37,7 +37,7 @@ xautoclaim -6 6.2.0 write fast, key 1 RW DELETE, tips nondeterministic_output
   Changes, or acquires, ownership of messages in a consumer group, as if the messages were delivered to as consumer group member.
   O(1) if COUNT is small.
 xcfgset -2 8.6.0 write fast, key 1 RW UPDATE
-  Sets the IDMP configuration parameters, the standing trim and the dead-letter stream of a stream.
+  Sets the IDMP configuration parameters, the retention and the dead-letter stream of a stream.
 xclaim -6 5.0.0 write fast, key 1 RW UPDATE, tips nondeterministic_output
   Changes, or acquires, ownership of a message in a consumer group, as if the message was delivered a consumer group member.
   O(N log(P)) with N the IDs given and P the pending entries of the group.
@@ -51,7 +51,7 @@ xgroup -2 5.0.0
   A container for consumer groups commands.
   Depends on subcommand.
 xgroup|cfgset -5 1.0.0 write, key 2 RW UPDATE
-  Sets how a consumer group hands out its entries: lease, retries, dead letters, order and limits.
+  Sets how a consumer group delivers its entries: lease, retries, dead letters, order and limits.
 xgroup|create -5 5.0.0 write denyoom, key 2 RW INSERT
   Creates a consumer group.
 xgroup|createconsumer 5 6.2.0 write denyoom, key 2 RW INSERT
@@ -65,7 +65,7 @@ xgroup|destroy 4 5.0.0 write, key 2 RW DELETE
 xgroup|help 2 5.0.0 loading stale
   Returns helpful text about the different subcommands.
 xgroup|redrive -4 1.0.0 write, key 2 RW UPDATE
-  Gives dead letters back to the consumer group that failed them.
+  Redelivers dead letters to the consumer group that failed them.
   O(N) where N is the number of dead letters that it looks at, at most 10000.
 xgroup|setid -5 5.0.0 write, key 2 RW UPDATE
   Sets the last-delivered ID of a consumer group.

@@ -49,7 +49,7 @@ test('commands beyond the quota of a second are refused, and nothing of them is 
   assert.equal(refused.kind, 'error')
   assert.match(
     textOf(refused),
-    /^TRYAGAIN the quota of user 'shop' on this node is 3 commands a second, try again in 334 ms$/,
+    /^TRYAGAIN the quota of user 'shop' on this node is 3 commands per second, try again in 334 ms$/,
   )
   assert.equal(refused.kind === 'error' && refused.retryMs, 334)
   assert.equal(say(admin, 'GET k'), '3')
@@ -71,7 +71,7 @@ test('commands that do not exist count, too', () => {
 test('a command larger than the quota on bytes passes, and time makes up for it', () => {
   const { rig, shop } = limited('bytes 1000')
   assert.equal(textOf(shop.ask('SET', 'k', 'x'.repeat(3_000))), 'OK')
-  assert.match(textOf(shop.ask('GET', 'k')), /1000 bytes a second, try again in 20\d\d ms$/)
+  assert.match(textOf(shop.ask('GET', 'k')), /1000 bytes per second, try again in 20\d\d ms$/)
   rig.clock.advance(1_000)
   assert.match(textOf(shop.ask('GET', 'k')), /^TRYAGAIN/)
   rig.clock.advance(2_000)

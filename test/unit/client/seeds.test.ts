@@ -101,7 +101,7 @@ test('a seed that may still start is waited for, and then reported', async () =>
   const closes = await listen(createServer(socket => socket.destroy()))
   const cases: [address: string, text: string][] = [
     [await closedPort(), 'connection refused'],
-    [await says(''), 'accepts connections and says nothing'],
+    [await says(''), 'accepts connections but does not respond'],
     [closes, 'the connection was closed at once'],
     ['slotcast.invalid:7101', 'the name does not resolve'],
   ]
@@ -128,7 +128,7 @@ test('a node that has not joined a cluster yet is waited for', async () => {
   const seed = `127.0.0.1:${node.port}`
   assert.match(
     await failure([seed], SOON_MS),
-    /the node is not ready: its cluster is not made yet$/,
+    /the node is not ready: its cluster has not formed yet$/,
   )
   const client = connect({ seeds: [seed], connectMs: NEVER_MS })
   await new Promise(resolve => setTimeout(resolve, SOON_MS))

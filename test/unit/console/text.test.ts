@@ -25,8 +25,8 @@ test('every name comes back from its address', () => {
 })
 
 test('characters that cannot be seen, or change others, are written out', () => {
-  assert.equal(visible('a\u202eb\0\n\u200bé'), 'a\\u{202e}b\\x00\\x0a\\u{200b}é')
-  assert.equal(visible('a\nb\r', '\n'), 'a\nb\\x0d')
+  assert.equal(visible('a\u202eb\0\n\u200bé'), 'a\\u202eb\\u0000\\n\\u200bé')
+  assert.equal(visible('a\nb\r', '\n'), 'a\nb\\r')
   assert.equal(visible({ base64: '/0E=' }), '\\xffA')
   assert.equal(short('abcdef', 3), 'abc…')
   assert.equal(short('abc', 3), 'abc')

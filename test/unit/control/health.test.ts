@@ -61,7 +61,7 @@ test('the first reason why a node does not serve is given', () => {
     [{ damage: 'old', awaited: [2, 3] }, /or word of n2 and n3$/],
     [{ damage: 'old' }, /waiting for a leader whose log has everything$/],
     [{ damage: 'forked' }, /serves nothing/],
-    [{ epoch: 0 }, /the cluster is not made yet/],
+    [{ epoch: 0 }, /the cluster has not formed yet/],
     [{ leader: NO_NODE }, /^shard 1 has no leader$/],
     [{ lacksUsers: true }, /^waiting for the users/],
     [{ openTo: 'this-machine' }, /^no password is set .* other machines are refused/],
@@ -76,7 +76,10 @@ test('problems of a serving node are listed with their time', () => {
   ])
   const { refusal, ailments } = healthOf({ metaLeader: NO_NODE })
   assert.equal(refusal, null)
-  assert.match(ailments[1] ?? '', /no leader of shard 0: the users .* may be old/)
+  assert.match(
+    ailments[1] ?? '',
+    /cannot reach the leader of the meta shard: its users .* may be out of date/,
+  )
 })
 
 test('a node that refuses all clients on other machines, or does not know its users, is shut', () => {

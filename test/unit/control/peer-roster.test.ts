@@ -79,10 +79,10 @@ test('a build that does not know the level of the cluster is refused, with both 
   const next = LEVELS.max + 1
   assert.match(
     greet({ levelMin: 0, levelMax: 0, level: 0 }),
-    /needs level 2: .* n2 knows level 1, that of n1 levels/,
+    /needs version 2: .* n2 supports cluster version 1, that of n1 cluster versions/,
   )
-  assert.match(greet({ levelMin: next, levelMax: next }), /needs level 2/)
-  assert.match(greet({ levelMax: next, level: next }), new RegExp(`needs level ${next}`))
+  assert.match(greet({ levelMin: next, levelMax: next }), /needs version 2/)
+  assert.match(greet({ levelMax: next, level: next }), new RegExp(`needs version ${next}`))
   assert.equal(greet({ levelMax: next }), 'accepted')
   runs.met(2, runs.mark, { min: 1, max: 1 })
   assert.deepEqual([runs.takeOutdated(), runs.takeOutdated()], [[2], []])
@@ -90,14 +90,14 @@ test('a build that does not know the level of the cluster is refused, with both 
 
 test('an unknown node with a newer map is a peer until that map is here', () => {
   const { greet, roster } = node()
-  assert.match(greet({ node: 4, epoch: 5n }), /n4 is no member/)
-  assert.match(greet({ node: 4, epoch: 9n, address: { host: 'x', port: 70_000 } }), /no member/)
+  assert.match(greet({ node: 4, epoch: 5n }), /n4 is not a member/)
+  assert.match(greet({ node: 4, epoch: 9n, address: { host: 'x', port: 70_000 } }), /not a member/)
   for (const id of [4, 5]) assert.equal(greet({ node: id, epoch: 9n }), 'accepted')
   roster.follow(mapOf(8, [1, 2]))
   assert.deepEqual([...roster.peers.keys()], [2, 4, 5])
   roster.follow(mapOf(9, [1, 2, 4]))
   assert.deepEqual([...roster.peers.keys()], [2, 4])
-  assert.match(node({ metaLeader: () => 2 }).greet({ node: 4, epoch: 9n }), /no member/)
+  assert.match(node({ metaLeader: () => 2 }).greet({ node: 4, epoch: 9n }), /not a member/)
 })
 
 test('a replayed map takes no peer away, and seeds count only for members', () => {
@@ -130,7 +130,7 @@ test('an unknown node must know the map, cannot end this node, and goes when a m
   const { incarnation } = runs.mark
   roster.follow(new SlotMap(6, 'ours', [{ ...factsOf(1), incarnation }, factsOf(2)], []))
   const claim = { node: 9, epoch: 2n ** 60n }
-  assert.match(greet(claim), /n9 is no member/)
+  assert.match(greet(claim), /n9 is not a member/)
   assert.equal(greet({ ...claim, known: runs.mark }), 'accepted')
   greet({ ...claim, known: runs.mark, removed: true })
   for (const _ of [1, 2]) {

@@ -58,7 +58,7 @@ test('all nodes get the best copy, and a map that names only their new directori
   const before = cluster.print()
   const out = join(cluster.parent, 'new')
   const flags: ApplyFlags = { out, acceptLoss: true }
-  await assert.rejects(apply([cluster.path(2)], { out }, silent), /then say --accept-loss/)
+  await assert.rejects(apply([cluster.path(2)], { out }, silent), /then pass --accept-loss/)
   assert.deepEqual(cluster.print(), before)
   mkdirSync(`${out}.unfinished/n1`, { recursive: true })
   await apply([cluster.path(2), cluster.path(3)], flags, silent)

@@ -113,12 +113,12 @@ test('directories that do not belong together are refused by name', async t => {
   const one = cluster.path(1)
   await assert.rejects(find(one, one), /are both of n1/)
   await assert.rejects(find(one, other.path(2)), /another data directory counts for n2/)
-  assert.throws(() => openStopped(cluster.parent), /is no node's data directory/)
+  assert.throws(() => openStopped(cluster.parent), /is not the data directory of a node/)
   await cluster.on(1, async () => {
     assert.doesNotThrow(() => openStopped(one).close(), 'the lock is of this process')
   })
   rmSync(`${one}/identity`)
-  await assert.rejects(find(one), /the file `identity` of one directory must be whole/)
+  await assert.rejects(find(one), /the file `identity` of one directory must be intact/)
 })
 
 test('the error names an entry of the meta shard that cannot be applied', async t => {

@@ -61,7 +61,7 @@ test('a directory of another node, cluster or format is refused with the reason'
   rig.options = { ...rig.options, nodeId: 1, cluster: 'other' }
   const error = refusal(() => rig.open())
   assert.equal(error.code, 'CONFIG')
-  assert.match(error.message, /made with other first members, or other settings/)
+  assert.match(error.message, /made with other seed nodes, or other settings/)
   const text = formatIdentity({ ...IDENTITY, format: 9, nodeId: 1, cluster: 'other' })
   rig.disk.plant('/n1/identity', Buffer.from(text))
   assert.match(refusal(() => rig.open()).message, /format 9/)

@@ -183,7 +183,7 @@ test('a client whose authority is removed is cut off, and others are not', async
   const isCut = once(mallory, 'end')
   writeFileSync(paths.ca, ownCa)
   await isCut
-  assert.ok(log.has('their authority is not trusted any more'))
+  assert.ok(log.has('their CA is no longer trusted'))
   assert.equal(files.current.authorities.length, 1)
   assert.equal(await exchange(alice, 'hello'), 'hello')
 })

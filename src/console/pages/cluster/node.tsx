@@ -27,28 +27,28 @@ const CHANGES: readonly Change[] = [
   {
     id: 'activateNode',
     verb: 'Activate',
-    says: 'It may have replicas and leaders again. This ends a maintenance, a drain, or a removal that has not finished.',
+    says: 'The node can host replicas and lead shards again. This ends maintenance, a drain or an unfinished removal.',
     result: 'is active.',
     fits: ({ state }) => state !== 'active',
   },
   {
     id: 'maintainNode',
-    verb: 'Begin maintenance',
-    says: 'Its leaders move to other nodes and stay there, so that you can restart it. It keeps its replicas.',
-    result: 'is in maintenance. Its leaders move away.',
+    verb: 'Start maintenance',
+    says: 'Other nodes take over as leaders of its shards, so that you can restart it. It keeps its replicas.',
+    result: 'is in maintenance. Other nodes are taking over as leaders.',
     fits: ({ state }) => state === 'active',
   },
   {
     id: 'saveSnapshots',
     verb: 'Save snapshots',
-    says: 'It writes a snapshot of each of its shards. That shortens its log and its next start.',
-    result: 'has begun to write snapshots.',
+    says: 'The node writes a snapshot of each of its shards, which shortens its log and speeds up its next start.',
+    result: 'is writing snapshots.',
     fits: ({ up }) => up,
   },
   {
     id: 'drainNode',
     verb: 'Drain',
-    says: 'Its leaders and replicas move to other nodes, so that you can remove it. If there are too few, the drain waits for a new node.',
+    says: 'Its leaders and replicas move to other nodes, so that you can remove it. If there are too few nodes, the drain waits for a new node.',
     result: 'is being drained.',
     fits: ({ state }) => state !== 'draining',
     isDangerous: true,
@@ -56,15 +56,15 @@ const CHANGES: readonly Change[] = [
   {
     id: 'readmitNode',
     verb: 'Readmit',
-    says: 'Only for a node that runs again with an empty data directory. It copies its shards from their leaders.',
-    result: 'is readmitted, and copies its shards.',
+    says: 'Use this only for a node that has restarted with an empty data directory. It copies its shards from their leaders.',
+    result: 'is readmitted and is copying its shards.',
     fits: ({ up }) => !up,
     isDangerous: true,
   },
   {
     id: 'removeNode',
     verb: 'Remove',
-    says: 'It leaves the cluster for good, and its name is never used again. Replicas that it still has are made anew on other nodes.',
+    says: 'The node leaves the cluster permanently, and its name is never reused. Any replicas that it still has are rebuilt on other nodes.',
     result: 'is being removed.',
     fits: ({ up, state }) => !up || state === 'draining',
     isDangerous: true,
@@ -90,8 +90,8 @@ export function showNode(status: NodeStatus, may: readonly OperationId[]): void 
       <Facts
         of={{
           State: state,
-          Answers: up ? 'yes' : 'no',
-          'Knows levels': `${minLevel} to ${maxLevel}`,
+          Reachable: up ? 'yes' : 'no',
+          'Supported cluster versions': `${minLevel} to ${maxLevel}`,
         }}
       />
       {up && may.includes('canStopNode') && <CanStop node={node} />}
@@ -133,7 +133,7 @@ export function addNode(): Action {
     says: 'A new node joins with a token. Keep the token secret.',
     fields: (
       <div class="pair">
-        <Field name="uses" label="Nodes that may use it" value={1} isRequired />
+        <Field name="uses" label="Number of nodes" value={1} isRequired />
         <Field name="ttl" label="Valid for" value="1 h" isRequired />
       </div>
     ),
@@ -142,12 +142,12 @@ export function addNode(): Action {
       const body = { uses: answers.whole('uses'), ttlMs: answers.duration('ttl') }
       const { token, joinAddresses } = await call('createToken', {}, { body })
       openDialog(
-        'The token for the new node',
+        'Join token',
         <div class="says">
           <p>
-            Start the node with an empty data directory, with the cluster's common file and secrets,
-            and with these settings in place of <code>node.seeds</code>. The token is shown only
-            once.
+            Start the node with an empty data directory, with the cluster's shared configuration and
+            secrets, and with these settings in place of <code>node.seeds</code>. The token is shown
+            only once.
           </p>
           <pre class="secret">{`node:\n  join: ${joinAddresses.join(',')}\n  join_token: ${token}`}</pre>
           <p>When it is active, rebalance the cluster.</p>

@@ -7,7 +7,7 @@ import { Empty, Heading, Loaded, Section, Tag } from '../../parts/layout.tsx'
 import { NodeName, SlotMap } from '../../parts/slot-map.tsx'
 import { figure, Table } from '../../parts/table.tsx'
 import { useResource } from '../../state/resource.ts'
-import { count, rate, size } from '../../text/format.ts'
+import { count, counted, rate, size } from '../../text/format.ts'
 import { rangesText } from '../../text/slots.ts'
 import { addNode, showNode } from './node.tsx'
 import { Settings } from './settings.tsx'
@@ -28,13 +28,13 @@ export function ClusterPage({ mode }: Pick<Session, 'mode'>) {
             <>
               {isAlone && (
                 <p class="note">
-                  This node is standalone. It has all slots, and no other node has a copy.
+                  This node is standalone. It owns all slots, and its data is not replicated.
                 </p>
               )}
               {mode === 'no-slots' && (
                 <p class="note">
-                  This cluster has no slots. One shard has all keys, and clients find its leader as
-                  with Sentinel.
+                  This cluster has no slots. One shard holds all keys, and clients find its leader
+                  as with Sentinel.
                 </p>
               )}
               {slots && <SlotMap slots={slots} moving={open.flatMap(({ ranges }) => ranges)} />}
@@ -43,7 +43,7 @@ export function ClusterPage({ mode }: Pick<Session, 'mode'>) {
               {shards && <Shards cluster={cluster} shards={shards} />}
               {!isAlone && <Settings cluster={cluster} />}
               {!isAlone && !nodes && !shards && (
-                <Empty title="You may not see the nodes and shards" />
+                <Empty title="You do not have permission to see nodes and shards" />
               )}
             </>
           )
@@ -88,8 +88,12 @@ function Nodes({ cluster, nodes }: { cluster: Cluster; nodes: readonly NodeStatu
         columns={[
           { title: 'Node', cell: ({ nodeId }) => <NodeName of={nodeId} /> },
           { title: 'State', kind: 'fill', cell: stateOf },
-          { title: 'Leads shards', cell: ({ ledShardIds }) => ledShardIds.join(', ') },
-          { title: 'Has shards', isMinor: true, cell: ({ shardIds }) => shardIds.join(', ') },
+          { title: 'Leads', cell: ({ ledShardIds }) => <ShardList ids={ledShardIds} /> },
+          {
+            title: 'Replicates',
+            isMinor: true,
+            cell: ({ shardIds }) => <ShardList ids={shardIds} />,
+          },
           figure('Size', ({ bytes }) => size(bytes), { isMinor: true }),
           figure('Commands', ({ load }) => rate(load), { isMinor: true }),
           {
@@ -107,9 +111,20 @@ function Nodes({ cluster, nodes }: { cluster: Cluster; nodes: readonly NodeStatu
   )
 }
 
+/** Counts as the overview does, without the meta shard, and then names the shards. */
+function ShardList({ ids }: { ids: readonly number[] }) {
+  const numbers = ids.filter(id => id !== 0).map(id => `#${id}`)
+  const names = [numbers.join(', '), ids.includes(0) && 'meta'].filter(Boolean).join(' + ')
+  return (
+    <>
+      {counted(numbers.length, 'shard')} {names !== '' && <span class="dim minor">({names})</span>}
+    </>
+  )
+}
+
 function Shards({ cluster, shards }: { cluster: Cluster; shards: readonly ShardStatus[] }) {
   const slotsOf = ({ shardId, ranges }: ShardStatus) =>
-    shardId === 0 ? <span class="dim">the map and the users</span> : rangesText(ranges)
+    shardId === 0 ? <span class="dim">meta shard: slot map and users</span> : rangesText(ranges)
   const leaderOf = ({ leaderNodeId: node }: ShardStatus) =>
     node === '' ? <Tag tone="bad">none</Tag> : <NodeName of={node} />
   const replicasOf = ({ replicaNodeIds, inSyncNodeIds, learnerNodeIds }: ShardStatus) => (
@@ -124,7 +139,7 @@ function Shards({ cluster, shards }: { cluster: Cluster; shards: readonly ShardS
         ))}
       {learnerNodeIds.map(node => (
         <Tag key={node} tone="plain">
-          {node} learns
+          {node} is catching up
         </Tag>
       ))}
     </>

@@ -17,10 +17,10 @@ export function Settings({ cluster: { settings, level, may } }: { cluster: Clust
   const tools = (
     <>
       <ActionButton may={mayUpgrade && mayRise} action={() => upgrade('apply', level)}>
-        Raise the level
+        Upgrade
       </ActionButton>
       <ActionButton may={mayUpgrade} action={() => upgrade(level.held ? 'release' : 'hold', level)}>
-        {level.held ? 'Release the level' : 'Hold the level'}
+        {level.held ? 'Release the version' : 'Hold the version'}
       </ActionButton>
       <ActionButton may={may.includes('setClusterSettings')} action={() => change(settings)}>
         Change
@@ -31,12 +31,12 @@ export function Settings({ cluster: { settings, level, may } }: { cluster: Clust
     <Section title="Settings" tools={tools}>
       <Facts
         of={{
-          'Replicas of a shard': settings.replicas,
+          'Replicas per shard': settings.replicas,
           'Copy rate': `${size(settings.copyRate)}/s`,
           'Replace a node after': exactDuration(settings.replaceAfterMs),
-          'Automatic balance': settings.autoBalance ? 'on' : 'off',
-          Level: level.held ? `${level.level}, held` : level.level,
-          'The next level waits for': (level.next && level.awaitedNodeIds.join(', ')) || null,
+          'Auto-balance': settings.autoBalance ? 'on' : 'off',
+          'Cluster version': level.held ? `${level.level}, held` : level.level,
+          'Upgrade is waiting for': (level.next && level.awaitedNodeIds.join(', ')) || null,
         }}
       />
     </Section>
@@ -46,13 +46,13 @@ export function Settings({ cluster: { settings, level, may } }: { cluster: Clust
 function change(old: ClusterSettings): Action {
   const rateText = String(Math.round(old.copyRate / MIB))
   return {
-    title: 'Settings of the cluster',
-    says: 'More replicas are copied at once. With one replica, a lost disk loses data.',
+    title: 'Cluster settings',
+    says: 'Additional replicas start copying immediately. With one replica, losing a disk loses data.',
     fields: (
       <div class="pair">
         <Field
           name="replicas"
-          label="Replicas of a shard"
+          label="Replicas per shard"
           value={old.replicas}
           options={[1, 3, 5].map(n => [n, String(n)])}
         />
@@ -65,7 +65,7 @@ function change(old: ClusterSettings): Action {
         />
         <Field
           name="balance"
-          label="Automatic balance"
+          label="Auto-balance"
           value={old.autoBalance ? 'on' : 'off'}
           options={[
             ['on', 'on'],
@@ -83,13 +83,13 @@ function change(old: ClusterSettings): Action {
         replaceAfterMs: answers.duration('after'),
         autoBalance: answers.text('balance') === 'on',
       }
-      if (wanted.copyRate === 0) throw new Error('the copy rate is at least 1 MiB/s')
+      if (wanted.copyRate === 0) throw new Error('the copy rate must be at least 1 MiB/s')
       const changed = Object.entries(wanted).filter(
         ([name, value]) => value !== old[name as keyof ClusterSettings],
       )
       if (changed.length === 0) return 'Nothing was changed.'
       await call('setClusterSettings', {}, { body: Object.fromEntries(changed) })
-      return 'The settings are saved.'
+      return 'Settings saved.'
     },
   }
 }
@@ -98,28 +98,28 @@ function upgrade(action: Body<'setUpgrade'>['action'], { level, next }: Level): 
   const [verb, says, result] = {
     hold: [
       'Hold',
-      `The cluster stays at level ${level} when its nodes get a new build, so that you can go back.`,
+      `The cluster stays at version ${level} when you upgrade its nodes, so that you can roll back.`,
       'held',
     ],
     release: [
       'Release',
-      'The level rises by itself once all nodes know a higher one. From then on older builds are refused.',
+      'The cluster version is upgraded automatically once all nodes support a newer one. After that, older builds are refused.',
       'released',
     ],
     apply: [
-      'Raise',
-      `From then on older builds are refused. It cannot be undone. The next level brings: ${sentence(next)}`,
-      'raised',
+      'Upgrade',
+      `After this, older builds are refused. It cannot be undone. New in the next version: ${sentence(next)}`,
+      'upgraded',
     ],
   }[action]
   return {
-    title: `${verb} the level`,
+    title: `${verb} the cluster version`,
     says,
-    verb: `${verb} the level`,
+    verb: `${verb} the version`,
     isDangerous: action !== 'hold',
     run: async () => {
       await call('setUpgrade', {}, { body: { action } })
-      return `The level is ${result}.`
+      return `The cluster version is ${result}.`
     },
   }
 }

@@ -27,10 +27,10 @@ export function Work({ moves, may }: { moves: Moves; may: readonly OperationId[]
     `${size(bytesLeft)} left to copy, which takes ${estimate(timeLeftMs)}`
   return (
     <div class={`verdict ${obstacles.length > 0 || !current ? 'warning' : 'plain'}`}>
-      <h2>Work of the cluster</h2>
+      <h2>In progress</h2>
       <ul>
         {!current && (
-          <Cause text="This node does not hear the leader of shard 0, so its map may be old." />
+          <Cause text="This node cannot reach the leader of the meta shard, so its slot map may be out of date." />
         )}
         {rebalancing && (
           <Cause text="The cluster is being rebalanced." advice={left(moves.progress)}>
@@ -42,7 +42,7 @@ export function Work({ moves, may }: { moves: Moves; may: readonly OperationId[]
         {shown.map(request => (
           <Cause
             key={request.requestId}
-            text={`Slots ${rangesText(request.ranges)} ${request.state === 'open' ? 'move' : 'could not move'} to shard ${request.shardId}: ${count(request.slots - request.slotsLeft)} of ${count(request.slots)} have arrived`}
+            text={`Slots ${rangesText(request.ranges)} ${request.state === 'open' ? 'are moving' : 'could not move'} to shard ${request.shardId}: ${count(request.slots - request.slotsLeft)} of ${count(request.slots)} have arrived`}
             advice={request.reason || left(request.progress)}
           >
             <ActionButton
@@ -54,12 +54,15 @@ export function Work({ moves, may }: { moves: Moves; may: readonly OperationId[]
           </Cause>
         ))}
         {changes.map(({ shardId, addNodeId: add, removeNodeId: remove, reason }) => {
-          const parts = [add && `gets a replica on ${add}`, remove && `loses that on ${remove}`]
+          const parts = [
+            add && `is adding a replica on ${add}`,
+            remove && `is removing its replica on ${remove}`,
+          ]
           const text = `Shard ${shardId} ${parts.filter(Boolean).join(' and ')}`
           return <Cause key={text} text={text} advice={reason} />
         })}
         {obstacles.map(({ shardId, nodeId, reason }) => {
-          const text = `${shardId === null ? nodeId || 'The cluster' : `Shard ${shardId}`} waits: ${reason}`
+          const text = `${shardId === null ? nodeId || 'The cluster' : `Shard ${shardId}`} is waiting: ${reason}`
           return <Cause key={text} text={text} />
         })}
       </ul>
@@ -71,13 +74,13 @@ export function transfer({ shardId: shard, leaderNodeId, replicaNodeIds }: Shard
   const others = replicaNodeIds.filter(node => node !== leaderNodeId)
   return {
     title: `Transfer the leadership of shard ${shard}`,
-    says: 'Its commands wait for a moment, and its clients are redirected. No write is lost. The choice holds until the next rebalance.',
+    says: 'Its commands pause briefly, and its clients are redirected. No write is lost. The new leader stays until the next rebalance.',
     fields: <Field name="node" label="New leader" options={others.map(node => [node, node])} />,
     verb: 'Transfer',
     run: async answers => {
       const node = answers.text('node')
       await call('transferLeader', { shard }, { body: { node } })
-      return `${node} takes over shard ${shard}.`
+      return `${node} is taking over shard ${shard}.`
     },
   }
 }
@@ -92,7 +95,7 @@ export function moveSlots({ shards, nodes }: Cluster): Action {
   ]
   return {
     title: 'Move slots',
-    says: 'Their keys are copied while clients go on, and then change their shard at one moment.',
+    says: 'Their keys are copied while clients keep working, and then switch to the new shard atomically.',
     fields: (
       <div class="pair">
         <Field name="slots" label="Slots" placeholder="0-1999, 5000" isRequired />
@@ -107,15 +110,15 @@ export function moveSlots({ shards, nodes }: Cluster): Action {
         to: /^\d+$/.test(to) ? Number(to) : to,
       }
       const plan = await call('moveSlots', {}, { body: { ...body, dryRun: true } })
-      if (plan.slots === 0) return 'These slots are there already.'
+      if (plan.slots === 0) return 'These slots are already there.'
       ask({
         title: `Move ${counted(plan.slots, 'slot')} to shard ${plan.shardId}`,
-        says: `They have about ${counted(plan.keys, 'key')} and ${size(plan.progress.bytesLeft)}, which take ${estimate(plan.progress.timeLeftMs)}. Writes are slower meanwhile.`,
+        says: `They hold about ${counted(plan.keys, 'key')} and ${size(plan.progress.bytesLeft)}, and copying takes ${estimate(plan.progress.timeLeftMs)}. Writes are slower in the meantime.`,
         verb: 'Move',
         isDangerous: true,
         run: async () => {
           await call('moveSlots', {}, { body })
-          return 'The slots begin to move.'
+          return 'The slots are moving.'
         },
       })
       return null
@@ -144,7 +147,7 @@ export function rebalance(): Action {
   return {
     title: 'Rebalance the cluster',
     says: 'A rebalance gives all nodes about the same share. It undoes your own moves and transfers.',
-    fields: <Field name="scope" label="Even out" options={scopes} />,
+    fields: <Field name="scope" label="Balance" options={scopes} />,
     verb: 'Show the plan',
     run: async answers => {
       const body = { keepSlots: answers.text('scope') === 'keep' }
@@ -160,8 +163,8 @@ export function rebalance(): Action {
         says: (
           <>
             <p>
-              This copies about {size(bytes)} in {estimate(timeMs)}. Writes are slower meanwhile.{' '}
-              {reasons}
+              This copies about {size(bytes)} in {estimate(timeMs)}. Writes are slower in the
+              meantime. {reasons}
             </p>
             <ol>
               {steps.slice(0, STEPS_SHOWN).map(({ text }) => (
@@ -175,7 +178,7 @@ export function rebalance(): Action {
         isDangerous: true,
         run: async () => {
           await call('rebalance', {}, { body })
-          return 'The rebalance has begun.'
+          return 'The rebalance has started.'
         },
       })
       return null
@@ -186,7 +189,7 @@ export function rebalance(): Action {
 function stopRebalance(): Action {
   return {
     title: 'Stop the rebalance',
-    says: 'What has moved stays where it is.',
+    says: 'Anything that has already moved stays where it is.',
     verb: 'Stop',
     run: async () => {
       await call('rebalance', {}, { body: { stop: true } })

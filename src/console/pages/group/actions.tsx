@@ -1,20 +1,14 @@
 // What a user can do to the entries, the consumers and the position of a group.
 
+import { age } from '../../../api/display.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Consumer, Group, Outcome } from '../../../api/schemas/groups.ts'
 import { type Action, confirmedName } from '../../parts/action.tsx'
 import { Field } from '../../parts/field.tsx'
 import { call } from '../../state/request.ts'
 import { go, streamPath } from '../../state/route.ts'
-import { isSame, short, visible } from '../../text/bytes.ts'
-import {
-  counted,
-  duration,
-  entries,
-  POSITION_FORMS,
-  parsePosition,
-  sentence,
-} from '../../text/format.ts'
+import { isSame, shortName, visible } from '../../text/bytes.ts'
+import { counted, entries, POSITION_FORMS, parsePosition, sentence } from '../../text/format.ts'
 
 /** Some pending entries, or all `count` of a consumer. */
 export type Chosen =
@@ -27,7 +21,7 @@ const REQUESTS_MAX = 100
 export const paramsOf = ({ key, group }: Group) => ({ key, group })
 
 function inWords(chosen: Chosen): string {
-  if ('consumer' in chosen) return `the ${entries(chosen.count)} of ${short(chosen.consumer)}`
+  if ('consumer' in chosen) return `the ${entries(chosen.count)} of ${shortName(chosen.consumer)}`
   return chosen.ids.length === 1 ? `the entry ${chosen.ids[0]}` : entries(chosen.ids.length)
 }
 
@@ -40,15 +34,15 @@ async function finish(request: () => Promise<Outcome>): Promise<string> {
     done += last.done
   }
   if (done === last.done) return sentence(visible(last.text))
-  return `Done for ${entries(done)}.${last.remaining > 0 ? ' More remain: do it again.' : ''}`
+  return `Processed ${entries(done)}.${last.remaining > 0 ? ' More remain: repeat the action.' : ''}`
 }
 
 export function BecomesManaged({ group }: { group: Group }) {
   if (group.managed) return null
   return (
     <p class="note">
-      For this the group becomes managed: the broker delivers entries again that were given back,
-      and keeps dead letters. Its workers need no change.
+      The group becomes managed, which means that the broker redelivers nacked entries and keeps
+      dead letters. Its workers need no changes.
     </p>
   )
 }
@@ -56,17 +50,17 @@ export function BecomesManaged({ group }: { group: Group }) {
 export function giveBack(group: Group, chosen: Chosen): Action {
   const body = 'ids' in chosen ? chosen : { consumer: chosen.consumer }
   return {
-    title: `Give back ${inWords(chosen)}`,
+    title: `Nack ${inWords(chosen)}`,
     says: (
       <>
         <p>
-          The workers that are running get them with their next reads. Nothing is lost. If their
-          present consumer still works on them, they are processed twice.
+          Running workers receive them on their next read, and the last delivery does not count as a
+          failure. If their current consumer is still working on them, they are processed twice.
         </p>
         <BecomesManaged group={group} />
       </>
     ),
-    verb: 'Give back',
+    verb: 'Nack',
     run: () => finish(() => call('releaseEntries', paramsOf(group), { body })),
   }
 }
@@ -77,13 +71,13 @@ export function handOver(group: Group, chosen: Chosen): Action {
     .filter(({ name }) => !isSame(name, from))
     .toSorted((a, b) => a.idleMs - b.idleMs)
   const options = others.map(
-    ({ name, idleMs }, i) => [i, `${short(name, 40)}, seen ${duration(idleMs)} ago`] as const,
+    ({ name, idleMs }, i) => [i, `${shortName(name, 40)}, seen ${age(idleMs)} ago`] as const,
   )
   return {
-    title: `Hand over ${inWords(chosen)}`,
-    says: 'The consumer that you choose claims them. It sees them only when it reads its own pending entries, which many workers do only at their start. If you are not sure, give them back instead.',
-    fields: <Field name="to" label="To the consumer" options={options} />,
-    verb: 'Hand over',
+    title: `Claim ${inWords(chosen)}`,
+    says: 'The entries are assigned to the consumer that you choose. It sees them only when it reads its own pending entries, which many workers do only at startup. If you are not sure, nack them instead.',
+    fields: <Field name="to" label="New owner" options={options} />,
+    verb: 'Claim',
     run: answers => {
       const consumer = others[answers.whole('to')]?.name
       if (consumer === undefined) throw new Error('this group has no other consumer')
@@ -95,12 +89,12 @@ export function handOver(group: Group, chosen: Chosen): Action {
 
 export function setAside(group: Group, ids: string[]): Action {
   return {
-    title: `Set aside ${inWords({ ids })}`,
+    title: `Reject ${inWords({ ids })}`,
     says: (
       <>
         <p>
-          An entry that is set aside is a dead letter: the group goes on without it, and it is kept.
-          When the cause is mended, you can redrive it.
+          A rejected entry becomes a dead letter, and the group continues without it. Once you have
+          fixed the cause, you can redrive it.
         </p>
         <BecomesManaged group={group} />
       </>
@@ -109,11 +103,11 @@ export function setAside(group: Group, ids: string[]): Action {
       <Field
         name="reason"
         label="Reason"
-        value="set aside in the console"
-        hint="It is kept with the dead letter."
+        value="rejected in the console"
+        hint="Stored with the dead letter."
       />
     ),
-    verb: 'Set aside',
+    verb: 'Reject',
     run: answers => {
       const reason = answers.text('reason')
       const body = { ids, ...(reason !== '' && { reason }) }
@@ -124,9 +118,9 @@ export function setAside(group: Group, ids: string[]): Action {
 
 export function acknowledge(group: Group, ids: string[]): Action {
   return {
-    title: `Acknowledge ${inWords({ ids })}`,
-    says: 'An acknowledged entry counts as done, although no worker has finished it. The group never gets it again. To keep it for later, set it aside instead.',
-    verb: 'Acknowledge',
+    title: `Ack ${inWords({ ids })}`,
+    says: 'An acknowledged entry counts as done, even though no worker has finished it, and the group never receives it again. To keep it for later, reject it instead.',
+    verb: 'Ack',
     isDangerous: true,
     run: async () => {
       const request = { query: { forward: true }, body: { ids } }
@@ -138,8 +132,8 @@ export function acknowledge(group: Group, ids: string[]): Action {
 
 export function redrive(group: Group): Action {
   return {
-    title: `Redrive the dead letters of ${short(group.group)}`,
-    says: 'The group gets them again as new entries, the oldest first. Other groups do not. Mend the cause first, or they fail again.',
+    title: `Redrive the dead letters of ${shortName(group.group)}`,
+    says: 'This group receives them again as new entries, oldest first. Other groups do not. Fix the cause first, or they will fail again.',
     fields: <Field name="count" label="How many" value={group.deadLetters} isRequired />,
     verb: 'Redrive',
     run: answers => {
@@ -156,18 +150,18 @@ export function redrive(group: Group): Action {
 export function removeConsumer(group: Group, { name, pending }: Consumer): Action {
   const query = { force: pending > 0 }
   return {
-    title: `Remove the consumer ${short(name)}`,
+    title: `Delete the consumer ${shortName(name)}`,
     says: (
       <>
         <p>
-          The group forgets it. If it is still running, it appears again with its next read.
+          If the consumer is still running, it reappears with its next read.
           {pending > 0 &&
             ` Its ${counted(pending, 'pending entry goes', 'pending entries go')} to the other workers.`}
         </p>
         <BecomesManaged group={group} />
       </>
     ),
-    verb: 'Remove',
+    verb: 'Delete',
     run: () =>
       finish(() => call('deleteConsumer', { ...paramsOf(group), consumer: name }, { query })),
   }
@@ -175,23 +169,23 @@ export function removeConsumer(group: Group, { name, pending }: Consumer): Actio
 
 export function setPosition(group: Group): Action {
   return {
-    title: `Set the position of ${short(group.group)}`,
-    says: `The group reads on after the position, which is ${group.lastDeliveredId} now. With an earlier one its workers get entries a second time. With a later one they never get the entries in between.`,
+    title: `Seek ${shortName(group.group)} to a position`,
+    says: `The group continues reading after its position, currently ${group.lastDeliveredId}. If you seek backward, its workers receive entries a second time. If you seek forward, they never receive the entries in between.`,
     fields: (
       <Field
         name="id"
-        label="Read on after"
+        label="Continue after"
         hint={`Type 0 for the beginning, $ for the end, ${POSITION_FORMS}.`}
         isRequired
       />
     ),
-    verb: 'Set the position',
+    verb: 'Seek',
     isDangerous: true,
     run: async answers => {
       const id = answers.text('id') === '$' ? '$' : parsePosition(answers.text('id'))
       if (id === null) throw new Error(`type $, ${POSITION_FORMS}`)
       await call('setPosition', paramsOf(group), { body: { id } })
-      return `The group reads on after ${id === '$' ? 'the last entry' : id}.`
+      return `The group continues after ${id === '$' ? 'the last entry' : id}.`
     },
   }
 }
@@ -199,15 +193,15 @@ export function setPosition(group: Group): Action {
 export function deleteGroup(group: Group): Action {
   const { key, group: name, lag, pending } = group
   return {
-    title: `Delete the group ${short(name)}`,
-    says: `The stream keeps its entries. The group forgets its settings, its position and the ${entries(lag + pending)} that it has not finished. It cannot be undone.`,
+    title: `Delete the group ${shortName(name)}`,
+    says: `The stream keeps its entries. The group loses its settings, its position and the ${entries(lag + pending)} that it has not finished. It cannot be undone.`,
     verb: 'Delete the group',
     isDangerous: true,
     name: confirmedName(name),
     run: async () => {
       await call('deleteGroup', paramsOf(group))
       go(streamPath(key))
-      return `The group ${short(name)} is deleted.`
+      return `Deleted the group ${shortName(name)}.`
     },
   }
 }

@@ -1,6 +1,7 @@
 // The consumers of a group.
 
 import { segmentOf } from '../../../api/address.ts'
+import { age } from '../../../api/display.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Consumer, Group } from '../../../api/schemas/groups.ts'
 import { ActionButton } from '../../parts/action.tsx'
@@ -10,7 +11,7 @@ import { Pager, usePaging } from '../../parts/pager.tsx'
 import { Amount, PENDING_HINT } from '../../parts/state.tsx'
 import { figure, Table } from '../../parts/table.tsx'
 import { isSame } from '../../text/bytes.ts'
-import { count, duration } from '../../text/format.ts'
+import { count } from '../../text/format.ts'
 import { giveBack, removeConsumer } from './actions.tsx'
 
 const PAGE_SIZE = 10
@@ -35,14 +36,14 @@ export function Consumers({ group, choose }: { group: Group; choose: (name: Byte
         look="quiet"
         action={() => giveBack(group, { consumer: consumer.name, count: consumer.pending })}
       >
-        Give back
+        Nack
       </ActionButton>
       <ActionButton
         may={may.includes('deleteConsumer')}
         look="quiet"
         action={() => removeConsumer(group, consumer)}
       >
-        Remove
+        Delete
       </ActionButton>
     </>
   )
@@ -73,14 +74,12 @@ export function Consumers({ group, choose }: { group: Group; choose: (name: Byte
           figure('Pending', pendingOf, { hint: PENDING_HINT }),
           figure('Last seen', consumer => (
             <span class={causeOf(consumer) === 'silent-consumer' ? 'bad' : ''}>
-              {duration(consumer.idleMs)} ago
+              {age(consumer.idleMs)} ago
             </span>
           )),
-          figure(
-            'Last entry',
-            ({ inactiveMs: ms }) => (ms === null ? 'never' : `${duration(ms)} ago`),
-            { isMinor: true },
-          ),
+          figure('Last entry', ({ inactiveMs: ms }) => (ms === null ? 'never' : `${age(ms)} ago`), {
+            isMinor: true,
+          }),
           { title: 'Actions', kind: 'tools', cell: tools },
         ]}
       />

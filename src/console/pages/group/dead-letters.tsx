@@ -4,7 +4,7 @@ import type { Bytes } from '../../../api/schemas/common.ts'
 import type { DeadLetter, Group } from '../../../api/schemas/groups.ts'
 import { ActionButton } from '../../parts/action.tsx'
 import { Empty, Loaded, Section } from '../../parts/layout.tsx'
-import { Name } from '../../parts/name.tsx'
+import { Name, Phrase } from '../../parts/name.tsx'
 import { Pager, usePaging } from '../../parts/pager.tsx'
 import { figure, Table } from '../../parts/table.tsx'
 import { useResource } from '../../state/resource.ts'
@@ -55,12 +55,12 @@ function Letters({ stream, letters }: { stream: Bytes; letters: readonly DeadLet
       keyOf={({ id }) => id}
       empty={
         <Empty title="There are no dead letters">
-          Entries that fail too often, or that you set aside, are kept here.
+          Entries that fail too often, or that you reject, are kept here.
         </Empty>
       }
       columns={[
         { title: 'Entry', cell: link },
-        { title: 'Reason', cell: ({ reason }) => <Name of={reason} /> },
+        { title: 'Reason', cell: ({ reason }) => <Phrase of={reason} /> },
         {
           title: 'Fields',
           kind: 'fill',

@@ -27,7 +27,7 @@ export function Diagnosis({ group }: { group: Group }) {
     (settings?.leaseMs === 0 || settings?.maxDeliveries === 0)
   return (
     <div class={`verdict ${state === 'stuck' ? 'bad' : 'warning'}`}>
-      <h2>{state === 'stuck' ? 'This group is stuck' : 'This group needs a look'}</h2>
+      <h2>{state === 'stuck' ? 'This group is stuck' : 'This group needs attention'}</h2>
       <ul>
         {findings.map(finding => (
           <Cause key={keyOfFinding(finding)} text={finding.text} advice={finding.advice}>
@@ -36,8 +36,8 @@ export function Diagnosis({ group }: { group: Group }) {
         ))}
         {isPreventable && may.includes('setGroupSettings') && (
           <Cause
-            text="The broker can deal with dead and crashing workers by itself."
-            advice="With a lease, the entries of a dead worker go to another. With a limit of deliveries, an entry whose lease ends too often is set aside. Neither acts while a worker keeps claiming its own entry."
+            text="The broker can handle dead and crashing workers automatically."
+            advice="With a lease, a dead worker's entries go to another worker. With a delivery limit, an entry whose lease expires too often becomes a dead letter. Neither applies while a worker keeps claiming its own entry."
           >
             <ActionButton may action={() => protect(group)}>
               Set a lease and a limit
@@ -64,13 +64,13 @@ function Remedies({ group, finding }: { group: Group; finding: Finding }) {
   if (cause === 'poison-entry' && id !== null) {
     return (
       <>
-        {look('Look at the entry')}
+        {look('View the entry')}
         <ActionButton
           may={may.includes('deadLetterEntries')}
           look="primary"
           action={() => setAside(group, [id])}
         >
-          Set it aside
+          Reject it
         </ActionButton>
       </>
     )
@@ -107,19 +107,19 @@ function Remedies({ group, finding }: { group: Group; finding: Finding }) {
   if (consumer === null || !PREVENTABLE.includes(cause)) return null
   return (
     <>
-      {look('Look at the first')}
+      {look('View the first')}
       <ActionButton
         may={may.includes('claimEntries') && group.consumers > 1}
         action={() => handOver(group, { consumer, count })}
       >
-        Hand them over
+        Claim them
       </ActionButton>
       <ActionButton
         may={may.includes('releaseEntries')}
         look="primary"
         action={() => giveBack(group, { consumer, count })}
       >
-        Give them back
+        Nack them
       </ActionButton>
     </>
   )

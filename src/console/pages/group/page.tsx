@@ -1,6 +1,7 @@
 // One group: what is wrong with it and the remedies, its figures, consumers, pending entries and dead letters.
 
 import { useState } from 'preact/hooks'
+import { age } from '../../../api/display.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Group } from '../../../api/schemas/groups.ts'
 import { ActionButton } from '../../parts/action.tsx'
@@ -10,8 +11,7 @@ import { Name } from '../../parts/name.tsx'
 import { State } from '../../parts/state.tsx'
 import { useResource } from '../../state/resource.ts'
 import { streamPath } from '../../state/route.ts'
-import { short } from '../../text/bytes.ts'
-import { duration } from '../../text/format.ts'
+import { shortName } from '../../text/bytes.ts'
 import { deleteGroup, setPosition } from './actions.tsx'
 import { Consumers } from './consumers.tsx'
 import { DeadLetters } from './dead-letters.tsx'
@@ -25,12 +25,15 @@ export function GroupPage({ stream: key, name }: { stream: Bytes; name: Bytes })
   const resource = useResource('getGroup', { key, group: name }, { everyMs: EVERY_MS })
   const [consumer, setConsumer] = useState<Bytes | null>(null)
   const { data } = resource
-  const absent = <Empty title="There is no such group">It was deleted, or its stream was.</Empty>
+  const absent = <Empty title="There is no such group">The group or its stream was deleted.</Empty>
   return (
     <>
-      <Heading title={`${short(key)} / ${short(name)}`} tools={data && <Tools group={data} />}>
+      <Heading
+        title={`${shortName(key)} / ${shortName(name)}`}
+        tools={data && <Tools group={data} />}
+      >
         <Name of={key} path={streamPath(key)} /> <span class="dim">/</span> <Name of={name} />{' '}
-        <State of={data?.state ?? null} />
+        {data && <State of={data} />}
       </Heading>
       <Loaded of={resource} absent={absent}>
         {group => (
@@ -42,7 +45,7 @@ export function GroupPage({ stream: key, name }: { stream: Bytes; name: Bytes })
             />
             <Facts
               of={{
-                'Oldest pending': duration(group.oldestPendingMs),
+                'Oldest pending': age(group.oldestPendingMs),
                 'Last delivered': group.lastDeliveredId,
                 ...(group.settings && settingsInWords(group.settings, group.managed)),
               }}
@@ -74,7 +77,7 @@ function Tools({ group }: { group: Group }) {
         {isPaused ? 'Resume' : 'Pause'}
       </ActionButton>
       <ActionButton may={may.includes('setPosition')} action={() => setPosition(group)}>
-        Set the position
+        Seek
       </ActionButton>
       <ActionButton
         may={may.includes('deleteGroup')}

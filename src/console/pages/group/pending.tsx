@@ -1,6 +1,7 @@
 // The pending entries of a group, and what can be done to those that are selected.
 
 import { useState } from 'preact/hooks'
+import { age } from '../../../api/display.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Group, PendingEntry } from '../../../api/schemas/groups.ts'
 import { ActionButton } from '../../parts/action.tsx'
@@ -9,8 +10,8 @@ import { Name } from '../../parts/name.tsx'
 import { Pager, usePaging } from '../../parts/pager.tsx'
 import { type Column, figure, Table } from '../../parts/table.tsx'
 import { useResource } from '../../state/resource.ts'
-import { short } from '../../text/bytes.ts'
-import { count, duration } from '../../text/format.ts'
+import { shortName } from '../../text/bytes.ts'
+import { count } from '../../text/format.ts'
 import { EntryLink } from '../stream/entry.tsx'
 import { acknowledge, giveBack, handOver, paramsOf, setAside } from './actions.tsx'
 
@@ -27,28 +28,28 @@ export function EntryTools({ group, ids }: { group: Group; ids: string[] }) {
         isDisabled={isDisabled}
         action={() => giveBack(group, { ids })}
       >
-        Give back
+        Nack
       </ActionButton>
       <ActionButton
         may={may.includes('claimEntries')}
         isDisabled={isDisabled}
         action={() => handOver(group, { ids })}
       >
-        Hand over
+        Claim
       </ActionButton>
       <ActionButton
         may={may.includes('deadLetterEntries')}
         isDisabled={isDisabled}
         action={() => setAside(group, ids)}
       >
-        Set aside
+        Reject
       </ActionButton>
       <ActionButton
         may={may.includes('ackEntries')}
         isDisabled={isDisabled}
         action={() => acknowledge(group, ids)}
       >
-        Acknowledge
+        Ack
       </ActionButton>
     </>
   )
@@ -75,7 +76,7 @@ export function Pending(props: { group: Group; consumer: Bytes | null; showAll: 
     <>
       {consumer !== null && (
         <button type="button" class="quiet" onClick={props.showAll}>
-          Show those of all consumers
+          Show all consumers
         </button>
       )}
       {selected.length > 0 && <small>{selected.length} selected</small>}
@@ -88,7 +89,7 @@ export function Pending(props: { group: Group; consumer: Bytes | null; showAll: 
       {isPoison(id) && <Tag tone="bad">poison</Tag>}
     </>
   )
-  const note = consumer === null ? 'the oldest first' : `of ${short(consumer, 40)}`
+  const note = consumer === null ? 'oldest first' : `of ${shortName(consumer, 40)}`
   return (
     <Section title="Pending entries" note={note} tools={tools}>
       <Loaded of={page}>
@@ -106,7 +107,7 @@ export function Pending(props: { group: Group; consumer: Bytes | null; showAll: 
                 mayChange && selection(shown, selected, setMarked),
                 { title: 'ID', cell: link },
                 { title: 'Consumer', kind: 'fill', cell: ownerOf },
-                figure('Idle', ({ idleMs }) => duration(idleMs), {
+                figure('Idle', ({ idleMs }) => age(idleMs), {
                   hint: 'Since its last delivery',
                   isMinor: true,
                 }),
@@ -122,7 +123,7 @@ export function Pending(props: { group: Group; consumer: Bytes | null; showAll: 
 }
 
 function ownerOf({ consumer }: PendingEntry) {
-  return consumer === null ? <span class="dim">waits for a worker</span> : <Name of={consumer} />
+  return consumer === null ? <span class="dim">waiting for a worker</span> : <Name of={consumer} />
 }
 
 /** The column of check boxes. */

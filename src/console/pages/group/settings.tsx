@@ -5,7 +5,7 @@ import type { Group, GroupSettings } from '../../../api/schemas/groups.ts'
 import type { Action } from '../../parts/action.tsx'
 import { type Answers, Field } from '../../parts/field.tsx'
 import { call } from '../../state/request.ts'
-import { short } from '../../text/bytes.ts'
+import { shortName } from '../../text/bytes.ts'
 import { count, duration, exactDuration } from '../../text/format.ts'
 import { BecomesManaged, paramsOf } from './actions.tsx'
 
@@ -17,12 +17,12 @@ export function settingsInWords(settings: GroupSettings, isManaged: boolean) {
   return {
     Lease: leaseMs === 0 ? 'none' : exactDuration(leaseMs),
     'Delivery limit': maxDeliveries === 0 ? 'none' : count(maxDeliveries),
-    'Retry after': isManaged ? `${duration(backoff.minMs)} to ${duration(backoff.maxMs)}` : null,
-    'In order by': orderBy === null ? null : short(orderBy),
-    Filter: filter && `${short(filter.field)} is ${short(filter.pattern)}`,
+    Backoff: isManaged ? `${duration(backoff.minMs)} to ${duration(backoff.maxMs)}` : null,
+    'Ordered by': orderBy === null ? null : shortName(orderBy),
+    Filter: filter && `${shortName(filter.field)} is ${shortName(filter.pattern)}`,
     'In flight': maxInFlight === 0 ? null : `at most ${count(maxInFlight)}`,
-    'For each consumer': prefetch === 0 ? null : `at most ${count(prefetch)}`,
-    Rate: rate && `${count(rate.count)} in ${exactDuration(rate.perMs)}`,
+    Prefetch: prefetch === 0 ? null : `at most ${count(prefetch)}`,
+    Rate: rate && `${count(rate.count)} per ${exactDuration(rate.perMs)}`,
   }
 }
 
@@ -39,14 +39,14 @@ function Limits({ leaseMs, maxDeliveries }: Pick<GroupSettings, 'leaseMs' | 'max
         label="Lease"
         value={durationText(leaseMs)}
         placeholder="none"
-        hint="Longer than the slowest entry takes. Then another worker gets it."
+        hint="When it expires, another worker gets the entry. Allow for your slowest job."
       />
       <Field
         name="limit"
         label="Delivery limit"
         value={maxDeliveries || ''}
         placeholder="none"
-        hint="An entry that fails so often is a dead letter."
+        hint="An entry that fails this many times becomes a dead letter."
       />
     </div>
   )
@@ -58,8 +58,8 @@ function limitsIn(answers: Answers) {
 
 export function protect(group: Group): Action {
   return {
-    title: `Set a lease and a limit for ${short(group.group)}`,
-    says: 'They hold at once, also for the entries that are pending now. The workers need no change. But a worker that takes the same entry again and again renews its lease each time: set such an entry aside yourself.',
+    title: `Set a lease and a limit for ${shortName(group.group)}`,
+    says: 'They apply immediately, including to pending entries, and the workers need no changes. A worker that keeps taking the same entry renews its lease each time, so reject such an entry yourself.',
     fields: (
       <Limits
         leaseMs={group.settings?.leaseMs || SUGGESTED.leaseMs}
@@ -69,7 +69,7 @@ export function protect(group: Group): Action {
     verb: 'Save',
     run: async answers => {
       await change(group, limitsIn(answers))
-      return 'The lease and the limit are saved.'
+      return 'Lease and limit saved.'
     },
   }
 }
@@ -77,10 +77,10 @@ export function protect(group: Group): Action {
 export function changeSettings(group: Group): Action {
   const { leaseMs = 0, maxDeliveries = 0, backoff, maxInFlight, prefetch } = group.settings ?? {}
   return {
-    title: `Settings of ${short(group.group)}`,
+    title: `Settings of ${shortName(group.group)}`,
     says: (
       <>
-        <p>They hold at once. An empty field means no limit.</p>
+        <p>Changes apply immediately. An empty field means no limit.</p>
         <BecomesManaged group={group} />
       </>
     ),
@@ -92,7 +92,7 @@ export function changeSettings(group: Group): Action {
             name="min"
             label="First retry after"
             value={durationText(backoff?.minMs)}
-            placeholder="at once"
+            placeholder="immediately"
             hint="The wait doubles with each failure."
           />
           <Field name="max" label="Longest wait" value={durationText(backoff?.maxMs)} />
@@ -104,7 +104,7 @@ export function changeSettings(group: Group): Action {
           />
           <Field
             name="prefetch"
-            label="For each consumer"
+            label="Prefetch per consumer"
             value={prefetch || ''}
             placeholder="no limit"
           />
@@ -119,17 +119,17 @@ export function changeSettings(group: Group): Action {
         maxInFlight: answers.whole('flight'),
         prefetch: answers.whole('prefetch'),
       })
-      return 'The settings are saved.'
+      return 'Settings saved.'
     },
   }
 }
 
 export function pause(group: Group): Action {
   return {
-    title: `Pause ${short(group.group)}`,
+    title: `Pause ${shortName(group.group)}`,
     says: (
       <>
-        <p>Its workers get no entries. They can finish those that they have.</p>
+        <p>Its workers receive no more entries, but can finish the ones they have.</p>
         <BecomesManaged group={group} />
       </>
     ),
@@ -138,7 +138,7 @@ export function pause(group: Group): Action {
         name="time"
         label="For how long"
         placeholder="until it is resumed"
-        hint="Such as 10 min."
+        hint="For example, 10 min."
       />
     ),
     verb: 'Pause',
@@ -152,8 +152,8 @@ export function pause(group: Group): Action {
 
 export function resume(group: Group): Action {
   return {
-    title: `Resume ${short(group.group)}`,
-    says: 'Its workers get entries again.',
+    title: `Resume ${shortName(group.group)}`,
+    says: 'Its workers receive entries again.',
     verb: 'Resume',
     run: async () => {
       await change(group, { pauseMs: 0 })

@@ -7,13 +7,13 @@ import { type Action, confirmedName } from '../../parts/action.tsx'
 import { Field } from '../../parts/field.tsx'
 import { call } from '../../state/request.ts'
 import { go, streamPath } from '../../state/route.ts'
-import { short } from '../../text/bytes.ts'
+import { shortName } from '../../text/bytes.ts'
 import { counted, entries, POSITION_FORMS, parsePosition } from '../../text/format.ts'
 
 /** @param known null: the user names the stream */
 export function addEntry(known: Bytes | null): Action {
   return {
-    title: known === null ? 'Add an entry' : `Add an entry to ${short(known)}`,
+    title: known === null ? 'Add an entry' : `Add an entry to ${shortName(known)}`,
     says: 'Every group and reader of the stream receives it like any other entry.',
     fields: (
       <>
@@ -31,7 +31,7 @@ export function addEntry(known: Bytes | null): Action {
       const body = pairs.filter(([name, value]) => name !== '' || value !== '')
       const { id } = await call('appendEntry', { key }, { query: { forward: true }, body })
       if (known === null) go(streamPath(key))
-      return `The entry ${id} is added.`
+      return `Added the entry ${id}.`
     },
   }
 }
@@ -69,7 +69,7 @@ function FieldRows() {
 
 export function trim({ key, length, lag, pending }: Stream): Action {
   return {
-    title: `Trim ${short(key)}`,
+    title: `Trim ${shortName(key)}`,
     says: (
       <>
         <p>This deletes the oldest of its {entries(length)}. It cannot be undone.</p>
@@ -91,7 +91,7 @@ export function trim({ key, length, lag, pending }: Stream): Action {
         <Field name="keep" label="Keep the newest" placeholder="1000" hint="A number of entries." />
         <Field
           name="before"
-          label="Or delete those before"
+          label="Or delete entries before"
           placeholder="7 d"
           hint={`Type ${POSITION_FORMS}.`}
         />
@@ -102,7 +102,7 @@ export function trim({ key, length, lag, pending }: Stream): Action {
     run: async answers => {
       const before = answers.text('before')
       if ((before === '') === (answers.text('keep') === ''))
-        throw new Error('fill in one of the two')
+        throw new Error('fill in exactly one of the two fields')
       const minId = parsePosition(before)
       if (before !== '' && minId === null) throw new Error(`type ${POSITION_FORMS}`)
       const body = minId === null ? { maxLength: answers.whole('keep') } : { minId }
@@ -114,15 +114,15 @@ export function trim({ key, length, lag, pending }: Stream): Action {
 
 export function deleteStream({ key, length, groupCount }: Stream): Action {
   return {
-    title: `Delete the stream ${short(key)}`,
-    says: `This deletes its ${entries(length)}, its ${counted(groupCount, 'group')} and its settings. It cannot be undone. Dead letters and delayed entries stay: they are streams of their own.`,
+    title: `Delete the stream ${shortName(key)}`,
+    says: `This deletes its ${entries(length)}, its ${counted(groupCount, 'group')} and its settings. It cannot be undone. Dead letters and delayed entries stay: they are stored in separate streams.`,
     verb: 'Delete the stream',
     isDangerous: true,
     name: confirmedName(key),
     run: async () => {
       await call('deleteStream', { key })
       go('streams')
-      return `The stream ${short(key)} is deleted.`
+      return `Deleted the stream ${shortName(key)}.`
     },
   }
 }
@@ -135,7 +135,7 @@ export function deleteEntry(key: Bytes, id: string): Action {
     isDangerous: true,
     run: async () => {
       const { deleted } = await call('deleteEntry', { key, id })
-      return deleted === 0 ? 'The entry was gone already.' : `The entry ${id} is deleted.`
+      return deleted === 0 ? 'The entry was already gone.' : `Deleted the entry ${id}.`
     },
   }
 }

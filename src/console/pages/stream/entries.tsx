@@ -28,7 +28,9 @@ export function Entries({ stream: { key, may } }: { stream: Stream }) {
   const page = useResource('listEntries', { key }, { query, version, everyMs: null })
   const empty = (
     <Empty
-      title={from === null ? 'This stream has no entries' : 'There are no entries from there on'}
+      title={
+        from === null ? 'This stream has no entries' : 'There are no entries from this position'
+      }
     >
       {view.isLive && 'New entries appear here as they arrive.'}
     </Empty>

@@ -8,12 +8,12 @@ import type { Attempt, Entry, EntryInGroup } from '../../../api/schemas/streams.
 import { ActionButton } from '../../parts/action.tsx'
 import { openDialog } from '../../parts/dialog.tsx'
 import { Empty, Loaded } from '../../parts/layout.tsx'
-import { Name } from '../../parts/name.tsx'
+import { Name, Phrase } from '../../parts/name.tsx'
 import { Payload } from '../../parts/payload.tsx'
 import { figure, Table } from '../../parts/table.tsx'
 import { useResource } from '../../state/resource.ts'
 import { groupPath } from '../../state/route.ts'
-import { short } from '../../text/bytes.ts'
+import { short, shortName } from '../../text/bytes.ts'
 import { count, moment, size, timeOfId } from '../../text/format.ts'
 import { deleteEntry } from './actions.tsx'
 
@@ -23,9 +23,9 @@ const SHOWN_GROUPS = 20
 
 const STATES: Readonly<Record<EntryInGroup['state'], string>> = {
   new: 'not delivered yet',
-  held: 'waits for an earlier entry',
-  ready: 'ready to be delivered again',
-  waiting: 'waits for a retry',
+  held: 'waiting for an earlier entry',
+  ready: 'ready for redelivery',
+  waiting: 'waiting for a retry',
   leased: 'with a consumer',
   done: 'done',
 }
@@ -44,7 +44,7 @@ export function Preview({ fields }: Pick<Entry, 'fields'>) {
     <span class="preview">
       {fields.slice(0, PREVIEW_FIELDS).map(([name, value], i) => (
         <span key={i}>
-          <bdi class="dim">{short(name, 40)}</bdi> <bdi>{short(value, 120)}</bdi>
+          <bdi class="dim">{shortName(name, 40)}</bdi> <bdi>{short(value, 120)}</bdi>
         </span>
       ))}
     </span>
@@ -81,7 +81,7 @@ function Detail({ stream: key, id, letter, tools }: Props) {
             <p class="note">
               {size(bytes)}
               {added !== null && `, added at ${moment(added)}`}
-              {endsAt !== null && `, leaves the stream at ${moment(endsAt)}`}
+              {endsAt !== null && `, expires at ${moment(endsAt)}`}
               {(truncated || fields.length > SHOWN_FIELDS) && '. Only its beginning is shown.'}
             </p>
             {(letter ? withoutNotes(fields) : fields)
@@ -151,7 +151,7 @@ function Attempts({ history }: { history: readonly Attempt[] }) {
       columns={[
         { title: 'Failed at', cell: ({ at }) => moment(at) },
         { title: 'Consumer', cell: ({ consumer }) => <Name of={consumer} /> },
-        { title: 'Reason', kind: 'fill', cell: ({ reason }) => <Name of={reason} /> },
+        { title: 'Reason', kind: 'fill', cell: ({ reason }) => <Phrase of={reason} /> },
       ]}
     />
   )

@@ -1,6 +1,7 @@
 // One stream: its figures, its groups and its entries.
 
 import { segmentOf } from '../../../api/address.ts'
+import { age } from '../../../api/display.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { GroupSummary } from '../../../api/schemas/queues.ts'
 import type { Stream, StreamSettings } from '../../../api/schemas/streams.ts'
@@ -14,8 +15,8 @@ import { figure, Table } from '../../parts/table.tsx'
 import { GroupRows } from '../../parts/verdict.tsx'
 import { useResource } from '../../state/resource.ts'
 import { groupPath } from '../../state/route.ts'
-import { short } from '../../text/bytes.ts'
-import { ago, count, duration, entries, rate, size } from '../../text/format.ts'
+import { shortName } from '../../text/bytes.ts'
+import { ago, count, entries, exactDuration, rate, size } from '../../text/format.ts'
 import { addEntry, deleteStream, trim } from './actions.tsx'
 import { Entries } from './entries.tsx'
 
@@ -26,12 +27,12 @@ export function StreamPage({ name: key }: { name: Bytes }) {
   const stream = useResource('getStream', { key })
   const absent = (
     <Empty title="There is no such stream">
-      It was deleted, or has had no entry yet. This page shows it as soon as it exists.
+      It was deleted, or has not been created yet. This page shows it as soon as it exists.
     </Empty>
   )
   return (
     <>
-      <Heading title={short(key)} tools={stream.data && <Tools stream={stream.data} />}>
+      <Heading title={shortName(key)} tools={stream.data && <Tools stream={stream.data} />}>
         <a href="#/streams">Streams /</a> <Name of={key} />
       </Heading>
       <Loaded of={stream} absent={absent}>
@@ -43,7 +44,7 @@ export function StreamPage({ name: key }: { name: Bytes }) {
                 Size: size(data.bytes),
                 'Oldest entry': data.oldestAt === null ? null : ago(data.oldestAt),
                 'Last ID': data.lastId,
-                Keeps: data.settings && retentionOf(data.settings),
+                Retention: data.settings && retentionOf(data.settings),
                 'Trimmed unread': data.settings?.trimmedUnread
                   ? count(data.settings.trimmedUnread)
                   : null,
@@ -83,14 +84,14 @@ function Tools({ stream }: { stream: Stream }) {
 }
 
 function retentionOf({ maxLength, maxAgeMs, maxBytes, references }: StreamSettings): string {
-  if (maxLength === 0 && references === 'ACKED') return 'entries until all groups are done'
+  if (maxLength === 0 && references === 'ACKED') return 'until all groups have acknowledged'
   const limits = [
     maxLength !== null && entries(maxLength),
-    maxAgeMs !== null && duration(maxAgeMs),
+    maxAgeMs !== null && exactDuration(maxAgeMs),
     maxBytes !== null && size(maxBytes),
   ].filter(Boolean)
-  if (limits.length === 0) return 'all entries'
-  return `at most ${limits.join(', ')}${references === 'ACKED' ? ', and what a group needs' : ''}`
+  if (limits.length === 0) return 'unlimited'
+  return `at most ${limits.join(', ')}${references === 'ACKED' ? ', plus entries that a group still needs' : ''}`
 }
 
 function Findings({ groups }: Pick<Stream, 'groups'>) {
@@ -130,10 +131,10 @@ function Groups({ stream: { groups, groupCount } }: { stream: Stream }) {
             kind: 'fill',
             cell: ({ key, group }) => <Name of={group} path={groupPath(key, group)} />,
           },
-          { title: 'State', cell: ({ state }) => <State of={state} /> },
+          { title: 'State', cell: group => <State of={group} /> },
           figure('Lag', ({ lag }) => <Amount of={lag} />, { hint: LAG_HINT }),
           figure('Pending', ({ pending }) => <Amount of={pending} />, { hint: PENDING_HINT }),
-          figure('Oldest pending', group => duration(group.oldestPendingMs), { isMinor: true }),
+          figure('Oldest pending', group => age(group.oldestPendingMs), { isMinor: true }),
           figure('Most deliveries', group => <Amount of={group.maxDeliveries} />, {
             isMinor: true,
             hint: 'Of one pending entry',

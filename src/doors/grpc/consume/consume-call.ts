@@ -184,10 +184,10 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
     const name = Buffer.from(key).toString('latin1')
     const fault = keyFault(key)
     if (opened === null || fault !== null) return `add: ${fault}`
-    if (this.#readers.has(name)) return 'add: the stream is consumed already'
+    if (this.#readers.has(name)) return 'add: the stream is already being consumed'
     if (this.#readers.size >= STREAMS_MAX) return `add: over ${STREAMS_MAX} streams`
     const token = tokenOf(resumeToken)
-    if (token === null) return 'add: the resume token is none of ours'
+    if (token === null) return 'add: the resume token is invalid'
     const { broker } = this.#tools
     const reader = new StreamReader(this, broker, this.#options, opened.manner, stream, token)
     this.#readers.set(name, reader)

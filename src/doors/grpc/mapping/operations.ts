@@ -74,7 +74,7 @@ export const operationMappings = {
     ({ state }, args) => {
       const verb = VERBS_BY_STATE.get(state)
       return verb === undefined
-        ? 'state is none of active, maintenance, draining'
+        ? 'state must be one of active, maintenance, draining'
         : write(args, 'state', verb)
     },
     required('nodeId'),
@@ -105,7 +105,7 @@ export const operationMappings = {
     ({ shardId, nodeId }) =>
       (shardId === 0) === (nodeId === '') ? 'either shard_id or node_id is required' : null,
     // The command would take a number for a shard.
-    ({ nodeId }) => (/^\d+$/.test(nodeId) ? 'node_id is a name, such as n4' : null),
+    ({ nodeId }) => (/^\d+$/.test(nodeId) ? 'node_id must be a name, such as n4' : null),
     'MOVE-SLOTS',
     word(({ ranges }) => ranges.map(({ first, last }) => `${first}-${last}`).join(',')),
     word(({ shardId, nodeId }) => nodeId || String(shardId)),

@@ -35,6 +35,7 @@ function queueOf(queue: reports.Queue): messages.Queue {
     writeRate: queue.writeRate ?? undefined,
     oldestAt: timeOf(queue.oldestAt),
     state: queue.state ?? '',
+    deliveryRate: queue.deliveryRate ?? undefined,
     firstId: queue.firstId ?? '',
     lastId: queue.lastId ?? '',
   }

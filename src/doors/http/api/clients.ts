@@ -24,6 +24,7 @@ function clientOf(node: string, line: string): Client {
     node,
     id: number('id'),
     address: text('addr'),
+    protocol: text('protocol') || 'resp',
     name: text('name'),
     user: text('user'),
     library: `${text('lib-name')} ${text('lib-ver')}`.trim(),

@@ -179,10 +179,9 @@ export class ClusterEvents {
   #usersChanged(): void {
     for (const audience of this.#audiences.values()) audience.forget()
     for (const viewer of this.#viewers()) {
-      if (viewer.caller.account.isGone)
-        this.#remove(viewer, 'NOAUTH The login does not hold any more')
+      if (viewer.caller.account.isGone) this.#remove(viewer, 'NOAUTH The login is no longer valid')
       else if (!this.#may(viewer, 'watchCluster'))
-        this.#remove(viewer, 'NOPERM The user may not see the overview any more')
+        this.#remove(viewer, 'NOPERM The user may no longer see the overview')
     }
   }
 }

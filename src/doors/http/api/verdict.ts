@@ -14,7 +14,7 @@ export function verdictOf(facts: Facts): Overview['verdict'] {
     problems.length > 0 && `the cluster has ${counted(problems.length, 'problem', 'problems')}`,
     silent.length > 0 && `the figures of ${silent.join(', ')} are missing`,
     stuck > 0 && `${counted(stuck, 'group is', 'groups are')} stuck`,
-    warnings > 0 && `${counted(warnings, 'group needs', 'groups need')} a look`,
+    warnings > 0 && `${counted(warnings, 'group needs', 'groups need')} attention`,
   ].filter(clause => clause !== false)
   if (clauses.length === 0) return { level: 'ok', text: calmText(facts) }
   // A problem without advice passes by itself.
@@ -26,7 +26,7 @@ export function verdictOf(facts: Facts): Overview['verdict'] {
 }
 
 function calmText({ problems, stuck }: Facts): string {
-  if (problems === null) return stuck === null ? 'All nodes answer' : 'No group is stuck'
+  if (problems === null) return stuck === null ? 'All nodes are responding' : 'No group is stuck'
   return stuck === null ? 'The cluster is healthy' : 'The cluster is healthy, and no group is stuck'
 }
 

@@ -430,7 +430,7 @@ export interface AdminServiceListMovesResponse {
    * node does not know of the change yet.
    */
   version: bigint;
-  /** Whether this node hears the leader of the meta shard. If not, the response may be out of date. */
+  /** Whether this node can reach the leader of the meta shard. If not, the response may be out of date. */
   current: boolean;
   /** Whether a rebalance that SetBalance began is under way. */
   rebalancing: boolean;
@@ -592,7 +592,7 @@ export interface AdminServiceSetBalanceRequest {
    * about the same number of slots.
    */
   keepSlots: boolean;
-  /** End the rebalance. Steps that have begun go on. */
+  /** Stop the rebalance. Steps in progress still finish. */
   stop: boolean;
 }
 
@@ -630,19 +630,19 @@ export interface AdminServiceGetUpgradeRequest {
 
 /** Response message for AdminService.GetUpgrade. */
 export interface AdminServiceGetUpgradeResponse {
-  /** The cluster's level. */
+  /** The cluster version. */
   level: number;
-  /** Whether an operator keeps the level from rising. */
+  /** Whether an operator holds the cluster version. */
   held: boolean;
-  /** What the next level brings; empty if this node's build knows no higher one. */
+  /** What the next cluster version adds; empty if this node's build supports no newer one. */
   next: string;
-  /** The names of the nodes that are down or do not know the next level. */
+  /** The names of the nodes that are down or do not support the next cluster version. */
   awaitedNodeIds: string[];
 }
 
 /** Request message for AdminService.SetUpgrade. */
 export interface AdminServiceSetUpgradeRequest {
-  /** One of `hold`, `release` (the level rises by itself again) and `apply` (raise it now, even if it is held). */
+  /** One of `hold`, `release` (upgrade automatically again) and `apply` (upgrade now, even if the version is held). */
   action: string;
 }
 
@@ -668,7 +668,10 @@ export interface AdminServiceListQueuesRequest {
   keys: Buffer[];
 }
 
-/** Response message for AdminService.ListQueues. */
+/**
+ * Response message for AdminService.ListQueues. Leaders report their own state, without asking a majority. A response
+ * has fewer rows than requested if the names from one node exceed about 4 MiB.
+ */
 export interface AdminServiceListQueuesResponse {
   /** The page. */
   queues: Queue[];
@@ -676,7 +679,7 @@ export interface AdminServiceListQueuesResponse {
   total: bigint;
   /** `after` for the next page; empty on the last one. */
   next: string;
-  /** The names of the nodes whose part is not in the response. */
+  /** The names of the nodes whose part is missing: they are down, too slow, or the home of a shard without a leader. */
   missing: string[];
 }
 
@@ -712,7 +715,7 @@ export interface AdminServiceListFindingsResponse {
   stuck: bigint;
   /** The number of other groups with findings. */
   warnings: bigint;
-  /** The names of the nodes whose part is not in the response. */
+  /** The names of the nodes whose part is missing: they are down, too slow, or the home of a shard without a leader. */
   missing: string[];
 }
 
@@ -726,9 +729,9 @@ export interface AdminServiceGetOverviewResponse {
   totals:
     | Totals
     | undefined;
-  /** The nodes that have answered; none for a user without the right to INFO. */
+  /** The nodes that have answered; none for a user without permission to run INFO. */
   nodes: NodeLoad[];
-  /** The names of the nodes whose part is not in the response. */
+  /** The names of the nodes whose part is missing: they are down, too slow, or the home of a shard without a leader. */
   missing: string[];
 }
 
@@ -750,9 +753,16 @@ export interface AdminServiceGetHistoryResponse {
     | undefined;
   /** The times of the samples, as Unix time in milliseconds. */
   times: bigint[];
-  /** The figures. */
+  /**
+   * The series. The cluster has `write_rate`, `delivery_rate`, `lag`, `pending`, `oldest_pending_ms`, `write_p50_ms`
+   * and `write_p99_ms`; a key has `write_rate` and `length`; a group has `delivery_rate`, `lag` and `pending`.
+   *
+   * Each node records its first 100 keys and groups, chosen as for metrics, and the last 128 that clients asked for.
+   * Totals for a user with key patterns are recorded from that user's first call, for up to 32 sets of patterns. A node
+   * keeps up to 5 MiB of samples in memory: they survive a change of leader, but not a restart of that node.
+   */
   series: HistorySeries[];
-  /** The names of the nodes whose part is not in the response. */
+  /** The names of the nodes whose part is missing: they are down, too slow, or the home of a shard without a leader. */
   missing: string[];
 }
 
@@ -9033,8 +9043,8 @@ export const AdminServiceService = {
       AdminServiceSetNodeStateResponse.decode(value),
   },
   /**
-   * Removes a node for good (SLOTCAST REMOVE). A node that is up must be drained first. A node that is down is removed
-   * once its replicas are replaced.
+   * Permanently removes a node (SLOTCAST REMOVE). A node that is up must be drained first. A node that is down is
+   * removed once its replicas are replaced.
    */
   removeNode: {
     path: "/slotcast.v1.AdminService/RemoveNode" as const,
@@ -9088,7 +9098,7 @@ export const AdminServiceService = {
     responseDeserialize: (value: Buffer): AdminServiceRequestSlotsResponse =>
       AdminServiceRequestSlotsResponse.decode(value),
   },
-  /** Ends a request to move slots (SLOTCAST CANCEL). Slots that have moved stay where they are. */
+  /** Cancels a request to move slots (SLOTCAST CANCEL). Slots that have moved stay where they are. */
   cancelRequest: {
     path: "/slotcast.v1.AdminService/CancelRequest" as const,
     requestStream: false as const,
@@ -9115,7 +9125,7 @@ export const AdminServiceService = {
     responseDeserialize: (value: Buffer): AdminServicePlanBalanceResponse =>
       AdminServicePlanBalanceResponse.decode(value),
   },
-  /** Begins or ends a rebalance (SLOTCAST REBALANCE). */
+  /** Starts or stops a rebalance (SLOTCAST REBALANCE). */
   setBalance: {
     path: "/slotcast.v1.AdminService/SetBalance" as const,
     requestStream: false as const,
@@ -9154,7 +9164,7 @@ export const AdminServiceService = {
     responseDeserialize: (value: Buffer): AdminServiceSetClusterResponse =>
       AdminServiceSetClusterResponse.decode(value),
   },
-  /** Returns the cluster's level, and what the next one needs (SLOTCAST LEVEL). */
+  /** Returns the cluster version, and what the next one needs (SLOTCAST LEVEL). */
   getUpgrade: {
     path: "/slotcast.v1.AdminService/GetUpgrade" as const,
     requestStream: false as const,
@@ -9167,7 +9177,7 @@ export const AdminServiceService = {
     responseDeserialize: (value: Buffer): AdminServiceGetUpgradeResponse =>
       AdminServiceGetUpgradeResponse.decode(value),
   },
-  /** Holds or raises the cluster's level (SLOTCAST UPGRADE). */
+  /** Holds, releases or upgrades the cluster version (SLOTCAST UPGRADE). */
   setUpgrade: {
     path: "/slotcast.v1.AdminService/SetUpgrade" as const,
     requestStream: false as const,
@@ -9196,7 +9206,7 @@ export const AdminServiceService = {
     responseDeserialize: (value: Buffer): AdminServiceListQueuesResponse =>
       AdminServiceListQueuesResponse.decode(value),
   },
-  /** Returns how the groups of a stream stand (SLOTCAST GROUPS). */
+  /** Returns the state of the groups of a stream (SLOTCAST GROUPS). */
   listGroups: {
     path: "/slotcast.v1.AdminService/ListGroups" as const,
     requestStream: false as const,
@@ -9311,8 +9321,8 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   /** Changes the state of a node (SLOTCAST ACTIVATE, MAINTENANCE, DRAIN). */
   setNodeState: handleUnaryCall<AdminServiceSetNodeStateRequest, AdminServiceSetNodeStateResponse>;
   /**
-   * Removes a node for good (SLOTCAST REMOVE). A node that is up must be drained first. A node that is down is removed
-   * once its replicas are replaced.
+   * Permanently removes a node (SLOTCAST REMOVE). A node that is up must be drained first. A node that is down is
+   * removed once its replicas are replaced.
    */
   removeNode: handleUnaryCall<AdminServiceRemoveNodeRequest, AdminServiceRemoveNodeResponse>;
   /** Returns whether every shard keeps a majority without a node (SLOTCAST CAN-STOP). */
@@ -9321,26 +9331,26 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   transferLeader: handleUnaryCall<AdminServiceTransferLeaderRequest, AdminServiceTransferLeaderResponse>;
   /** Moves slots to a shard (SLOTCAST MOVE-SLOTS). */
   requestSlots: handleUnaryCall<AdminServiceRequestSlotsRequest, AdminServiceRequestSlotsResponse>;
-  /** Ends a request to move slots (SLOTCAST CANCEL). Slots that have moved stay where they are. */
+  /** Cancels a request to move slots (SLOTCAST CANCEL). Slots that have moved stay where they are. */
   cancelRequest: handleUnaryCall<AdminServiceCancelRequestRequest, AdminServiceCancelRequestResponse>;
   /** Returns what a rebalance would do (SLOTCAST PLAN). */
   planBalance: handleUnaryCall<AdminServicePlanBalanceRequest, AdminServicePlanBalanceResponse>;
-  /** Begins or ends a rebalance (SLOTCAST REBALANCE). */
+  /** Starts or stops a rebalance (SLOTCAST REBALANCE). */
   setBalance: handleUnaryCall<AdminServiceSetBalanceRequest, AdminServiceSetBalanceResponse>;
   /** Returns the cluster's settings (SLOTCAST SETTINGS). */
   getCluster: handleUnaryCall<AdminServiceGetClusterRequest, AdminServiceGetClusterResponse>;
   /** Changes the cluster's settings (SLOTCAST SET). */
   setCluster: handleUnaryCall<AdminServiceSetClusterRequest, AdminServiceSetClusterResponse>;
-  /** Returns the cluster's level, and what the next one needs (SLOTCAST LEVEL). */
+  /** Returns the cluster version, and what the next one needs (SLOTCAST LEVEL). */
   getUpgrade: handleUnaryCall<AdminServiceGetUpgradeRequest, AdminServiceGetUpgradeResponse>;
-  /** Holds or raises the cluster's level (SLOTCAST UPGRADE). */
+  /** Holds, releases or upgrades the cluster version (SLOTCAST UPGRADE). */
   setUpgrade: handleUnaryCall<AdminServiceSetUpgradeRequest, AdminServiceSetUpgradeResponse>;
   /**
    * Lists streams and lists, a page at a time (SLOTCAST QUEUES). Like the calls after it, it shows only keys that the
    * user may read (docs/stuck-groups.md).
    */
   listQueues: handleUnaryCall<AdminServiceListQueuesRequest, AdminServiceListQueuesResponse>;
-  /** Returns how the groups of a stream stand (SLOTCAST GROUPS). */
+  /** Returns the state of the groups of a stream (SLOTCAST GROUPS). */
   listGroups: handleUnaryCall<AdminServiceListGroupsRequest, AdminServiceListGroupsResponse>;
   /** Returns which groups are stuck, why, and what to do (SLOTCAST FINDINGS). */
   listFindings: handleUnaryCall<AdminServiceListFindingsRequest, AdminServiceListFindingsResponse>;
@@ -9746,8 +9756,8 @@ export interface AdminServiceClient extends Client {
     callback: (error: ServiceError | null, response: AdminServiceSetNodeStateResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Removes a node for good (SLOTCAST REMOVE). A node that is up must be drained first. A node that is down is removed
-   * once its replicas are replaced.
+   * Permanently removes a node (SLOTCAST REMOVE). A node that is up must be drained first. A node that is down is
+   * removed once its replicas are replaced.
    */
   removeNode(
     request: AdminServiceRemoveNodeRequest,
@@ -9812,7 +9822,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AdminServiceRequestSlotsResponse) => void,
   ): ClientUnaryCall;
-  /** Ends a request to move slots (SLOTCAST CANCEL). Slots that have moved stay where they are. */
+  /** Cancels a request to move slots (SLOTCAST CANCEL). Slots that have moved stay where they are. */
   cancelRequest(
     request: AdminServiceCancelRequestRequest,
     callback: (error: ServiceError | null, response: AdminServiceCancelRequestResponse) => void,
@@ -9844,7 +9854,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AdminServicePlanBalanceResponse) => void,
   ): ClientUnaryCall;
-  /** Begins or ends a rebalance (SLOTCAST REBALANCE). */
+  /** Starts or stops a rebalance (SLOTCAST REBALANCE). */
   setBalance(
     request: AdminServiceSetBalanceRequest,
     callback: (error: ServiceError | null, response: AdminServiceSetBalanceResponse) => void,
@@ -9892,7 +9902,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AdminServiceSetClusterResponse) => void,
   ): ClientUnaryCall;
-  /** Returns the cluster's level, and what the next one needs (SLOTCAST LEVEL). */
+  /** Returns the cluster version, and what the next one needs (SLOTCAST LEVEL). */
   getUpgrade(
     request: AdminServiceGetUpgradeRequest,
     callback: (error: ServiceError | null, response: AdminServiceGetUpgradeResponse) => void,
@@ -9908,7 +9918,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AdminServiceGetUpgradeResponse) => void,
   ): ClientUnaryCall;
-  /** Holds or raises the cluster's level (SLOTCAST UPGRADE). */
+  /** Holds, releases or upgrades the cluster version (SLOTCAST UPGRADE). */
   setUpgrade(
     request: AdminServiceSetUpgradeRequest,
     callback: (error: ServiceError | null, response: AdminServiceSetUpgradeResponse) => void,
@@ -9943,7 +9953,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AdminServiceListQueuesResponse) => void,
   ): ClientUnaryCall;
-  /** Returns how the groups of a stream stand (SLOTCAST GROUPS). */
+  /** Returns the state of the groups of a stream (SLOTCAST GROUPS). */
   listGroups(
     request: AdminServiceListGroupsRequest,
     callback: (error: ServiceError | null, response: AdminServiceListGroupsResponse) => void,

@@ -14,7 +14,7 @@ export const protobufPackage = "slotcast.v1";
 
 export const protobufFileName = "slotcast/v1/consume.proto";
 
-/** The reason why entries are released. */
+/** The reason why entries are nacked. */
 export const NackMode = {
   /** NACK_MODE_UNSPECIFIED - Same as NACK_MODE_FAIL. */
   NACK_MODE_UNSPECIFIED: 0,
@@ -96,7 +96,7 @@ export interface ConsumeRequest {
     | undefined;
   /** Entries that were processed. */
   acks: ConsumeAck[];
-  /** Entries to release to other consumers. */
+  /** Entries to nack, so that other consumers receive them. */
   nacks: ConsumeNack[];
   /** Entries to keep working on, or to take over from other consumers. */
   claims: ConsumeClaim[];
@@ -180,7 +180,7 @@ export interface ConsumeAck {
 }
 
 /**
- * Releases entries (XNACK). In a plain group, the next consumer to claim entries receives them first. A managed group
+ * Nacks entries (XNACK). In a plain group, the next consumer to claim entries receives them first. A managed group
  * delivers them again after its backoff, or moves them to its dead letters; it ignores entries that this consumer no
  * longer has.
  */
@@ -191,7 +191,7 @@ export interface ConsumeNack {
   key: Buffer;
   /** The IDs of the entries; at least one. */
   ids: string[];
-  /** The reason for the release, which determines the delivery count. */
+  /** The reason for the nack, which determines the delivery count. */
   mode: NackMode;
   /** How long the entries wait before they are delivered again, instead of the group's backoff. Managed groups only. */
   delay:
@@ -294,7 +294,7 @@ export interface ConsumeSettled {
   outcome:
     | //
     /**
-     * The number of entries that were acknowledged, released or claimed. Repeating an ack does not count an entry
+     * The number of entries that were acknowledged, nacked or claimed. Repeating an ack does not count an entry
      * again.
      */
     { $case: "count"; value: bigint }

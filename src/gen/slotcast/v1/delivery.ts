@@ -201,7 +201,7 @@ export interface Retention {
   references: ReferencePolicy;
 }
 
-/** A rule by which an entry is appended again and again. */
+/** A rule by which an entry is appended repeatedly. */
 export interface Recurrence {
   /**
    * The rule's name; required. Appending the same name, rule and fields again changes nothing. Anything else with this

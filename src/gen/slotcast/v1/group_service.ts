@@ -311,7 +311,7 @@ export interface GroupServiceNackRequest {
   retryCount?:
     | bigint
     | undefined;
-  /** Also release entries that are in the stream but not pending. */
+  /** Also nack entries that are in the stream but not pending. */
   force: boolean;
   /** Makes retries idempotent. */
   producer:
@@ -323,13 +323,13 @@ export interface GroupServiceNackRequest {
     | undefined;
   /** Why the entries failed; the first 256 bytes are kept for the dead letter. Managed groups only. */
   reason: string;
-  /** Only release entries that this consumer has now; empty means any consumer. Managed groups only. */
+  /** Only nack entries that this consumer has now; empty means any consumer. Managed groups only. */
   owner: Buffer;
 }
 
 /** Response message for GroupService.Nack. */
 export interface GroupServiceNackResponse {
-  /** The number of entries that were released. */
+  /** The number of entries that were nacked. */
   released: bigint;
 }
 
@@ -391,13 +391,13 @@ export interface GroupServicePendingEntriesResponse {
 export interface PendingDelivery {
   /** The entry's ID. */
   id: string;
-  /** The consumer that owns the entry; empty if the entry was released. */
+  /** The consumer that owns the entry; empty if the entry was nacked. */
   consumer: Buffer;
-  /** The time since the last delivery; unset if the entry was released and has no consumer. */
+  /** The time since the last delivery; unset if the entry was nacked and has no consumer. */
   idle:
     | Duration
     | undefined;
-  /** The number of deliveries; 2^63 - 1 if the entry was released with NACK_MODE_FATAL. */
+  /** The number of deliveries; 2^63 - 1 if the entry was nacked with NACK_MODE_FATAL. */
   deliveryCount: bigint;
 }
 
@@ -5225,7 +5225,7 @@ export const GroupServiceService = {
     responseDeserialize: (value: Buffer): GroupServiceAckDeleteResponse => GroupServiceAckDeleteResponse.decode(value),
   },
   /**
-   * Releases pending entries (XNACK). In a plain group, the next consumer to claim entries receives them. A managed
+   * Nacks pending entries (XNACK). In a plain group, the next consumer to claim entries receives them. A managed
    * group delivers them again after its backoff, or moves them to its dead letters.
    */
   nack: {
@@ -5353,7 +5353,7 @@ export interface GroupServiceServer extends UntypedServiceImplementation {
   /** Acknowledges entries and deletes them from the stream (XACKDEL). */
   ackDelete: handleUnaryCall<GroupServiceAckDeleteRequest, GroupServiceAckDeleteResponse>;
   /**
-   * Releases pending entries (XNACK). In a plain group, the next consumer to claim entries receives them. A managed
+   * Nacks pending entries (XNACK). In a plain group, the next consumer to claim entries receives them. A managed
    * group delivers them again after its backoff, or moves them to its dead letters.
    */
   nack: handleUnaryCall<GroupServiceNackRequest, GroupServiceNackResponse>;
@@ -5558,7 +5558,7 @@ export interface GroupServiceClient extends Client {
     callback: (error: ServiceError | null, response: GroupServiceAckDeleteResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Releases pending entries (XNACK). In a plain group, the next consumer to claim entries receives them. A managed
+   * Nacks pending entries (XNACK). In a plain group, the next consumer to claim entries receives them. A managed
    * group delivers them again after its backoff, or moves them to its dead letters.
    */
   nack(

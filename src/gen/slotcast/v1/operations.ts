@@ -23,7 +23,7 @@ export interface Problem {
   nodeId: string;
 }
 
-/** A node, as the asked node sees it. */
+/** A node, as seen by the node that answers. */
 export interface NodeStatus {
   /** The node's name, such as `n2`. */
   nodeId: string;
@@ -31,11 +31,11 @@ export interface NodeStatus {
   state: string;
   /** Why the node is in this state; may be empty. */
   reason: string;
-  /** Whether the asked node hears it. */
+  /** Whether the node that answers can reach it. */
   up: boolean;
-  /** The lowest level that its build knows; 0 if unknown. */
+  /** The lowest cluster version that its build supports; 0 if unknown. */
   minLevel: number;
-  /** The highest level that its build knows; 0 if unknown. */
+  /** The highest cluster version that its build supports; 0 if unknown. */
   maxLevel: number;
   /** The shards in which it votes or is about to, including the meta shard (0). */
   shardIds: number[];
@@ -87,9 +87,9 @@ export interface SlotOwner {
 export interface Progress {
   /** The bytes that are left. */
   bytesLeft: bigint;
-  /** The present rate; 0 if nothing is being copied. */
+  /** The current rate; 0 if nothing is being copied. */
   bytesPerSecond: bigint;
-  /** The time that the bytes take at the present rate, or else at the highest allowed rate. */
+  /** The time that the bytes take at the current rate, or else at the highest allowed rate. */
   timeLeft: Duration | undefined;
 }
 
@@ -107,7 +107,7 @@ export interface SlotRequest {
   slots: number;
   /** The number of slots that have not moved. */
   slotsLeft: number;
-  /** Why the last attempt was given up; may be empty. */
+  /** Why the last attempt was abandoned; may be empty. */
   reason: string;
   /** What is left to copy. */
   progress: Progress | undefined;
@@ -163,7 +163,7 @@ export interface ClusterSettings {
   replaceAfter:
     | Duration
     | undefined;
-  /** Whether the cluster evens out replicas and leaders without being asked. */
+  /** Whether the cluster balances replicas and leaders automatically. */
   autoBalance?: boolean | undefined;
 }
 

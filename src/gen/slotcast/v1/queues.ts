@@ -13,7 +13,10 @@ export const protobufPackage = "slotcast.v1";
 
 export const protobufFileName = "slotcast/v1/queues.proto";
 
-/** A stream or a list. */
+/**
+ * A stream or a list. Rates are averages over about five seconds. A shard measures them for up to 50,000 keys that were
+ * written in the last 20 s.
+ */
 export interface Queue {
   /** The key. */
   key: Buffer;
@@ -47,6 +50,8 @@ export interface Queue {
   firstId: string;
   /** The ID of the last entry; empty for lists and empty streams. */
   lastId: string;
+  /** The entries that its groups deliver per second; unset if it has no groups. */
+  deliveryRate?: number | undefined;
 }
 
 /** Something that is wrong with a group. */
@@ -76,7 +81,10 @@ export interface Finding {
   count: bigint;
 }
 
-/** How a group stands. */
+/**
+ * The state of a group. With more than 10,000 pending entries and consumers, `findings`, `oldest_pending` and
+ * `max_deliveries` may be out of date by 20 microseconds for each of them: 20 s for a million.
+ */
 export interface GroupSummary {
   /** The stream's key. */
   key: Buffer;
@@ -100,7 +108,7 @@ export interface GroupSummary {
     | undefined;
   /** The highest delivery count among the pending entries. */
   maxDeliveries: bigint;
-  /** The entries delivered per second; unset if unknown. */
+  /** The entries returned per second by XREADGROUP, XCLAIM and XAUTOCLAIM without JUSTID; unset if unknown. */
   deliveryRate?:
     | number
     | undefined;
@@ -110,13 +118,16 @@ export interface GroupSummary {
   findings: Finding[];
 }
 
-/** Sums over all keys that the user may read. */
+/**
+ * Sums over all keys that the user may read. For a user with key patterns, the numbers of streams and lists in a shard
+ * with over 2,000 keys may be out of date by half a millisecond per key.
+ */
 export interface Totals {
   /** The entries added to streams and lists per second. */
   writeRate: number;
   /** The entries that groups deliver per second. */
   deliveryRate: number;
-  /** The commands per second; unset for a user without the right to INFO. */
+  /** The commands per second; unset for a user without permission to run INFO. */
   commandRate?:
     | number
     | undefined;
@@ -194,6 +205,7 @@ function createBaseQueue(): Queue {
     node: "",
     firstId: "",
     lastId: "",
+    deliveryRate: undefined,
   };
 }
 
@@ -255,6 +267,9 @@ export const Queue: MessageFns<Queue> = {
     }
     if (message.lastId !== "") {
       writer.uint32(114).string(message.lastId);
+    }
+    if (message.deliveryRate !== undefined) {
+      writer.uint32(121).double(message.deliveryRate);
     }
     return writer;
   },
@@ -384,6 +399,14 @@ export const Queue: MessageFns<Queue> = {
             message.lastId = reader.string();
             continue;
           }
+          case 15: {
+            if (tag !== 121) {
+              break;
+            }
+
+            message.deliveryRate = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -432,6 +455,11 @@ export const Queue: MessageFns<Queue> = {
         : isSet(object.last_id)
         ? globalThis.String(object.last_id)
         : "",
+      deliveryRate: isSet(object.deliveryRate)
+        ? globalThis.Number(object.deliveryRate)
+        : isSet(object.delivery_rate)
+        ? globalThis.Number(object.delivery_rate)
+        : undefined,
     };
   },
 
@@ -479,6 +507,9 @@ export const Queue: MessageFns<Queue> = {
     if (message.lastId !== "") {
       obj.lastId = message.lastId;
     }
+    if (message.deliveryRate !== undefined) {
+      obj.deliveryRate = floatToJson(message.deliveryRate);
+    }
     return obj;
   },
 
@@ -505,6 +536,7 @@ export const Queue: MessageFns<Queue> = {
     message.node = object.node ?? "";
     message.firstId = object.firstId ?? "";
     message.lastId = object.lastId ?? "";
+    message.deliveryRate = object.deliveryRate ?? undefined;
     return message;
   },
 };

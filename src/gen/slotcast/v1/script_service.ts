@@ -30,10 +30,10 @@ export interface ScriptServiceRunRequest {
   /** The script; required. */
   script:
     | //
-    /** Its text. */
+    /** Its source. */
     { $case: "text"; value: Buffer }
     | //
-    /** The SHA-1 of its text, as 40 hexadecimal digits. */
+    /** The SHA-1 of its source, as 40 hexadecimal digits. */
     { $case: "sha"; value: string }
     | undefined;
   /** The script's KEYS. In a cluster they and all other keys that the script uses must have the same slot. */
@@ -54,13 +54,13 @@ export interface ScriptServiceRunResponse {
 
 /** Request message for ScriptService.Load. */
 export interface ScriptServiceLoadRequest {
-  /** The script's text. */
+  /** The script's source. */
   text: Buffer;
 }
 
 /** Response message for ScriptService.Load. */
 export interface ScriptServiceLoadResponse {
-  /** The SHA-1 of the text, as 40 hexadecimal digits. */
+  /** The SHA-1 of the source, as 40 hexadecimal digits. */
   sha: string;
 }
 
@@ -720,7 +720,7 @@ export type ScriptServiceService = typeof ScriptServiceService;
 export const ScriptServiceService = {
   /**
    * Runs a script (EVAL, EVALSHA, EVAL_RO, EVALSHA_RO). A script that fails keeps what it has written. An unknown SHA-1
-   * returns NOT_FOUND: send the text then.
+   * returns NOT_FOUND: send the source in that case.
    */
   run: {
     path: "/slotcast.v1.ScriptService/Run" as const,
@@ -774,7 +774,7 @@ export const ScriptServiceService = {
 export interface ScriptServiceServer extends UntypedServiceImplementation {
   /**
    * Runs a script (EVAL, EVALSHA, EVAL_RO, EVALSHA_RO). A script that fails keeps what it has written. An unknown SHA-1
-   * returns NOT_FOUND: send the text then.
+   * returns NOT_FOUND: send the source in that case.
    */
   run: handleUnaryCall<ScriptServiceRunRequest, ScriptServiceRunResponse>;
   /** Keeps a script until Flush, without running it (SCRIPT LOAD). */
@@ -788,7 +788,7 @@ export interface ScriptServiceServer extends UntypedServiceImplementation {
 export interface ScriptServiceClient extends Client {
   /**
    * Runs a script (EVAL, EVALSHA, EVAL_RO, EVALSHA_RO). A script that fails keeps what it has written. An unknown SHA-1
-   * returns NOT_FOUND: send the text then.
+   * returns NOT_FOUND: send the source in that case.
    */
   run(
     request: ScriptServiceRunRequest,

@@ -158,13 +158,13 @@ export interface StreamEntry {
 /** The deliveries of an entry before the current one. */
 export interface DeliveryHistory {
   /**
-   * The time since the last delivery. Zero if the entry was never delivered; the time since 1970 if it was released
+   * The time since the last delivery. Zero if the entry was never delivered; the time since 1970 if it was nacked
    * (XNACK).
    */
   idle:
     | Duration
     | undefined;
-  /** The number of earlier deliveries; 2^63 - 1 if the entry was released with NACK_MODE_FATAL. */
+  /** The number of earlier deliveries; 2^63 - 1 if the entry was nacked with NACK_MODE_FATAL. */
   deliveryCount: bigint;
 }
 

@@ -85,7 +85,7 @@ export interface StreamServiceAppendRequest {
     /** At this time. */
     { $case: "at"; value: Timestamp }
     | //
-    /** Again and again. */
+    /** Repeatedly. */
     { $case: "every"; value: Recurrence }
     | undefined;
   /**
@@ -299,7 +299,7 @@ export interface StreamServiceConfigureRequest {
     | Retention
     | undefined;
   /**
-   * The stream, in the same slot, to which entries move when their `ttl` ends; empty means that they are deleted. If
+   * The stream, in the same slot, to which entries move when their `ttl` expires; empty means that they are deleted. If
    * unset, the value does not change.
    */
   deadLetterKey?: Buffer | undefined;
@@ -321,7 +321,7 @@ export interface StreamServiceDescribeResponse {
   retention:
     | Retention
     | undefined;
-  /** The stream to which entries move when their `ttl` ends; empty if they are deleted. */
+  /** The stream to which entries move when their `ttl` expires; empty if they are deleted. */
   deadLetterKey: Buffer;
   /** The number of entries that will be deleted or moved at a set time. */
   ends: bigint;
@@ -444,7 +444,7 @@ export interface GroupDetail {
   pending: PendingEntry[];
   /** The group's consumers. */
   consumers: ConsumerDetail[];
-  /** The number of pending entries that were released and have no consumer (XNACK). */
+  /** The number of pending entries that were nacked and have no consumer (XNACK). */
   nacked: bigint;
 }
 
@@ -452,9 +452,9 @@ export interface GroupDetail {
 export interface PendingEntry {
   /** The entry's ID. */
   id: string;
-  /** The consumer that owns the entry; empty if the entry was released. */
+  /** The consumer that owns the entry; empty if the entry was nacked. */
   consumer: Buffer;
-  /** The time of the last delivery, in Unix milliseconds; 0 if the entry was released. */
+  /** The time of the last delivery, in Unix milliseconds; 0 if the entry was nacked. */
   deliveryTimeMs: bigint;
   /** The number of deliveries. */
   deliveryCount: bigint;

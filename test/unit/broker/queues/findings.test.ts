@@ -50,7 +50,7 @@ test('a dead worker is found at the threshold, while another one flows', () => {
   rig.pass(630, () => work(rig, 'alive'))
   const { findings, stuck, warnings } = rig.findings()
   assert.deepEqual([stuck, warnings, findings[0]?.entryId], [1, 0, '1-0'])
-  assert.equal(findings[0]?.text, '3 entries wait for dead, which was last seen 11 min ago')
+  assert.equal(findings[0]?.text, '3 entries are waiting for dead, which was last seen 11 min ago')
   rig.run('XACK s g 1-0 2-0 3-0')
   assert.deepEqual(rig.causes(), [])
 })
@@ -192,13 +192,16 @@ test('a managed group has no findings within its lease and its backoff', () => {
 test('entries wait for no consumer since the time in their ID, or since they were found', () => {
   const rig = withGroup(2)
   rig.pass(30, () => assert.deepEqual(rig.causes(), []))
-  assert.equal(rig.findings().findings[0]?.text, '2 entries wait, and the group has no consumer')
+  assert.equal(
+    rig.findings().findings[0]?.text,
+    '2 entries are waiting, and the group has no consumer',
+  )
   rig.run(read('w'), 'XACK s g 1-0 2-0')
   rig.pass(100)
   rig.run('XADD s * n 1')
   rig.pass(30)
   const [finding] = rig.findings().findings
-  assert.equal(finding?.text, '1 entry waits, and no consumer has read for 2 min')
+  assert.equal(finding?.text, '1 entry is waiting, and no consumer has read for 2 min')
 })
 
 test('a reader that a rate keeps blocked is a consumer', () => {
@@ -282,9 +285,9 @@ test('a group has several findings, worst first, and names are safe in their tex
     'dead-letters 1',
   ])
   const { findings, stuck, warnings } = rig.findings('COUNT 1')
-  const shown = `?[2J??${'ä'.repeat(42)}...`
+  const shown = `"\\u001b[2J\\u202e\\n${'ä'.repeat(42)}"…`
   assert.deepEqual(
     [findings.map(({ text }) => text), stuck, warnings],
-    [[`1 entry waits for ${shown}, which has not answered for 60 s`], 1, 0],
+    [[`1 entry is waiting for ${shown}, which has not answered for 60 s`], 1, 0],
   )
 })

@@ -61,7 +61,7 @@ test('an argument or a command over its limit is refused', () => {
   const args = new ArgvBuilder()
   args.begin()
   args.bytes(Buffer.alloc(limits.valueBytesMax + 1))
-  assert.match(args.finish() ?? '', /a word is over/)
+  assert.match(args.finish() ?? '', /an argument is over/)
   const half = Buffer.alloc(limits.commandBytesMax / 2 - 100)
   args.begin()
   args.bytes(half)

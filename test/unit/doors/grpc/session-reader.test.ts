@@ -118,7 +118,7 @@ test('a call without arguments, with a too large one or an invalid producer does
   })
   const faults = readAll(frame).map(call => call.fault)
   assert.equal(faults[0], 'argv is empty')
-  assert.match(faults[1] ?? '', /a word is over/)
+  assert.match(faults[1] ?? '', /an argument is over/)
   for (const fault of faults.slice(2, 5)) assert.match(fault ?? '', /producer_id must be/)
   assert.match(faults[5] ?? '', /sequence must be/)
   assert.equal(faults[6], null)

@@ -11,7 +11,7 @@ const CASES: readonly (readonly [Partial<Parameters<typeof verdictOf>[0]>, strin
   [{}, 'ok: The cluster is healthy, and no group is stuck'],
   [{ problems: null }, 'ok: No group is stuck'],
   [{ stuck: null, warnings: null }, 'ok: The cluster is healthy'],
-  [{ warnings: 2 }, 'warning: 2 groups need a look'],
+  [{ warnings: 2 }, 'warning: 2 groups need attention'],
   [{ problems: null, missing: ['n2'] }, 'warning: The figures of n2 are missing'],
   [{ problems: [{ ...down, advice: '' }] }, 'warning: The cluster has 1 problem'],
   [{ stuck: 1 }, 'bad: 1 group is stuck'],

@@ -208,5 +208,8 @@ test('fingerprints are read as openssl prints them', () => {
   const print = Array.from({ length: 32 }, () => 'ab').join(':')
   const text = `# stolen\nsha256 Fingerprint=${print}\n\n${print.toUpperCase()} # n3\n`
   assert.deepEqual([...fingerprintsIn(text)], [print.toUpperCase()])
-  assert.throws(() => fingerprintsIn('ab:cd'), /^Error: has a line that is no SHA-256 fingerprint$/)
+  assert.throws(
+    () => fingerprintsIn('ab:cd'),
+    /^Error: has a line that is not a SHA-256 fingerprint$/,
+  )
 })

@@ -424,7 +424,7 @@ export interface Hello {
   levelMin: number;
   /** The highest level that the build knows; 0 means 1. */
   levelMax: number;
-  /** The level of the cluster, as far as the node knows; 0 if it knows none. */
+  /** The cluster version, as far as the node knows; 0 if it knows none. */
   level: number;
   /** The epoch of the newest map that the node knows; 0 if that does not list its data directory. */
   epoch: bigint;

@@ -156,7 +156,7 @@ test('the cluster is operated with SLOTCAST', () => {
   admin(
     'setNodeState',
     { nodeId: 'n2', state: 'remove' },
-    'fault: state is none of active, maintenance, draining',
+    'fault: state must be one of active, maintenance, draining',
   )
   const ranges = [
     { first: 0, last: 9 },
@@ -173,7 +173,7 @@ test('the cluster is operated with SLOTCAST', () => {
     'fault: either shard_id or node_id is required',
   )
   // node-taken-for-shard
-  admin('requestSlots', { ranges, nodeId: '2' }, 'fault: node_id is a name, such as n4')
+  admin('requestSlots', { ranges, nodeId: '2' }, 'fault: node_id must be a name, such as n4')
   admin('readmitNode', {}, 'fault: node_id is required')
   admin('setBalance', { stop: true }, 'SLOTCAST REBALANCE STOP')
   admin('setCluster', {}, 'fault: settings is empty')

@@ -1,0 +1,34 @@
+// Values of the API as the console and `slotcast ctl` show them.
+
+import { escapeBytes, escapeHidden, spellAge, spellName } from '../base/readable.ts'
+
+/** Characters of a name, unless the place has room for another number. */
+const NAME_MAX = 80
+
+/** The name of a key, group, consumer or channel, on one line. */
+export function nameText(name: string | Uint8Array, max = NAME_MAX): string {
+  return spellName(typeof name === 'string' ? new TextEncoder().encode(name) : name, max)
+}
+
+/**
+ * A value in which every character can be seen.
+ *
+ * @param value a string, or bytes that are not UTF-8
+ * @param kept characters that stay as they are, such as line ends
+ */
+export function valueText(value: string | Uint8Array, kept = ''): string {
+  return typeof value === 'string' ? escapeHidden(value, kept) : escapeBytes(value)
+}
+
+/** An age as findings tell it. A dash if it is not known. */
+export function age(ms: number | null | undefined): string {
+  return ms === null || ms === undefined ? '–' : spellAge(ms)
+}
+
+/** The API calls a group `flowing` as long as it has work and is not late, even if nothing is being delivered. */
+export function stateText<State extends string>(
+  state: State,
+  deliveryRate: number | null | undefined,
+): State | 'waiting' {
+  return state === 'flowing' && deliveryRate === 0 ? 'waiting' : state
+}
