@@ -47,9 +47,8 @@ export function retiredTerms(file: TextFile): string[] {
   const found: string[] = []
   for (const [old, instead, room = ''] of RETIRED) {
     if (!file.path.startsWith(room)) continue
-    eachMatch(file, old, (match, place, line) => {
-      const isGlossary = file.path === 'docs/internals/glossary.md' && /formerly/i.test(line)
-      if (!isGlossary) found.push(`${place}: "${match[0]}" was replaced by: ${instead}`)
+    eachMatch(file, old, (match, place) => {
+      found.push(`${place}: "${match[0]}" was replaced by: ${instead}`)
     })
   }
   return found
