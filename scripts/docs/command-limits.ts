@@ -35,7 +35,7 @@ const ROWS: readonly (readonly [string, string, string])[] = [
   [
     'Unread replies and messages of all clients',
     '`cluster.limits.unread_bytes_max`',
-    'clients with much unread have to wait; then the client with the most is disconnected',
+    'slow readers have to wait; then the client with the most is disconnected',
   ],
   [
     'Bytes that all clients have sent and the node keeps',
@@ -56,18 +56,13 @@ export const LIMITS_TEXT = `## Limits
 | What | Limit | Beyond the limit |
 | --- | --- | --- |
 ${ROWS.map(row => `| ${row.join(' | ')} |\n`).join('')}
-Each disconnected client is logged with the reason, and counted in \`INFO stats\`
-(\`client_output_buffer_limit_disconnections\`, \`client_query_buffer_limit_disconnections\`) and in the metrics
-\`clients_unread_cut_total\` and \`clients_received_cut_total\`.
+Each disconnect is logged with its reason, and counted in \`INFO stats\` and in the metrics \`clients_unread_cut_total\`
+and \`clients_received_cut_total\`.
 
-Redis accepts values of 512 MiB, and more with \`proto-max-bulk-len\`. Here the limit is fixed, even on a standalone
-node. Each command is part of one log entry, which is checked, written, sent and applied as a whole. With hundreds of
-megabytes that would block all other clients and the heartbeats of leaders. All nodes and all formats have the same
-limit, so any node can read any log. Store larger objects elsewhere with their address in a value, or divide them into
-several values.
+The limit for a value is fixed, unlike Redis' \`proto-max-bulk-len\`, because a command is replicated as one log entry and
+a huge one would block other clients and heartbeats. Store larger objects elsewhere, or split them.
 
-A client may send a pipeline of any length before it reads the first reply, if what waits on either side fits the two
-limits for all clients. An XADD leaves about 25 bytes unread, so millions of them fit.
+A pipeline may have any length, as long as its input and its unread replies fit the limits for all clients.
 `
 
 function bytes(count: number): string {

@@ -5,7 +5,7 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Page } from 'playwright-core'
-import { goTo, loaded, press } from './browser.ts'
+import { goTo, loaded } from './browser.ts'
 import { Stage } from './stage.ts'
 
 const FOLDER = join(import.meta.dirname, '../../docs/console')
@@ -16,15 +16,9 @@ const LEDGER = 'streams/shop%3Apayments/groups/ledger'
 /** By the name of the picture. */
 const PATHS = {
   overview: '',
-  streams: 'streams',
   stream: 'streams/shop%3Aorders',
   group: BILLING,
-  'dead-letters': 'streams/shop%3Amails/groups/senders',
-  list: 'lists/shop%3Athumbnails',
-  channels: 'channels',
   cluster: 'cluster',
-  clients: 'clients',
-  'slow-log': 'slowlog',
 }
 
 async function show(page: Page, path: string): Promise<void> {
@@ -38,15 +32,11 @@ async function shoot(page: Page, name: string, fixedHeight?: number): Promise<vo
   const bottom = await page
     .locator('main')
     .evaluate(main => main.offsetTop + main.offsetHeight - 48)
-  const { width = WIDTH } = page.viewportSize() ?? {}
-  await page.setViewportSize({ width, height: fixedHeight ?? Math.min(bottom, HEIGHT_MAX) })
+  await page.setViewportSize({ width: WIDTH, height: fixedHeight ?? Math.min(bottom, HEIGHT_MAX) })
   await page.screenshot({ path: join(FOLDER, `${name}.png`) })
 }
 
 await Stage.run(async stage => {
-  // Otherwise the slow log would be empty.
-  await stage.configure('slowlog-log-slower-than', 5_000)
-  await stage.configure('slowlog-max-len', 3)
   const shop = await stage.openShop()
   try {
     const viewport = { width: WIDTH, height: 800 }
@@ -61,13 +51,9 @@ await Stage.run(async stage => {
         }
         await page.emulateMedia({ colorScheme: 'dark' })
         await show(page, LEDGER)
-        await page.getByRole('button', { name: 'Look at the entry' }).click()
+        await page.getByRole('button', { name: 'View the entry' }).click()
         await page.locator('dialog pre').first().waitFor()
         await shoot(page, 'entry', 640)
-        await page.setViewportSize({ width: 390, height: 760 })
-        await show(page, BILLING)
-        await press(page, 'Give them back')
-        await shoot(page, 'narrow', 760)
       },
       { viewport },
     )

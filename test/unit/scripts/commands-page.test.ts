@@ -17,10 +17,19 @@ test('the page on disk is current and has every command', () => {
   }
 })
 
+test('commands that Redis does not have claim no version of it', () => {
+  const page = commandsPage()
+  for (const name of ['XGROUP CFGSET', 'XINFO ENTRY', 'ACL QUOTA', 'SLOTCAST HEALTH'])
+    assert.ok(page.includes(`| \`${name}\` | Slotcast |`), name)
+  assert.ok(page.includes('| `XADD` | 5.0.0 |'))
+  // Redis 1.0 had no subcommands, so this finds those that are added to its commands.
+  assert.doesNotMatch(page, /^\| `\w+ \S+` \| 1\.0\.0 /m)
+})
+
 test('every difference belongs to a command there is', () => {
   const names = new Set(documentedCommands().map(({ name }) => name))
   assert.deepEqual(
-    [...DIFFERENCES.keys()].filter(name => !names.has(name)),
+    DIFFERENCES.flatMap(difference => difference.names).filter(name => !names.has(name)),
     [],
   )
 })
