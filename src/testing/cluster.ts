@@ -18,7 +18,7 @@ export type ClusterOptions = {
   readonly slots?: boolean
   /** Of the user `default`. Default: none. */
   readonly password?: string
-  /** Settings for all nodes, such as `{ SLOTCAST_NODE_LOG_LEVEL: 'debug' }`. Those of this process are not passed on. */
+  /** Settings, such as `{ SLOTCAST_NODE_LOG_LEVEL: 'debug' }`. Those of this process are not passed on. */
   readonly env?: Readonly<Record<string, string>>
   /** How long the start, and each `killLeader`, may take. Default: 30,000. */
   readonly timeoutMs?: number
