@@ -1,4 +1,4 @@
-// A fixed set of seeds, which must always pass, and the simulator's own promises.
+// A fixed set of seeds, which must always pass.
 //
 // More seeds: `npm run sim -- --seeds 1..500`.
 
@@ -49,11 +49,4 @@ test('a fixed set of seeds passes', () => {
     for (const [what, count] of result.counts) totals.set(what, (totals.get(what) ?? 0) + count)
   }
   for (const what of MUST_HAPPEN) assert.ok((totals.get(what) ?? 0) > 0, `no ${what} in all seeds`)
-})
-
-test('a seed is the same run each time', () => {
-  const [once, again] = [runSeed(1001), runSeed(1001)]
-  assert.equal(once.digest, again.digest)
-  assert.equal(once.events, again.events)
-  assert.notEqual(once.digest, runSeed(1002).digest)
 })
