@@ -40,12 +40,15 @@ export function failedTest(names: readonly string[], file: string, data: FailDat
   const cause: unknown = error.cause ?? error
   const stack = cause instanceof Error ? (cause.stack ?? '') : ''
   const text = cause instanceof Error ? cause.message || cause.name : String(cause)
+  // test/together runs other files, as suites that are named by their paths.
+  const [outermost, inner] = names
+  const isFile = outermost?.endsWith('.test.ts') === true
   return {
     names,
     place: `${shortPath(data.file ?? file)}:${data.line}`,
     message: text,
     thrownAt: sourcePlaces(stack),
-    command: command(file, names[0]),
+    command: isFile ? command(outermost, inner) : command(file, outermost),
   }
 }
 

@@ -107,7 +107,7 @@ test('random bytes cause no exception and no read beyond the end', () => {
   )
 })
 
-test('what fits an entry can be read again', () => {
+test('what fits an entry can be read again @long', () => {
   const isRead = (argv: Argv) => parseMultibulk(new Argv(), argv.buffer, 0, argv.end) === argv.end
   const { valueBytesMax: value, argsMax, commandBytesMax } = limits
   const commandOf = (...sizes: readonly number[]) =>

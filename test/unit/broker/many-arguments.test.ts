@@ -26,7 +26,7 @@ function wordsOf(name: string): Argv {
   return argv
 }
 
-test('every command accepts 130,000 arguments or refuses them', () => {
+test('every command accepts 130,000 arguments or refuses them @long', () => {
   const commands = new CommandIndex(COMMANDS, NODE_COMMANDS)
   const names = [...commands.table.specs.values()].flatMap(facts => [
     facts.name,
@@ -44,7 +44,7 @@ test('every command accepts 130,000 arguments or refuses them', () => {
   }
 })
 
-test('a read that gets a limit of its reply is refused if replicas could not parse it any more', () => {
+test('a read that gets a limit of its reply is refused if replicas could not parse it any more @long', () => {
   const rig = new Rig({ clusterEnabled: false })
   const client = rig.client()
   const streams = ['XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS']

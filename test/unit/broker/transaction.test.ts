@@ -382,7 +382,7 @@ test('a session without an order has no transactions', () => {
   assert.equal(ask(client, 'EXEC'), '!ERR EXEC without MULTI')
 })
 
-test('transactions and watches have limits', () => {
+test('transactions and watches have limits @long', () => {
   const client = new Rig().client()
   ask(client, 'MULTI')
   const big = 'x'.repeat(limits.valueBytesMax - 1024)

@@ -108,7 +108,7 @@ test('what a client sends before its refusal counts as received', async () => {
   await until(() => rig.broker.received.bytes <= before, 'it is forgotten')
 })
 
-test('a connection with too many wrong logins is closed, and no other', async () => {
+test('a connection with too many wrong logins is closed, and no other @long', async () => {
   // Otherwise those who hold most of it would be cut off before.
   rig.broker.received.max = Number.POSITIVE_INFINITY
   const good = await dial()

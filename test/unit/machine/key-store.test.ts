@@ -239,7 +239,7 @@ class World {
   }
 }
 
-test('keys stay as they are while they are packed, opened and moved, and cuts see them as they were', () => {
+test('keys stay as they are while they are packed, opened and moved, and cuts see them as they were @long', () => {
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     keySettings.recentMax = [1024, 0, 7, 200][seed % 4] ?? 0
     const world = new World(seed)
@@ -276,7 +276,7 @@ function hashes(count: number): Keyspace {
   return keyspace
 }
 
-test('a small hash takes less memory than the 202 bytes of Redis, and gives it back', () => {
+test('a small hash takes less memory than the 202 bytes of Redis, and gives it back @long', () => {
   setFlagsFromString('--expose-gc')
   const collect = runInNewContext('gc') as () => void
   const used = (): number => {

@@ -64,7 +64,7 @@ const USES: Readonly<Record<string, readonly [(runner: Runner) => unknown, numbe
 }
 
 for (const [name, [use, bytesMax]] of Object.entries(USES))
-  test(`packed keys stay off the heap: ${name}`, context => {
+  test(`packed keys stay off the heap: ${name} @long`, context => {
     const bytes = heapAfter(use)
     context.diagnostic(`${Math.round(bytes)} bytes for each key`)
     assert.ok(bytes < bytesMax, `${bytes} bytes for each key`)

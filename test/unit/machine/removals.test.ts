@@ -22,7 +22,7 @@ const watchAll = (r: Runner, keys: readonly string[]) => keys.map(k => r.machine
 const aborted = (r: Runner, watches: readonly Watched[]) =>
   watches.filter(watch => r.machine.isChanged([watch], r.now)).length
 
-test('job-not-added: the removal of 8,192 other keys aborts no transaction, whatever was removed before', () => {
+test('job-not-added: the removal of 8,192 other keys aborts no transaction, whatever was removed before @long', () => {
   for (const before of [1, GENERATION_KEYS - 1, GENERATION_KEYS, 3 * GENERATION_KEYS - 1]) {
     const r = new Runner(BACKLOG_LEVEL)
     createAndRemove(r, keysOf('job', before))
@@ -45,7 +45,7 @@ test('a removal is never missed, however many follow, also on a restored replica
   }
 })
 
-test('a restored replica forgets the same removals as the others, in each database, and keeps a bounded number', () => {
+test('a restored replica forgets the same removals as the others, in each database, and keeps a bounded number @long', () => {
   const [first, second] = [new Runner(BACKLOG_LEVEL), new Runner(BACKLOG_LEVEL)]
   for (let round = 0; round < 20; round += 1) {
     for (const r of [first, second]) {

@@ -189,7 +189,7 @@ test('a user with too many producers is refused, and others still begin theirs',
   assert.ok(copy.begin(ids('c')(0), 1, 1, 2) instanceof ProducerState)
 })
 
-test('the bytes of all replies are limited, and dropped replies are in doubt', () => {
+test('the bytes of all replies are limited, and dropped replies are in doubt @long', () => {
   const shard = new Shard()
   const value = 'x'.repeat(1024 * 1024)
   const pop = (i: number) => ({ id: `p${i}`, sequence: 1, words: ['LPOP', 'l'] })

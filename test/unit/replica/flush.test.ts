@@ -33,7 +33,7 @@ function cost(count: number): number {
   return (user + system) / 1000
 }
 
-test('FLUSHALL costs the same for eight times as many keys', () => {
+test('FLUSHALL costs the same for eight times as many keys @long', () => {
   let said = ''
   for (let attempt = 0; attempt < 3; attempt += 1) {
     const few = cost(FEW)

@@ -63,6 +63,13 @@ test("it's (not) well", async t => {
   assert.match(text, /^# tests 3$[\s\S]*^# pass 1$[\s\S]*^# fail 2$/m)
 })
 
+test('a failure in a file that ran as a suite is told with the command for that file', () => {
+  const { text } = run({
+    'all.test.mjs': `test.describe('unit/b.test.ts', () => { test('wrong', () => { throw 1 }) })`,
+  })
+  assert.match(failure(text, 'unit/b.test.ts > wrong'), /pattern='\^wrong\$' unit\/b\.test\.ts$/)
+})
+
 test('failures outside of tests are reported too', () => {
   const { text, status } = run({
     'syntax.test.mjs': 'let x = = 3',
@@ -85,7 +92,7 @@ test('a file that ends too early by itself fails the run', () => {
   assert.equal(status, 1, text)
 })
 
-test('a test that never ends is stopped and reported', () => {
+test('a test that never ends is stopped and reported @long', () => {
   const { text, status } = run(
     {
       'waits.test.mjs': `test('waits', () => new Promise(() => {}))`,

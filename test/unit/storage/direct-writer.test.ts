@@ -51,7 +51,7 @@ function writeAt(writer: DirectWriter, file: Blocks, parts: Buffer[], at: number
   return outcome
 }
 
-test('consecutive writes give the same bytes as one write, followed by zeros', () => {
+test('consecutive writes give the same bytes as one write, followed by zeros @long', () => {
   const random = seeded(3)
   const file = new Blocks()
   let writer = new DirectWriter(file)

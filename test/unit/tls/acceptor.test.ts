@@ -236,7 +236,7 @@ test('a changed certificate is shown to the next client, and cuts nobody', async
   assert.equal(await exchange(standing, 'hello'), 'null\nhello')
 })
 
-test('thousands of silent connections keep nobody out', async () => {
+test('thousands of silent connections keep nobody out @long', async () => {
   const places = new Descriptors(800)
   const { port, tls } = await open({ room: places })
   const silent: Socket[] = []

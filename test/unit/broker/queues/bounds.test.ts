@@ -123,7 +123,7 @@ test('only so many reports are under way, and that of a client who has left ends
   )
 })
 
-test('long arguments count against the room for reports, until their report has ended', () => {
+test('long arguments count against the room for reports, until their report has ended @long', () => {
   const keys = Array.from({ length: 150 }, (_, i) => String(i).padEnd(65_536, 'x'))
   for (const options of [
     ['KEYS', String(keys.length), ...keys],

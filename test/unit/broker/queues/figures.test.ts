@@ -61,7 +61,7 @@ function check(rig: QueueRig): void {
 }
 
 for (let seed = 0; seed < Number(QUEUES_SEEDS); seed += 1)
-  test(`all figures equal a recount after random commands, seed ${seed}`, () => {
+  test(`all figures equal a recount after random commands, seed ${seed}${seed > 0 ? ' @long' : ''}`, () => {
     const prng = new Prng(`queues ${seed}`)
     const rig = new QueueRig()
     rig.broker.queues.start()

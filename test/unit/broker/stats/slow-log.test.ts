@@ -50,7 +50,7 @@ test('arguments are cut as in Redis', () => {
   )
 })
 
-test('the logs keep no more of large commands than they show', () => {
+test('the logs keep no more of large commands than they show @long', () => {
   const rig = new Rig({ clusterEnabled: false })
   rig.broker.settings.slowerThanMicros = 0
   const client = rig.client()

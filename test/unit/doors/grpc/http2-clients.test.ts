@@ -198,7 +198,7 @@ test('messages are read wherever they are cut, also those that come while the ca
   }
 })
 
-test('a client that does not read its answers is not read either', async () => {
+test('a client that does not read its answers is not read either @long', async () => {
   broker.script = () => bulk(Buffer.alloc(50_000))
   const call = begin(dial(), SESSION)
   call.pause()

@@ -36,7 +36,7 @@ const SHOWN = ['s', 't'].flatMap(key => [
   ]),
 ])
 
-test('replicas agree, with and without clients, and after a snapshot', () => {
+test('replicas agree, with and without clients, and after a snapshot @long', () => {
   fc.assert(
     fc.property(
       changing,

@@ -162,7 +162,7 @@ test('an entry that is larger than any reply can still be claimed, alone', () =>
   }
 })
 
-test('a replica without the client delivers the same entries, whatever limits them', () => {
+test('a replica without the client delivers the same entries, whatever limits them @long', () => {
   const limit = (name: string, max: number): fc.Arbitrary<string[]> =>
     fc.option(fc.integer({ min: 1, max })).map(n => (n === null ? [] : [name, String(n)]))
   const read = fc

@@ -32,7 +32,7 @@ test('a command that would go through too many members is refused, and changes n
   assert.deepEqual(r.run('ZDIFF', many.length + 1, 'one', ...many), [])
 })
 
-test('so is one that would go through too many bytes', () => {
+test('so is one that would go through too many bytes @long', () => {
   const r = new Runner(SCRIPTING_LEVEL)
   const count = limits.combinedBytesMax / (8 * MiB) + 1
   for (let i = 0; i < count; i += 1) r.run('ZADD', 'z', i, Buffer.alloc(8 * MiB, i))

@@ -34,7 +34,7 @@ test('each command has a test case, or a reason why its cost grows with the stat
   assert.deepEqual([...Object.keys(CASES), ...Object.keys(WHOLE)].sort(), [...names].sort())
 })
 
-test('no command is slower on a larger state', { timeout: 600_000 }, () => {
+test('no command is slower on a larger state @long', { timeout: 600_000 }, () => {
   const small = new World(SMALL)
   const large = new World(LARGE)
   let turn = 0

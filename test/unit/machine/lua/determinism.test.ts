@@ -43,7 +43,7 @@ test('a planted fault is found: compilations do not begin with the image', t => 
   assert.notDeepEqual(some, expected.slice(3, 20))
 })
 
-test('runs are equal on each Node.js of this machine, with either compiler and three quarters of the stack', async t => {
+test('runs are equal on each Node.js of this machine, with either compiler and three quarters of the stack @long', async t => {
   const directory = mkdtempSync(join(tmpdir(), 'slotcast-lua-'))
   t.after(() => rmSync(directory, { recursive: true }))
   symlinkSync(

@@ -26,7 +26,7 @@ test('the module is read for the first script, and only the expected build is ta
   assert.throws(() => other.compile(scriptOf('return 1')), /not the build/)
 })
 
-test('every attack is stopped by the bound on work', () => {
+test('every attack is stopped by the bound on work @long', () => {
   const workMax = 10_000_000
   for (const [name, source] of Object.entries(ATTACKS)) {
     const stopped = { kind: 'error', text: `ERR script stopped after ${workMax} units of work` }

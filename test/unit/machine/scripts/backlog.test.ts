@@ -63,13 +63,13 @@ for (const [name, text, count, bytes] of [
   ['after a pop', MOVE_POPPED, 100, 600_000],
   ['with garbage', MOVE_CHANGED, 50_000, 900],
 ] as const)
-  test(`backlog-half-moved: a script moves ${count} jobs of ${bytes} bytes ${name}`, () => {
+  test(`backlog-half-moved: a script moves ${count} jobs of ${bytes} bytes ${name} @long`, () => {
     const r = withJobs(count, bytes)
     assert.equal(evaluate(r, text), null)
     assert.deepEqual([r.run('ZCARD', 'due'), r.run('LLEN', 'ready')], [0, count])
   })
 
-test('a backlog that does not fit the memory of a run stays where it is', () => {
+test('a backlog that does not fit the memory of a run stays where it is @long', () => {
   for (const count of [6_600, 7_000]) {
     const r = withJobs(count, 10_130)
     assert.match(String(evaluate(r, MOVE_ALL)), /not enough memory|too large for a script/)
@@ -89,7 +89,7 @@ test('a write raises the bound on memory for its own run only', () => {
   assert.match(String(evaluate(r, fill)), /not enough memory/)
 })
 
-test('a script that takes jobs may return what it has read', () => {
+test('a script that takes jobs may return what it has read @long', () => {
   const read = "local jobs = redis.call('ZRANGE', 'due', 0, -1)"
   const r = withJobs(300_000, 165)
   assert.match(String(evaluate(r, `${read} return jobs`)), /larger than 16777216 bytes/)
@@ -101,12 +101,12 @@ test('a script that takes jobs may return what it has read', () => {
   assert.match(String(evaluate(r, many)), /larger than 67108864 bytes/)
 })
 
-test('below level 6 a script is stopped where earlier builds stop it', () => {
+test('below level 6 a script is stopped where earlier builds stop it @long', () => {
   const r = withJobs(40_000, 800, BACKLOG_LEVEL - 1)
   assert.match(String(evaluate(r, MOVE_ALL)), /after 250010000 units of work; 29314 writes/)
 })
 
-test('a collection raises the bound only for a run that writes, and only once', () => {
+test('a collection raises the bound only for a run that writes, and only once @long', () => {
   const r = withJobs(1_000, 10)
   const [size, write] = ["redis.call('ZCARD', 'due')", "redis.call('INCR', 'n')"]
   assert.equal(workAtStop(r, `while true do ${size} end`), BOUND)
@@ -128,20 +128,20 @@ function searchesIn(elements: number): Runner {
 }
 const SEARCH = "redis.call('LPOS', 'l', 'x')"
 
-test('collections raise the bound to 17 times the usual one at most, and replies to about 4 times', () => {
+test('collections raise the bound to 17 times the usual one at most, and replies to about 4 times @long', () => {
   const r = searchesIn(500_000)
   assert.equal(workAtStop(r, `redis.call('INCR', 'n') while true do ${SEARCH} end`), 17 * BOUND)
   const reads = "while true do redis.call('LRANGE', 'l', 0, 1e5) end"
   assert.equal(workAtStop(r, reads), BOUND + 12 * 2 ** 26)
 })
 
-test('commands that count only a part of their estimate use up the allowance by all of it', () => {
+test('commands that count only a part of their estimate use up the allowance by all of it @long', () => {
   const r = searchesIn(3_000_000)
   workAtStop(r, `while true do redis.call('INCR', 'n') ${SEARCH} end`)
   assert.ok(Number(r.run('GET', 'n')) < 80, String(r.run('GET', 'n')))
 })
 
-test('a command on a stream counts the groups that its estimate visits', () => {
+test('a command on a stream counts the groups that its estimate visits @long', () => {
   const r = withJobs(0, 0)
   r.run('XADD', 's', '*', 'f', 'v')
   workAtStop(
@@ -152,7 +152,7 @@ test('a command on a stream counts the groups that its estimate visits', () => {
   assert.ok(Number(r.run('GET', 'n')) < 2_300, String(r.run('GET', 'n')))
 })
 
-test('a run loses its allowance when it has added 128 MiB', () => {
+test('a run loses its allowance when it has added 128 MiB @long', () => {
   const r = withJobs(50_000, 8)
   r.run('XADD', 's', '*', 'f', 'v')
   r.run('XGROUP', 'CREATE', 's', 'g', 0)

@@ -66,7 +66,7 @@ test('a script that reaches the bound is stopped, and its writes remain', () => 
   assert.equal(machine.size, 2)
 })
 
-test('removals raise the bound, to four times the usual one at most', () => {
+test('removals raise the bound, to four times the usual one at most @long', () => {
   const machine = withScripts()
   const boundAfter = (writes: number, command = "'DEL', 'a'") => {
     const text = `for i = 1, ${writes} do redis.call(${command}) end while true do end`

@@ -40,7 +40,7 @@ function many(count: number, words: (i: number) => Word | Word[]): Word[] {
 
 const long = (i: number) => `${'a'.repeat(50_000)}${i}`
 
-test('a loop of scans counts the bytes that its pattern is matched with', () => {
+test('a loop of scans counts the bytes that its pattern is matched with @long', () => {
   const on = runner(
     ['MSET', ...many(20, i => [long(i), 1])],
     ['SADD', 's', ...many(20, long)],
@@ -68,7 +68,7 @@ test('a loop of HKEYS counts the room that it makes for values', () => {
   assertBounded(runner(['HSET', 'h', ...many(100, i => [i, long(i)])]), 3_000, "'HKEYS', 'h'")
 })
 
-test('a loop of RESTORE counts the elements that it builds', () => {
+test('a loop of RESTORE counts the elements that it builds @long', () => {
   const on = runner(['ZADD', 'z', ...many(20_000, i => [i, i])])
   on.run('SET', 'dump', Buffer.from(on.run('DUMP', 'z') as string, 'latin1'))
   // It uses no key twice, because a large value would raise its bound.
@@ -89,7 +89,7 @@ test('a loop of XPENDING counts the consumers without entries', () => {
   assertBounded(on, 2_000, "'XPENDING', 'x', 'g'")
 })
 
-test('a script cannot run eight commands that take a second each', () => {
+test('a script cannot run eight commands that take a second each @long', () => {
   const on = runner(['SADD', 's', ...many(1_000, i => i)])
   assertBounded(on, 2, `'ZUNIONSTORE', 'd', 490, unpack(ARGV)`, ...many(490, () => 's').map(String))
 })
@@ -102,14 +102,14 @@ function applied(...commands: readonly Word[][]): unknown[] {
   )
 }
 
-test('a pipeline of scripts with large replies does not exhaust the memory of its leader', () => {
+test('a pipeline of scripts with large replies does not exhaust the memory of its leader @long', () => {
   const large = script("return redis.call('GET', 'k')")
   const replies = applied(['SETRANGE', 'k', 16e6, 'x'], ...Array<Word[]>(20).fill(large)).slice(1)
   assert.equal(replies.lastIndexOf('bulk'), 16)
   assert.match(String(replies[17]), /^!ERR the script did not run: .* replies/)
 })
 
-test('what a script stores with ZUNIONSTORE or SORT counts as memory that its entry adds', () => {
+test('what a script stores with ZUNIONSTORE or SORT counts as memory that its entry adds @long', () => {
   const setup = [
     ['SADD', 's', 'm'.repeat(8e6)],
     ['RPUSH', 'l', 1, 1],

@@ -160,7 +160,7 @@ class Model {
   }
 }
 
-test('a list equals an array, and a cut has the elements of its moment', () => {
+test('a list equals an array, and a cut has the elements of its moment @long', () => {
   fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 30 }), steps => {
       const model = new Model()
