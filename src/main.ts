@@ -61,7 +61,7 @@ function makeProgram(): Command {
     .hook('preAction', (_, command) => warnOfVariables(command))
 }
 
-function addNodeCommands(program: Command): void {
+function addLocalClusterCommands(program: Command): void {
   program
     .command('dev')
     .description('run a local cluster, one process per node, until Ctrl-C')
@@ -112,6 +112,9 @@ function addNodeCommands(program: Command): void {
       const { joinLocally } = await import('./cli/join.ts')
       await joinLocally(flags).finally(() => process.connected && process.disconnect())
     })
+}
+
+function addNodeCommands(program: Command): void {
   program
     .command('node')
     .description('run one node')
@@ -146,6 +149,7 @@ async function main(): Promise<void> {
   // For starts without bin/start.mjs, as by tests: Node.js keeps what it compiled.
   enableCompileCache()
   const program = makeProgram()
+  addLocalClusterCommands(program)
   addNodeCommands(program)
   addRecoverCommand(program)
   addControlCommands(program)

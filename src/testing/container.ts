@@ -28,6 +28,7 @@ export class SlotcastContainer extends GenericContainer {
       .withCommand([START])
       .withEnvironment({
         SLOTCAST_CLUSTER_ENABLED: 'false',
+        SLOTCAST_NODE_ID: 'n1',
         SLOTCAST_NODE_DATA_DIR: '/var/lib/slotcast',
         SLOTCAST_NODE_RESP_LISTEN: `0.0.0.0:${RESP_PORT}`,
         SLOTCAST_NODE_GRPC_LISTEN: `0.0.0.0:${GRPC_PORT}`,

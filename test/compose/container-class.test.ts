@@ -20,10 +20,9 @@ before(async () => {
   })
 }, patience)
 
-test('all clients reach the same data, without a password', patience, async t => {
+test('all clients reach the same data, without a password', patience, async () => {
   await using node = await new SlotcastContainer(IMAGE).start()
-  const redis = new Redis(node.getRedisUrl())
-  t.after(() => redis.disconnect())
+  const redis = new Redis(node.getRedisUrl(), { retryStrategy: null })
   await redis.xadd('orders', '*', 'item', 'book')
   const client = await connect({ seeds: [node.getGrpcAddress()] })
   assert.equal(await client.command('XLEN', 'orders'), 1)
@@ -31,10 +30,9 @@ test('all clients reach the same data, without a password', patience, async t =>
   assert.match(await (await fetch(node.getHttpUrl())).text(), /<title>Slotcast/)
 })
 
-test('with a password, only those who know it do', patience, async t => {
+test('with a password, only those who know it do', patience, async () => {
   await using node = await new SlotcastContainer(IMAGE).withPassword('p@ss word').start()
-  const redis = new Redis(node.getRedisUrl())
-  t.after(() => redis.disconnect())
+  const redis = new Redis(node.getRedisUrl(), { retryStrategy: null })
   assert.equal(await redis.lpush('jobs', 'one'), 1)
   await assert.rejects(connect({ seeds: [node.getGrpcAddress()] }), /NOAUTH/)
   assert.match((await node.exec(['slotcast', 'ctl', 'exec', 'LLEN', 'jobs'])).output, /1/)

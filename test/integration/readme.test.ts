@@ -12,7 +12,10 @@ const read = (path: string) => readFileSync(join(import.meta.dirname, '../..', p
 const skip = spawnSync('redis-cli', ['--version']).error ? 'no redis-cli' : false
 
 test('commands that README lists as missing are missing', () => {
-  const named = read('README.md').match(/^- .* there is no .*/m)?.[0].match(/`[A-Z]+`/g) ?? []
+  const named =
+    read('README.md')
+      .match(/^- .* there is no .*/m)?.[0]
+      .match(/`[A-Z]+`/g) ?? []
   assert.ok(named.length > 5, 'the list names commands')
   const commands = read('docs/reference/commands.md')
   assert.ok(commands.includes('| `XADD` |'))

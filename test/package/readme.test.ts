@@ -21,8 +21,7 @@ const PRINTS = {
 
 async function whySkip(): Promise<string | false> {
   if (spawnSync('redis-cli', ['--version']).error) return 'no redis-cli'
-  for (const port of [7001, 9001])
-  {
+  for (const port of [7001, 9001]) {
     const server = await listenAt(port)
     if (server === undefined) return `port ${port} is taken`
     server.close()
@@ -55,7 +54,8 @@ function checkSession(block: string): void {
     const told = spawnSync(program, [...args, '--no-raw'], { input, encoding: 'utf8' }).stdout
     // Where a machine is slow, another node may lead for the first moments.
     const stdout = told.replace(/^-> Redirected .*\n/gm, '')
-    for (const [i, id] of (answer.match(ID) ?? []).entries()) ids.set(id, stdout.match(ID)?.[i] ?? id)
+    for (const [i, id] of (answer.match(ID) ?? []).entries())
+      ids.set(id, stdout.match(ID)?.[i] ?? id)
     assert.equal(stdout, actual(answer), command)
   }
 }
@@ -70,9 +70,11 @@ test('the commands of the README work in their order', { skip: await whySkip() }
       continue
     }
     // CI runs the tests itself.
-    for (const line of block.trim().split('\n').filter(line => !line.includes('npm test'))) {
+    const lines = block.trim().split('\n')
+    for (const line of lines.filter(line => !line.includes('npm test'))) {
       const running = user.start(line, user.clone)
-      if (!line.endsWith('until Ctrl-C')) assert.equal(await running.ended, 0, `${line}\n${running.output}`)
+      if (!line.endsWith('until Ctrl-C'))
+        assert.equal(await running.ended, 0, `${line}\n${running.output}`)
       for (const [start, pattern] of Object.entries(PRINTS)) {
         if (!line.startsWith(start)) continue
         await running.prints(pattern)

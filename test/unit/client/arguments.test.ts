@@ -13,7 +13,7 @@ test('invalid arguments are named', () => {
   const wrong = [undefined, null, {}, ['a'], new Date(), new Float64Array(1), () => 'a']
   for (const word of wrong) {
     const error = wrongWords(['SET', 'k', word as unknown as Word])
-    assert.match(String(error?.message), /^word 3 of SET is /)
+    assert.match(String(error?.message), /^argument 3 of SET is /)
     assert.equal(error?.code, 'USAGE')
   }
   const foreign = runInNewContext('new Uint8Array(3)')
@@ -29,8 +29,8 @@ test('a single name is not a list of streams', () => {
 test('the size limit counts the bytes that are sent', () => {
   assert.equal(wrongWords(['SET', 'k', 'a'.repeat(valueBytesMax)]), null)
   assert.equal(wrongWords(['SET', 'k', Buffer.alloc(valueBytesMax)]), null)
-  assert.match(String(wrongWords(['SET', 'k', Buffer.alloc(valueBytesMax + 1)])), /may have/)
-  assert.match(String(wrongWords(['SET', 'k', 'é'.repeat(valueBytesMax / 2 + 1)])), /may have/)
+  assert.match(String(wrongWords(['SET', 'k', Buffer.alloc(valueBytesMax + 1)])), /the limit is/)
+  assert.match(String(wrongWords(['SET', 'k', 'é'.repeat(valueBytesMax / 2 + 1)])), /the limit is/)
   const half = Buffer.alloc(commandBytesMax / 2)
-  assert.match(String(wrongWords(['RPUSH', 'k', half, half])), /may have/)
+  assert.match(String(wrongWords(['RPUSH', 'k', half, half])), /the limit is/)
 })

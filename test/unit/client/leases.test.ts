@@ -170,6 +170,9 @@ test('queued entries are handed out by the priority of their streams', async () 
       await next(consumer).then(({ stream, id }) => order.push(`${stream} ${id}`))
     assert.deepEqual(order, ['high 1-0', 'high 2-0', 's 1-0', 's 2-0', 'low 1-0', 'low 2-0'])
     assert.throws(() => client.consume({ ...options, priorities }), /high is not in streams/)
-    assert.throws(() => client.consume({ ...options, priorities: { s: 0.5 } }), /whole number/)
+    assert.throws(
+      () => client.consume({ ...options, priorities: { s: 0.5 } }),
+      /is not a 32-bit integer/,
+    )
   })
 })

@@ -99,8 +99,8 @@ test('at level 1 nothing new reaches the log, and the refusal names the old buil
   control.raiseLevel(outcome => outcomes.push(outcome))
   assert.deepEqual([told.length, outcomes.length], [0, 0])
   pass()
-  for (const i of [0, 1])
-    assert.match(JSON.stringify(outcomes[i]), /refused.*n2 knows only level 1/)
+  assert.match(JSON.stringify(outcomes[0]), /refused.*n2 supports only cluster version 1/)
+  assert.match(JSON.stringify(outcomes[1]), /refused.*n2 knows only level 1/)
 })
 
 test('the level rises ten minutes after the last upgrade', () => {

@@ -182,7 +182,7 @@ test('the log and the health outputs warn of a certificate that expires within 1
   t.mock.timers.setTime(end - DAY_MS)
   assert.equal(
     asking.ailments[1],
-    `the authority Slotcast trial CA of clients expires at ${new Date(end).toISOString()}`,
+    `the CA Slotcast trial CA of clients expires at ${new Date(end).toISOString()}`,
   )
 })
 

@@ -241,7 +241,7 @@ test('a copy of a running node is refused', async () => {
   await one.until(() => one.events.includes('up 2'))
   const mark = { incarnation: 'incarnation 2', boot: 9, run: 'another run', returns: 0 }
   const clone = await make(2, [first, third], { mark })
-  await clone.until(() => clone.warnings.includes(`n2 runs already, at 127.0.0.1:${second}`))
+  await clone.until(() => clone.warnings.includes(`n2 is already running at 127.0.0.1:${second}`))
   assert.ok(!clone.events.includes('up 1'))
   assert.equal(one.door.send(2, append(1)), true)
   await two.until(() => two.heard.length > 0)
