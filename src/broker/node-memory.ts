@@ -60,7 +60,7 @@ export class NodeMemory {
       // It changes often when data is removed as fast as it is added.
       if (full && clock.monotonic() >= quietUntil) {
         quietUntil = clock.monotonic() + QUIET_MS
-        logger.warn({}, 'memory is full: what adds data is refused')
+        logger.warn({}, 'memory is full: commands that add data are refused')
       }
       this.#tell(full)
     })

@@ -98,7 +98,7 @@ export class Handover {
     }
     if (shards.length === 0) return
     const fields = { condition: conditions.own, shards: shards.join() }
-    logger.warn(fields, 'this node hands its shards to nodes that are fit to lead')
+    logger.warn(fields, 'this node hands its shards to nodes that are eligible to lead')
   }
 
   /**

@@ -127,6 +127,6 @@ function describeDamage({ shard, damage, repairState }: ReplicaFacts): string {
     return `the log of shard ${shard} is damaged: waiting for its leader's snapshot. If no leader comes: \`slotcast recover plan\`, docs/recovery.md`
   const others = repairState.awaited.map(node => `n${node}`).join(' and ')
   const wait =
-    others === '' ? 'a leader whose log has everything' : `a leader, or word of ${others}`
+    others === '' ? 'a leader whose log has everything' : `a leader, or an answer from ${others}`
   return `shard ${shard} may lack what this node acknowledged, since its data directory is a copy or an old one: waiting for ${wait}`
 }

@@ -38,7 +38,7 @@ for (const old of [[1], [1, 2]]) {
       for (const number of [1, 3]) await cluster.node(number).kill()
       for (const number of old) restore(cluster.node(number))
       for (const number of [1, 2]) cluster.node(number).start()
-      const waits = /copy or an old one: .* word of n3/
+      const waits = /copy or an old one: .* an answer from n3/
       for (let i = 0; i < 600; i += 1) {
         if (waits.test((await cluster.readiness(1)) ?? 'ready')) break
         await sleep(100)

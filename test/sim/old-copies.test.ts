@@ -67,7 +67,7 @@ for (const how of [RUNNING, KILLED, STOPPED, LINKED, WRITTEN_OVER]) {
     scenario.pass(15_000)
     assert.match(
       healthOf(scenario, 1),
-      /is a copy or an old one: waiting for a leader, or word of n3/,
+      /is a copy or an old one: waiting for a leader, or an answer from n3/,
     )
     for (const node of [1, 2])
       for (const replica of cluster.machine(node).node?.replicas() ?? [])
@@ -90,7 +90,7 @@ test('old-copy-of-two: two nodes go back, and follow the third, which has everyt
   cluster.crash(3, 'kill')
   for (const node of [1, 2]) cluster.start(node)
   scenario.pass(10_000)
-  assert.match(healthOf(scenario, 2), /word of n3/)
+  assert.match(healthOf(scenario, 2), /an answer from n3/)
   cluster.start(3)
   allReady(scenario)
   assert.equal(scenario.read(scenario.client()).length, 20)
@@ -145,7 +145,7 @@ test('rolled-back: a machine goes back block by block, and a peer has met a late
   restore(scenario, images, 'blocks')
   for (const node of [1, 2]) cluster.start(node)
   scenario.pass(10_000)
-  assert.match(healthOf(scenario, 1), /word of n3/)
+  assert.match(healthOf(scenario, 1), /an answer from n3/)
   cluster.start(3)
   allReady(scenario)
   assert.equal(scenario.read(scenario.client()).length, 20)
@@ -169,7 +169,7 @@ test('rolled-back-unstarted: a peer remembers that entries were acknowledged whi
   restore(scenario, images, 'blocks')
   for (const node of [1, 2]) cluster.start(node)
   scenario.pass(10_000)
-  assert.match(healthOf(scenario, 1), /word of n3/)
+  assert.match(healthOf(scenario, 1), /an answer from n3/)
   cluster.start(3)
   allReady(scenario)
   assert.equal(scenario.read(scenario.client()).length, 28)

@@ -58,7 +58,7 @@ test('the first reason why a node does not serve is given', () => {
     [{ stopping: true, epoch: 0 }, /^stopping$/],
     [{ estrangement: 'unknown directory', epoch: 0 }, /^unknown directory$/],
     [{ damage: 'lost' }, /the log of shard 1 is damaged/],
-    [{ damage: 'old', awaited: [2, 3] }, /or word of n2 and n3$/],
+    [{ damage: 'old', awaited: [2, 3] }, /or an answer from n2 and n3$/],
     [{ damage: 'old' }, /waiting for a leader whose log has everything$/],
     [{ damage: 'forked' }, /serves nothing/],
     [{ epoch: 0 }, /the cluster has not formed yet/],
