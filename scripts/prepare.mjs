@@ -9,7 +9,7 @@ const run = (program, ...args) => execFileSync(program, args, { stdio: ['ignore'
 // npm would leave a link to its temporary clone in the place of the package.
 if (isGlobal === 'true' && gitUrl !== undefined) {
   console.error(
-    'slotcast: npm cannot install a package that needs a build from git with --global. Run `npm pack URL`, and then `npm install -g` with the file that it makes',
+    'slotcast: npm cannot install a package that needs a build from git with --global, and has removed any installed version. Run `npm pack URL`, and then `npm install -g` with the file that it makes',
   )
   process.exit(1)
 }

@@ -9,6 +9,8 @@ export type Encoding = 'UTF-8' | 'UTF-16LE' | 'UTF-16BE' | 'UTF-32LE' | 'UTF-32B
 export const UNDECODABLE = '\ufffd'
 /** Bytes that `encodingOf` looks at. */
 const SAMPLE_BYTES = 512
+const HIGH_BYTE_MAX = 0x06
+const NEWLINE = 0x0a
 
 /** The mark of UTF-32LE begins with that of UTF-16LE, so it comes first. */
 const MARKS: readonly (readonly [hex: string, Encoding])[] = [
@@ -25,18 +27,25 @@ export function markedEncodingOf(bytes: Buffer): Encoding | null {
   return MARKS.find(([mark]) => start.startsWith(mark))?.[1] ?? null
 }
 
-/** Without a mark, UTF-16 shows in the zero byte of each ASCII character. */
+/**
+ * Without a mark, UTF-16 shows in bytes that no other text has: the high byte of Latin, Greek, Cyrillic, Hebrew and
+ * Arabic letters, and the zero in a line end.
+ */
 export function encodingOf(bytes: Buffer): Encoding {
   const marked = markedEncodingOf(bytes)
   if (marked !== null) return marked
   const units = Math.min(bytes.length, SAMPLE_BYTES) >> 1
   let [even, odd] = [0, 0]
-  for (let unit = 0; unit < units; unit += 1) {
-    if (bytes[2 * unit] === 0) even += 1
-    if (bytes[2 * unit + 1] === 0) odd += 1
+  let byLineEnd: Encoding | null = null
+  for (let at = 0; at < 2 * units; at += 2) {
+    if (bytes.readUInt8(at) <= HIGH_BYTE_MAX) even += 1
+    if (bytes.readUInt8(at + 1) <= HIGH_BYTE_MAX) odd += 1
+    if (bytes.readUInt16LE(at) === NEWLINE) byLineEnd ??= 'UTF-16LE'
+    if (bytes.readUInt16BE(at) === NEWLINE) byLineEnd ??= 'UTF-16BE'
   }
   if (odd > units / 4 && odd > 4 * even) return 'UTF-16LE'
-  return even > units / 4 && even > 4 * odd ? 'UTF-16BE' : 'UTF-8'
+  if (even > units / 4 && even > 4 * odd) return 'UTF-16BE'
+  return byLineEnd ?? 'UTF-8'
 }
 
 /** The text of a file, without a byte order mark, and with `\n` for each kind of line end. */

@@ -11,6 +11,7 @@ import { limits } from '../base/limits.ts'
 import { type Mode, modeOf } from '../base/mode.ts'
 import type { NodeId } from '../base/types.ts'
 import type { Address } from '../topology/slot-map.ts'
+import { emptyWarnings } from './empty-options.ts'
 import { type ConfigFile, keptDataDir, readConfigFile } from './files.ts'
 import { type Findings, PASSWORD, settleDoubts } from './findings.ts'
 import { type JoinConfig, joinConfigFrom, tokenFrom } from './join.ts'
@@ -172,7 +173,8 @@ export function readConfig(files: readonly ConfigFile[], environment: Environmen
   if (config === null || faults.length > 0) {
     throw new OperationalError('CONFIG', `configuration: ${[...faults, ...ignored].join('; ')}`)
   }
-  return { config, settings, warnings: [...ignored, ...warnings] }
+  const ofEmpty = emptyWarnings(settings, sources, environment)
+  return { config, settings, warnings: [...ignored, ...warnings, ...ofEmpty] }
 }
 
 /** The settings as text, by key, for YAML and the log. */

@@ -30,7 +30,7 @@ export function settleDoubts(findings: Findings, dataDir: string, joins: boolean
 }
 
 /** Whether the data belongs to a cluster that has been bootstrapped (storage/roster-file.ts). */
-function hasCluster(dataDir: string): boolean {
+export function hasCluster(dataDir: string): boolean {
   try {
     return /"clusterId":"[^"]/.test(readFileSync(`${dataDir}/cluster`, 'latin1'))
   } catch {

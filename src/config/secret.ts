@@ -32,9 +32,13 @@ export type SecretPlace = {
 
 /** Reads a secret that is the value of an option. */
 export function secretOfOption(
-  { text: written, isExact = false, isVariable }: Written & { readonly text: string },
+  { text: written, isExact = false, isVariable, omitted }: Written & { readonly text: string },
   place: SecretPlace,
 ): SecretText {
+  if (omitted !== undefined)
+    place.findings.warnings.push(
+      `${place.name}: YAML takes ${omitted}. If that belongs to the secret, put all of it in quotes`,
+    )
   const plain = isExact ? exactly(written) : secretInText(written)
   // A shell has replaced the references in a variable already, so a `${` inside one is part of the secret.
   const refers = isVariable
@@ -80,7 +84,8 @@ export function secretOf(
     if (!isEmpty && !secret.text.includes('\n')) return examined(secret, { ...place, name }, false)
     findings.faults.push(`${name} ${isEmpty ? 'is empty' : 'has more than one line'}`)
   } catch (error) {
-    findings.faults.push(`${key}_file: ${(error as Error).message}`)
+    const { code, message } = error as NodeJS.ErrnoException
+    findings.faults.push(code === 'EISDIR' ? `${name} is a directory` : `${key}_file: ${message}`)
   }
   return null
 }
@@ -101,7 +106,7 @@ function examined(secret: SecretText, place: SecretPlace, isExact: boolean): Sec
   const inner = unquoted(text)
   if (inner === '') return doubt('is empty but for blanks or quotes', 'Fill it in, or leave it out')
   if (text.includes(UNDECODABLE))
-    return doubt('is not valid UTF-8 (Latin-1, perhaps)', 'Save it as UTF-8')
+    return doubt('is not valid UTF-8 (Latin-1 or UTF-16, perhaps)', 'Save it as UTF-8')
   const bare = /^\$([A-Za-z_]\w*)$/.exec(inner)?.[1] ?? ''
   if (/^\$\{.*\}$/.test(inner) || bare.startsWith('SLOTCAST_') || Object.hasOwn(environment, bare))
     return doubt(

@@ -72,6 +72,7 @@ const STAND_INS = { '{': '\ue000', '}': '\ue001' } as const
 class YamlReader {
   readonly values = new Map<OptionKey, Written>()
   readonly faults: string[] = []
+  readonly #text: string
   readonly #lines: LineCounter
   #document: Document | null = null
   #aliases = 0
@@ -80,6 +81,7 @@ class YamlReader {
   constructor(given: string) {
     // Text that is copied from a web page has no-break spaces. Those inside a value stay.
     const text = given.replace(LINE_START, start => start.replace(NO_BREAK_SPACE, ' '))
+    this.#text = text
     let parsed = parse(text)
     if (parsed.errors.length > 0 && !/[\ue000\ue001]/.test(text)) {
       parsed = parse(text.replace(/\$\{([^{}\n]*)\}/g, `$${STAND_INS['{']}$1${STAND_INS['}']}`))
@@ -131,9 +133,12 @@ class YamlReader {
     // What follows may be a value: `password:secret`.
     const name = /^[^\s:=]*/.exec(key)?.[0] ?? ''
     const shown = /^[\w.-]+$/.test(name) ? name : quoted(name)
-    return name === key
-      ? `${shown} is unknown, did you mean ${nearest(name.slice(0, 100), OPTION_KEYS)}?`
-      : `${shown} must be followed by a colon and a plain space${this.#at(pair.key)}`
+    if (name !== key)
+      return `${shown} must be followed by a colon and a plain space${this.#at(pair.key)}`
+    const lower = name.toLowerCase()
+    return OPTION_KEYS.some(known => `${known}.`.startsWith(`${lower}.`))
+      ? `${shown} is unknown: keys are in lower case, so write ${lower}`
+      : `${shown} is unknown, did you mean ${nearest(name.slice(0, 100), OPTION_KEYS)}?`
   }
 
   /** The pairs of `map` by name, with those of its merge key. Its own win, and then the earlier ones. */
@@ -168,7 +173,9 @@ class YamlReader {
       this.faults.push(`${key} begins with !, which is a tag in YAML. Put the value in quotes`)
     } else if (isScalar(node)) {
       const { value, type } = node
+      const omitted = this.#omittedFrom(node)
       this.values.set(key, {
+        ...(omitted !== null && { omitted }),
         text: value === null ? null : this.#textOf(node),
         isExact: type === 'QUOTE_DOUBLE' || type === 'QUOTE_SINGLE',
         ...(typeof value === 'number' && { number: value }),
@@ -180,6 +187,14 @@ class YamlReader {
         `${key} needs a value, not a map${this.#at(node)}. If it has braces or a colon, put it in quotes`,
       )
     }
+  }
+
+  #omittedFrom({ type, tag, anchor, comment }: Scalar): string | null {
+    if (type !== 'PLAIN') return null
+    if (tag?.startsWith('!')) return 'its first word for a tag'
+    if (anchor !== undefined && !this.#text.includes(`*${anchor}`))
+      return 'its first word for an anchor'
+    return /^\S/.test(comment ?? '') ? 'its end, from the #, for a comment' : null
   }
 
   #textOf({ source, value }: Scalar): string {

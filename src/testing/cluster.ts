@@ -45,6 +45,7 @@ type Topology = {
 }
 
 const OPTION_NAMES: readonly string[] = ['nodes', 'slots', 'password', 'env', 'timeoutMs']
+const PASSWORD_VARIABLE = 'SLOTCAST_NODE_SECURITY_PASSWORD'
 const TIMEOUT_MS = 30_000
 /** The longest delay of a timer. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
@@ -59,7 +60,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   const ports = await reservePorts(nodes)
   const dev = new DevProcess(['--nodes', `${nodes}`, '--port-base', `${ports.base}`, ...mode], {
     ...env,
-    ...(password === undefined ? {} : { SLOTCAST_NODE_SECURITY_PASSWORD: password }),
+    ...(password === undefined ? {} : { [PASSWORD_VARIABLE]: password }),
   })
   try {
     return new TestCluster(dev, ports, await dev.ready(timeoutMs), options)
@@ -82,7 +83,10 @@ function checkOptions(options: ClusterOptions): void {
   if (nodes !== 1 && nodes !== 3) refuse('nodes must be the number 1 or 3')
   if (typeof slots !== 'boolean') refuse('slots must be true or false')
   if (typeof password !== 'string' || password === '') refuse('password must be a non-empty string')
+  if (password !== password.trim()) refuse('password must not begin or end with whitespace')
   if (typeof env !== 'object') refuse('env must be an object of variables')
+  if (Object.keys(env ?? {}).some(name => name.startsWith(PASSWORD_VARIABLE)))
+    refuse('give the password in the option password, not in env')
   if (typeof timeoutMs !== 'number' || !(timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX))
     refuse(`timeoutMs must be a number from 1 to ${TIMEOUT_MS_MAX}`)
 }

@@ -29,6 +29,8 @@ export class DevProcess {
     // The system closes the IPC channel however this process ends, and then the cluster stops.
     this.#child = spawn(PROGRAM, ['dev', '--temporary', ...flags], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      // A runner may kill this whole process group, and somebody must be left to delete the data.
+      detached: true,
       env: { ...Object.fromEntries(inherited), ...settings },
     })
     const note = (text: string): void => {

@@ -75,12 +75,18 @@ test('a start that fails names the cause', async () => {
     startCluster({ env: { SLOTCAST_NODE_LOG_LEVEL: 'loud' } }),
     /did not start:.*SLOTCAST_NODE_LOG_LEVEL.*loud/s,
   )
+  await assert.rejects(startCluster({ password: 'a ' }), /must not begin or end with whitespace/)
+  await assert.rejects(
+    startCluster({ env: { SLOTCAST_NODE_SECURITY_PASSWORD: 'a' } }),
+    /in the option password/,
+  )
   await assert.rejects(startCluster({ timeoutMs: 1 }), /was not ready after 1 ms/)
 })
 
 for (const [how, ending] of Object.entries({
   'ends without stop()': '',
   'is killed': "process.kill(process.pid, 'SIGKILL')",
+  'is killed with its process group': "process.kill(0, 'SIGKILL')",
 })) {
   test(`nothing outlives a test process that ${how}`, async t => {
     const folder = mkdtempSync(join(tmpdir(), 'slotcast-testing-'))
@@ -94,6 +100,7 @@ for (const [how, ending] of Object.entries({
       ${ending}`
     const child = spawn(process.execPath, ['--input-type=module', '-e', program], {
       env: { ...process.env, TMPDIR: folder },
+      detached: true,
     })
     const pids = (await child.stdout.toArray()).join('').trim().split(/\s+/).map(Number)
     assert.equal(pids.length, 4)

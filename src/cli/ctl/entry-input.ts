@@ -93,7 +93,7 @@ export async function* decodedInput(
   let kept: Buffer = Buffer.alloc(0)
   let isFirst = true
   const take = (isLast: boolean): Buffer => {
-    encoding ??= isText ? encodingOf(kept) : (markedEncodingOf(kept) ?? 'UTF-8')
+    encoding ??= isText ? encodingOf(kept) : encodingOfLines(kept)
     const end = isLast ? kept.length : wholeCharactersIn(kept, encoding)
     const piece = encoding === 'UTF-8' ? kept : Buffer.from(decode(kept.subarray(0, end), encoding))
     const isMarked = isFirst && markedEncodingOf(piece) === 'UTF-8'
@@ -108,6 +108,16 @@ export async function* decodedInput(
       yield take(false)
   }
   if (kept.length > 0) yield take(true)
+}
+
+/** Lines may be binary data, so only a mark changes them. */
+function encodingOfLines(bytes: Buffer): Encoding {
+  const [marked, guessed] = [markedEncodingOf(bytes), encodingOf(bytes)]
+  if (marked === null && guessed !== 'UTF-8')
+    process.stderr.write(
+      `slotcast: the input looks like ${guessed}, but has no byte order mark, so its bytes are stored as they are. Convert text with: iconv -f ${guessed} -t UTF-8\n`,
+    )
+  return marked ?? 'UTF-8'
 }
 
 /** How many of `bytes` can be decoded before more arrive. */

@@ -108,11 +108,14 @@ test('JSON lines are read in each encoding, wherever the input is cut', async ()
   }
 })
 
-test('the lines of a field stay bytes, unless a mark names their encoding', async () => {
+test('the lines of a field stay bytes, unless a mark names their encoding', async t => {
+  const warn = t.mock.method(process.stderr, 'write', () => true)
   const read = async (input: Buffer): Promise<Buffer> =>
     Buffer.concat(await Readable.from(decodedInput(Readable.from([input]), false)).toArray())
   const binary = Buffer.from('a\0b\0\xff\0\r\0', 'latin1')
   assert.deepEqual(await read(binary), binary)
   assert.equal(`${await read(Buffer.from('\ufeffone\n', 'utf16le'))}`, 'one\n')
   assert.equal(`${await read(Buffer.from('\ufeff'))}`, '')
+  assert.equal(warn.mock.callCount(), 1)
+  assert.match(`${warn.mock.calls[0]?.arguments[0]}`, /looks like UTF-16LE/)
 })

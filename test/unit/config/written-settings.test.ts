@@ -186,6 +186,45 @@ test('the encoding of a password file is no part of the password, and is named',
   assert.match(password(inYaml('${P}'), { P: 'hunter2\r' }).join(), /^hunter2,.*carriage return/)
 })
 
+test('UTF-16 without a mark is recognised in other scripts too', () => {
+  for (const text of ['пароль', 'κωδικός\r\n', '秘密の合言葉です\n']) {
+    const bytes = () => Buffer.from(text, 'utf16le')
+    for (const contents of [bytes(), bytes().swap16()])
+      assert.match(password(inFile(contents)).join(), new RegExp(`^${text.trim()},.*UTF-16`))
+  }
+})
+
+test('what YAML takes off a password is named', () => {
+  assert.match(password(inYaml('hunter2 #x')).join(), /^hunter2,.*for a comment/)
+  assert.match(password(inYaml('!x hunter2')).join(), /^hunter2,.*for a tag/)
+  assert.match(password(inYaml('&x hunter2')).join(), /^hunter2,.*for an anchor/)
+  for (const text of ['hunter2 # a remark', '!!str hunter2', '&x hunter2\nx-again: *x'])
+    assert.deepEqual(password(inYaml(text)), ['hunter2', ''])
+})
+
+test('a cluster that gets no password, although one was mentioned, warns', () => {
+  const emptied = { SLOTCAST_NODE_SECURITY_PASSWORD: '' }
+  const warning = /^,.*is empty, so the cluster gets no password/
+  assert.match(password(inYaml('hunter2'), emptied).join(), warning)
+  assert.match(password(inYaml('${UNSET:-}')).join(), warning)
+  assert.match(
+    password(inFile('hunter2'), { SLOTCAST_NODE_SECURITY_PASSWORD_FILE: '' }).join(),
+    warning,
+  )
+  assert.match(
+    password('', { SLOTCAST_PASSWORD: 'hunter2' }).join(),
+    /Use SLOTCAST_NODE_SECURITY_PASSWORD$/,
+  )
+  assert.deepEqual(password('node.security.open: yes', emptied), [null, ''])
+  assert.deepEqual(password('', { ...OF_MEMBER, SLOTCAST_PASSWORD: 'hunter2' }), [null, ''])
+})
+
+test('an empty data directory, a key in capitals, and a directory for a file are named', () => {
+  assert.match(load('node.data_dir: "${UNSET:-}"').warnings.join(), /in the current directory/)
+  assert.match(fault('NODE: { id: n1 }'), /lower case, so write node$/)
+  assert.match(fault('node.security.password_file: member'), /member is a directory/)
+})
+
 test('what can be seen of a password is never changed', () => {
   for (const text of [
     '123456',
