@@ -3,15 +3,14 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { flagsFor, machineMemory } from '../src/config/memory-plan.ts'
+import { PROGRAM } from '../test/shared/program.ts'
 import { freePortBase, pause, Service } from './processes.ts'
 import { ask } from './redis.ts'
 
-/** What `npm start` runs. */
-const COMPILED = join(import.meta.dirname, '../bin/start.mjs')
 /** Under Node.js' tools, such as a profiler, which then name the sources. */
 const SOURCE = join(import.meta.dirname, '../src/main.ts')
 /** For a `LocalCluster` whose nodes run as those of `npm start` do. */
-export const AS_STARTED = { main: COMPILED, flags: flagsFor(machineMemory(), null) }
+export const AS_STARTED = { flags: flagsFor(machineMemory(), null) }
 const READY_SECONDS = 60
 const LEADER_ATTEMPTS = 50
 export const NODES = 3
@@ -58,7 +57,7 @@ export class Cluster {
 
   #start(): Service {
     const place = ['--data-dir', this.dataDir, '--port-base', String(this.portBase)]
-    const main = this.#nodeOptions === '' ? COMPILED : SOURCE
+    const main = this.#nodeOptions === '' ? PROGRAM : SOURCE
     const args = [main, 'dev', '--nodes', String(NODES), ...place, '--no-restart']
     if (!this.#hasSlots) args.push('--no-slots')
     const env =

@@ -146,7 +146,7 @@ function addNodeCommands(program: Command): void {
 }
 
 async function main(): Promise<void> {
-  // For starts without bin/start.mjs, as by tests: Node.js keeps what it compiled.
+  // For starts without bin/start.mjs: Node.js keeps what it compiled.
   enableCompileCache()
   const program = makeProgram()
   addLocalClusterCommands(program)

@@ -22,10 +22,10 @@ import { slotOf } from '../../src/base/slot.ts'
 import type { TrialPaths } from '../../src/cli/trial-paths.ts'
 import { doubleKeys } from '../shared/log-lines.ts'
 import { freePortBase } from '../shared/ports.ts'
+import { PROGRAM } from '../shared/program.ts'
 import { askAt, listOf, type Plain, Refused } from './connection.ts'
 import { Switchboard } from './switchboard.ts'
 
-const MAIN = join(import.meta.dirname, '../../src/main.ts')
 const POLL_MS = 50
 /** Far over what is promised: machines that test are busy. */
 const READY_MS_MAX = 60_000
@@ -100,7 +100,7 @@ export class LocalNode {
   }
 
   /** @param main the program, for another build than this one */
-  start(main = MAIN): void {
+  start(main = PROGRAM): void {
     if (this.#child !== null) throw new Error(`n${this.number} runs already`)
     const log = openSync(this.logPath, 'a')
     const configs = this.#files.flatMap(file => ['--config', file])
@@ -166,7 +166,7 @@ export class LocalCluster {
   }
 
   /** Starts one more node, which joins by `token`. */
-  join(token: string, main = MAIN): LocalNode {
+  join(token: string, main = PROGRAM): LocalNode {
     const running = this.nodes.filter(({ isRunning }) => isRunning)
     const addresses = running.map(({ number }) => `127.0.0.1:${this.peerPort(number)}`)
     const node = this.#add({ join: addresses.join(), join_token: token })
@@ -230,7 +230,7 @@ export class LocalCluster {
 
   /** The program with which the first nodes started. */
   get main(): string {
-    return this.#options.main ?? MAIN
+    return this.#options.main ?? PROGRAM
   }
 
   /** The story has ended: nobody will answer any more. */

@@ -6,6 +6,7 @@ import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { PROGRAM } from '../shared/program.ts'
 import { LocalCluster } from './cluster.ts'
 import { append, awaitEqual, exchange, said, slotcast } from './operator.ts'
 import { NewestSegment } from './wal-files.ts'
@@ -112,8 +113,7 @@ test('two of three disks are gone: the third has what it had, and its old direct
 
 /** Runs `slotcast` and kills it as soon as there is something at `path`. */
 async function killAmid(args: readonly string[], path: string): Promise<void> {
-  const main = join(import.meta.dirname, '../../src/main.ts')
-  const child = spawn(process.execPath, [main, ...args], { stdio: 'ignore' })
+  const child = spawn(process.execPath, [PROGRAM, ...args], { stdio: 'ignore' })
   const ended = new Promise(resolve => child.once('exit', resolve))
   while (child.exitCode === null && !existsSync(join(path, 'n1/wal'))) await sleep(1)
   child.kill('SIGKILL')

@@ -6,17 +6,17 @@ import { cpSync, existsSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { PROGRAM } from '../shared/program.ts'
 import type { LocalCluster, LocalNode } from './cluster.ts'
 import { Connection, listOf, Refused, textOf } from './connection.ts'
 
-const MAIN = join(import.meta.dirname, '../../src/main.ts')
 const run = promisify(execFile)
 
 /** What a program prints, on either output, and its exit code. */
 type Outcome = { readonly text: string; readonly code: number }
 
 export function slotcast(...args: string[]): Promise<Outcome> {
-  return runProgram(MAIN, args)
+  return runProgram(PROGRAM, args)
 }
 
 export async function runProgram(main: string, args: readonly string[]): Promise<Outcome> {

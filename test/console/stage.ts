@@ -11,8 +11,6 @@ import { Connection, type Plain } from '../chaos/connection.ts'
 import { launch, needsChromium, PATIENCE_MS, visit } from './browser.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-/** Nodes start as users start them, so they serve the console that was compiled into them. */
-const START = join(ROOT, 'bin/start.mjs')
 
 export class Stage {
   readonly cluster: LocalCluster
@@ -26,7 +24,7 @@ export class Stage {
   }
 
   static run(story: (stage: Stage) => Promise<void>): Promise<void> {
-    return LocalCluster.run({ main: START }, async cluster => {
+    return LocalCluster.run({}, async cluster => {
       await using browser = await launch()
       const seeds = cluster.nodes.map(({ number }) => cluster.grpcAddress(number))
       const client = await connect({ seeds, connectMs: PATIENCE_MS, deadlineMs: PATIENCE_MS })

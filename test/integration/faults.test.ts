@@ -23,9 +23,10 @@ test('a bug in a callback that nobody guards is logged and counted, and the node
   const base = await freePortBase(1)
   const flags = ['--nodes', '1', '--data-dir', directory, '--port-base', String(base)]
   const plain = process.env['NODE_OPTIONS'] ?? ''
-  const dev = new SlotcastProcess(['dev', '--no-restart', ...flags], {
-    NODE_OPTIONS: `${plain} --import=${PLANT}`,
-  })
+  const environment = { NODE_OPTIONS: `${plain} --import=${PLANT}` }
+  // The sources run where they cannot be compiled, and no other test starts them.
+  const main = join(import.meta.dirname, '../../src/main.ts')
+  const dev = new SlotcastProcess(['dev', '--no-restart', ...flags], environment, 0, { main })
   t.after(async () => {
     dev.child.kill('SIGINT')
     await dev.ended

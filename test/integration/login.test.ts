@@ -9,10 +9,10 @@ import { after, before, test } from 'node:test'
 import { promisify } from 'node:util'
 import { connect } from '../../src/client/index.ts'
 import { freePortBase } from '../shared/ports.ts'
+import { PROGRAM } from '../shared/program.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
 const run = promisify(execFile)
-const MAIN = join(import.meta.dirname, '../../src/main.ts')
 const PASSWORD = 'open-sesame'
 const patience = { timeout: 180_000 }
 const directory = mkdtempSync(join(tmpdir(), 'slotcast-login-'))
@@ -38,7 +38,7 @@ type Output = { readonly stdout: string; readonly stderr: string }
 /** @returns what the command prints, also if it fails */
 async function slotcast(environment: Record<string, string>, ...words: string[]): Promise<Output> {
   const env = { ...process.env, ...environment }
-  return run(process.execPath, [MAIN, ...words], { env }).catch(error => error as Output)
+  return run(process.execPath, [PROGRAM, ...words], { env }).catch(error => error as Output)
 }
 
 test('ctl and bench log in', patience, async () => {

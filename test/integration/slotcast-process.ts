@@ -2,9 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { connect } from 'node:net'
-import { join } from 'node:path'
-
-const MAIN = join(import.meta.dirname, '../../src/main.ts')
+import { PROGRAM } from '../shared/program.ts'
 
 export class SlotcastProcess {
   readonly child: ChildProcess
@@ -20,7 +18,7 @@ export class SlotcastProcess {
     args: readonly string[],
     environment: Record<string, string> = {},
     openFiles = 0,
-    { main = MAIN, cwd = '.' } = {},
+    { main = PROGRAM, cwd = '.' } = {},
   ) {
     const limit = openFiles === 0 ? '' : `ulimit -n ${openFiles} && `
     const shell = ['-c', `${limit}exec "$0" "$@"`]

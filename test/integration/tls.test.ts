@@ -13,11 +13,11 @@ import { connect } from '../../src/client/client.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { makeCertificates } from '../shared/certificates.ts'
 import { freePortBase } from '../shared/ports.ts'
+import { PROGRAM } from '../shared/program.ts'
 import { until } from '../shared/until.ts'
 import { ask, SlotcastProcess } from './slotcast-process.ts'
 
 const run = promisify(execFile)
-const MAIN = join(import.meta.dirname, '../../src/main.ts')
 const root = mkdtempSync(join(tmpdir(), 'slotcast-tls-'))
 const started: SlotcastProcess[] = []
 after(async () => {
@@ -28,7 +28,7 @@ after(async () => {
 
 /** A slotcast command that must succeed. @returns what it prints */
 async function slotcast(...args: readonly string[]): Promise<string> {
-  return (await run(process.execPath, [MAIN, ...args])).stdout
+  return (await run(process.execPath, [PROGRAM, ...args])).stdout
 }
 
 test('dev --tls prints what its users need, and all of it works', {

@@ -8,9 +8,9 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { connect } from '../../src/client/index.ts'
 import { freePortBase } from '../shared/ports.ts'
+import { PROGRAM } from '../shared/program.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
-const MAIN = join(import.meta.dirname, '../../src/main.ts')
 const directory = mkdtempSync(join(tmpdir(), 'slotcast-address-'))
 let node: SlotcastProcess
 let base = 0
@@ -41,7 +41,7 @@ type Ended = { readonly code: unknown; readonly stdout: string; readonly stderr:
 
 function run(args: readonly string[]): Promise<Ended> {
   return new Promise(resolve =>
-    execFile(process.execPath, [MAIN, ...args], { timeout: 30_000 }, (error, stdout, stderr) =>
+    execFile(process.execPath, [PROGRAM, ...args], { timeout: 30_000 }, (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : error.code, stdout, stderr }),
     ),
   )
