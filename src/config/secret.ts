@@ -37,7 +37,7 @@ export function secretOfOption(
 ): SecretText {
   if (omitted !== undefined)
     place.findings.warnings.push(
-      `${place.name}: YAML takes ${omitted}. If that belongs to the secret, put all of it in quotes`,
+      `${place.name}: YAML reads ${omitted}. If that belongs to the secret, put all of it in quotes`,
     )
   const plain = isExact ? exactly(written) : secretInText(written)
   // A shell has replaced the references in a variable already, so a `${` inside one is part of the secret.

@@ -11,7 +11,7 @@ export type Written = {
   readonly isExact?: boolean
   /** It is the value of an environment variable. */
   readonly isVariable?: boolean
-  /** What YAML took off it, although it may be meant as a part of it. It follows the words `YAML takes`. */
+  /** The part that YAML reads as syntax, for a warning: `its first word as a tag`. */
   readonly omitted?: string
   /** What YAML makes of it, if that is a number. */
   readonly number?: number

@@ -191,10 +191,10 @@ class YamlReader {
 
   #omittedFrom({ type, tag, anchor, comment }: Scalar): string | null {
     if (type !== 'PLAIN') return null
-    if (tag?.startsWith('!')) return 'its first word for a tag'
+    if (tag?.startsWith('!')) return 'its first word as a tag'
     if (anchor !== undefined && !this.#text.includes(`*${anchor}`))
-      return 'its first word for an anchor'
-    return /^\S/.test(comment ?? '') ? 'its end, from the #, for a comment' : null
+      return 'its first word as an anchor'
+    return /^\S/.test(comment ?? '') ? 'its end, from the #, as a comment' : null
   }
 
   #textOf({ source, value }: Scalar): string {

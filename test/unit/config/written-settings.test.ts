@@ -195,9 +195,9 @@ test('UTF-16 without a mark is recognised in other scripts too', () => {
 })
 
 test('what YAML takes off a password is named', () => {
-  assert.match(password(inYaml('hunter2 #x')).join(), /^hunter2,.*for a comment/)
-  assert.match(password(inYaml('!x hunter2')).join(), /^hunter2,.*for a tag/)
-  assert.match(password(inYaml('&x hunter2')).join(), /^hunter2,.*for an anchor/)
+  assert.match(password(inYaml('hunter2 #x')).join(), /^hunter2,.*as a comment/)
+  assert.match(password(inYaml('!x hunter2')).join(), /^hunter2,.*as a tag/)
+  assert.match(password(inYaml('&x hunter2')).join(), /^hunter2,.*as an anchor/)
   for (const text of ['hunter2 # a remark', '!!str hunter2', '&x hunter2\nx-again: *x'])
     assert.deepEqual(password(inYaml(text)), ['hunter2', ''])
 })
