@@ -22,6 +22,8 @@ export type Leader = { readonly node: number; readonly resp: number; readonly gr
 type Options = {
   /** Flags of the Node.js that runs the nodes. */
   readonly nodeOptions?: string
+  /** The program, if it is not this build's compiled one. */
+  readonly main?: string
   /** False: one shard with three replicas. */
   readonly hasSlots?: boolean
 }
@@ -30,6 +32,7 @@ export class Cluster {
   readonly dataDir: string
   readonly portBase: number
   readonly #nodeOptions: string
+  readonly #main: string
   readonly #hasSlots: boolean
   #service: Service
 
@@ -37,6 +40,7 @@ export class Cluster {
     this.dataDir = dataDir
     this.portBase = portBase
     this.#nodeOptions = options.nodeOptions ?? ''
+    this.#main = options.main ?? (this.#nodeOptions === '' ? PROGRAM : SOURCE)
     this.#hasSlots = options.hasSlots ?? true
     this.#service = this.#start()
   }
@@ -57,8 +61,7 @@ export class Cluster {
 
   #start(): Service {
     const place = ['--data-dir', this.dataDir, '--port-base', String(this.portBase)]
-    const main = this.#nodeOptions === '' ? PROGRAM : SOURCE
-    const args = [main, 'dev', '--nodes', String(NODES), ...place, '--no-restart']
+    const args = [this.#main, 'dev', '--nodes', String(NODES), ...place, '--no-restart']
     if (!this.#hasSlots) args.push('--no-slots')
     const env =
       this.#nodeOptions === '' ? process.env : { ...process.env, NODE_OPTIONS: this.#nodeOptions }

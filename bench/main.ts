@@ -25,6 +25,7 @@ import { pendingPhase } from './phase-pending.ts'
 import { pubsubPhase } from './phase-pubsub.ts'
 import { listsPhase, readsPhase } from './phase-reads.ts'
 import { latencyPhase, redisPhase } from './phase-redis.ts'
+import { releasePhase } from './phase-release.ts'
 import { startPhase } from './phase-start.ts'
 import { weightPhase } from './phase-weight.ts'
 import { writesPhase } from './phase-writes.ts'
@@ -48,6 +49,7 @@ type Flags = {
 const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   redis: redisPhase,
   latency: latencyPhase,
+  release: releasePhase,
   brokers: brokersPhase,
   session: sessionPhase,
   client: clientPhase,

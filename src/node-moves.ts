@@ -40,7 +40,7 @@ export function joinMoves(
     load: () => [...node.view().shards.values()].reduce((sum, { load }) => sum + load, 0),
     transmit: (peer, messages) => {
       turn.outbox.to(peer).moves = messages
-      turn.outbox.flushNow()
+      turn.outbox.flush()
     },
     schedule: () => turn.schedule(),
   })

@@ -12,6 +12,7 @@ import {
   ReplyMarkFile,
   type ReplyMarkFilePorts,
   removeReplyMarkFile,
+  type StoredMark,
 } from './storage/reply-mark-file.ts'
 import type { Storage } from './storage/storage.ts'
 
@@ -23,6 +24,8 @@ export class NodeReplyMarks {
   readonly #storage: Storage
   /** Null until a replica keeps pops. */
   #file: ReplyMarkFile | null = null
+  /** Counts the marks that were stored at once. Each replaces those that still wait. */
+  #stores = 0
 
   constructor(ports: Ports, shards: NodeReplicas['shards'], storage: Storage) {
     this.#shards = shards
@@ -72,22 +75,33 @@ export class NodeReplyMarks {
   /** Sends the mark if it is due. The doors must have written the replies of the turn. */
   send(network: Network | null, peers: ForwardingPeers): void {
     for (const { replica } of this.#shards.values()) {
-      const replyMark = replica.requests.pops?.takeMark()
-      if (!replyMark) continue
+      const { pops } = replica.requests
+      const replyMark = pops?.takeMark()
+      if (!pops || !replyMark) continue
       // Replies to forwarded pops leave before their mark, too.
       peers.flush()
       for (const member of membersOf(replica.raft.conf))
         if (member !== replica.id) network?.send(nodeOf(member), { ...EMPTY_ENVELOPE, replyMark })
-      network?.flush?.()
-      this.#store()
+      if (network?.afterSend) network.afterSend(this.#storeLater(pops.known))
+      else this.#store()
     }
   }
 
   stop(): void {
+    this.#store()
     this.#file?.close()
   }
 
+  /** A mark that was stored before its replies left would lose their elements in a crash. */
+  #storeLater(mark: StoredMark): () => void {
+    const stores = this.#stores
+    return () => {
+      if (stores === this.#stores) this.#file?.note(mark)
+    }
+  }
+
   #store(): void {
+    this.#stores += 1
     for (const { replica } of this.#shards.values())
       if (replica.requests.pops !== null) this.#file?.note(replica.requests.pops.known)
   }

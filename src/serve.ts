@@ -158,6 +158,7 @@ function runNode(config: NodeConfig, parts: ProcessParts, opened: (node: Node) =
           connectionsMax: descriptors.peersMax,
           lock: tls.peers,
           grpcPort: config.node.grpc.advertise.port,
+          faults: { survive: (error, where) => node.broker.faults.survive(error, where) },
           logger: log.logger,
           metrics,
         })

@@ -66,7 +66,7 @@ export class GrpcPort<C> {
 
   constructor(options: GrpcPortOptions<C>) {
     this.#options = options
-    const accept = (socket: Socket): void => this.#accept(socket)
+    const accept = (socket: Socket): void => this.accept(socket)
     this.#acceptor = options.tls
       ? new Acceptor(options.tls, {
           protocols: ['h2'],
@@ -119,7 +119,7 @@ export class GrpcPort<C> {
     for (const { session } of this.#connections) session.close()
   }
 
-  #accept(socket: Socket): void {
+  accept(socket: Socket): void {
     const { admit, left, call, streamsMax } = this.#options
     socket.on('error', () => {})
     // The bytes of this client may be read right now, and Node.js would go on to read them without a socket.

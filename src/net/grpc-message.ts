@@ -39,7 +39,8 @@ const NOTHING: Buffer = Buffer.alloc(0)
 
 /** Cuts the bytes of one stream into messages. */
 export class MessageReader {
-  readonly #bytesMax: number
+  #bytesMax: number
+  #trustedBytes = TRUSTED_BYTES
   readonly #encoding: string
   readonly #inflates: boolean
   /** The bytes that came last, and how many of them were read. */
@@ -72,6 +73,12 @@ export class MessageReader {
   /** Memory of an incomplete message. */
   get heldBytes(): number {
     return this.#partial?.length ?? 0
+  }
+
+  /** The sender has proved who it is. Its messages may have `bytesMax`, and get all their memory at once. */
+  trust(bytesMax: number): void {
+    this.#bytesMax = bytesMax
+    this.#trustedBytes = bytesMax
   }
 
   /** The next bytes of the stream. `next` must have returned null for those before. */
@@ -108,7 +115,7 @@ export class MessageReader {
     const filled = Math.min(length, this.#filled + bytes.length - from)
     this.#at = from + filled - this.#filled
     if (this.#partial === null && filled === length) return bytes.subarray(from, this.#at)
-    let partial = this.#partial ?? Buffer.allocUnsafe(Math.min(length, TRUSTED_BYTES))
+    let partial = this.#partial ?? Buffer.allocUnsafe(Math.min(length, this.#trustedBytes))
     if (filled > partial.length) {
       const grown = Buffer.allocUnsafe(Math.min(length, Math.max(filled, partial.length * 2)))
       partial.copy(grown, 0, 0, this.#filled)

@@ -91,19 +91,13 @@ export class Outbox {
     return this.#network.room?.(to) ?? Number.POSITIVE_INFINITY
   }
 
-  /** Sends all envelopes, and has them leave before this turn goes on. */
-  flushNow(): void {
-    this.flush()
+  /** Sends all envelopes and the delayed commit indexes, and has them leave before this turn goes on. */
+  flushAll(): void {
+    this.#flushLingering()
     this.#network.flush?.()
   }
 
-  /** The same, with the commit indexes that are delayed. */
-  flushAll(): void {
-    this.#flushLingering()
-    this.flushNow()
-  }
-
-  /** Sends all envelopes. They leave at the end of this turn at the latest. */
+  /** Sends all envelopes. They leave after this turn. */
   flush(): void {
     if (this.#drafts.size === 0) return
     for (const [peer, draft] of this.#drafts) this.#join(peer, draft)

@@ -291,10 +291,12 @@ export interface Network {
   /** @returns false: the link is down or its buffer is full, and the envelope is lost. Raft repeats what it must. */
   send(to: NodeId, envelope: Envelope): boolean
   /**
-   * Sends at once what was passed to `send`. Otherwise it leaves at the end of the turn, with what is sent until then.
+   * Sends at once what was passed to `send`, which otherwise leaves after the turn. It is too costly for every turn.
    * Absent: there is no difference.
    */
   flush?(): void
+  /** Calls back when what was passed to `send` has left the process, unless its link is congested. Absent: it has. */
+  afterSend?(callback: () => void): void
   /**
    * Bytes that the link to a peer can still take of messages that may be lost. Infinity, or no
    * such method: there is no bound, and nothing that was sent before this turn is still waiting.

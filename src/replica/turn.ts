@@ -416,9 +416,7 @@ export class Turn implements Host, NetworkListener {
   #round(): boolean {
     let worked = false
     for (const replica of this.#active) worked = replica.gather() || worked
-    // Envelopes leave before this node's own write begins, and before anything is applied: a
-    // follower's acknowledgement takes two more hops than that of the own disk.
-    this.outbox.flushNow()
+    this.outbox.flush()
     const hasReleased = this.#commit.write()
     if (hasReleased) {
       worked = true

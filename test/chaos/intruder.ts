@@ -9,14 +9,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
 import type { RunMark } from '../../src/base/run-mark.ts'
 import { loadConfig } from '../../src/config/config.ts'
-import { openingFrame } from '../../src/doors/peer/frames.ts'
 import { helloOf } from '../../src/doors/peer/hello.ts'
 import type { Lock } from '../../src/doors/peer/lock.ts'
+import { legacyOpeningBytes, openingBytes } from '../shared/peer-call.ts'
 import { append, End } from '../unit/doors/peer/end.ts'
 import type { LocalCluster } from './cluster.ts'
 
-/** Connections that each node gets at a time. More would keep the clients of the same process from their work. */
-const CALLERS = 6
+/** Between two rounds of six connections to each node. More would keep the clients of this process from their work. */
 const PAUSE_MS = 100
 
 /** What `identity` in a node's data directory says, and the next start on it. */
@@ -49,8 +48,9 @@ export async function intrude(
   const until = performance.now() + ms
   while (performance.now() < until) {
     for (const { number } of cluster.nodes) {
-      const hello = openingFrame({ hello: helloOf(end.identity, number), bulk: false, to: number })
-      for (let i = 0; i < CALLERS / 3; i += 1) call(cluster.peerPort(number), hello)
+      const hello = helloOf(end.identity, number)
+      for (const bytes of [openingBytes, legacyOpeningBytes])
+        call(cluster.peerPort(number), bytes(hello, number))
       end.door.send(number, append(1))
     }
     await sleep(PAUSE_MS)

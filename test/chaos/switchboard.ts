@@ -4,7 +4,7 @@
 
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
-import { readOpening } from '../../src/doors/peer/frames.ts'
+import { callerIn } from '../shared/peer-call.ts'
 
 type Line = { readonly nodes: readonly number[]; readonly sockets: readonly Socket[] }
 
@@ -60,12 +60,11 @@ export class Switchboard {
     let bytes = Buffer.alloc(0)
     const listen = (more: Buffer): void => {
       bytes = Buffer.concat([bytes, more])
-      const opening = readOpening(bytes)
-      if (opening === 'incomplete') return
+      const from = callerIn(bytes)
+      if (from === null) return
       caller.off('data', listen)
-      if (typeof opening === 'string') return void caller.destroy()
       const callee = connect({ port, host: '127.0.0.1', noDelay: true })
-      const line = { nodes: [node, opening.hello?.node ?? node], sockets: [caller, callee] }
+      const line = { nodes: [node, from || node], sockets: [caller, callee] }
       this.#lines.add(line)
       if (!this.#isCut(line)) callee.write(bytes)
       this.#carry(line, caller, callee)

@@ -33,6 +33,9 @@ function findCommit(wanted: string | undefined): string | null {
   return [git('rev-parse', 'HEAD'), ...parents].find(each => levelOf(each) < LEVELS.max) ?? null
 }
 
+/** Clusters of this build can be upgraded node by node. */
+export const LAST_RELEASE = '3a69e18f'
+
 /** Why tests of two builds are skipped where `earlierBuild` finds none. */
 export const NO_EARLIER_BUILD = 'the history of git has no earlier build'
 

@@ -58,7 +58,7 @@ export type CallClient = {
   readonly certificateUser: string | null
   readonly share: Pick<Share, 'take'>
   readonly messageBytesMax: number
-  readonly faults: Faults
+  readonly faults: Pick<Faults, 'survive'>
   /** Closes the connection at once, with all of its calls. */
   end(): void
 }
@@ -177,9 +177,14 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
 
   /** @param written the connection has taken the message. @returns false: there is no room until `drain` */
   write(message: A, written?: () => void): boolean {
+    if (this.#isEnded || this.isOver) return false
+    return this.writePrefixed(prefixed(this.#method.responseSerialize(message)), written)
+  }
+
+  /** The same for encoded messages, each with its prefix. They are not copied, and must not change until `written`. */
+  writePrefixed(bytes: Buffer, written?: () => void): boolean {
     const stream = this.#stream
     if (this.#isEnded || this.isOver) return false
-    const bytes = prefixed(this.#method.responseSerialize(message))
     if (!stream.headersSent) stream.respond(ANSWER, ANSWER_OPTIONS)
     return stream.write(bytes, written)
   }

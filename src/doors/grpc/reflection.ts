@@ -3,23 +3,24 @@
 import { createRequire } from 'node:module'
 import type { Server, ServiceDefinition } from '@grpc/grpc-js'
 import type * as Library from '@grpc/reflection'
-import { noLogin } from '../../broker/refusals.ts'
-import { FILE_DESCRIPTORS } from '../../gen/descriptors.ts'
-import type { BrokerPort } from '../broker-port.ts'
 import type { Call, Handler } from './call.ts'
-import type { Clients, Served } from './clients.ts'
+import type { Served } from './clients.ts'
 import { brief } from './parts.ts'
-import { statusOf } from './status.ts'
 
 type Package = ConstructorParameters<typeof Library.ReflectionService>[0]
+
+/** Serialized FileDescriptorProtos in base64, by file name. */
+type Descriptors = Readonly<Record<string, string>>
+
+type AnyCall = Call<unknown, unknown>
 
 const VERSIONS = ['v1', 'v1alpha']
 const METHOD = 'ServerReflectionInfo'
 
 /** The library's method and its handler for each path. It parses all descriptors, comments included. */
-function makeMethods(): Map<string, Served> {
+function makeMethods(descriptors: Descriptors): Map<string, Served> {
   const { ReflectionService }: typeof Library = createRequire(import.meta.url)('@grpc/reflection')
-  const files = Object.values(FILE_DESCRIPTORS).map(text => Buffer.from(text, 'base64'))
+  const files = Object.values(descriptors).map(text => Buffer.from(text, 'base64'))
   // The library only needs the files that the types of a package carry.
   const served = { format: '', type: {}, fileDescriptorProtos: files }
   const methods = new Map()
@@ -32,12 +33,21 @@ function makeMethods(): Map<string, Served> {
   return methods
 }
 
-/** Serves reflection in its versions v1 and v1alpha, over the client API and health. */
-export function addReflection(clients: Clients, broker: Pick<BrokerPort, 'watchUsers'>): void {
+/**
+ * Serves reflection in its versions v1 and v1alpha.
+ *
+ * @param serve adds a service and its handlers to a port
+ * @param watch gets each call, to end it if its client loses access
+ */
+export function addReflection(
+  descriptors: Descriptors,
+  serve: (service: ServiceDefinition, handlers: Record<string, Handler<never, never>>) => void,
+  watch?: (call: AnyCall) => void,
+): void {
   let methods: Map<string, Served> | null = null
   // Loaded and made at the first request, since most nodes never get one.
   const at = (path: string) => {
-    methods ??= makeMethods()
+    methods ??= makeMethods(descriptors)
     const found = methods.get(path)
     if (found === undefined) throw new Error(`the reflection library does not serve ${path}`)
     return found
@@ -49,13 +59,10 @@ export function addReflection(clients: Clients, broker: Pick<BrokerPort, 'watchU
       requestDeserialize: (bytes: Buffer) => at(path).method.requestDeserialize(bytes),
       responseSerialize: (answer: unknown) => at(path).method.responseSerialize(answer),
     }
-    clients.serve(brief({ [METHOD]: definition }), {
-      [METHOD](call: Call<unknown, unknown>) {
+    serve(brief({ [METHOD]: definition }), {
+      [METHOD](call: AnyCall) {
         at(path).handle(call)
-        const unwatch = broker.watchUsers(() => {
-          if (call.account.isGone) call.end(statusOf(noLogin, null))
-        })
-        call.on('close', unwatch)
+        watch?.(call)
         // Each request was answered at once, whether there is room for the answer or not.
         call.on('data', () => (call.isFull ? call.pause() : call.resume()))
         call.on('drain', () => call.resume())

@@ -8,6 +8,8 @@ import { OperationalError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import type { Logger } from '../../base/log.ts'
 import { type Counter, Metrics } from '../../base/metrics.ts'
+import { noLogin } from '../../broker/refusals.ts'
+import { FILE_DESCRIPTORS } from '../../gen/descriptors.ts'
 import { HealthService } from '../../gen/grpc/health/v1/health.ts'
 import { AdminServiceService } from '../../gen/slotcast/v1/admin_service.ts'
 import { ClusterServiceService } from '../../gen/slotcast/v1/cluster_service.ts'
@@ -51,6 +53,7 @@ import { publishBatch } from './pubsub/publish-batch.ts'
 import { SubscribeCall } from './pubsub/subscribe-call.ts'
 import { addReflection } from './reflection.ts'
 import { SessionStream } from './session-stream.ts'
+import { statusOf } from './status.ts'
 import { type Mapping, Unary } from './unary.ts'
 
 /** Bytes of a request in addition to its arguments: tags, lengths and the producer. */
@@ -164,7 +167,7 @@ export class GrpcDoor {
     })
     this.#addServices()
     this.#clients.serve(brief(HealthService), this.#health.handlers, true)
-    addReflection(this.#clients, broker)
+    this.#addReflection()
     broker.onFlush(() => this.#flush())
     broker.watchTopology(() => this.#lookAtHealth())
   }
@@ -209,6 +212,19 @@ export class GrpcDoor {
     for (const stream of this.#streams) stream.fail(codes.UNAVAILABLE, 'the node stopped')
     // Leaves time to send the statuses of the sessions.
     setImmediate(() => this.#clients.kill())
+  }
+
+  #addReflection(): void {
+    addReflection(
+      FILE_DESCRIPTORS,
+      (service, handlers) => this.#clients.serve(service, handlers),
+      call => {
+        const unwatch = this.#broker.watchUsers(() => {
+          if (call.account.isGone) call.end(statusOf(noLogin, null))
+        })
+        call.on('close', unwatch)
+      },
+    )
   }
 
   #addServices(): void {

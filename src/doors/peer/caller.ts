@@ -1,7 +1,6 @@
 // A connection at the port for peers, from its first moment on.
 
 import type { Socket } from 'node:net'
-import { Arrivals } from '../../net/arrivals.ts'
 
 /** From a connection to the hello of a peer, which waits 2 s for the answer. */
 export const HELLO_MS = 3_000
@@ -12,10 +11,9 @@ export class Caller {
   readonly host: string
   /** With the port. */
   readonly address: string
-  readonly #arrivals: Arrivals
-  readonly #timer: NodeJS.Timeout
-  /** A peer was accepted on it. */
-  isAccepted = false
+  #timer: NodeJS.Timeout
+  /** Open streams of accepted peers. */
+  #streams = 0
   /** Why it is not that of a peer, for the log when it ends. Null: it is. */
   fault: string | null = 'it has not said who it is'
 
@@ -23,24 +21,34 @@ export class Caller {
     this.socket = socket
     this.host = socket.remoteAddress ?? 'unknown'
     this.address = `${this.host}:${socket.remotePort}`
-    this.#arrivals = new Arrivals(socket)
-    this.#timer = setTimeout(() => socket.destroy(), HELLO_MS).unref()
+    this.#timer = this.#closeSoon()
     socket.once('close', () => clearTimeout(this.#timer))
   }
 
-  /** When the last byte came, by `performance.now()`. */
-  get heardAt(): number {
-    return this.#arrivals.at
+  get isAccepted(): boolean {
+    return this.#streams > 0
   }
 
+  /** A peer was accepted on it. The connection stays open until `release`. */
   accept(): void {
     clearTimeout(this.#timer)
-    this.isAccepted = true
+    this.#streams += 1
     this.fault = null
+  }
+
+  /** The stream of an accepted peer has ended. */
+  release(): void {
+    this.#streams -= 1
+    if (this.#streams === 0 && !this.socket.destroyed) this.#timer = this.#closeSoon()
   }
 
   reject(fault: string): void {
     this.fault = fault
-    this.socket.destroy()
+    // HTTP/2 may be reading right now, and would go on without a socket.
+    setImmediate(() => this.socket.destroy())
+  }
+
+  #closeSoon(): NodeJS.Timeout {
+    return setTimeout(() => this.socket.destroy(), HELLO_MS).unref()
   }
 }

@@ -1,13 +1,11 @@
-// The port at which peers open their streams: its connections, and what each of them asks for.
+// The port at which peers open their streams: its connections, until they have passed the lock.
 //
 // A connection has a few seconds to identify its peer. When the port is full, one that has not done so is closed, so
 // that others take no place from peers.
 
 import { createServer, type Server, type Socket } from 'node:net'
-import type { Opening } from '../../gen/slotcast/peer/v1/peer.ts'
 import { Caller } from './caller.ts'
 import { Entrance } from './entrance.ts'
-import { readOpening } from './frames.ts'
 import type { Lock } from './lock.ts'
 
 export type CallersOptions = {
@@ -17,20 +15,13 @@ export type CallersOptions = {
   readonly connectionsMax: number
   /** Null: everybody is let in. */
   readonly lock: Lock | null
-  /** `caller` asks for a stream on `socket`. Accepts or rejects it, or ends the socket. */
-  opened(opening: Opening, socket: Socket, caller: Caller): void
-  /** A connection begins with other bytes than those of a peer. They can be read again. It ends soon. */
-  strayed(socket: Socket): void
+  /** `caller` has passed the lock and sent `first`. `socket` is paused, and is read from that byte on. */
+  entered(socket: Socket, caller: Caller, first: number): void
   /** A connection has ended that was not that of a peer. */
   rejected(address: string, reason: string): void
   /** A connection could not be accepted. */
   failed(error: Error): void
 }
-
-/** A peer's connection that brings no byte for this long is broken. A peer sends one every three seconds at least. */
-const SILENCE_MS = 10_000
-/** How often the connections are checked within that time. */
-const LOOKS = 8
 
 export class Callers {
   readonly #options: CallersOptions
@@ -38,13 +29,12 @@ export class Callers {
   readonly #entrance: Entrance | null
   /** The oldest first. */
   readonly #callers = new Set<Caller>()
-  #watch: NodeJS.Timeout | null = null
   #onEmpty: (() => void) | null = null
 
   constructor(options: CallersOptions) {
     this.#options = options
     const { lock } = options
-    const entered = (socket: Socket, caller: Caller): void => this.#readOpening(socket, caller)
+    const entered = (socket: Socket, caller: Caller): void => this.#peek(socket, caller)
     this.#entrance = lock === null ? null : new Entrance(lock, entered)
     this.#listener = createServer({ noDelay: true }, socket => this.#enter(socket))
   }
@@ -55,9 +45,6 @@ export class Callers {
     this.#listener.listen({ host, port }, () => {
       this.#listener.off('error', done)
       this.#listener.on('error', failed)
-      // Bytes that came while this process itself was busy are read first.
-      const look = (): unknown => setImmediate(() => this.#look())
-      this.#watch = setInterval(look, SILENCE_MS / LOOKS).unref()
       done(null)
     })
   }
@@ -69,7 +56,6 @@ export class Callers {
 
   /** Takes no more connections, and closes those without an identified peer. Peers have `graceMs` to close theirs. */
   close(graceMs: number, done: () => void): void {
-    if (this.#watch !== null) clearInterval(this.#watch)
     this.#listener.close()
     this.endStrangers()
     const timer = setTimeout(() => {
@@ -91,7 +77,7 @@ export class Callers {
     const caller = new Caller(socket)
     this.#callers.add(caller)
     socket.once('close', () => this.#leave(caller))
-    if (this.#entrance === null) this.#readOpening(socket, caller)
+    if (this.#entrance === null) this.#peek(socket, caller)
     else this.#entrance.enter(caller)
   }
 
@@ -124,22 +110,12 @@ export class Callers {
     this.#lookIfEmpty()
   }
 
-  #readOpening(socket: Socket, caller: Caller): void {
-    let bytes: Buffer = Buffer.alloc(0)
-    const read = (more: Buffer): void => {
-      bytes = Buffer.concat([bytes, more])
-      const opening = readOpening(bytes)
-      if (opening === 'incomplete') return
-      socket.off('data', read)
-      if (opening === 'malformed') caller.reject('it begins with no hello')
-      else if (opening === 'stray') {
-        socket.pause()
-        socket.unshift(bytes)
-        caller.fault = 'it speaks another protocol'
-        this.#options.strayed(socket)
-      } else this.#options.opened(opening, socket, caller)
-    }
-    socket.on('data', read)
+  #peek(socket: Socket, caller: Caller): void {
+    socket.once('data', (bytes: Buffer) => {
+      socket.pause()
+      socket.unshift(bytes)
+      this.#options.entered(socket, caller, bytes[0] as number)
+    })
   }
 
   #lookIfEmpty(): void {
@@ -147,11 +123,5 @@ export class Callers {
     const done = this.#onEmpty
     this.#onEmpty = null
     done?.()
-  }
-
-  #look(): void {
-    const now = performance.now()
-    for (const { heardAt, socket } of this.#callers)
-      if (now - heardAt > SILENCE_MS) socket.destroy()
   }
 }

@@ -5,13 +5,20 @@
 
 import { constants, type X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
-import { connect, createServer, type Server, type TLSSocket } from 'node:tls'
+import {
+  type ConnectionOptions,
+  connect,
+  createServer,
+  type Server,
+  type TLSSocket,
+} from 'node:tls'
 import type { Certificate } from '../../tls/certificate.ts'
-import { ANY_NODE, type Connecting, type Lock, type PeerName } from './lock.ts'
+import { ALPN, ANY_NODE, type Lock, type PeerName } from './lock.ts'
 
 const NODE_NAMES = /\bn[1-9]\d{0,3}\b/g
 
 const TLS = {
+  ...ALPN,
   minVersion: 'TLSv1.3',
   // Otherwise a client could resume its session after its certificate was refused.
   secureOptions: constants.SSL_OP_NO_TICKET,
@@ -56,7 +63,7 @@ export class CertificateLock implements Lock {
     this.isOptional = isOptional
   }
 
-  connect(options: Connecting): TLSSocket {
+  connect(options: ConnectionOptions): TLSSocket {
     const socket = connect({
       ...options,
       ...contextOf(this.#own.current),
@@ -97,7 +104,7 @@ export class CertificateLock implements Lock {
     if (this.#refused?.current.has(certificate.fingerprint256)) return 'its certificate is refused'
     const { ca } = this.#own.current
     if (ca !== undefined && shown?.ca?.equals(ca) !== true) return 'the trusted CAs have changed'
-    if (peer === undefined || !this.#isOf(peer, certificate))
+    if (peer !== undefined && !this.#isOf(peer, certificate))
       return 'its certificate is not that of the node'
     return null
   }

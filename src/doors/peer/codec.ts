@@ -1,4 +1,4 @@
-// Envelopes as bytes: the frames of peer.proto, written and read without the generated code.
+// Envelopes as bytes: the frames of peer.proto. What every write needs is written and read without the generated code.
 //
 // Hello.protocol is the version. Within a version peer.proto may get new fields; unknown ones are skipped. Entries are
 // copied once, into the frame. A decoded envelope has views of the frame that it came in, which is not written to.

@@ -8,7 +8,8 @@
 import { type Address, isSameAddress } from '../../base/roster.ts'
 import type { Hello, Opening, Refusal } from '../../gen/slotcast/peer/v1/peer.ts'
 import { reasonOf } from '../../tls/certificate.ts'
-import { decodeFrame, type Frame, openingFrame } from './frames.ts'
+import type { PeerRequest } from './exchange.ts'
+import { decodeFrame, type Frame } from './frames.ts'
 import { Inlet } from './inlet.ts'
 import type { Lock, PeerName } from './lock.ts'
 
@@ -131,16 +132,16 @@ export class Dialer {
       clearTimeout(silence)
       clearTimeout(giveUp)
     }
-    const opening = (): Buffer => openingFrame(this.#options.opening())
+    const request = (): PeerRequest => ({ method: 'receive', message: this.#options.opening() })
     const inlet: Inlet = new Inlet(
-      { address, peer, lock, opening },
+      { address, peer, lock, request },
       {
         connected: () => {
           settle()
           isConnected = true
           if (this.#inlet === inlet) this.#later(WELCOME_MS, () => inlet.close(NO_ANSWER))
         },
-        frame: bytes => {
+        message: bytes => {
           if (this.#inlet === inlet) this.#receive(bytes)
         },
         ended: error => {

@@ -1,10 +1,11 @@
-// The receiving end of a stream: a connection of its own, which this node opens.
+// The receiving end of a stream: a connection of its own, which this node opens, and one call on it.
 
 import { connect, type Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
+import type { Address } from '../../base/roster.ts'
 import { Arrivals } from '../../net/arrivals.ts'
-import { FrameReader } from './frame-reader.ts'
-import { FRAME_BYTES_MAX, GREETING_BYTES_MAX, KEEPALIVE } from './frames.ts'
+import { callPeer, type Exchange, type ExchangeEvents, type PeerRequest } from './exchange.ts'
+import { callLegacy, isLegacyRefusal } from './legacy-frames.ts'
 import type { Lock, PeerName } from './lock.ts'
 
 /** A connection that brings no byte for this long is broken. An idle one brings the answers to pings. */
@@ -16,11 +17,6 @@ const LOOKS = 6
  * too.
  */
 const PING_IDLE_MS = 1000
-/**
- * Where bytes go that come after `close`. With TLS, Node.js reads on until it has passed on all that is decrypted, and
- * never ends if it is given no room.
- */
-const WASTE = Buffer.allocUnsafeSlow(16 * 1024)
 
 /** The open connections. One timer checks all of them, so that they wake the process together. */
 const inlets = new Set<Inlet>()
@@ -31,73 +27,82 @@ function lookAtAll(): void {
 }
 
 export type InletOptions = {
-  readonly address: { readonly host: string; readonly port: number }
+  readonly address: Address
   readonly peer: PeerName
   /** What the peer must prove before it is told anything; null: nothing. */
   readonly lock: Lock | null
-  /** What the peer is sent first. */
-  readonly opening: () => Buffer
+  /** What the peer is asked, as of now. */
+  readonly request: () => PeerRequest
 }
 
 export type InletEvents = {
   /** The peer's address has accepted the connection. */
   connected(): void
-  /** A frame: a view of a larger buffer. Nobody writes to it again. */
-  frame(bytes: Buffer): void
+  /** As in `ExchangeEvents`. */
+  message(bytes: Buffer): void
   /** The connection is closed, or could not be made. Runs once, also after `close`. */
   ended(reason: NodeJS.ErrnoException): void
 }
 
 export class Inlet {
   readonly #options: InletOptions
-  readonly #socket: Socket
-  readonly #frames = new FrameReader(GREETING_BYTES_MAX)
-  readonly #arrivals: Arrivals
   readonly #events: InletEvents
-  #reason: NodeJS.ErrnoException = new Error('the connection closed')
+  #socket: Socket
+  #arrivals: Arrivals
+  /** Null until the peer has proved who it is, where it must. */
+  #exchange: Exchange | null = null
+  /** Why the connection ends; null: it goes on. */
+  #reason: NodeJS.ErrnoException | null = null
   #looks = 0
+  #isAccepted = false
   #isClosed = false
-
-  /** The peer has proved who it is, where it must, and was sent the opening. */
-  isOpen = false
 
   constructor(options: InletOptions, events: InletEvents) {
     this.#options = options
     this.#events = events
-    const { address, lock } = options
-    const onread = {
-      buffer: () => (this.#isClosed ? WASTE : this.#frames.room()),
-      callback: (count: number) => this.#read(count),
-    }
-    const socket =
-      lock === null ? connect({ ...address, onread }) : lock.connect({ ...address, onread })
-    this.#socket = socket
-    this.#arrivals = new Arrivals(socket)
-    socket.setNoDelay(true)
-    socket.on('error', error => {
-      this.#reason = error
-    })
-    // The peer has ended the stream.
-    socket.on('end', () => socket.destroy())
-    socket.on('close', () => {
-      this.#forget()
-      events.ended(this.#reason)
-    })
-    socket.on('connect', () => events.connected())
-    socket.on(lock === null ? 'connect' : 'secureConnect', () => this.#open())
+    this.#socket = this.#connect(false)
+    this.#arrivals = new Arrivals(this.#socket)
   }
 
-  #open(): void {
+  #connect(isLegacy: boolean): Socket {
+    const { address, lock } = this.#options
+    const socket = lock === null ? connect(address) : lock.connect(address)
+    socket.setNoDelay(true)
+    socket.on('error', error => {
+      this.#reason ??= error
+    })
+    socket.on('connect', () => this.#events.connected())
+    socket.on(lock === null ? 'connect' : 'secureConnect', () => this.#open(isLegacy))
+    socket.on('close', () => this.#closed())
+    return socket
+  }
+
+  #open(isLegacy: boolean): void {
     const { objection } = this
-    if (objection !== null) {
-      this.close(new Error(objection))
-      return
+    if (objection !== null) this.close(new Error(objection))
+    if (this.#isClosed) return
+    const socket = this.#socket
+    const { address, request } = this.#options
+    const events: ExchangeEvents = {
+      message: bytes => {
+        if (!this.#isClosed) this.#events.message(bytes)
+      },
+      end: reason => {
+        if (socket === this.#socket) this.#end(reason)
+      },
     }
-    this.isOpen = true
-    this.#socket.write(this.#options.opening())
+    this.#exchange = isLegacy
+      ? callLegacy(socket, request(), events)
+      : callPeer(socket, address, request(), events)
+    if (this.#isAccepted) this.#exchange.accept()
     inlets.add(this)
     // Bytes that came while this process itself was busy are read first.
     watch ??= setInterval(() => setImmediate(lookAtAll), SILENT_CONNECTION_MS / LOOKS).unref()
+  }
+
+  /** The peer has proved who it is, where it must, and was sent the request. */
+  get isOpen(): boolean {
+    return this.#exchange !== null
   }
 
   /** Why the other end may not speak for the peer, or may no longer; null: it may. */
@@ -106,47 +111,46 @@ export class Inlet {
     return lock?.objection(this.#socket as TLSSocket, peer) ?? null
   }
 
-  /** The peer was accepted. Until then its frames must be small. */
+  /** The peer was accepted. Until then its messages must be small. */
   accept(): void {
-    this.#frames.frameBytesMax = FRAME_BYTES_MAX
+    this.#isAccepted = true
+    this.#exchange?.accept()
   }
 
-  /** Ends the connection. What has come after the frame before is not read. */
-  close(reason?: Error): void {
+  /** Ends the connection. No further message is handed on. */
+  close(reason: Error = new Error('the connection closed')): void {
     this.#isClosed = true
-    this.#socket.destroy(reason)
+    this.#end(reason)
   }
 
   /** Closes a silent connection. Runs LOOKS times in SILENT_CONNECTION_MS. */
   look(): void {
-    if (this.#socket.destroyed) return
+    if (this.#reason !== null) return
     this.#looks += 1
     const silentMs = performance.now() - this.#arrivals.at
     if (silentMs > SILENT_CONNECTION_MS) this.close(new Error('silent'))
-    else if (silentMs >= PING_IDLE_MS || this.#looks % LOOKS === 0) this.#socket.write(KEEPALIVE)
+    else if (silentMs >= PING_IDLE_MS || this.#looks % LOOKS === 0) this.#exchange?.ping()
   }
 
-  #read(count: number): boolean {
-    this.#frames.add(count)
-    try {
-      this.#takeFrames()
-    } catch (error) {
-      // Thrown here, it would make Node.js write the next bytes over frames that were handed out.
-      process.nextTick(() => {
-        throw error
-      })
-      this.close(error as Error)
-    }
-    return true
+  #end(reason: Error): void {
+    this.#reason ??= reason
+    const socket = this.#socket
+    // HTTP/2 may be reading right now, and would go on without a socket.
+    setImmediate(() => socket.destroy())
   }
 
-  #takeFrames(): void {
-    const frames = this.#frames
-    for (let frame = frames.next(); frame !== null; frame = frames.next()) {
-      if (frame.length > 0) this.#events.frame(frame)
-      if (this.#isClosed) return
+  #closed(): void {
+    const reason = this.#reason ?? new Error('the connection closed')
+    this.#forget()
+    if (this.#isClosed || !isLegacyRefusal(reason)) {
+      this.#isClosed = true
+      this.#events.ended(reason)
+      return
     }
-    if (frames.isTooLarge) this.close(new Error('a frame is too large'))
+    this.#reason = null
+    this.#exchange = null
+    this.#socket = this.#connect(true)
+    this.#arrivals = new Arrivals(this.#socket)
   }
 
   #forget(): void {

@@ -4,10 +4,9 @@
 
 import type { Socket } from 'node:net'
 import { type Address, isDialable, type JoinAnswer, type JoinRequest } from '../../base/roster.ts'
-import type { JoinRequest as JoinMessage } from '../../gen/slotcast/peer/v1/peer.ts'
+import { type JoinRequest as JoinMessage, JoinResponse } from '../../gen/slotcast/peer/v1/peer.ts'
 import { reasonOf } from '../../tls/certificate.ts'
 import { type Caller, HELLO_MS } from './caller.ts'
-import { decodeFrame, joinAnswerFrame, openingFrame } from './frames.ts'
 import { Inlet } from './inlet.ts'
 import { ANY_NODE, type Lock, objectionTo } from './lock.ts'
 
@@ -29,14 +28,13 @@ export function askToJoin(
   let isConnected = false
   const timer = setTimeout(() => inlet.close(new Error('no answer')), HELLO_MS)
   const peer = { name: ANY_NODE, host: address.host }
-  const opening = (): Buffer => openingFrame({ hello: undefined, bulk: false, to: 0, join })
   const inlet: Inlet = new Inlet(
-    { address, peer, lock, opening },
+    { address, peer, lock, request: () => ({ method: 'join', message: join }) },
     {
       connected: () => {
         isConnected = true
       },
-      frame: bytes => {
+      message: bytes => {
         answer = answerIn(bytes)
         inlet.close()
       },
@@ -53,31 +51,30 @@ export function askToJoin(
 
 function answerIn(bytes: Buffer): JoinAnswer | null {
   try {
-    const frame = decodeFrame(bytes)
-    if (frame.kind === 'refusal')
-      return { kind: 'later', reason: 'its build does not support joining' }
-    return frame.kind === 'join-answer' ? JSON.parse(frame.json) : null
+    return JSON.parse(JoinResponse.decode(bytes).answer)
   } catch {
     return null
   }
 }
 
-/** Answers `message` on `socket`, and ends it. */
+/** Answers `message`, which came on `socket`. @param respond gets the response, or what is wrong with `message` */
 export function answerJoin(
   lock: Lock | null,
   admit: Admit,
   message: JoinMessage,
   socket: Socket,
   caller: Caller,
+  respond: (response: JoinResponse | string) => void,
 ): void {
   const { resp, grpc, peer, admin, node } = message
   if (!isDialable(resp) || !isDialable(grpc) || !isDialable(peer) || !isDialable(admin)) {
-    caller.reject('it asks to join without valid addresses')
+    caller.fault = 'it asks to join without valid addresses'
+    respond(caller.fault)
     return
   }
   const done = (answer: JoinAnswer): void => {
     caller.fault = answer.kind === 'admitted' ? null : `it cannot join: ${answer.reason}`
-    socket.end(joinAnswerFrame(answer))
+    respond({ answer: JSON.stringify(answer) })
   }
   const objection = objectionTo(lock, socket, { name: `n${node}`, host: peer.host })
   if (objection === null) admit({ ...message, resp, grpc, peer, admin }, caller.address, done)

@@ -1,6 +1,6 @@
 // What two nodes prove to each other on a connection, before anything else is said.
 
-import type { OnReadOpts, Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { type ConnectionOptions, type Server, TLSSocket } from 'node:tls'
 
 /** The name of a member whose number is not known: a new node has only its address. */
@@ -13,20 +13,24 @@ export type PeerName = {
   readonly host: string
 }
 
-/** Where to connect, and into which memory the connection reads. The types of Node.js lack that for TLS. */
-export type Connecting = ConnectionOptions & { readonly onread: OnReadOpts }
+/** gRPC clients insist on negotiating HTTP/2. */
+export const ALPN = { ALPNProtocols: ['h2'] }
 
 export interface Lock {
   /** Connections without it are accepted, too, and are made to peers that have none. */
   readonly isOptional: boolean
   /** Connects. The event `secureConnect` tells that the other side has proved that it belongs to the cluster. */
-  connect(options: Connecting): TLSSocket
+  connect(options: ConnectionOptions): TLSSocket
   /**
    * Makes the other end. It does not listen: sockets are passed to it as its event `connection`. Those whose
    * `authorizationError` is set must be turned away.
    */
   serve(): Server
-  /** Why the other end of a connection may not speak for `peer`, or may no longer; null: it may. */
+  /**
+   * Why the other end of a connection may not speak for `peer`, or may no longer; null: it may.
+   *
+   * @param peer undefined: it claims to be no node, and only has to belong to the cluster
+   */
   objection(socket: TLSSocket, peer: PeerName | undefined): string | null
   /**
    * Calls `listener` when there may be an objection to connections that are open. Those whose handshake is not finished

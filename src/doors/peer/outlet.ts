@@ -3,29 +3,22 @@
 // All envelopes that wait are written at once, as soon as the write before is done. Until then they are not copied:
 // their entries are those of the log's cache.
 
-import type { Socket } from 'node:net'
 import type { Hello } from '../../gen/slotcast/peer/v1/peer.ts'
+import { PREFIX_BYTES, writePrefix } from '../../net/grpc-message.ts'
 import type { Envelope } from '../../replica/ports.ts'
 import { EMPTY_ENVELOPE } from '../../replica/traffic.ts'
 import { envelopeBytesMax, messageBytesMax, writeEnvelopeFrame } from './codec.ts'
-import {
-  FRAME_BYTES_SOFT_MAX,
-  GOODBYE_FRAME,
-  KEEPALIVE,
-  PREFIX_BYTES,
-  welcomeFrame,
-  writePrefix,
-} from './frames.ts'
+import { FRAME_BYTES_SOFT_MAX, type FrameStream } from './frames.ts'
 
 /** Buffer for messages that may be lost (pub/sub), as a share of the buffer for Raft's. */
 const LOSSY_SHARE = 0.5
 /** Size of the buffer that all writes use, one after the other. A larger envelope gets a buffer of its own. */
 const WRITE_BYTES = 1024 * 1024
-/** How long a peer may take to close its side of a stream that has ended. */
+/** How long a peer may take to read the rest of a stream that has ended. */
 const END_MS = 1_000
 
 export class Outlet {
-  readonly #socket: Socket
+  readonly #stream: FrameStream
   readonly #bufferBytesMax: number
   readonly #buffer = Buffer.allocUnsafeSlow(WRITE_BYTES)
   /** Envelopes that are not written yet, in order, and an upper bound of the bytes of each. */
@@ -43,20 +36,22 @@ export class Outlet {
   /** A write begins with the next `flush`, or at the end of this turn. */
   #isDue = false
   #isOpen = true
-  /** Sent after the last envelope. */
-  #farewell: Buffer | null = null
+  #isGone = false
+  /** A goodbye follows the last envelope. */
+  #saysGoodbye = false
 
   /** Sends `hello`. @param onClose runs once, when the peer or the connection ends the stream */
-  constructor(socket: Socket, hello: Hello, bufferBytesMax: number, onClose: () => void) {
-    this.#socket = socket
+  constructor(stream: FrameStream, hello: Hello, bufferBytesMax: number, onClose: () => void) {
+    this.#stream = stream
     this.#bufferBytesMax = bufferBytesMax
-    socket.once('close', () => {
+    stream.once('close', () => {
       const isClosedByPeer = this.#isOpen
       this.#isOpen = false
+      this.#isGone = true
       this.#waiting.length = 0
       if (isClosedByPeer) onClose()
     })
-    socket.write(welcomeFrame(hello))
+    stream.write({ content: { $case: 'welcome', value: hello } })
   }
 
   /** Bytes that the buffer still takes for messages that may be lost. */
@@ -79,29 +74,18 @@ export class Outlet {
     return bytes
   }
 
-  /** The peer asks for a sign of life. What is being written is one, also if the peer does not read it. */
-  answer(): void {
-    const isIdle = !this.#isWriting && this.#socket.writableLength === 0
-    if (isIdle && this.#isOpen) this.#socket.write(KEEPALIVE)
-  }
-
   /** Tells the peer that this node is stopping, and ends the stream. */
   goodbye(): void {
-    this.#end(GOODBYE_FRAME)
+    this.#saysGoodbye ||= this.#isOpen
+    this.end()
   }
 
-  /** Ends the stream because a newer one has replaced it. */
+  /** Ends the stream after the envelopes that were taken. */
   end(): void {
-    this.#end()
-  }
-
-  #end(farewell: Buffer | null = null): void {
     if (!this.#isOpen) return
     this.#isOpen = false
-    this.#farewell = farewell
-    const socket = this.#socket
-    const timer = setTimeout(() => socket.destroy(), END_MS).unref()
-    socket.once('close', () => clearTimeout(timer))
+    const timer = setTimeout(() => this.#stream.cut(), END_MS).unref()
+    this.#stream.once('close', () => clearTimeout(timer))
     this.#writeSoon()
   }
 
@@ -113,8 +97,14 @@ export class Outlet {
     this.#writeSoon()
   }
 
-  /** Writes what waits, unless another write is in progress. */
-  readonly flush = (): void => {
+  /** Sends what waits before this turn goes on, unless another write is in progress. */
+  flush(): void {
+    if (!this.#isDue) return
+    this.#write()
+    this.#stream.flush()
+  }
+
+  readonly #writeIfDue = (): void => {
     if (this.#isDue) this.#write()
   }
 
@@ -122,13 +112,13 @@ export class Outlet {
     if (this.#isWriting) return
     this.#isWriting = true
     this.#isDue = true
-    process.nextTick(this.flush)
+    process.nextTick(this.#writeIfDue)
   }
 
   /** Writes what waits, up to the size of the buffer. */
   readonly #write = (): void => {
     this.#isDue = false
-    if (this.#socket.destroyed) return
+    if (this.#isGone) return
     let buffer = this.#buffer
     let end = 0
     let count = 0
@@ -149,13 +139,13 @@ export class Outlet {
     if (count > 0) {
       this.#waiting.splice(0, count)
       this.#sizes.splice(0, count)
-      this.#socket.write(buffer.subarray(0, end), this.#written)
+      this.#stream.writePrefixed(buffer.subarray(0, end), this.#written)
       return
     }
     this.#isWriting = false
     if (this.#isOpen) return
-    if (this.#farewell === null) this.#socket.end()
-    else this.#socket.end(this.#farewell)
+    if (this.#saysGoodbye) this.#stream.write({ content: { $case: 'goodbye', value: {} } })
+    this.#stream.end()
   }
 
   /** The kernel has taken the bytes. */

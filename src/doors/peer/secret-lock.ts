@@ -5,11 +5,18 @@
 // same, but there a server may answer with any certificate instead.
 
 import { constants, scryptSync } from 'node:crypto'
-import { connect, createServer, type Server, type TLSSocket } from 'node:tls'
+import {
+  type ConnectionOptions,
+  connect,
+  createServer,
+  type Server,
+  type TLSSocket,
+} from 'node:tls'
 import { encodingOf } from '../../base/text-encoding.ts'
-import type { Connecting, Lock } from './lock.ts'
+import { ALPN, type Lock } from './lock.ts'
 
 const TLS = {
+  ...ALPN,
   ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
   ecdhCurve: 'X25519',
   minVersion: 'TLSv1.2',
@@ -96,7 +103,7 @@ export class SecretLock implements Lock {
     this.isOptional = isOptional
   }
 
-  connect(options: Connecting): TLSSocket {
+  connect(options: ConnectionOptions): TLSSocket {
     const [first] = this.#keys.current as [PeerKey]
     const address = `${options.host}:${options.port}`
     const key = (this.#twinAt.has(address) && first.twin) || first

@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { OperationalError } from '../../base/errors.ts'
-import { vitally } from '../../base/faults.ts'
+import { type Faults, vitally } from '../../base/faults.ts'
 import type { Logger } from '../../base/log.ts'
 import type { Counter, Metrics } from '../../base/metrics.ts'
 import { type Address, isDialable } from '../../base/roster.ts'
@@ -15,7 +15,7 @@ import type { Hello, Opening, Refusal } from '../../gen/slotcast/peer/v1/peer.ts
 import type { Envelope, Network, NetworkListener } from '../../replica/ports.ts'
 import type { Caller } from './caller.ts'
 import { Callers } from './callers.ts'
-import { refusalFrame } from './frames.ts'
+import type { FrameStream } from './frames.ts'
 import {
   clusterDifference,
   helloOf,
@@ -25,11 +25,12 @@ import {
   refusalOf,
 } from './hello.ts'
 import { type Admit, answerJoin } from './join-call.ts'
+import { LEGACY_FIRST_BYTE, serveLegacy } from './legacy-frames.ts'
 import { Link } from './link.ts'
 import { type Lock, objectionTo, type PeerName } from './lock.ts'
 import { Outlet } from './outlet.ts'
 import { Rejections } from './rejections.ts'
-import { redirect } from './strays.ts'
+import { type PeerHandlers, PeerServer } from './service.ts'
 
 export type PeerDoorOptions = {
   readonly listener: NetworkListener
@@ -44,6 +45,7 @@ export type PeerDoorOptions = {
   readonly lock?: Lock | null
   /** Named to clients that connect here by mistake. */
   readonly grpcPort?: number
+  readonly faults: Pick<Faults, 'survive'>
   readonly logger: Logger
   readonly metrics: Metrics
 }
@@ -63,8 +65,8 @@ export class PeerDoor implements Network {
   readonly #receivedBytes: Counter
   readonly #dropped: Counter
   readonly #rejections: Rejections
-  /** The connections on which this node sends, with the names that their other ends have proved. */
-  readonly #accepted = new Map<Socket, PeerName>()
+  /** The streams on which this node sends: their connections, and the names that the other ends have proved. */
+  readonly #accepted = new Set<{ readonly socket: Socket; readonly name: PeerName }>()
   #isOpen = false
 
   constructor(options: PeerDoorOptions) {
@@ -82,7 +84,7 @@ export class PeerDoor implements Network {
     metrics.gauge({
       name: 'peer_plain_connections',
       help: 'Connections from peers that are not encrypted.',
-      read: () => [...this.#accepted.keys()].filter(each => !(each instanceof TLSSocket)).length,
+      read: () => [...this.#accepted].filter(({ socket }) => !(socket instanceof TLSSocket)).length,
     })
     this.#receivedBytes = metrics.counter(
       'peer_received_bytes_total',
@@ -96,13 +98,22 @@ export class PeerDoor implements Network {
       read: () => new Map([...this.#links].map(([id, link]) => [`n${id}`, link.isUp ? 1 : 0])),
     })
     options.lock?.onChange(() => this.#review())
+    const { lock = null, admit, faults, grpcPort } = options
+    const handlers: PeerHandlers = {
+      receive: (opening, stream, socket, caller) => this.#answer(opening, stream, socket, caller),
+      join: (request, respond, socket, caller) =>
+        answerJoin(lock, admit, request, socket, caller, respond),
+    }
+    const server = new PeerServer({ handlers, lock, faults, grpcPort })
     this.#callers = new Callers({
       ...options.listen,
       connectionsMax: options.connectionsMax ?? CONNECTIONS_MAX,
-      lock: options.lock ?? null,
+      lock,
       rejected: (address, reason) => this.#rejections.add(address, reason),
-      opened: (opening, socket, caller) => this.#answer(opening, socket, caller),
-      strayed: socket => redirect(socket, options.grpcPort),
+      entered: (socket, caller, first) => {
+        if (first === LEGACY_FIRST_BYTE) serveLegacy(socket, caller, handlers)
+        else server.serve(socket, caller)
+      },
       failed: error => logger.error({ error: error.message }, 'peer server error'),
     })
   }
@@ -134,6 +145,11 @@ export class PeerDoor implements Network {
 
   flush(): void {
     for (const link of this.#links.values()) link.flush()
+  }
+
+  afterSend(callback: () => void): void {
+    // node:http2 writes to its sockets just before the next immediates.
+    setImmediate(callback)
   }
 
   room(to: NodeId): number {
@@ -185,16 +201,15 @@ export class PeerDoor implements Network {
     this.#callers.close(GOODBYE_MS, done)
   }
 
-  #answer({ hello, bulk, to, join }: Opening, socket: Socket, caller: Caller): void {
-    const { identity, admit, lock = null } = this.#options
-    if (join !== undefined) {
-      answerJoin(lock, admit, join, socket, caller)
-      return
-    }
+  #answer({ hello, bulk, to }: Opening, stream: FrameStream, socket: Socket, caller: Caller): void {
+    const { identity, lock = null } = this.#options
     const names = this.#namesOf(hello)
     const name = names.find(each => objectionTo(lock, socket, each) === null)
     if (name === undefined || hello === undefined) {
-      caller.reject(objectionTo(lock, socket, names[0]) ?? 'it begins with no hello')
+      const objection = objectionTo(lock, socket, names[0])
+      caller.fault = objection ?? 'it begins with no hello'
+      if (objection === null) stream.end(caller.fault)
+      else caller.reject(objection)
       return
     }
     // What the hello says is about another node.
@@ -212,21 +227,26 @@ export class PeerDoor implements Network {
       // A second process must not learn of a later start: it would count on, and outrun the first one.
       const tells = isKnown && !refusal?.duplicate && clusterDifference(identity, hello) === null
       const own = tells ? helloOf(identity, hello.node) : undefined
-      socket.end(refusalFrame(reason, own, refusal?.duplicate))
+      const value = { reason, hello: own, duplicate: refusal?.duplicate ?? false }
+      stream.write({ content: { $case: 'refusal', value } })
+      stream.end()
       return
     }
     if (isDialable(hello.address)) link.claim({ address: hello.address, peer: name })
-    this.#accepted.set(socket, name)
+    const accepted = { socket, name }
+    this.#accepted.add(accepted)
     caller.accept()
-    this.#speak(link, socket, bulk)
+    stream.once('close', () => {
+      this.#accepted.delete(accepted)
+      caller.release()
+    })
+    this.#speak(link, stream, bulk)
   }
 
-  #speak(link: Link, socket: Socket, bulk: boolean): void {
+  #speak(link: Link, stream: FrameStream, bulk: boolean): void {
     const bufferBytesMax = bulk ? BULK_BUFFER_BYTES_MAX : this.#options.bufferBytesMax
     const own = helloOf(this.#options.identity, link.peer)
-    const outlet: Outlet = new Outlet(socket, own, bufferBytesMax, () => link.silence(outlet))
-    socket.on('data', () => outlet.answer())
-    socket.once('close', () => this.#accepted.delete(socket))
+    const outlet: Outlet = new Outlet(stream, own, bufferBytesMax, () => link.silence(outlet))
     if (bulk) link.speakBulk(outlet)
     else link.speak(outlet)
   }
@@ -242,7 +262,7 @@ export class PeerDoor implements Network {
   /** What the lock accepts has changed. */
   #review(): void {
     this.#callers.endStrangers()
-    for (const [socket, name] of this.#accepted)
+    for (const { socket, name } of this.#accepted)
       if (objectionTo(this.#options.lock ?? null, socket, name) !== null) socket.destroy()
     for (const link of this.#links.values()) link.review()
   }

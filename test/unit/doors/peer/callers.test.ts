@@ -5,14 +5,18 @@ import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { after, test } from 'node:test'
 import { connect as connectTls } from 'node:tls'
-import { openingFrame, prefixed } from '../../../../src/doors/peer/frames.ts'
 import { helloOf } from '../../../../src/doors/peer/hello.ts'
 import { keysIn, SecretLock } from '../../../../src/doors/peer/secret-lock.ts'
+import {
+  callBytes,
+  legacyOpeningBytes,
+  openingBytes,
+  HTTP2_PREFACE as PREFACE,
+} from '../../../shared/peer-call.ts'
 import { freePorts } from '../../../shared/ports.ts'
 import { until } from '../../../shared/until.ts'
 import { End } from './end.ts'
 
-const PREFACE = Buffer.from('slotcast peer\n')
 const CONNECTIONS_MAX = 4
 const [port = 0, absent = 0] = await freePorts(2)
 const end = new End(1, [port, absent], { connectionsMax: CONNECTIONS_MAX })
@@ -32,29 +36,43 @@ async function open(): Promise<Socket> {
   return socket
 }
 
-const opening = (): Buffer =>
-  openingFrame({ hello: helloOf(new End(2, [port, absent]).identity, 1), bulk: false, to: 1 })
+const hello = helloOf(new End(2, [port, absent]).identity, 1)
+const opening = (): Buffer => openingBytes(hello, 1)
+
+/** Resolves when the hello of n1 has come. */
+function welcomed(socket: Socket): Promise<void> {
+  return new Promise(resolve => socket.on('data', bytes => bytes.includes('run 1') && resolve()))
+}
 
 test('an opening may come in any pieces', async () => {
-  const socket = await open()
-  for (const byte of opening()) {
-    socket.write(Buffer.from([byte]))
-    await new Promise(resolve => setImmediate(resolve))
+  for (const bytes of [opening(), legacyOpeningBytes(hello, 1)]) {
+    const socket = await open()
+    const answer = welcomed(socket)
+    for (const byte of bytes) {
+      socket.write(Buffer.from([byte]))
+      await new Promise(resolve => setImmediate(resolve))
+    }
+    await answer
+    socket.destroy()
+    await once(socket, 'close')
   }
-  await once(socket, 'data')
-  socket.destroy()
-  await once(socket, 'close')
 })
 
 test('an opening that is too large, or is none, ends the connection', async () => {
-  const long = Buffer.concat([PREFACE, prefixed(Buffer.alloc(20_000))])
-  for (const bytes of [
-    long.subarray(0, 50),
-    Buffer.concat([PREFACE, prefixed(Buffer.alloc(9, 0xff))]),
-  ]) {
-    const socket = await open()
-    socket.write(bytes)
-    await once(socket, 'close')
+  const legacy = (text: string): Buffer => Buffer.from(`slotcast peer\n${text}`, 'latin1')
+  const all = [
+    [legacy('\0\x50\0\0'), legacy('\x02\0\0\0\xff\xff'), Buffer.from('slotcast pear\n\0\0\0\0')],
+    [callBytes(Buffer.alloc(9, 0xff)), callBytes(Buffer.alloc(0)), callBytes(Buffer.alloc(20_000))],
+  ]
+  for (const together of all) {
+    await Promise.all(
+      together.map(async bytes => {
+        const socket = await open()
+        socket.on('data', answer => assert.ok(!answer.includes('run 1')))
+        socket.write(bytes)
+        await new Promise(resolve => socket.on('close', resolve))
+      }),
+    )
   }
 })
 
@@ -116,11 +134,9 @@ test('a node with two addresses tells connections from the same port apart', asy
   const strangers = [await from(first, '127.0.0.1', own), await from(first, '127.0.0.2', own)]
   // A peer's connection outlives that of a stranger.
   const stranger = await from(second, '127.0.0.1', own)
-  const stream = key().connect({
-    ...{ port: own, host: '127.0.0.2', localAddress: '127.0.0.1', localPort: second },
-    onread: { buffer: Buffer.alloc(9_000), callback: () => true },
-  })
-  stream.on('error', () => {})
+  const local = { localAddress: '127.0.0.1', localPort: second }
+  const stream = key().connect({ port: own, host: '127.0.0.2', ...local })
+  stream.on('error', () => {}).resume()
   await once(stream, 'secureConnect')
   stream.write(opening())
   await Promise.all([...strangers, stranger].map(socket => socket.closed || once(socket, 'close')))
@@ -146,6 +162,6 @@ test('a flood from one host keeps no peer of another host from connecting', asyn
   stream.on('error', () => {})
   await once(stream, 'secureConnect')
   stream.write(opening())
-  await once(stream, 'data')
+  await welcomed(stream)
   stream.destroy()
 })

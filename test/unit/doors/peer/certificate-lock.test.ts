@@ -14,10 +14,10 @@ import {
   fingerprintsIn,
   type OwnCertificate,
 } from '../../../../src/doors/peer/certificate-lock.ts'
-import { openingFrame } from '../../../../src/doors/peer/frames.ts'
 import { helloOf } from '../../../../src/doors/peer/hello.ts'
 import { parseCertificate } from '../../../../src/tls/certificate.ts'
 import { Authority, type CertificateAndKey } from '../../../shared/authority.ts'
+import { openingBytes } from '../../../shared/peer-call.ts'
 import { freePorts } from '../../../shared/ports.ts'
 import { until } from '../../../shared/until.ts'
 import { append, End } from './end.ts'
@@ -159,7 +159,7 @@ test('a handshake that has begun before its authority was removed opens nothing'
     })
   const hello = helloOf(new End(2, ports).identity, 1)
   await once(stolen, 'secureConnect')
-  await new Promise(resolve => stolen.write(openingFrame({ hello, bulk: false, to: 1 }), resolve))
+  await new Promise(resolve => stolen.write(openingBytes(hello, 1), resolve))
   certificate.change(await foreign.sign('n1'), foreign.ca)
   await new Promise(resolve => setImmediate(() => setImmediate(resolve)))
   held.release()

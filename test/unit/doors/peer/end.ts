@@ -1,5 +1,6 @@
 // One end of a link for tests: a peer door whose listener keeps what it is told, and waits for it.
 
+import assert from 'node:assert/strict'
 import type { LogFields, Logger } from '../../../../src/base/log.ts'
 import { Metrics } from '../../../../src/base/metrics.ts'
 import type { PeerIdentity } from '../../../../src/doors/peer/hello.ts'
@@ -18,10 +19,12 @@ export class End {
   readonly warnings: string[] = []
   readonly #waits: { holds: () => boolean; resolve: () => void }[] = []
 
+  /** @param Door that of another build, if not of this one */
   constructor(
     id: number,
     ports: readonly number[],
     options: Partial<PeerIdentity & PeerDoorOptions> = {},
+    Door = PeerDoor,
   ) {
     const told = (event: string): void => {
       this.events.push(event)
@@ -51,7 +54,7 @@ export class End {
       met: () => undefined,
       ...options,
     }
-    this.door = new PeerDoor({
+    this.door = new Door({
       listener: {
         receive: (from, envelope) => {
           this.heard.push({ from, envelope })
@@ -65,6 +68,7 @@ export class End {
       listen: { host: '127.0.0.1', port: ports[id - 1] ?? 0 },
       admit: () => undefined,
       bufferBytesMax: 1 << 20,
+      faults: { survive: error => assert.ifError(error) },
       logger,
       metrics: new Metrics(),
       ...options,

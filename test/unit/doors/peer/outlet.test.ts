@@ -2,48 +2,47 @@
 
 import assert from 'node:assert/strict'
 import { EventEmitter } from 'node:events'
-import type { Socket } from 'node:net'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import { FrameReader } from '../../../../src/doors/peer/frame-reader.ts'
-import { decodeFrame, type Frame, KEEPALIVE } from '../../../../src/doors/peer/frames.ts'
+import { decodeFrame, type Frame } from '../../../../src/doors/peer/frames.ts'
 import { Outlet } from '../../../../src/doors/peer/outlet.ts'
-import { Hello } from '../../../../src/gen/slotcast/peer/v1/peer.ts'
+import { Hello, Frame as Message } from '../../../../src/gen/slotcast/peer/v1/peer.ts'
+import { MessageReader, prefixed } from '../../../../src/net/grpc-message.ts'
 import type { Envelope } from '../../../../src/replica/ports.ts'
 import { append } from './end.ts'
 
 const KiB = 1024
 const MAX = 64 * KiB
 
-/** A socket that takes nothing until it is told to. */
+/** A stream that takes nothing until it is told to. */
 class Stuck extends EventEmitter {
   readonly frames: Frame[] = []
-  readonly destroyed = false
   writes = 0
-  last: Buffer | null = null
+  flushes = 0
   isEnded = false
-  readonly #reader = new FrameReader(MAX * KiB)
+  readonly #reader = new MessageReader(MAX * KiB)
   #taken: (() => void) | undefined
-  writableLength = 0
 
-  destroy(): void {}
+  cut(): void {}
 
-  write(bytes: Buffer, taken?: () => void): void {
+  flush(): void {
+    this.flushes += 1
+  }
+
+  write(frame: Message): void {
+    this.writePrefixed(prefixed(Message.encode(frame).finish()))
+  }
+
+  writePrefixed(bytes: Buffer, taken?: () => void): void {
     assert.equal(this.#taken, undefined, 'one write at a time')
     this.writes += 1
-    this.last = bytes
-    for (let at = 0; at < bytes.length; ) {
-      const count = bytes.copy(this.#reader.room(), 0, at)
-      this.#reader.add(count)
-      at += count
-      for (let frame = this.#reader.next(); frame !== null; frame = this.#reader.next())
-        if (frame.length > 0) this.frames.push(decodeFrame(frame))
-    }
+    this.#reader.add(Buffer.from(bytes))
+    for (let frame = this.#reader.next(); frame !== null; frame = this.#reader.next())
+      this.frames.push(decodeFrame(frame))
     this.#taken = taken
   }
 
-  end(bytes?: Buffer): void {
-    if (bytes !== undefined) this.write(bytes)
+  end(): void {
     this.isEnded = true
   }
 
@@ -71,9 +70,8 @@ function stuckOutlet(): { readonly stuck: Stuck; readonly outlet: Outlet; closed
   const mark = { incarnation: 'i', boot: 1, run: 'r', returns: 0 }
   const facts = { protocol: 1, cluster: 'c', fingerprint: 'f', node: 1, holdsData: false }
   const hello = Hello.fromPartial({ ...facts, ...mark })
-  const socket = stuck as unknown as Socket
   const made = { stuck, closed: 0 }
-  const outlet = new Outlet(socket, hello, MAX, () => {
+  const outlet = new Outlet(stuck, hello, MAX, () => {
     made.closed += 1
   })
   return Object.assign(made, { outlet })
@@ -151,7 +149,7 @@ test('what was sent leaves at once if it is asked for, and the rest of the turn 
   outlet.send(append(3))
   outlet.flush()
   await turn()
-  assert.equal(stuck.writes, 2)
+  assert.deepEqual([stuck.writes, stuck.flushes], [2, 1])
   stuck.takeAll()
   assert.deepEqual(stuck.indexes, [1, 2, 3])
 })
@@ -178,24 +176,4 @@ test('the end of a stream is told once, and not when this node ended it', () => 
   second.outlet.end()
   second.stuck.emit('close')
   assert.equal(second.closed, 0)
-})
-
-test('a ping is answered only if nothing is being written', async () => {
-  const { outlet, stuck } = stuckOutlet()
-  stuck.take()
-  outlet.answer()
-  assert.equal(stuck.writes, 2)
-  assert.deepEqual(stuck.last, KEEPALIVE)
-  outlet.send(append(1))
-  await turn()
-  outlet.answer()
-  assert.equal(stuck.writes, 3)
-})
-
-test('a peer that asks for signs of life and reads none gets one', () => {
-  const { outlet, stuck } = stuckOutlet()
-  stuck.take()
-  stuck.writableLength = KEEPALIVE.length
-  for (let i = 0; i < 9; i += 1) outlet.answer()
-  assert.equal(stuck.writes, 1)
 })

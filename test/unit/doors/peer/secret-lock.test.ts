@@ -6,7 +6,6 @@ import { connect as connectTcp } from 'node:net'
 import { after, test } from 'node:test'
 import { type ConnectionOptions, connect } from 'node:tls'
 import { decodeText } from '../../../../src/base/text-encoding.ts'
-import { openingFrame } from '../../../../src/doors/peer/frames.ts'
 import { helloOf } from '../../../../src/doors/peer/hello.ts'
 import {
   keysIn,
@@ -14,6 +13,7 @@ import {
   type PeerKeys,
   SecretLock,
 } from '../../../../src/doors/peer/secret-lock.ts'
+import { legacyOpeningBytes, openingBytes } from '../../../shared/peer-call.ts'
 import { freePorts } from '../../../shared/ports.ts'
 import { append, End } from './end.ts'
 
@@ -86,7 +86,6 @@ test('a node without the secret, or with another one, gets nothing and ends no l
     await make(2, [ports[0] ?? 0, 0, 0], null),
   ]
   await one.until(() => one.warnings.filter(text => /unknown|bad|TLS/i.test(text)).length > 0)
-  const hello = openingFrame({ hello: helloOf(two.identity, 1), bulk: false, to: 1 })
   const psk = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', maxVersion: 'TLSv1.2' } as const
   const [{ name = '' } = {}] = keysIn(OLD)
   const attempts: readonly ConnectionOptions[] = [
@@ -94,8 +93,9 @@ test('a node without the secret, or with another one, gets nothing and ends no l
     { ...psk, pskCallback: () => ({ psk: Buffer.alloc(32), identity: name }) },
     { ...psk, pskCallback: () => ({ psk: Buffer.alloc(32), identity: '' }) },
   ]
-  for (const options of attempts) assert.equal(await attempt(ports[0] ?? 0, hello, options), '')
-  assert.equal(await attempt(ports[0] ?? 0, hello, null), '')
+  for (const bytes of [openingBytes, legacyOpeningBytes])
+    for (const options of [...attempts, null])
+      assert.equal(await attempt(ports[0] ?? 0, bytes(helloOf(two.identity, 1), 1), options), '')
   for (const stranger of strangers) assert.equal(ups(stranger), 0)
   assert.deepEqual([one.events.filter(event => event.endsWith('2')), ups(two)], [['up 2'], 1])
   assert.ok(one.door.send(2, append(1)))

@@ -3,17 +3,20 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { KEEPALIVE, openingFrame } from '../../../../src/doors/peer/frames.ts'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { helloOf } from '../../../../src/doors/peer/hello.ts'
 import type { Envelope, SnapshotChunk } from '../../../../src/replica/ports.ts'
+import { HTTP2_PREFACE, openingBytes } from '../../../shared/peer-call.ts'
 import { freePorts } from '../../../shared/ports.ts'
 import { until } from '../../../shared/until.ts'
 import { SlowLink } from '../../client/slow-link.ts'
 import { append, End } from './end.ts'
 
+const PING = Buffer.from('\0\0\x08\x06\0\0\0\0\0anything')
 const open: End[] = []
 const children: ChildProcess[] = []
 after(async () => {
@@ -175,6 +178,49 @@ test('a killed peer is down, and up again when it is back', async () => {
   assert.ok(one.door.send(2, append(2)))
 })
 
+test('whatever listens at the port of a dead peer gets the preface of HTTP/2, each time', async () => {
+  const ports = await freePorts(2)
+  const one = await make(1, ports)
+  const peer = spawnPeer(2, ports)
+  await one.until(() => one.events.includes('up 2'))
+  peer.kill('SIGKILL')
+  await once(peer, 'exit')
+  const firsts: Buffer[] = []
+  const listener = createServer(socket =>
+    socket
+      .on('error', () => {})
+      .once('data', (bytes: Buffer) => {
+        firsts.push(bytes.subarray(0, HTTP2_PREFACE.length))
+        socket.destroy()
+      }),
+  )
+  after(() => listener.close())
+  listener.listen(ports[1], '127.0.0.1')
+  await until(() => firsts.length >= 5)
+  for (const first of firsts) assert.deepEqual(first, HTTP2_PREFACE)
+})
+
+test('what is flushed arrives while its sender is still busy, again and again', {
+  skip: process.platform !== 'linux',
+}, async () => {
+  const ports = await freePorts(2)
+  const one = await make(1, ports)
+  const peer = spawnPeer(2, ports)
+  await one.until(() => one.events.includes('up 2'))
+  for (const index of [1, 2, 3]) {
+    // Two round trips, in which the peer gets its next call of Standby.
+    for (const echo of [index * 10, index * 10 + 1]) {
+      peer.send({ index: echo })
+      await one.until(() => indexes(one).includes(echo))
+    }
+    peer.send({ index, stops: true })
+    await one.until(() => indexes(one).includes(index))
+    // The peer has stopped itself after its flush.
+    while (!/\) T /.test(readFileSync(`/proc/${peer.pid}/stat`, 'latin1'))) await sleep(5)
+    peer.kill('SIGCONT')
+  }
+})
+
 test('a paused peer is sent to until its buffer is full, and is never reported as down', async () => {
   const ports = await freePorts(2)
   const one = await make(1, ports)
@@ -201,7 +247,7 @@ test('a link that a peer opens again is reported as new, since what was sent bef
   await one.until(() => one.events.includes('up 2'))
   const socket = connect(ports[0] as number, '127.0.0.1')
   await once(socket, 'connect')
-  socket.write(openingFrame({ hello: helloOf(two.identity, 1), bulk: false, to: 1 }))
+  socket.write(openingBytes(helloOf(two.identity, 1), 1))
   await one.until(() => one.events.join() === 'up 2,unreachable 2,up 2')
   socket.destroy()
 })
@@ -338,7 +384,7 @@ test('what answers at the address of a peer and is none is logged', async () => 
   await once(redis.listen(ports[1], '127.0.0.1'), 'listening')
   after(() => redis.close())
   const one = await make(1, ports)
-  await one.until(() => one.warnings.includes('no welcome: a frame is too large'))
+  await one.until(() => one.warnings.includes('no welcome: it does not speak gRPC'))
 })
 
 test('streams that a peer has replaced are closed, even if it keeps its side open', async () => {
@@ -354,11 +400,11 @@ test('streams that a peer has replaced are closed, even if it keeps its side ope
     const socket = connect({ port: ports[0] ?? 0, host: '127.0.0.1', allowHalfOpen: true })
     socket.on('error', () => {}).resume()
     streams.push(socket)
-    socket.write(openingFrame({ hello, bulk: true, to: 1 }))
-    await once(socket, 'data')
+    socket.write(openingBytes(hello, 1, true))
+    await new Promise(resolve => socket.on('data', bytes => bytes.includes('run 1') && resolve(0)))
   }
   const timer = setInterval(() => {
-    for (const socket of streams) if (socket.writable) socket.write(KEEPALIVE)
+    for (const socket of streams) if (socket.writable) socket.write(PING)
   }, 100).unref()
   after(() => {
     clearInterval(timer)

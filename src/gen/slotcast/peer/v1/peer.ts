@@ -6,6 +6,20 @@
 
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import {
+  type CallOptions,
+  type ChannelCredentials,
+  Client,
+  type ClientOptions,
+  type ClientReadableStream,
+  type ClientUnaryCall,
+  type handleServerStreamingCall,
+  type handleUnaryCall,
+  makeGenericClientConstructor,
+  type Metadata,
+  type ServiceError,
+  type UntypedServiceImplementation,
+} from "@grpc/grpc-js";
 
 export const protobufPackage = "slotcast.peer.v1";
 
@@ -14,10 +28,6 @@ export const protobufFileName = "slotcast/peer/v1/peer.proto";
 /**
  * Communication between nodes. This is not a client API, and it is not stable: both nodes belong to the same cluster,
  * and Hello.protocol distinguishes incompatible builds.
- *
- * The messages are sent on TCP connections of their own, each with its length before it (docs/internals/formats.md). The receiving
- * node opens the connections: each node opens two to each of its peers, and sends on those that its peers opened. So the
- * node that no longer receives detects the failure.
  */
 
 /**
@@ -291,7 +301,15 @@ export function entryKindToJSON(object: EntryKind): string {
   }
 }
 
-/** Opens a stream. The first and only message of the receiving node. */
+/** Has no fields. */
+export interface StandbyRequest {
+}
+
+/** Is never sent. */
+export interface StandbyResponse {
+}
+
+/** Says who calls, and which stream it wants. */
 export interface Opening {
   /** The receiving node. */
   hello:
@@ -304,7 +322,7 @@ export interface Opening {
   bulk: boolean;
   /** The number of the node that is meant. What `hello` says about it is wrong for any other. */
   to: number;
-  /** Set instead of all other fields by a node that wants to join. It gets `Frame.join_answer`, and nothing else. */
+  /** Only for builds without PeerService, in place of `Join`. `Receive` ignores it. */
   join?: JoinRequest | undefined;
 }
 
@@ -340,6 +358,12 @@ export interface JoinRequest {
   admin: Address | undefined;
 }
 
+/** Admits the caller, refuses it, or asks it to try again. */
+export interface JoinResponse {
+  /** `JoinAnswer` of src/base/roster.ts as JSON, the form in which the roster is stored. */
+  answer: string;
+}
+
 /** An address to connect to. */
 export interface Address {
   /** A name or an IP address. */
@@ -365,10 +389,10 @@ export interface Frame {
     /** The sender is shutting down. Consider it down from now on. */
     { $case: "goodbye"; value: Goodbye }
     | //
-    /** The sender refuses the receiver, and closes the connection. */
+    /** The sender refuses the receiver, and ends the call. */
     { $case: "refusal"; value: Refusal }
     | //
-    /** The answer to `Opening.join`: `JoinAnswer` of src/base/roster.ts as JSON, the form in which the roster is stored. */
+    /** Only for builds without PeerService, in place of `JoinResponse.answer`. */
     { $case: "joinAnswer"; value: string }
     | undefined;
 }
@@ -912,6 +936,110 @@ export interface ShardReport {
   copyBytesPerSecond: bigint;
 }
 
+function createBaseStandbyRequest(): StandbyRequest {
+  return {};
+}
+
+export const StandbyRequest: MessageFns<StandbyRequest> = {
+  encode(_: StandbyRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StandbyRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStandbyRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): StandbyRequest {
+    return {};
+  },
+
+  toJSON(_: StandbyRequest): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<StandbyRequest>, I>>(base?: I): StandbyRequest {
+    return StandbyRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StandbyRequest>, I>>(_: I): StandbyRequest {
+    const message = createBaseStandbyRequest();
+    return message;
+  },
+};
+
+function createBaseStandbyResponse(): StandbyResponse {
+  return {};
+}
+
+export const StandbyResponse: MessageFns<StandbyResponse> = {
+  encode(_: StandbyResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StandbyResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStandbyResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): StandbyResponse {
+    return {};
+  },
+
+  toJSON(_: StandbyResponse): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<StandbyResponse>, I>>(base?: I): StandbyResponse {
+    return StandbyResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StandbyResponse>, I>>(_: I): StandbyResponse {
+    const message = createBaseStandbyResponse();
+    return message;
+  },
+};
+
 function createBaseOpening(): Opening {
   return { hello: undefined, bulk: false, to: 0, join: undefined };
 }
@@ -1282,6 +1410,73 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     message.admin = (object.admin !== undefined && object.admin !== null)
       ? Address.fromPartial(object.admin)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseJoinResponse(): JoinResponse {
+  return { answer: "" };
+}
+
+export const JoinResponse: MessageFns<JoinResponse> = {
+  encode(message: JoinResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.answer !== "") {
+      writer.uint32(10).string(message.answer);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JoinResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJoinResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.answer = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JoinResponse {
+    return { answer: isSet(object.answer) ? globalThis.String(object.answer) : "" };
+  },
+
+  toJSON(message: JoinResponse): unknown {
+    const obj: any = {};
+    if (message.answer !== "") {
+      obj.answer = message.answer;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<JoinResponse>, I>>(base?: I): JoinResponse {
+    return JoinResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<JoinResponse>, I>>(object: I): JoinResponse {
+    const message = createBaseJoinResponse();
+    message.answer = object.answer ?? "";
     return message;
   },
 };
@@ -5648,6 +5843,124 @@ export const ShardReport: MessageFns<ShardReport> = {
       : 0n;
     return message;
   },
+};
+
+/** The service at the peer port of every node. With a secret or certificates, it is served over TLS only. */
+export type PeerServiceService = typeof PeerServiceService;
+export const PeerServiceService = {
+  /**
+   * Streams everything that the called node sends to the caller: Raft messages, snapshots, pub/sub, forwarded commands
+   * and slot moves. Each node makes two of these calls to each peer, on a connection each. The receiver calls, so the
+   * node that stops receiving is the one that notices a failure.
+   * buf:lint:ignore RPC_REQUEST_STANDARD_NAME
+   * buf:lint:ignore RPC_RESPONSE_STANDARD_NAME
+   */
+  receive: {
+    path: "/slotcast.peer.v1.PeerService/Receive" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: Opening): Buffer => Buffer.from(Opening.encode(value).finish()),
+    requestDeserialize: (value: Buffer): Opening => Opening.decode(value),
+    responseSerialize: (value: Frame): Buffer => Buffer.from(Frame.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Frame => Frame.decode(value),
+  },
+  /** Asks a member to add the caller to the cluster. */
+  join: {
+    path: "/slotcast.peer.v1.PeerService/Join" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JoinRequest): Buffer => Buffer.from(JoinRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JoinRequest => JoinRequest.decode(value),
+    responseSerialize: (value: JoinResponse): Buffer => Buffer.from(JoinResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JoinResponse => JoinResponse.decode(value),
+  },
+  /**
+   * Stays open beside `Receive`, on the same connection, until the called node cancels it. The caller then calls again.
+   * Node.js writes to an HTTP/2 connection only between two tasks, unless it cancels a call. So this lets a node send
+   * in the middle of a long script. Other callers do not need it.
+   */
+  standby: {
+    path: "/slotcast.peer.v1.PeerService/Standby" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: StandbyRequest): Buffer => Buffer.from(StandbyRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): StandbyRequest => StandbyRequest.decode(value),
+    responseSerialize: (value: StandbyResponse): Buffer => Buffer.from(StandbyResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): StandbyResponse => StandbyResponse.decode(value),
+  },
+} as const;
+
+export interface PeerServiceServer extends UntypedServiceImplementation {
+  /**
+   * Streams everything that the called node sends to the caller: Raft messages, snapshots, pub/sub, forwarded commands
+   * and slot moves. Each node makes two of these calls to each peer, on a connection each. The receiver calls, so the
+   * node that stops receiving is the one that notices a failure.
+   * buf:lint:ignore RPC_REQUEST_STANDARD_NAME
+   * buf:lint:ignore RPC_RESPONSE_STANDARD_NAME
+   */
+  receive: handleServerStreamingCall<Opening, Frame>;
+  /** Asks a member to add the caller to the cluster. */
+  join: handleUnaryCall<JoinRequest, JoinResponse>;
+  /**
+   * Stays open beside `Receive`, on the same connection, until the called node cancels it. The caller then calls again.
+   * Node.js writes to an HTTP/2 connection only between two tasks, unless it cancels a call. So this lets a node send
+   * in the middle of a long script. Other callers do not need it.
+   */
+  standby: handleUnaryCall<StandbyRequest, StandbyResponse>;
+}
+
+export interface PeerServiceClient extends Client {
+  /**
+   * Streams everything that the called node sends to the caller: Raft messages, snapshots, pub/sub, forwarded commands
+   * and slot moves. Each node makes two of these calls to each peer, on a connection each. The receiver calls, so the
+   * node that stops receiving is the one that notices a failure.
+   * buf:lint:ignore RPC_REQUEST_STANDARD_NAME
+   * buf:lint:ignore RPC_RESPONSE_STANDARD_NAME
+   */
+  receive(request: Opening, options?: Partial<CallOptions>): ClientReadableStream<Frame>;
+  receive(request: Opening, metadata?: Metadata, options?: Partial<CallOptions>): ClientReadableStream<Frame>;
+  /** Asks a member to add the caller to the cluster. */
+  join(request: JoinRequest, callback: (error: ServiceError | null, response: JoinResponse) => void): ClientUnaryCall;
+  join(
+    request: JoinRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JoinResponse) => void,
+  ): ClientUnaryCall;
+  join(
+    request: JoinRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JoinResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Stays open beside `Receive`, on the same connection, until the called node cancels it. The caller then calls again.
+   * Node.js writes to an HTTP/2 connection only between two tasks, unless it cancels a call. So this lets a node send
+   * in the middle of a long script. Other callers do not need it.
+   */
+  standby(
+    request: StandbyRequest,
+    callback: (error: ServiceError | null, response: StandbyResponse) => void,
+  ): ClientUnaryCall;
+  standby(
+    request: StandbyRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: StandbyResponse) => void,
+  ): ClientUnaryCall;
+  standby(
+    request: StandbyRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: StandbyResponse) => void,
+  ): ClientUnaryCall;
+}
+
+export const PeerServiceClient = makeGenericClientConstructor(
+  PeerServiceService,
+  "slotcast.peer.v1.PeerService",
+) as unknown as {
+  new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): PeerServiceClient;
+  service: typeof PeerServiceService;
+  serviceName: string;
 };
 
 function bytesFromBase64(b64: string): Uint8Array {
