@@ -98,7 +98,7 @@ const same = (bytes: Buffer): Buffer => bytes
 /** The answer of reflection to `file_containing_symbol`. */
 async function describe(client: PeerServiceClient, symbol: string): Promise<Buffer> {
   const path = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo'
-  const call = client.makeBidiStreamRequest(path, same, same)
+  const call = client.makeBidiStreamRequest(path, same, same).on('error', () => {})
   call.end(Buffer.from(`\x22${String.fromCharCode(symbol.length)}${symbol}`))
   return (await once(call, 'data'))[0]
 }
