@@ -5852,8 +5852,6 @@ export const PeerServiceService = {
    * Streams everything that the called node sends to the caller: Raft messages, snapshots, pub/sub, forwarded commands
    * and slot moves. Each node makes two of these calls to each peer, on a connection each. The receiver calls, so the
    * node that stops receiving is the one that notices a failure.
-   * buf:lint:ignore RPC_REQUEST_STANDARD_NAME
-   * buf:lint:ignore RPC_RESPONSE_STANDARD_NAME
    */
   receive: {
     path: "/slotcast.peer.v1.PeerService/Receive" as const,
@@ -5895,8 +5893,6 @@ export interface PeerServiceServer extends UntypedServiceImplementation {
    * Streams everything that the called node sends to the caller: Raft messages, snapshots, pub/sub, forwarded commands
    * and slot moves. Each node makes two of these calls to each peer, on a connection each. The receiver calls, so the
    * node that stops receiving is the one that notices a failure.
-   * buf:lint:ignore RPC_REQUEST_STANDARD_NAME
-   * buf:lint:ignore RPC_RESPONSE_STANDARD_NAME
    */
   receive: handleServerStreamingCall<Opening, Frame>;
   /** Asks a member to add the caller to the cluster. */
@@ -5914,8 +5910,6 @@ export interface PeerServiceClient extends Client {
    * Streams everything that the called node sends to the caller: Raft messages, snapshots, pub/sub, forwarded commands
    * and slot moves. Each node makes two of these calls to each peer, on a connection each. The receiver calls, so the
    * node that stops receiving is the one that notices a failure.
-   * buf:lint:ignore RPC_REQUEST_STANDARD_NAME
-   * buf:lint:ignore RPC_RESPONSE_STANDARD_NAME
    */
   receive(request: Opening, options?: Partial<CallOptions>): ClientReadableStream<Frame>;
   receive(request: Opening, metadata?: Metadata, options?: Partial<CallOptions>): ClientReadableStream<Frame>;
