@@ -3,7 +3,8 @@
 //
 // A connection besides these asks for CLIENT LIST. What is known before it is asked and
 // what it says are then of one moment: whoever is owed a reply and is not blocked is
-// still to be answered.
+// still to be answered. Replies may arrive later than the list, since they take other
+// sockets: see `settle`.
 
 import { connect, type Socket } from 'node:net'
 import { setImmediate as turn } from 'node:timers/promises'
@@ -20,7 +21,8 @@ class Member {
   readonly #reader = new WireReader()
   /** Everything heard since the last `forget`. */
   heard: Wire[] = []
-  sent = 0
+  /** The size in bytes of each command since the last `forget`. */
+  #sent: number[] = []
   id = ''
   #told: (() => void) | null = null
 
@@ -44,12 +46,18 @@ class Member {
   }
 
   get replies(): number {
-    return this.sent - this.heard.length
+    return this.#sent.length - this.heard.length
+  }
+
+  /** Bytes of the commands behind the first unanswered one. */
+  get queuedBytes(): number {
+    return this.#sent.slice(this.heard.length + 1).reduce((sum, bytes) => sum + bytes, 0)
   }
 
   send(commands: readonly ArgvBuilder[]): void {
-    this.sent += commands.length
-    this.#socket.write(Buffer.concat(commands.map(encode)))
+    const encoded = commands.map(encode)
+    this.#sent.push(...encoded.map(({ length }) => length))
+    this.#socket.write(Buffer.concat(encoded))
   }
 
   /** What came last, once everything that was asked is answered. */
@@ -70,7 +78,7 @@ class Member {
 
   forget(): void {
     this.heard = []
-    this.sent = 0
+    this.#sent = []
   }
 
   close(): void {
@@ -127,19 +135,20 @@ export class Crowd {
     return wire
   }
 
-  /** The blocked clients. */
-  async blocked(): Promise<Set<number>> {
+  /** The blocked clients, each with the bytes that wait in its query buffer. */
+  async #blocked(): Promise<Map<number, number>> {
     const lines = textOf(await this.ask(this.#list)).split('\n')
-    const found = new Set<number>()
+    const found = new Map<number, number>()
     for (const [on, { id }] of this.members.entries()) {
       const line = lines.find(text => new RegExp(`\\bid=${id} `).test(text)) ?? ''
-      if (/ flags=\w*b/.test(line)) found.add(on)
+      if (/ flags=\w*b/.test(line)) found.set(on, Number(/ qbuf=(\d+)/.exec(line)?.[1]))
     }
     return found
   }
 
   /**
-   * Waits until everybody is answered or blocked.
+   * Waits until everybody at Redis is answered, or blocked by its first unanswered command. One that is blocked by a
+   * later command has a reply on its way, and less in its query buffer.
    *
    * @param answered nobody's wait counts but that of others than this connection
    * @returns who is blocked
@@ -147,11 +156,14 @@ export class Crowd {
   async settle(answered = -1): Promise<Set<number>> {
     const since = performance.now()
     for (;;) {
-      const replies = this.members.map(member => member.replies > 0)
-      const blocked = await this.blocked()
-      if (replies.every((is, on) => !is || (blocked.has(on) && on !== answered))) return blocked
-      if (performance.now() - since > SETTLE_MS_MAX)
-        throw new Error(`connection ${replies.indexOf(true)} is neither answered nor blocked`)
+      const isLate = performance.now() - since > SETTLE_MS_MAX
+      const queued = this.members.map(member => (member.replies > 0 ? member.queuedBytes : null))
+      const blocked = await this.#blocked()
+      const busy = queued.findIndex(
+        (bytes, on) => bytes !== null && (blocked.get(on) !== bytes || on === answered),
+      )
+      if (busy < 0) return new Set(blocked.keys())
+      if (isLate) throw new Error(`connection ${busy} is neither answered nor blocked`)
       await turn()
     }
   }
@@ -161,14 +173,15 @@ export class Crowd {
     const since = performance.now()
     const wanted = other.members.map(({ heard }) => heard.length)
     for (;;) {
+      const isLate = performance.now() - since > SETTLE_MS_MAX
       const counts = this.members.map(({ heard }) => heard.length)
       const more = counts.findIndex((count, on) => count > (wanted[on] as number))
       if (more >= 0) return `connection ${more} was answered, and waits there`
       const less = counts.findIndex((count, on) => count < (wanted[on] as number))
-      const mine = await this.blocked()
+      const mine = await this.#blocked()
       const strange = this.members.findIndex((_, on) => mine.has(on) !== blocked.has(on))
       if (less < 0 && strange < 0) return null
-      if (performance.now() - since > SETTLE_MS_MAX)
+      if (isLate)
         return less >= 0
           ? `connection ${less} waits, and was answered there`
           : `connection ${strange} is ${mine.has(strange) ? '' : 'not '}blocked, otherwise than there`
@@ -176,15 +189,19 @@ export class Crowd {
     }
   }
 
-  /** Ends all waits and transactions. The keys stay. */
-  async calm(): Promise<void> {
-    for (let blocked = await this.settle(); blocked.size > 0; blocked = await this.settle())
-      for (const on of blocked) await this.ask(['CLIENT', 'UNBLOCK', this.member(on).id])
+  /** Ends all waits. */
+  async #calm(): Promise<void> {
+    const since = performance.now()
+    while (this.members.some(({ replies }) => replies > 0)) {
+      if (performance.now() - since > SETTLE_MS_MAX) throw new Error('a wait does not end')
+      for (const { id, replies } of this.members)
+        if (replies > 0) await this.ask(['CLIENT', 'UNBLOCK', id])
+    }
   }
 
   /** All connections as if they were new, and no keys. */
   async restart(): Promise<void> {
-    await this.calm()
+    await this.#calm()
     await this.ask(['FLUSHALL'])
     for (const member of this.members) {
       await member.ask(['RESET'])

@@ -78,7 +78,7 @@ export class Duel {
 
   async #expire(key: string): Promise<Set<number>> {
     await this.#askBoth(['PEXPIRE', key, String(LIFE_MS)])
-    await this.#settle()
+    // Nothing is compared until the key is gone at both: either may remove it first.
     this.#scenario.push(`wait ${LIFE_OVER_MS}`)
     await sleep(LIFE_OVER_MS)
     await this.#askBoth(['EXISTS', key])

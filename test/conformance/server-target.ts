@@ -14,6 +14,8 @@ export const REDIS_PATH: string = REDIS_SERVER
 const REPLY_MS_MAX = 5_000
 /** How long a command that may wait gets to arrive before the next is sent elsewhere. */
 const ARRIVAL_MS = 25
+/** A connection that no transcript uses. */
+const WITNESS = -1
 const START_MS_MAX = 10_000
 
 function sleep(ms: number): Promise<void> {
@@ -106,7 +108,10 @@ export class ServerTarget implements Target {
   async send(connection: number, args: readonly string[]): Promise<void> {
     const peer = await this.#connection(connection)
     peer.write(args)
-    if (connection > 0) await sleep(ARRIVAL_MS)
+    if (connection === 0) return
+    await sleep(ARRIVAL_MS)
+    // A server that had no CPU meanwhile needs one turn to accept the connection, and one to read it.
+    for (let turn = 0; turn < 2; turn += 1) await this.askOn(WITNESS, ['PING'])
   }
 
   /** As `send`, without time for it to arrive. */
