@@ -2,7 +2,7 @@
 // while a node runs or after it stopped, of one node, of two and of all.
 
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -11,10 +11,15 @@ import { Load } from './load.ts'
 
 const STORAGE = { segment_bytes: 4 * 1024 * 1024 }
 
-function copyOf({ dataDir }: LocalNode): string {
-  rmSync(`${dataDir}.old`, { recursive: true, force: true })
-  execFileSync('cp', ['-a', dataDir, `${dataDir}.old`])
-  return `${dataDir}.old`
+function copyOf(node: LocalNode): void {
+  const copy = `${node.dataDir}.old`
+  for (;;) {
+    rmSync(copy, { recursive: true, force: true })
+    const { status, stderr } = spawnSync('cp', ['-a', node.dataDir, copy], { encoding: 'utf8' })
+    if (status === 0) return
+    // A running node may rename a temporary file after `cp` has listed it.
+    assert.ok(node.isRunning && /\.tmp\b/.test(stderr), stderr)
+  }
 }
 
 function restore({ dataDir }: LocalNode): void {
