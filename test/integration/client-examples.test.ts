@@ -88,12 +88,13 @@ test('every example ends with true numbers', { timeout: 900_000 }, async () => {
 })
 
 test('without a cluster, or with a count that is none, they say so in one line', async () => {
-  for (const name of Object.keys(EXAMPLES)) {
+  const refusals = Object.keys(EXAMPLES).map(name => {
     const failed = run(LAUNCHER, [FROM_SOURCE, join(FOLDER, `${name}.ts`), '127.0.0.1:1'])
-    await assert.rejects(failed, {
+    return assert.rejects(failed, {
       code: 1,
       stdout: '',
       stderr: '127.0.0.1:1: connection refused\n',
     })
-  }
+  })
+  await Promise.all(refusals)
 })

@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import { suite, test } from 'node:test'
 import { Redis } from 'ioredis'
 import { startCluster, type TestCluster } from '../../src/testing/cluster.ts'
 import { freePortBase } from '../shared/ports.ts'
@@ -83,34 +83,36 @@ test('a start that fails names the cause', async () => {
   await assert.rejects(startCluster({ timeoutMs: 1 }), /was not ready after 1 ms/)
 })
 
-for (const [how, ending] of Object.entries({
-  'ends without stop()': '',
-  'is killed': "process.kill(process.pid, 'SIGKILL')",
-  'is killed with its process group': "process.kill(0, 'SIGKILL')",
-})) {
-  test(`nothing outlives a test process that ${how}`, async t => {
-    const folder = mkdtempSync(join(tmpdir(), 'slotcast-testing-'))
-    t.after(() => rmSync(folder, { recursive: true, force: true }))
-    const program = `
+suite('nothing outlives a test process', { concurrency: true }, () => {
+  for (const [how, ending] of Object.entries({
+    'ends without stop()': '',
+    'is killed': "process.kill(process.pid, 'SIGKILL')",
+    'is killed with its process group': "process.kill(0, 'SIGKILL')",
+  })) {
+    test(`that ${how}`, async t => {
+      const folder = mkdtempSync(join(tmpdir(), 'slotcast-testing-'))
+      t.after(() => rmSync(folder, { recursive: true, force: true }))
+      const program = `
       import { readFileSync, writeSync } from 'node:fs'
       import { startCluster } from '${MODULE}'
       const { dataDir } = await startCluster()
       for (const file of ['dev.pid', 'n1/node.pid', 'n2/node.pid', 'n3/node.pid'])
         writeSync(1, readFileSync(dataDir + '/' + file))
       ${ending}`
-    const child = spawn(process.execPath, ['--input-type=module', '-e', program], {
-      env: { ...process.env, TMPDIR: folder },
-      detached: true,
+      const child = spawn(process.execPath, ['--input-type=module', '-e', program], {
+        env: { ...process.env, TMPDIR: folder },
+        detached: true,
+      })
+      const pids = (await child.stdout.toArray()).join('').trim().split(/\s+/).map(Number)
+      assert.equal(pids.length, 4)
+      await eventually(() => !pids.some(isAlive))
+      assert.deepEqual(
+        readdirSync(folder).filter(name => name.startsWith('slotcast-')),
+        [],
+      )
     })
-    const pids = (await child.stdout.toArray()).join('').trim().split(/\s+/).map(Number)
-    assert.equal(pids.length, 4)
-    await eventually(() => !pids.some(isAlive))
-    assert.deepEqual(
-      readdirSync(folder).filter(name => name.startsWith('slotcast-')),
-      [],
-    )
-  })
-}
+  }
+})
 
 test('a cluster ends if its parent was gone before it had started', async () => {
   const base = await freePortBase(1)

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { after, test } from 'node:test'
+import { after, suite, test } from 'node:test'
 import { freePortBase } from '../shared/ports.ts'
 import { eventually } from '../shared/until.ts'
 import { ask, isAlive, SlotcastProcess } from './slotcast-process.ts'
@@ -45,96 +45,106 @@ async function dev(nodes: number, ...flags: string[]) {
 
 const patience = { timeout: 60_000 }
 
-test('three nodes come up, a killed one comes back, Ctrl-C ends all', patience, async () => {
-  const { process, base, pid, ready } = await dev(3)
-  await process.line(/^ready/)
-  for (const node of [1, 2, 3]) {
+function withThreeNodes(): void {
+  test('a node that cannot start again is left dead after a few attempts', patience, async () => {
+    const { process, base, pid } = await dev(3)
+    await process.line(/^ready/)
+    global.process.kill(pid(2), 'SIGKILL')
+    await process.line(/^n2 ended/)
+    const thief = createServer().listen(base + 2, '127.0.0.1')
     await process.line(
-      new RegExp(
-        `^n${node} .*127\\.0\\.0\\.1:${base + node} .*:${base + 100 + node} .*:${base + 200 + node} .*:${base + 300 + node} `,
-      ),
+      /^n2 ended .* the port is in use by process \d+ .*; left dead \(5 failed starts\)$/,
     )
-    assert.ok(await ready(node))
-  }
-  const victim = pid(2)
-  const from = process.lines.length
-  global.process.kill(victim, 'SIGKILL')
-  await process.line(/^n2 ended \(SIGKILL\); starting it again in 1 s$/, from)
-  await process.line(/^n2 started again/, from)
-  await eventually(() => ready(2))
-  assert.notEqual(pid(2), victim)
-  const pids = [1, 2, 3].map(pid)
-  process.child.kill('SIGINT')
-  assert.deepEqual(await process.ended, { code: 0, signal: null })
-  assert.deepEqual(pids.map(isAlive), [false, false, false])
-})
-
-test(
-  'variables for all nodes reach them, and one for a single node is named',
-  patience,
-  async () => {
-    const { process, base } = await dev(1)
-    await process.line(/^ignored: SLOTCAST_NODE_ID; each node needs its own/)
-    await process.line(/^ready/)
-    assert.match(await ask(base + 1, ['CONFIG', 'GET', 'slowlog-max-len']), /\b77\b/)
-    assert.match(await ask(base + 1, ['CONFIG', 'GET', 'maxclients']), /\b4321\b/)
+    thief.close()
+    assert.match(await ask(base + 1, ['PING']), /PONG/)
     process.child.kill('SIGTERM')
     assert.equal((await process.ended).code, 0)
-  },
-)
+  })
 
-test('a node that cannot start again is left dead after a few attempts', patience, async () => {
-  const { process, base, pid } = await dev(3)
-  await process.line(/^ready/)
-  global.process.kill(pid(2), 'SIGKILL')
-  await process.line(/^n2 ended/)
-  const thief = createServer().listen(base + 2, '127.0.0.1')
-  await process.line(
-    /^n2 ended .* the port is in use by process \d+ .*; left dead \(5 failed starts\)$/,
+  test('three nodes come up, a killed one comes back, Ctrl-C ends all', patience, async () => {
+    const { process, base, pid, ready } = await dev(3)
+    await process.line(/^ready/)
+    for (const node of [1, 2, 3]) {
+      await process.line(
+        new RegExp(
+          `^n${node} .*127\\.0\\.0\\.1:${base + node} .*:${base + 100 + node} .*:${base + 200 + node} .*:${base + 300 + node} `,
+        ),
+      )
+      assert.ok(await ready(node))
+    }
+    const victim = pid(2)
+    const from = process.lines.length
+    global.process.kill(victim, 'SIGKILL')
+    await process.line(/^n2 ended \(SIGKILL\); starting it again in 1 s$/, from)
+    await process.line(/^n2 started again/, from)
+    await eventually(() => ready(2))
+    assert.notEqual(pid(2), victim)
+    const pids = [1, 2, 3].map(pid)
+    process.child.kill('SIGINT')
+    assert.deepEqual(await process.ended, { code: 0, signal: null })
+    assert.deepEqual(pids.map(isAlive), [false, false, false])
+  })
+
+  test('with --no-restart a dead node stays dead', patience, async () => {
+    const { process, pid } = await dev(3, '--no-restart')
+    await process.line(/^ready/)
+    const victim = pid(1)
+    global.process.kill(victim, 'SIGKILL')
+    await process.line(/^n1 ended \(SIGKILL\); left dead/)
+    process.child.kill('SIGTERM')
+    assert.equal((await process.ended).code, 0)
+  })
+
+  test('nodes end with a supervisor that was killed', patience, async () => {
+    const { process, pid } = await dev(3)
+    await process.line(/^ready/)
+    const pids = [1, 2, 3].map(pid)
+    process.child.kill('SIGKILL')
+    await eventually(() => pids.every(id => !isAlive(id)))
+  })
+}
+
+function withOneNode(): void {
+  test(
+    'variables for all nodes reach them, and one for a single node is named',
+    patience,
+    async () => {
+      const { process, base } = await dev(1)
+      await process.line(/^ignored: SLOTCAST_NODE_ID; each node needs its own/)
+      await process.line(/^ready/)
+      assert.match(await ask(base + 1, ['CONFIG', 'GET', 'slowlog-max-len']), /\b77\b/)
+      assert.match(await ask(base + 1, ['CONFIG', 'GET', 'maxclients']), /\b4321\b/)
+      process.child.kill('SIGTERM')
+      assert.equal((await process.ended).code, 0)
+    },
   )
-  thief.close()
-  assert.match(await ask(base + 1, ['PING']), /PONG/)
-  process.child.kill('SIGTERM')
-  assert.equal((await process.ended).code, 0)
-})
 
-test('with --no-restart a dead node stays dead', patience, async () => {
-  const { process, pid } = await dev(3, '--no-restart')
-  await process.line(/^ready/)
-  const victim = pid(1)
-  global.process.kill(victim, 'SIGKILL')
-  await process.line(/^n1 ended \(SIGKILL\); left dead/)
-  process.child.kill('SIGTERM')
-  assert.equal((await process.ended).code, 0)
-})
+  test(
+    'one node is standalone, and answers like a Redis without cluster mode',
+    patience,
+    async () => {
+      const { process, base } = await dev(1)
+      await process.line(/^ready/)
+      assert.match(await ask(base + 1, ['INFO', 'cluster']), /cluster_enabled:0/)
+      assert.match(await ask(base + 1, ['XADD', 'a', '1-1', 'f', 'v']), /1-1/)
+      assert.equal(await ask(base + 1, ['EXISTS', 'a', 'b', 'c']), ':1\r\n', 'no CROSSSLOT')
+      process.child.kill('SIGTERM')
+      assert.equal((await process.ended).code, 0)
+    },
+  )
 
-test('nodes end with a supervisor that was killed', patience, async () => {
-  const { process, pid } = await dev(3)
-  await process.line(/^ready/)
-  const pids = [1, 2, 3].map(pid)
-  process.child.kill('SIGKILL')
-  await eventually(() => pids.every(id => !isAlive(id)))
-})
-
-test(
-  'one node is standalone, and answers like a Redis without cluster mode',
-  patience,
-  async () => {
-    const { process, base } = await dev(1)
+  test('one node with --cluster has slots', patience, async () => {
+    const { process, base } = await dev(1, '--cluster')
     await process.line(/^ready/)
-    assert.match(await ask(base + 1, ['INFO', 'cluster']), /cluster_enabled:0/)
-    assert.match(await ask(base + 1, ['XADD', 'a', '1-1', 'f', 'v']), /1-1/)
-    assert.equal(await ask(base + 1, ['EXISTS', 'a', 'b', 'c']), ':1\r\n', 'no CROSSSLOT')
+    assert.match(await ask(base + 1, ['INFO', 'cluster']), /cluster_enabled:1/)
+    assert.match(await ask(base + 1, ['DEL', 'a', 'b']), /^-CROSSSLOT/)
     process.child.kill('SIGTERM')
     assert.equal((await process.ended).code, 0)
-  },
-)
+  })
+}
 
-test('one node with --cluster has slots', patience, async () => {
-  const { process, base } = await dev(1, '--cluster')
-  await process.line(/^ready/)
-  assert.match(await ask(base + 1, ['INFO', 'cluster']), /cluster_enabled:1/)
-  assert.match(await ask(base + 1, ['DEL', 'a', 'b']), /^-CROSSSLOT/)
-  process.child.kill('SIGTERM')
-  assert.equal((await process.ended).code, 0)
+// The first test mostly waits, for as long as all others take.
+suite('slotcast dev', { concurrency: 2 }, () => {
+  withThreeNodes()
+  withOneNode()
 })

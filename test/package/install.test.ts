@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { after, before, test } from 'node:test'
+import { after, before, suite, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { connect } from '../../src/client/index.ts'
 import { isAlive } from '../integration/slotcast-process.ts'
@@ -77,123 +77,140 @@ async function checkDev(slotcast: string, cwd: string): Promise<void> {
   await eventually(() => !pids.some(isAlive))
 }
 
-test('from the tarball, in a folder that is read-only', async () => {
-  const folder = await project('tarball', tarball)
-  const installed = join(folder, 'node_modules/slotcast')
-  execFileSync('chmod', ['-R', 'a-w', join(folder, 'node_modules')])
-  await checkDev('npx slotcast', folder)
+/** These share the global folder. */
+function asProgram(): void {
+  test('from the tarball, in a folder that is read-only', async () => {
+    const folder = await project('tarball', tarball)
+    const installed = join(folder, 'node_modules/slotcast')
+    execFileSync('chmod', ['-R', 'a-w', join(folder, 'node_modules')])
+    await checkDev('npx slotcast', folder)
 
-  const files = readdirSync(installed, { recursive: true, encoding: 'utf8' })
-  assert.ok(files.includes('proto/slotcast/v1/stream_service.proto'))
-  assert.ok(files.includes('cluster/slotcast.service'))
-  assert.deepEqual(
-    files.filter(name => /^(src|test|dist|data)\b|\/x$/.test(name)),
-    [],
-  )
-  assert.match(readFileSync(join(installed, 'lib/THIRD-PARTY-LICENSES.txt'), 'utf8'), /=== pino /)
-  const pages = files.filter(name => name.endsWith('.md') && !name.startsWith('docs/internals'))
-  const brokenLinks = pages.flatMap(page =>
-    [...readFileSync(join(installed, page), 'utf8').matchAll(/\]\(([^#):]+)[#)]/g)]
-      .filter(([, link = '']) => !existsSync(join(installed, dirname(page), link)))
-      .map(([, link]) => `${page}: ${link}`),
-  )
-  assert.deepEqual(brokenLinks, [])
-  // The project's scripts stay on the project's Node.js.
-  assert.equal(await user.run('npx -c "node -v"', folder), await user.run('node -v', folder))
-})
-
-test('globally, from the tarball', async () => {
-  const folder = user.folder('global tarball')
-  await user.run(`npm install -g ${tarball}`, folder)
-  await checkDev('slotcast', folder)
-})
-
-test('the service runs the files of install.md', async () => {
-  const unit = readFileSync(join(ROOT, 'cluster/slotcast.service'), 'utf8')
-  const page = readFileSync(join(ROOT, 'docs/install.md'), 'utf8')
-  const folder = user.folder('service')
-  const base = await freePortBase(1)
-  const here = (text: string) =>
-    text
-      .replaceAll(/\/etc\/slotcast|\/var\/lib\/slotcast/g, '.')
-      .replaceAll(/, n[23]=[\w.]+:7201/g, '')
-      .replaceAll(/(0\.0\.0\.0|[\w.]+):7(\d01)/g, (_, __, port) => `127.0.0.1:${base + +port}`)
-  const [, cluster = '', node = ''] = page.match(/```yaml\n(.*?)```.*?```yaml\n(.*?)```/s) ?? []
-  writeFileSync(join(folder, 'cluster.yaml'), here(cluster).replace('per_shard: 3', 'per_shard: 1'))
-  writeFileSync(join(folder, 'node.yaml'), here(node))
-  await user.run(`npm install -g ${tarball}`, folder)
-  await user.run('"$(npm root -g)/slotcast/cluster/make-secrets" .', folder)
-  const service = user.start(`exec ${here(unit.match(/^ExecStart=(.*)/m)?.[1] ?? '')}`, folder)
-  await service.prints(/"starting"/)
-  await eventually(() =>
-    fetch(`http://127.0.0.1:${base + 301}/readyz`).then(
-      ({ ok }) => ok,
-      () => false,
-    ),
-  )
-  const ctl = `slotcast ctl --address 127.0.0.1:${base + 101} --password-file password`
-  assert.match(await user.run(`${ctl} add orders item=book`, folder), /\d+-0/)
-  service.child.kill('SIGTERM')
-  assert.equal(await service.ended, 0)
-})
-
-test('from a git URL', async () => {
-  const folder = await project('git', gitUrl)
-  await checkDev('npx slotcast', folder)
-  const imports = `node -e "import('slotcast/client').then(c => console.log(typeof c.connect))"`
-  assert.equal(await user.run(imports, folder), 'function\n')
-})
-
-test('a project with node:test uses slotcast/testing, with types', async () => {
-  const folder = await project('node-test', `${tarball} ${TYPES}`, 'node-test')
-  const tsc = 'npx tsc --strict --types node --target es2022 orders.ts'
-  for (const how of ['esnext --moduleResolution bundler', 'node16', 'nodenext'])
-    await user.run(`${tsc} --module ${how}`, folder)
-  assert.match(await user.run('node --test --test-reporter=tap orders.js', folder), /^# pass 2$/m)
-})
-
-test('a project with Vitest uses slotcast/testing, with types', async () => {
-  const folder = await project('vitest', `${tarball} ${TYPES} vitest@4 ioredis@5`)
-  const page = readFileSync(join(ROOT, 'docs/testing.md'), 'utf8')
-  const [, sample = ''] = page.match(/```ts\n(import [^\n]* from 'vitest'.*?)```/s) ?? []
-  for (const name of ['a', 'b']) writeFileSync(join(folder, `${name}.test.ts`), sample)
-  await user.run(
-    'npx tsc --noEmit --strict --skipLibCheck --types node --module nodenext a.test.ts',
-    folder,
-  )
-  for (const pool of ['forks', 'threads'])
-    assert.match(
-      await user.run(`NO_COLOR=1 npx vitest run --pool ${pool}`, folder),
-      /Tests +2 passed/,
+    const files = readdirSync(installed, { recursive: true, encoding: 'utf8' })
+    assert.ok(files.includes('proto/slotcast/v1/stream_service.proto'))
+    assert.ok(files.includes('cluster/slotcast.service'))
+    assert.deepEqual(
+      files.filter(name => /^(src|test|dist|data)\b|\/x$/.test(name)),
+      [],
     )
-  const isCluster = (name: string) => name.startsWith('slotcast-')
-  assert.deepEqual(readdirSync(user.temporary).filter(isCluster), [])
-})
+    assert.match(readFileSync(join(installed, 'lib/THIRD-PARTY-LICENSES.txt'), 'utf8'), /=== pino /)
+    const pages = files.filter(name => name.endsWith('.md') && !name.startsWith('docs/internals'))
+    const brokenLinks = pages.flatMap(page =>
+      [...readFileSync(join(installed, page), 'utf8').matchAll(/\]\(([^#):]+)[#)]/g)]
+        .filter(([, link = '']) => !existsSync(join(installed, dirname(page), link)))
+        .map(([, link]) => `${page}: ${link}`),
+    )
+    assert.deepEqual(brokenLinks, [])
+    // The project's scripts stay on the project's Node.js.
+    assert.equal(await user.run('npx -c "node -v"', folder), await user.run('node -v', folder))
+  })
 
-test('the client alone is small, and runs the worker of start.md', async () => {
-  const folder = await project('client', `'${join(user.clone, `slotcast-client-${version}.tgz`)}'`)
-  const kibibytes = Number.parseInt(await user.run('du -sk node_modules', folder), 10)
-  assert.ok(kibibytes * 1024 <= 20e6, `${kibibytes} KiB`)
-  const required = `node -p "typeof require('slotcast-client').connect"`
-  assert.equal(await user.run(required, folder), 'function\n')
+  test('globally, from the tarball', async () => {
+    const folder = user.folder('global tarball')
+    await user.run(`npm install -g ${tarball}`, folder)
+    await checkDev('slotcast', folder)
+  })
 
-  const base = await freePortBase(1)
-  const dev = user.start(
-    `exec bin/slotcast dev --temporary --nodes 1 --port-base ${base}`,
-    user.clone,
-  )
-  await dev.prints(/^ready/m)
-  const page = readFileSync(join(ROOT, 'docs/start.md'), 'utf8')
-  for (const [, text = '', name = ''] of page.matchAll(/```js\n(\/\/ (\S+)\n.*?)```/gs)) {
-    const moved = text.replaceAll('7101', `${base + 101}`)
-    writeFileSync(join(folder, name), moved.replace('slotcast/client', 'slotcast-client'))
-  }
-  const worker = user.start('exec node worker.mjs', folder)
-  await user.run('node producer.mjs', folder)
-  await worker.prints(/ann@example\.com/)
-  worker.child.kill('SIGTERM')
-  assert.equal(await worker.ended, 0, worker.output)
-  const pending = `bin/slotcast ctl --address 127.0.0.1:${base + 101} exec -- XPENDING mail senders`
-  assert.doesNotMatch(await user.run(pending, user.clone), /\d+-\d+/)
-  await dev.interrupt()
+  test('the service runs the files of install.md', async () => {
+    const unit = readFileSync(join(ROOT, 'cluster/slotcast.service'), 'utf8')
+    const page = readFileSync(join(ROOT, 'docs/install.md'), 'utf8')
+    const folder = user.folder('service')
+    const base = await freePortBase(1)
+    const here = (text: string) =>
+      text
+        .replaceAll(/\/etc\/slotcast|\/var\/lib\/slotcast/g, '.')
+        .replaceAll(/, n[23]=[\w.]+:7201/g, '')
+        .replaceAll(/(0\.0\.0\.0|[\w.]+):7(\d01)/g, (_, __, port) => `127.0.0.1:${base + +port}`)
+    const [, cluster = '', node = ''] = page.match(/```yaml\n(.*?)```.*?```yaml\n(.*?)```/s) ?? []
+    writeFileSync(
+      join(folder, 'cluster.yaml'),
+      here(cluster).replace('per_shard: 3', 'per_shard: 1'),
+    )
+    writeFileSync(join(folder, 'node.yaml'), here(node))
+    await user.run(`npm install -g ${tarball}`, folder)
+    await user.run('"$(npm root -g)/slotcast/cluster/make-secrets" .', folder)
+    const service = user.start(`exec ${here(unit.match(/^ExecStart=(.*)/m)?.[1] ?? '')}`, folder)
+    await service.prints(/"starting"/)
+    await eventually(() =>
+      fetch(`http://127.0.0.1:${base + 301}/readyz`).then(
+        ({ ok }) => ok,
+        () => false,
+      ),
+    )
+    const ctl = `slotcast ctl --address 127.0.0.1:${base + 101} --password-file password`
+    assert.match(await user.run(`${ctl} add orders item=book`, folder), /\d+-0/)
+    service.child.kill('SIGTERM')
+    assert.equal(await service.ended, 0)
+  })
+
+  test('from a git URL', async () => {
+    const folder = await project('git', gitUrl)
+    await checkDev('npx slotcast', folder)
+    const imports = `node -e "import('slotcast/client').then(c => console.log(typeof c.connect))"`
+    assert.equal(await user.run(imports, folder), 'function\n')
+  })
+}
+
+/** These share the temporary folder. */
+function asLibrary(): void {
+  test('a project with node:test uses slotcast/testing, with types', async () => {
+    const folder = await project('node-test', `${tarball} ${TYPES}`, 'node-test')
+    const tsc = 'npx tsc --strict --types node --target es2022 orders.ts'
+    for (const how of ['esnext --moduleResolution bundler', 'node16', 'nodenext'])
+      await user.run(`${tsc} --module ${how}`, folder)
+    assert.match(await user.run('node --test --test-reporter=tap orders.js', folder), /^# pass 2$/m)
+  })
+
+  test('a project with Vitest uses slotcast/testing, with types', async () => {
+    const folder = await project('vitest', `${tarball} ${TYPES} vitest@4 ioredis@5`)
+    const page = readFileSync(join(ROOT, 'docs/testing.md'), 'utf8')
+    const [, sample = ''] = page.match(/```ts\n(import [^\n]* from 'vitest'.*?)```/s) ?? []
+    for (const name of ['a', 'b']) writeFileSync(join(folder, `${name}.test.ts`), sample)
+    await user.run(
+      'npx tsc --noEmit --strict --skipLibCheck --types node --module nodenext a.test.ts',
+      folder,
+    )
+    for (const pool of ['forks', 'threads'])
+      assert.match(
+        await user.run(`NO_COLOR=1 npx vitest run --pool ${pool}`, folder),
+        /Tests +2 passed/,
+      )
+    const isCluster = (name: string) => name.startsWith('slotcast-')
+    assert.deepEqual(readdirSync(user.temporary).filter(isCluster), [])
+  })
+
+  test('the client alone is small, and runs the worker of start.md', async () => {
+    const folder = await project(
+      'client',
+      `'${join(user.clone, `slotcast-client-${version}.tgz`)}'`,
+    )
+    const kibibytes = Number.parseInt(await user.run('du -sk node_modules', folder), 10)
+    assert.ok(kibibytes * 1024 <= 20e6, `${kibibytes} KiB`)
+    const required = `node -p "typeof require('slotcast-client').connect"`
+    assert.equal(await user.run(required, folder), 'function\n')
+
+    const base = await freePortBase(1)
+    const dev = user.start(
+      `exec bin/slotcast dev --temporary --nodes 1 --port-base ${base}`,
+      user.clone,
+    )
+    await dev.prints(/^ready/m)
+    const page = readFileSync(join(ROOT, 'docs/start.md'), 'utf8')
+    for (const [, text = '', name = ''] of page.matchAll(/```js\n(\/\/ (\S+)\n.*?)```/gs)) {
+      const moved = text.replaceAll('7101', `${base + 101}`)
+      writeFileSync(join(folder, name), moved.replace('slotcast/client', 'slotcast-client'))
+    }
+    const worker = user.start('exec node worker.mjs', folder)
+    await user.run('node producer.mjs', folder)
+    await worker.prints(/ann@example\.com/)
+    worker.child.kill('SIGTERM')
+    assert.equal(await worker.ended, 0, worker.output)
+    const pending = `bin/slotcast ctl --address 127.0.0.1:${base + 101} exec -- XPENDING mail senders`
+    assert.doesNotMatch(await user.run(pending, user.clone), /\d+-\d+/)
+    await dev.interrupt()
+  })
+}
+
+suite('the package is installed', { concurrency: true }, () => {
+  suite('as a program', { concurrency: 1 }, asProgram)
+  suite('as a library', { concurrency: 1 }, asLibrary)
 })
