@@ -5,7 +5,8 @@ import { shortPath, sourcePlaces } from './source-places.ts'
 
 type FailData = Extract<TestEvent, { type: 'test:fail' }>['data']
 
-const MESSAGE_LINES_MAX = 40
+/** Of a long message, so many lines are kept at each end: that of a script or a log tells what failed. */
+const END_LINES = 20
 const PLACES_MAX = 5
 
 export type Failure = {
@@ -71,12 +72,12 @@ export function failedFile(file: string, why: string, said: readonly string[]): 
 /** The lines of a failure, the first with its number. */
 export function failureLines(failure: Failure, number: number): string[] {
   const message = failure.message.split('\n')
-  const more = message.length - MESSAGE_LINES_MAX
+  const more = message.length - 2 * END_LINES
+  if (more > 0) message.splice(END_LINES, more, `… ${more} more lines`)
   return [
     `${number}) ${failure.names.join(' > ')}`,
     `   ${failure.place}`,
-    ...message.slice(0, MESSAGE_LINES_MAX).map(line => `     ${line}`.trimEnd()),
-    ...(more > 0 ? [`     … ${more} more lines`] : []),
+    ...message.map(line => `     ${line}`.trimEnd()),
     ...failure.thrownAt.slice(0, PLACES_MAX).map(place => `     at ${place}`),
     `   run it alone: ${failure.command}`,
     '',
