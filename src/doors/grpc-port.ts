@@ -12,6 +12,7 @@ import { createServer, type Server as NetServer, type Socket } from 'node:net'
 import { type Refusal, statusHeaders } from '../net/grpc-message.ts'
 import { Acceptor } from '../tls/acceptor.ts'
 import type { ClientTls } from '../tls/client-tls.ts'
+import { AHEAD_MAX, Pulse } from './pulse.ts'
 
 /** `C` is what the owner of the port knows of a client. */
 export type GrpcPortOptions<C> = {
@@ -26,21 +27,36 @@ export type GrpcPortOptions<C> = {
    * A connection comes. Null: there is no room for it, and it is closed.
    *
    * @param end closes it in this turn, with all of its calls and whatever waits for it
+   * @param pulse paces the messages to the client. Null: the port sends no pings
    */
-  admit(socket: Socket, end: () => void): C | null
+  admit(socket: Socket, end: () => void, pulse: Pulse | null): C | null
   /** The connection of a client that was admitted is gone. */
   left(client: C): void
   call(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, client: C): void
-  /** A connection from which no byte came for so long is pinged; absent: none is. */
+  /** A connection without a sign of life for so long is pinged; absent: none is. */
   readonly pingMs?: number
-  /** A connection from which no byte came for so long is ended; Infinity, or absent: none is. */
+  /** A connection without a sign of life for so long is ended; Infinity, or absent: none is. */
   readonly silenceMs?: number
   /** A connection could not be accepted, for want of open files: others may be, later. */
   failed(error: Error): void
 }
 
-/** How often one looks for bytes between the first ping and the end of a silent connection. */
+/** How often one looks for signs of life between the first ping and the end of a silent connection. */
 const LOOKS = 8
+const UINT32_MAX = 2 ** 32 - 1
+/** Node.js would end a connection, with all of its calls, for what is ordinary in gRPC. */
+const SESSION_LIMITS = {
+  // In MB. Node.js would refuse calls on a connection with 10 MB to send. The doors have limits of their own.
+  maxSessionMemory: Number.MAX_SAFE_INTEGER,
+  // Each cancelled or expired call is a reset, and costs no more than a call that is answered.
+  streamResetBurst: UINT32_MAX,
+  streamResetRate: UINT32_MAX,
+  // A client may begin any number of calls before it has read the limit. Each refusal counts as one of these.
+  maxSessionInvalidFrames: UINT32_MAX,
+  maxSessionRejectedStreams: UINT32_MAX,
+  // Further pings are left out.
+  maxOutstandingPings: 2 * AHEAD_MAX,
+}
 /** Empty SETTINGS, and GOAWAY with the error INADEQUATE_SECURITY (RFC 9113, 6.8 and 7) and its text. */
 const TLS_REQUIRED = Buffer.from(
   '\0\0\0\x04\0\0\0\0\0\0\0\x17\x07\0\0\0\0\0\0\0\0\0\0\0\0\x0cTLS is required',
@@ -51,9 +67,7 @@ type Connection<C> = {
   readonly client: C
   readonly socket: Socket
   readonly session: ServerHttp2Session
-  /** As of the last look at which there were more than before. */
-  bytes: number
-  heardAt: number
+  readonly pulse: Pulse
 }
 
 export class GrpcPort<C> {
@@ -66,7 +80,7 @@ export class GrpcPort<C> {
 
   constructor(options: GrpcPortOptions<C>) {
     this.#options = options
-    const accept = (socket: Socket): void => this.#accept(socket)
+    const accept = (socket: Socket, plain = socket): void => this.#accept(socket, plain)
     this.#acceptor = options.tls
       ? new Acceptor(options.tls, {
           protocols: ['h2'],
@@ -119,19 +133,25 @@ export class GrpcPort<C> {
     for (const { session } of this.#connections) session.close()
   }
 
-  #accept(socket: Socket): void {
-    const { admit, left, call, streamsMax } = this.#options
+  /** @param plain the socket under TLS, or `socket` itself */
+  #accept(socket: Socket, plain: Socket): void {
+    const { admit, left, call, streamsMax, pingMs, silenceMs = 0 } = this.#options
     socket.on('error', () => {})
+    const pulse: Pulse = new Pulse(
+      plain,
+      done => session.destroyed || session.ping(done),
+      silenceMs / LOOKS,
+    )
     // The bytes of this client may be read right now, and Node.js would go on to read them without a socket.
-    const client = admit(socket, () => setImmediate(() => socket.destroy()))
+    const end = (): unknown => setImmediate(() => socket.destroy())
+    const client = admit(socket, end, pingMs === undefined ? null : pulse)
     if (client === null) {
       socket.destroy()
       return
     }
-    const session = performServerHandshake(socket, {
+    const session: ServerHttp2Session = performServerHandshake(socket, {
       settings: { maxConcurrentStreams: streamsMax },
-      // In MB. Node.js would refuse calls on a connection with 10 MB to send. The doors have limits of their own.
-      maxSessionMemory: Number.MAX_SAFE_INTEGER,
+      ...SESSION_LIMITS,
     })
     session.on('error', () => {})
     session.on('stream', (stream, headers) => {
@@ -140,7 +160,7 @@ export class GrpcPort<C> {
       if (method === 'POST' && type.startsWith('application/grpc')) call(stream, headers, client)
       else stream.respond({ ':status': 415 }, { endStream: true })
     })
-    const connection = { client, socket, session, bytes: 0, heardAt: performance.now() }
+    const connection = { client, socket, session, pulse }
     this.#connections.add(connection)
     if (this.#connections.size === 1) this.#beginWatch()
     socket.once('close', () => {
@@ -155,7 +175,7 @@ export class GrpcPort<C> {
     const { pingMs = 0, silenceMs = Number.POSITIVE_INFINITY } = this.#options
     if (silenceMs === Number.POSITIVE_INFINITY) return
     // What came while this process itself was busy is read first.
-    const look = (): unknown => setImmediate(() => this.#lookForBytes(silenceMs))
+    const look = (): unknown => setImmediate(() => this.#lookForLife(silenceMs))
     this.#watch = setInterval(look, (silenceMs - pingMs) / LOOKS).unref()
   }
 
@@ -167,17 +187,13 @@ export class GrpcPort<C> {
     done?.()
   }
 
-  #lookForBytes(silenceMs: number): void {
+  #lookForLife(silenceMs: number): void {
     const { pingMs = Number.POSITIVE_INFINITY } = this.#options
     const now = performance.now()
-    for (const connection of this.#connections) {
-      const { socket, session, bytes, heardAt } = connection
-      const silentMs = now - heardAt
-      if (socket.bytesRead > bytes) {
-        connection.bytes = socket.bytesRead
-        connection.heardAt = now
-      } else if (silentMs > silenceMs) socket.destroy()
-      else if (silentMs >= pingMs && !session.destroyed) session.ping(() => {})
+    for (const { socket, pulse } of this.#connections) {
+      const silentMs = pulse.look(now)
+      if (silentMs > silenceMs) socket.destroy()
+      else if (silentMs >= pingMs) pulse.ping()
     }
   }
 }
@@ -195,4 +211,6 @@ export function refuse(stream: ServerHttp2Stream, refusal: Refusal, encodings = 
     'grpc-accept-encoding': encodings,
   }
   stream.respond({ ...answer, ...statusHeaders(refusal) }, { endStream: true })
+  // What the client still sends is dropped. Unread, it would keep the stream open.
+  stream.resume()
 }

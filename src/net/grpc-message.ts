@@ -28,9 +28,48 @@ export type Refusal = {
   readonly trailers?: Readonly<Record<string, string>>
 }
 
-/** The status of a call in its headers or trailers. */
+/** Longest text of a status, in characters and percent-encoded. It is in up to four headers. */
+const TEXT_CHARACTERS_MAX = 1024
+const TEXT_BYTES_MAX = 2048
+/** A text of this length always fits, since a UTF-16 unit takes at most 9 bytes. */
+const SHORT_TEXT = TEXT_BYTES_MAX / 9
+/** Room for a status. Clients accept 8 KiB of headers, and the other headers of an answer take less than the rest. */
+const STATUS_BYTES_MAX = 8192 - 512
+/** What HTTP/2 counts for a header in addition to its name and value (RFC 9113, 6.5.2). */
+const HEADER_BYTES = 32
+const LONE_SURROGATE = /\p{Surrogate}/u
+
+/** As many characters of `text` as a status has room for. Lone surrogates, which UTF-8 lacks, become U+FFFD. */
+export function statusText(text: string): string {
+  if (text.length <= SHORT_TEXT && !LONE_SURROGATE.test(text)) return text
+  let kept = ''
+  let bytes = 0
+  for (const each of text) {
+    const character = LONE_SURROGATE.test(each) ? '\ufffd' : each
+    bytes += encodeURI(character).length
+    if (bytes > TEXT_BYTES_MAX || kept.length + character.length > TEXT_CHARACTERS_MAX) break
+    kept += character
+  }
+  return kept
+}
+
+/** The status of a call in its headers or trailers. A trailer for which there is no room is left out. */
 export function statusHeaders({ code, details, trailers }: Refusal): Record<string, string> {
-  return { 'grpc-status': String(code), 'grpc-message': encodeURI(details), ...trailers }
+  const all = {
+    'grpc-status': String(code),
+    'grpc-message': encodeURI(statusText(details)),
+    ...trailers,
+  }
+  const headers: Record<string, string> = {}
+  let room = STATUS_BYTES_MAX
+  for (const [name, value] of Object.entries(all)) {
+    const bytes = name.length + value.length + HEADER_BYTES
+    if (bytes > room) continue
+    room -= bytes
+    // HTTP/2 allows no space at either end of a value (RFC 9113, 8.2.1).
+    headers[name] = value.trim()
+  }
+  return headers
 }
 
 /** Memory that a message gets because of its length alone. A longer one gets more as its bytes arrive. */

@@ -10,10 +10,12 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { LocalCluster } from '../chaos/cluster.ts'
+import { SlowLink } from '../unit/client/slow-link.ts'
 
 const PYTHON = '/usr/bin/python3'
 const PROTOC = 'protoc'
 const PROGRAM = fileURLToPath(new URL('python/session.py', import.meta.url))
+const CONNECTION = fileURLToPath(new URL('python/connection.py', import.meta.url))
 
 /** Why the program cannot run here, or false. */
 function missing(): string | false {
@@ -47,5 +49,27 @@ test('a Python client made from proto/ does a whole session and follows redirect
     assert.ok(done.redirects_by_details > 0, 'redirects were followed from status details')
     assert.ok(done.redirects_by_trailer > 0, 'redirects were followed from the trailer')
     assert.ok(done.redirects_in_band > 0, 'redirects were followed within sessions')
+  })
+})
+
+test('cancelled calls, long errors and a slow reply do no harm to a connection of grpcio', {
+  skip: missing(),
+  timeout: 120_000,
+}, async t => {
+  const calls = 1_500
+  const settings = { grpc: { keepalive_ms: 1_000, keepalive_timeout_ms: 1_000 } }
+  await LocalCluster.run({ nodes: 1, settings }, async cluster => {
+    const address = cluster.grpcAddress(1)
+    const link = new SlowLink(Number(address.split(':')[1]), 2_000)
+    t.after(() => link.close())
+    const words = [CONNECTION, address, `127.0.0.1:${await link.listen()}`, String(calls)]
+    const { stdout } = await promisify(execFile)(PYTHON, words)
+    assert.deepEqual(JSON.parse(stdout), {
+      cancelled: { CANCELLED: calls },
+      expired: { DEADLINE_EXCEEDED: calls },
+      long_errors: { NOT_FOUND: 2 },
+      bystander: { OK: 1 },
+      large_reply: { OK: 1 },
+    })
   })
 })

@@ -5,6 +5,7 @@
 
 import { EventEmitter } from 'node:events'
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
+import type { Writable } from 'node:stream'
 import { status as codes } from '@grpc/grpc-js'
 import { assert } from '../../base/assert.ts'
 import type { Database } from '../../base/database.ts'
@@ -15,8 +16,10 @@ import type { Share } from '../../broker/byte-budget.ts'
 import { internalError } from '../../machine/reply.ts'
 import { MessageReader, prefixed, type Refusal, statusHeaders } from '../../net/grpc-message.ts'
 import { refuse } from '../grpc-port.ts'
+import { PING_BYTES, type Pulse } from '../pulse.ts'
 import { inflate } from './inflate.ts'
 import { TooManyParts } from './parts.ts'
+import { inPieces } from './pieces.ts'
 import { invalid, statusOf } from './status.ts'
 import { timeoutMs } from './timeout.ts'
 
@@ -59,6 +62,8 @@ export type CallClient = {
   readonly share: Pick<Share, 'take'>
   readonly messageBytesMax: number
   readonly faults: Faults
+  /** Null: the connection has no keepalive. */
+  readonly pulse: Pulse | null
   /** Closes the connection at once, with all of its calls. */
   end(): void
 }
@@ -76,6 +81,8 @@ type Events<Q> = {
 
 export class Call<Q, A> extends EventEmitter<Events<Q>> {
   readonly #stream: ServerHttp2Stream
+  /** The stream itself, until its output has to be paced. */
+  #output: Writable
   readonly #method: Method<Q, A>
   readonly #client: CallClient
   #account: Account | null = null
@@ -114,6 +121,7 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
   ) {
     super()
     this.#stream = stream
+    this.#output = stream
     this.#method = method
     this.#client = client
     this.#encoding = headers['grpc-encoding'] as string | undefined
@@ -132,7 +140,7 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
       this.#isHalfClosed = true
       this.#read()
     })
-    stream.on('drain', () => this.#tell('drain'))
+    stream.on('drain', () => this.isFull || this.#tell('drain'))
     // A stream that is paused would not close.
     stream.on('aborted', () => this.#close())
     stream.on('close', () => {
@@ -172,7 +180,7 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
 
   /** There is no room for messages until `drain`. */
   get isFull(): boolean {
-    return this.#stream.writableNeedDrain
+    return this.#output.writableNeedDrain
   }
 
   /** @param written the connection has taken the message. @returns false: there is no room until `drain` */
@@ -181,7 +189,13 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
     if (this.#isEnded || this.isOver) return false
     const bytes = prefixed(this.#method.responseSerialize(message))
     if (!stream.headersSent) stream.respond(ANSWER, ANSWER_OPTIONS)
-    return stream.write(bytes, written)
+    const { pulse } = this.#client
+    if (pulse !== null && this.#output === stream) {
+      if (pulse.isFull || stream.writableLength + bytes.length > PING_BYTES)
+        this.#output = inPieces(stream, pulse).on('drain', () => this.#tell('drain'))
+      else pulse.sending(bytes.length)
+    }
+    return this.#output.write(bytes, written)
   }
 
   /** Ends the call with one message. The caller counts a large one until `close`. */
@@ -206,12 +220,13 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
       if (!stream.headersSent) stream.respond(ANSWER, ANSWER_OPTIONS)
       const trailers = refusal === undefined ? OK : statusHeaders(refusal)
       stream.once('wantTrailers', () => stream.sendTrailers(trailers))
-      stream.end()
+      this.#output.end()
     }
     // What the client still sends is dropped.
     stream.resume()
-    if (isCounted || stream.writableLength === 0) return
-    this.#unreadBytes = stream.writableLength
+    const unread = Math.max(stream.writableLength, this.#output.writableLength)
+    if (isCounted || unread === 0) return
+    this.#unreadBytes = unread
     this.#count()
   }
 

@@ -14,6 +14,7 @@ import { credentialsOf } from '../authorization.ts'
 import type { BrokerPort } from '../broker-port.ts'
 import type { Descriptors } from '../descriptors.ts'
 import { GrpcPort, refuse } from '../grpc-port.ts'
+import type { Pulse } from '../pulse.ts'
 import { Call, type CallClient, type Handler, type Method } from './call.ts'
 import { statusOf } from './status.ts'
 
@@ -78,10 +79,10 @@ export class Clients {
       ...{ host, port, streamsMax },
       ...(keepaliveMs > 0 && { pingMs: keepaliveMs, silenceMs: keepaliveMs + keepaliveTimeoutMs }),
       tls,
-      admit: (socket, end) => {
+      admit: (socket, end, pulse) => {
         const hasRoom = descriptors.take()
         if (!hasRoom) rejected.add()
-        return hasRoom ? this.#enter(socket, end) : null
+        return hasRoom ? this.#enter(socket, end, pulse) : null
       },
       left: client => this.#leave(client),
       call: (stream, headers, client) => this.#answer(stream, headers, client),
@@ -126,7 +127,7 @@ export class Clients {
   }
 
   /** @returns null: there is no room for the client */
-  #enter(socket: Socket, end: () => void): Client | null {
+  #enter(socket: Socket, end: () => void, pulse: Pulse | null): Client | null {
     const { logger, limits, tls } = this.#options
     const address = `${socket.remoteAddress}:${socket.remotePort}`
     const { received, faults } = this.#broker
@@ -137,7 +138,7 @@ export class Clients {
     const { messageBytesMax } = limits
     const certificateUser = tls?.userOf(socket) ?? null
     const client = {
-      ...{ address, certificateUser, share, messageBytesMax, faults, end },
+      ...{ address, certificateUser, share, messageBytesMax, faults, end, pulse },
       lateLogins: 0,
     }
     if (share.take(CONNECTION_BYTES)) return client

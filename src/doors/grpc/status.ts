@@ -11,14 +11,12 @@ import { ErrorInfo, RetryInfo } from '../../gen/google/rpc/error_details.ts'
 import { Status } from '../../gen/google/rpc/status.ts'
 import { SlotMoved } from '../../gen/slotcast/v1/topology.ts'
 import type { ErrorReply } from '../../machine/reply.ts'
-import { CODE_TRAILER, type Refusal } from '../../net/grpc-message.ts'
+import { CODE_TRAILER, type Refusal, statusText } from '../../net/grpc-message.ts'
 
 const REDIRECT_TRAILER = 'slotcast-redirect'
 const DETAILS_TRAILER = 'grpc-status-details-bin'
 const DOMAIN = 'slotcast'
 const TYPE_PREFIX = 'type.googleapis.com/'
-/** Longest text, in characters. It is in up to four headers, and clients accept 8 KiB of headers. */
-const TEXT_MAX = 1024
 
 /** Shortest retry delays: about one election, and one turn for a full queue. */
 const RETRY_MS_BY_STATUS: Partial<Record<GrpcStatus, number>> = {
@@ -27,9 +25,6 @@ const RETRY_MS_BY_STATUS: Partial<Record<GrpcStatus, number>> = {
 }
 /** Retry delay for other reasons, such as a snapshot that is being written. */
 const RETRY_MS_OTHERWISE = 500
-
-/** A lone surrogate, which neither a trailer nor UTF-8 can contain. */
-const LONE_SURROGATE = /\p{Surrogate}/gu
 
 /** The code at the start of an error's text: `WRONGTYPE` of `WRONGTYPE Operation against ...`. */
 export function errorWord(text: string): string {
@@ -52,7 +47,7 @@ function trailerText(text: string): string {
 
 /** The status of a failed command. @param moved only with a redirect */
 export function statusOf(reply: ErrorReply, moved: SlotMoved | null): Refusal {
-  const text = reply.text.slice(0, TEXT_MAX).replace(LONE_SURROGATE, '\ufffd')
+  const text = statusText(reply.text)
   const { grpc, reason } = clientErrorOf(text)
   const code = codes[grpc]
   const info = ErrorInfo.encode({ reason, domain: DOMAIN, metadata: {} }).finish()

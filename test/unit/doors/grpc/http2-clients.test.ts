@@ -28,7 +28,7 @@ const STREAMS_MAX = 100
 
 type Rig = { readonly door: GrpcDoor; readonly broker: FakeBroker; readonly port: number }
 
-async function open(keepaliveMs = 0, keepaliveTimeoutMs = 0): Promise<Rig> {
+async function open(keepaliveMs = 20_000, keepaliveTimeoutMs = 10_000): Promise<Rig> {
   const broker = new FakeBroker()
   const limits = {
     ...{ keepaliveMs, keepaliveTimeoutMs },
@@ -351,23 +351,114 @@ test('huge headers and too many calls cost at most the connection that brings th
   broker.script = () => OK
 })
 
-test('a flood of resets ends the connection that brings it, and no other', async () => {
-  broker.script = () => bulk(Buffer.from('v'))
-  const other = dial()
-  const session = dial()
-  const ended = closed(session)
-  while (!session.destroyed) {
-    for (let i = 0; i < 50 && !session.destroyed; i += 1) {
-      const call = begin(session, SESSION)
-      call.write(frame(1, 'GET', 'k'))
-      call.close(constants.NGHTTP2_CANCEL)
-    }
-    await turn()
+/** Begins a call that waits. @returns a function that has it answered, and checks the answer */
+async function bystander(session: ClientHttp2Session): Promise<() => Promise<void>> {
+  broker.script = () => null
+  const before = broker.asked.length
+  const answer = answerOf(begin(session, GET).end(REQUEST))
+  await until(() => broker.asked.length > before, 'it waits')
+  const asked = broker.asked.at(-1)
+  return async () => {
+    asked?.session.client.answer(asked.tag, bulk(Buffer.from('v')))
+    assert.equal((await answer).headers['grpc-status'], '0')
   }
-  await ended
-  const call = begin(other, GET)
-  call.end(REQUEST)
-  assert.equal((await answerOf(call)).headers['grpc-status'], '0')
+}
+
+/** More than Node.js allows by default of resets, of refused calls and of invalid frames. */
+const MANY = 2_500
+
+test('any number of cancelled calls ends only those calls', async () => {
+  const session = dial()
+  const answered = await bystander(session)
+  const before = broker.asked.length
+  for (let begun = 0; begun < MANY; ) {
+    const calls = Array.from({ length: STREAMS_MAX / 4 }, () => begin(session, GET).end(REQUEST))
+    begun += calls.length
+    while (broker.asked.length < before + begun) {
+      assert.ok(!calls.some(call => call.closed), `a call was ended after ${begun}`)
+      await turn()
+    }
+    for (const call of calls) call.close(constants.NGHTTP2_CANCEL)
+  }
+  await answered()
+})
+
+test('a client at the limit of calls that replaces them all the time keeps its connection', async () => {
+  const session = dial()
+  const answered = await bystander(session)
+  let calls: ClientHttp2Stream[] = []
+  for (let begun = 0; begun < MANY; begun += calls.length) {
+    const before = broker.asked.length
+    for (const call of calls) call.close(constants.NGHTTP2_CANCEL)
+    calls = Array.from({ length: STREAMS_MAX - 1 }, () => begin(session, GET).end(REQUEST))
+    // Node.js refuses a call that it reads together with the reset that made room for it.
+    const refused = (): number => calls.filter(call => call.closed).length
+    await until(
+      () => broker.asked.length - before + refused() >= calls.length,
+      'they begin',
+      5_000,
+      0,
+    )
+  }
+  await answered()
+})
+
+test('refused calls whose requests have arrived do not stay open', {
+  timeout: 20_000,
+}, async () => {
+  const session = dial()
+  await once(session, 'remoteSettings')
+  const one = async (): Promise<void> => {
+    for (let i = 0; i < 100; i += 1) {
+      const { headers } = await answerOf(begin(session, '/a.B/C').end(Buffer.alloc(5_000)))
+      assert.equal(headers['grpc-status'], String(codes.UNIMPLEMENTED))
+    }
+  }
+  await Promise.all(Array.from({ length: 40 }, one))
+})
+
+test('calls beyond the limit that begin before it is known are refused, so that they can be retried', async () => {
+  broker.script = () => null
+  const session = connect(`http://127.0.0.1:${port}`, { peerMaxConcurrentStreams: MANY })
+  sessions.push(session.on('error', () => {}))
+  const before = broker.asked.length
+  const calls = Array.from({ length: MANY }, () => begin(session, GET).end(REQUEST))
+  await Promise.all(calls.slice(STREAMS_MAX).map(closed))
+  const ends = new Set(calls.slice(STREAMS_MAX).map(({ rstCode }) => rstCode))
+  assert.deepEqual([...ends], [constants.NGHTTP2_REFUSED_STREAM])
+  const answers = calls.slice(0, STREAMS_MAX).map(answerOf)
+  await until(() => broker.asked.length === before + STREAMS_MAX, 'the others wait')
+  for (const { session, tag } of broker.asked.slice(before))
+    session.client.answer(tag, bulk(Buffer.from('v')))
+  for (const { headers } of await Promise.all(answers)) assert.equal(headers['grpc-status'], '0')
+})
+
+test('every status fits into 8 KiB of headers, and keeps its code and the start of its text', async () => {
+  const session = dial()
+  const check = async (call: ClientHttp2Stream, code: codes, text: string): Promise<void> => {
+    const { headers } = await answerOf(call)
+    const sizes = Object.entries(headers).map(([name, value]) => `${name}${value}`.length + 32)
+    assert.ok(sizes.reduce((a, b) => a + b) <= 8192, `${text.slice(0, 30)}: ${sizes}`)
+    assert.equal(headers['grpc-status'], String(code))
+    const told = decodeURI(String(headers['grpc-message']))
+    assert.ok(told.length > 200 && text.startsWith(told), told)
+  }
+  for (const character of ['x', '%', 'é', '订', '😀', 'x😀']) {
+    const text = `NOGROUP ${character.repeat(5_000)}`
+    broker.script = () => fail(text)
+    await check(begin(session, GET).end(REQUEST), codes.NOT_FOUND, text)
+  }
+  const name = '%'.repeat(30_000)
+  await check(begin(session, `/${name}`).end(), codes.UNIMPLEMENTED, `unknown method /${name}`)
+  const late = begin(session, GET, within(name)).end()
+  await check(late, codes.INTERNAL, `invalid grpc-timeout: ${name}`)
+  const packed = begin(session, SESSION, encoded(name)).end(compressed(KEY))
+  await check(packed, codes.UNIMPLEMENTED, `messages compressed by ${name}`)
+  // In trailers, after a message.
+  broker.script = () => OK
+  const stream = begin(session, SESSION, encoded(name))
+  stream.once('data', () => stream.end(compressed(KEY))).write(frame(1, 'GET', 'k'))
+  await check(stream, codes.UNIMPLEMENTED, `messages compressed by ${name}`)
 })
 
 test('a silent client is pinged before it is disconnected, however short the timeout is', async t => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { status as codes } from '@grpc/grpc-js'
+import fc from 'fast-check'
 import { clientErrorOf, ERROR_TABLE } from '../../../../src/base/errors.ts'
 import { invalid, statusOf } from '../../../../src/doors/grpc/status.ts'
 import { slotMoved } from '../../../../src/doors/grpc/topology.ts'
@@ -8,7 +9,7 @@ import { ErrorInfo, RetryInfo } from '../../../../src/gen/google/rpc/error_detai
 import { Status } from '../../../../src/gen/google/rpc/status.ts'
 import { SlotMoved } from '../../../../src/gen/slotcast/v1/topology.ts'
 import { noSuchKey, type Redirect } from '../../../../src/machine/reply.ts'
-import type { Refusal } from '../../../../src/net/grpc-message.ts'
+import { type Refusal, statusHeaders } from '../../../../src/net/grpc-message.ts'
 import { FakeBroker } from './fake-broker.ts'
 
 function details({ trailers = {} }: Refusal): { status: Status; byType: Map<string, Buffer> } {
@@ -114,4 +115,30 @@ test('a text that does not fit into a header is shortened or escaped', () => {
   assert.match(String(trailer), /^ERR bad word '\?\?\? \? \?' x+$/)
   assert.ok(status.details.length <= 1024)
   assert.doesNotThrow(() => encodeURI(status.details))
+})
+
+test('any error has room for all of its forms, and a redirect keeps its target beside any details', () => {
+  const redirect: Redirect = { kind: 'MOVED', slot: 1, epoch: 7, shard: 1, leader: 2 }
+  const moved = slotMoved(new FakeBroker(), redirect)
+  const sizeOf = (headers: object): number =>
+    Object.entries(headers).reduce((sum, [name, value]) => sum + name.length + value.length + 32, 0)
+  const run = fc.tuple(fc.constantFrom('x', ' ', 'é', '订', '😀', '\ud800'), fc.nat(1_100))
+  fc.assert(
+    fc.property(fc.array(run, { maxLength: 4 }), runs => {
+      const text = `TRYAGAIN ${runs.map(([character, count]) => character.repeat(count)).join('')}`
+      const status = statusOf({ kind: 'error', text, redirect }, moved)
+      const headers = statusHeaders(status)
+      assert.equal(Object.keys(headers).length, 5)
+      assert.ok(sizeOf(headers) < 7_900)
+      assert.ok(text.toWellFormed().startsWith(status.details))
+      assert.equal(details(status).status.message, decodeURI(String(headers['grpc-message'])))
+      for (const value of Object.values(headers)) assert.equal(value, value.trim())
+    }),
+    { seed: 7, numRuns: 200 },
+  )
+  const replicas = Array(40).fill({ nodeId: 'n', host: 'h'.repeat(253), port: 1 })
+  const text = 'MOVED 1 127.0.0.1:7102'
+  const headers = statusHeaders(statusOf({ kind: 'error', text, redirect }, { ...moved, replicas }))
+  assert.ok(sizeOf(headers) < 7_900)
+  assert.equal(headers['slotcast-redirect'], text)
 })
