@@ -1,7 +1,6 @@
 // How a client connects: with TLS or without, and as which user.
 
 import { type ChannelCredentials, credentials } from '@grpc/grpc-js'
-import { LoginCredentials } from '../net/login-credentials.ts'
 import { UsageError } from './errors.ts'
 import { type TlsOptions, tlsCredentials } from './tls.ts'
 
@@ -16,20 +15,41 @@ export type AccessOptions = {
   readonly password?: string | (() => string)
 }
 
-/** @returns null: neither TLS nor a login. @throws UsageError when the options do not fit together */
-export function credentialsOf(options: AccessOptions): ChannelCredentials | null {
+/** What each connection and call of a client presents. */
+export type Credentials = {
+  readonly channel: ChannelCredentials
+  readonly isSecure: boolean
+  /**
+   * Is asked at each call. A login is metadata and no call credentials, since gRPC allows those only with TLS, and
+   * clusters without TLS have passwords too.
+   */
+  readonly metadata: () => Readonly<Record<string, string>>
+}
+
+/** @throws UsageError when the options do not fit together */
+export function credentialsOf(options: AccessOptions): Credentials {
   const { tls = false, credentials: given, username, password } = options
   if (tls && given !== undefined) throw new UsageError('tls and credentials cannot be combined')
-  const connection = given ?? (tls ? tlsCredentials(tls === true ? {} : tls) : null)
-  if (password === undefined) {
-    if (username !== undefined) throw new UsageError('username needs a password')
-    return connection
-  }
+  const channel =
+    given ?? (tls ? tlsCredentials(tls === true ? {} : tls) : credentials.createInsecure())
+  if (password === undefined && username !== undefined)
+    throw new UsageError('username needs a password')
   if (username === '' || username?.includes(':') === true)
     throw new UsageError('username is empty or has a colon')
-  return new LoginCredentials(
-    connection ?? credentials.createInsecure(),
-    username ?? 'default',
-    password,
-  )
+  const metadata = (): Record<string, string> => {
+    if (password === undefined) return {}
+    const login = `${username ?? 'default'}:${typeof password === 'string' ? password : password()}`
+    return { authorization: `Basic ${Buffer.from(login).toString('base64')}` }
+  }
+  return { channel, isSecure: isSecure(channel), metadata }
+}
+
+/** Only credentials with TLS accept call credentials. */
+function isSecure(channel: ChannelCredentials): boolean {
+  try {
+    channel.compose(credentials.createEmpty())
+    return true
+  } catch {
+    return false
+  }
 }

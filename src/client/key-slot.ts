@@ -1,17 +1,28 @@
-// The hash slot of a key, as every Redis client computes it.
+// The hash slot of a key, by cluster-key-slot.
+//
+// The package differs from Redis and the nodes in two cases, which never reach it: lone surrogates, which are sent as
+// U+FFFD, and an empty tag before another `}`, as in `{}a}`, where the whole key counts.
 
+import calculateSlot from 'cluster-key-slot'
 import { isAscii } from '../base/ascii.ts'
-import { slotOf } from '../base/slot.ts'
 import { NO_SLOT, type Word } from './session/call.ts'
 
-/** The bytes of a short key. A Buffer for each would cost more than its hash. */
-const short = new Uint8Array(64)
+const OPEN = 0x7b // {
+const CLOSE = 0x7d // }
 
 export function slotOfKey(key: Word | null): number {
   if (key === null) return NO_SLOT
-  if (typeof key === 'object') return slotOf(key)
+  if (typeof key === 'object') return slotOfBytes(key)
   const text = String(key)
-  if (text.length > short.length || !isAscii(text)) return slotOf(Buffer.from(text))
-  for (let i = 0; i < text.length; i += 1) short[i] = text.charCodeAt(i)
-  return slotOf(short, 0, text.length)
+  return isAscii(text) && !text.includes('{}')
+    ? calculateSlot(text)
+    : slotOfBytes(Buffer.from(text))
+}
+
+function slotOfBytes(key: Uint8Array): number {
+  const open = key.indexOf(OPEN)
+  if (open < 0 || key[open + 1] !== CLOSE) return calculateSlot(key as Buffer)
+  // The CRC of an XOR is the XOR of the CRCs, and neither half of a byte is a brace.
+  const half = (mask: number): number => calculateSlot(key.map(byte => byte & mask) as Buffer)
+  return half(0xf0) ^ half(0x0f)
 }

@@ -1,10 +1,8 @@
 // The options of a client. Times are in milliseconds.
 
 import { randomBytes } from 'node:crypto'
-import { type ChannelCredentials, credentials } from '@grpc/grpc-js'
 import { DATABASE_COUNT, DATABASE_METADATA, isDatabase } from '../base/database.ts'
-import { MetadataCredentials } from '../net/metadata-credentials.ts'
-import { type AccessOptions, credentialsOf } from './credentials.ts'
+import { type AccessOptions, type Credentials, credentialsOf } from './credentials.ts'
 import { UsageError } from './errors.ts'
 import type { Propagator } from './propagator.ts'
 
@@ -40,7 +38,7 @@ export type ClientOptions = AccessOptions & {
 export type ClientSettings = Required<
   Omit<ClientOptions, 'producer' | 'propagator' | 'database' | keyof AccessOptions>
 > & {
-  readonly credentials: ChannelCredentials | null
+  readonly credentials: Credentials
   readonly propagator: Propagator | null
   readonly producerId: string
   readonly producerEpoch: number
@@ -83,12 +81,14 @@ export function settingsOf(options: ClientOptions): ClientSettings {
 }
 
 /** The same credentials, with which each call names `database`. */
-function inDatabase(given: ChannelCredentials | null, database: number): ChannelCredentials | null {
+function inDatabase(given: Credentials, database: number): Credentials {
   if (!Number.isInteger(database) || !isDatabase(database))
     throw new UsageError(`database must be 0 to ${DATABASE_COUNT - 1}`)
   if (database === 0) return given
-  const connection = given ?? credentials.createInsecure()
-  return new MetadataCredentials(connection, DATABASE_METADATA, () => String(database))
+  return {
+    ...given,
+    metadata: () => ({ ...given.metadata(), [DATABASE_METADATA]: String(database) }),
+  }
 }
 
 /** @returns NaN: there is none */

@@ -4,35 +4,23 @@
 // behind it, and the node only sends HTTP/2 window updates, one for each 32 KiB. The socket sees both.
 
 import type { Socket } from 'node:net'
-import type { ChannelCredentials } from '@grpc/grpc-js'
-import { HookedCredentials } from './hooked-credentials.ts'
 
 export class Arrivals {
-  #socket: Socket | null
+  readonly #socket: Socket
   #bytes = 0
-  #at: number
+  #at = performance.now()
 
-  /** @param socket null: `watch` finds it */
-  constructor(socket: Socket | null = null) {
+  constructor(socket: Socket) {
     this.#socket = socket
-    this.#at = socket === null ? 0 : performance.now()
   }
 
   /** Time by `performance.now()`. Bytes that came since the last call count as received now. */
   get at(): number {
-    const bytes = this.#socket?.bytesRead ?? 0
+    const bytes = this.#socket.bytesRead
     if (bytes !== this.#bytes) {
       this.#bytes = bytes
       this.#at = performance.now()
     }
     return this.#at
-  }
-
-  /** @returns credentials like `secrets`, for the client whose connection is watched */
-  watch(secrets: ChannelCredentials): ChannelCredentials {
-    return new HookedCredentials(secrets, (connector, socket) => {
-      this.#socket = socket
-      return connector.connect(socket)
-    })
   }
 }

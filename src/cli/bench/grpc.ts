@@ -3,11 +3,12 @@
 // The load generator shares the machine with what it measures, so an answer that
 // is as expected costs it a few bytes looked at, not an object.
 
-import { Client, type ClientDuplexStream, credentials, type ServiceError } from '@grpc/grpc-js'
+import type { Client, ClientDuplexStream, ServiceError } from '@grpc/grpc-js'
 import { ProtobufReader } from '../../base/protobuf-reader.ts'
 import { ProtobufWriter } from '../../base/protobuf-writer.ts'
 import { credentialsOf } from '../../client/credentials.ts'
 import { reasonOf } from '../../client/routes/seed-survey.ts'
+import { dial } from '../../client/session/dial.ts'
 import { CallResult, CommandServiceService } from '../../gen/slotcast/v1/command_service.ts'
 import type { Access } from '../access-flags.ts'
 import type { BenchWire, WireCommand, WireListener, WireProtocol } from './protocol.ts'
@@ -21,7 +22,6 @@ const FIELD_BULK = 0x22
 const FIELD_BYTES_MAX = 6
 /** Tags, lengths and the call's tag. */
 const CALL_BYTES_MAX = 32
-const MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 
 const identity = (bytes: Buffer): Buffer => bytes
 
@@ -45,11 +45,7 @@ class SessionWire implements BenchWire {
 
   constructor(address: string, listener: WireListener, access: Access = {}) {
     this.#listener = listener
-    this.#client = new Client(address, credentialsOf(access) ?? credentials.createInsecure(), {
-      'grpc.max_receive_message_length': MESSAGE_BYTES_MAX,
-      // Without this option grpc-js would share one connection between all clients.
-      'grpc.use_local_subchannel_pool': 1,
-    })
+    this.#client = dial(address, credentialsOf(access), { pings: false })
     const { path } = CommandServiceService.session
     this.#stream = this.#client.makeBidiStreamRequest(path, identity, identity)
     this.#stream.on('data', (bytes: Buffer) => this.#take(bytes))

@@ -1,7 +1,6 @@
 // One GroupService.Consume to one node. It sends streams and acks, gathered for a turn, and receives entries and
 // results.
 
-import type { ChannelCredentials } from '@grpc/grpc-js'
 import {
   type ConsumeOpen,
   ConsumeRequest,
@@ -9,6 +8,7 @@ import {
   NackMode,
 } from '../../gen/slotcast/v1/consume.ts'
 import { GroupServiceService } from '../../gen/slotcast/v1/group_service.ts'
+import type { Credentials } from '../credentials.ts'
 import { BeatingCall } from '../session/beating-call.ts'
 import { durationOf } from './duration.ts'
 import type { Batch } from './ledger.ts'
@@ -45,7 +45,7 @@ export class ConsumeCall implements StreamCall {
     host: ConsumeCallHost,
     open: ConsumeOpen,
     heartbeatMs: number,
-    secrets: ChannelCredentials | null,
+    secrets: Credentials,
   ) {
     this.address = address
     this.#host = host

@@ -1,11 +1,12 @@
 // Asks all seeds for the slot map at the same time, and keeps each answer for the error message.
 
-import { type ChannelCredentials, type ServiceError, status } from '@grpc/grpc-js'
+import { type ServiceError, status } from '@grpc/grpc-js'
 import {
   ClusterServiceService,
   type GetTopologyResponse,
 } from '../../gen/slotcast/v1/cluster_service.ts'
 import type { Topology } from '../../gen/slotcast/v1/topology.ts'
+import type { Credentials } from '../credentials.ts'
 import type { RefusedError } from '../errors.ts'
 import { dial } from '../session/dial.ts'
 import { refusalOf } from '../session/refused.ts'
@@ -17,7 +18,7 @@ const SILENCE_PART = 0.6
 
 export type SurveyOptions = {
   readonly seeds: readonly string[]
-  readonly credentials: ChannelCredentials | null
+  readonly credentials: Credentials
   readonly limitMs: number
 }
 
@@ -71,7 +72,7 @@ export class SeedSurvey {
   async #askOnce(seed: string): Promise<boolean> {
     const { credentials, limitMs } = this.#options
     const silenceMs = limitMs * SILENCE_PART
-    const isSecure = credentials?._isSecure() === true
+    const { isSecure } = credentials
     if (!isSecure) {
       const { speaks, text } = await probePort(seed, silenceMs)
       if (speaks !== 'grpc') {
@@ -104,7 +105,7 @@ export class SeedSurvey {
 
 function askMap(
   address: string,
-  credentials: ChannelCredentials | null,
+  credentials: Credentials,
   limitMs: number,
 ): Promise<Topology | undefined> {
   const client = dial(address, credentials)

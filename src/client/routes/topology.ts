@@ -5,13 +5,14 @@
 // The delay before each further attempt or question is random and grows, so that two thousand clients of a failed node
 // ask the others over several seconds. Only one question is in flight, however many calls have no leader.
 
-import type { ChannelCredentials, Client, ClientReadableStream } from '@grpc/grpc-js'
+import type { Client, ClientReadableStream } from '@grpc/grpc-js'
 import {
   ClusterServiceService,
   type GetTopologyResponse,
   type WatchTopologyResponse,
 } from '../../gen/slotcast/v1/cluster_service.ts'
 import type { Topology } from '../../gen/slotcast/v1/topology.ts'
+import type { Credentials } from '../credentials.ts'
 import type { RefusedError } from '../errors.ts'
 import { dial } from '../session/dial.ts'
 import { refusalOf } from '../session/refused.ts'
@@ -31,12 +32,12 @@ const PUSHED_MS = 500
 
 export type TopologyOptions = {
   readonly seeds: readonly string[]
-  readonly credentials: ChannelCredentials | null
+  readonly credentials: Credentials
   /** How long a node may take to send its map. */
   readonly silenceMs: number
   readonly chance: Chance
   /** Makes a connection. Tests replace it. */
-  readonly dial?: (address: string, secrets: ChannelCredentials | null) => Client
+  readonly dial?: (address: string, secrets: Credentials) => Client
 }
 
 type Source = { readonly address: string; end(): void }

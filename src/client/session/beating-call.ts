@@ -3,19 +3,13 @@
 // A node that sends nothing for two heartbeats counts as down, unless this client has stopped reading. Parts of a frame
 // count as a sign of life.
 
-import type { ChannelCredentials, ClientDuplexStream } from '@grpc/grpc-js'
-import { Arrivals } from '../../net/arrivals.ts'
-import { dial } from './dial.ts'
+import type { ClientDuplexStream } from '@grpc/grpc-js'
+import type { Credentials } from '../credentials.ts'
+import { Connection, type Method } from './connection.ts'
 
 const BEATS_OF_SILENCE = 2
 /** How often the call is checked in each heartbeat. */
 const LISTENS_A_BEAT = 4
-
-type Method<Q, A> = {
-  readonly path: string
-  readonly requestSerialize: (frame: Q) => Buffer
-  readonly responseDeserialize: (bytes: Buffer) => A
-}
 
 export interface BeatingCallHost<A> {
   received(frame: A): void
@@ -26,34 +20,27 @@ export interface BeatingCallHost<A> {
 export class BeatingCall<Q, A> {
   readonly #host: BeatingCallHost<A>
   readonly #stream: ClientDuplexStream<Q, A>
-  readonly #hangUp: () => void
+  readonly #connection: Connection
   readonly #watch: NodeJS.Timeout
-  readonly #arrivals = new Arrivals()
   #readingSince = performance.now()
   #isPaused = false
   #isOver = false
 
   constructor(
     address: string,
-    secrets: ChannelCredentials | null,
+    secrets: Credentials,
     method: Method<Q, A>,
     heartbeatMs: number,
     host: BeatingCallHost<A>,
   ) {
     this.#host = host
-    const client = dial(address, secrets, this.#arrivals)
-    const { path, requestSerialize, responseDeserialize } = method
-    this.#stream = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize)
-    this.#stream.on('data', (frame: A) => {
-      if (!this.#isOver) this.#host.received(frame)
+    this.#connection = new Connection(address, secrets)
+    this.#stream = this.#connection.open(method, {
+      received: frame => {
+        if (!this.#isOver) this.#host.received(frame)
+      },
+      broke: reason => this.#break(reason),
     })
-    this.#stream.on('error', error => this.#break(error))
-    this.#stream.on('end', () => this.#break(new Error('the node ended the call')))
-    this.#hangUp = () => {
-      this.#stream.on('error', () => {})
-      this.#stream.cancel()
-      client.close()
-    }
     const limitMs = heartbeatMs * BEATS_OF_SILENCE
     this.#watch = setInterval(() => this.#listen(limitMs), heartbeatMs / LISTENS_A_BEAT)
   }
@@ -82,7 +69,8 @@ export class BeatingCall<Q, A> {
   close(): void {
     this.#isOver = true
     clearInterval(this.#watch)
-    this.#hangUp()
+    this.#stream.cancel()
+    this.#connection.close()
   }
 
   #break(reason: Error): void {
@@ -93,7 +81,7 @@ export class BeatingCall<Q, A> {
 
   /** Milliseconds without bytes from the node while this client was reading. */
   get #silence(): number {
-    return performance.now() - Math.max(this.#readingSince, this.#arrivals.at)
+    return performance.now() - Math.max(this.#readingSince, this.#connection.heardAt)
   }
 
   #listen(limitMs: number): void {

@@ -1,108 +1,83 @@
-// The connection to a node for its sessions.
+// A connection to a node for long calls, which knows when the node was last heard.
 //
-// grpc-js makes it, with its name resolution, proxies and credentials. But a message costs far less CPU on node:http2
-// than in grpc-js, so the socket is taken over before grpc-js uses it.
+// It has no pings, whose answers may be late over a slow link. Every byte from the node is a sign of life instead.
 
-import type { ClientHttp2Session } from 'node:http2'
-import { type ChannelCredentials, credentials, status } from '@grpc/grpc-js'
-import { CommandServiceService } from '../../gen/slotcast/v1/command_service.ts'
-import type { Arrivals } from '../../net/arrivals.ts'
-import { CODE_TRAILER } from '../../net/grpc-message.ts'
-import { HookedCredentials } from '../../net/hooked-credentials.ts'
-import type { Connector } from '../../net/wrapped-credentials.ts'
-import { dial, MESSAGE_BYTES_MAX, WINDOW_BYTES } from './dial.ts'
-import { http2Over, OutgoingCall } from './outgoing-call.ts'
-import { refusedBy } from './refused.ts'
+import type { Socket } from 'node:net'
+import { type Client, type ClientDuplexStream, connectivityState } from '@grpc/grpc-js'
+import { Arrivals } from '../../net/arrivals.ts'
+import type { Credentials } from '../credentials.ts'
+import { connectChannel } from './channel-socket.ts'
+import { dial } from './dial.ts'
 
-const { path } = CommandServiceService.session
-const SERVICE = path.slice(0, path.lastIndexOf('/'))
-/** Where the port begins in an address. */
-const PORT = /:\d+$/
-const identity = (bytes: Buffer): Buffer => bytes
+export type Method<Q, A> = {
+  readonly path: string
+  readonly requestSerialize: (frame: Q) => Buffer
+  readonly responseDeserialize: (bytes: Buffer) => A
+}
 
-export interface SessionEvents {
-  /** Frames can be written from now on. */
-  opened(call: OutgoingCall): void
-  received(frame: Buffer): void
-  /** There is no session, or not any more. RefusedError: it never began. */
+export interface CallEvents<A> {
+  /** The node has accepted the connection, so what is written from now on may reach it. */
+  opened?(): void
+  received(frame: A): void
+  /** The call is over. May be called again, and after the call was cancelled. */
   broke(reason: Error): void
 }
 
-type Link = { readonly http2: ClientHttp2Session; readonly connector: Connector }
-
 export class Connection {
-  readonly #address: string
-  readonly #link: Promise<Link>
-  #http2: ClientHttp2Session | null = null
-  #close: () => void = () => {}
-  #isClosed = false
+  readonly #client: Client
+  #socket: Socket | null = null
+  #arrivals: Arrivals | null = null
+  #receivedAt = 0
+  /** Calls that wait for the connection. Null: it was made. */
+  #waiting: (() => void)[] | null = []
 
-  constructor(address: string, secrets: ChannelCredentials | null, arrivals: Arrivals) {
-    this.#address = address
-    this.#link = new Promise((resolve, reject) => {
-      const given = new HookedCredentials(
-        secrets ?? credentials.createInsecure(),
-        async (connector, plain) => {
-          const { socket, secure } = await connector.connect(plain)
-          if (this.#isClosed) throw new Error('the client was closed')
-          const http2 = http2Over(socket, secure, WINDOW_BYTES)
-          http2.on('error', () => {})
-          resolve({ http2, connector })
-          this.#http2 = http2
-          this.#close = () => {
-            http2.destroy()
-            // After a GOAWAY, Node.js would wait until the node closes its side, and so would the process.
-            socket.destroy()
-          }
-          client.close()
-          // grpc-js never gets the socket.
-          return new Promise(() => {})
-        },
-      )
-      const client = dial(address, given, arrivals)
-      this.#close = () => client.close()
-      // This call is never sent. Its status tells why there is no connection.
-      client.makeUnaryRequest(path, identity, identity, Buffer.alloc(0), reject)
+  constructor(address: string, credentials: Credentials) {
+    this.#client = dial(address, credentials, { pings: false })
+    connectChannel(this.#client, socket => {
+      this.#socket = socket
+      this.#arrivals = socket === null ? null : new Arrivals(socket)
+      const waiting = this.#waiting ?? []
+      this.#waiting = null
+      for (const opened of waiting) opened()
     })
   }
 
-  /** The connection takes no more sessions. Those that it has go on, unless it broke. */
+  /** When the last bytes came, by `performance.now()`. */
+  get heardAt(): number {
+    return Math.max(this.#receivedAt, this.#arrivals?.at ?? 0)
+  }
+
+  /** Nothing that is written can reach the node any more. Its calls are about to learn that. */
+  get isBroken(): boolean {
+    return this.#socket?.destroyed === true
+  }
+
+  /** The connection takes no more calls. Those that it has go on, unless it broke. */
   get isLeaving(): boolean {
-    return this.#http2?.closed === true || this.#http2?.destroyed === true
+    const state = this.#client.getChannel().getConnectivityState(false)
+    return this.#waiting === null && state !== connectivityState.READY
   }
 
-  async open(events: SessionEvents): Promise<void> {
-    try {
-      const { http2, connector } = await this.#link
-      const address = this.#address
-      const metadata = await connector.getCallCredentials().generateMetadata({
-        service_url: `https://${address.replace(PORT, '')}${SERVICE}`,
-        method_name: path,
-      })
-      const call = new OutgoingCall(
-        http2,
-        address,
-        path,
-        MESSAGE_BYTES_MAX,
-        {
-          message: frame => events.received(frame),
-          ended: ({ code, details, trailers }) =>
-            events.broke(
-              refusedBy(trailers?.[CODE_TRAILER]) ??
-                new Error(`${code} ${status[code]}: ${details || 'the session ended'}`),
-            ),
-        },
-        metadata.toHttp2Headers(),
-      )
-      events.opened(call)
-    } catch (error) {
-      events.broke(error as Error)
-    }
+  /** Begins a call. No event comes before this returns. */
+  open<Q, A>(method: Method<Q, A>, events: CallEvents<A>): ClientDuplexStream<Q, A> {
+    const { path, requestSerialize, responseDeserialize } = method
+    const call = this.#client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize)
+    call.on('data', (frame: A) => {
+      this.#receivedAt = performance.now()
+      events.received(frame)
+    })
+    call.on('error', error => events.broke(error))
+    call.on('end', () => events.broke(new Error('the node ended the call')))
+    const opened = (): void => events.opened?.()
+    if (this.#waiting === null) queueMicrotask(opened)
+    else this.#waiting.push(opened)
+    return call
   }
 
-  /** Ends all sessions. */
+  /** Its calls must have been cancelled. */
   close(): void {
-    this.#isClosed = true
-    this.#close()
+    this.#client.close()
+    // grpc-js would keep the socket until the node closes its side. It may be reading from it right now.
+    setImmediate(() => this.#socket?.destroy())
   }
 }

@@ -1,11 +1,11 @@
-// Clients of grpc-js. Sessions take over their sockets (connection.ts).
+// Clients of grpc-js, whose calls carry the login and the database.
 
-import { type ChannelCredentials, Client, credentials } from '@grpc/grpc-js'
-import type { Arrivals } from '../../net/arrivals.ts'
+import { Client, InterceptingCall, type Interceptor, Metadata, status } from '@grpc/grpc-js'
+import type { Credentials } from '../credentials.ts'
 
-export const MESSAGE_BYTES_MAX = 64 * 1024 * 1024
+const MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 /** Flow-control windows of a stream and of the connection. The default of 64 KiB is full after a few milliseconds. */
-export const WINDOW_BYTES = 1024 * 1024
+const WINDOW_BYTES = 1024 * 1024
 const KEEPALIVE_MS = 10_000
 const KEEPALIVE_TIMEOUT_MS = 3_000
 
@@ -24,15 +24,30 @@ const KEEPALIVE_OPTIONS = {
   'grpc.keepalive_permit_without_calls': 1,
 } as const
 
-/**
- * @param arrivals watches the connection instead of pings, whose answers may be late over a slow link
- */
-export function dial(
-  address: string,
-  secrets: ChannelCredentials | null,
-  arrivals?: Arrivals,
-): Client {
-  const given = secrets ?? credentials.createInsecure()
-  if (arrivals !== undefined) return new Client(address, arrivals.watch(given), CHANNEL_OPTIONS)
-  return new Client(address, given, { ...CHANNEL_OPTIONS, ...KEEPALIVE_OPTIONS })
+/** @param pings false: the caller notices a dead node itself */
+export function dial(address: string, credentials: Credentials, { pings = true } = {}): Client {
+  return new Client(address, credentials.channel, {
+    ...CHANNEL_OPTIONS,
+    ...(pings && KEEPALIVE_OPTIONS),
+    interceptors: [withMetadata(credentials)],
+  })
+}
+
+function withMetadata(credentials: Credentials): Interceptor {
+  return (options, nextCall) =>
+    new InterceptingCall(nextCall(options), {
+      start(metadata, listener, next) {
+        try {
+          for (const [name, value] of Object.entries(credentials.metadata()))
+            metadata.set(name, value)
+        } catch (error) {
+          // The application's function for the password has thrown. The caller is not listening yet.
+          const details = `no password: ${error instanceof Error ? error.message : error}`
+          const failure = { code: status.UNKNOWN, details, metadata: new Metadata() }
+          queueMicrotask(() => listener.onReceiveStatus(failure))
+          return
+        }
+        next(metadata, listener)
+      },
+    })
 }

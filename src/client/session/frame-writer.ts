@@ -2,7 +2,6 @@
 // has them into the frame.
 
 import { ProtobufWriter } from '../../base/protobuf-writer.ts'
-import { PREFIX_BYTES, writePrefix } from '../../net/grpc-message.ts'
 import type { Call } from './call.ts'
 
 /** More than the fields of a call take without its arguments and its producer ID. */
@@ -38,8 +37,7 @@ export class FrameWriter {
       bytes += length + HEAD_BYTES
       more += typeof word === 'object' ? HEAD_BYTES_MAX : length * 2 + HEAD_BYTES_MAX
     }
-    writer.reserve(PREFIX_BYTES + bytes + more)
-    if (writer.length === 0) writer.position += PREFIX_BYTES
+    writer.reserve(bytes + more)
     const at = writer.open(1, bytes)
     writer.uint(1, tag)
     for (const word of call.args) {
@@ -55,11 +53,9 @@ export class FrameWriter {
     writer.close(at)
   }
 
-  /** What was written since the last call, as a message of gRPC. Its bytes are not touched again. */
+  /** What was written since the last call. Its bytes are not touched again. */
   take(): Buffer {
-    const message = this.#writer.take()
-    writePrefix(message, 0, message.length - PREFIX_BYTES)
-    return message
+    return this.#writer.take()
   }
 
   #prepareProducer(producerId: string, epoch: number): void {

@@ -1,8 +1,7 @@
 // One node: a connection that is made on demand, a session for calls that do not block, and one for each blocking call.
 // So when the client gives up a blocking call, the leader cancels it.
 
-import type { ChannelCredentials } from '@grpc/grpc-js'
-import { Arrivals } from '../../net/arrivals.ts'
+import type { Credentials } from '../credentials.ts'
 import { RefusedError } from '../errors.ts'
 import { type Chance, fullJitter } from '../routes/backoff.ts'
 import type { Call } from './call.ts'
@@ -29,13 +28,12 @@ export interface NodeHost extends SessionHost {
 }
 
 export type NodeOptions = SessionLimits & {
-  readonly credentials: ChannelCredentials | null
+  readonly credentials: Credentials
   readonly chance: Chance
 }
 
 export class Node implements Patience {
   readonly address: string
-  readonly arrivals = new Arrivals()
   readonly #host: NodeHost
   readonly #options: NodeOptions
   /** The last one takes new sessions. */
@@ -118,10 +116,9 @@ export class Node implements Patience {
   }
 
   #open(): SessionStream {
-    const { address, arrivals } = this
     let connection = this.#connections.at(-1)
     if (connection === undefined || connection.isLeaving) {
-      connection = new Connection(address, this.#options.credentials, arrivals)
+      connection = new Connection(this.address, this.#options.credentials)
       this.#connections.push(connection)
     }
     const broke = (reason: Error): void => {

@@ -6,15 +6,15 @@ import { RefusedError } from '../errors.ts'
 
 const REFUSED = /^(?:NOAUTH|WRONGPASS|NOPERM|DENIED|LOADING) /
 
-/** @param text the trailer `slotcast-code`. @returns null: the call may have begun */
-export function refusedBy(text: unknown): RefusedError | null {
+/** @param error of grpc-js. @returns null: the call may have begun */
+export function refusedBy(error: Error): RefusedError | null {
+  const text = (error as Partial<ServiceError>).metadata?.get(CODE_TRAILER)[0]
   if (typeof text !== 'string' || !REFUSED.test(text)) return null
   return new RefusedError(text, text.startsWith('LOADING'))
 }
 
 /** @param error of grpc-js. @returns how the node refuses the user; null: the call failed for another reason */
 export function refusalOf(error: Error): RefusedError | null {
-  const { metadata } = error as Partial<ServiceError>
-  const refused = refusedBy(metadata?.get(CODE_TRAILER)[0])
+  const refused = refusedBy(error)
   return refused?.retryable === false ? refused : null
 }

@@ -4,15 +4,15 @@
 // either. So a call that blocks for an hour differs from a node that hangs. Bytes of large calls and answers also count
 // as a sign of life.
 
-import { constants } from 'node:http2'
+import type { ClientDuplexStream } from '@grpc/grpc-js'
+import { CommandServiceService } from '../../gen/slotcast/v1/command_service.ts'
 import type { Error as ErrorMessage, Redirect } from '../../gen/slotcast/v1/reply.ts'
-import type { Arrivals } from '../../net/arrivals.ts'
 import { type As, bytesHint, Call, NO_SLOT } from './call.ts'
-import type { Connection, SessionEvents } from './connection.ts'
+import type { CallEvents, Connection } from './connection.ts'
 import { Fifo } from './fifo.ts'
 import { type AnswerListener, FrameReader } from './frame-reader.ts'
 import { FrameWriter } from './frame-writer.ts'
-import type { OutgoingCall } from './outgoing-call.ts'
+import { refusedBy } from './refused.ts'
 import type { Value } from './value.ts'
 
 /** Most calls of a frame. More are not faster, and make the node's turns uneven. */
@@ -25,6 +25,14 @@ const FRAME_BYTES_SOFT_MAX = 512 * 1024
 const UNSENT_BYTES_MAX = 1024 * 1024
 /** How often the node is checked within `silenceMs`. */
 const LOOKS = 8
+
+const same = (bytes: Buffer): Buffer => bytes
+/** Its frames are written and read by hand. */
+const SESSION = {
+  path: CommandServiceService.session.path,
+  requestSerialize: same,
+  responseDeserialize: same,
+}
 
 /** Gets the answers. */
 export interface SessionHost {
@@ -46,15 +54,13 @@ export interface Patience {
   readonly factor: number
   /** The node answered. */
   heard(): void
-  /** Bytes that come from the node, for all of its sessions. */
-  readonly arrivals: Arrivals
 }
 
-export class SessionStream implements AnswerListener, SessionEvents {
+export class SessionStream implements AnswerListener, CallEvents<Buffer> {
   readonly #host: SessionHost
   readonly #limits: SessionLimits
-  /** null: it is not open yet. */
-  #call: OutgoingCall | null = null
+  readonly #connection: Connection
+  readonly #call: ClientDuplexStream<Buffer, Buffer>
   readonly #patience: Patience
   readonly #broke: (reason: Error) => void
   readonly #writer = new FrameWriter()
@@ -68,6 +74,9 @@ export class SessionStream implements AnswerListener, SessionEvents {
   #unsent = 0
   /** Nothing can be written now. */
   #isFull = true
+  #isOpen = false
+  /** The node has sent the headers of an answer, so it did not refuse the session. */
+  #isAccepted = false
   #isOver = false
   /** Since when there are calls without an answer. */
   #owedSince = performance.now()
@@ -86,7 +95,11 @@ export class SessionStream implements AnswerListener, SessionEvents {
     this.#limits = limits
     this.#patience = patience
     this.#broke = broke
-    void connection.open(this)
+    this.#connection = connection
+    this.#call = connection.open(SESSION, this)
+    this.#call.once('metadata', () => {
+      this.#isAccepted = true
+    })
     this.#watch = setInterval(() => this.#listen(), limits.silenceMs / LOOKS)
     this.#watch.unref()
   }
@@ -106,29 +119,26 @@ export class SessionStream implements AnswerListener, SessionEvents {
   close(): Call[] {
     this.#isOver = true
     clearInterval(this.#watch)
-    this.#cancel()
+    // The node cancels the calls that it has not answered.
+    this.#call.cancel()
     const calls = this.#sent.filter(call => call !== null && call !== this.#ping) as Call[]
+    // The session never got to the connection, for example because its call credentials failed.
+    if (this.#call.getAuthContext() === null) for (const call of calls) call.isSent = false
     this.#sent.length = 0
     this.#inFlight = 0
     return calls.concat(this.#waiting.drain()).sort((a, b) => a.order - b.order)
   }
 
-  opened(call: OutgoingCall): void {
-    this.#call = call
+  opened(): void {
+    this.#isOpen = true
     this.#isFull = false
-    if (this.#isOver) this.#cancel()
-    else this.#schedule()
-  }
-
-  /** The node cancels the calls that it has not answered. */
-  #cancel(): void {
-    this.#call?.stream.close(constants.NGHTTP2_CANCEL)
+    this.#schedule()
   }
 
   broke(reason: Error): void {
     if (this.#isOver) return
     this.#isOver = true
-    this.#broke(reason)
+    this.#broke((this.#isAccepted ? null : refusedBy(reason)) ?? reason)
   }
 
   #schedule(): void {
@@ -146,7 +156,7 @@ export class SessionStream implements AnswerListener, SessionEvents {
     let calls = 0
     if (this.#inFlight === 0) this.#owedSince = performance.now()
     while (this.#waiting.length > 0 && this.#inFlight < maxInFlight && !this.#isFull) {
-      if (this.#isOver) return
+      if (this.#isOver || this.#connection.isBroken) return
       const call = this.#waiting.peek() as Call
       const ahead = bytesHint(call)
       if (calls > 0 && (calls >= FRAME_CALLS_MAX || writer.length + ahead > FRAME_BYTES_SOFT_MAX)) {
@@ -175,11 +185,11 @@ export class SessionStream implements AnswerListener, SessionEvents {
   #write(): void {
     const frame = this.#writer.take()
     this.#unsent += frame.length
-    this.#call?.stream.write(frame, () => this.#wrote(frame.length))
+    this.#call.write(frame, () => this.#wrote(frame.length))
     this.#isFull = this.#unsent > UNSENT_BYTES_MAX
   }
 
-  /** The socket has taken a frame, or never will. Then the end of the call is reported before the next turn. */
+  /** The socket has taken a frame, or never will. */
   #wrote(bytes: number): void {
     this.#unsent -= bytes
     if (!this.#isFull || this.#unsent > UNSENT_BYTES_MAX) return
@@ -239,12 +249,12 @@ export class SessionStream implements AnswerListener, SessionEvents {
 
   /** Milliseconds without bytes from a node that has calls to answer. */
   get #silence(): number {
-    return performance.now() - Math.max(this.#owedSince, this.#patience.arrivals.at)
+    return performance.now() - Math.max(this.#owedSince, this.#connection.heardAt)
   }
 
   /** Checks whether the node is alive. */
   #listen(): void {
-    if (this.#isOver || (this.#inFlight === 0 && this.#call !== null)) return
+    if (this.#isOver || (this.#inFlight === 0 && this.#isOpen)) return
     const silent = this.#silence
     const limitMs = this.#limits.silenceMs * this.#patience.factor
     // The socket is full, so a PING would not be sent.

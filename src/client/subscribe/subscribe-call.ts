@@ -1,6 +1,6 @@
 // One PubSubService.Subscribe to one node. It sends subscriptions, gathered for a turn, and receives messages.
 
-import type { ChannelCredentials, ServiceError } from '@grpc/grpc-js'
+import type { ServiceError } from '@grpc/grpc-js'
 import {
   type SubscribeRequest,
   type SubscribeResponse,
@@ -8,6 +8,7 @@ import {
   SubscriptionKind,
 } from '../../gen/slotcast/v1/pubsub.ts'
 import { PubSubServiceService } from '../../gen/slotcast/v1/pubsub_service.ts'
+import type { Credentials } from '../credentials.ts'
 import { BeatingCall } from '../session/beating-call.ts'
 import type { ChannelKind } from './message.ts'
 
@@ -51,7 +52,7 @@ export class SubscribeCall<T extends SubscribedName> {
     address: string,
     host: SubscribeCallHost<T>,
     heartbeatMs: number,
-    secrets: ChannelCredentials | null,
+    secrets: Credentials,
   ) {
     this.address = address
     this.#call = new BeatingCall(address, secrets, PubSubServiceService.subscribe, heartbeatMs, {

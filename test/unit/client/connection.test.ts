@@ -1,17 +1,16 @@
-// Sessions have an HTTP/2 connection without grpc-js. What grpc-js does for a connection still holds.
+// The connections of sessions: their credentials, their proxy, and how they end.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
-import { constants } from 'node:http2'
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { credentials, Metadata, ServerCredentials } from '@grpc/grpc-js'
+import { credentialsOf } from '../../../src/client/credentials.ts'
 import { Call, NO_SLOT } from '../../../src/client/session/call.ts'
 import { Connection } from '../../../src/client/session/connection.ts'
 import { Node } from '../../../src/client/session/node.ts'
-import type { OutgoingCall } from '../../../src/client/session/outgoing-call.ts'
-import { Arrivals } from '../../../src/net/arrivals.ts'
+import { CommandServiceService } from '../../../src/gen/slotcast/v1/command_service.ts'
 import { until } from '../../shared/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 import { TLS_CERTIFICATE, TLS_KEY } from './tls.ts'
@@ -93,7 +92,7 @@ test('when a node takes no more calls on a connection, its sessions go on, and n
 const SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0])
 const GOAWAY = Buffer.from([0, 0, 8, 7, 0, 0, 0, 0, 0, 0x7f, 0xff, 0xff, 0xff, 0, 0, 0, 0])
 
-/** A node that sends `frames` on each connection, and then hangs. */
+/** A node that accepts connections, answers a `BLPOP` with `frames`, and hangs. */
 async function hungNode(
   t: TestContext,
   ...frames: readonly Buffer[]
@@ -101,7 +100,8 @@ async function hungNode(
   const sockets: Socket[] = []
   const server = createTcpServer({ allowHalfOpen: true }, socket => {
     sockets.push(socket.on('error', () => {}).resume())
-    socket.write(Buffer.concat(frames))
+    socket.write(SETTINGS)
+    socket.on('data', bytes => bytes.includes('BLPOP') && socket.write(Buffer.concat(frames)))
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   t.after(() => {
@@ -112,9 +112,13 @@ async function hungNode(
 }
 
 test('a client that closes does not wait for nodes that hang', async t => {
-  const { address, sockets } = await hungNode(t, SETTINGS, GOAWAY)
+  const { address, sockets } = await hungNode(t, GOAWAY)
   const limits = { maxInFlight: 10, silenceMs: 60_000 }
-  const node = new Node(address, {} as never, { credentials: null, chance: () => 0, ...limits })
+  const node = new Node(address, {} as never, {
+    credentials: credentialsOf({}),
+    chance: () => 0,
+    ...limits,
+  })
   for (const count of [1, 2]) {
     node.send(new Call(['BLPOP', 'k', '0'], 'text', NO_SLOT, false, true))
     await until(() => sockets.length === count, `connection ${count}`)
@@ -130,11 +134,11 @@ test('a client that closes does not wait for nodes that hang', async t => {
 })
 
 test('a connection that broke takes no more sessions', async t => {
-  const { address, sockets } = await hungNode(t, SETTINGS)
-  const connection = new Connection(address, null, new Arrivals())
+  const { address, sockets } = await hungNode(t)
+  const connection = new Connection(address, credentialsOf({}))
   const broke = new Promise(resolve => {
-    const opened = (call: OutgoingCall): void => call.stream.close(constants.NGHTTP2_CANCEL)
-    void connection.open({ opened, received: () => {}, broke: resolve })
+    const events = { opened: (): void => call.cancel(), received: () => {}, broke: resolve }
+    const call = connection.open(CommandServiceService.session, events)
   })
   await broke
   assert.equal(connection.isLeaving, false)

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type ChannelCredentials, credentials, ServerCredentials } from '@grpc/grpc-js'
+import { type ChannelCredentials, credentials, Metadata, ServerCredentials } from '@grpc/grpc-js'
 import { connect } from '../../../src/client/client.ts'
 import { DeadlineError } from '../../../src/client/errors.ts'
 import { until } from '../../shared/until.ts'
@@ -79,6 +79,36 @@ test('a password may change while the client runs', async () => {
       .authorizations.map(header => Buffer.from(header.replace('Basic ', ''), 'base64').toString())
     assert.deepEqual(logins, ['default:one', 'default:two'])
   })
+})
+
+test('a write is not in doubt when its session got no password or no call credentials', async () => {
+  let isBroken = false
+  const password = (): string => (isBroken ? assert.fail('the vault is closed') : 'secret')
+  const ofCalls = credentials.createFromMetadataGenerator((_options, done) =>
+    setTimeout(
+      () => (isBroken ? done(new Error('the vault is closed')) : done(null, new Metadata())),
+      1,
+    ),
+  )
+  const secure = credentials.createSsl(certificate)
+  for (const options of [
+    { credentials: secure, password },
+    { credentials: secure.compose(ofCalls) },
+  ])
+    await PlayedCluster.run(
+      1,
+      async cluster => {
+        isBroken = false
+        const client = await cluster.client(options)
+        isBroken = true
+        const write = client.execute(['SET', 'k', 'v'], { marked: false })
+        await until(() => client.stats.lost > 0, 'its session fails')
+        isBroken = false
+        assert.equal(await write, 'n1')
+        assert.deepEqual(cluster.node(1).executed, ['v'])
+      },
+      served(),
+    )
 })
 
 test('a client without TLS, or without trust in the certificate, reports why it cannot connect', async () => {

@@ -117,12 +117,22 @@ test('a node that hangs during a large write or reply is noticed', async () => {
 
 test('a node that hangs is noticed when there is no room for a PING', async () => {
   await slowly(async ({ client, link }) => {
+    await client.command('SET', 'k', 'v')
     link.isStuck = true
     const writes = Array.from({ length: 20 }, () => client.execute(['SET', 'k', LARGE], UNMARKED))
     await assert.rejects(Promise.race(writes), SILENT)
     link.close()
     await client.close()
     await Promise.allSettled(writes)
+  })
+})
+
+test('a write to a node that hangs before it accepts the connection is not in doubt', async () => {
+  await slowly(async ({ client, link }) => {
+    link.isStuck = true
+    const write = client.execute(['SET', 'k', 'v'], { ...UNMARKED, deadlineMs: 2 * SILENCE_MS })
+    await assert.rejects(write, DeadlineError)
+    assert.ok(client.stats.lost > 0)
   })
 })
 

@@ -7,7 +7,6 @@ import { FrameWriter } from '../../../src/client/session/frame-writer.ts'
 import { ErrorValue, Pairs, type Value } from '../../../src/client/session/value.ts'
 import { SessionRequest, SessionResponse } from '../../../src/gen/slotcast/v1/command_service.ts'
 import type { Reply } from '../../../src/gen/slotcast/v1/reply.ts'
-import { PREFIX_BYTES } from '../../../src/net/grpc-message.ts'
 
 const word: fc.Arbitrary<Word> = fc.oneof(
   fc.string({ unit: 'binary', maxLength: 60 }),
@@ -30,7 +29,7 @@ test('frames are written as the generated code reads them', () => {
         made.sequence = sequence
         writer.add(made, tag, 'producer', 4_000_000_000)
       }
-      const read = SessionRequest.decode(writer.take().subarray(PREFIX_BYTES)).calls
+      const read = SessionRequest.decode(writer.take()).calls
       assert.equal(read.length, calls.length)
       for (const [i, { args, tag, sequence }] of calls.entries()) {
         const found = read[i]

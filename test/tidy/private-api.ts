@@ -1,0 +1,16 @@
+// Finds uses of what grpc-js excludes from its public API, which any minor version of it may change.
+
+const RULES: readonly (readonly [RegExp, string])[] = [
+  [/(?:\.|\[['"]|\boverride )_[a-z]\w*/i, 'a member with an underscore is private'],
+  [/['"]@grpc\/grpc-js\//, 'only the main module of grpc-js is public'],
+  [/\bexperimental\b(?![-\w])|\binternalChannel\b/, 'this part of grpc-js is not public'],
+  [/\bextends (?:Channel|Call|Server)Credentials\b/, 'the methods of credentials are private'],
+]
+
+export function privateApi({ path, text }: { path: string; text: string }): string[] {
+  if (!/\.tsx?$/.test(path) || path.startsWith('src/gen/')) return []
+  return text.split('\n').flatMap((line, i) => {
+    if (/^\s*(?:\/\/|\/?\*)/.test(line)) return []
+    return RULES.filter(([bad]) => bad.test(line)).map(([, why]) => `${path}:${i + 1}: ${why}`)
+  })
+}
