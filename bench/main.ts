@@ -21,6 +21,7 @@ import { handoffPhase } from './phase-handoff.ts'
 import { idlePhase } from './phase-idle.ts'
 import { MILLION_PHASES, millionPhase } from './phase-million.ts'
 import { movePhase } from './phase-move.ts'
+import { packagesPhase } from './phase-packages.ts'
 import { pendingPhase } from './phase-pending.ts'
 import { pubsubPhase } from './phase-pubsub.ts'
 import { listsPhase, readsPhase } from './phase-reads.ts'
@@ -52,6 +53,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   session: sessionPhase,
   client: clientPhase,
   unary: unaryPhase,
+  packages: packagesPhase,
   writes: writesPhase,
   reads: readsPhase,
   lists: listsPhase,
