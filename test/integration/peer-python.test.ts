@@ -13,6 +13,7 @@ import { PYTHON } from '../contract/languages/python.ts'
 import { freePorts } from '../shared/ports.ts'
 import { append, End } from '../unit/doors/peer/end.ts'
 
+const PROTOC = 'protoc'
 const plugin = spawnSync('which', ['grpc_python_plugin'], { encoding: 'utf8' }).stdout?.trim()
 const hasGrpcio = spawnSync(PYTHON, ['-c', 'import grpc, google.protobuf']).status === 0
 
@@ -24,7 +25,7 @@ test('grpcio with generated stubs receives from a node, and asks to join', {
   t.after(() => rmSync(stubs, { recursive: true }))
   const outputs = [`--python_out=${stubs}`, `--grpc_out=${stubs}`]
   const args = [`--plugin=protoc-gen-grpc=${plugin}`, ...outputs, 'slotcast/peer/v1/peer.proto']
-  execFileSync('protoc', args, { cwd: join(import.meta.dirname, '../../proto') })
+  execFileSync(PROTOC, args, { cwd: join(import.meta.dirname, '../../proto') })
   const ports = await freePorts(2)
   // If nobody listened there, n2 would be down, and lose its streams.
   const silent = createServer(socket => socket.on('error', () => {}).resume())

@@ -13,7 +13,9 @@ import type { ClientTls } from '../../tls/client-tls.ts'
 import { credentialsOf } from '../authorization.ts'
 import type { BrokerPort } from '../broker-port.ts'
 import type { Descriptors } from '../descriptors.ts'
-import { GrpcPort, refuse } from '../grpc-port.ts'
+import { refuse } from '../grpc-connections.ts'
+import { GrpcPort } from '../grpc-port.ts'
+import type { Pulse } from '../pulse.ts'
 import { Call, type CallClient, type Handler, type Method } from './call.ts'
 import { statusOf } from './status.ts'
 
@@ -78,10 +80,10 @@ export class Clients {
       ...{ host, port, streamsMax },
       ...(keepaliveMs > 0 && { pingMs: keepaliveMs, silenceMs: keepaliveMs + keepaliveTimeoutMs }),
       tls,
-      admit: (socket, end) => {
+      admit: (socket, end, pulse) => {
         const hasRoom = descriptors.take()
         if (!hasRoom) rejected.add()
-        return hasRoom ? this.#enter(socket, end) : null
+        return hasRoom ? this.#enter(socket, end, pulse) : null
       },
       left: client => this.#leave(client),
       call: (stream, headers, client) => this.#answer(stream, headers, client),
@@ -90,7 +92,7 @@ export class Clients {
     metrics.gauge({
       name: 'grpc_connections',
       help: 'Open connections of gRPC clients',
-      read: () => this.#port.connections,
+      read: () => this.#port.connections.size,
     })
   }
 
@@ -115,18 +117,18 @@ export class Clients {
   stop(done: () => void): void {
     this.#isStopping = true
     this.#port.close()
-    this.#port.whenEmpty(done)
-    this.#port.goAway()
+    this.#port.connections.whenEmpty(done)
+    this.#port.connections.goAway()
   }
 
   /** Closes everything now. */
   kill(): void {
     this.#port.close()
-    this.#port.endAll()
+    this.#port.connections.endAll()
   }
 
   /** @returns null: there is no room for the client */
-  #enter(socket: Socket, end: () => void): Client | null {
+  #enter(socket: Socket, end: () => void, pulse: Pulse | null): Client | null {
     const { logger, limits, tls } = this.#options
     const address = `${socket.remoteAddress}:${socket.remotePort}`
     const { received, faults } = this.#broker
@@ -137,7 +139,7 @@ export class Clients {
     const { messageBytesMax } = limits
     const certificateUser = tls?.userOf(socket) ?? null
     const client = {
-      ...{ address, certificateUser, share, messageBytesMax, faults, end },
+      ...{ address, certificateUser, share, messageBytesMax, faults, end, pulse },
       lateLogins: 0,
     }
     if (share.take(CONNECTION_BYTES)) return client

@@ -15,7 +15,7 @@ import {
 import type { Refusal } from '../../net/grpc-message.ts'
 import { Call, type CallClient, type Handler, type Method, oneRequest } from '../grpc/call.ts'
 import { addReflection } from '../grpc/reflection.ts'
-import { GrpcPort, refuse } from '../grpc-port.ts'
+import { GrpcConnections, refuse } from '../grpc-connections.ts'
 import type { Caller } from './caller.ts'
 import { type FrameStream, GREETING_BYTES_MAX } from './frames.ts'
 import { type Lock, objectionTo } from './lock.ts'
@@ -60,36 +60,17 @@ const UNCOUNTED = { take: (): boolean => true }
 
 export class PeerServer {
   readonly #options: PeerServerOptions
-  readonly #port: GrpcPort<Client>
+  readonly #connections: GrpcConnections<Client>
   /** By the path of their calls. */
   readonly #methods = new Map<string, Served>()
-  #next: Caller | null = null
 
   constructor(options: PeerServerOptions) {
     this.#options = options
-    const { handlers, faults } = options
-    this.#port = new GrpcPort<Client>({
-      host: '',
-      port: 0,
-      failed: () => {},
+    const { handlers } = options
+    this.#connections = new GrpcConnections<Client>({
       streamsMax: STREAMS_MAX,
       pingMs: PING_MS,
       silenceMs: SILENCE_MS,
-      admit: (socket, end) => {
-        const caller = this.#next as Caller
-        const limits = { share: UNCOUNTED, messageBytesMax: GREETING_BYTES_MAX }
-        return {
-          socket,
-          caller,
-          address: caller.address,
-          certificateUser: null,
-          ...limits,
-          faults,
-          end,
-          standby: null,
-        }
-      },
-      left: () => {},
       call: (stream, headers, client) => this.#answer(stream, headers, client),
     })
     this.#add(PeerServiceService.receive, client =>
@@ -113,8 +94,19 @@ export class PeerServer {
 
   /** Answers the calls on `socket` until it closes. */
   serve(socket: Socket, caller: Caller): void {
-    this.#next = caller
-    this.#port.accept(socket)
+    this.#connections.add(socket, caller.socket, (_, end) => ({
+      socket,
+      caller,
+      address: caller.address,
+      certificateUser: null,
+      share: UNCOUNTED,
+      messageBytesMax: GREETING_BYTES_MAX,
+      faults: this.#options.faults,
+      // The receiver sends pings of its own.
+      pulse: null,
+      end,
+      standby: null,
+    }))
   }
 
   #add<Q, A>(method: Method<Q, A>, handler: (client: Client) => Handler<Q, A>): void {
