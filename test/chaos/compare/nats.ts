@@ -85,7 +85,10 @@ class JetStream implements Deployment {
     const connection = await NatsConnection.open(this.#servers.port(server))
     return {
       async append({ id }) {
-        await connection.request(STREAM, id, ATTEMPT_MS, `Nats-Msg-Id: ${id}`)
+        const header = `Nats-Msg-Id: ${id}`
+        const { seq } = await connection.request<{ seq: number }>(STREAM, id, ATTEMPT_MS, header)
+        // NATS 2.10 calls a retry a duplicate while the first attempt is uncommitted, and may then drop both.
+        if (seq === 0) throw new Error('the first attempt is not committed')
       },
       close: () => connection.close(),
     }

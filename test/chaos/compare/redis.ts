@@ -102,13 +102,16 @@ async function form(servers: Servers, cluster: RespCluster): Promise<void> {
       boundary(server) - 1,
     )
   const ids: string[] = []
-  for (const server of servers.numbers) ids.push(String(await cluster.ask(server, 'CLUSTER', 'MYID')))
+  for (const server of servers.numbers)
+    ids.push(String(await cluster.ask(server, 'CLUSTER', 'MYID')))
   // A server gives up a handshake after the node timeout, which a busy machine can exceed.
   await servers.retry('the servers to meet', async () => {
     let strangers = 0
     for (const server of servers.numbers) {
       const known = String(await cluster.ask(server, 'CLUSTER', 'NODES'))
-      for (const other of servers.numbers.filter(other => !known.includes(`${ids[other - 1]} 127`))) {
+      for (const other of servers.numbers.filter(
+        other => !known.includes(`${ids[other - 1]} 127`),
+      )) {
         const address = ['127.0.0.1', servers.port(other, 2), servers.port(other, 3)]
         await cluster.ask(server, 'CLUSTER', 'MEET', ...address)
         strangers += 1
