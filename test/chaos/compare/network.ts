@@ -3,7 +3,8 @@
 // Unlike the switchboard, they know no protocol: /proc tells which process has opened a connection.
 
 import { once } from 'node:events'
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
+import { readdirSync, readlinkSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 
 type Relay = { readonly server: number; readonly port: number; readonly listener: Server }
@@ -21,6 +22,9 @@ export class Network {
   readonly #links = new Set<Link>()
   /** The server that is cut off; 0: none. */
   #alone = 0
+  /** The latest reading of the kernel's table of sockets. */
+  #table: Promise<string> = Promise.resolve('')
+  #isTableQueued = false
 
   /** @param pids the process of each running server */
   constructor(pids: () => ReadonlyMap<number, number>) {
@@ -44,9 +48,9 @@ export class Network {
   }
 
   /** The links of `server` lose all bytes in both directions, and stay open. */
-  cutOff(server: number): void {
+  async cutOff(server: number): Promise<void> {
     this.#alone = server
-    this.#cut([...this.#links])
+    await this.#cut([...this.#links])
   }
 
   /** Closes the links that were cut, so their servers open new ones. */
@@ -64,21 +68,33 @@ export class Network {
     return this.#relays.filter(relay => relay.server === server)
   }
 
-  /** Marks the links of the server that is cut off. Reading /proc is slow, so nothing else does it. */
-  #cut(links: readonly Link[]): void {
-    for (const link of links) link.isCut = link.server === this.#alone
-    const others = links.filter(({ isCut }) => !isCut)
-    if (others.length === 0) return
-    const table = readFileSync('/proc/net/tcp', 'latin1')
+  /** Marks those of `links` that lead to or from the server that is cut off. */
+  async #cut(links: readonly Link[]): Promise<void> {
+    const table = await this.#readTable()
+    if (this.#alone === 0) return
     const owners = new Map(
       [...this.#pids()].flatMap(([server, pid]) => filesOf(pid).map(file => [file, server])),
     )
-    for (const link of others) {
+    for (const link of links) {
       const origin = owners.get(socketOf(link.caller, table))
-      link.isCut = origin === this.#alone
+      link.isCut = link.server === this.#alone || origin === this.#alone
       // An unknown caller has usually gone. If not, it connects again, and no byte slips through.
-      if (origin === undefined) this.#end(link)
+      if (origin === undefined && !link.isCut) this.#end(link)
     }
+  }
+
+  /**
+   * A reading that begins after this call. It can take long, so callers share it, and it must not block the relays:
+   * servers would time out and connect again, which needs further readings.
+   */
+  #readTable(): Promise<string> {
+    if (this.#isTableQueued) return this.#table
+    this.#isTableQueued = true
+    this.#table = this.#table.then(() => {
+      this.#isTableQueued = false
+      return readFile('/proc/net/tcp', 'latin1')
+    })
+    return this.#table
   }
 
   #end(link: Link): void {
@@ -93,7 +109,13 @@ export class Network {
     this.#links.add(link)
     this.#carry(link, caller, callee)
     this.#carry(link, callee, caller)
-    if (this.#alone !== 0) this.#cut([link])
+    link.isCut = server === this.#alone
+    if (this.#alone === 0 || link.isCut) return
+    // No byte passes until the caller is known.
+    for (const socket of [caller, callee]) socket.pause()
+    void this.#cut([link]).then(() => {
+      for (const socket of [caller, callee]) socket.resume()
+    })
   }
 
   #carry(link: Link, from: Socket, to: Socket): void {

@@ -72,6 +72,8 @@ function launchOf(servers: Servers, server: number, program: string): Launch {
     // A replica is synchronized, and listed by CLUSTER SLOTS, without the default delays.
     'repl-diskless-sync-delay 0',
     'repl-ping-replica-period 1',
+    // With these short timers, it keeps the 20 s or so in which a replica may try to take over.
+    'cluster-replica-validity-factor 20',
     // A replica that is cut off can be asked how much it has.
     'cluster-allow-reads-when-down yes',
   ]

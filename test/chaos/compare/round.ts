@@ -74,7 +74,7 @@ async function inflict(fault: Fault, plan: Plan, scene: Scene): Promise<string[]
   else {
     await sleep(plan.pauseMs)
     if (fault === 'kill') await servers.kill(primary)
-    else servers.network.cutOff(primary)
+    else await servers.network.cutOff(primary)
   }
   events.push(`primary ${primary} was ${fault === 'cut' ? 'cut off' : 'killed'}`)
   await sleep(plan.faultMs)
@@ -93,7 +93,7 @@ async function pauseAndKill(ms: number, scene: Scene): Promise<string> {
   const { servers, deployment, writers, primary, replicas } = scene
   const [replica = 0] = replicas
   // A signal alone holds nothing back: the kernel would keep the primary's bytes until the replica reads them.
-  servers.network.cutOff(replica)
+  await servers.network.cutOff(replica)
   servers.signal(replica, 'SIGSTOP')
   const sentBefore = writers.attempts
   await sleep(ms)
