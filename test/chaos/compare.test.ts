@@ -101,7 +101,7 @@ describe('real servers', { concurrency: true }, () => {
       const stored = await servers.retry('three writes', async () => {
         const { primary } = await deployment.roles()
         const client = await deployment.connect(primary)
-        for (const id of ['a', 'a', 'b']) await client.append({ writer: 'w', id, isRetry: false })
+        for (const id of ['a', 'a', 'b']) await client.append({ writer: 'w', id })
         client.close()
         return deployment.readAll(primary)
       })

@@ -76,16 +76,14 @@ export class RespCluster implements Deployment {
     })
   }
 
-  async #append(connection: Connection, { writer, id, isRetry }: Write): Promise<void> {
+  async #append(connection: Connection, { writer, id }: Write): Promise<void> {
     const { hasIdmp, waits } = this.#options
     const end = performance.now() + ATTEMPT_MS
     const ask = async (...args: readonly (string | number)[]): Promise<Plain> =>
       this.#accepted(await connection.ask(args, Math.max(1, end - performance.now())))
     await ask('XADD', STREAM, ...(hasIdmp ? ['IDMP', writer, id] : []), '*', 'write', id)
-    if (!waits) return
-    // WAIT covers only what its own connection has written, and a retry that IDMP recognizes writes nothing.
-    if (hasIdmp && isRetry) await ask('INCR', `{${STREAM}}:retries`)
-    if ((await ask('WAIT', 1, ATTEMPT_MS)) === 0) throw new Error('no replica has the write')
+    if (waits && (await ask('WAIT', 1, ATTEMPT_MS)) === 0)
+      throw new Error('no replica has the write')
   }
 
   /** The primary first. */

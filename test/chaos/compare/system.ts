@@ -32,7 +32,7 @@ export type Deployment = {
   readAll(primary: number): Promise<string[]>
 }
 
-export type Write = { readonly writer: string; readonly id: string; readonly isRetry: boolean }
+export type Write = { readonly writer: string; readonly id: string }
 
 export type Client = {
   /** Resolves when the write is acknowledged. Rejects within `ATTEMPT_MS` if a server does not answer. */

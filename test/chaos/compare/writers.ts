@@ -39,7 +39,8 @@ export class Writers {
     const writer = `w${index}`
     let server = first
     let client: Client | null = null
-    let [sequence, isRetry, wasRedirected] = [1, false, false]
+    let sequence = 1
+    let wasRedirected = false
     await sleep((index * WRITE_EVERY_MS) / WRITERS)
     while (!this.#isStopped) {
       const id = `${writer}-${sequence}`
@@ -47,14 +48,14 @@ export class Writers {
       try {
         client ??= await this.#deployment.connect(server)
         this.attempts += 1
-        await client.append({ writer, id, isRetry })
+        await client.append({ writer, id })
         this.acknowledged.set(id, performance.now())
-        ;[sequence, isRetry, wasRedirected] = [sequence + 1, false, false]
+        sequence += 1
+        wasRedirected = false
         await sleep(Math.max(0, began + WRITE_EVERY_MS - performance.now()))
       } catch (error) {
         client?.close()
         client = null
-        isRetry = true
         const isRedirect = error instanceof Redirect
         server = isRedirect ? error.server : this.#anyBut(server)
         // Two servers may redirect to each other.
