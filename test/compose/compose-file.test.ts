@@ -9,9 +9,8 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { Cluster } from 'ioredis'
 import { eventually } from '../shared/until.ts'
-import { composeCommand, noEngine } from './engine.ts'
+import { composeCommand, noEngine, ROOT } from './engine.ts'
 
-const ROOT = join(import.meta.dirname, '../..')
 const PORTS = [7000, 7100, 7300, 7400].flatMap(base => [1, 2, 3, 4, 5].map(node => base + node))
 
 function runCompose(...args: string[]) {
