@@ -32,6 +32,7 @@ const RESP = 0
 const GRPC = 100
 const HTTP = 300
 const READY_MS_MAX = 60_000
+const ELECTION_MS_MAX = 20_000
 const POLL_MS = 50
 
 type EngineContainer = ReturnType<ContainerRuntimeClient['container']['getById']>
@@ -147,10 +148,6 @@ export class ContainerCluster {
     return this as UsedByChaos as LocalCluster
   }
 
-  node(number: number): ContainerNode {
-    return this.nodes[number - 1] ?? assert.fail(`no node ${number}`)
-  }
-
   respPort(node: number): number {
     return this.#base + RESP + node
   }
@@ -164,7 +161,7 @@ export class ContainerCluster {
   }
 
   /** The node that leads the shard of `key`, as node `asked` knows it. 0: none, or no answer. */
-  async leaderOf(key: string, asked: number): Promise<number> {
+  async #leaderOf(key: string, asked: number): Promise<number> {
     const slot = slotOf(Buffer.from(key))
     const slots = await askAt(this.respPort(asked), ['CLUSTER', 'SLOTS']).catch(() => null)
     const range = listOf(slots)
@@ -187,23 +184,16 @@ export class ContainerCluster {
       await until(() => this.passes(node, 'readyz'), `n${node} is ready`, READY_MS_MAX, POLL_MS)
   }
 
-  /**
-   * Waits until each node leads a shard, and all nodes know. From then on only a fault moves a leader.
-   * @param keys one of each shard
-   * @returns their leaders
-   */
-  async awaitBalance(keys: readonly string[]): Promise<number[]> {
-    let leaders: number[] = []
-    const isBalanced = async (): Promise<boolean> => {
-      const views = await Promise.all(
-        NODES.map(node => Promise.all(keys.map(key => this.leaderOf(key, node)))),
-      )
-      leaders = views[0] ?? []
-      const isAgreed = views.every(view => String(view) === String(leaders))
-      return isAgreed && NODES.every(node => leaders.includes(node))
+  /** Waits until all of `asked` name the same one of them as the leader of `key`. */
+  async awaitLeader(key: string, asked: readonly number[] = NODES): Promise<ContainerNode> {
+    let leader = 0
+    const isAgreed = async (): Promise<boolean> => {
+      const named = await Promise.all(asked.map(node => this.#leaderOf(key, node)))
+      leader = named[0] ?? 0
+      return asked.includes(leader) && named.every(node => node === leader)
     }
-    await until(isBalanced, 'each node leads a shard', READY_MS_MAX, 2 * POLL_MS)
-    return leaders
+    await until(isAgreed, `one of the nodes ${asked} leads ${key}`, ELECTION_MS_MAX, POLL_MS)
+    return this.nodes[leader - 1] ?? assert.fail(`no node ${leader}`)
   }
 
   #keepLogs(): void {

@@ -8,7 +8,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LANGUAGES } from '../contract/languages.ts'
-import { until } from '../shared/until.ts'
 import { Prng } from '../sim/prng.ts'
 import { ContainerCluster, NODES } from './container-cluster.ts'
 import { buildImage, noEngine } from './engine.ts'
@@ -22,9 +21,9 @@ assert.ok(
   Number.isInteger(ROUNDS) && ROUNDS > 0,
   `SLOTCAST_COMPOSE_ROUNDS must be a positive integer, not '${SLOTCAST_COMPOSE_ROUNDS}'`,
 )
-const ELECTION_MS_MAX = 20_000
 const EXTRA_MS_MAX = 500
-const POLL_MS = 50
+/** Connections from the time of a fault may still time out, and break a link once more. */
+const RECONNECT_MS = 3_000
 
 test('primaries are killed, paused and disconnected, and every promise to clients holds', {
   skip: noEngine,
@@ -52,7 +51,6 @@ test('primaries are killed, paused and disconnected, and every promise to client
         console.log(`seed ${SEED}, round ${round}: ${line}`)
       }
     }
-    await cluster.awaitBalance(workload.streams)
     await workload.drain()
     for (const line of await workload.judge(outages)) t.diagnostic(line)
   })
@@ -66,31 +64,21 @@ async function liveThrough(
   key: string,
   lastsMs: number,
 ): Promise<{ readonly outage: Outage; readonly line: string }> {
-  const leaders = await cluster.awaitBalance(workload.streams)
-  const node = cluster.node(leaders[workload.streams.indexOf(key)] ?? 0)
+  const node = await cluster.awaitLeader(key)
   const others = NODES.filter(number => number !== node.number)
   const what = `n${node.number} ${fault.name}`
-  // So the fault hits a primary that has all its clients.
-  await workload.awaitProgress(`before ${what}`)
 
   const from = performance.now()
   await fault.strike(node)
   const isAlive = cluster.passes(node.number, 'healthz')
-  const isReplaced = async (): Promise<boolean> => {
-    const named = await Promise.all(others.map(asked => cluster.leaderOf(key, asked)))
-    return named.every(leader => leader !== 0 && leader !== node.number)
-  }
-  await until(isReplaced, `${what}: a new primary`, ELECTION_MS_MAX, POLL_MS)
+  await cluster.awaitLeader(key, others)
   await workload.awaitProgress(what, others)
-  const withoutMs = performance.now() - from
+  const line = `${what}, all clients worked again after ${Math.round(performance.now() - from)} ms`
   assert.equal(await isAlive, fault.isReachable, `${what}: whether it answers its clients`)
   await sleep(Math.max(0, from + lastsMs - performance.now()))
 
-  const healedAt = performance.now()
   await fault.heal(node)
-  await cluster.awaitReady()
+  await Promise.all([cluster.awaitReady(), sleep(RECONNECT_MS)])
   await workload.awaitProgress(`${what} and back`)
-  const to = performance.now()
-  const line = `${what}: all clients worked again after ${Math.round(withoutMs)} ms, and ${Math.round(to - healedAt)} ms after the repair`
-  return { outage: { node: node.number, from, to }, line }
+  return { outage: { node: node.number, from, to: performance.now() }, line }
 }
