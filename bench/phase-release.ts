@@ -19,6 +19,8 @@ const SHAPES = [
   [50, 64],
 ] as const
 const CPU_RATIO_MAX = 1.15
+/** The difference is small beside the swings of a machine, so the rounds are cut into short ones. */
+const PARTS = 3
 const KEY = 'bench-release'
 
 export async function releasePhase(context: Context): Promise<void> {
@@ -49,7 +51,11 @@ async function compare(
   context.say(what)
   const contenders: Contender[] = []
   for (const cluster of clusters) contenders.push(await contenderOf(cluster, clients, pipeline))
-  const [own = [], other = []] = await compete(contenders, context.plan)
+  const [own = [], other = []] = await compete(contenders, {
+    ...context.plan,
+    rounds: context.plan.rounds * PARTS,
+    seconds: context.plan.seconds / PARTS,
+  })
   const rate = medianOf(ratios(perSecond(own), perSecond(other)))
   context.row(
     makeRow({
@@ -76,6 +82,8 @@ async function contenderOf(
   const contender = await ourContender(cluster, KEY, (seconds, { resp }) => drive(seconds, resp))
   return {
     ...contender,
+    // After a pause the nodes would reconnect and elect within the round. Idle, they take little from the others.
+    hold: () => {},
     prepare: async () => {
       await contender.prepare?.()
       await ask((await cluster.leaderOf(KEY)).resp, ['DEL', KEY])

@@ -32,6 +32,8 @@ type Draft = {
 const NONE = new Uint8Array(0)
 /** How long a commit index is delayed. While nothing else is sent, followers apply that much later. */
 const LINGER_MS: Ms = 2
+/** The same while entries keep coming. The next ones will probably tell it, so fewer timers and messages are needed. */
+const BUSY_LINGER_MS: Ms = 10
 
 export class Outbox {
   readonly #drafts = new Map<NodeId, Draft>()
@@ -43,6 +45,8 @@ export class Outbox {
   readonly #isToldByHeartbeat: (shard: ShardId, message: Message) => boolean
   /** The timer for delayed appends is running. */
   #timed = false
+  /** Entries have replaced a delayed append since that timer was last set. */
+  #isBusy = false
 
   /**
    * @param lost is called with each envelope that the network did not take
@@ -70,7 +74,7 @@ export class Outbox {
       return
     }
     // This append has a commit index itself, which is no older than that of the delayed one.
-    this.#lingering.get(nodeOf(message.to))?.delete(shard)
+    if (this.#lingering.get(nodeOf(message.to))?.delete(shard)) this.#isBusy = true
     this.to(nodeOf(message.to)).messages.push({ shard, message })
   }
 
@@ -112,7 +116,9 @@ export class Outbox {
     getOrMake(this.#lingering, nodeOf(message.to), () => new Map()).set(shard, message)
     if (this.#timed) return
     this.#timed = true
-    this.#clock.after(LINGER_MS, () => {
+    const delay = this.#isBusy ? BUSY_LINGER_MS : LINGER_MS
+    this.#isBusy = false
+    this.#clock.after(delay, () => {
       this.#timed = false
       this.#flushLingering()
     })

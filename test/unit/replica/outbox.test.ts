@@ -32,12 +32,14 @@ const ENTRY: Entry = { term: 1, index: 2, kind: 'normal', data: Buffer.from('x')
 function setUp(takes = true) {
   const sent: string[] = []
   const lost: number[] = []
+  const delays: number[] = []
   let due: (() => void) | null = null
   const clock: Clock = {
     now: () => 0,
     monotonic: () => 0,
     soon: () => {},
-    after: (_delay, callback) => {
+    after: (delay, callback) => {
+      delays.push(delay)
       due = callback
       return { cancel() {} }
     },
@@ -51,7 +53,7 @@ function setUp(takes = true) {
     },
   }
   const outbox = new Outbox(network, clock, peer => lost.push(peer))
-  return { outbox, sent, lost, wake: (): void => due?.() }
+  return { outbox, sent, lost, delays, wake: (): void => due?.() }
 }
 
 test('all messages to one peer in a turn are one envelope', () => {
@@ -93,6 +95,16 @@ test('an append with entries replaces the delayed one of its shard, not that of 
   outbox.flush()
   wake()
   assert.deepEqual(sent, ['2: 1@6+1 7@9+0'])
+})
+
+test('a commit index waits longer only while entries keep replacing it', () => {
+  const { outbox, delays, wake } = setUp()
+  for (const isReplaced of [false, true, true, false, false]) {
+    outbox.message(1, append(2, 5))
+    if (isReplaced) outbox.message(1, append(2, 5, [ENTRY]))
+    wake()
+  }
+  assert.deepEqual(delays, [2, 2, 10, 10, 2])
 })
 
 test('an envelope that the network does not take is reported', () => {
