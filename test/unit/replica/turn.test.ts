@@ -137,7 +137,7 @@ test('a command that comes while the disk writes runs no turn: the end of the wr
   assert.equal(replica.raft.lastIndex, lastIndex + 1)
 })
 
-test('appends leave before the own write, acknowledgements after it', () => {
+test('appends do not wait for the own write, and acknowledgements do', () => {
   const rig = new TurnRig()
   const leader = rig.add(1, [1, 2])
   leader.raft.campaign()
@@ -150,7 +150,8 @@ test('appends leave before the own write, acknowledgements after it', () => {
   rig.trace.length = 0
   answer('vote-response', 1)
   assert.equal(leader.isLeader, true)
-  assert.deepEqual(rig.trace.slice(0, 3), ['n2 append', 'leaves', 'disk'])
+  assert.deepEqual(rig.trace.slice(0, 2), ['n2 append', 'disk'])
+  assert.ok(!rig.trace.includes('leaves'), 'an ordinary turn does without the costly flush')
 
   rig.trace.length = 0
   rig.add(2, [1, 2])
