@@ -30,6 +30,8 @@ export type Credentials = {
 export function credentialsOf(options: AccessOptions): Credentials {
   const { tls = false, credentials: given, username, password } = options
   if (tls && given !== undefined) throw new UsageError('tls and credentials cannot be combined')
+  if (given && typeof given.compose !== 'function')
+    throw new UsageError('credentials must be ChannelCredentials of grpc-js')
   const channel =
     given ?? (tls ? tlsCredentials(tls === true ? {} : tls) : credentials.createInsecure())
   if (password === undefined && username !== undefined)

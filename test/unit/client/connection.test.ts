@@ -147,3 +147,10 @@ test('a connection that broke takes no more sessions', async t => {
   await until(() => connection.isLeaving, 'it is known')
   connection.close()
 })
+
+test('credentials that are not those of grpc-js are refused by name', () => {
+  assert.throws(() => credentialsOf({ credentials: {} as never }), {
+    name: 'UsageError',
+    message: 'credentials must be ChannelCredentials of grpc-js',
+  })
+})
