@@ -223,6 +223,14 @@ export class Machine implements Surroundings, AlarmSurroundings {
     return this.activeExpire ? this.#expiry.next(Math.floor(now)) : null
   }
 
+  hasExpired(now: Ms): boolean {
+    for (const { store } of this.#keyspace.databases) {
+      const { first } = store.expiries
+      if (first !== null && store.expiryOf(first) <= now) return true
+    }
+    return false
+  }
+
   /**
    * Packs small keys that are not used any more. Nothing that a command can see changes. No command may be under way.
    *

@@ -33,7 +33,7 @@ import type { MovedWait, Query, Refusal, Requester, StateMachine } from './ports
 import { ProposalBuffer } from './proposal-buffer.ts'
 import { Proposals } from './proposals.ts'
 import { PutBacks } from './put-backs.ts'
-import { Queries } from './queries.ts'
+import { type EarlierWrites, Queries } from './queries.ts'
 import type { Reads } from './reads.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import { Retries } from './retries.ts'
@@ -353,10 +353,17 @@ export class OpenRequests<R> {
 
   /** Answers the reads whose index is confirmed and applied. @returns false: some are left for the next turn */
   serveReads(applied: Index): boolean {
-    const isDone = this.#queries.serve(applied)
+    const isDone = this.#queries.serve(applied, this.#writesEarlierThan)
     // A late pop is answered by a read, and its client may have left.
     if (this.#putBacks.isOpen) this.applied()
     return isDone
+  }
+
+  readonly #writesEarlierThan = (now: Ms): EarlierWrites | null => {
+    const { term, lastIndex } = this.#raft
+    const firstTime = this.#proposals.firstTimeIn(term)
+    if (firstTime === null || firstTime >= now || !this.#machine.hasExpired?.(now)) return null
+    return { firstTime, lastIndex }
   }
 
   /** The batch of the entry that is applied next; null: nobody here waits for it. */

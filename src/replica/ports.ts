@@ -50,6 +50,8 @@ export interface StateMachine<R> {
    * once that is applied. Valid until the next call. Absent: there is never one.
    */
   leaderTask?(now: Ms): Argv | null
+  /** Whether a key has expired by `now`, and is not removed yet. Absent: keys do not expire. */
+  hasExpired?(now: Ms): boolean
   /** Absent: nothing happens by time, except in `leaderTask`. */
   readonly alarms?: AlarmClock
   /** Bytes that one reply may take on this node; absent: it sets no bound. */

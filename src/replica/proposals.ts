@@ -4,7 +4,8 @@
 // committed then, because only one entry is ever committed at an index (Raft 5.4.3).
 
 import { assert } from '../base/assert.ts'
-import type { Index, Term } from '../base/types.ts'
+import { payloadNow } from '../base/payload.ts'
+import type { Index, Ms, Term } from '../base/types.ts'
 import { closeBatch, type SealedBatch } from './batch.ts'
 import type { FailureReason } from './ports.ts'
 
@@ -33,6 +34,13 @@ export class Proposals<R> {
 
   get size(): number {
     return this.#byIndex.size
+  }
+
+  /** The time in the first entry of `term` that is not applied; null: there is none. */
+  firstTimeIn(term: Term): Ms | null {
+    for (const proposal of this.#byIndex.values())
+      if (proposal.term === term) return payloadNow(proposal.batch.payload)
+    return null
   }
 
   /** `batch` is entry `index` of the log. */

@@ -14,6 +14,12 @@ const WAITERS_PER_READ = 10
 /** No further read begins after this time. One ZUNION may take a second, and a pipeline may have thousands. */
 const SLICE_MS: Ms = 20
 
+/**
+ * Writes that are not applied yet, while a key has expired. They run at the time in their entries, at which the key may
+ * still live, and they may renew it. So a read must not find it expired before them.
+ */
+export type EarlierWrites = { readonly firstTime: Ms; readonly lastIndex: Index }
+
 export class Queries<R> {
   readonly rounds = new Reads<R>()
   readonly #waiters: Waiters<R>
@@ -57,11 +63,14 @@ export class Queries<R> {
   }
 
   /** Answers the reads whose index is confirmed and applied. @returns false: some are left for the next turn */
-  serve(applied: Index): boolean {
+  serve(applied: Index, earlierThan: (now: Ms) => EarlierWrites | null): boolean {
     if (this.#isSliceOver) return false
     const reads = this.rounds.takeServable(applied)
     if (reads === null) return true
-    const now = this.#clock.now()
+    const present = this.#clock.now()
+    const earlier = earlierThan(present)
+    // Writes that a postponed read has not waited for came after it, so their time is one at which it was open.
+    const now = earlier?.firstTime ?? present
     const until = this.#clock.monotonic() + SLICE_MS
     for (let i = 0; i < reads.length; i += 1) {
       if (i > 0 && this.#clock.monotonic() > until) {
@@ -69,7 +78,11 @@ export class Queries<R> {
         this.#isSliceOver = true
         return false
       }
-      const { requester, tag, query } = reads[i] as Read<R>
+      const { requester, tag, query, isPostponed } = reads[i] as Read<R>
+      if (earlier !== null && !isPostponed) {
+        this.rounds.postpone(reads.slice(i), earlier.lastIndex)
+        return true
+      }
       if (requester.closed) continue
       const { slot = -1 } = query
       if (slot >= 0 && !this.#slots.owns(slot)) requester.fail(tag, 'slot-moved')

@@ -13,10 +13,12 @@ export type Read<R> = {
   readonly requester: Requester<R>
   readonly tag: number
   readonly query: Query<R>
+  /** It has waited for all writes that were in the log when it was confirmed. */
+  isPostponed?: boolean
 }
 
 type Round<R> = {
-  /** From 1 on, rising by one; 0: the rest of rounds that were served in part. */
+  /** From 1 on, rising by one; 0: the rest of rounds that were served in part; -1: postponed reads. */
   readonly id: number
   readonly reads: Read<R>[]
   /** The reads are served when this entry is applied. It covers the writes of their sessions and the read index. */
@@ -114,6 +116,12 @@ export class Reads<R> {
   /** Takes back servable reads that were not answered. They are the first ones next time. */
   giveBack(reads: Read<R>[]): void {
     this.#rounds.unshift({ id: 0, reads, index: 0, confirmed: true })
+  }
+
+  /** Takes back servable reads until `index` is applied. */
+  postpone(reads: Read<R>[], index: Index): void {
+    for (const read of reads) read.isPostponed = true
+    this.#rounds.unshift({ id: -1, reads, index, confirmed: true })
   }
 
   /** Leadership was lost, or the replica stops: no round can be confirmed any more. */

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Machine } from '../../src/machine/machine.ts'
+import { DirectSession } from './direct-session.ts'
 import { KEY, Scenario } from './scenario.ts'
 
 /** How many keys each running replica holds, the dead among them. */
@@ -50,3 +51,22 @@ test('the next leader buries what the one before left', () => {
   scenario.until('the key is gone', () => sizes(scenario).every(size => size === 0))
   assert.equal(sizes(scenario).length, 2)
 })
+
+for (const [write, reply, exists] of [
+  [['PERSIST', KEY], '1', '1'],
+  [['APPEND', KEY, 'w'], '2', '0'],
+] as const) {
+  test(`a read after a key's time agrees with a slow ${write[0]} from before it`, () => {
+    const scenario = new Scenario('expiry and a slow write')
+    const leader = scenario.leader()
+    const [writer, reader] = [1, 2].map(() => new DirectSession(scenario, leader))
+    assert.ok(writer && reader)
+    writer.send('SET', KEY, 'v', 'PX', '100')
+    writer.hear()
+    for (const { disk } of scenario.cluster.machines) disk.faults.latency = () => 250
+    writer.send(...write)
+    scenario.pass(150)
+    reader.send('EXISTS', KEY)
+    assert.deepEqual([reader.hear(), writer.hear()], [exists, reply])
+  })
+}
