@@ -7,7 +7,7 @@
 import type { Clock } from '../base/clock.ts'
 import { getOrMake } from '../base/get-or-make.ts'
 import { nodeOf } from '../base/replica-id.ts'
-import type { Ms, NodeId, ShardId } from '../base/types.ts'
+import { META_SHARD, type Ms, type NodeId, type ShardId } from '../base/types.ts'
 import type { Message } from '../raft/message.ts'
 import type { Condition } from './conditions.ts'
 import type { Envelope, Lead, Network, SnapshotAck, SnapshotChunk, Standing } from './ports.ts'
@@ -74,7 +74,9 @@ export class Outbox {
       return
     }
     // This append has a commit index itself, which is no older than that of the delayed one.
-    if (this.#lingering.get(nodeOf(message.to))?.delete(shard)) this.#isBusy = true
+    const isReplaced = this.#lingering.get(nodeOf(message.to))?.delete(shard)
+    // Each step of a move waits until other nodes have applied the map, so changes of the map are no load.
+    if (isReplaced && shard !== META_SHARD) this.#isBusy = true
     this.to(nodeOf(message.to)).messages.push({ shard, message })
   }
 
