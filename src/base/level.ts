@@ -15,6 +15,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'nodes forward commands to each other',
   'hashes, sorted sets, scripts, sixteen databases',
   'scripts move large backlogs and see microseconds, WATCH ignores the removal of other keys',
+  'a script that is stopped changes nothing, dead letters and patterns have bounds, a last attempt is made alone',
 ]
 
 /** The only level of builds that name none. */
@@ -32,6 +33,11 @@ export const SCRIPTING_LEVEL: Level = 5
  * microseconds, and a shard knows its latest removals one by one (machine/removals.ts).
  */
 export const BACKLOG_LEVEL: Level = 6
+/**
+ * From this level on a script that reaches a limit is undone, Lua's numbers become arguments as in Redis 7.4, and
+ * delivery and patterns ask before they take memory or time.
+ */
+export const UNDO_LEVEL: Level = 7
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }
