@@ -111,6 +111,8 @@ export function settingsOf(
     receivedBytesMax: cluster.limits.receivedBytesMax,
     unreadBytesMax: cluster.limits.unreadBytesMax,
     machineBytes: memoryBytes,
+    scriptWorkMax: cluster.limits.scriptWorkMax,
+    scriptMemoryBytesMax: cluster.limits.scriptMemoryBytesMax ?? 0,
     clientsMax: cluster.limits.connectionsMax,
     slowerThanMicros: node.slowLog.slowerThanMicros,
     slowLogLengthMax: node.slowLog.lengthMax,

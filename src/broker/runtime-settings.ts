@@ -4,6 +4,7 @@
 // changed. Most code reads the fields when it needs them. Code that has to act on a change uses `onChange`.
 
 import type { Ms } from '../base/types.ts'
+import { type RunLimits, SCRIPT_MEMORY_BYTES, SCRIPT_WORK, WRITER_MEMORY_BYTES_MAX } from '../machine/lua/limits.ts'
 import { OUTPUT_LIMITS, type OutputLimits } from './output-limits.ts'
 
 /** Redis' log levels. */
@@ -17,6 +18,10 @@ const CLIENTS_SHARE = 8
 const CLIENTS_BYTES_MIN = 128 * MiB
 /** More is not useful: a client with so many unread bytes does not read. */
 const CLIENTS_BYTES_MAX = 512 * MiB
+
+/** Part of the node's memory for the Lua of one script. What it adds may take as much. */
+const SCRIPT_SHARE = 8
+const MILLION = 1_000_000
 
 /** The limit for all clients in one direction, on a node with `memoryBytes`. */
 export function clientsBytesOf(memoryBytes: number): number {
@@ -33,6 +38,10 @@ export class RuntimeSettings {
   receivedBytesMax = 0
   /** Bytes that clients have not read yet, for all clients; 0: depends on the node's memory. */
   unreadBytesMax = 0
+  /** Work of one script, in millions of units. */
+  scriptWorkMax: number = SCRIPT_WORK.usual / MILLION
+  /** 0: depends on the node's memory. */
+  readonly scriptMemoryBytesMax: number = 0
   /** RESP connections. Open ones stay when the limit is lowered. */
   clientsMax = 10_000
   /** Seconds after which a silent RESP client is closed; 0: never. */
@@ -74,6 +83,12 @@ export class RuntimeSettings {
   /** Bytes that clients have not read yet, for all clients. */
   get unreadMax(): number {
     return this.unreadBytesMax || this.#clientsBytes
+  }
+
+  get scriptLimits(): RunLimits {
+    const share = Math.max(this.machineBytes / SCRIPT_SHARE, WRITER_MEMORY_BYTES_MAX)
+    const memoryBytes = this.scriptMemoryBytesMax || Math.min(share, SCRIPT_MEMORY_BYTES.max)
+    return { work: this.scriptWorkMax * MILLION, memoryBytes }
   }
 
   get #clientsBytes(): number {

@@ -173,6 +173,18 @@ export const OPTIONS = {
     range: [0, 1024 * GiB],
     doc: '`used_memory` above which the node, and the leaders that it follows, refuse to add data (`OOM`). `auto` is 60% of `node.memory_bytes` above 128mb, at most 75% of the heap and at least 160mb. 0 sets no limit. Live: `maxmemory`.',
   },
+  'cluster.limits.script_work_max': {
+    kind: 'integer',
+    default: 20_000,
+    range: [1, 1_000_000],
+    doc: 'Work of one script, in millions of units of about a nanosecond. A script that needs more is stopped and undone. Its shard waits until then. Live: `script-work-max`.',
+  },
+  'cluster.limits.script_memory_bytes_max': {
+    kind: 'size',
+    default: null,
+    range: [64 * MiB, GiB],
+    doc: 'The same for the memory of Lua, and again for what the script adds. `auto` is an eighth of `node.memory_bytes`, from 160mb to 1gb.',
+  },
   'cluster.grpc.keepalive_ms': {
     kind: 'duration',
     default: 20_000,

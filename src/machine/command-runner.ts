@@ -6,6 +6,7 @@ import type { Database } from '../base/database.ts'
 import { Wait } from '../base/wait.ts'
 import { type ApplyContext, type CommandSpec, isError } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
+import type { Exporter } from './moves/exporter.ts'
 import type { Ownership } from './moves/ownership.ts'
 import type { Queries } from './queries.ts'
 import type { Reply } from './reply.ts'
@@ -27,6 +28,11 @@ export class CommandRunner {
     this.#queries = queries
   }
 
+  /** The copy of slots that move away from this shard; null: none does. */
+  get exporter(): Exporter | null {
+    return this.#ownership.exporter
+  }
+
   /** The commands that follow run in `database`. */
   select(database: Database): void {
     if (database !== this.keyspace.number) this.keyspace = this.keyspace.database(database)
@@ -39,6 +45,7 @@ export class CommandRunner {
     keyspace.pack()
     keyspace.shared.changeNumber += 1
     this.#ownership.exporter?.beforeWrite(spec, argv, at)
+    keyspace.shared.savepoint?.beforeWrite(argv, at, keyspace)
     const outcome = spec.apply(keyspace, args, at)
     if (outcome instanceof Wait) outcome.madeIn(keyspace.number, keyspace.shared.changeNumber)
     else if (outcome.kind === 'id') this.digest = mixId(this.digest, outcome.id.ms, outcome.id.seq)

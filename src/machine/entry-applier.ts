@@ -14,7 +14,7 @@ import {
   parseMarked,
 } from '../base/database.ts'
 import { vital } from '../base/faults.ts'
-import { DELIVERY_LEVEL, FIRST_LEVEL } from '../base/level.ts'
+import { DELIVERY_LEVEL, FIRST_LEVEL, UNDO_LEVEL } from '../base/level.ts'
 import { readMoveStep } from '../base/move-steps.ts'
 import { parseNext } from '../base/multibulk.ts'
 import {
@@ -48,6 +48,7 @@ import { Prng } from './prng.ts'
 import type { Queries } from './queries.ts'
 import { fail, internalError, NULL_ARRAY, type Reply } from './reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './reply-room.ts'
+import { PausedScript } from './scripts/paused-script.ts'
 import { ScriptRemoval } from './scripts/script-removal.ts'
 import { askedCommand, termsOf } from './scripts/script-run.ts'
 import { ScriptRunner } from './scripts/script-runner.ts'
@@ -64,6 +65,8 @@ const NAME_WORDS_MAX = 2
 const UNLIKE_MAX = 16
 
 const notAWrite = fail('ERR the command does not change anything')
+
+type Outcome = Reply | Wait | PausedScript
 
 type Entry = {
   readonly payload: Buffer
@@ -92,6 +95,10 @@ export class EntryApplier implements TransactionSteps {
   /** The entry that is being applied, or that waits for `goOn`. */
   #entry: Entry | null = null
   #transaction: TransactionRun | null = null
+  /** The script that the next `goOn` continues. Its command is in `#argv`. */
+  #script: PausedScript | null = null
+  /** Its time so far, as the observer has measured it. */
+  #scriptMs: Ms = 0
   /** Whether this call of `goOn`, or the last one, has run a script or another command that may take as long. */
   mustPause = false
   /** The command in `#argv`, if the next one may be parsed by comparing it with this one; null: it may not. */
@@ -146,6 +153,11 @@ export class EntryApplier implements TransactionSteps {
     return this.#entry !== null
   }
 
+  /** See `Machine.abandon`. */
+  abandon(): void {
+    this.#script?.abandon()
+  }
+
   /** See `Machine.begin`. */
   begin(payload: Buffer, index: Index, outcomes: (Reply | Wait)[] | null, term: Term): void {
     this.finish()
@@ -185,17 +197,19 @@ export class EntryApplier implements TransactionSteps {
     const entry = this.#entry
     if (entry === null) return true
     const { payload, outcomes, count } = entry
-    if (this.#position > 0 || this.#transaction !== null) this.#observer?.resumed()
+    if (this.#position > 0 || this.#isInStep)
+      this.#observer?.resumed(this.#scriptMs)
     this.#keyspace.shared.begin(this.#at.now, this.index)
     this.#keyspace.shared.level = this.#at.level
     this.#keyspace.shared.isAsked = outcomes !== null
     // Others may have called `parse` since, which may use the same object for all its results.
     this.#spec = null
     this.mustPause = false
+    if (this.#script !== null && !this.#goOnScript(this.#script, most)) return this.#pause()
     for (let left = most; this.#position < count; this.#position += 1) {
       if (left <= 0 || this.mustPause) return this.#pause()
       const from = this.#end
-      let outcome: Reply | Wait | null = null
+      let outcome: Outcome | null = null
       if (this.#transaction === null) {
         if (this.#checks) outcome = this.#refuse(payload, from)
         outcome ??=
@@ -206,9 +220,15 @@ export class EntryApplier implements TransactionSteps {
       if (outcome === null) {
         const transaction = this.#transaction as unknown as TransactionRun
         left = transaction.run(this, left)
-        if (!transaction.isDone) return this.#pause()
+        if (!transaction.isDone || this.#script !== null) return this.#pause()
         this.#transaction = null
         outcome = transaction.end()
+      } else if (outcome instanceof PausedScript) {
+        outcome.onEnd(reply => {
+          outcomes?.push(reply)
+          this.#position += 1
+        })
+        return this.#pause()
       } else {
         left -= 1
       }
@@ -224,8 +244,17 @@ export class EntryApplier implements TransactionSteps {
     return true
   }
 
+  /** @returns whether it has ended */
+  #goOnScript(script: PausedScript, most: number): boolean {
+    this.#observer?.begin(askedCommand(termsOf(this.#argv)), this.#position)
+    this.mustPause = true
+    if (!script.goOn(most === Number.POSITIVE_INFINITY)) return false
+    this.#script = null
+    return true
+  }
+
   #pause(): false {
-    this.#observer?.paused()
+    this.#scriptMs = this.#observer?.paused() ?? 0
     this.#keyspace.shared.rest()
     return false
   }
@@ -240,8 +269,18 @@ export class EntryApplier implements TransactionSteps {
    * commands is one that clients may see, and the other scripts of the entry could take minutes.
    */
   reachCommand(): void {
-    while (this.#entry !== null && (!this.mustPause || this.#transaction !== null))
+    while (this.#entry !== null && (!this.mustPause || this.#isInStep)) this.#goOnVitally()
+  }
+
+  /** The same for a reader of figures. It also stops within a script, and between those of a transaction. */
+  reachPause(): void {
+    while (this.#entry !== null && (!this.mustPause || this.#transaction?.scriptWork === null))
       this.#goOnVitally()
+  }
+
+  /** Whether a script or a transaction has begun and not ended. */
+  get #isInStep(): boolean {
+    return this.#script !== null || this.#transaction !== null
   }
 
   #goOnVitally(): void {
@@ -283,13 +322,14 @@ export class EntryApplier implements TransactionSteps {
   #applyStep(): Reply | null {
     const step = readMoveStep(this.#argv)
     if (step === null) return null
+    this.#keyspace.shared.savepoint?.release()
     const reply = applyStep(this.#ownership, step, { index: this.index, now: this.#at.now })
     this.#checks ||= this.#ownership.mustCheck(payloadStamp((this.#entry as Entry).payload))
     return reply
   }
 
   /** Applies the command that begins at `position`. @returns null: it is a transaction, which now begins */
-  #applyOne(payload: Buffer, position: number, at: ApplyContext): Reply | Wait | null {
+  #applyOne(payload: Buffer, position: number, at: ApplyContext): Outcome | null {
     const mark = payload[position]
     if (mark === TRANSACTION_MARK) {
       // The other half is for what the transaction reads, which followers leave out.
@@ -317,7 +357,7 @@ export class EntryApplier implements TransactionSteps {
   }
 
   /** Runs the command in `#argv`, which must be a write. */
-  #execute(at: ApplyContext): Reply | Wait {
+  #execute(at: ApplyContext): Outcome {
     const spec = machineTable.find(this.#argv)
     if (isError(spec)) return this.#applyStep() ?? spec
     if (spec.apply === undefined) return this.#executeScript(spec, at)
@@ -352,18 +392,26 @@ export class EntryApplier implements TransactionSteps {
   }
 
   /** Runs the command in `#argv` if it is one of those for scripts. */
-  #executeScript(spec: CommandSpec, at: ApplyContext): Reply {
+  #executeScript(spec: CommandSpec, at: ApplyContext): Reply | PausedScript {
     if (spec !== runScript) return this.scripts.change(spec, this.#argv) ?? notAWrite
     const observer = this.#observer
     observer?.begin(askedCommand(termsOf(this.#argv)), this.#position)
     const isHeard = (this.#entry as Entry).outcomes !== null
     const shared = this.#transaction?.meetScript() ?? null
     const removal = this.#tellsPops(at) ? new ScriptRemoval() : null
-    const reply = this.scripts.apply(this.#argv, at, { isHeard, removal }, shared)
-    if (removal !== null) this.#tellPop(scriptPop(removal, this.#argv, reply))
-    observer?.end(this.#argv, reply)
+    const outcome = this.scripts.apply(this.#argv, at, { isHeard, removal }, shared)
     this.mustPause = true
-    return reply
+    // Replicas differ in the key that they have reached last, if the run was undone.
+    if (at.level >= UNDO_LEVEL) this.#keyspace.lastSlot = NO_SLOT
+    if (outcome instanceof PausedScript)
+      this.#script = outcome.onEnd(reply => this.#endScript(reply, removal))
+    else this.#endScript(outcome, removal)
+    return outcome
+  }
+
+  #endScript(reply: Reply, removal: ScriptRemoval | null): void {
+    if (removal !== null) this.#tellPop(scriptPop(removal, this.#argv, reply))
+    this.#observer?.end(this.#argv, reply)
   }
 
   /** The next command may be parsed by comparing it with the one in `#argv`. A short one is parsed as quickly. */
@@ -397,14 +445,15 @@ export class EntryApplier implements TransactionSteps {
     return null
   }
 
-  runParsed(at: ApplyContext): Reply {
+  runParsed(at: ApplyContext): Reply | PausedScript {
     const spec = machineTable.find(this.#argv)
     if (isError(spec)) return spec
     if (this.#transaction?.scriptWork?.admits(this.runner.keyspace, spec, this.#argv) === false)
       return transactionSpent
-    let outcome: Reply | Wait
+    let outcome: Outcome
     if (spec.query === undefined) {
       outcome = this.#execute(at)
+      if (outcome instanceof PausedScript) return outcome.onEnd(reply => this.#room.made(reply))
       if (!(outcome instanceof Wait)) this.#room.made(outcome)
     } else {
       // Reads change nothing and have their own random numbers, so replicas without the client skip
@@ -443,7 +492,7 @@ export class EntryApplier implements TransactionSteps {
   }
 
   /** Applies a producer's command once. @returns null: it is a transaction, which now begins */
-  #applyOfProducer(payload: Buffer, position: number): Reply | Wait | null {
+  #applyOfProducer(payload: Buffer, position: number): Outcome | null {
     const { id, epoch, sequence, end } = readProducerMark(payload, position)
     const ownership = this.#ownership
     let slot = ownership.ledgers.all.length > 0 ? slotAt(payload, end) : NO_SLOT
@@ -462,16 +511,13 @@ export class EntryApplier implements TransactionSteps {
       slot = this.#keyspace.lastSlot
       if (slot < 0) slot = Math.max(NO_SLOT, slotAt(payload, end))
     }
-    if (outcome !== null) this.#keep(sessions, known, sequence, slot, outcome)
-    else
-      (this.#transaction as TransactionRun).keep = this.#keep.bind(
-        this,
-        sessions,
-        known,
-        sequence,
-        slot,
-      )
-    return outcome
+    if (outcome !== null && !(outcome instanceof PausedScript)) {
+      this.#keep(sessions, known, sequence, slot, outcome)
+      return outcome
+    }
+    const keep = this.#keep.bind(this, sessions, known, sequence, slot)
+    if (outcome === null) (this.#transaction as TransactionRun).keep = keep
+    return outcome?.onEnd(keep) ?? null
   }
 
   #keep(

@@ -27,3 +27,19 @@ export interface KeyListener {
   /** @param key one character per byte (latin1) */
   heard(event: string, key: string, database: Database): void
 }
+
+/** No subscriber's buffer would hold more events than this. */
+const HELD_MAX = 1_000_000
+
+/** The events of a script, until it is certain that its writes stay. */
+export class HeldEvents implements Pick<KeyListener, 'heard'> {
+  readonly #events: Parameters<KeyListener['heard']>[] = []
+
+  heard(event: string, key: string, database: Database): void {
+    if (this.#events.length <= HELD_MAX) this.#events.push([event, key, database])
+  }
+
+  release(listener: KeyListener | null): void {
+    for (const event of this.#events) listener?.heard(...event)
+  }
+}

@@ -23,6 +23,10 @@ export class KeyGuards {
     if (this.#guards.length > 0) for (const guard of this.#guards) guard.beforeChange(record)
   }
 
+  afterReturn(record: KeyRecord): void {
+    for (const guard of this.#guards) guard.afterReturn?.(record)
+  }
+
   beforeRemoval(record: KeyRecord): void {
     if (this.#guards.length > 0) for (const guard of this.#guards) guard.beforeRemoval?.(record)
   }

@@ -25,7 +25,7 @@ export function placeOf(location: Location): number {
 }
 
 export class KeyOrder {
-  /** By rising numbers. Each has a living key. */
+  /** By rising numbers. Each has a living key, unless the order is pinned. */
   readonly #pages: KeyPage[] = []
   /** The same by the high bits of their locations, and the indexes in it that are free. */
   readonly #byLocation: (KeyPage | null)[] = []
@@ -34,6 +34,8 @@ export class KeyOrder {
   #spare: KeyPage | null = null
   /** What `from` returned last. Walks ask for the key after it. */
   #found: Location = 0
+  /** While the order is pinned: the pages that have lost keys. */
+  #thinned: Set<KeyPage> | null = null
   readonly #moved: (from: Location, to: Location) => void
 
   /** @param moved is called after a key has got another location */
@@ -81,6 +83,35 @@ export class KeyOrder {
   remove(location: Location): void {
     const page = this.pageOf(location)
     page.remove(placeOf(location))
+    if (this.#thinned === null) this.#tidy(page)
+    else this.#thinned.add(page)
+  }
+
+  /** Until `unpin` no key moves, and removed keys keep their places, so that an undo can revive them. */
+  pin(): void {
+    this.#thinned = new Set()
+  }
+
+  unpin(): void {
+    const thinned = this.#thinned ?? []
+    this.#thinned = null
+    for (const page of thinned)
+      if (this.#byLocation[page.base >> PLACE_BITS] === page && page !== this.#spare)
+        this.#tidy(page)
+  }
+
+  /** Gives up the places of the keys from `number` on, which are all dead. Their numbers may be used again. */
+  dropFrom(number: number): void {
+    for (let page = this.#pages.at(-1); page !== undefined; page = this.#pages.at(-1)) {
+      while (page.length > 0 && page.number(page.length - 1) >= number) page.length -= 1
+      if (page.length > 0) return
+      this.#pages.pop()
+      this.#drop(page)
+    }
+  }
+
+  /** Closes the gaps of a page that has many. */
+  #tidy(page: KeyPage): void {
     const dead = page.length - page.living
     if (page.living > 0 && (dead <= DEAD_MIN || dead <= page.living)) return
     const isLast = this.isLast(page)
@@ -147,6 +178,7 @@ export class KeyOrder {
   }
 
   #livingFrom(page: KeyPage, first: number): Location {
+    if (page.living === 0) return NOWHERE
     for (let place = first; place < page.length; place += 1) {
       if (page.isDead(place)) continue
       this.#found = page.base + place

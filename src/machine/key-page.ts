@@ -362,6 +362,16 @@ export class KeyPage {
     this.living -= 1
   }
 
+  /** Opens the dead key at the location of `record` again, without an expiry. It keeps its number and its links. */
+  revive(record: KeyRecord): void {
+    const place = record.location - this.base
+    this.#words[place * WORDS + FACTS] = record.slot
+    this.#held[place] = record
+    this.setExpiry(place, 0)
+    this.setHeapPlace(place, NO_PLACE)
+    this.living += 1
+  }
+
   /** Copies all but the packed bytes of the key at `from` of `source` to the place `to`. */
   #copyRow(source: KeyPage, from: number, to: number): void {
     for (let word = 0; word < WORDS; word += 1)

@@ -46,6 +46,8 @@ export interface Guard {
   beforeChange(record: KeyRecord): void
   /** The record is still in the list of its slot. */
   beforeRemoval?(record: KeyRecord): void
+  /** An undo has put a removed key back, under its old number. */
+  afterReturn?(record: KeyRecord): void
 }
 
 /** A key's value and metadata as of its cut. */

@@ -34,6 +34,24 @@ function slotOfName(key: string): Slot {
   return slotOf(nameBytes, 0, writeText(nameBytes, 0, key))
 }
 
+function recordOf(key: string, value: Value, number: number, changed: Index, used: Ms): KeyRecord {
+  return {
+    key,
+    value,
+    number,
+    slot: slotOfName(key),
+    expiry: 0,
+    changed,
+    used,
+    location: NOWHERE,
+    recent: NO_PLACE,
+    busy: NO_PLACE,
+    isUsed: true,
+  }
+}
+
+type RemovedKey = Pick<KeyRecord, 'key' | 'number' | 'changed' | 'used' | 'location'>
+
 export class KeyStore implements Expiring<Location> {
   readonly order = new KeyOrder((from, to) => this.#move(from, to))
   readonly slots = new SlotKeys(this.order)
@@ -143,22 +161,25 @@ export class KeyStore implements Expiring<Location> {
     const found = this.get(key)
     assert(found === null, 'the key is free')
     this.#missing = null
-    const record: KeyRecord = {
-      key,
-      value,
-      number,
-      slot: slotOfName(key),
-      expiry: 0,
-      changed,
-      used,
-      location: NOWHERE,
-      recent: NO_PLACE,
-      busy: NO_PLACE,
-      isUsed: true,
-    }
+    const record = recordOf(key, value, number, changed, used)
     this.order.push(record)
     this.#index.add(this.#missingHash, record.location)
     this.slots.add(record.slot, record.location)
+    return this.#use(record)
+  }
+
+  /**
+   * Puts a removed key back, without an expiry. The order must be pinned since its removal, all keys that were removed
+   * after it must be back, and those from `nextNumber` on must be gone.
+   */
+  revive(facts: RemovedKey, value: Value, nextNumber: number): KeyRecord {
+    const { key, number, changed, used, location } = facts
+    const record = recordOf(key, value, number, changed, used)
+    record.location = location
+    this.#missing = null
+    this.order.pageOf(location).revive(record)
+    this.#index.add(this.#index.hashOf(key), location)
+    this.slots.revive(record.slot, location, after => this.numberOf(after) >= nextNumber)
     return this.#use(record)
   }
 

@@ -7,7 +7,7 @@ import type { Index, Ms } from '../base/types.ts'
 import { Alarms } from './delivery/alarms.ts'
 import { KeyGuards } from './key-guards.ts'
 import { placeOf } from './key-order.ts'
-import type { KeyFacts, KeyRecord } from './key-record.ts'
+import type { Guard, KeyFacts, KeyRecord } from './key-record.ts'
 import { KeyStore } from './key-store.ts'
 import { Stream } from './types/stream.ts'
 import type { Value } from './types/value.ts'
@@ -17,6 +17,7 @@ export class KeyTable {
   /** Not part of the state. */
   alarms = new Alarms()
   readonly guards = new KeyGuards()
+  savepoint: Required<Omit<Guard, 'afterReturn'>> | null = null
   /** The number of the next new key. */
   nextNumber = 1
 
@@ -30,8 +31,15 @@ export class KeyTable {
     return record
   }
 
+  /** To be called before a write can change `record` or its value. */
+  beforeChange(record: KeyRecord): void {
+    this.guards.beforeChange(record)
+    this.savepoint?.beforeChange(record)
+  }
+
   remove(record: KeyRecord): void {
     this.guards.beforeRemoval(record)
+    this.savepoint?.beforeRemoval(record)
     this.store.remove(record)
     this.alarms.remove(record.key)
   }

@@ -34,6 +34,8 @@ export class KeysCut implements Frames, Guard {
   readonly #early = new EarlyKeys(writeAll)
   /** Keys that left the store before they were written. */
   readonly #removed = new Heap<Pending>(BY_NUMBER)
+  /** The numbers of those that an undo has put back. They are written as they were at their removal. */
+  readonly #returned = new Set<number>()
   /** Keys below this number are written, or being written. */
   #begun = 0
   #current: Cut | null = null
@@ -46,7 +48,11 @@ export class KeysCut implements Frames, Guard {
   }
 
   #isPending({ number }: KeyRecord): boolean {
-    return number >= this.#begun && number < this.#nextNumber
+    return number >= this.#begun && number < this.#nextNumber && !this.#returned.has(number)
+  }
+
+  afterReturn(record: KeyRecord): void {
+    if (this.#isPending(record)) this.#returned.add(record.number)
   }
 
   beforeChange(record: KeyRecord): void {
@@ -82,7 +88,7 @@ export class KeysCut implements Frames, Guard {
     const location = store.order.from(this.#begun)
     const number = location === NOWHERE ? this.#nextNumber : store.numberOf(location)
     const removed = this.#removed.at(0)
-    if (removed !== undefined && removed.number < number) {
+    if (removed !== undefined && removed.number <= number) {
       this.#removed.remove(0)
       return removed
     }

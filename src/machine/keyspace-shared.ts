@@ -4,10 +4,11 @@
 
 import { FIRST_LEVEL, type Level } from '../base/level.ts'
 import type { Index, Ms } from '../base/types.ts'
-import type { KeyListener } from './key-events.ts'
+import type { HeldEvents, KeyListener } from './key-events.ts'
 import type { Micros } from './time-reply.ts'
 import { TouchedKeys } from './touched-keys.ts'
 import { BLOCK_ENTRIES } from './types/stream.ts'
+import type { Savepoint } from './undo/savepoint.ts'
 
 /** Reads that found their key, and those that did not. */
 export type Lookups = { keyHits: number; keyMisses: number }
@@ -44,6 +45,10 @@ export class KeyspaceShared {
   changeNumber = 0
   /** Gets keyspace events; null: none. */
   listener: KeyListener | null = null
+  /** Takes them in its place while a script runs that may be undone. */
+  heldEvents: HeldEvents | null = null
+  /** Null: no script has run lately. */
+  savepoint: Savepoint | null = null
   /** Number of keys that this node has removed because they expired. */
   expired = 0
   /** The node's counts for INFO. */
@@ -97,6 +102,18 @@ export class KeyspaceShared {
     write()
     this.isAsSource = false
     ;[this.now, this.blockEntries, this.listener, this.expired] = own
+  }
+
+  /** Runs a write again, as part of an earlier entry. It causes no events, and its reads are not counted. */
+  asBefore(entry: { now: Ms; index: Index; level: Level }, write: () => void): void {
+    const own = [this.now, this.index, this.level, this.listener, this.isAsked] as const
+    this.now = entry.now
+    this.index = entry.index
+    this.level = entry.level
+    this.listener = null
+    this.isAsked = false
+    write()
+    ;[this.now, this.index, this.level, this.listener, this.isAsked] = own
   }
 
   /** Lets all commands that wait run again, in every database. */

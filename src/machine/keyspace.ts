@@ -66,6 +66,7 @@ export class Keyspace {
     this.databases = sibling?.databases ?? []
     this.databases.push(this)
     this.databases.sort((a, b) => a.number - b.number)
+    this.shared.savepoint?.add(this)
   }
 
   /** Database `number` of the same shard. It is always the same object. */
@@ -83,6 +84,11 @@ export class Keyspace {
   /** Packs recently used keys of all databases, if they are many. Values found before must not be changed. */
   pack(): void {
     for (const keyspace of this.databases) keyspace.#keys.store.pack(this.shared.hasRoom)
+  }
+
+  /** After SWAPDB it is another one. */
+  get table(): KeyTable {
+    return this.#keys
   }
 
   get guards(): KeyGuards {
@@ -110,9 +116,9 @@ export class Keyspace {
 
   /** Sends a keyspace event. @param eventClass one of EVENT */
   notify(eventClass: number, event: string, key: string): void {
-    const { listener } = this.shared
+    const { listener, heldEvents } = this.shared
     if (listener !== null && (listener.classes & eventClass) !== 0)
-      listener.heard(event, key, this.number)
+      (heldEvents ?? listener).heard(event, key, this.number)
   }
 
   /**
@@ -171,9 +177,9 @@ export class Keyspace {
     const record = this.#find(key)
     if (!this.shared.applies) this.#count(key, record !== null)
     if (record === null) return null
+    if (this.shared.applies) this.#keys.beforeChange(record)
     // A read changes no small value, and a cut would keep a copy of it.
-    if (this.shared.applies || (this.guards.isActive && !packer.take(record.value)))
-      this.guards.beforeChange(record)
+    else if (this.guards.isActive && !packer.take(record.value)) this.guards.beforeChange(record)
     if (!this.shared.quiet) record.used = this.shared.age
     return record
   }
@@ -237,7 +243,7 @@ export class Keyspace {
   setExpiry(key: string, expiry: Ms): void {
     const record = this.#find(key)
     if (record === null || record.expiry === expiry) return
-    this.guards.beforeChange(record)
+    this.#keys.beforeChange(record)
     record.changed = this.shared.index
     this.store.setExpiry(record, expiry)
   }
@@ -346,7 +352,7 @@ export class Keyspace {
         this.wake(record.key)
       })
     this.#keys.clear()
-    this.#take(this.#keys)
+    this.take(this.#keys)
   }
 
   /** Exchanges all keys with `other`. Commands that wait and keys that are watched stay with their database. */
@@ -354,12 +360,13 @@ export class Keyspace {
     const [own, theirs] = [this.#keys, other.#keys]
     this.history.noteSwap(own, theirs, this.shared)
     other.history.noteSwap(theirs, own, this.shared)
-    this.#take(theirs)
-    other.#take(own)
+    this.take(theirs)
+    other.take(own)
     this.shared.wakeAll()
   }
 
-  #take(keys: KeyTable): void {
+  /** Makes `keys` those of this database. */
+  take(keys: KeyTable): void {
     this.#keys = keys
     this.queues?.keys.reset()
   }
@@ -374,7 +381,7 @@ export class Keyspace {
   noteChange(key: string): void {
     const record = this.#find(key)
     if (record === null || record.changed === this.shared.index) return
-    this.guards.beforeChange(record)
+    this.#keys.beforeChange(record)
     record.changed = this.shared.index
   }
 
@@ -422,12 +429,13 @@ export class Keyspace {
 
   /** Takes over all databases of `other`, a restored snapshot, which is not used any more. */
   become(other: Keyspace): void {
+    this.shared.savepoint?.release()
     for (const { number } of other.databases) this.database(number)
     for (const own of this.databases) {
       const theirs = other.database(own.number)
       own.history = theirs.history
       own.states = theirs.states
-      own.#take(theirs.#keys)
+      own.take(theirs.#keys)
     }
     this.shared.blockEntries = other.shared.blockEntries
     this.shared.scriptTime = other.shared.scriptTime

@@ -33,6 +33,7 @@ import type { Observer } from './observer.ts'
 import { Queries } from './queries.ts'
 import type { Reply } from './reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './reply-room.ts'
+import type { PausedScript } from './scripts/paused-script.ts'
 import type { ScriptPorts } from './scripts/ports.ts'
 import { ScriptRunner } from './scripts/script-runner.ts'
 import type { ScriptTable } from './scripts/script-table.ts'
@@ -73,9 +74,12 @@ export class Machine implements Surroundings, AlarmSurroundings {
     return this.keyspace.databases.reduce((sum, { size }) => sum + size, 0)
   }
 
-  /** Database 0, which leads to the others, for reads outside of commands. Only commands change them. */
+  /**
+   * Database 0, which leads to the others, for figures and estimates. Only commands change them. While a long script
+   * is paused, they have writes that may be undone.
+   */
   get keyspace(): Keyspace {
-    this.#applier.reachCommand()
+    this.#applier.reachPause()
     return this.#keyspace
   }
 
@@ -124,12 +128,18 @@ export class Machine implements Surroundings, AlarmSurroundings {
   }
 
   /**
-   * Runs the next commands of the current entry, about `most` of them and at most one script or slow write.
+   * Runs the next commands of the current entry, about `most` of them and at most one slow write, short script
+   * or slice of a long one.
    *
    * @returns true if the entry is done, or if there is none
    */
   goOn(most: number): boolean {
     return this.#applier.goOn(most)
+  }
+
+  /** The current entry will not be applied any further. */
+  abandon(): void {
+    this.#applier.abandon()
   }
 
   /** Whether a watched key has changed since `watch`. */
@@ -166,14 +176,19 @@ export class Machine implements Surroundings, AlarmSurroundings {
     return this.#queries.run(this.#keyspace.database(database), spec, args, at, quiet)
   }
 
-  /** Runs a script that cannot write, outside the log. @param run as `runCommand` made it, with its text */
-  evaluate(run: Argv, now: Ms): Reply {
+  /**
+   * Runs a script that cannot write, outside the log.
+   *
+   * @param run      as `runCommand` made it, with its text
+   * @param mayPause only for a machine that applies no entries
+   */
+  evaluate(run: Argv, now: Ms, mayPause = false): Reply | PausedScript {
     this.#applier.reachCommand()
     const runner = new CommandRunner(this.#ownership, this.#queries)
     runner.select(run.database)
     try {
       const at = this.#queries.context(now, this.#room)
-      return new ScriptRunner(runner, this).evaluate(run, at)
+      return new ScriptRunner(runner, this).evaluate(run, at, mayPause)
     } finally {
       this.#keyspace.shared.rest()
     }
@@ -192,6 +207,7 @@ export class Machine implements Surroundings, AlarmSurroundings {
    */
   exportSlots(move: number, ranges: Ranges): SlotExport | null {
     this.#applier.finish()
+    this.#keyspace.shared.savepoint?.release()
     const { states } = this.#keyspace
     const ownership = this.#ownership
     if (!ownership.isKnown || slotsIn(ranges).some(slot => states.hides(slot))) return null
@@ -232,7 +248,8 @@ export class Machine implements Surroundings, AlarmSurroundings {
   }
 
   /**
-   * Packs small keys that are not used any more. Nothing that a command can see changes. No command may be under way.
+   * Packs small keys that are not used any more, and frees what was kept for an undo.
+   * Nothing that a command can see changes. No command may be under way.
    *
    * @param now     ms of a monotonic clock
    * @param hasRoom false: memory is short, so keys are packed even if they are used often
@@ -240,6 +257,7 @@ export class Machine implements Surroundings, AlarmSurroundings {
    */
   reviewKeys(now: Ms, hasRoom: boolean, most: number): void {
     this.#keyspace.shared.hasRoom = hasRoom
+    this.#keyspace.shared.savepoint?.release()
     for (const { store } of this.#keyspace.databases) store.review(now, hasRoom, most)
   }
 
@@ -255,6 +273,8 @@ export class Machine implements Surroundings, AlarmSurroundings {
   /** The state as of now, read in slices while entries are applied. */
   snapshot(): SnapshotCut {
     this.#applier.finish()
+    // An undo must not go back to before the cut.
+    this.#keyspace.shared.savepoint?.release()
     const { runner, index, election } = this.#applier
     return new SnapshotCut({
       keyspace: this.#keyspace,

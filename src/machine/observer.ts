@@ -1,6 +1,7 @@
 // Measures commands while they are applied.
 
 import type { Argv } from '../base/argv.ts'
+import type { Ms } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
 import type { CommandSpec } from './command.ts'
 import type { Reply } from './reply.ts'
@@ -16,8 +17,9 @@ export interface Observer {
   begin(spec: CommandSpec, position: number): void
   /** @param argv points into the entry and is reused for the next command */
   end(argv: Argv, outcome: Reply | Wait): void
-  /** The rest of the entry is applied later, after other work. */
-  paused(): void
-  resumed(): void
+  /** The rest of the entry is applied later, after other work. @returns the time of a command that has not ended */
+  paused(): Ms
+  /** @param spent what `paused` has returned */
+  resumed(spent: Ms): void
   entryDone(): void
 }

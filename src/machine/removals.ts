@@ -27,6 +27,14 @@ type Fingerprint = number
 /** The index of the latest removal of each key. */
 type Generation = Map<Fingerprint, Index>
 
+/** The parts as of a savepoint. Only `young` has changed since: `replaced` has what it had for these keys. */
+type Saved = {
+  readonly buckets: Float64Array | null
+  readonly young: Generation
+  readonly old: Generation
+  readonly replaced: [Fingerprint, Index | undefined][]
+}
+
 function fingerprintOf(key: string): Fingerprint {
   let low = FNV_OFFSET
   let high = key.length
@@ -45,6 +53,29 @@ export class Removals {
   #buckets: Float64Array | null = null
   #young: Generation = new Map()
   #old: Generation = new Map()
+  /** Null: there is no savepoint. */
+  #saved: Saved | null = null
+
+  /** A savepoint begins (undo/savepoint.ts). It ends with `release`. */
+  save(): void {
+    this.#saved = { buckets: this.#buckets, young: this.#young, old: this.#old, replaced: [] }
+  }
+
+  release(): void {
+    this.#saved = null
+  }
+
+  /** Returns to the savepoint. */
+  restore(): void {
+    const { buckets, young, old, replaced } = this.#saved as Saved
+    for (const [fingerprint, index] of replaced.toReversed()) {
+      if (index === undefined) young.delete(fingerprint)
+      else young.set(fingerprint, index)
+    }
+    this.#buckets = buckets
+    this.#young = young
+    this.#old = old
+  }
 
   /**
    * @param index entry that removed the key or, if it expired, that changed it last
@@ -56,7 +87,10 @@ export class Removals {
       this.#noteInBucket(bucketOf(fingerprint), index)
       return
     }
-    this.#young.set(fingerprint, Math.max(index, this.#young.get(fingerprint) ?? 0))
+    const before = this.#young.get(fingerprint)
+    if (before !== undefined && before >= index) return
+    if (this.#saved?.young === this.#young) this.#saved.replaced.push([fingerprint, before])
+    this.#young.set(fingerprint, index)
     if (this.#young.size < GENERATION_KEYS) return
     for (const [oldest, at] of this.#old) this.#noteInBucket(bucketOf(oldest), at)
     this.#old = this.#young
@@ -70,6 +104,7 @@ export class Removals {
 
   #noteInBucket(bucket: number, index: Index): void {
     this.#buckets ??= new Float64Array(BUCKETS)
+    if (this.#saved?.buckets === this.#buckets) this.#buckets = this.#buckets.slice()
     this.#buckets[bucket] = Math.max(index, this.#buckets[bucket] as Index)
   }
 

@@ -3,7 +3,7 @@
 // Commands whose replies can have any size take room for each item before they add it, and stop when
 // there is none left. All replies of a transaction share one room.
 
-import { fail, type Reply } from './reply.ts'
+import { failAtLimit, type Reply } from './reply.ts'
 
 /** The default, and the limit for replies that become part of the state. */
 export const REPLY_BYTES_MAX = 64 * 1024 * 1024
@@ -14,7 +14,7 @@ const WORD_BYTES = 24
 /** The same for a stream entry with its ID and fields. */
 export const ENTRY_BYTES = 384
 
-export const replyTooLarge = fail(
+export const replyTooLarge = failAtLimit(
   'ERR the reply is too large for this node (half of cluster.limits.unread_bytes_max): ask for less at a time',
 )
 

@@ -20,6 +20,8 @@ export type ErrorReply = {
   readonly redirect?: Redirect
   /** When the same command may succeed, in ms. Absent: it depends on the code. */
   readonly retryMs?: number
+  /** It names a limit that Redis does not have. A script that fails after it is undone. */
+  readonly isLimit?: true
 }
 
 /**
@@ -84,6 +86,10 @@ export const ONE: Reply = { kind: 'integer', value: 1 }
 
 export function fail(text: string): ErrorReply {
   return { kind: 'error', text }
+}
+
+export function failAtLimit(text: string): ErrorReply {
+  return { kind: 'error', text, isLimit: true }
 }
 
 export function integer(value: number | bigint): Reply {

@@ -78,6 +78,14 @@ export class SlotKeys {
     this.#set(slot, COUNT, this.count(slot) - 1)
   }
 
+  /** Puts a removed key between the neighbours that its row still names. @param isGone whether the later one is */
+  revive(slot: Slot, location: Location, isGone: (after: Location) => boolean): void {
+    const after = this.after(location)
+    this.#connect(slot, this.#link(location, BEFORE), location)
+    this.#connect(slot, location, after === NOWHERE || isGone(after) ? NOWHERE : after)
+    this.#set(slot, COUNT, this.count(slot) + 1)
+  }
+
   /** The row of a key was copied to `location`. */
   move(slot: Slot, location: Location): void {
     this.#connect(slot, this.#link(location, BEFORE), location)

@@ -5,6 +5,7 @@ import { assert } from '../base/assert.ts'
 import type { TransactionHead } from '../base/transaction.ts'
 import type { ApplyContext } from './command.ts'
 import { array, EMPTY_ARRAY, type Reply } from './reply.ts'
+import { PausedScript } from './scripts/paused-script.ts'
 import { SharedWork } from './scripts/shared-work.ts'
 
 /** Runs the commands of a transaction. */
@@ -14,7 +15,7 @@ export interface TransactionSteps {
   /** Parses the command that begins at `position` of the entry. @returns where it ends */
   parseAt(position: number): number
   /** Runs that command, which may also be a read. It never waits. */
-  runParsed(at: ApplyContext): Reply
+  runParsed(at: ApplyContext): Reply | PausedScript
 }
 
 export class TransactionRun {
@@ -54,7 +55,9 @@ export class TransactionRun {
       this.#position = steps.parseAt(this.#position)
       this.#left -= 1
       const reply = steps.runParsed(at)
-      if (at.asked) this.#replies.push(reply)
+      if (!at.asked) continue
+      if (reply instanceof PausedScript) reply.onEnd(late => this.#replies.push(late))
+      else this.#replies.push(reply)
     }
     return more
   }

@@ -130,6 +130,7 @@ export class Applier<R> {
   fail(): void {
     const batch = this.#open?.batch ?? null
     this.#open = null
+    this.#machine.abandon?.()
     if (batch !== null) failBatch(batch, 'in-doubt')
   }
 }

@@ -41,6 +41,8 @@ export interface StateMachine<R> {
   begin(payload: Buffer, index: Index, outcomes: (R | Wait)[] | null, term: Term): void
   /** Runs about `most` commands of the entry. @returns whether it is done */
   goOn(most: number): boolean
+  /** `goOn` will not be called any more. */
+  abandon?(): void
   /** A running hash over everything applied: equal index, equal digest, on every node. */
   digest(): number
   snapshot(): SnapshotReader

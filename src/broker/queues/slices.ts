@@ -4,7 +4,7 @@
 
 import type { Clock } from '../../base/clock.ts'
 
-export type Sliced<T = void> = Generator<void, T, void>
+export type { Sliced } from '../../base/sliced.ts'
 
 /** A unit is the work for one key or one pending entry, some 100 ns. */
 const SLICE_UNITS = 20_000

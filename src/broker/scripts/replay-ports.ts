@@ -3,6 +3,7 @@
 import { COMMANDS } from '../../machine/commands/table.ts'
 import { LuaEngine } from '../../machine/lua/engine.ts'
 import type { LuaPort } from '../../machine/lua/port.ts'
+import { LongRuns } from '../../machine/scripts/long-runs.ts'
 import type { ScriptPorts } from '../../machine/scripts/ports.ts'
 import { CommandIndex } from '../command-index.ts'
 import { NODE_COMMANDS } from '../commands/table.ts'
@@ -10,5 +11,5 @@ import { RulesReader } from './caller-rights.ts'
 
 export function replayPorts(lua: LuaPort): ScriptPorts {
   const rules = new RulesReader(new CommandIndex(COMMANDS, NODE_COMMANDS))
-  return { engine: new LuaEngine(lua), rightsOf: text => rules.rightsOf(text), audience: null }
+  return { engine: new LuaEngine(lua), longRuns: new LongRuns(), rightsOf: text => rules.rightsOf(text), audience: null }
 }

@@ -10,6 +10,7 @@ import { LuaEngine, type Script } from '../../machine/lua/engine.ts'
 import { parseShebang } from '../../machine/lua/shebang.ts'
 import { commandTooLarge } from '../../machine/refusals.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/reply.ts'
+import { LongRuns } from '../../machine/scripts/long-runs.ts'
 import type { ScriptPorts } from '../../machine/scripts/ports.ts'
 import { runCommand, TERMS } from '../../machine/scripts/script-run.ts'
 import { SHA_DIGITS } from '../../machine/scripts/script-table.ts'
@@ -53,6 +54,7 @@ export class Scripts {
     this.audience = new Audience(context)
     this.ports = {
       engine: new LuaEngine(context.ports.lua),
+      longRuns: new LongRuns(),
       rightsOf: text => rules.rightsOf(text),
       audience: this.audience,
     }
@@ -159,9 +161,10 @@ export class Scripts {
   ): Argv | ErrorReply {
     const { user } = session.account
     const terms = this.#context.ports.options.clusterEnabled ? own | TERMS.SLOTS : own
+    const limits = this.#context.settings.scriptLimits
     // Nobody has logged in only if the user was removed after the command was admitted.
     const rules = user === null ? 'nobody -@all' : rulesOf(user)
-    return runCommand({ terms, rules, sha, text }, argv) ?? commandTooLarge
+    return runCommand({ terms, rules, sha, text, limits }, argv) ?? commandTooLarge
   }
 
   /** Runs a script outside the log, and measures it. @param machine a follower's copy, or an empty one */

@@ -98,12 +98,15 @@ export class WorkMeter implements Observer {
     if (this.#isAlone || !stats.brief || at + 1 === RUN_MAX) this.#endRun()
   }
 
-  paused(): void {
+  paused(): Ms {
     if (this.#runLength > 0) this.#endRun()
+    const spent = this.#current === null ? 0 : this.#clock.monotonic() - this.#since
+    this.#current = null
+    return spent
   }
 
-  resumed(): void {
-    this.#since = this.#clock.monotonic()
+  resumed(spent: Ms): void {
+    this.#since = this.#clock.monotonic() - spent
   }
 
   entryDone(): void {

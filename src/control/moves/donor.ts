@@ -91,7 +91,8 @@ export class Donor {
   #begin(): void {
     const { machine, replica } = this.#shard
     const move = this.#context.map().moves.get(this.id.move)
-    if (move?.from !== replica.shard) return
+    // The export would apply the rest of the entry at once, which may be a long script.
+    if (move?.from !== replica.shard || replica.isAmid) return
     if (machine.ownership.lastMove >= move.id)
       this.#failure = 'the source was fenced for an earlier attempt'
     else if (!replica.isLeader) this.#failure = 'the leader of the source changed'

@@ -9,7 +9,7 @@ import type { Keyspace } from '../keyspace.ts'
 import {
   array,
   type ErrorReply,
-  fail,
+  fail, failAtLimit,
   integer,
   NULL,
   notInteger,
@@ -26,7 +26,7 @@ const badType = fail(
 )
 const badOverflow = fail('ERR Invalid OVERFLOW type specified')
 const onlyGet = fail('ERR BITFIELD_RO only supports the GET subcommand')
-const tooMany = fail(`ERR BITFIELD takes at most ${limits.bitFieldsMax} operations`)
+const tooMany = failAtLimit(`ERR BITFIELD takes at most ${limits.bitFieldsMax} operations`)
 
 const OVERFLOWS = ['WRAP', 'SAT', 'FAIL'] as const
 const VERBS = ['GET', 'SET', 'INCRBY'] as const

@@ -9,7 +9,7 @@ import {
   array,
   bulk,
   type ErrorReply,
-  fail,
+  fail, failAtLimit,
   integer,
   mapOf,
   notInteger,
@@ -25,7 +25,7 @@ const NO_BYTES = Buffer.alloc(0)
 
 const notStrings = fail('ERR The specified keys must contain string values')
 const lengthAndIndexes = fail('ERR If you want both the length and indexes, please just use IDX.')
-const tooLarge = fail(
+const tooLarge = failAtLimit(
   'ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len',
 )
 

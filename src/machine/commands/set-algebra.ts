@@ -6,7 +6,7 @@ import { type CommandSpec, isError } from '../command.ts'
 import { parseCount } from '../integers.ts'
 import type { Keyspace } from '../keyspace.ts'
 import type { Prng } from '../prng.ts'
-import { type ErrorReply, fail, integer, wrongType } from '../reply.ts'
+import { type ErrorReply, fail, failAtLimit, integer, wrongType } from '../reply.ts'
 import { BulksBuilder } from '../types/bulks-builder.ts'
 import { MemberSet } from '../types/member-set.ts'
 import { scriptingLevelCommand as command } from './facts.ts'
@@ -17,7 +17,7 @@ import { store } from './zset-shared.ts'
 
 const noKeys = fail('ERR numkeys should be greater than 0')
 const fewKeys = fail("ERR Number of keys can't be greater than number of args")
-const manyKeys = fail(`ERR a command combines at most ${limits.combinedSetsMax} sets`)
+const manyKeys = failAtLimit(`ERR a command combines at most ${limits.combinedSetsMax} sets`)
 
 const NOTHING = new MemberSet(0, 0)
 

@@ -12,7 +12,7 @@ import {
   array,
   bulk,
   type ErrorReply,
-  fail,
+  fail, failAtLimit,
   integer,
   NULL,
   type Reply,
@@ -38,7 +38,7 @@ import {
 type Source = Values['list' | 'set' | 'zset']
 
 const notDoubles = fail("ERR One or more scores can't be converted into double")
-const tooMuch = fail(
+const tooMuch = failAtLimit(
   `ERR SORT would read more than ${limits.sortReadsMax} elements and keys: sort less at a time`,
 )
 

@@ -8,7 +8,7 @@ import type { Keyspace } from '../keyspace.ts'
 import {
   array,
   type ErrorReply,
-  fail,
+  fail, failAtLimit,
   integer,
   NULL,
   OK,
@@ -25,7 +25,7 @@ import { asIs, command, firstKey } from './facts.ts'
 import { expiryOf, type Lifetime, lifetimeAt } from './lifetime.ts'
 import { store } from './set.ts'
 
-export const tooLong = fail('ERR string exceeds maximum allowed size (proto-max-bulk-len)')
+export const tooLong = failAtLimit('ERR string exceeds maximum allowed size (proto-max-bulk-len)')
 
 function pairsOf(command: string) {
   const arity = fail(`ERR wrong number of arguments for '${command}' command`)

@@ -2,12 +2,12 @@
 
 import { limits } from '../../base/limits.ts'
 import type { Prng } from '../prng.ts'
-import { fail } from '../reply.ts'
+import { failAtLimit } from '../reply.ts'
 import { BulksBuilder } from '../types/bulks-builder.ts'
 import type { VisitScored } from '../types/scored-entry.ts'
 import { SortedSet } from '../types/sorted-set.ts'
 
-export const tooMuch = fail(
+export const tooMuch = failAtLimit(
   `ERR the command would go through more than ${limits.combinedMembersMax} members or ${limits.combinedBytesMax} bytes: use smaller sets or ranges`,
 )
 

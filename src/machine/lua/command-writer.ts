@@ -10,7 +10,7 @@ const SLAB_BYTES = 32 * 1024
 /** `$`, the digits of a length, and two ends of lines. */
 const FRAME_BYTES_MAX = 16
 const NUMBER_BYTES_MAX = 32
-/** Redis 7.0 prints a number with all digits that a double has. */
+/** Below UNDO_LEVEL a number has all digits of a double, as in Redis 7.0. */
 const PRECISION = 17
 /** Longer strings are copied by the runtime. */
 const LOOP_BYTES_MAX = 256
@@ -37,7 +37,7 @@ export class CommandWriter {
    *
    * @returns null if one is no string and no number
    */
-  take(lua: Stack): Argv | null {
+  take(lua: Stack, hasShortNumbers: boolean): Argv | null {
     const count = lua.top
     const first = lua.slot(1)
     const end = first + count * VALUE.bytes
@@ -70,7 +70,8 @@ export class CommandWriter {
     for (let slot = first; slot < end; slot += VALUE.bytes) {
       let length: number
       if (ints[(slot + VALUE.type) >> 2] === TYPE.number) {
-        const text = lua.numberText(doubles[slot >> 3] as number, PRECISION)
+        const value = doubles[slot >> 3] as number
+        const text = hasShortNumbers ? lua.shortText(value) : lua.numberText(value, PRECISION)
         length = text.length
         at = writeHead(view, at, DOLLAR, length)
         for (let i = 0; i < length; i += 1) bytes[at + i] = text.charCodeAt(i)

@@ -2,6 +2,8 @@
 
 import { ADDRESS, PAGE_BYTES, STATE, VALUE } from './layout.ts'
 import { CODEC_DEPTH_MAX, COST, MEMORY_BYTES_MAX, WRITER_MEMORY_BYTES_MAX } from './limits.ts'
+import { Pauses, SPENT } from './pauses.ts'
+import { MODE } from './pausable.ts'
 import type { Meter } from './port.ts'
 import { type Exports, type Imports, type Module, type Native, wasm } from './webassembly.ts'
 
@@ -18,8 +20,6 @@ export type Hooks = {
 
 /** Thrown for an error of Lua, and caught by the innermost protected call. */
 const LONG_JUMP = Symbol('long jump')
-/** Thrown by the host when the work is spent. */
-export const SPENT = Symbol('spent')
 /** Few functions have more values on their stack. */
 const ORDINARY_VALUES = 32
 const WORK_LEFT = ADDRESS.workLeft >> 2
@@ -40,7 +40,17 @@ export class Instance implements Meter {
   doubles!: Float64Array
   /** Work that the run may use in all. */
   bound = 0
+  /** Null: the module cannot pause. */
+  readonly pauses: Pauses | null
+  /** See `meetLimit`. */
+  hasMetLimit = false
+  /** Whether the run was stopped for its memory. */
+  isOutOfMemory = false
+  /** The work that is left beside the counter in the module, which has 31 bits. */
+  #reserve = 0
   #memoryBytesMax = MEMORY_BYTES_MAX
+  /** Whether a run that gets no memory is stopped. Otherwise it gets an error of Lua. */
+  #stopsForMemory = false
   readonly #adapter = new wasm.Module(ADAPTER)
 
   constructor(module: Module, hooks: Hooks) {
@@ -51,6 +61,7 @@ export class Instance implements Meter {
     }
     Object.assign(imports['env'] as object, {
       exit: hooks.onReadOnly,
+      _emscripten_get_now_is_monotonic: () => this.pauses?.onSpent() ?? -1,
       _tzset_js: (to: number, _format: number, from: number) => hooks.printNumber(to, from),
       invoke_vii: (f: number, state: number, data: number) => this.#protect(f, state, data),
       _emscripten_throw_longjmp: () => {
@@ -64,22 +75,54 @@ export class Instance implements Meter {
     })
     Object.assign(imports['wasi_snapshot_preview1'] as object, { fd_close: hooks.onDeepPattern })
     this.c = new wasm.Instance(module, imports).exports as Exports
+    this.pauses = this.c.mode === undefined ? null : new Pauses(this, this.c.mode)
     this.#view()
     this.ints[ADDRESS.heapEnd >> 2] = ADDRESS.heap
   }
 
   get left(): number {
+    return this.counter + this.#reserve
+  }
+
+  /** The work until the module stops, or asks the host. */
+  get counter(): number {
     return this.ints[WORK_LEFT] as number
   }
 
+  /** Gives the counter at most `work` of what is left. */
+  allow(work: number): void {
+    const { left } = this
+    this.ints[WORK_LEFT] = Math.min(left, work)
+    this.#reserve = left - this.counter
+  }
+
   add(work: number): void {
-    this.ints[WORK_LEFT] = Math.max((this.ints[WORK_LEFT] as number) - Math.ceil(work), -1)
+    this.pauses?.exempt(Math.ceil(work))
+    this.#count(Math.ceil(work))
+  }
+
+  /** @returns false: the counter is spent, and the rest was taken from the reserve */
+  #count(work: number): boolean {
+    const counter = (this.ints[WORK_LEFT] as number) - work
+    this.ints[WORK_LEFT] = counter < 0 ? -1 : counter
+    if (counter >= 0) return true
+    this.#reserve = Math.max(0, this.#reserve + Math.floor(counter) + 1)
+    return false
+  }
+
+  meetLimit(): void {
+    this.hasMetLimit = true
+  }
+
+  exceedMemory(): void {
+    this.isOutOfMemory ||= this.left >= 0
+    this.#count(Number.MAX_SAFE_INTEGER)
   }
 
   extend(work: number): void {
     if (this.left < 0) return
     this.bound += work
-    this.ints[WORK_LEFT] = this.left + work
+    this.ints[WORK_LEFT] = this.counter + work
   }
 
   extendMemory(): void {
@@ -88,16 +131,27 @@ export class Instance implements Meter {
 
   /** @throws SPENT if the run has not that much work left */
   charge(work: number): void {
-    const left = (this.ints[WORK_LEFT] as number) - work
-    this.ints[WORK_LEFT] = left < 0 ? -1 : left
-    if (left < 0) throw SPENT
+    if (this.#count(work)) return
+    if (this.pauses === null) throw SPENT
+    this.pauses.check()
   }
 
-  /** Begins a run or a compilation. */
-  begin(work: number): void {
+  /**
+   * Begins a run or a compilation.
+   *
+   * @param first       the part of `work` that the counter gets
+   * @param memoryBytes the run is stopped if it needs more; null: the bounds and the error of earlier levels
+   */
+  begin(work: number, first = work, memoryBytes: number | null = null): void {
     this.bound = work
-    this.#memoryBytesMax = MEMORY_BYTES_MAX
-    this.ints[WORK_LEFT] = work
+    this.#memoryBytesMax = memoryBytes ?? MEMORY_BYTES_MAX
+    this.#stopsForMemory = memoryBytes !== null
+    this.hasMetLimit = false
+    this.isOutOfMemory = false
+    this.#reserve = work
+    this.ints[WORK_LEFT] = 0
+    this.allow(first)
+    this.pauses?.begin()
     this.c.stackRestore(ADDRESS.heap)
   }
 
@@ -130,12 +184,17 @@ export class Instance implements Meter {
 
   /** The `setjmp` of Emscripten. */
   #protect(f: number, state: number, data: number): void {
-    const stack = this.c.stackSave()
-    const nested = this.bytes[state + STATE.nestedCalls] as number
+    const { pauses } = this
+    const kept = pauses?.mode === MODE.rewind ? pauses.protectedCalls.pop() : undefined
+    const stack = kept?.stack ?? this.c.stackSave()
+    const nested = kept?.nested ?? (this.bytes[state + STATE.nestedCalls] as number)
+    const hostDepth = pauses?.hostDepth ?? 0
     try {
       this.c.__indirect_function_table.get(f)(state, data)
+      if (pauses?.mode === MODE.unwind) pauses.protectedCalls.push({ stack, nested })
     } catch (thrown) {
       if (thrown !== LONG_JUMP) throw thrown
+      pauses?.leaveHost(hostDepth)
       this.charge(COST.error + this.#unwoundLevels(state, nested) * COST.unwoundCall)
       // The matcher calls no Lua, so an error leaves all of its levels.
       this.ints[ADDRESS.patternDepth >> 2] = 0
@@ -156,7 +215,11 @@ export class Instance implements Meter {
 
   /** Costs no work, since an earlier run may have grown the memory. If the host has no memory, it throws. */
   #grow(size: number): number {
-    if (size > this.#memoryBytesMax) return 0
+    if (size > this.#memoryBytesMax) {
+      if (!this.#stopsForMemory) return 0
+      this.exceedMemory()
+      throw SPENT
+    }
     const wanted = Math.min(Math.max(size, this.bytes.length * 2), this.#memoryBytesMax)
     this.c.memory.grow(Math.ceil((wanted - this.bytes.length) / PAGE_BYTES))
     this.#view()

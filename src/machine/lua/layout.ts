@@ -7,8 +7,11 @@ export const MODULE_SHA1 = 'bbe5457fd6b5bcbf0da875655dc24126fd398391'
 export const FUNCTION = {
   /** Imports that only the libraries `os` and `io` use. The patches call the host through them. */
   onReadOnly: 0,
+  onSpent: 5,
   onDeepPattern: 11,
   printNumber: 20,
+  /** `invoke_vii`, the import that makes a protected call. */
+  protect: 1,
   /** The first function that is no import. */
   first: 27,
   lua_tointeger: 48,
@@ -26,7 +29,7 @@ export const INITIAL_PAGES = 64
 
 /** The memory, from its lowest address. */
 export const ADDRESS = {
-  /** Work that the run may still use. */
+  /** Work that the run may use before the host is asked. */
   workLeft: 16,
   /** How deep the matcher is nested. */
   patternDepth: 20,

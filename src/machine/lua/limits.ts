@@ -3,9 +3,24 @@
 const KIB = 1024
 const MIB = 1024 * KIB
 
-/** Work of one run, and of one compilation. A unit is about a nanosecond (docs/internals/decisions/0025). */
+/** What one run may use from UNDO_LEVEL on. The leader writes its settings into the run's command. */
+export type RunLimits = { readonly work: number; readonly memoryBytes: number }
+/** What a command gets that names none, and the most that it can name. */
+export const SCRIPT_WORK = { usual: 20_000_000_000, max: 1e12 } as const
+export const SCRIPT_MEMORY_BYTES = { usual: 256 * MIB, max: 1024 * MIB } as const
+/** Work of a run in the module that cannot pause. A run that needs more begins again in the other one. */
+export const FIRST_TRY_WORK = 25_000_000
+/** Work between two pauses. */
+export const SLICE_WORK = 2_000_000
+/** Work within one function of the host, such as `cjson.decode`. A run cannot pause there. */
+export const STRETCH_WORK_MAX = 500_000_000
+
+/**
+ * Work of one compilation, and of a run that cannot pause: on a follower's copy, or below UNDO_LEVEL. A unit is about a
+ * nanosecond (docs/internals/decisions/0025).
+ */
 export const RUN_WORK_MAX = 250_000_000
-/** Memory of the engine: its data, its C stack and the heap of one run. */
+/** Memory of the engine for these: its data, its C stack and the heap of one run. */
 export const MEMORY_BYTES_MAX = 64 * MIB
 /** The same after the run has written. Lua collects garbage only when its heap has doubled. */
 export const WRITER_MEMORY_BYTES_MAX = 160 * MIB

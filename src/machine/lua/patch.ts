@@ -4,12 +4,10 @@
 // matcher, long chains in a hash table. So every function and every loop of the module charges for itself.
 
 import { ADDRESS, FUNCTION, INITIAL_PAGES, MATCH, PAGE_BYTES, TABLE } from './layout.ts'
-import { PATTERN_DEPTH_MAX, WRITER_MEMORY_BYTES_MAX } from './limits.ts'
-import { type Instruction, leb, OP, WasmReader } from './wasm-reader.ts'
+import { PATTERN_DEPTH_MAX, SCRIPT_MEMORY_BYTES } from './limits.ts'
+import { pausable } from './pausable.ts'
+import { type Instruction, leb, moduleOf, OP, SECTION, sized, VALUE_TYPE, WasmReader } from './wasm-reader.ts'
 
-const HEADER_BYTES = 8
-const SECTION = { type: 1, function: 3, memory: 5, code: 10 } as const
-const TYPE = { none: 0x40, f64: 0x7c } as const
 const HAS_MAXIMUM = 1
 /** This many instructions cost one unit of work. */
 const INSTRUCTIONS_PER_UNIT = 6
@@ -17,7 +15,7 @@ const INSTRUCTIONS_PER_UNIT = 6
 const CHARGE_MAX = 6
 /** The NaN that x64 makes of 0/0. Other processors make another. */
 const NAN_BYTES = [0, 0, 0, 0, 0, 0, 0xf8, 0xff]
-const TRUNCATE_SATURATING = [0xfc, 0x02]
+const TRUNCATE_SATURATING = [OP.truncateSaturating, 0x02]
 /** The operand of `i32.const -2147483648`, read without a sign. */
 const INT_MIN_OPERAND = 2 ** 35 - 2 ** 31
 
@@ -29,7 +27,7 @@ const load = (address: number) => [...constant(address), OP.load, 2, 0]
 const when = (condition: number[], then: number[]) => [
   ...condition,
   OP.if,
-  TYPE.none,
+  VALUE_TYPE.none,
   ...then,
   OP.end,
 ]
@@ -46,11 +44,11 @@ const CHARGES = Array.from({ length: CHARGE_MAX }, (_, i) =>
 )
 /** The collector meets the objects of a large heap in no order. */
 const CHARGE_CACHE_MISS = change(ADDRESS.workLeft, OP.subtract, 80)
+const IS_SPENT = [...load(ADDRESS.workLeft), ...constant(0), OP.lessThan]
 /** A trap is no error of Lua, so no `pcall` catches it. */
-const STOP_IF_SPENT = when(
-  [...load(ADDRESS.workLeft), ...constant(0), OP.lessThan],
-  [OP.unreachable],
-)
+const STOP_IF_SPENT = when(IS_SPENT, [OP.unreachable])
+/** The host ends the run, pauses it, or lets it go on. */
+const ASK_IF_SPENT = when(IS_SPENT, [OP.call, FUNCTION.onSpent, OP.drop])
 /** For a function whose parameters begin with a state and a table. */
 const REFUSE_READ_ONLY = when(
   [OP.localGet, 1, OP.loadSignedByte, 0, TABLE.marks, ...constant(0), OP.lessThan],
@@ -65,54 +63,37 @@ const ENTER_PATTERN = [
 ]
 const LEAVE_PATTERN = change(ADDRESS.patternDepth, OP.subtract, 1)
 
-/** @param original the build that layout.ts describes */
-export function patched(original: Uint8Array): Uint8Array {
+/**
+ * @param original the build that layout.ts describes
+ * @param pauses   whether a run may pause when its counter is spent. It counts the same work either way, and is slower
+ */
+export function patched(original: Uint8Array, pauses = false): Uint8Array {
   const reader = new WasmReader(original, 0)
-  const parts = [reader.take(HEADER_BYTES)]
-  let parametersOfType: number[] = []
-  let parameters: number[] = []
-  while (reader.at < original.length) {
-    const id = reader.byte()
-    let content = reader.take(reader.integer())
-    const section = new WasmReader(content, 0)
-    if (id === SECTION.type) parametersOfType = section.list(() => parameterCount(section))
-    if (id === SECTION.function)
-      parameters = section.list(() => parametersOfType[section.integer()] as number)
-    if (id === SECTION.memory) {
-      content = Uint8Array.from([
-        1,
-        HAS_MAXIMUM,
-        ...leb(INITIAL_PAGES),
-        ...leb(WRITER_MEMORY_BYTES_MAX / PAGE_BYTES),
-      ])
-    }
-    if (id === SECTION.code) {
-      const bodies = section.list(i =>
-        patchedBody(section.take(section.integer()), FUNCTION.first + i, parameters[i] as number),
-      )
-      content = Buffer.concat([Uint8Array.from(leb(bodies.length)), ...bodies.map(sized)])
-    }
-    parts.push(Uint8Array.of(id), sized(content))
-  }
-  return Buffer.concat(parts)
+  const header = reader.header()
+  const sections = reader.sections()
+  const open = (id: number) => new WasmReader(sections.get(id) as Uint8Array, 0)
+  const types = open(SECTION.type).signatures()
+  const functions = open(SECTION.function)
+  const parameters = functions.list(() => types[functions.integer()]?.parameters.length as number)
+  const pages = [...leb(INITIAL_PAGES), ...leb(SCRIPT_MEMORY_BYTES.max / PAGE_BYTES)]
+  sections.set(SECTION.memory, Uint8Array.from([1, HAS_MAXIMUM, ...pages]))
+  const code = open(SECTION.code)
+  const check = pauses ? ASK_IF_SPENT : STOP_IF_SPENT
+  const bodies = code.list(i =>
+    patchedBody(code.take(code.integer()), FUNCTION.first + i, parameters[i] as number, check),
+  )
+  const count = Uint8Array.from(leb(bodies.length))
+  sections.set(SECTION.code, Buffer.concat([count, ...bodies.map(sized)]))
+  const module = moduleOf(header, sections)
+  return pauses ? pausable(module, [FUNCTION.onSpent, FUNCTION.protect]) : module
 }
 
-function sized(bytes: Uint8Array): Uint8Array {
-  return Buffer.concat([Uint8Array.from(leb(bytes.length)), bytes])
-}
-
-function parameterCount(types: WasmReader): number {
-  types.byte()
-  const count = types.take(types.integer()).length
-  types.take(types.integer())
-  return count
-}
-
-function patchedBody(body: Uint8Array, index: number, parameters: number): Uint8Array {
+/** @param check follows the charge of each loop */
+function patchedBody(body: Uint8Array, index: number, parameters: number, check: number[]): Uint8Array {
   const reader = new WasmReader(body, 0)
   const locals = reader.list(() => ({ count: reader.integer(), type: reader.byte() }))
   const spare = leb(locals.reduce((sum, { count }) => sum + count, parameters))
-  locals.push({ count: 1, type: TYPE.f64 })
+  locals.push({ count: 1, type: VALUE_TYPE.f64 })
   const code: Instruction[] = []
   while (reader.at < body.length) code.push(reader.instruction())
   const charges = chargesOf(code)
@@ -136,7 +117,7 @@ function patchedBody(body: Uint8Array, index: number, parameters: number): Uint8
     if (op === OP.loop) {
       emit(charges.get(instruction) as number[])
       // Only a loop can take long, so no other place needs the check.
-      emit(STOP_IF_SPENT)
+      emit(check)
     }
     if (op >= OP.f64Ceil && op <= OP.f64Divide) emit(oneNan)
   }

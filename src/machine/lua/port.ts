@@ -27,6 +27,8 @@ export interface ScriptHost {
   seed(): number
   /** The bound on the reply of the run, at least REPLY_BYTES_MAX. Asked for when the script has returned. */
   replyBytesMax(): number
+  /** Whether numbers become arguments with the fewest digits, as in Redis 7.4. Otherwise they have 17. */
+  readonly hasShortNumbers?: boolean
 }
 
 export interface Meter {
@@ -38,4 +40,8 @@ export interface Meter {
   extend(work: number): void
   /** Raises the bound on the memory of the run to WRITER_MEMORY_BYTES_MAX. */
   extendMemory(): void
+  /** A limit of ours has refused something. The script may go on, but if it ends in an error, it counts as stopped. */
+  meetLimit(): void
+  /** Stops the run when the command has returned, because it has too much memory. */
+  exceedMemory(): void
 }

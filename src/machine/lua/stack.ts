@@ -3,10 +3,12 @@
 // Values are read and written in the memory where that is safe, since a call into the module costs more.
 // Strings of JavaScript have one character for each byte.
 
+import { doubleText } from '../../base/double-text.ts'
 import { Instance } from './instance.ts'
 import { ADDRESS, STATE, STRING, TABLE, VALUE } from './layout.ts'
 import { CODEC_DEPTH_MAX, COST, INNER_CODEC_DEPTH_MAX, SHALLOW_CALLS_MAX } from './limits.ts'
 import { generalText, specialText } from './number-text.ts'
+import { MODE } from './pausable.ts'
 import type { Exports, Module } from './webassembly.ts'
 
 export const TYPE = {
@@ -27,6 +29,7 @@ export const READ_ONLY = 'Attempt to modify a readonly table'
 /** Longer strings are copied by the runtime, shorter ones by a loop. */
 const LOOP_BYTES_MAX = 48
 const LUA_PRECISION = 14
+const OUT_OF_MEMORY = 4
 
 /** @returns how many values from the top of the stack are its results */
 export type HostFunction = (lua: Stack) => number
@@ -41,6 +44,8 @@ export class Stack {
   constructor(module: Module) {
     const raiseIn = (level: number, text: string) => (state: number) => {
       this.state = state
+      this.vm.pauses?.enterHost()
+      if (level > 0) this.vm.meetLimit()
       return this.raise(text, level)
     }
     this.vm = new Instance(module, {
@@ -61,6 +66,16 @@ export class Stack {
   get codecDepthMax(): number {
     const calls = this.vm.bytes[this.state + STATE.nestedCalls] as number
     return calls > SHALLOW_CALLS_MAX ? INNER_CODEC_DEPTH_MAX : CODEC_DEPTH_MAX
+  }
+
+  /** The run is pausing: the host function returns at once. */
+  get isUnwinding(): boolean {
+    return this.vm.pauses?.mode === MODE.unwind
+  }
+
+  /** The run goes on after a pause: the host function repeats `tryCallPausing`, and nothing before it. */
+  get isRewinding(): boolean {
+    return this.vm.pauses?.mode === MODE.rewind
   }
 
   type(index: number): number {
@@ -191,10 +206,20 @@ export class Stack {
 
   /** Makes a C function. Only for the time before the first image, since the table of functions is in no image. */
   pointerTo(f: HostFunction): number {
+    const { pauses } = this.vm
+    if (pauses === null)
+      return this.vm.addFunction(state => {
+        this.state = state
+        this.vm.charge(COST.crossing)
+        return f(this)
+      })
     return this.vm.addFunction(state => {
       this.state = state
-      this.vm.charge(COST.crossing)
-      return f(this)
+      pauses.enterHost()
+      if (!this.isRewinding) this.vm.charge(COST.crossing)
+      const results = f(this)
+      pauses.leaveHost()
+      return results
     })
   }
 
@@ -277,7 +302,16 @@ export class Stack {
     const { state } = this
     const status = this.c.lua_pcall(state, args, results, handler)
     this.state = state
+    if (status === OUT_OF_MEMORY) this.vm.meetLimit()
     return status === 0
+  }
+
+  /** The same for a caller that minds `isUnwinding` and `isRewinding`, so that the run may pause inside. */
+  tryCallPausing(args: number, results: number, handler: number): boolean {
+    this.vm.pauses?.leaveHost()
+    const isDone = this.tryCall(args, results, handler)
+    this.vm.pauses?.enterHost()
+    return isDone
   }
 
   /** Raises the value on top as an error of Lua. */
@@ -354,6 +388,12 @@ export class Stack {
       : specialText(value, (ints[(from >> 2) + 1] as number) < 0)
     this.#write(text, to)
     this.vm.bytes[to + text.length] = 0
+  }
+
+  /** The fewest digits that read back as `value`, and their work. */
+  shortText(value: number): string {
+    this.vm.charge(Number.isSafeInteger(value) ? 3 * COST.value : COST.number)
+    return value === 0 ? '0' : doubleText(value)
   }
 
   /** `%.Ng`, and its work. */

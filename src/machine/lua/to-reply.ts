@@ -19,9 +19,9 @@ const TOO_DEEP = fail('ERR reached lua stack limit')
 export function popReply(lua: Stack, protocol: 2 | 3, bytesMax: number): Reply {
   const converter = new Converter(lua, protocol, bytesMax)
   const reply = converter.pop(0)
-  return converter.room < 0
-    ? fail(`ERR the reply of the script is larger than ${bytesMax} bytes`)
-    : reply
+  if (converter.room >= 0) return reply
+  lua.vm.meetLimit()
+  return fail(`ERR the reply of the script is larger than ${bytesMax} bytes`)
 }
 
 /** A string or a number as one line of text, for an error or a status. Bytes that are no UTF-8 are replaced. */

@@ -39,5 +39,7 @@ type FunctionName =
 /** The C interface of Lua 5.1, as far as the host uses it. Pointers are offsets into `memory`. */
 export type Exports = Readonly<Record<FunctionName, Native>> & {
   readonly memory: Memory
+  /** Only in the module that can pause (pausable.ts). */
+  readonly mode?: { value: number }
   readonly __indirect_function_table: Table
 }

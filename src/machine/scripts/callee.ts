@@ -6,6 +6,7 @@
 import type { CommandSpec } from '../command.ts'
 import { soleKey } from '../keys-of.ts'
 import { COPYING, type Estimate, estimateOf } from '../work.ts'
+import { closeEstimateOf } from './close-estimates.ts'
 
 const SCANS: ReadonlySet<string> = new Set(['hscan', 'keys', 'scan', 'sscan', 'zscan'])
 /** Approximate memory of an element beside its bytes, and of a group, a consumer or a copy in another database. */
@@ -30,6 +31,11 @@ export class Callee {
   readonly soleKey: number
   /** Null: its words and its reply show all of its work. */
   readonly unseenWork: Estimate | null
+  /** The same from UNDO_LEVEL on. */
+  readonly closeWork: Estimate | null
+  readonly isOfStreams: boolean
+  /** Whether it adds about as many bytes as it reads. */
+  readonly copies: boolean
   readonly parse: CommandSpec['parse']
   readonly level: CommandSpec['level']
   readonly withSlots: CommandSpec['withSlots']
@@ -48,11 +54,20 @@ export class Callee {
     this.hasKeyPatterns = spec.keyPatterns !== undefined
     this.soleKey = spec.moreKeys === undefined ? soleKey(spec) : 0
     this.unseenWork = estimateOf(spec)
+    this.closeWork = closeEstimateOf(spec, this.unseenWork)
+    this.isOfStreams = spec.group === 'stream'
+    this.copies = COPYING.has(spec.name)
     this.parse = spec.parse
     this.level = spec.level
     this.withSlots = spec.withSlots
     this.prepared = spec.prepared
     this.#creates = CREATING.test(spec.name)
+  }
+
+  /** Approximate memory that a write of `bytes` adds to a stream, beside the entries that become pending. */
+  streamBytes(bytes: number): number {
+    if (this.#creates) return bytes + (this.name.startsWith('xgroup') ? OBJECT_BYTES : 0)
+    return this.addsData ? bytes : 0
   }
 
   /** Approximate memory that a write of `count` words adds, beside their bytes and new keys. */

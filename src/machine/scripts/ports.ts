@@ -4,6 +4,7 @@ import type { Argv } from '../../base/argv.ts'
 import type { CommandFacts } from '../command.ts'
 import type { LuaEngine } from '../lua/engine.ts'
 import type { ErrorReply, Reply } from '../reply.ts'
+import type { LongRuns } from './long-runs.ts'
 
 /** Why a script may not call a command. */
 export type Denied = {
@@ -23,6 +24,8 @@ export interface ScriptRights {
   allows(argv: Argv): boolean | null
   /** Comparisons of names with patterns for the last question. */
   readonly steps: number
+  /** Forgets the questions so far. */
+  rewind(): void
 }
 
 /** Learns what a script does, on the node that its client asked. It must not throw, and cannot change the run. */
@@ -42,6 +45,7 @@ export interface ScriptAudience {
 export interface ScriptPorts {
   /** One for all shards of a node. */
   readonly engine: LuaEngine
+  readonly longRuns: LongRuns
   /** Begins a run for a caller with these rules; '': one who may do everything. */
   rightsOf(rules: string): ScriptRights
   /** Null: there are no clients. */

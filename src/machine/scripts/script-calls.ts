@@ -4,7 +4,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
-import { BACKLOG_LEVEL } from '../../base/level.ts'
+import { BACKLOG_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { fitsEntry } from '../../base/multibulk.ts'
 import { slotOf } from '../../base/slot.ts'
@@ -19,10 +19,11 @@ import { keysOf } from '../keys-of.ts'
 import { REPLY_BYTES_MAX, RUN_WORK_MAX } from '../lua/limits.ts'
 import type { Meter, ScriptHost } from '../lua/port.ts'
 import { channelTooLong, commandTooLarge, keyTooLong } from '../refusals.ts'
-import { type ErrorReply, fail, NULL_ARRAY, OK, type Reply, ZERO } from '../reply.ts'
+import { type ErrorReply, fail, failAtLimit, NULL_ARRAY, OK, type Reply, ZERO } from '../reply.ts'
 import { type Micros, microsAfter, timeReply } from '../time-reply.ts'
 import { copiedBytes, MICROSECOND, SAMPLES } from '../work.ts'
 import { COMBINING } from '../zset-work.ts'
+import type { AddedMemory } from './added-memory.ts'
 import { findCallable, publish, select, spublish, time } from './callable.ts'
 import { Callee } from './callee.ts'
 import type { ScriptAudience, ScriptRights } from './ports.ts'
@@ -57,6 +58,8 @@ const GROUP_WORK = 100
 /** Approximate memory of a new key, and of a message that waits for the end of the turn, beside their bytes. */
 const KEY_BYTES = 1024
 const MESSAGE_BYTES = 512
+/** A pending entry takes about this part of the room that it has in a reply. */
+const PENDING_SHARE = 1 / 8
 /** A pattern that is literal up to the end of its hash tag. All keys that match it have that tag. */
 const TAGGED_PATTERN = /^[^{*?[\\]*\{[^}*?[\\]+\}/
 
@@ -67,7 +70,7 @@ const otherSlot = fail('ERR Script attempted to access keys that do not hash to 
 const withoutKeys = fail('ERR a script without KEYS cannot use keys in a cluster: name one of them')
 const allSlots = fail('ERR a script cannot use the keys of all slots in a cluster')
 const addsTooMuch = fail('ERR the command would add more data than a script may')
-const readsTooMuch = fail('ERR the reply is too large for a script: ask for less at a time')
+const readsTooMuch = failAtLimit('ERR the reply is too large for a script: ask for less at a time')
 const needsLeader = fail(
   'ERR a script cannot use a cron rule: add the entry with a command of its own',
 )
@@ -110,8 +113,13 @@ export class ScriptCalls implements ScriptHost {
   addedBytes = 0
   #extensions = 0
   #commands = 0
-  /** Null: the run is outside the log or below BACKLOG_LEVEL. Then its bounds are fixed, and TIME has whole ms. */
+  readonly hasShortNumbers: boolean
+  /** Only for a run in the log at BACKLOG_LEVEL. */
   readonly #allowance: WorkAllowance | null
+  /** Only for a run that is undone at a limit. */
+  readonly #memory: AddedMemory | null
+  /** Room for the reply to one command. */
+  readonly #readBytes: number
   /** What TIME has answered in this run. */
   #time: Micros | null = null
   readonly #runner: CommandRunner
@@ -128,12 +136,16 @@ export class ScriptCalls implements ScriptHost {
     at: ApplyContext,
     conditions: Conditions,
     checksum: WriteChecksum,
+    memory: AddedMemory | null = null,
   ) {
     this.#runner = runner
     this.#at = at
     this.#conditions = conditions
     this.#checksum = checksum
-    this.#allowance = at.kept && at.level >= BACKLOG_LEVEL ? new WorkAllowance() : null
+    this.hasShortNumbers = at.level >= UNDO_LEVEL
+    this.#allowance = at.kept && at.level === BACKLOG_LEVEL ? new WorkAllowance() : null
+    this.#memory = memory
+    this.#readBytes = Math.max(READ_BYTES_MAX, (memory?.bytesMax ?? 0) / 2)
   }
 
   call(argv: Argv, meter: Meter): Reply {
@@ -141,20 +153,21 @@ export class ScriptCalls implements ScriptHost {
     if (!(callee instanceof Callee)) return callee
     const { rights, audience } = this.#conditions
     argv.database = this.#runner.keyspace.number
+    // Other runs of the same caller may have asked during a pause.
+    if (this.#memory !== null) rights.rewind()
     const denied = rights.denial(callee.name, argv)
     meter.add(Math.ceil(rights.steps) * RIGHTS_STEP)
     const refusal = denied?.reply ?? this.#refusal(callee, argv)
-    if (refusal !== null) {
-      audience?.refused(callee.spec, denied)
-      return refusal
-    }
-    const reply = this.#run(callee, argv, meter)
-    audience?.called(callee.spec, argv, reply)
+    const reply = refusal ?? this.#run(callee, argv, meter)
+    if (refusal === null) audience?.called(callee.spec, argv, reply)
+    else audience?.refused(callee.spec, denied)
+    if (reply.kind === 'error' && reply.isLimit === true) meter.meetLimit()
     return reply
   }
 
   mayCall(argv: Argv, meter: Meter): boolean | null {
     const { rights } = this.#conditions
+    if (this.#memory !== null) rights.rewind()
     const allows = rights.allows(argv)
     meter.add(Math.ceil(rights.steps) * RIGHTS_STEP)
     return allows
@@ -166,6 +179,7 @@ export class ScriptCalls implements ScriptHost {
 
   /** The reply of a run that has written may be all that is left of what it has removed. */
   replyBytesMax(): number {
+    if (this.#memory !== null) return READ_BYTES_MAX
     return this.#allowance === null || this.writes === 0 ? REPLY_BYTES_MAX : READ_BYTES_MAX
   }
 
@@ -212,10 +226,11 @@ export class ScriptCalls implements ScriptHost {
   }
 
   #run(callee: Callee, argv: Argv, meter: Meter): Reply {
-    const { spec, unseenWork } = callee
+    const { spec } = callee
+    const unseenWork = this.#memory === null ? callee.unseenWork : callee.closeWork
     if (spec === select) return this.#select(argv)
     if (spec === publish || spec === spublish) return this.#publish(argv, spec === spublish, meter)
-    if (spec === time && this.#allowance !== null) return this.#readTime()
+    if (spec === time && this.#at.kept && this.#at.level >= BACKLOG_LEVEL) return this.#readTime()
     this.#allow(callee, argv, meter)
     if (callee.isScan) meter.add(patternWork(argv))
     if (meter.left < 0) return notRun
@@ -223,7 +238,7 @@ export class ScriptCalls implements ScriptHost {
     if (isError(args)) return args
     if (unseenWork !== null) {
       const estimate = unseenWork(this.#runner.keyspace, argv, args) * MICROSECOND
-      meter.add(counted(estimate))
+      meter.add(this.#memory === null ? counted(estimate) : estimate)
       this.#allowance?.withdraw(Math.ceil(estimate - counted(estimate)), meter)
     }
     if (meter.left < 0) return notRun
@@ -272,7 +287,7 @@ export class ScriptCalls implements ScriptHost {
 
   #read(callee: Callee, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
     const { room } = this.#at
-    room.begin(READ_BYTES_MAX)
+    room.begin(this.#readBytes)
     const { shared } = this.#runner.keyspace
     let outcome: Reply | Wait
     try {
@@ -285,9 +300,9 @@ export class ScriptCalls implements ScriptHost {
     // The engine counts replies, but this one was built and dropped.
     if (room.isSpent) meter.add(RUN_WORK_MAX / 2)
     // The values by which SORT_RO has sorted are not in its reply.
-    else if (callee.hasKeyPatterns) meter.add(READ_BYTES_MAX - room.left)
+    else if (callee.hasKeyPatterns) meter.add(this.#readBytes - room.left)
+    if (room.isSpent && (this.#allowance ?? this.#memory) !== null) return readsTooMuch
     if (this.#allowance === null) return outcome
-    if (room.isSpent) return readsTooMuch
     const bytes = READ_BYTES_MAX - room.left
     if (bytes < LONG_REPLY_BYTES) return outcome
     this.#meetKeys(this.#allowance, callee, argv, meter)
@@ -299,6 +314,7 @@ export class ScriptCalls implements ScriptHost {
     assert(this.#at.kept, 'only a script of the log writes')
     if (callee.prepared?.(args, argv, NO_CALENDAR, NO_CLOCK)) return needsLeader
     const more = callee.expands ? this.#expansion(callee.spec, argv) : 0
+    if (this.#memory !== null) return this.#writeUndoably(callee, args, argv, meter, more)
     const bytes = more + argv.end - argv.start
     this.#allowance?.hold(bytes + callee.heldBytes(argv.count), meter)
     if (meter.left < 0) return notRun
@@ -325,6 +341,30 @@ export class ScriptCalls implements ScriptHost {
     return outcome
   }
 
+  /** @param more bytes that it may add beyond its arguments */
+  #writeUndoably(
+    callee: Callee,
+    args: unknown,
+    argv: Argv,
+    meter: Meter,
+    more: number,
+  ): Reply | Wait {
+    const memory = this.#memory as AddedMemory
+    const { keyspace } = this.#runner
+    const keys = memory.before(callee, argv, keyspace, meter)
+    if (memory.bytes + more > memory.bytesMax) meter.exceedMemory()
+    if (meter.left < 0) return notRun
+    this.writes += 1
+    this.#checksum.add(argv)
+    const { taking } = this.#at
+    taking.begin(this.#readBytes)
+    const outcome = this.#runner.change(callee.spec, args, argv, this.#at)
+    if (keys !== null) memory.after(keys, callee.copies ? more : 0, keyspace, meter)
+    if (callee.isOfStreams) memory.add((this.#readBytes - taking.left) * PENDING_SHARE, meter)
+    this.addedBytes = memory.bytes
+    return outcome
+  }
+
   /** Bytes that a write may add beyond its arguments. */
   #expansion(spec: CommandSpec, argv: Argv): number {
     if (spec.expands !== undefined) return spec.expands(argv)
@@ -344,6 +384,7 @@ export class ScriptCalls implements ScriptHost {
   #publish(argv: Argv, isSharded: boolean, meter: Meter): Reply {
     if (argv.length(1) > limits.channelBytesMax) return channelTooLong
     this.#allowance?.hold(argv.end - argv.start + MESSAGE_BYTES, meter)
+    this.#memory?.add(argv.end - argv.start + MESSAGE_BYTES, meter)
     this.#conditions.audience?.published(argv, isSharded)
     return ZERO
   }

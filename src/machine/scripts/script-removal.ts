@@ -33,6 +33,13 @@ export class ScriptRemoval {
   /** Null: the run is no pop. */
   #removed: Removed | null = null
 
+  /** The run is undone. */
+  rewind(): void {
+    this.#hasReadByScore = false
+    this.#hasWritten = false
+    this.#removed = null
+  }
+
   /** The script's command `argv` runs next. Its words are valid. */
   before(keyspace: Keyspace, spec: CommandSpec, argv: Argv): void {
     if (spec.apply === undefined) {

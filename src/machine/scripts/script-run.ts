@@ -8,6 +8,8 @@ import { Argv } from '../../base/argv.ts'
 import { parseMultibulk } from '../../base/multibulk.ts'
 import type { CommandSpec } from '../command.ts'
 import { evalCommands, runScript } from '../commands/scripts.ts'
+import type { ScriptInput } from '../lua/interpreter.ts'
+import { type RunLimits, SCRIPT_MEMORY_BYTES, SCRIPT_WORK } from '../lua/limits.ts'
 
 /** The terms of a run, as bits. The lowest two say which of `evalCommands` the client sent. */
 export const TERMS = {
@@ -23,6 +25,15 @@ export const TERMS = {
   DISK_FULL: 64,
 } as const
 
+/**
+ * The higher bits of the terms have the limits of the run: 20 bits for millions of units of work, and then MiB of
+ * memory. 0: the usual limit. Builds below UNDO_LEVEL do not look at them.
+ */
+const WORK_FACTOR = 2 ** 7
+const MEMORY_FACTOR = 2 ** 27
+const MILLION = 1_000_000
+const MIB = 1024 * 1024
+
 /** Positions of the words. */
 export const WORD = { TERMS: 1, RULES: 2, SHA: 3, TEXT: 4, KEY_COUNT: 5, KEYS: 6 } as const
 
@@ -33,6 +44,7 @@ export type ScriptRun = {
   readonly sha: string
   /** Null: the shard has it. */
   readonly text: Buffer | null
+  readonly limits?: RunLimits
 }
 
 const CRLF = '\r\n'
@@ -45,8 +57,11 @@ function word(text: string): string {
  * @param asked EVAL or its like, whose number of keys is valid
  * @returns the command for the log; null: it has too many words or bytes
  */
-export function runCommand({ terms, rules, sha, text }: ScriptRun, asked: Argv): Argv | null {
-  const all = String(text === null ? terms : terms | TERMS.HAS_TEXT)
+export function runCommand(run: ScriptRun, asked: Argv): Argv | null {
+  const { terms, rules, sha, text, limits } = run
+  const work = Math.ceil((limits?.work ?? 0) / MILLION) * WORK_FACTOR
+  const memory = Math.ceil((limits?.memoryBytes ?? 0) / MIB) * MEMORY_FACTOR
+  const all = String((text === null ? terms : terms | TERMS.HAS_TEXT) + work + memory)
   const count = asked.count + WORD.KEY_COUNT - 2
   const words = word(runScript.name) + word(all) + word(rules) + word(sha)
   const head = `*${count}${CRLF}${words}$${text?.length ?? 0}${CRLF}`
@@ -62,7 +77,18 @@ export function runCommand({ terms, rules, sha, text }: ScriptRun, asked: Argv):
 }
 
 export function termsOf(run: Argv): number {
-  return Number(run.key(WORD.TERMS))
+  return Number(run.key(WORD.TERMS)) & (WORK_FACTOR - 1)
+}
+
+export function limitsOf(run: Argv): RunLimits {
+  const all = Number(run.key(WORD.TERMS))
+  const work = Math.floor((all % MEMORY_FACTOR) / WORK_FACTOR) * MILLION
+  const memoryBytes = Math.floor(all / MEMORY_FACTOR) * MIB
+  return { work: work || SCRIPT_WORK.usual, memoryBytes: memoryBytes || SCRIPT_MEMORY_BYTES.usual }
+}
+
+export function inputOf(run: Argv): ScriptInput {
+  return { argv: run, from: WORD.KEYS, keyCount: Number(run.key(WORD.KEY_COUNT)) }
 }
 
 /** The command that the client sent. */

@@ -2,22 +2,24 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
+import { UNDO_LEVEL } from '../../base/level.ts'
 import { slotOf } from '../../base/slot.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
 import { type CommandRunner, SPREAD } from '../command-runner.ts'
 import { flushScripts, loadScript, noScript, tooManyScripts } from '../commands/scripts.ts'
 import { NO_SLOT } from '../key-record.ts'
-import type { Script } from '../lua/engine.ts'
 import { parseShebang, type ScriptFlag } from '../lua/shebang.ts'
 import { diskFull, outOfMemory } from '../refusals.ts'
 import { type ErrorReply, fail, OK, type Reply } from '../reply.ts'
 import { ReplyRoom, replyBytes } from '../reply-room.ts'
+import { PausedScript } from './paused-script.ts'
 import type { ScriptPorts } from './ports.ts'
-import { ScriptCalls } from './script-calls.ts'
+import { type Conditions, ScriptCalls } from './script-calls.ts'
 import type { ScriptRemoval } from './script-removal.ts'
-import { TERMS, termsOf, WORD } from './script-run.ts'
+import { inputOf, limitsOf, TERMS, termsOf, WORD } from './script-run.ts'
 import { ScriptTable } from './script-table.ts'
 import { type SharedWork, transactionSpent } from './shared-work.ts'
+import { type Call, type Ended, UndoableRun } from './undoable-run.ts'
 import { WriteChecksum } from './write-checksum.ts'
 
 /**
@@ -37,7 +39,7 @@ const stoppedBefore = fail('ERR the script did not run: it was stopped just befo
 const notInCluster = fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 const declaresWrites = fail('ERR Can not execute a script with write flag using *_ro command.')
 
-/** Runs never overlap, so all shards share it. */
+/** Runs that cannot pause never overlap, so all shards share it. */
 const written = new WriteChecksum()
 
 type Watchers = {
@@ -54,6 +56,7 @@ export class ScriptRunner {
   readonly #node: { readonly scriptPorts: ScriptPorts | null }
   /** For the reply to one command of a script. */
   readonly #room = new ReplyRoom()
+  readonly #taking = new ReplyRoom()
   /** Bytes that the scripts of the current entry have added, and those of their replies. */
   #addedBytes = 0
   #replyBytes = 0
@@ -95,7 +98,12 @@ export class ScriptRunner {
   }
 
   /** Applies a run (script-run.ts). @param shared null: it is in no transaction */
-  apply(run: Argv, at: ApplyContext, watchers: Watchers, shared: SharedWork | null): Reply {
+  apply(
+    run: Argv,
+    at: ApplyContext,
+    watchers: Watchers,
+    shared: SharedWork | null,
+  ): Reply | PausedScript {
     if (shared?.isSpent === true) return transactionSpent
     const terms = termsOf(run)
     const sha = run.key(WORD.SHA)
@@ -103,7 +111,7 @@ export class ScriptRunner {
       this.table.use(sha) ??
       ((terms & TERMS.HAS_TEXT) === 0 ? null : { sha, text: run.bytes(WORD.TEXT) })
     if (script === null) return noScript
-    shared?.prepare(script)
+    shared?.prepare(script, at.level >= UNDO_LEVEL ? limitsOf(run).work : null)
     if ((terms & TERMS.KEEPS) !== 0) {
       const wrong = this.#ports.engine.compile(script)
       if (wrong !== null) return wrong
@@ -116,67 +124,96 @@ export class ScriptRunner {
     }
     // The script sees each reply, so all replicas must make the whole of it, and the same.
     const kept = { ...at, asked: true, kept: true, blocks: false, again: false, room: this.#room }
-    const { reply, work, checksum } = this.#run(script, run, kept, watchers)
-    this.#runner.digest = Math.imul(this.#runner.digest ^ checksum, SPREAD) ^ work
-    const bytes = replyBytes(reply)
-    this.#replyBytes += bytes
-    shared?.ran(work, bytes)
-    return reply
+    const isUndoable = at.level >= UNDO_LEVEL
+    if (isUndoable) kept.taking = this.#taking
+    return this.#run({ script, run, at: kept }, watchers, isUndoable, ({ reply, work, checksum }) => {
+      this.#runner.digest = Math.imul(this.#runner.digest ^ checksum, SPREAD) ^ work
+      const bytes = replyBytes(reply)
+      this.#replyBytes += bytes
+      shared?.ran(work, bytes)
+    })
   }
 
-  /** Does a run outside the log. It has its text, and cannot write: by its terms, its flags, or for lack of keys. */
-  evaluate(run: Argv, at: ApplyContext): Reply {
+  /**
+   * Does a run outside the log. It has its text, and cannot write: by its terms, its flags, or for lack of keys.
+   *
+   * @param mayPause nothing changes the state until it ends
+   */
+  evaluate(run: Argv, at: ApplyContext, mayPause: boolean): Reply | PausedScript {
     const script = { sha: run.key(WORD.SHA), text: run.bytes(WORD.TEXT) }
-    return this.#run(script, run, { ...at, room: this.#room }, { isHeard: true, removal: null })
-      .reply
+    const call = { script, run, at: { ...at, room: this.#room } }
+    return this.#run(call, { isHeard: true, removal: null }, mayPause, () => {})
   }
 
-  #run(script: Script, run: Argv, at: ApplyContext, { isHeard, removal }: Watchers): Ended {
+  /** @param done is called when the run has ended, or was refused */
+  #run(
+    call: Call,
+    watchers: Watchers,
+    isUndoable: boolean,
+    done: (ended: Ended) => void,
+  ): Reply | PausedScript {
+    const conditions = this.#conditionsOf(call, watchers)
+    if (isError(conditions)) {
+      done({ reply: conditions, work: 0, isStopped: false, writes: 0, checksum: 0, addedBytes: 0 })
+      return conditions
+    }
+    const end = (ended: Ended): Reply => {
+      this.#noteEnd(call, conditions, ended)
+      done(ended)
+      return ended.reply
+    }
+    if (!isUndoable) return end(this.#runAtOnce(call, conditions))
+    const run = new UndoableRun(this.#runner, this.#ports, call, conditions)
+    const ended = run.attempt()
+    return ended === null ? new PausedScript(run, end) : end(ended)
+  }
+
+  /** @returns an error if the script must not begin */
+  #conditionsOf({ script, run }: Call, { isHeard, removal }: Watchers): Conditions | ErrorReply {
     const terms = termsOf(run) | (this.#addedBytes > ENTRY_BYTES_MAX ? TERMS.MEMORY_FULL : 0)
     const shebang = parseShebang(script.text)
-    if (isError(shebang)) return refused(shebang)
+    if (isError(shebang)) return shebang
     const { flags } = shebang
     const full = fullOf(terms, flags)
     // A script with a shebang has declared what it does, and is refused before it begins.
     this.#lastFull = full
     const refusal = flags === null ? null : (refusalOf(terms, flags) ?? full)
-    if (refusal !== null) return refused(refusal)
-    const ports = this.#ports
-    const runner = this.#runner
-    const keyCount = Number(run.key(WORD.KEY_COUNT))
-    const audience = isHeard ? ports.audience : null
-    const conditions = {
+    if (refusal !== null) return refusal
+    const hasKeys = Number(run.key(WORD.KEY_COUNT)) > 0
+    return {
       hasSlots: (terms & TERMS.SLOTS) !== 0,
-      slot: keyCount === 0 ? NO_SLOT : slotOf(run.buffer, run.from(WORD.KEYS), run.to(WORD.KEYS)),
+      slot: hasKeys ? slotOf(run.buffer, run.from(WORD.KEYS), run.to(WORD.KEYS)) : NO_SLOT,
       isReadOnly: (terms & TERMS.READ_ONLY) !== 0 || flags?.has('no-writes') === true,
       full,
-      rights: ports.rightsOf(run.key(WORD.RULES)),
-      audience,
+      rights: this.#ports.rightsOf(run.key(WORD.RULES)),
+      audience: isHeard ? this.#ports.audience : null,
       removal,
     }
+  }
+
+  /** A run that cannot pause. If it is stopped, its writes stay. */
+  #runAtOnce({ script, run, at }: Call, conditions: Conditions): Ended {
     written.begin()
-    const calls = new ScriptCalls(runner, at, conditions, written)
-    const input = { argv: run, from: WORD.KEYS, keyCount }
-    const { reply, work, isStopped } = ports.engine.run(script, input, calls)
-    runner.select(run.database)
-    this.#addedBytes += calls.addedBytes
+    const calls = new ScriptCalls(this.#runner, at, conditions, written)
+    const outcome = this.#ports.engine.run(script, inputOf(run), calls)
+    const { writes, addedBytes } = calls
+    const ended = { ...outcome, writes, checksum: written.value, addedBytes }
+    const { reply, isStopped } = outcome
+    if (!isStopped || !isError(reply)) return ended
+    const rest = at.kept ? `${writes} writes before that remain` : 'nothing was changed'
+    return { ...ended, reply: fail(`${reply.text}; ${rest}`) }
+  }
+
+  #noteEnd({ script, run }: Call, { full, audience }: Conditions, ended: Ended): void {
+    const { reply, work, isStopped, writes } = ended
+    this.#runner.select(run.database)
+    this.#addedBytes += ended.addedBytes
     audience?.ran(work, isStopped)
     if (isStopped) this.#stops.set(script.sha, (this.#stops.get(script.sha) ?? 0) + 1)
-    const { writes } = calls
-    const checksum = written.value
     const isFull =
       full !== null && writes === 0 && isError(reply) && reply.text.startsWith(full.text)
     this.#lastFull = isFull ? reply : null
-    if (!isStopped || !isError(reply)) return { reply, work, checksum }
-    return { reply: fail(`${reply.text}; ${writes} writes before that remain`), work, checksum }
   }
-}
-
-/** @param checksum of its writes */
-type Ended = { readonly reply: Reply; readonly work: number; readonly checksum: number }
-
-function refused(reply: ErrorReply): Ended {
-  return { reply, work: 0, checksum: 0 }
 }
 
 /** The error for adding data, or null. */

@@ -32,16 +32,24 @@ export class SharedWork {
   /** Whether a script has run. */
   hasRun = false
   #work = 0
+  #workMax = WORK_MAX
+  /** The part of it that other commands have taken. */
+  #searchWork = 0
   /** The SHA-1 of each script so far, and the bytes of their texts. */
   readonly #seen = new Set<string>()
   #seenBytes = 0
 
   get isSpent(): boolean {
-    return this.#work >= WORK_MAX
+    return this.#work >= this.#workMax
   }
 
-  /** Counts what it takes to get the image of `script`, which is about to run. */
-  prepare({ sha, text }: Script): void {
+  /**
+   * Counts what it takes to get the image of `script`, which is about to run.
+   *
+   * @param runWork the limit of one run from UNDO_LEVEL on, which the transaction gets too; null: below
+   */
+  prepare({ sha, text }: Script, runWork: number | null): void {
+    if (runWork !== null) this.#workMax = runWork
     const isNew = !this.#seen.has(sha)
     this.#seen.add(sha)
     if (isNew) this.#seenBytes += EMPTY_TEXT_BYTES + text.length
@@ -56,9 +64,12 @@ export class SharedWork {
    */
   admits(state: Keyspace, spec: CommandSpec, argv: Argv): boolean {
     if (!this.hasRun || !isSearching(spec, argv)) return true
-    if (this.isSpent) return false
+    // These cannot pause, so they keep the lower bound.
+    if (this.isSpent || this.#searchWork >= WORK_MAX) return false
     const args = spec.parse?.(argv)
-    if (!isError(args)) this.#work += unseenWork(state, spec, argv, args) * MICROSECOND
+    const work = isError(args) ? 0 : unseenWork(state, spec, argv, args) * MICROSECOND
+    this.#work += work
+    this.#searchWork += work
     return true
   }
 

@@ -83,6 +83,20 @@ export class Groups {
     if (group.management !== null) this.#list(name, group)
   }
 
+  /** Puts `groups` in the place of all. Some may be here already. */
+  replace(groups: readonly (readonly [string, Group])[]): void {
+    this.#byName = new Map()
+    this.#highest = ''
+    this.#isInOrder = true
+    this.#references = null
+    this.#managed = NONE
+    for (const [name, group] of groups) {
+      group.references = null
+      group.number = 0
+      this.add(name, group)
+    }
+  }
+
   /** @returns whether the group existed */
   delete(name: string): boolean {
     const group = this.#byName.get(name)

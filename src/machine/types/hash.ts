@@ -233,6 +233,12 @@ export class Hash implements Value {
     return new Hash(this.#fields, Buffer.from(values, 'latin1').latin1Slice())
   }
 
+  /** See value.ts. */
+  fork(): Hash {
+    const values = this.#values
+    return new Hash(this.#fields, typeof values === 'string' ? values : values.fork())
+  }
+
   cut(): Cut {
     const fields = this.#fields
     const values = this.#values

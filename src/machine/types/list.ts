@@ -413,6 +413,18 @@ export class List implements Value {
     return cutOf(listParts(this.#length, this.#bytes, blocks))
   }
 
+  /** See value.ts. */
+  fork(): List {
+    const list = new List()
+    this.#epoch += 1
+    list.#epoch = this.#epoch
+    list.#blocks = this.#blocks.slice(this.#head, this.#tail)
+    list.#tail = list.#blocks.length
+    list.#length = this.#length
+    list.#bytes = this.#bytes
+    return list
+  }
+
   copy(): List {
     const list = new List()
     for (let i = this.#head; i < this.#tail; i += 1) {

@@ -65,6 +65,10 @@ export class MemberSet extends MemberTable implements Value {
     return this.copyTo((key0, key1) => new MemberSet(key0, key1, this.#encoding))
   }
 
+  override fork(): MemberSet {
+    return this.forkTo((key0, key1) => new MemberSet(key0, key1, this.#encoding))
+  }
+
   override cut(): Cut {
     return super.cut(this.#encoding)
   }

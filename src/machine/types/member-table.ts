@@ -397,6 +397,25 @@ export class MemberTable {
     return copy
   }
 
+  /** An equal table that shares the pages, as a cut does. */
+  fork(): MemberTable {
+    return this.forkTo((key0, key1) => new MemberTable(key0, key1, false))
+  }
+
+  /** Makes a fork of the table that `create` makes for this hash key. */
+  protected forkTo<T extends MemberTable>(create: (key0: number, key1: number) => T): T {
+    const table = create(this.#key0, this.#key1)
+    this.#epoch += 1
+    table.#epoch = this.#epoch
+    table.#directory = this.#directory.slice()
+    table.#size = this.#size
+    table.#bytes = this.#bytes
+    table.#bits = this.#bits
+    table.#pageCount = this.#pageCount
+    table.#deepest = this.#deepest
+    return table
+  }
+
   /** @param tag one byte for the owner of the table, which the builder returns */
   cut(tag: number): Cut {
     this.#epoch += 1

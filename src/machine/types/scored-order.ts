@@ -293,6 +293,19 @@ export class ScoredOrder {
     )
   }
 
+  /** An equal order that shares the blocks, as a cut does. */
+  fork(): ScoredOrder {
+    const order = new ScoredOrder()
+    this.#epoch += 1
+    order.#epoch = this.#epoch
+    for (const { blocks, scores, count } of this.#rows)
+      order.#rows.push({ blocks: blocks.slice(), scores: scores.slice(), count })
+    order.size = this.size
+    order.used = this.used
+    order.#blockCount = this.#blockCount
+    return order
+  }
+
   /** The blocks by rows, which do not change any more. */
   share(): readonly (readonly ScoredBlock[])[] {
     this.#epoch += 1

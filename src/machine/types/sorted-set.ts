@@ -256,6 +256,13 @@ export class SortedSet implements Value {
     return new SortedSet({ table: content.table.copy(), order: content.order.copy() }, this.#size)
   }
 
+  /** See value.ts. */
+  fork(): SortedSet {
+    const content = this.#content
+    if (typeof content === 'string') return new SortedSet(content, this.#size)
+    return new SortedSet({ table: content.table.fork(), order: content.order.fork() }, this.#size)
+  }
+
   cut(): Cut {
     const content = this.#content
     if (typeof content === 'string') return cutOfSmall(content)

@@ -405,6 +405,24 @@ export class Stream implements Value {
     return copy
   }
 
+  /** The blocks as of now, which never change. */
+  frozenBlocks(): Block[] {
+    return this.#blocks.frozen()
+  }
+
+  /** Returns to earlier facts and entries. @param blocks from `frozenBlocks` */
+  rewind({ lastId, maxDeletedId, entriesAdded }: StreamFacts, blocks: Block[]): void {
+    const last = blocks.pop()
+    // Replies may still point at the bytes that were appended to it.
+    if (last !== undefined) blocks.push(moved(last, last.namesEnd + last.end - last.start))
+    this.#blocks = new Blocks(blocks)
+    this.#length = blocks.reduce((sum, { count }) => sum + count, 0)
+    this.lastId = lastId
+    this.maxDeletedId = maxDeletedId
+    this.entriesAdded = entriesAdded
+    this.setBacks += 1
+  }
+
   /** The stream as of now, to be written while it changes. */
   cut(): StreamCut {
     return new StreamCut(this, this.#blocks.frozen())

@@ -194,6 +194,13 @@ export class Text implements Value {
     return new Text(typeof content === 'object' ? Buffer.from(this.#view()) : content)
   }
 
+  /** See value.ts. */
+  fork(): Text {
+    const fork = new Text(typeof this.#content === 'object' ? this.bytes() : this.#content)
+    fork.#isShared = true
+    return fork
+  }
+
   cut(): Cut {
     return new TextCut(typeof this.#content === 'object' ? this.bytes() : this.#content)
   }

@@ -4,7 +4,8 @@
 //
 //   1. Add its name at the end of VALUE_TYPES. The compiler then names what else has to know it: the class and its
 //      builder (value-types.ts), DUMP (dump.ts).
-//   2. Write a class that is a `Value`, with its `Cut` and `Builder` for snapshots (part.ts).
+//   2. Write a class that is a `Value`, with its `Cut` and `Builder` for snapshots (part.ts), and with `fork`: an
+//      equal value that shares its memory, and may take its place in an undo (undo/savepoint.ts).
 //   3. Add its commands (command.ts has the steps), and its group to the `group` of `CommandFacts`.
 //   4. Add its keyspace events (key-events.ts, broker/keyspace-events.ts).
 //   5. If commands wait for it (BZPOPMIN), name their queue in blocking-queues.ts and count in `Blocking.servable`.

@@ -63,9 +63,12 @@ export function baseLibrary(lua: Stack): Library {
 
 /** As in Redis, an error of a command is caught as its text. */
 function pcall(lua: Stack): number {
-  lua.c.luaL_checkany(lua.state, 1)
-  lua.vm.charge(4 * COST.crossing)
-  const isDone = lua.tryCall(lua.top - 1, ALL_RESULTS, 0)
+  if (!lua.isRewinding) {
+    lua.c.luaL_checkany(lua.state, 1)
+    lua.vm.charge(4 * COST.crossing)
+  }
+  const isDone = lua.tryCallPausing(lua.top - 1, ALL_RESULTS, 0)
+  if (lua.isUnwinding) return 0
   if (!isDone && lua.type(1) === TYPE.table) {
     lua.pushField(1, 'err')
     lua.c.lua_remove(lua.state, lua.isText(2) ? 1 : 2)

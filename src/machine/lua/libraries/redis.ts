@@ -34,7 +34,7 @@ export function pushRedis(lua: Stack, current: CurrentRun, port: LuaPort): void 
   /** @returns null after it has pushed an error */
   const takeCommand = (): Argv | null => {
     const count = lua.top
-    const argv = count === 0 ? null : writer.take(lua)
+    const argv = count === 0 ? null : writer.take(lua, current().host.hasShortNumbers === true)
     if (argv === null) pushError(lua, count === 0 ? NO_COMMAND : NO_WORDS)
     return argv
   }

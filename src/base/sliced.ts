@@ -1,0 +1,2 @@
+/** Long work that yields wherever it may pause. */
+export type Sliced<T = void> = Generator<void, T, void>

@@ -1,0 +1,174 @@
+// One run of a script from UNDO_LEVEL on: it ends by itself, or it is stopped at a limit and changes nothing.
+//
+// It begins in the fast module of Lua. If it turns out to be long, it is undone and begins again in the module that can
+// pause. Both give the same result (docs/internals/decisions/0031).
+
+import type { Argv } from '../../base/argv.ts'
+import type { Sliced } from '../../base/sliced.ts'
+import { type ApplyContext, isError } from '../command.ts'
+import type { CommandRunner } from '../command-runner.ts'
+import { HeldEvents } from '../key-events.ts'
+import type { Outcome, Script } from '../lua/engine.ts'
+import type { ScriptInput } from '../lua/interpreter.ts'
+import { FIRST_TRY_WORK, type RunLimits } from '../lua/limits.ts'
+import { fail, type Reply } from '../reply.ts'
+import type { Micros } from '../time-reply.ts'
+import { Savepoint } from '../undo/savepoint.ts'
+import { AddedMemory } from './added-memory.ts'
+import { HeldAudience } from './held-audience.ts'
+import type { ScriptPorts } from './ports.ts'
+import { type Conditions, ScriptCalls } from './script-calls.ts'
+import { inputOf, limitsOf } from './script-run.ts'
+import { WriteChecksum } from './write-checksum.ts'
+
+/** `run` is its command (script-run.ts). */
+export type Call = { readonly script: Script; readonly run: Argv; readonly at: ApplyContext }
+
+export type Ended = Outcome & {
+  readonly writes: number
+  /** Of these. */
+  readonly checksum: number
+  readonly addedBytes: number
+}
+
+/** What a run changes beside keys. */
+type Marks = {
+  readonly digest: number
+  readonly seed: number
+  readonly scriptTime: Micros
+}
+
+/** First tries never overlap, so all shards share it. */
+const sharedChecksum = new WriteChecksum()
+
+export class UndoableRun {
+  readonly #runner: CommandRunner
+  readonly #ports: ScriptPorts
+  readonly #script: Script
+  readonly #input: ScriptInput
+  readonly #limits: RunLimits
+  readonly #at: ApplyContext
+  readonly #conditions: Conditions
+  readonly #audience: HeldAudience | null
+  readonly #marks: Marks
+  /** Null: it cannot write. */
+  #savepoint: Savepoint | null = null
+  #checksum = sharedChecksum
+  #memory: AddedMemory
+  /** What `attempt` has left. Null: it was not called, or the run is long. */
+  #stop: Outcome | null = null
+  #isBegun = false
+
+  constructor(
+    runner: CommandRunner,
+    ports: ScriptPorts,
+    { script, run, at }: Call,
+    conditions: Conditions,
+  ) {
+    const { scriptTime } = runner.keyspace.shared
+    this.#runner = runner
+    this.#ports = ports
+    this.#script = script
+    this.#input = inputOf(run)
+    this.#limits = limitsOf(run)
+    this.#at = at
+    this.#audience = conditions.audience === null ? null : new HeldAudience(conditions.audience)
+    this.#conditions = { ...conditions, audience: this.#audience }
+    this.#marks = { digest: runner.digest, seed: at.prng.state, scriptTime }
+    this.#memory = new AddedMemory(this.#limits.memoryBytes)
+  }
+
+  /** Whether it should let the other long runs of this node go first. */
+  get mustWait(): boolean {
+    return this.#ports.longRuns.mustWait(this, this.#limits.memoryBytes)
+  }
+
+  /** Its machine is not used any more. */
+  abandon(): void {
+    this.#ports.longRuns.end(this)
+  }
+
+  /** @returns null: `rest` has to follow */
+  attempt(): Ended | null {
+    const { engine, longRuns } = this.#ports
+    // An undo ends the copy of a moving slot.
+    if (longRuns.isKnown(this.#script.sha) || this.#isMoving) return null
+    const calls = this.#begin()
+    const outcome = engine.attempt(this.#script, this.#input, calls, this.#limits)
+    if (outcome?.isStopped === false) return this.#commit(outcome, calls)
+    this.#stop = outcome
+    return null
+  }
+
+  *rest(): Sliced<Ended> {
+    const { engine, longRuns } = this.#ports
+    if (this.#isBegun) yield* this.#undo()
+    if (this.#stop !== null) return stopped(this.#stop)
+    longRuns.hold(this, 0)
+    yield
+    this.#checksum = new WriteChecksum()
+    this.#memory = new AddedMemory(this.#limits.memoryBytes)
+    const calls = this.#begin()
+    const slices = engine.begin(this.#script, this.#input, calls, this.#limits)
+    let slice = slices.next()
+    for (; slice.done !== true; slice = slices.next()) {
+      longRuns.hold(this, slice.value + this.#memory.bytes)
+      yield
+    }
+    const outcome = slice.value
+    if (outcome.isStopped) yield* this.#undo()
+    longRuns.end(this)
+    longRuns.note(this.#script.sha, outcome.work > FIRST_TRY_WORK)
+    return outcome.isStopped ? stopped(outcome) : this.#commit(outcome, calls)
+  }
+
+  get #isMoving(): boolean {
+    return this.#runner.exporter?.slots.has(this.#conditions.slot) === true
+  }
+
+  #begin(): ScriptCalls {
+    const runner = this.#runner
+    const { shared } = runner.keyspace
+    this.#isBegun = true
+    runner.select(this.#input.argv.database)
+    // The copy of a slot cannot take writes back, so an undo must not reach those of other slots.
+    if (this.#at.kept && !this.#conditions.isReadOnly)
+      this.#savepoint = Savepoint.begin(runner.keyspace, runner.exporter !== null)
+    shared.heldEvents = new HeldEvents()
+    this.#checksum.begin()
+    return new ScriptCalls(runner, this.#at, this.#conditions, this.#checksum, this.#memory)
+  }
+
+  #commit({ reply, work }: Outcome, { writes, addedBytes }: ScriptCalls): Ended {
+    const { shared } = this.#runner.keyspace
+    this.#savepoint?.commit()
+    shared.heldEvents?.release(shared.listener)
+    shared.heldEvents = null
+    this.#audience?.release()
+    return { reply, work, isStopped: false, writes, checksum: this.#checksum.value, addedBytes }
+  }
+
+  *#undo(): Sliced {
+    const runner = this.#runner
+    const { shared } = runner.keyspace
+    const { digest, seed, scriptTime } = this.#marks
+    const savepoint = this.#savepoint
+    this.#savepoint = null
+    shared.heldEvents = null
+    this.#audience?.rewind()
+    this.#conditions.removal?.rewind()
+    runner.digest = digest
+    this.#at.prng.seed(seed)
+    shared.scriptTime = scriptTime
+    if (savepoint === null) return
+    if (savepoint.isChanged) {
+      if (this.#isMoving) runner.exporter?.fail('a script on a moving slot was stopped')
+      yield* savepoint.rollBack()
+    } else savepoint.commit()
+  }
+}
+
+function stopped({ reply, work }: Outcome): Ended {
+  const text: Reply = isError(reply) ? fail(`${reply.text}; nothing was changed`) : reply
+  return { reply: text, work, isStopped: true, writes: 0, checksum: 0, addedBytes: 0 }
+}
