@@ -1,8 +1,10 @@
 // What the parts of a node are told of its configuration.
 
+import { assert } from './base/assert.ts'
 import type { ProcessPort } from './base/process.ts'
 import type { Ms } from './base/types.ts'
 import { VERSION } from './base/version.ts'
+import { readKeyEvents } from './broker/keyspace-events.ts'
 import type { BrokerOptions } from './broker/ports.ts'
 import { type RedisLogLevel, RuntimeSettings } from './broker/runtime-settings.ts'
 import type { LogLevel, NodeConfig } from './config/config.ts'
@@ -106,7 +108,10 @@ export function settingsOf(
   { dataBytesMax, memoryBytes }: ProcessPort,
   setLogLevel: (level: LogLevel) => void,
 ): RuntimeSettings {
+  const keyEvents = readKeyEvents(node.keyspaceEvents)
+  assert(typeof keyEvents === 'number', 'the configuration has only known event classes')
   const settings = new RuntimeSettings({
+    keyEvents,
     memoryBytesMax: cluster.limits.memoryBytesMax ?? dataBytesMax,
     receivedBytesMax: cluster.limits.receivedBytesMax,
     unreadBytesMax: cluster.limits.unreadBytesMax,

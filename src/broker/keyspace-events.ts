@@ -72,6 +72,7 @@ export class KeyspaceEvents {
     this.#atFollowers = atFollowers
     this.#pubsub = pubsub
     this.#settings = settings
+    this.flags = settings.keyEvents
     settings.onChange(() => this.#changed())
   }
 

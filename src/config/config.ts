@@ -90,6 +90,8 @@ export type NodeConfig = {
     readonly tracing: { readonly endpoint: string; readonly sampleRatio: number | null }
     readonly slowLog: { readonly slowerThanMicros: number; readonly lengthMax: number }
     readonly queues: { readonly stuckAfter: number; readonly seriesMax: number }
+    /** The letters of `notify-keyspace-events`. */
+    readonly keyspaceEvents: string
     /** Null: clients connect without TLS. */
     readonly tls: TlsConfig | null
     /** Allows DEBUG to no clients, to all clients, or to clients on the same machine. */
@@ -270,6 +272,7 @@ function nodeConfigFrom(settings: Settings, reading: Reading): NodeConfig {
         slowerThanMicros: settings['node.slow_log.slower_than_us'],
         lengthMax: settings['node.slow_log.length_max'],
       },
+      keyspaceEvents: settings['node.notify_keyspace_events'],
       tls: tlsConfigFrom(settings, faults),
       debugCommands: settings['node.enable_debug_command'],
     },

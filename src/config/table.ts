@@ -437,6 +437,12 @@ export const OPTIONS = {
     range: [0, 100_000],
     doc: 'Entries kept. Live: `slowlog-max-len`.',
   },
+  'node.notify_keyspace_events': {
+    kind: 'text',
+    default: '',
+    shape: [/^[Ag$lshzxeKEtmdn]*$/, 'letters out of Ag$lshzxeKEtmdn, such as Ex or KEA'],
+    doc: 'The [keyspace notifications](../pubsub.md#keyspace-notifications) that this node publishes, such as `Ex`. Live: `notify-keyspace-events`.',
+  },
   'node.queues.stuck_after_ms': {
     kind: 'duration',
     default: 30_000,

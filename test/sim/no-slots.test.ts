@@ -183,6 +183,26 @@ test('leadership does not go back by itself, and goes to a home again on request
   assert.equal(successor(next), leader)
 })
 
+test('the option for keyspace events outlasts a failover and a restart', () => {
+  const scenario = new ElasticScenario('option', { noSlots: 'refuse', keyspaceEvents: 'E$' })
+  const first = scenario.leader()
+  scenario.cluster.crash(first, 'kill')
+  const leader = scenario.leader()
+  scenario.cluster.start(first)
+  scenario.pass(2_000)
+  const subscribers = [first, leader].map(node => new RedisClient(scenario, node))
+  for (const each of subscribers) {
+    assert.deepEqual(each.ask('CONFIG GET notify-keyspace-events'), [
+      'notify-keyspace-events',
+      '$E',
+    ])
+    each.ask('SUBSCRIBE __keyevent@0__:set')
+  }
+  new RedisClient(scenario, leader).ask('SET a 1')
+  scenario.pass(500)
+  for (const { messages } of subscribers) assert.deepEqual(messages, ['__keyevent@0__:set a'])
+})
+
 test('messages and keyspace events reach subscribers on all nodes', () => {
   const { scenario, leader, follower, at } = start('messages')
   const subscribers = scenario.cluster.nodes.map(at)

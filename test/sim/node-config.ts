@@ -46,6 +46,7 @@ export function configOf(
       queues: { stuckAfter: 30_000, seriesMax: 1_000 },
       tracing: { endpoint: '', sampleRatio: null },
       slowLog: { slowerThanMicros: 10_000, lengthMax: 128 },
+      keyspaceEvents: knobs.keyspaceEvents ?? '',
       tls: null,
       debugCommands: 'no',
     },

@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { readKeyEvents } from '../../../src/broker/keyspace-events.ts'
 import { loadConfig, type NodeConfig, printableSettings } from '../../../src/config/config.ts'
 import { configurationHelp, configurationPage } from '../../../src/config/page.ts'
 import { OPTION_KEYS } from '../../../src/config/table.ts'
@@ -109,6 +110,20 @@ test('the replica port must be valid and unused', () => {
   assert.equal(load([text(400)]).cluster.replicaPortOffset, 400)
   assert.match(fault([text(100)]), /replica_port_offset 100 leads to port 7101, which is taken/)
   assert.match(fault([text(60_000)]), /leads to port 67001/)
+})
+
+test('keyspace events are the letters that CONFIG SET takes', () => {
+  const text = (letters: string) => `node: { id: n1, notify_keyspace_events: '${letters}' }`
+  assert.equal(load(['node: { id: n1 }']).node.keyspaceEvents, '')
+  const environment = { SLOTCAST_NODE_NOTIFY_KEYSPACE_EVENTS: 'K$g' }
+  assert.equal(load([text('Ex')], environment).node.keyspaceEvents, 'K$g')
+  for (const letter of 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ$*,0') {
+    const letters = `E${letter}`
+    if (typeof readKeyEvents(letters) === 'number')
+      assert.equal(load([text(letters)]).node.keyspaceEvents, letters)
+    else
+      assert.match(fault([text(letters)]), /notify_keyspace_events.* must be letters out of Ag\$l/)
+  }
 })
 
 test('origins are read from a list or a line', () => {
