@@ -57,7 +57,7 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
   ['client|no-touch', 'Affects only reads.'],
   ['client|pause', 'Commands that were already waiting for data may still be served.'],
   ['client|tracking', 'ON is refused, because no invalidations are sent.'],
-  ['readonly', 'The replicas of this node may be behind. `XREAD BLOCK` keeps waiting here when the leader changes.'],
+  ['readonly', '[Followers catch up first](../clients.md#reads-from-replicas), so reads are stale only without a leader. `XREAD BLOCK` keeps waiting here when the leader changes.'],
   ['select', 'A cluster with slots has one database. Without slots there are sixteen.'],
 
   ['acl|setuser', 'Not allowed in a transaction. Replies once the change is committed, or with `INDOUBT`.'],
@@ -72,7 +72,7 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
   ['memory|purge', 'Blocks the node while it collects garbage.'],
   ['memory|stats memory|usage', 'The numbers describe the JavaScript engine, and differ from those of Redis. `dataset.bytes` counts buffers outside the heap.'],
   ['monitor', `Shows the commands of this node only, from all protocols, before they are committed and even if they then fail. Output is truncated at 4 KiB per argument, 16 KiB per command and 256 KiB per transaction. A node accepts ${MONITORS_MAX} monitors, over RESP, with the output limits of the class \`pubsub\`. A monitor is closed when its user loses the permission.`],
-  ['role', 'With slots, a node reports itself as a leader if it leads any shard, and lists no replicas.'],
+  ['role', 'With slots, a node reports itself as a leader if it leads any shard, and lists no replicas. At its replica port it reports a replica.'],
   ['save bgsave bgrewriteaof', 'Not needed for durability. A snapshot shortens the log and speeds up the next start. SAVE does not block other clients.'],
   ['lastsave', 'Automatic snapshots do not count. Without a save, it is the time when the node started.'],
   ['sentinel|get-master-addr-by-name', '`SENTINEL` works on every node of a [cluster without slots](../no-slots.md), for any name.'],

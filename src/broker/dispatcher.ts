@@ -13,7 +13,7 @@ import { wrongArity } from '../machine/commands/table.ts'
 import type { Keyspace } from '../machine/keyspace.ts'
 import { Machine } from '../machine/machine.ts'
 import { type ErrorReply, NULL_ARRAY, OK, type Reply, syntaxError } from '../machine/reply.ts'
-import { copiedBytes, SLOW_READS } from '../machine/work.ts'
+import { copiedBytes } from '../machine/work.ts'
 import type { Query } from '../replica/ports.ts'
 import { NO_KEYS } from '../topology/route.ts'
 import type { BrokerContext } from './broker-context.ts'
@@ -25,7 +25,7 @@ import type { HeldCommands } from './held-commands.ts'
 import { FollowerDispatcher, HERE } from './no-slots/follower-dispatcher.ts'
 import { LATER, NO_POSITION, type NodeCommand } from './node-command.ts'
 import type { Parking } from './parking.ts'
-import type { MachinePort, Shard } from './ports.ts'
+import type { Shard } from './ports.ts'
 import { ReadQuery } from './read-query.ts'
 import * as refusals from './refusals.ts'
 import { AUDITED, SILENT } from './reply-queue.ts'
@@ -136,7 +136,7 @@ export class Dispatcher {
       const queued = this.#follower?.queue(request, transaction) ?? HERE
       return queued === HERE ? this.#transactions.queue(request, transaction) : queued
     }
-    if (mustHold(session, command)) {
+    if (mustHold(session, command) && !this.#isFollowerScript(request)) {
       request.hold()
       return null
     }
@@ -302,7 +302,7 @@ export class Dispatcher {
     const { session, argv, command, position } = request
     const slot = this.#router.slotOf(command, argv)
     if (slot === NO_KEYS && command.isScript) {
-      if (this.#context.ports.options.clusterEnabled) return this.#scriptHere(request, null)
+      if (this.#context.ports.options.clusterEnabled) return this.#scriptHere(request)
     } else if (slot === NO_KEYS) {
       this.#show(request)
       return this.#keyless(session, argv, command)
@@ -318,9 +318,11 @@ export class Dispatcher {
     if (wrong !== null) return this.#badArguments(command, wrong)
     const tooNew = this.#gate.tooNew(request)
     if (tooNew !== null) return tooNew
-    if (route.kind === 'stale' && command.isScript) return this.#scriptHere(request, shard)
-    if (route.kind === 'stale')
-      return this.#gate.isPaused(request) ? null : this.#readStale(request, shard)
+    if (route.kind === 'stale') {
+      if (this.#gate.isPaused(request)) return null
+      this.#show(request)
+      return this.#read(request, shard, true)
+    }
     const grows = command.grows && command.spec.isThere?.(keyspaceOf(shard, argv), argv) !== true
     const full = this.#gate.memory(grows, shard.replica.shard)
     if (full !== null) return full
@@ -333,7 +335,7 @@ export class Dispatcher {
       if (refusal !== null) return refusal
     }
     this.#show(request)
-    return command.writes ? this.#propose(request, shard, grows) : this.#read(request, shard)
+    return command.writes ? this.#propose(request, shard, grows) : this.#read(request, shard, false)
   }
 
   /** Whether it is a script that a follower's copy may run. */
@@ -343,17 +345,26 @@ export class Dispatcher {
     return this.#context.scripts.onlyReads(command.spec, argv, shard)
   }
 
-  /** A script outside the log. @param shard a follower's copy; null: the script has no keys */
-  #scriptHere(request: Request, shard: Shard | null): Reply | null {
+  /** Whether it is a script that a follower's copy will run. It is a read then, and queues up behind earlier ones. */
+  #isFollowerScript(request: Request): boolean {
+    const { session, command, argv } = request
+    if (!command.isScript || !session.readonly) return false
+    const slot = Math.max(0, this.#router.slotOf(command, argv))
+    const route = this.#router.routeHere(slot, session, this.#mayLag(request, slot))
+    return route?.kind === 'stale'
+  }
+
+  /** A script without keys, which runs outside the log. */
+  #scriptHere(request: Request): Reply | null {
     const { session, argv, command } = request
     if (this.#gate.isPaused(request) || this.#context.scripts.pace.holds(request)) return null
     // It may publish, and subscribers can read what was written before.
-    if (shard === null && session.ordered && session.unanswered > 1) {
+    if (session.ordered && session.unanswered > 1) {
       request.hold()
       return null
     }
     this.#show(request)
-    return this.#keyless(session, argv, command, shard?.machine)
+    return this.#keyless(session, argv, command)
   }
 
   /** The command waits until its slot has changed its shard. */
@@ -382,7 +393,7 @@ export class Dispatcher {
     return refusal === null ? null : this.#router.replicaRefusal(request, refusal)
   }
 
-  #read(request: Request, shard: Shard): Reply | null {
+  #read(request: Request, shard: Shard, atFollower: boolean): Reply | null {
     const { replica } = shard
     const { session, argv, command, position } = request
     const query = this.#query(request, shard)
@@ -393,23 +404,9 @@ export class Dispatcher {
     session.markRead(position)
     if (mayWait(command, argv)) session.markWait(position, replica.requests, command.spec)
     this.#context.readTimes.begin(session.replies, position)
-    const refusal = replica.requests.read(session, position, query, afterWrites)
-    return refusal === null ? null : this.#router.replicaRefusal(request, refusal)
-  }
-
-  #readStale(request: Request, shard: Shard): Reply | null {
-    const { session, argv, command, position } = request
-    const { pace } = this.#context.scripts
-    const isSlow = SLOW_READS.has(command.spec.name)
-    if (isSlow && pace.holds(request)) return null
-    this.#show(request)
-    const { replica } = shard
-    const query = this.#query(request, shard)
-    if (isError(query)) return this.#badArguments(command, query)
-    if (isSlow) return pace.timed(() => this.#runNow(query))
-    if (!mayWait(command, argv)) return this.#runNow(query)
-    session.markWait(position, replica.requests, command.spec)
-    const refusal = replica.requests.readStale(session, position, query)
+    const refusal = atFollower
+      ? replica.requests.readStale(session, position, query)
+      : replica.requests.read(session, position, query, afterWrites)
     return refusal === null ? null : this.#router.replicaRefusal(request, refusal)
   }
 
@@ -419,12 +416,20 @@ export class Dispatcher {
     if (nodeCommand?.shardWork === 'watch') return watchQuery(request, shard, this.#context.meter)
     const parsed = spec.parse?.(argv)
     if (isError(parsed)) return parsed
+    if (request.command.isScript) return this.#scriptQuery(request, shard)
     if (spec.query === undefined) return syntaxError
     return new ReadQuery(spec, shard.machine, parsed, this.#context, session, argv)
   }
 
+  /** A script that only reads, for a follower's copy. */
+  #scriptQuery({ session, command, argv }: Request, { machine }: Shard): Query<Reply> {
+    const { scripts } = this.#context
+    const kept = argv.copy()
+    return { run: () => session.replyOf(() => scripts.runOn(session, command.spec, kept, machine)) }
+  }
+
   /** A command without keys (HELP), or with wrong arguments. It needs no replica, unless it is a script. */
-  #keyless(session: Session, argv: Argv, command: Command, copy?: MachinePort): Reply {
+  #keyless(session: Session, argv: Argv, command: Command): Reply {
     const { spec } = command
     const parsed = spec.parse?.(argv)
     if (isError(parsed)) return this.#badArguments(command, parsed)
@@ -433,16 +438,10 @@ export class Dispatcher {
       const { scripts } = this.#context
       this.#found = null
       this.#emptyMachine.scriptPorts = scripts.ports
-      return scripts.runHere(session, spec, argv, copy ?? this.#emptyMachine)
+      return scripts.runHere(session, spec, argv, this.#emptyMachine)
     }
     if (spec.query === undefined) return syntaxError
-    return this.#runNow(
-      new ReadQuery(spec, this.#emptyMachine, parsed, this.#context, session, argv),
-    )
-  }
-
-  /** Reads this node's replica at once, however stale it is. */
-  #runNow(query: Query<Reply>): Reply {
+    const query = new ReadQuery(spec, this.#emptyMachine, parsed, this.#context, session, argv)
     this.#found = null
     const reply = query.run(this.#context.ports.clock.now())
     return reply instanceof Wait ? NULL_ARRAY : reply

@@ -25,6 +25,9 @@ export class FanOutDispatcher {
 
   /** @returns the reply, or null: it comes later */
   take(request: Request, fanOut: FanOut): Reply | null {
+    const { session, command } = request
+    if (session.options.isReplicaPort === true && !command.writes)
+      return refusals.notAtReplicaPort(command.spec.name)
     return fanOut === 'scan' ? this.#scan(request) : this.#askAll(request, fanOut)
   }
 

@@ -50,6 +50,7 @@ export const loading = fail('LOADING The node does not lead its shard yet')
 export const leaderChanged = fail('TRYAGAIN This node is no longer the leader')
 /** Without slots: a read at a follower that reaches no leader. */
 export const leaderDown = fail(LEADER_DOWN_TEXT)
+export const followerLags = fail('TRYAGAIN This follower lags behind its leader, try again')
 export const waitAtFollower = fail('ERR WAIT cannot be used with replica instances.')
 export const hasNoSlots = fail('ERR This cluster has no slots: its one shard has all keys')
 export const overloaded = fail('TRYAGAIN Too many commands are in flight, try again')
@@ -116,4 +117,10 @@ export function moved(
   const { host, port } = leader[door]
   const text = `MOVED ${slot} ${host}:${port}`
   return { kind: 'error', text, redirect: { kind: 'MOVED', slot, epoch, shard, leader: leader.id } }
+}
+
+export function notAtReplicaPort(name: string): ErrorReply {
+  return fail(
+    `ERR '${name}' is not served at the replica port, which stands for replicas of several leaders. Send it to each leader`,
+  )
 }

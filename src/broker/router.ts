@@ -25,7 +25,7 @@ const KEY_TOO_LONG = -3
 export type Route =
   /** This node leads the shard. */
   | { readonly kind: 'leader'; readonly shard: Shard }
-  /** This node's replica serves a read that may be stale (READONLY). */
+  /** This node's follower serves a read (READONLY). It is stale if there is no leader. */
   | { readonly kind: 'stale'; readonly shard: Shard }
   /** No leader is known, or this node is about to lead. Elections are short, so the command waits. */
   | { readonly kind: 'wait' }
@@ -141,6 +141,12 @@ export class Router {
     const { directory, self } = this.#ports
     const isHere = directory.leaderOf(directory.map().ownerOf(slot)) === self
     return isHere ? refusals.slotIsMoving : this.redirect(slot, door)
+  }
+
+  /** The reply for a read that a follower has given up, because it lags. Clients that know MOVED go to the leader. */
+  pastFollower(slot: number, door: DoorName): ErrorReply {
+    const knowsMoved = this.#clusterEnabled || door !== 'resp'
+    return knowsMoved ? this.redirect(slot, door) : refusals.followerLags
   }
 
   /**

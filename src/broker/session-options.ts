@@ -19,6 +19,8 @@ export type SessionOptions = {
    * shown none.
    */
   readonly certificateUser?: string | null
+  /** It came in at the port under which this node is listed as a replica (`cluster.replica_port_offset`). */
+  readonly isReplicaPort?: boolean
   /** The node that has forwarded its one command. Absent: it is the session of a client of this node. */
   readonly via?: NodeId
   /** The database that it begins with. Absent: 0. */

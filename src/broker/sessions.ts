@@ -318,6 +318,8 @@ export class Sessions implements SessionOwner {
         return inDoubt
       case 'moved':
         return this.#router.redirect(session.replies.slot(position), session.options.door)
+      case 'lagging':
+        return this.#router.pastFollower(session.replies.slot(position), session.options.door)
       case 'slot-moved':
         return this.#router.afterMove(session.replies.slot(position), session.options.door)
     }

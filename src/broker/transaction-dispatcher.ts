@@ -8,6 +8,7 @@ import { isError } from '../machine/command.ts'
 import { parseSelect } from '../machine/commands/databases.ts'
 import { wrongArity } from '../machine/commands/table.ts'
 import { EMPTY_ARRAY, type ErrorReply, NULL_ARRAY, QUEUED, type Reply } from '../machine/reply.ts'
+import type { Query, Refusal } from '../replica/ports.ts'
 import { joinSlots, NO_KEYS } from '../topology/route.ts'
 import { UNASSIGNED } from '../topology/slot-map.ts'
 import type { User } from './acl/user.ts'
@@ -190,7 +191,7 @@ export class TransactionDispatcher {
     const { shard } = route
     if (watch !== null && !watch.isOf(shard.replica.shard)) return NULL_ARRAY
     if (transaction.isTooLong(shard.machine)) return refusals.abortedBy(refusals.transactionTooLong)
-    if (route.kind === 'stale') return this.#readStale(session, transaction, watch, shard)
+    if (route.kind === 'stale') return this.#toShard(request, transaction, watch, shard, true)
     const full =
       this.#gate.memory(transaction.grows, shard.replica.shard) ??
       this.#gate.adds(
@@ -199,7 +200,7 @@ export class TransactionDispatcher {
         transaction.addedBytes(shard.machine, bytes => this.#gate.hasRoom(bytes)),
       )
     if (full !== null) return refusals.abortedBy(full)
-    return this.#atLeader(request, transaction, watch, shard)
+    return this.#toShard(request, transaction, watch, shard, false)
   }
 
   #show(session: Session, transaction: Transaction): void {
@@ -207,11 +208,12 @@ export class TransactionDispatcher {
     if (monitors.isWatched) monitors.showQueued(session, transaction)
   }
 
-  #atLeader(
+  #toShard(
     request: Request,
     transaction: Transaction,
     watch: Watch | null,
     shard: Shard,
+    atFollower: boolean,
   ): Reply | null {
     const { session, position } = request
     const producer = session.account.owned(request.producer)
@@ -232,18 +234,15 @@ export class TransactionDispatcher {
     this.#show(session, transaction)
     const times = writes ? this.#context.writeTimes : this.#context.readTimes
     times.begin(session.replies, position)
-    const refusal =
-      sealed !== null
-        ? replica.requests.propose(requester, position, sealed, producer, grows)
-        : replica.requests.read(
-            requester,
-            position,
-            {
-              ...transactionQuery(session, transaction, watch, shard.machine, this.#context.meter),
-              slot: session.replies.slot(position),
-            },
-            afterWrites,
-          )
+    const query = (): Query<Reply> => ({
+      ...transactionQuery(session, transaction, watch, shard.machine, this.#context.meter),
+      slot: session.replies.slot(position),
+    })
+    const { requests } = replica
+    let refusal: Refusal | null
+    if (sealed !== null) refusal = requests.propose(requester, position, sealed, producer, grows)
+    else if (atFollower) refusal = requests.readStale(requester, position, query())
+    else refusal = requests.read(requester, position, query(), afterWrites)
     if (refusal === null) return null
     const reply = this.#router.replicaRefusal(request, refusal)
     const isRedirect = refusal === 'not-leader' && reply !== refusals.loading
@@ -259,13 +258,5 @@ export class TransactionDispatcher {
   ): Argv | null {
     if (!transaction.hasScripts) return transaction.sealed(watch)
     return this.#context.scripts.runsOf(session, transaction, shard)?.sealed(watch) ?? null
-  }
-
-  #readStale(session: Session, transaction: Transaction, watch: Watch | null, shard: Shard): Reply {
-    const { meter } = this.#context
-    this.#show(session, transaction)
-    const query = transactionQuery(session, transaction, watch, shard.machine, meter)
-    const reply = new TransactionReply(session, transaction.steps, shard.replica.shard)
-    return reply.complete(query.run(this.#context.ports.clock.now()))
   }
 }

@@ -330,11 +330,6 @@ export const COPYING: ReadonlySet<string> = new Set(['copy', 'sort', ...STORES])
 /** Writes of a few bytes that may take as long as a script. */
 export const SLOW_WRITES: ReadonlySet<string> = new Set([...COPYING, 'restore'])
 
-/** The same for reads, whose replies may be short all the same. */
-export const SLOW_READS: ReadonlySet<string> = new Set(
-  'lcs sort_ro zdiff zinter zintercard zunion'.split(' '),
-)
-
 /** Memory that one of COPYING adds. */
 export function copiedBytes(state: Keyspace, spec: CommandSpec, argv: Argv): number {
   if (!COMBINING.has(spec.name)) return bytesOf(state.peek(argv.latin1(1)))

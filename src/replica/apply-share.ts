@@ -10,7 +10,7 @@ import type { Ms } from '../base/types.ts'
 const TURN_MS_MAX: Ms = 50
 
 /** See `Replica`. */
-type Applying = { apply(): boolean; serveReads(): void }
+type Applying = { apply(): boolean; serveReads(): void; serveFollowerReads(): void }
 
 export class ApplyShare {
   readonly #now: () => Ms
@@ -40,6 +40,8 @@ export class ApplyShare {
       const replica = replicas[(from + i) % replicas.length] as Applying
       if (!this.isOver) {
         worked = replica.apply() || worked
+        // These may be scripts, too.
+        replica.serveFollowerReads()
         this.isOver = this.#now() > this.#until
         if (this.isOver) this.#first = replicas[(from + i + 1) % replicas.length] as Applying
       }

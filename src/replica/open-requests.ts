@@ -6,8 +6,8 @@
 //   proposals   in the log, not applied here
 //   waiters     applied with the answer `Wait`
 //
-// A read waits for its round (reads.ts) and may then be a waiter, too. Each request is answered or failed exactly once,
-// unless its requester is forgotten.
+// A read waits for its round (queries.ts) and may then be a waiter, too. Each request is answered or failed exactly
+// once, unless its requester is forgotten.
 
 import type { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
@@ -57,6 +57,7 @@ export class OpenRequests<R> {
   reads = 0
   /** The broker asks it before it proposes or reads. */
   readonly slots: SlotGate
+  readonly queries: Queries<R>
   /** Null: pops are not redelivered. */
   readonly pops: UnansweredPops | null = null
   readonly #host: Host
@@ -69,7 +70,6 @@ export class OpenRequests<R> {
   readonly #proposals = new Proposals<R>()
   readonly #waiters: Waiters<R>
   readonly #retries: Retries<R>
-  readonly #queries: Queries<R>
   readonly #reads: Reads<R>
   readonly #putBacks: PutBacks<R>
   readonly #leaderTasks: LeaderTasks<R>
@@ -102,8 +102,8 @@ export class OpenRequests<R> {
     this.#retries = new Retries(this.#waiters, blocking, this.#buffer, key =>
       this.slots.servesKey(key),
     )
-    this.#queries = new Queries(this.#waiters, this.slots, clock, options.openReadsMax)
-    this.#reads = this.#queries.rounds
+    this.queries = new Queries(host, options, raft, this.#waiters, this.slots)
+    this.#reads = this.queries.rounds
     this.#putBacks = new PutBacks(blocking)
     if (options.redeliversPops && blocking !== null) {
       const windows = new PopWindows(host, this, options.redeliverWindowMs ?? 0)
@@ -132,7 +132,7 @@ export class OpenRequests<R> {
 
   /** Writes and reads that have no answer; commands that wait are not counted. */
   get size(): number {
-    return this.#buffer.size + this.#proposals.size + this.#reads.size
+    return this.#buffer.size + this.#proposals.size + this.queries.size
   }
 
   // ── called by the broker ────────────────────────────────────────────────────
@@ -210,12 +210,12 @@ export class OpenRequests<R> {
     if (!this.#leadership.isOurs || this.#isStopped) return 'not-leader'
     this.reads += 1
     this.#host.schedule()
-    return this.#queries.add(requester, tag, query, afterWrites)
+    return this.queries.add(requester, tag, query, afterWrites)
   }
 
-  /** Answers a read from this copy, however old it is, leader or not. */
+  /** Takes a read of a follower's copy. It is stale only if there is no leader. */
   readStale(requester: Requester<R>, tag: number, query: Query<R>): Refusal | null {
-    return this.#isStopped ? 'not-leader' : this.#queries.runStale(requester, tag, query)
+    return this.#isStopped ? 'not-leader' : this.queries.addAtFollower(requester, tag, query)
   }
 
   /** Keys on which commands wait, and how many of them have a write that is also answered when the key is gone. */
@@ -286,6 +286,7 @@ export class OpenRequests<R> {
       this.#retries.hasReady ||
       this.#retries.isHeld ||
       (this.#leadership.isOurs && this.#leaderTasks.hasMore) ||
+      this.queries.follower.isReady ||
       this.#reads.hasRest ||
       this.#reads.mayBegin(this.#buffer.size > 0)
     )
@@ -303,7 +304,7 @@ export class OpenRequests<R> {
 
   /** Hands Raft what was taken since the last turn: first the writes, then one round for the reads. */
   submit(): void {
-    this.#queries.beginTurn()
+    this.queries.beginTurn()
     const leads = this.#leadership.isOurs
     if (leads && this.#leaderTasks.mayAsk && !this.#isStopped) this.#addLeaderTask()
     if (!this.#retries.maySeal()) this.#host.schedule()
@@ -346,14 +347,9 @@ export class OpenRequests<R> {
     }
   }
 
-  /** Raft confirmed the round of `context`: its reads are served once `index` is applied. */
-  confirmReads(context: Uint8Array, index: Index): void {
-    this.#reads.confirm(context, index)
-  }
-
   /** Answers the reads whose index is confirmed and applied. @returns false: some are left for the next turn */
   serveReads(applied: Index): boolean {
-    const isDone = this.#queries.serve(applied, this.#writesEarlierThan)
+    const isDone = this.queries.serve(applied, this.#writesEarlierThan)
     // A late pop is answered by a read, and its client may have left.
     if (this.#putBacks.isOpen) this.applied()
     return isDone
@@ -433,6 +429,7 @@ export class OpenRequests<R> {
   leaderChanged(led: boolean, term: Term): void {
     const { isOurs, isKnown } = this.#leadership
     this.pops?.leaderChanged()
+    this.queries.follower.leaderChanged(isKnown)
     if (led && !isOurs) {
       this.#waiters.failLed()
       // It stepped down for lack of answers, so it may not hear of the next leader.
@@ -456,6 +453,7 @@ export class OpenRequests<R> {
     this.#deposed.stop()
     this.#buffer.failAll()
     this.#reads.failAll('moved')
+    this.queries.follower.failAll()
     this.#waiters.leaderKnown(this.#leadership.isKnown && !this.#leadership.isOurs)
     this.#waiters.failAll()
     this.#proposals.failAll('in-doubt')

@@ -134,6 +134,8 @@ export type FailureReason =
   | 'moved'
   /** Surely not done: the slot of the command has left this shard, or is about to. */
   | 'slot-moved'
+  /** A read at a follower that has a leader, and did not catch up with it in time. */
+  | 'lagging'
   /** Done or not done: leadership was lost before the fate of the entry was known. */
   | 'in-doubt'
   /** A wait that ended because leadership was lost. */

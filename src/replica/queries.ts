@@ -1,11 +1,15 @@
-// Runs the reads of one replica: linearizable ones after their round (reads.ts), stale ones at once. A read that finds
-// nothing may become a waiter.
+// Runs the reads of one replica after their round: a leader's (reads.ts) and a follower's (follower-reads.ts). A read
+// that finds nothing may become a waiter.
 
 import type { Clock } from '../base/clock.ts'
 import type { Index, Ms } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
+import type { Raft } from '../raft/raft.ts'
+import { FollowerReads } from './follower-reads.ts'
+import type { Host } from './host.ts'
 import type { Query, Refusal, Requester } from './ports.ts'
-import { type Read, Reads } from './reads.ts'
+import { idIn, type Read, Reads } from './reads.ts'
+import type { ReplicaOptions } from './replica-options.ts'
 import type { SlotGate } from './slot-gate.ts'
 import type { Waiters } from './waiters.ts'
 
@@ -22,6 +26,7 @@ export type EarlierWrites = { readonly firstTime: Ms; readonly lastIndex: Index 
 
 export class Queries<R> {
   readonly rounds = new Reads<R>()
+  readonly follower: FollowerReads<R>
   readonly #waiters: Waiters<R>
   readonly #slots: SlotGate
   readonly #clock: Clock
@@ -29,19 +34,28 @@ export class Queries<R> {
   /** Whether this turn has used its slice. It may have more rounds. */
   #isSliceOver = false
 
-  /** @param openMax reads that may be open at once */
-  constructor(waiters: Waiters<R>, slots: SlotGate, clock: Clock, openMax: number) {
+  constructor(
+    host: Host,
+    options: ReplicaOptions,
+    raft: Raft,
+    waiters: Waiters<R>,
+    slots: SlotGate,
+  ) {
+    this.follower = new FollowerReads(host, raft, options.inDoubtAfter)
     this.#slots = slots
     this.#waiters = waiters
-    this.#clock = clock
-    this.#openMax = openMax
+    this.#clock = host.clock
+    this.#openMax = options.openReadsMax
+  }
+
+  /** Reads that have no answer, and are no waiters. */
+  get size(): number {
+    return this.rounds.size + this.follower.size
   }
 
   /** Whether a read would be one too many. */
   get #isCrowded(): boolean {
-    return (
-      this.rounds.size >= this.#openMax || this.#waiters.count >= this.#openMax * WAITERS_PER_READ
-    )
+    return this.size >= this.#openMax || this.#waiters.count >= this.#openMax * WAITERS_PER_READ
   }
 
   /** Takes a linearizable read for the next round. */
@@ -51,15 +65,23 @@ export class Queries<R> {
     return null
   }
 
-  /** Answers a read from this copy, however old it is. If it waits, it is served when a change is applied here. */
-  runStale(requester: Requester<R>, tag: number, query: Query<R>): Refusal | null {
+  /** Takes a read of a follower's copy. If it waits for data, it is served when a change is applied here. */
+  addAtFollower(requester: Requester<R>, tag: number, query: Query<R>): Refusal | null {
     if (this.#isCrowded) return 'overloaded'
-    this.#run(requester, tag, query, this.#clock.now(), true)
+    this.follower.add({ requester, tag, query })
     return null
   }
 
   beginTurn(): void {
     this.#isSliceOver = false
+    this.follower.submit()
+  }
+
+  /** Raft confirmed the round of `context`: its reads are served once `index` is applied. */
+  confirm(context: Uint8Array, index: Index): void {
+    const id = idIn(context)
+    if (id < 0) this.follower.confirm(id, index)
+    else this.rounds.confirm(context, index)
   }
 
   /** Answers the reads whose index is confirmed and applied. @returns false: some are left for the next turn */
@@ -87,6 +109,26 @@ export class Queries<R> {
       const { slot = -1 } = query
       if (slot >= 0 && !this.#slots.owns(slot)) requester.fail(tag, 'slot-moved')
       else this.#run(requester, tag, query, now, false)
+    }
+    return true
+  }
+
+  /** The same for the reads of a follower. */
+  serveAtFollower(applied: Index): boolean {
+    const reads = this.follower
+    if (!reads.hasServable(applied)) return true
+    const until = this.#clock.monotonic() + SLICE_MS
+    while (reads.hasServable(applied)) {
+      if (this.#isSliceOver) return false
+      const { isNextUnconfirmed } = reads
+      const { requester, tag, query } = reads.take()
+      if (requester.closed) continue
+      const { slot = -1 } = query
+      // The next owner of a fenced slot may have taken writes already.
+      if (slot < 0 || (isNextUnconfirmed ? this.#slots.has(slot) : this.#slots.owns(slot)))
+        this.#run(requester, tag, query, this.#clock.now(), true)
+      else requester.fail(tag, 'slot-moved')
+      this.#isSliceOver = this.#clock.monotonic() > until
     }
     return true
   }

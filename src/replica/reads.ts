@@ -1,4 +1,4 @@
-// Linearizable reads. One read-index round (raft.md 7) serves all reads of a turn.
+// Reads at a leader. One read-index round (raft.md 7) serves all reads of a turn.
 //
 // The context of a round is a counter of this replica and nothing that comes from a client: a late acknowledgement
 // must not confirm another round (etcd#20418). A round is served when its index is confirmed and applied. A read that
@@ -28,6 +28,17 @@ type Round<R> = {
 }
 
 const CONTEXT_BYTES = 8
+
+/** The id of a round, as Raft carries it. */
+export function contextOf(id: number): Uint8Array {
+  const context = Buffer.alloc(CONTEXT_BYTES)
+  context.writeDoubleLE(id)
+  return context
+}
+
+export function idIn(context: Uint8Array): number {
+  return Buffer.from(context.buffer, context.byteOffset, CONTEXT_BYTES).readDoubleLE()
+}
 
 export class Reads<R> {
   /** Rounds that are not served yet, by rising id. Those that are confirmed come first. */
@@ -83,14 +94,12 @@ export class Reads<R> {
     }
     this.#rounds.push(round)
     this.#fresh = []
-    const context = Buffer.alloc(CONTEXT_BYTES)
-    context.writeDoubleLE(this.#lastId)
-    return context
+    return contextOf(this.#lastId)
   }
 
   /** Raft confirmed the round of `context` at `index`, and with it all rounds before. */
   confirm(context: Uint8Array, index: Index): void {
-    const id = Buffer.from(context.buffer, context.byteOffset, CONTEXT_BYTES).readDoubleLE()
+    const id = idIn(context)
     assert(id <= this.#lastId, 'Raft confirms rounds that have begun')
     for (const round of this.#rounds) {
       if (round.id > id) return

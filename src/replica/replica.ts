@@ -249,6 +249,7 @@ export class Replica<R> {
   /** The same, and the disk has a note of it already. */
   doubt(damage: Damage): void {
     this.repairState.begin(damage)
+    this.requests.queries.follower.failAll()
     this.#eagerElection.end()
     this.#host.schedule()
   }
@@ -346,7 +347,7 @@ export class Replica<R> {
     if (!this.raft.hasReady()) return false
     const ready = this.raft.ready()
     this.#noteLeader()
-    for (const state of ready.readStates) this.requests.confirmReads(state.context, state.index)
+    for (const state of ready.readStates) this.requests.queries.confirm(state.context, state.index)
     if (ready.hardState !== null) this.#persistence.note(ready.hardState)
     const { holds } = this.#persistence
     const held: Message[] = []
@@ -377,6 +378,11 @@ export class Replica<R> {
   /** Answers the reads whose index is confirmed and applied. */
   serveReads(): void {
     if (!this.isAmid && !this.requests.serveReads(this.applied)) this.#host.schedule()
+  }
+
+  /** The same for reads after READONLY. */
+  serveFollowerReads(): void {
+    if (!this.isAmid && !this.requests.queries.serveAtFollower(this.applied)) this.#host.schedule()
   }
 
   /** Stops a replica that was removed from its shard. If it was cut off, it may still take itself for the leader. */

@@ -44,6 +44,7 @@ type Driven = Member &
     | 'gather'
     | 'apply'
     | 'serveReads'
+    | 'serveFollowerReads'
     | 'unwritten'
     | 'stop'
   >

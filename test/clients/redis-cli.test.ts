@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import type { LocalCluster } from '../chaos/cluster.ts'
 import { has, programPath } from './client.ts'
+import { portsHaveRoles, readsSeeWrites } from './replica-port.ts'
 import { livesThrough } from './scenario.ts'
 
 livesThrough({
@@ -21,6 +22,8 @@ async function sessionsFromEachNode(cluster: LocalCluster): Promise<void> {
     for (const key of keys) redisCliSession(cluster.respPort(number), key)
   for (const { number } of cluster.nodes) clusterCheck(cluster.respPort(number))
   for (const key of keys) readsFromFollowers(cluster, key)
+  await readsSeeWrites(cluster)
+  await portsHaveRoles(cluster)
 }
 
 /** What an operator of Redis Cluster asks first. */

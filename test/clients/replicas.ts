@@ -1,7 +1,6 @@
 // Reads from replicas, as clients do them that are told to: each key is there, and followers were asked for it.
 
 import assert from 'node:assert/strict'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { LocalCluster } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
 
@@ -9,7 +8,6 @@ import { Connection } from '../chaos/connection.ts'
 export const REPLICA_PORT_OFFSET = 400
 /** A client may draw a leader some of the time. */
 const READS = 20
-const SETTLE_MS = 300
 
 /** @param read gets a key once; its connections stay open until this resolves */
 export async function readsFromReplicas(
@@ -20,10 +18,6 @@ export async function readsFromReplicas(
   for (const key of keys) {
     const leader = cluster.respPort(await cluster.leaderOf(key))
     assert.equal(String(await ask(leader, ['SET', key, `value of ${key}`])), 'OK')
-  }
-  // Followers are a heartbeat behind.
-  await sleep(SETTLE_MS)
-  for (const key of keys) {
     for (let i = 0; i < READS; i += 1) assert.equal(await read(key), `value of ${key}`)
   }
   for (const { number } of cluster.nodes) {

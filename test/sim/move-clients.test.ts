@@ -183,17 +183,18 @@ test('the target holds commands while its map is behind the decision', () => {
   assert.deepEqual(line.replies, [1])
 })
 
-test('a follower serves stale reads only while it has the keys', () => {
+test('a follower redirects reads once their slot is fenced', () => {
   for (const lagging of [META_SHARD, TARGET]) {
     const story = new MoveScenario(`stale ${lagging}`)
     story.lead(META_SHARD, 2)
     story.say(story.line(2), 'SET', COUNTER, 'x')
     const line = story.line(1)
     story.say(line, 'READONLY')
+    assert.equal(story.say(line, 'GET', COUNTER), 'x')
     story.starve(lagging, [1])
     story.begin()
     story.until('n1 has the fence', () => story.ownership(1, SOURCE)?.fence !== null)
-    if (lagging === META_SHARD) assert.equal(story.say(line, 'GET', COUNTER), 'x')
+    if (lagging === META_SHARD) assert.notEqual(movedTo(story.say(line, 'GET', COUNTER)), null)
     story.pass(200)
     assert.notEqual(movedTo(story.say(line, 'GET', COUNTER)), null)
   }

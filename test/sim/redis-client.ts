@@ -63,6 +63,11 @@ export class RedisClient {
     return this.#replies.length > 0 || this.isClosed
   }
 
+  /** Replies that `hear` has not returned yet. */
+  get heardCount(): number {
+    return this.#replies.length
+  }
+
   /** Sends commands in one piece. The words of a text are separated by spaces. */
   send(...commands: readonly (string | readonly string[])[]): this {
     const all = commands.map(each => Argv.from(typeof each === 'string' ? each.split(' ') : each))

@@ -12,15 +12,19 @@ const OTHER = `{${KEY}}:other`
 
 /** A connection to one node that reads its copies. */
 class Reader extends DirectSession {
+  readonly #scenario: Scenario
+
   constructor(scenario: Scenario, node: NodeId) {
     super(scenario, node)
+    this.#scenario = scenario
     this.send('READONLY')
     assert.deepEqual(this.heard.splice(0), ['"+OK"'])
   }
 
-  /** Waits for what comes after the last entries of `KEY` and another stream. */
-  wait(ms = 0): void {
-    this.send('XREAD', 'BLOCK', String(ms), 'STREAMS', OTHER, KEY, '$', '$')
+  /** Waits for what comes after the last entries of the streams. */
+  wait(ms = 0, keys = [OTHER, KEY]): void {
+    this.send('XREAD', 'BLOCK', String(ms), 'STREAMS', ...keys, ...keys.map(() => '$'))
+    this.#scenario.until('it waits for entries', () => this.session.blocked.size > 0)
     assert.deepEqual(this.heard, [])
   }
 }
@@ -105,7 +109,7 @@ test('it is answered out of a snapshot, and by a node that stops', () => {
   const reader = new Reader(scenario, follower)
   const other = new Reader(scenario, follower)
   reader.wait()
-  other.send('XREAD', 'BLOCK', '0', 'STREAMS', OTHER, '$')
+  other.wait(0, [OTHER])
   const others = scenario.cluster.nodes.filter(node => node !== follower)
   scenario.cluster.network.partition([follower], others)
   scenario.add(writer)

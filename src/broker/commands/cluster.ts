@@ -10,17 +10,16 @@ import type { Argv } from '../../base/argv.ts'
 import { SLOT_COUNT, slotOf } from '../../base/slot.ts'
 import { NO_NODE, type NodeId, type ShardId } from '../../base/types.ts'
 import { parseInteger } from '../../machine/integers.ts'
+import type { Keyspace } from '../../machine/keyspace.ts'
 import {
   array,
   bulk,
-  EMPTY_ARRAY,
   fail,
   integer,
   NULL,
   notInteger,
   type Reply,
   text,
-  ZERO,
 } from '../../machine/reply.ts'
 import {
   clusterNodeId,
@@ -31,12 +30,11 @@ import {
   UNASSIGNED,
 } from '../../topology/slot-map.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import type { Run } from '../node-command.ts'
+import { LATER, NO_POSITION, type Run } from '../node-command.ts'
 import { REDIS_CLUSTER_CHANGES } from '../operations/redis-cluster.ts'
-import type { Shard } from '../ports.ts'
 import { record } from '../record.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, REPLICAS_OLD_WORD } from '../redis-words.ts'
-import { clusterDisabled } from '../refusals.ts'
+import { clusterDisabled, overloaded } from '../refusals.ts'
 import type { Session } from '../session.ts'
 import { answerLater, container, summaries } from './define.ts'
 
@@ -293,31 +291,46 @@ function slotAt(argv: Argv, i: number): number | null {
 }
 
 /**
- * The replica whose keys of `slot` this node shows: a leader's, and after READONLY a follower's too. redis-cli would
- * try to migrate keys that it finds on another node than their leader.
+ * Answers with what `show` makes of the keys of `slot` here: a leader's, and after READONLY a follower's too. redis-cli
+ * would try to migrate keys that it finds on another node than their leader.
+ *
+ * @param show gets null if this node shows no keys
  */
-function shownReplica({ ports }: BrokerContext, session: Session, slot: number): Shard | undefined {
+function showSlot(
+  { ports }: BrokerContext,
+  session: Session,
+  position: number,
+  slot: number,
+  show: (keyspace: Keyspace | null) => Reply,
+): Reply | typeof LATER {
   const shard = ports.shard(ports.directory.map().ownerOf(slot))
-  return shard?.replica.isLeader === true || session.readonly ? shard : undefined
+  if (shard === undefined || !(shard.replica.isLeader || session.readonly)) return show(null)
+  const run = (): Reply => session.replyOf(() => show(shard.machine.keyspace))
+  // In a transaction nothing can wait.
+  if (shard.replica.isLeader || position === NO_POSITION) return run()
+  session.markRead(position)
+  session.replies.markSlot(position, slot)
+  return shard.replica.requests.readStale(session, position, { run }) === null ? LATER : overloaded
 }
 
-const countKeysInSlot: Run = (context, session, argv) => {
+const countKeysInSlot: Run = (context, session, argv, position) => {
   const slot = slotAt(argv, 2)
   if (slot === null) return notInteger
   if (slot < 0 || slot >= SLOT_COUNT) return fail('ERR Invalid slot')
-  const shard = shownReplica(context, session, slot)
-  return shard === undefined ? ZERO : integer(shard.machine.keyspace.countInSlot(slot))
+  return showSlot(context, session, position, slot, keyspace =>
+    integer(keyspace?.countInSlot(slot) ?? 0),
+  )
 }
 
-const getKeysInSlot: Run = (context, session, argv) => {
+const getKeysInSlot: Run = (context, session, argv, position) => {
   const slot = slotAt(argv, 2)
   const count = slotAt(argv, 3)
   if (slot === null || count === null) return notInteger
   if (slot < 0 || slot >= SLOT_COUNT || count < 0) return fail('ERR Invalid slot or number of keys')
-  const shard = shownReplica(context, session, slot)
-  if (shard === undefined) return EMPTY_ARRAY
-  const keys = shard.machine.keyspace.keysInSlot(slot, count)
-  return array(keys.map(key => bulk(Buffer.from(key, 'latin1'))))
+  return showSlot(context, session, position, slot, keyspace => {
+    const keys = keyspace?.keysInSlot(slot, count) ?? []
+    return array(keys.map(key => bulk(Buffer.from(key, 'latin1'))))
+  })
 }
 
 const replicas: Run = (context, _session, argv) => {

@@ -26,6 +26,7 @@ import type { Run } from '../node-command.ts'
 import { record } from '../record.ts'
 import { LEADER_WORD } from '../redis-words.ts'
 import { clusterDisabled } from '../refusals.ts'
+import { shownLeader } from '../replica-port.ts'
 import type { Session } from '../session.ts'
 import type { Behaviours } from './define.ts'
 import { checkLogin } from './login.ts'
@@ -134,7 +135,7 @@ const hello: Run = (context, session, argv, position) => {
       modules: EMPTY_ARRAY,
     })
   return noSlots === null
-    ? greeting(ports.self)
+    ? greeting(shownLeader(context, session))
     : withLeader(noSlots.view, session, position, greeting)
 }
 
@@ -189,7 +190,8 @@ export const CONNECTION_COMMANDS: Behaviours = {
   ping: { whileSubscribed: true, run: ping },
   echo: (_context, _session, argv) => bulk(Buffer.from(argv.bytes(1))),
   hello: { barrier: true, hides: afterAuth, run: hello },
-  auth: { hides: () => i => i > 0, run: auth },
+  // A script that waits at a follower runs with the rights that the session has then.
+  auth: { barrier: true, hides: () => i => i > 0, run: auth },
   select,
   quit: {
     barrier: true,

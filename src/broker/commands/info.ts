@@ -14,6 +14,7 @@ import {
   REPLICATION_ID_FIELD,
   REPLICATION_OFFSET_FIELD,
 } from '../redis-words.ts'
+import { followedShards, shownLeader } from '../replica-port.ts'
 import {
   clients,
   commandStats,
@@ -29,7 +30,7 @@ import {
 
 type Section = {
   readonly title: string
-  /** @param leader this node, unless it follows in a cluster without slots */
+  /** @param leader this node, unless it follows in a cluster without slots or is asked at its replica port */
   readonly fields: (context: BrokerContext, leader: NodeId) => Fields
   /** Only with ALL, EVERYTHING or its own name. */
   readonly onRequest?: true
@@ -106,8 +107,9 @@ function cluster(context: BrokerContext): Fields {
   return [['cluster_enabled', context.ports.options.clusterEnabled ? 1 : 0]]
 }
 
-function keyspace(context: BrokerContext): Fields {
-  const shown = context.noSlots === null ? context.ledShards() : context.shards()
+function keyspace(context: BrokerContext, leader: NodeId): Fields {
+  const inRole = leader === context.ports.self ? context.ledShards() : followedShards(context)
+  const shown = context.noSlots === null ? inRole : context.shards()
   const all = shown.flatMap(({ machine }) => machine.keyspace.databases)
   const lines: [string, string][] = []
   for (let database = 0; database < DATABASE_COUNT; database += 1) {
@@ -136,8 +138,8 @@ export const info: Run = (context, session, argv, position) => {
     })
     return { kind: 'verbatim', text: parts.join('\r\n') }
   }
-  const { noSlots, ports } = context
+  const { noSlots } = context
   return noSlots !== null && sections.some(({ fields }) => fields === replication)
     ? withLeader(noSlots.view, session, position, make)
-    : make(ports.self)
+    : make(shownLeader(context, session))
 }

@@ -9,6 +9,7 @@ import { MONITORS_MAX } from '../monitors.ts'
 import { roleReply, withLeader } from '../no-slots/role.ts'
 import { LATER, NO_POSITION, type Run } from '../node-command.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, REPLICAOF_OLD_WORD } from '../redis-words.ts'
+import { shownLeader } from '../replica-port.ts'
 import type { Behaviours } from './define.ts'
 
 const SHUTDOWN_WORDS = ['NOSAVE', 'SAVE', 'NOW', 'FORCE', 'ABORT']
@@ -19,7 +20,10 @@ const time: Run = context => {
   return timeReply(lastTime.micros)
 }
 
-/** A node that leads any shard is a leader to Redis clients. Otherwise it follows the leader of its first shard. */
+/**
+ * A node that leads any shard is a leader to Redis clients, except at its replica port. Otherwise it follows the leader
+ * of its first shard.
+ */
 const role: Run = (context, session, _argv, position) => {
   const view = context.noSlots?.view
   if (view !== undefined)
@@ -28,14 +32,16 @@ const role: Run = (context, session, _argv, position) => {
   const all = context.shards()
   const first = all[0]
   const offset = all.reduce((sum, { replica }) => sum + replica.commit, 0)
-  if (first === undefined || context.ledShards().length > 0)
+  const { isReplicaPort = false } = session.options
+  if (!isReplicaPort && (first === undefined || context.ledShards().length > 0))
     return array([text(LEADER_WORD), integer(offset), array([])])
-  const leader = directory.map().nodes.get(first.replica.leader)
+  const id = isReplicaPort ? shownLeader(context, session) : (first?.replica.leader ?? NO_NODE)
+  const leader = directory.map().nodes.get(id)
   return array([
     text(FOLLOWER_ROLE_WORD),
     text(leader?.resp.host ?? ''),
     integer(leader?.resp.port ?? 0),
-    text(first.replica.leader === NO_NODE ? 'connect' : 'connected'),
+    text(id === NO_NODE ? 'connect' : 'connected'),
     integer(offset),
   ])
 }

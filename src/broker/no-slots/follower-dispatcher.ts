@@ -1,7 +1,7 @@
 // Decides what becomes of the commands of RESP clients at a node that does not lead, in a cluster without slots.
 //
-// Reads go to the leader, so none is stale unless the client has sent READONLY. Writes are refused as by a Redis
-// replica, or go to the leader too (`cluster.forward_writes`).
+// Reads go to the leader, unless the client has sent READONLY. Writes are refused as by a Redis replica, or go to the
+// leader too (`cluster.forward_writes`).
 
 import { DATABASE_MARK_BYTES, writeDatabaseMark } from '../../base/database.ts'
 import { getOrMake } from '../../base/get-or-make.ts'

@@ -1,6 +1,5 @@
-// Limits the time that one pass of the event loop spends on scripts outside the log: those that run on a follower's
-// copy or without keys, and compilations. A pipeline of them would hold the node for minutes. Slow reads of a
-// follower's copy count too.
+// Limits the time that one pass of the event loop spends on scripts without keys, which run outside the log, and on
+// compilations. A pipeline of them would hold the node for minutes.
 
 import type { Clock, Timer } from '../../base/clock.ts'
 import type { Ms } from '../../base/types.ts'

@@ -164,9 +164,13 @@ export class Scripts {
     return runCommand({ terms, rules, sha, text }, argv) ?? commandTooLarge
   }
 
-  /** Runs a script outside the log, and measures it. @param machine a follower's copy, or an empty one */
+  /** Runs a script without keys, unless this pass has no time left. @param machine an empty one */
   runHere(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
-    if (this.pace.isExceeded) return tooLongHere
+    return this.pace.isExceeded ? tooLongHere : this.runOn(session, spec, argv, machine)
+  }
+
+  /** Runs a script outside the log, and measures it. @param machine a follower's copy, or an empty one */
+  runOn(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
     const { meter } = this.#context
     const since = meter.start(spec)
     const reply = this.#runHere(session, spec, argv, machine)

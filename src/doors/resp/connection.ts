@@ -39,6 +39,8 @@ export interface Door {
   readonly quietBytes: number
   /** The error for clients that speak gRPC. */
   readonly signpost: string
+  /** The port under which the node is a replica. Absent or null: there is none. */
+  readonly replicaPort?: number | null
   /** The user that the certificate of a client logs in, or null. */
   userOf(socket: Socket): string | null
   /** `connection` has replies to write at the end of the turn. */
@@ -113,6 +115,7 @@ export class Connection implements Client {
       address: `${socket.remoteAddress ?? ''}:${socket.remotePort ?? 0}`,
       localAddress: `${socket.localAddress ?? ''}:${socket.localPort ?? 0}`,
       certificateUser: door.userOf(socket),
+      isReplicaPort: socket.localPort === (door.replicaPort ?? -1),
     })
     this.#session.replyBytes = FIRST_REPLY_BYTES
     const isStranger = (): boolean =>

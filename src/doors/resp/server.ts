@@ -106,6 +106,10 @@ export class RespDoor implements Door {
     return typeof address === 'object' && address !== null ? address.port : 0
   }
 
+  get replicaPort(): number | null {
+    return this.#options.replicaPort ?? null
+  }
+
   /** Opens the door. `done` gets null, or why it cannot be opened. */
   listen(done: (error: OperationalError | null) => void): void {
     const { port, replicaPort } = this.#options

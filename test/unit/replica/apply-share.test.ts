@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApplyShare } from '../../../src/replica/apply-share.ts'
 
-test('a turn that has taken long leaves the other replicas to the next, and all answer reads', () => {
+test('a turn that has taken long leaves the other replicas to the next, and all leaders answer reads', () => {
   let now = 0
   let done = ''
   const replicas = Object.entries({ a: 1, b: 200, c: 200 }).map(([name, ms]) => ({
@@ -10,6 +10,9 @@ test('a turn that has taken long leaves the other replicas to the next, and all 
       now += ms
       done += name
       return true
+    },
+    serveFollowerReads() {
+      done += '+'
     },
     serveReads() {
       done += '.'
@@ -24,5 +27,5 @@ test('a turn that has taken long leaves the other replicas to the next, and all 
     assert.ok(share.isOver)
     return done
   })
-  assert.deepEqual(turns, ['a.b.....', 'c......', 'a.b.....'])
+  assert.deepEqual(turns, ['a+.b+.....', 'c+......', 'a+.b+.....'])
 })

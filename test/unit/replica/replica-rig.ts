@@ -113,6 +113,7 @@ export class ReplicaRig implements Host {
     for (let round = 0; round < ROUNDS_MAX; round += 1) {
       const worked = this.replica.gather()
       const applied = this.replica.apply()
+      this.replica.serveFollowerReads()
       this.replica.serveReads()
       if (!worked && !applied) return
     }

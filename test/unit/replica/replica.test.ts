@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { entry, message } from '../raft/lone.ts'
-import { ReplicaRig } from './replica-rig.ts'
+import { OPTIONS, ReplicaRig } from './replica-rig.ts'
 
 const THREE = [1, 2, 3]
 
@@ -140,6 +140,7 @@ test('a follower takes no writes and no linearizable reads, but reads of its own
   assert.equal(rig.write('SET', 'k', 'v'), 'not-leader')
   assert.equal(rig.read('GET', 'k'), 'not-leader')
   assert.equal(rig.readStale('GET', 'k'), null)
+  rig.turn()
   assert.deepEqual(rig.client.heard, ['3=null'])
 })
 
@@ -265,7 +266,11 @@ test('a snapshot replaces the state when Raft accepts it', () => {
   rig.settle()
   assert.deepEqual([rig.replica.applied, rig.replica.installed, rig.replica.commit], [9, 9, 9])
   assert.ok(rig.events.includes('snapshot 9 kept'))
+  rig.replica.peerDown(2)
+  rig.turn()
+  rig.pass(OPTIONS.inDoubtAfter)
   rig.readStale('GET', 'k')
+  rig.turn()
   assert.deepEqual(rig.client.heard, ['1="v"'])
 })
 

@@ -29,6 +29,7 @@ function played(stages: string[], shard: number, rounds = 1, isReady = true) {
     gather,
     apply: note('apply'),
     serveReads: note('reads'),
+    serveFollowerReads: () => {},
     unwritten: () => null,
   }
   return stagesOf as unknown as Replica<unknown>

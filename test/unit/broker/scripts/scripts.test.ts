@@ -81,18 +81,6 @@ function slowRig(): { readonly clock: FakeClock; readonly rig: ScriptRig } {
   return { clock, rig: new ScriptRig({ clock: slow }) }
 }
 
-test("a pipeline of slow reads of a follower's copy waits for the next pass too", () => {
-  const { clock, rig } = slowRig()
-  const { ask, client, heard } = rig.caller()
-  ask('READONLY')
-  client.send('ZINTERCARD', '1', '{a}')
-  client.send('LCS', '{a}', '{a}', 'LEN')
-  assert.deepEqual(heard(), ['+OK', 0])
-  clock.advance(1)
-  rig.broker.flush()
-  assert.deepEqual(heard(), ['+OK', 0, 0])
-})
-
 test('scripts outside the log wait for the next pass when they have had their time, and clients take turns', () => {
   const { clock, rig } = slowRig()
   const [first, second] = [rig.caller(), rig.caller()]

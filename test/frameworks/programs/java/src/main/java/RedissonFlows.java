@@ -15,7 +15,6 @@ import org.redisson.api.RedissonClient;
 import org.redisson.api.TransactionOptions;
 import org.redisson.client.codec.StringCodec;
 import org.redisson.config.Config;
-import org.redisson.config.ReadMode;
 
 final class RedissonFlows {
   /** The lease of a lock, which its owner renews after a third. */
@@ -43,8 +42,7 @@ final class RedissonFlows {
     Config config = new Config().setLockWatchdogTimeout(LEASE_MS);
     var servers =
         switch (Flows.MODE) {
-          // A follower may lack the group of a reliable topic. Redisson then ends the listener without an error.
-          case "cluster" -> config.useClusterServers().setReadMode(ReadMode.MASTER).addNodeAddress(addresses);
+          case "cluster" -> config.useClusterServers().addNodeAddress(addresses);
           case "sentinel" ->
               config.useSentinelServers().setMasterName(Flows.MASTER).addSentinelAddress(addresses).setDatabase(Flows.DATABASE);
           default -> config.useSingleServer().setAddress(addresses[0]).setDatabase(Flows.DATABASE);
@@ -66,8 +64,8 @@ final class RedissonFlows {
           var counter = client.getAtomicLong(name + "-count");
           for (int i = 0; i < 20; i++) {
             lock.lock();
-            // A plain read would go to a replica.
-            counter.set(counter.getAndAdd(0) + 1);
+            // This read goes to a replica.
+            counter.set(counter.get() + 1);
             lock.unlock();
           }
         };
@@ -109,8 +107,8 @@ final class RedissonFlows {
     for (int i = 0; i < 300; i++) map.fastPut("field" + i, "x");
     Flows.equal(map.remove("field0"), "x");
     Flows.equal(one.<String, Integer>getMap(name, StringCodec.INSTANCE).addAndGet("a", 1), 5);
-    Flows.reaches(() -> other.getMap(name, StringCodec.INSTANCE).get("a"), "5");
-    Flows.reaches(() -> map.keySet().stream().distinct().count(), 300L);
+    Flows.equal(other.getMap(name, StringCodec.INSTANCE).get("a"), "5");
+    Flows.equal(map.keySet().stream().distinct().count(), 300L);
   }
 
   private void mapCache(String name) throws Exception {
@@ -135,7 +133,7 @@ final class RedissonFlows {
     var set = one.<String>getScoredSortedSet(name);
     set.addAll(Map.of("a", 1.5, "b", 2.0, "c", 3.0));
     Flows.equal(set.addScore("a", 10), 11.5);
-    Flows.reaches(() -> set.rank("a"), 2);
+    Flows.equal(set.rank("a"), 2);
     Flows.equal(set.pollFirst(), "b");
     Flows.equal(set.takeLast(), "a");
   }
@@ -161,6 +159,6 @@ final class RedissonFlows {
     transaction.getMap(name).put("a", "1");
     Flows.equal(other.getMap(name).get("a"), null);
     transaction.commit();
-    Flows.reaches(() -> other.getMap(name).get("a"), "1");
+    Flows.equal(other.getMap(name).get("a"), "1");
   }
 }
