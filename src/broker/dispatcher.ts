@@ -364,7 +364,17 @@ export class Dispatcher {
       return null
     }
     this.#show(request)
-    return this.#keyless(session, argv, command)
+    const parsed = command.spec.parse?.(argv)
+    if (isError(parsed)) return this.#badArguments(command, parsed)
+    this.#found = null
+    return this.#context.scripts.runAlone(request, this.#withoutKeys)
+  }
+
+  /** The machine for commands that need no replica. */
+  get #withoutKeys(): Machine {
+    this.#emptyMachine ??= new Machine()
+    this.#emptyMachine.scriptPorts = this.#context.scripts.ports
+    return this.#emptyMachine
   }
 
   /** The command waits until its slot has changed its shard. */
@@ -433,15 +443,12 @@ export class Dispatcher {
     const { spec } = command
     const parsed = spec.parse?.(argv)
     if (isError(parsed)) return this.#badArguments(command, parsed)
-    this.#emptyMachine ??= new Machine()
     if (command.isScript) {
-      const { scripts } = this.#context
       this.#found = null
-      this.#emptyMachine.scriptPorts = scripts.ports
-      return scripts.runHere(session, spec, argv, this.#emptyMachine)
+      return this.#context.scripts.runHere(session, spec, argv, this.#withoutKeys)
     }
     if (spec.query === undefined) return syntaxError
-    const query = new ReadQuery(spec, this.#emptyMachine, parsed, this.#context, session, argv)
+    const query = new ReadQuery(spec, this.#withoutKeys, parsed, this.#context, session, argv)
     this.#found = null
     const reply = query.run(this.#context.ports.clock.now())
     return reply instanceof Wait ? NULL_ARRAY : reply

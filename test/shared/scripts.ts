@@ -2,6 +2,7 @@
 
 import { Argv } from '../../src/base/argv.ts'
 import { replayPorts } from '../../src/broker/scripts/replay-ports.ts'
+import type { RunLimits } from '../../src/machine/lua/limits.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import { runCommand, TERMS } from '../../src/machine/scripts/script-run.ts'
 import { luaPort } from '../../src/system/lua.ts'
@@ -22,7 +23,7 @@ export function shaOf(text: string): string {
 }
 
 /** The command that a leader proposes for `EVAL text …words` if the shard does not have the text. */
-export function runOf(text: string, words: readonly string[], terms = 0, rules = ''): Argv {
+export function runOf(text: string, words: readonly string[], terms = 0, rules = '', limits?: RunLimits): Argv {
   const run = { terms: terms | TERMS.KEEPS, rules, sha: shaOf(text), text: Buffer.from(text) }
-  return runCommand(run, Argv.of('EVAL', text, ...words)) as Argv
+  return runCommand(limits === undefined ? run : { ...run, limits }, Argv.of('EVAL', text, ...words)) as Argv
 }

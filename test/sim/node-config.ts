@@ -70,6 +70,9 @@ export function configOf(
         unreadBytesMax: 0,
         receivedBytesMax: 0,
         memoryBytesMax: 0,
+        // Endless scripts end soon.
+        scriptWorkMax: 40,
+        scriptMemoryBytesMax: null,
       },
       storage: knobs.storage,
       // No doors here.

@@ -77,6 +77,7 @@ type NumberField =
   | 'latencyThreshold'
   | 'stuckAfter'
   | 'seriesMax'
+  | 'scriptWorkMax'
 
 function live(name: string, field: NumberField, least: number, most: number): ConfigRow {
   return {
@@ -196,6 +197,7 @@ const LIVE: readonly ConfigRow[] = [
   live('acllog-max-len', 'aclLogLengthMax', 0, 10_000),
   live('slowlog-max-len', 'slowLogLengthMax', 0, 100_000),
   live('latency-monitor-threshold', 'latencyThreshold', 0, Number.MAX_SAFE_INTEGER),
+  live('script-work-max', 'scriptWorkMax', 1, 1_000_000),
   live('stuck-after-ms', 'stuckAfter', 1, INT_MAX),
   live('queue-series-max', 'seriesMax', 1, 10_000),
 ]

@@ -134,7 +134,7 @@ export const SCRIPTING_COMMANDS: Behaviours = {
   script: container('script', {
     exists: { barrier: true, run: exists },
     flush: { barrier: true, run: flush },
-    // The node has one thread, so no script runs while it answers.
+    // All replicas must stop a script at the same step, so only its limits can.
     kill: () => notBusy,
     load: { barrier: true, run: load },
     show: { barrier: true, run: show },

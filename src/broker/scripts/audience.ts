@@ -20,7 +20,7 @@ import type { WorkMeter } from '../stats/work-meter.ts'
 /** Commands of one run that MONITOR shows. */
 const SHOWN_MAX = 1_000
 /**
- * A run with so many commands may take seconds. Followers are told then that it is committed, so that they run it at
+ * Below UNDO_LEVEL, a run with so many commands may block its node for seconds. Followers are told then that it is committed, so that they run it at
  * the same time. Otherwise they would wait, miss their leader, and elect another.
  */
 const LONG_RUN_COMMANDS = 1_000
@@ -64,7 +64,7 @@ export class Audience implements ScriptAudience {
     )
     this.#stopped = metrics.counter(
       'script_stops_total',
-      'Runs that were stopped because they reached the work limit.',
+      'Runs that were stopped because they reached a limit.',
     )
   }
 

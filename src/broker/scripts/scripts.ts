@@ -4,6 +4,7 @@
 // after READONLY. In a cluster a script without keys has no shard, and runs on the node that was asked.
 
 import type { Argv } from '../../base/argv.ts'
+import type { Ms } from '../../base/types.ts'
 import { type CommandSpec, isError } from '../../machine/command.ts'
 import { evalCommands, noScript } from '../../machine/commands/scripts.ts'
 import { LuaEngine, type Script } from '../../machine/lua/engine.ts'
@@ -11,10 +12,14 @@ import { parseShebang } from '../../machine/lua/shebang.ts'
 import { commandTooLarge } from '../../machine/refusals.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/reply.ts'
 import { LongRuns } from '../../machine/scripts/long-runs.ts'
+import { PausedScript } from '../../machine/scripts/paused-script.ts'
 import type { ScriptPorts } from '../../machine/scripts/ports.ts'
 import { runCommand, TERMS } from '../../machine/scripts/script-run.ts'
 import { SHA_DIGITS } from '../../machine/scripts/script-table.ts'
 import type { MachinePort, Shard } from '../ports.ts'
+import { Slices } from '../queues/slices.ts'
+import type { Request } from '../request.ts'
+import type { RuntimeSettings } from '../runtime-settings.ts'
 import type { Session } from '../session.ts'
 import { textsOf } from '../stats/slow-log.ts'
 import type { Transaction } from '../transaction.ts'
@@ -33,17 +38,21 @@ export function shaAt(argv: Argv, i: number): string {
 /** The scripts that a transaction has given to its shard so far, and those that it loads. */
 type Given = { readonly kept: Set<string>; readonly loaded: Map<string, Script> }
 
+type WithSettings = { readonly settings: Pick<RuntimeSettings, 'scriptLimits'> }
+
 export class Scripts {
   /** For the machines of this node. */
   readonly ports: ScriptPorts
   readonly texts: Texts
   readonly pace: Pace
   readonly audience: Audience
-  readonly #context: AudienceContext & TextsContext
+  readonly #context: AudienceContext & TextsContext & WithSettings
+  /** The long scripts without keys. */
+  readonly #slices: Slices
 
   /** @param wake lets a session try its held command again */
   constructor(
-    context: AudienceContext & TextsContext,
+    context: AudienceContext & TextsContext & WithSettings,
     index: AllCommands,
     wake: (session: Session) => void,
   ) {
@@ -51,6 +60,7 @@ export class Scripts {
     this.#context = context
     this.texts = new Texts(context)
     this.pace = new Pace(context.ports.clock, wake)
+    this.#slices = new Slices(context.ports.clock)
     this.audience = new Audience(context)
     this.ports = {
       engine: new LuaEngine(context.ports.lua),
@@ -167,22 +177,61 @@ export class Scripts {
     return runCommand({ terms, rules, sha, text, limits }, argv) ?? commandTooLarge
   }
 
-  /** Runs a script without keys, unless this pass has no time left. @param machine an empty one */
+  /** Runs a script without keys in a transaction, unless this pass has no time left. @param machine an empty one */
   runHere(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
     return this.pace.isExceeded ? tooLongHere : this.runOn(session, spec, argv, machine)
   }
 
   /** Runs a script outside the log, and measures it. @param machine a follower's copy, or an empty one */
   runOn(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
-    const { meter } = this.#context
-    const since = meter.start(spec)
-    const reply = this.#runHere(session, spec, argv, machine)
-    const tooLong = meter.stop(spec, since, reply)
-    if (tooLong >= 0) meter.note(spec, tooLong, textsOf(argv), argv.count, session)
+    const since = this.#context.meter.start(spec)
+    const reply = this.#evaluate(session, spec, argv, machine, false) as Reply
+    this.#measure(session, spec, argv, since, reply)
     return reply
   }
 
-  #runHere(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
+  /** Runs a script without keys, which may pause. @param machine an empty one @returns null: it answers later */
+  runAlone(request: Request, machine: MachinePort): Reply | null {
+    const { session, position } = request
+    const { spec } = request.command
+    const since = this.#context.meter.start(spec)
+    const outcome = this.#evaluate(session, spec, request.argv, machine, true)
+    if (!(outcome instanceof PausedScript)) {
+      this.#measure(session, spec, request.argv, since, outcome)
+      return outcome
+    }
+    const argv = request.argv.copy()
+    session.markWait(position, null)
+    outcome.onEnd(reply => {
+      this.#measure(session, spec, argv, since, reply)
+      session.answer(position, reply)
+      this.audience.flush()
+    })
+    this.#slices.add(() => {
+      try {
+        if (!session.closed) return !outcome.goOn(false)
+      } catch (error) {
+        session.answer(position, session.fault(error))
+      }
+      outcome.abandon()
+      return false
+    })
+    return null
+  }
+
+  #measure(session: Session, spec: CommandSpec, argv: Argv, since: Ms, reply: Reply): void {
+    const { meter } = this.#context
+    const tooLong = meter.stop(spec, since, reply)
+    if (tooLong >= 0) meter.note(spec, tooLong, textsOf(argv), argv.count, session)
+  }
+
+  #evaluate(
+    session: Session,
+    spec: CommandSpec,
+    argv: Argv,
+    machine: MachinePort,
+    mayPause: boolean,
+  ): Reply | PausedScript {
     const terms = evalCommands.indexOf(spec)
     const isBySha = (terms & TERMS.BY_SHA) !== 0
     const script = isBySha ? this.#find(argv, { machine }) : this.scriptAt(argv, 1)
@@ -191,6 +240,6 @@ export class Scripts {
     if (wrong !== null) return wrong
     const run = this.#run(session, argv, terms, script.sha, script.text)
     if (isError(run)) return run
-    return this.pace.timed(() => machine.evaluate(run, this.#context.ports.clock.now()))
+    return this.pace.timed(() => machine.evaluate(run, this.#context.ports.clock.now(), mayPause))
   }
 }
