@@ -8,8 +8,8 @@ import type { Random } from './base/random.ts'
 import type { Address, Admission, JoinAnswer, JoinRequest } from './base/roster.ts'
 import type { Ms } from './base/types.ts'
 import { formatAddress, type NodeConfig } from './config/config.ts'
-import { lockDataDir, type Processes, unlockDataDir } from './storage/data-dir.ts'
-import { asOperationalError, type Disk, type DiskFile } from './storage/disk.ts'
+import { type DirectoryLock, lockDataDir, type Processes } from './storage/data-dir.ts'
+import { asOperationalError, type Disk } from './storage/disk.ts'
 import { beginJoining, endJoining, keepAdmission } from './storage/joining-dir.ts'
 import { readBelonging } from './storage/roster-file.ts'
 
@@ -43,7 +43,7 @@ class Joining {
   readonly #done: Done
   /** The last reason that was logged, by position of the address. */
   readonly #logged: string[] = []
-  #lock: DiskFile | null = null
+  #lock: DirectoryLock | null = null
 
   constructor(ports: JoinPorts, config: NodeConfig, done: Done) {
     this.#ports = ports
@@ -145,7 +145,7 @@ class Joining {
   }
 
   #end(error: OperationalError | null): void {
-    if (this.#lock !== null) unlockDataDir(this.#ports.disk, this.#config.node.dataDir, this.#lock)
+    this.#lock?.release()
     this.#done(error)
   }
 }

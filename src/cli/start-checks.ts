@@ -17,8 +17,10 @@ import { join } from 'node:path'
 import { OperationalError } from '../base/errors.ts'
 import { type Environment, formatAddress, type NodeConfig } from '../config/config.ts'
 import { refuseExposedStart } from '../config/exposure.ts'
+import { type DirectoryLock, UNSEEN_PROCESS } from '../storage/data-dir.ts'
 import { parseIdentity } from '../storage/identity.ts'
 import { makeDirectories } from '../storage/node-disk.ts'
+import { lockDirectory } from '../system/directory-lock.ts'
 import { describeListener, describeProcess, holdsFile } from '../system/processes.ts'
 import type { Address } from '../topology/slot-map.ts'
 import {
@@ -33,9 +35,10 @@ import {
 const ORPHANS_MS = 6000
 const LOOK_MS = 200
 
-/** The file `dev.pid`: the process id of the supervisor, and the lock of the directory. Empty while its nodes exit. */
+/** The kernel's lock on the directory, and `dev.pid`: the process id of the supervisor. Empty while its nodes exit. */
 export class SupervisorLock {
   readonly #path: string
+  readonly #lock: DirectoryLock
   /** An earlier supervisor ended before its nodes did. */
   readonly wasLeft: boolean
 
@@ -43,6 +46,14 @@ export class SupervisorLock {
     this.#path = join(dataDir, 'dev.pid')
     const pid = numberIn(this.#path)
     if (pid !== 0 && pid !== process.pid && holdsFile(pid, this.#path)) throw inUse(dataDir, pid)
+    const lock = lockDirectory(dataDir, 'exclusive')
+    if (lock === null) {
+      // It may have been started at the same time.
+      const owner = numberIn(this.#path)
+      const isSeen = owner !== 0 && owner !== process.pid && holdsFile(owner, this.#path)
+      throw inUse(dataDir, isSeen ? owner : 0)
+    }
+    this.#lock = lock
     try {
       this.wasLeft = existsSync(this.#path)
       rmSync(this.#path, { force: true })
@@ -51,7 +62,8 @@ export class SupervisorLock {
       writeSync(openSync(this.#path, 'wx'), `${process.pid}\n`)
     } catch (error) {
       const code = (error as NodeJS.ErrnoException).code
-      // Another supervisor was started at the same time.
+      lock.release()
+      // A supervisor without the kernel's lock was started at the same time.
       if (code === 'EEXIST') throw inUse(dataDir, numberIn(this.#path))
       throw cannotUse(dataDir, error as NodeJS.ErrnoException)
     }
@@ -60,6 +72,7 @@ export class SupervisorLock {
   /** Lets the next supervisor take the directory and wait until these nodes have exited. */
   loosen(): void {
     if (numberIn(this.#path) === process.pid) writeFileSync(this.#path, '')
+    this.#lock.release()
   }
 
   release(): void {
@@ -162,10 +175,12 @@ function cannotUse(dataDir: string, error: NodeJS.ErrnoException): OperationalEr
   )
 }
 
+/** @param pid 0: not known */
 function inUse(directory: string, pid: number): OperationalError {
+  const owner = pid === 0 ? UNSEEN_PROCESS : describeProcess(pid)
   return new OperationalError(
     'LOCKED',
-    `${directory} is in use by ${describeProcess(pid)}; stop that, or choose another --data-dir and --port-base`,
+    `${directory} is in use by ${owner}; stop that, or choose another --data-dir and --port-base`,
   )
 }
 

@@ -6,10 +6,10 @@
 import { rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { OperationalError } from '../base/errors.ts'
-import { lockDataDir, unlockDataDir } from '../storage/data-dir.ts'
+import { lockDataDir } from '../storage/data-dir.ts'
 import { DiskError } from '../storage/disk.ts'
 import { NodeDisk } from '../storage/node-disk.ts'
-import { systemProcesses } from '../system/ports.ts'
+import { readingProcesses } from '../system/ports.ts'
 import { readEntries } from './log-reader.ts'
 import { lossesOf, printSurvey } from './report.ts'
 import { openStopped, type StoppedDirectory } from './stopped-directory.ts'
@@ -79,11 +79,14 @@ async function withDirectories<T>(
   }
 }
 
-/** Locks `path`, so that no node starts there. On a read-only disk no node can. @returns a function that unlocks it */
+/**
+ * Writes `node.pid`, so that no node of an earlier build starts at `path` either. On a read-only disk none can.
+ *
+ * @returns a function that unlocks it
+ */
 function lock(path: string): () => void {
   try {
-    const file = lockDataDir(disk, path, systemProcesses)
-    return () => unlockDataDir(disk, path, file)
+    return lockDataDir(disk, path, readingProcesses).release
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     return () => undefined

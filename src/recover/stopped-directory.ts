@@ -15,7 +15,7 @@ import { NodeDisk } from '../storage/node-disk.ts'
 import { readBelonging } from '../storage/roster-file.ts'
 import { readSegmentHeader, SEGMENT_HEADER_BYTES, segmentNumber } from '../storage/segment.ts'
 import { Storage } from '../storage/storage.ts'
-import { systemProcesses, systemRandom } from '../system/ports.ts'
+import { readingProcesses, systemRandom } from '../system/ports.ts'
 import { OverlayDisk } from './overlay-disk.ts'
 
 const MiB = 1024 * 1024
@@ -52,7 +52,7 @@ export function openStopped(path: string): StoppedDirectory {
       cacheBytesPerShard: MiB,
       reserveBytes: 0,
       random: systemRandom,
-      processes: systemProcesses,
+      processes: readingProcesses,
     }
     const storage = Storage.open(disk, options, faultLogger(faults), new Metrics())
     const close = (): void => {

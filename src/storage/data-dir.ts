@@ -1,6 +1,6 @@
 // A node's data directory: its lock, its identity, and the paths in it.
 //
-//   node.pid    process id of the node that uses it, as text; also the lock
+//   node.pid    process id of the node that uses it, as text
 //   identity    node, cluster and starts (identity.ts); replaced at each start
 //   cluster     id, level and nodes of the cluster (roster-file.ts)
 //   joining     the incarnation of a node that asks to join, until it has an identity
@@ -28,13 +28,23 @@ import {
 const FORMATS: readonly number[] = [1, IDENTITY_FORMAT, LEVELS_FORMAT]
 /** Bytes of an incarnation and of a run's id. */
 const ID_BYTES = 16
+/** The owner of a lock, if its process id is not known here. */
+export const UNSEEN_PROCESS = 'another process, perhaps in another container'
 
-/** What the lock needs to know about processes. */
+export type DirectoryLock = {
+  /** Why the kernel does not hold the lock, which leaves only `node.pid`. Null: it does. */
+  readonly failure: string | null
+  release(): void
+}
+
+/** What the lock needs from the system. */
 export interface Processes {
   /** Id of this process. */
   readonly pid: number
   /** Describes process `pid` for an error message, if it runs and has the file at `path` open. Else null. */
   record(pid: number, path: string): string | null
+  /** Takes the kernel's lock on `directory`. Null: another process has it. */
+  lock(directory: string): DirectoryLock | null
 }
 
 export type DataDirFacts = {
@@ -53,37 +63,38 @@ export type DataDir = Omit<Identity, 'born' | 'home'> & {
 }
 
 /**
- * Locks the directory for this process. Takes over the lock of a process that is gone.
+ * Locks the directory for this process. The kernel's lock decides. Earlier builds know only `node.pid`, so that file
+ * is checked and written too.
  *
- * @returns the lock file. Keep it open while the lock is held: after a crash another program may have the
- *   process id in it.
+ * @throws OperationalError LOCKED
  */
-export function lockDataDir(disk: Disk, directory: string, processes: Processes): DiskFile {
+export function lockDataDir(disk: Disk, directory: string, processes: Processes): DirectoryLock {
   disk.makeDirectory(directory)
   const path = `${directory}/node.pid`
-  const text = disk.readFile(path)?.toString('latin1').trim()
-  if (text !== undefined) {
-    const pid = /^\d{1,10}$/.test(text) ? Number(text) : 0
-    // This process's own id in the file is from an earlier start: in a container, every process is number 1.
-    const record = pid > 0 && pid !== processes.pid ? processes.record(pid, path) : null
-    if (record !== null) {
-      throw new OperationalError('LOCKED', `${directory} is in use by ${record}`)
-    }
-    disk.remove(path)
+  const lock = processes.lock(directory)
+  // It stays open: after a crash another program may have the process id in it.
+  let file: DiskFile | null = null
+  const release = (): void => {
+    if (file !== null) removeLeftover(disk, path)
+    file?.close()
+    lock?.release()
   }
-  const file = disk.open(path, 'create')
   try {
+    const text = disk.readFile(path)?.toString('latin1').trim()
+    const pid = text !== undefined && /^\d{1,10}$/.test(text) ? Number(text) : 0
+    // This process's own id in the file says nothing: in a container, every node is process 1.
+    const record = pid > 0 && pid !== processes.pid ? processes.record(pid, path) : null
+    if (lock === null || record !== null) {
+      throw new OperationalError('LOCKED', `${directory} is in use by ${record ?? UNSEEN_PROCESS}`)
+    }
+    if (text !== undefined) disk.remove(path)
+    file = disk.open(path, 'create')
     file.write(Buffer.from(`${processes.pid}\n`, 'latin1'), 0)
-    return file
+    return { failure: lock.failure, release }
   } catch (error) {
-    unlockDataDir(disk, directory, file)
+    release()
     throw error
   }
-}
-
-export function unlockDataDir(disk: Disk, directory: string, lock: DiskFile): void {
-  removeLeftover(disk, `${directory}/node.pid`)
-  lock.close()
 }
 
 /** A new incarnation, or the id of a run. */

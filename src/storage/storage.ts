@@ -18,14 +18,8 @@ import type { RunMark, RunMarks } from '../base/run-mark.ts'
 import type { Index, Ms, ShardId } from '../base/types.ts'
 import type { BatchItem } from './batch-encoder.ts'
 import { Birthmark } from './birthmark.ts'
-import { type DataDir, lockDataDir, unlockDataDir } from './data-dir.ts'
-import {
-  asDiskError,
-  asOperationalError,
-  type Disk,
-  type DiskError,
-  type DiskFile,
-} from './disk.ts'
+import { type DataDir, type DirectoryLock, lockDataDir } from './data-dir.ts'
+import { asDiskError, asOperationalError, type Disk, type DiskError } from './disk.ts'
 import { DiskSpace } from './disk-space.ts'
 import { type Doubt, LEVELS_FORMAT, writeIdentity } from './identity.ts'
 import { KnownPeers } from './known-peers.ts'
@@ -49,7 +43,7 @@ export class Storage {
   readonly snapshots: SnapshotStore
   readonly #disk: Disk
   readonly #options: StorageOptions
-  readonly #lock: DiskFile
+  readonly #lock: DirectoryLock
   readonly #logger: Logger
   readonly #shards: Shards
   readonly #wal: Wal
@@ -86,12 +80,16 @@ export class Storage {
    */
   static open(disk: Disk, options: StorageOptions, logger: Logger, metrics: Metrics): Storage {
     const { directory, processes } = options
-    let lock: DiskFile | null = null
+    let lock: DirectoryLock | null = null
     try {
       lock = lockDataDir(disk, directory, processes)
+      if (lock.failure !== null) {
+        const text = 'the data directory is not locked against nodes in other containers'
+        logger.warn({ directory, reason: lock.failure }, text)
+      }
       return new Storage(disk, options, lock, logger, metrics)
     } catch (error) {
-      if (lock !== null) unlockDataDir(disk, directory, lock)
+      lock?.release()
       throw asOperationalError(error, directory)
     }
   }
@@ -99,7 +97,7 @@ export class Storage {
   private constructor(
     disk: Disk,
     options: StorageOptions,
-    lock: DiskFile,
+    lock: DirectoryLock,
     logger: Logger,
     metrics: Metrics,
   ) {
@@ -354,7 +352,7 @@ export class Storage {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#wal.close()
-    unlockDataDir(this.#disk, this.#options.directory, this.#lock)
+    this.#lock.release()
   }
 
   /** Shows in the shards' logs what is durable now, and removes files that no record names any more. */

@@ -5,6 +5,7 @@ import { createHistogram } from 'node:perf_hooks'
 import type { Clock } from '../base/clock.ts'
 import type { Random } from '../base/random.ts'
 import type { Processes } from '../storage/data-dir.ts'
+import { lockDirectory } from './directory-lock.ts'
 import { describeProcess, holdsFile } from './processes.ts'
 
 const NS_PER_MS = 1e6
@@ -39,4 +40,15 @@ export const systemRandom: Random = {
 export const systemProcesses: Processes = {
   pid: process.pid,
   record: (pid, path) => (holdsFile(pid, path) ? describeProcess(pid) : null),
+  lock: directory => lockDirectory(directory, 'exclusive'),
+}
+
+/** For tools that only read a data directory. They keep nodes out, but not each other. */
+export const readingProcesses: Processes = {
+  ...systemProcesses,
+  lock: directory => {
+    const lock = lockDirectory(directory, 'shared')
+    // They would report a warning as damage of the data.
+    return lock && { ...lock, failure: null }
+  },
 }

@@ -1,7 +1,7 @@
 // Facts about other processes: whether one is alive, has a file open or listens on a port, and its command line.
 //
 // They come from /proc on Linux and from `ps` and `lsof` elsewhere. If they are not available, because the process
-// belongs to another user or a tool is missing, a live process counts as the owner of a file.
+// belongs to another user or a tool is missing, a live process that may be Slotcast counts as the owner of a file.
 
 import { execFileSync } from 'node:child_process'
 import {
@@ -17,6 +17,8 @@ import type { Address } from '../topology/slot-map.ts'
 
 const COMMAND_LENGTH_MAX = 100
 const TOOL_MS = 2000
+/** The commands that write their process id into a file. */
+const LOCKING_COMMANDS: ReadonlySet<string> = new Set(['node', 'dev', 'recover'])
 const HAS_PROC = existsSync('/proc/self/fd')
 
 /** Whether a process with this id exists, of any user. */
@@ -51,12 +53,12 @@ export function describeProcess(pid: number): string {
 }
 
 /**
- * Whether `pid` is the process that wrote its id into the file at `path`. It must have that file or one in the same
- * directory open, because after a crash the id may belong to another program.
+ * Whether `pid` is the process that wrote its id into the file at `path`. After a crash the id may belong to another
+ * program. So it must have that file open, or be Slotcast with a file in the same directory open.
  */
 export function holdsFile(pid: number, path: string): boolean {
   if (!isAlive(pid)) return false
-  if (!HAS_PROC) return true
+  if (!HAS_PROC) return mayBeSlotcast(pid)
   try {
     const { dev, ino } = statSync(path)
     const beside = `${realpathSync(dirname(path))}/`
@@ -64,11 +66,25 @@ export function holdsFile(pid: number, path: string): boolean {
       const descriptor = `/proc/${pid}/fd/${name}`
       // Compare by inode: the process may run in a container, where its files have other paths.
       const open = statSync(descriptor, { throwIfNoEntry: false })
-      return (open?.ino === ino && open.dev === dev) || linkOf(descriptor).startsWith(beside)
+      if (open?.ino === ino && open.dev === dev) return true
+      return linkOf(descriptor).startsWith(beside) && mayBeSlotcast(pid)
     })
   } catch {
-    return isAlive(pid)
+    return isAlive(pid) && mayBeSlotcast(pid)
   }
+}
+
+/** Judges by the command line, which other users can read too. */
+function mayBeSlotcast(pid: number): boolean {
+  const command = commandOf(pid)
+  // A hidden process 1 is the system's own. The id in the file is then that of a node in a container.
+  if (command === null) return pid !== 1
+  // `ps` splits a path that has spaces.
+  const programs = HAS_PROC ? command.slice(0, 1) : command
+  return (
+    programs.some(word => basename(word).startsWith('node')) &&
+    command.slice(1).some(word => LOCKING_COMMANDS.has(word))
+  )
 }
 
 /** The process that listens on the port of `address`, as `process 123 (...)`, or `another program` if it is unknown. */

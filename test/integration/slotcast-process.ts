@@ -12,17 +12,17 @@ export class SlotcastProcess {
 
   /**
    * @param openFiles as many files and sockets may be open (ulimit -n); 0: as here
-   * @param place     another build's main file, and the working directory
+   * @param place     another build's main file, the working directory, and a command that runs Node.js
    */
   constructor(
     args: readonly string[],
     environment: Record<string, string> = {},
     openFiles = 0,
-    { main = PROGRAM, cwd = '.' } = {},
+    { main = PROGRAM, cwd = '.', wrapper = [] as readonly string[] } = {},
   ) {
     const limit = openFiles === 0 ? '' : `ulimit -n ${openFiles} && `
     const shell = ['-c', `${limit}exec "$0" "$@"`]
-    this.child = spawn('/bin/sh', [...shell, process.execPath, main, ...args], {
+    this.child = spawn('/bin/sh', [...shell, ...wrapper, process.execPath, main, ...args], {
       cwd,
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, ...environment },

@@ -357,7 +357,11 @@ export class Cluster implements World {
       metrics: new Metrics(),
       network: (listener, identity) =>
         this.network.attach(process, listener, identity, machine.build),
-      processes: { pid, record: other => (other === pid ? `process ${pid}` : null) },
+      processes: {
+        pid,
+        record: other => (other === pid ? `process ${pid}` : null),
+        lock: () => ({ failure: null, release: () => undefined }),
+      },
       process: idleProcess,
       faults: strictFaults,
       exit: (code, reason) => {

@@ -115,7 +115,7 @@ test('directories that do not belong together are refused by name', async t => {
   await assert.rejects(find(one, other.path(2)), /another data directory counts for n2/)
   assert.throws(() => openStopped(cluster.parent), /is not the data directory of a node/)
   await cluster.on(1, async () => {
-    assert.doesNotThrow(() => openStopped(one).close(), 'the lock is of this process')
+    assert.throws(() => openStopped(one), /n1 is in use by/)
   })
   rmSync(`${one}/identity`)
   await assert.rejects(find(one), /the file `identity` of one directory must be intact/)

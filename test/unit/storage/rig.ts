@@ -92,7 +92,11 @@ export class Rig {
       cacheBytesPerShard: 1 << 20,
       reserveBytes: 0,
       random: this.loop.random,
-      processes: { pid: 100, record: pid => (this.alive.has(pid) ? `process ${pid}` : null) },
+      processes: {
+        pid: 100,
+        record: pid => (this.alive.has(pid) ? `process ${pid}` : null),
+        lock: () => ({ failure: null, release: () => undefined }),
+      },
       ...options,
     }
   }

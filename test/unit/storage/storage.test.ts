@@ -256,7 +256,7 @@ test('a second node on the same directory is refused with the process that uses 
   rig.alive.add(100)
   const options = {
     ...rig.options,
-    processes: { pid: 200, record: (pid: number) => `process ${pid}` },
+    processes: { ...rig.options.processes, pid: 200, record: (pid: number) => `process ${pid}` },
   }
   rig.options = options
   assert.throws(
