@@ -1,9 +1,12 @@
-// The real disk, over node:fs. No other file of the lower rooms opens anything.
+// The real disk, over node:fs. No other file of the lower layers opens anything.
 //
 // Frequent writes bypass the page cache where the file system allows it (direct-writer.ts). Durable writes
 // use a descriptor with O_DSYNC, which needs one trip to the thread pool instead of two. Measured with 4 KiB
 // into a segment of zeros, on a virtual machine with two cores: 114 us and 64 us of CPU with the page cache,
 // 99 us and 50 us without it.
+//
+// On macOS O_DSYNC leaves the bytes in the drive's cache. Only F_FULLFSYNC empties that, and Node.js uses it for every
+// sync. So there a durable write is a write and a sync.
 
 import * as fs from 'node:fs'
 import { open, rename } from 'node:fs/promises'
@@ -35,6 +38,14 @@ export function makeDirectories(path: string): string | undefined {
   return topmost ?? path
 }
 
+/** The size of the file system that has `path`, and how much of it this process may still use. */
+export function spaceOf(path: string): { readonly sizeBytes: number; readonly freeBytes: number } {
+  const { blocks, bavail, bsize, frsize } = fs.statfsSync(path)
+  // `bsize` is the best size for a transfer, 1 MiB on virtiofs. Earlier versions of Node.js have no `frsize`.
+  const unit = frsize || bsize
+  return { sizeBytes: blocks * unit, freeBytes: bavail * unit }
+}
+
 export class NodeDisk implements Disk {
   /** Number of files that removeLater() has renamed. It makes their names unique. */
   #removals = 0
@@ -62,7 +73,9 @@ export class NodeDisk implements Disk {
   }
 
   born(directory: string): number {
-    return guard(`birth of ${directory}`, () => birthOf(fs.statSync(directory, { bigint: true })))
+    return guard(`birth of ${directory}`, () =>
+      birthOf(fs.statSync(directory, { bigint: true }), directory),
+    )
   }
 
   open(path: string, mode: 'read' | 'write' | 'create'): DiskFile {
@@ -99,7 +112,7 @@ export class NodeDisk implements Disk {
     const make = async (): Promise<void> => {
       const file = await open(`${path}.tmp`, 'w')
       try {
-        await file.write(`${birthOf(await file.stat({ bigint: true }))}${rest}`)
+        await file.write(`${birthOf(await file.stat({ bigint: true }), path)}${rest}`)
       } finally {
         await file.close()
       }
@@ -135,10 +148,7 @@ export class NodeDisk implements Disk {
   }
 
   freeBytes(path: string): number {
-    return guard(`space of ${path}`, () => {
-      const { bavail, bsize } = fs.statfsSync(path)
-      return bavail * bsize
-    })
+    return guard(`space of ${path}`, () => spaceOf(path).freeBytes)
   }
 }
 
@@ -148,7 +158,7 @@ type WriteDescriptor = { readonly descriptor: number; readonly direct: DirectWri
 class NodeFile implements DiskFile {
   readonly #path: string
   readonly #descriptor: number
-  /** For durable writes. */
+  /** For durable writes. Null also where O_DSYNC does not make them durable. */
   #durable: WriteDescriptor | null = null
   /** For writes that are synced later. */
   #later: WriteDescriptor | null = null
@@ -164,7 +174,7 @@ class NodeFile implements DiskFile {
   }
 
   prepareWrites(): void {
-    this.#durable = this.#openForWrites(fs.constants.O_DSYNC)
+    if (process.platform !== 'darwin') this.#durable = this.#openForWrites(fs.constants.O_DSYNC)
     this.#later = this.#openForWrites(0)
   }
 
@@ -174,7 +184,7 @@ class NodeFile implements DiskFile {
 
   born(): number {
     return guard(`birth of ${this.#path}`, () =>
-      birthOf(fs.fstatSync(this.#descriptor, { bigint: true })),
+      birthOf(fs.fstatSync(this.#descriptor, { bigint: true }), this.#path),
     )
   }
 
@@ -224,7 +234,20 @@ class NodeFile implements DiskFile {
   }
 
   writeDurably(parts: readonly Uint8Array[], position: number, done: DiskDone): void {
-    this.#writeBy(this.#durable, parts, position, done)
+    if (this.#durable !== null) {
+      this.#writeBy(this.#durable, parts, position, done)
+      return
+    }
+    // Keeps the descriptors open between the two steps.
+    const end: DiskDone = error => {
+      this.#land()
+      done(error)
+    }
+    this.#writeBy(this.#later, parts, position, error => {
+      if (error === null) this.syncLater(end)
+      else end(error)
+    })
+    this.#inFlight += 1
   }
 
   writeLater(bytes: Uint8Array, position: number, done: DiskDone): void {
@@ -330,8 +353,30 @@ class NodeFile implements DiskFile {
   }
 }
 
-function birthOf({ birthtimeNs }: fs.BigIntStats): number {
-  return Number(birthtimeNs / NS_PER_US)
+/**
+ * When a file was made, in us since 1970. 0: not known.
+ *
+ * A system that does not know may give the time of the last change instead: Linux where `statx` is missing or filtered,
+ * and macOS on some file systems. Every restart would then look like a copy (identity.ts).
+ */
+function birthOf({ birthtimeNs, ctimeNs }: fs.BigIntStats, path: string): number {
+  const isReal = birthtimeNs > 0n && (birthtimeNs !== ctimeNs || keepsBirths(dirname(path)))
+  return isReal ? Number(birthtimeNs / NS_PER_US) : 0
+}
+
+/**
+ * Whether `directory`, or one above it on the same file system, has kept its creation time through a change. A probe
+ * that writes would not work on a full or read-only disk.
+ */
+function keepsBirths(directory: string): boolean {
+  let device: bigint | null = null
+  for (let path = fs.realpathSync.native(directory); ; path = dirname(path)) {
+    const { dev, birthtimeNs, ctimeNs } = fs.statSync(path, { bigint: true })
+    device ??= dev
+    if (dev !== device) return false
+    if (birthtimeNs !== ctimeNs) return true
+    if (path === dirname(path)) return false
+  }
 }
 
 /** Whether the file system or the disk refuses direct writes. */

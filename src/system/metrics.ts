@@ -1,10 +1,11 @@
 // Metrics of the process and its machine. Those of the process have the names that prom-client gives them, so that
 // dashboards for Node.js work.
 
-import { readdirSync, statfsSync, statSync } from 'node:fs'
+import { readdirSync, statSync } from 'node:fs'
 import { constants, PerformanceObserver } from 'node:perf_hooks'
 import type { Labels, Metrics } from '../base/metrics.ts'
 import { VERSION } from '../base/version.ts'
+import { spaceOf } from '../storage/node-disk.ts'
 import { timerDelay } from './ports.ts'
 
 const US_PER_SECOND = 1e6
@@ -58,18 +59,14 @@ export function measureProcess(metrics: Metrics, openFilesMax: number): void {
 
 /** Registers the space of the file system that has `directory`. */
 export function measureDisk(metrics: Metrics, directory: string, reserveBytes: number): void {
-  const space = (name: string, help: string, blocks: 'blocks' | 'bavail'): void =>
+  const space = (name: string, help: string, of: 'sizeBytes' | 'freeBytes'): void =>
     metrics.series({
       name,
       help,
-      read: () =>
-        sampleOf(() => {
-          const stats = statfsSync(directory)
-          return stats[blocks] * stats.bsize
-        }),
+      read: () => sampleOf(() => spaceOf(directory)[of]),
     })
-  space('disk_size_bytes', 'Size of the file system that has the data directory.', 'blocks')
-  space('disk_free_bytes', 'Free space of that file system.', 'bavail')
+  space('disk_size_bytes', 'Size of the file system that has the data directory.', 'sizeBytes')
+  space('disk_free_bytes', 'Free space of that file system.', 'freeBytes')
   metrics.gauge({
     name: 'disk_reserve_bytes',
     help: 'Free space below which commands that add data are refused.',
