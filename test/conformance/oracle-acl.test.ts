@@ -148,3 +148,22 @@ suite('random users have the rights that a real Redis gives them', {
     )
   })
 })
+
+test('a rule may name every command of a real Redis', { skip: RedisServer.missing }, async t => {
+  const server = await RedisServer.start()
+  const redis = new ServerTarget('127.0.0.1', server.port, 3)
+  t.after(async () => {
+    await redis.close()
+    await server.stop()
+  })
+  const [list] = await redis.askAll([['COMMAND', 'LIST']])
+  const names = list !== undefined && 'items' in list ? list.items.map(textIn) : []
+  assert.ok(names.includes('pfcount'))
+  const all = names.flatMap(name => [`+${name}`, `-${name}`, `+${name}|x`, `-${name}|x`])
+  const replies = await redis.askAll(all.map(rule => ['ACL', 'SETUSER', 'u', 'reset', rule]))
+  for (const [i, rule] of all.entries()) {
+    const user = changed(newUser('u'), [rule], context)
+    assert.equal(isError(user) ? user.text : 'OK', textIn(replies[i]), rule)
+    if (!isError(user)) assert.equal(user.root.commands.text, `-@all ${rule.toLowerCase()}`)
+  }
+})

@@ -6,6 +6,7 @@
 import type { Argv } from '../../base/argv.ts'
 import { limits } from '../../base/limits.ts'
 import { folded } from '../../machine/glob.ts'
+import { absentCommand } from './absent-commands.ts'
 import { ACL_COMMANDS_MAX, type AclCommand } from './acl-commands.ts'
 
 const WORD_BITS = 32
@@ -46,6 +47,11 @@ export class CommandRights {
   get firstWordCount(): number {
     let count = 0
     for (const words of this.#firstWords.values()) count += words.size
+    // Those of absent commands are only in the text.
+    for (const what of this.#rules.keys()) {
+      const bar = what.indexOf('|')
+      if (bar > 0 && absentCommand(what.slice(0, bar))?.hasSubcommands === false) count += 1
+    }
     return count
   }
 

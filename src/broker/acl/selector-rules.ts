@@ -1,6 +1,8 @@
 // The rules of ACL SETUSER on commands, keys and channels. Faults have Redis' texts.
 
 import { limits } from '../../base/limits.ts'
+import { folded } from '../../machine/glob.ts'
+import { absentCommand } from './absent-commands.ts'
 import { type AclCommands, READS, WRITES } from './acl-commands.ts'
 import type { Selector } from './selector.ts'
 
@@ -117,14 +119,27 @@ function changeCommand(
     selector.commands.set(command.name, isAllowed, commands.idsOf(command))
     return null
   }
+  if (absentCommand(what) !== null) {
+    selector.commands.keep(what.toLowerCase(), isAllowed)
+    return null
+  }
+  return isAllowed ? addFirstWord(selector, what, commands) : UNKNOWN
+}
+
+/** `+select|0`. */
+function addFirstWord(selector: Selector, what: string, commands: AclCommands): string | null {
   const bar = what.lastIndexOf('|')
-  const whole = isAllowed && bar >= 0 ? commands.named(what.slice(0, bar)) : null
-  if (whole === null) return UNKNOWN
-  if (whole.isSubcommand) return FIRST_ARG_OF_SUB
-  const word = what.slice(bar + 1)
+  if (bar < 0) return UNKNOWN
+  const [name, word] = [what.slice(0, bar), what.slice(bar + 1)]
+  const command = commands.named(name)
+  const shape = command ?? absentCommand(name)
+  if (shape === null) return UNKNOWN
+  if (shape.isSubcommand) return FIRST_ARG_OF_SUB
   if (word === '') return SYNTAX_ERROR
-  if (whole.hasSubcommands) return UNKNOWN
+  if (shape.hasSubcommands) return UNKNOWN
   const fault = patternFault(word)
-  if (fault === null) selector.commands.addFirstWord(whole, word)
-  return fault
+  if (fault !== null) return fault
+  if (command === null) selector.commands.keep(folded(what), true)
+  else selector.commands.addFirstWord(command, word)
+  return null
 }

@@ -53,6 +53,23 @@ test('a wrong rule is named with the text of Redis', () => {
   )
 })
 
+test('rules on commands that only Redis has are kept, and change no right', () => {
+  const rules = '+PFcount -migrate +get +module|list -module -function|load +geoadd|Key (+bitop)'
+  const user = userWith('~*', ...rules.split(' '))
+  const kept = '-@all +pfcount -migrate +get -module -function|load +geoadd|key'
+  assert.equal(user.root.commands.text, kept)
+  assert.equal(user.selectors[0]?.commands.text, '-@all +bitop')
+  assert.equal(dryRun(user, 'GET', 'k'), 'OK')
+  assert.match(dryRun(userWith('+function|load'), 'FUNCTION', 'FLUSH'), /no permissions/)
+  assert.ok(userWith('~*', '&*', '+@all', '-migrate', '-script|debug').isUnrestricted)
+  for (const rule of ['+pfcounts', '+module|none', '+function|none', '-pfcount|a', '+constructor'])
+    assert.match(faultOf(rule), /Unknown command/)
+  assert.match(faultOf('+module|list|a'), /first-arg of a subcommand/)
+  for (const rule of ['+pfcount|', '+pfcount|a b']) assert.match(faultOf(rule), /Syntax error/)
+  const words = Array.from({ length: limits.userPatternsMax + 1 }, (_, i) => `+pfcount|${i}`)
+  assert.match(faultOf(...words), /more than 512 patterns/)
+})
+
 test('a user has a bounded size and a bounded number of patterns', () => {
   const many = (count: number, rule: (i: number) => string) =>
     Array.from({ length: count }, (_, i) => rule(i))

@@ -1,0 +1,47 @@
+// The commands of Redis 7.4 to 8.8 and of its Sentinel that Slotcast does not have.
+//
+// Rules that users bring along name them. Such a rule is kept and has no effect, which is also what earlier builds do
+// with a stored rule that they do not know. So it needs no cluster version.
+
+import { LEADER_WORD } from '../redis-words.ts'
+
+/** By the name of a command that has subcommands: the absent ones. */
+const SUBCOMMANDS: Readonly<Record<string, string>> = {
+  cluster: 'count-failure-reports links slot-stats syncslots',
+  function: 'delete dump kill list load restore stats',
+  hotkeys: 'get help reset start stop',
+  module: 'help list load loadex unload',
+  script: 'debug',
+  sentinel: `config debug flushconfig info-cache is-${LEADER_WORD}-down-by-addr monitor pending-scripts remove reset set
+    simulate-failure`,
+}
+
+const COMMANDS = `
+  arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring
+  arscan arseek arset
+  bitop bitpos delex digest increx msetex
+  fcall fcall_ro
+  geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
+  hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl
+  hotkeys lolwut migrate module restore-asking trimslots
+  pfadd pfcount pfdebug pfmerge pfselftest
+  vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim`
+
+/** What the rules need to know of a command's name. */
+export type CommandShape = { readonly isSubcommand: boolean; readonly hasSubcommands: boolean }
+
+function wordsOf(text: string): readonly string[] {
+  return text.trim().split(/\s+/)
+}
+
+const ABSENT = new Map<string, CommandShape>()
+for (const name of wordsOf(COMMANDS))
+  ABSENT.set(name, { isSubcommand: false, hasSubcommands: Object.hasOwn(SUBCOMMANDS, name) })
+for (const [name, subcommands] of Object.entries(SUBCOMMANDS))
+  for (const word of wordsOf(subcommands))
+    ABSENT.set(`${name}|${word}`, { isSubcommand: true, hasSubcommands: false })
+
+/** @param name in any case; subcommands as `module|list` */
+export function absentCommand(name: string): CommandShape | null {
+  return ABSENT.get(name.toLowerCase()) ?? null
+}
