@@ -87,7 +87,7 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
   ['cluster|nodes', 'Lists every node as a leader, and then again under another ID as a replica of each node that it follows.'],
   ['cluster|reset', 'Deletes nothing, and is refused unless the node is being removed.'],
   ['cluster|setslot', 'MIGRATING moves the slot with its keys, and replies once the target serves it. IMPORTING and STABLE do nothing, and NODE only confirms the owner. There is no `ASK`.'],
-  ['cluster|slots', 'Lists only nodes that never lead as replicas, unless `cluster.replica_port_offset` gives followers a separate port. `CLUSTER SHARDS` lists all.'],
+  ['cluster|slots', 'Lists only nodes that never lead as replicas, unless `cluster.replica_port_offset` gives followers a separate port. `CLUSTER SHARDS` lists all, and joins the shards of each leader.'],
   ['slotcast|help', '[scaling.md](../scaling.md) has the arguments of the administrative subcommands.'],
   ['slotcast|queues', '`[MATCH pattern] [TYPE stream|list] [SORT name|length|rate|bytes|lag] [COUNT n] [AFTER cursor] [KEYS n key …]`. Scans all keys unless you give KEYS, so do not poll it.'],
   ['slotcast|groups', '`key [GROUP name] [COUNT n]`.'],

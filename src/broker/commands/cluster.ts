@@ -3,8 +3,8 @@
 // In Redis a node is either a leader with slots or a replica of one leader. Our nodes lead some shards and follow
 // others. So NODES lists each node as a leader with the slots that it leads, and again as a replica of each node that
 // it follows, under other ids. In SLOTS, clients tell nodes apart by address. There, followers have a port of their own
-// (`replicaPortOffset`). If none is configured, SLOTS names only followers that never lead. SHARDS lists the leader and
-// the followers of each shard as they are.
+// (`replicaPortOffset`). If none is configured, SLOTS names only followers that never lead. SHARDS joins the shards of
+// each leader, because clients keep one shard for each address, and lists all their followers.
 
 import type { Argv } from '../../base/argv.ts'
 import { SLOT_COUNT, slotOf } from '../../base/slot.ts'
@@ -150,13 +150,25 @@ const slotsReply: Run = context => {
   )
 }
 
+/** What SHARDS calls a shard: all that one node leads. */
+type JoinedShard = { offset: number; readonly members: Set<NodeFacts> }
+
 const shardsReply: Run = context => {
   const { directory } = context.ports
   const slots = directory.map()
-  const shards = [...slots.shards.values()].map(shard => ({
-    offset: context.ports.shard(shard.id)?.replica.commit ?? 0,
-    members: membersOf(context, slots, shard),
-    ranges: [...shard.ranges].sort(byStart),
+  const led = ledRanges(context, slots)
+  const byLeader = new Map<NodeId, JoinedShard>()
+  for (const shard of slots.shards.values()) {
+    const leader = leaderOf(context, shard)
+    const joined = byLeader.get(leader) ?? { offset: 0, members: new Set() }
+    joined.offset += context.ports.shard(shard.id)?.replica.commit ?? 0
+    for (const node of membersOf(context, slots, shard)) joined.members.add(node)
+    byLeader.set(leader, joined)
+  }
+  const shards = [...byLeader].map(([leader, { offset, members }]) => ({
+    offset,
+    members: [...members],
+    ranges: led.get(leader) ?? [],
   }))
   // As in Redis, an empty node is a shard without slots.
   const listed = new Set(shards.flatMap(({ members }) => members))

@@ -37,15 +37,15 @@ client -2 2.4.0
   A container for client connection commands.
 client|id 2 5.0.0 noscript loading stale
   Returns the unique ID of the connection.
-client|setname 3 2.6.9 noscript loading stale
+client|setname 3 2.6.9 noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded
   Sets the name of the connection.
 client|getname 2 2.6.9 noscript loading stale
   Returns the name of the connection.
-client|setinfo 4 7.2.0 noscript loading stale
+client|setinfo 4 7.2.0 noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded
   Sets the name or version of the client library.
-client|info 2 6.2.0 noscript loading stale
+client|info 2 6.2.0 noscript loading stale, tips nondeterministic_output
   Returns information about the connection.
-client|list -2 2.4.0 admin noscript loading stale
+client|list -2 2.4.0 admin noscript loading stale, tips nondeterministic_output
   Lists open connections.
 client|kill -3 2.4.0 admin noscript loading stale
   Closes open connections.
@@ -71,15 +71,15 @@ client|getredir 2 6.0.0 noscript loading stale
   Returns the client that gets invalidations.
 client|help 2 5.0.0 noscript loading stale
   Print this help.
-command -1 2.8.13 loading stale, categories connection
+command -1 2.8.13 loading stale, categories connection, tips nondeterministic_output_order
   Returns information about all commands.
 command|count 2 2.8.13 loading stale
   Returns a count of commands.
-command|info -2 2.8.13 loading stale
+command|info -2 2.8.13 loading stale, tips nondeterministic_output_order
   Returns information about commands.
-command|docs -2 7.0.0 loading stale
+command|docs -2 7.0.0 loading stale, tips nondeterministic_output_order
   Returns the documentation of commands.
-command|list -2 7.0.0 loading stale
+command|list -2 7.0.0 loading stale, tips nondeterministic_output_order
   Returns the names of commands.
 command|getkeys -3 2.8.13 loading stale
   Extracts the keys of a full command.
@@ -89,7 +89,7 @@ command|help 2 5.0.0 loading stale
   Print this help.
 `,
   server: `
-time 1 2.6.0 loading stale fast
+time 1 2.6.0 loading stale fast, tips nondeterministic_output
   Returns the time of the cluster: the median of its nodes' clocks.
 role 1 2.8.12 noscript loading stale fast, categories admin dangerous
   Returns whether the node leads or follows.
@@ -143,7 +143,7 @@ acl -2 6.0.0
   A container for commands about users.
 acl|cat -2 6.0.0 noscript loading stale
   Lists the categories, or the commands of one.
-acl|deluser -3 6.0.0 admin noscript loading stale
+acl|deluser -3 6.0.0 admin noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded
   Removes users and closes their connections.
 acl|dryrun -4 7.0.0 admin noscript loading stale
   Returns whether a user may run a command.
@@ -159,9 +159,9 @@ acl|log -2 6.0.0 admin noscript loading stale
   Lists refused logins and commands of this node.
 acl|quota -2 7.0.0 admin noscript loading stale
   Shows or changes the per-node quotas of a user.
-acl|save 2 6.0.0 admin noscript loading stale
+acl|save 2 6.0.0 admin noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded
   Refused: there is no ACL file.
-acl|setuser -3 6.0.0 admin noscript loading stale
+acl|setuser -3 6.0.0 admin noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded
   Creates a user, or changes its rules, on all nodes.
 acl|users 2 6.0.0 admin noscript loading stale
   Lists the names of users.
@@ -173,43 +173,43 @@ config -2 2.0.0
   A container for server configuration commands.
 config|get -3 2.0.0 admin noscript loading stale
   Returns the values of parameters.
-config|set -4 2.0.0 admin noscript loading stale
+config|set -4 2.0.0 admin noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded
   Changes parameters until the process ends.
-config|resetstat 2 2.0.0 admin noscript loading stale
+config|resetstat 2 2.0.0 admin noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded
   Resets the statistics of INFO.
-config|rewrite 2 2.8.0 admin noscript loading stale
+config|rewrite 2 2.8.0 admin noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded
   Refused: the node does not write its configuration file.
 config|help 2 5.0.0 loading stale
   Print this help.
 debug -2 1.0.0 admin noscript loading stale
   Helps tests and debugging.
-info -1 1.0.0 loading stale, categories dangerous
+info -1 1.0.0 loading stale, categories dangerous, tips nondeterministic_output request_policy:all_shards response_policy:special
   Returns information and statistics about the node.
 latency -2 2.8.13
   A container for latency commands.
-latency|doctor 2 2.8.13 admin noscript loading stale, tips request_policy:all_nodes nondeterministic_output
+latency|doctor 2 2.8.13 admin noscript loading stale, tips nondeterministic_output request_policy:all_nodes response_policy:special
   Returns a readable report on latencies.
-latency|graph 3 2.8.13 admin noscript loading stale, tips request_policy:all_nodes nondeterministic_output
+latency|graph 3 2.8.13 admin noscript loading stale, tips nondeterministic_output request_policy:all_nodes response_policy:special
   Draws the latencies of an event.
-latency|history 3 2.8.13 admin noscript loading stale, tips request_policy:all_nodes nondeterministic_output
+latency|history 3 2.8.13 admin noscript loading stale, tips nondeterministic_output request_policy:all_nodes response_policy:special
   Returns the samples of an event.
-latency|latest 2 2.8.13 admin noscript loading stale, tips request_policy:all_nodes nondeterministic_output
+latency|latest 2 2.8.13 admin noscript loading stale, tips nondeterministic_output request_policy:all_nodes response_policy:special
   Returns the latest sample of each event.
-latency|reset -2 2.8.13 admin noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded
+latency|reset -2 2.8.13 admin noscript loading stale, tips request_policy:all_nodes response_policy:agg_sum
   Removes the samples of events.
-latency|histogram -2 7.0.0 admin noscript loading stale, tips request_policy:all_nodes nondeterministic_output
+latency|histogram -2 7.0.0 admin noscript loading stale, tips nondeterministic_output request_policy:all_nodes response_policy:special
   Returns latency histograms of commands.
 latency|help 2 2.8.13 loading stale
   Print this help.
 memory -2 4.0.0
   A container for memory commands.
-memory|doctor 2 4.0.0, tips request_policy:all_shards nondeterministic_output
+memory|doctor 2 4.0.0, tips nondeterministic_output request_policy:all_shards response_policy:special
   Returns a readable report on memory.
-memory|malloc-stats 2 4.0.0, tips request_policy:all_shards nondeterministic_output
+memory|malloc-stats 2 4.0.0, tips nondeterministic_output request_policy:all_shards response_policy:special
   Returns that the allocator has no statistics.
 memory|purge 2 4.0.0, tips request_policy:all_shards response_policy:all_succeeded
   Runs the garbage collector.
-memory|stats 2 4.0.0, tips request_policy:all_shards nondeterministic_output
+memory|stats 2 4.0.0, tips nondeterministic_output request_policy:all_shards response_policy:special
   Returns what the node uses its memory for.
 memory|help 2 4.0.0 loading stale
   Print this help.
@@ -294,7 +294,7 @@ script|help 2 2.6.0 noscript
   Print this help.
 function -2 7.0.0
   A container for function commands.
-function|flush -2 7.0.0 noscript, categories write
+function|flush -2 7.0.0 noscript, categories write, tips request_policy:all_shards response_policy:all_succeeded
   Removes all functions: there are none.
 function|help 2 7.0.0 noscript
   Print this help.
@@ -317,35 +317,35 @@ unwatch 1 2.2.0 noscript loading stale fast allow_busy
   cluster: `
 cluster -2 3.0.0
   A container for cluster commands.
-cluster|info 2 3.0.0 loading stale
+cluster|info 2 3.0.0 loading stale, tips nondeterministic_output
   Returns information about the state of the cluster.
-cluster|nodes 2 3.0.0 loading stale
+cluster|nodes 2 3.0.0 loading stale, tips nondeterministic_output
   Returns the nodes and the slots that they lead.
-cluster|slots 2 3.0.0 loading stale
+cluster|slots 2 3.0.0 loading stale, tips nondeterministic_output
   Returns the slots and their nodes.
-cluster|shards 2 7.0.0 loading stale
-  Returns the shards and their nodes.
+cluster|shards 2 7.0.0 loading stale, tips nondeterministic_output
+  Returns the slots and the followers of each leader.
 cluster|keyslot 3 3.0.0 loading stale
   Returns the slot of a key.
 cluster|myid 2 3.0.0 loading stale
   Returns the id of this node.
-cluster|myshardid 2 7.2.0 loading stale
+cluster|myshardid 2 7.2.0 loading stale, tips nondeterministic_output
   Returns the id of a shard that this node leads.
 cluster|countkeysinslot 3 3.0.0 loading stale
   Returns the number of keys in a slot.
-cluster|getkeysinslot 4 3.0.0 loading stale
+cluster|getkeysinslot 4 3.0.0 loading stale, tips nondeterministic_output
   Returns keys of a slot.
 cluster|readmit 3 7.0.0 admin stale no_multi
   Readmits a node that lost its data directory.
-cluster|replicas 3 5.0.0 admin loading stale
+cluster|replicas 3 5.0.0 admin loading stale, tips nondeterministic_output
   Lists the replicas of a node.
-cluster|${REPLICAS_OLD_WORD} 3 3.0.0 admin loading stale
+cluster|${REPLICAS_OLD_WORD} 3 3.0.0 admin loading stale, tips nondeterministic_output
   Lists the replicas of a node.
 cluster|addslots -2 3.0.0 admin stale
   Refused: this is automatic.
 cluster|addslotsrange -2 3.0.0 admin stale
   Refused: this is automatic.
-cluster|bumpepoch -2 3.0.0 admin stale
+cluster|bumpepoch -2 3.0.0 admin stale, tips nondeterministic_output
   Refused: this is automatic.
 cluster|delslots -2 3.0.0 admin stale
   Refused: this is automatic.

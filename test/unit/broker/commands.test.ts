@@ -286,6 +286,22 @@ test('CLUSTER SLOTS lists only followers that never lead, and CLUSTER SHARDS lis
   )
 })
 
+test('CLUSTER SHARDS names each leader once, with all of its slots', () => {
+  const rig = new Rig({ replicaPortOffset: 400 })
+  const ask = requester(rig)
+  const listed = () =>
+    (ask('CLUSTER SHARDS') as { slots: number[]; nodes: { port: number }[] }[]).map(
+      ({ slots, nodes }) => `${slots} at ${nodes.map(({ port }) => port)}`,
+    )
+  rig.leaders.set(3, 1)
+  assert.deepEqual(listed(), [
+    '0,5460,10923,16383 at 7001,7402,7403',
+    '5461,10922 at 7002,7401,7403',
+  ])
+  rig.leaders.set(2, 1)
+  assert.deepEqual(listed(), ['0,16383 at 7001,7402,7403'])
+})
+
 test('with ports of their own, all followers that are up are in CLUSTER SLOTS, SHARDS and NODES', () => {
   const rig = new Rig({ replicaPortOffset: 400 })
   const ask = requester(rig)
