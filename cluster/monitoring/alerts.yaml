@@ -9,12 +9,30 @@ groups:
   - name: slotcast-replication
     rules:
       - alert: SlotcastNodeDown
-        expr: up{job="slotcast"} == 0 or absent(up{job="slotcast"})
+        # A pod that is pending or evicted is no target, so it has no `up`. Its peers name it, unless the targets that are
+        # down account for all nodes that they miss. Where no peer is left, the targets of the last hour count.
+        expr: |
+          up{job="slotcast"} == 0
+          or absent(up{job="slotcast"})
+          or (
+            max by (cluster, peer) (slotcast_peer_up) == 0
+            unless on (cluster, peer) label_replace(slotcast_node_info, "peer", "$1", "name", "(.*)")
+            unless on (cluster) count by (cluster) (up{job="slotcast"} == 0) >= count by (cluster) (
+              max by (cluster, peer) (slotcast_peer_up) == 0
+              unless on (cluster, peer) label_replace(slotcast_node_info, "peer", "$1", "name", "(.*)")
+            )
+          )
+          or (
+            max by (cluster, instance) (last_over_time(up{job="slotcast"}[1h]))
+            unless on (cluster, instance) up{job="slotcast"}
+            unless on (cluster) slotcast_peer_up
+            and on () up{job="slotcast"}
+          )
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ or $labels.instance "The job slotcast" }} does not answer Prometheus.'
-          action: Start the node, or read the end of its log. If it runs, see the error on the Targets page of Prometheus. Do not stop another node in the meantime.
+          summary: '{{ or $labels.instance $labels.peer "The job slotcast" }} does not answer Prometheus.'
+          action: Start the node, or read the end of its log or the events of its pod. If it runs, see the error on the Targets page of Prometheus. Do not stop another node in the meantime.
           runbook: docs/monitoring.md#slotcastnodedown
 
       - alert: SlotcastShardWithoutLeader

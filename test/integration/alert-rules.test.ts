@@ -5,9 +5,9 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { stringify } from 'yaml'
-import { lacks, MONITORING, rules } from '../shared/monitoring-files.ts'
+import { dashboard, lacks, MONITORING, rules } from '../shared/monitoring-files.ts'
 
 const needsPromtool = { skip: lacks('promtool') }
 const ALERTS = join(MONITORING, 'alerts.yaml')
@@ -73,9 +73,73 @@ test('alerts hold through an election of a minute, and end after their cause', n
       exp_samples: at === '43m' ? [] : [{ labels: '{}', value: 1 }],
     })),
   }))
+  testRules(t, tests)
+})
+
+test(
+  'a node is down once for the alert and the panel, also if it is no target',
+  needsPromtool,
+  t => {
+    const [RUNS, FAILS, GONE] = ['1x30', '1x4 0x25', '1x4 stale']
+    type Node = { readonly up: string; readonly link: string }
+    const [well, dead, evicted, cutOff]: readonly [Node, Node, Node, Node] = [
+      { up: RUNS, link: RUNS },
+      { up: FAILS, link: FAILS },
+      { up: GONE, link: FAILS },
+      { up: RUNS, link: FAILS },
+    ]
+    const seriesOf = (cluster: string, nodes: readonly Node[]): object[] =>
+      nodes.flatMap(({ up }, i) => {
+        const target = `job="slotcast", cluster="${cluster}", instance="pod-${i}"`
+        const own = (values: string): string => (up === RUNS ? values : GONE)
+        return [
+          { series: `up{${target}}`, values: up },
+          { series: `slotcast_node_info{${target}, name="n${i + 1}"}`, values: own(RUNS) },
+          ...nodes
+            .map(({ link }, k) => ({
+              series: `slotcast_peer_up{${target}, peer="n${k + 1}"}`,
+              values: own(link),
+            }))
+            .filter((_, k) => k !== i),
+        ]
+      })
+    const cases: readonly (readonly [string, readonly Node[], readonly string[], number | null])[] =
+      [
+        ['all run', [well, well, well], [], 0],
+        ['dead', [well, well, dead], ['instance="pod-2"'], 1],
+        ['evicted', [well, well, evicted], ['peer="n3"'], 1],
+        ['both', [well, dead, evicted], ['instance="pod-1"', 'peer="n2"', 'peer="n3"'], 2],
+        ['cut off', [well, well, cutOff], [], 0],
+        ['removed', [well, well, { up: GONE, link: GONE }], [], 0],
+        ['alone', [evicted], ['instance="pod-0"'], null],
+      ]
+    const panel = dashboard.panels.find(({ title }) => title === 'Nodes down')?.targets?.[0]?.expr
+    const firing = 'ALERTS{alertname="SlotcastNodeDown", alertstate="firing"}'
+    const tests = cases.map(([name, nodes, alerts, down]) => ({
+      name,
+      interval: '1m',
+      input_series: [...seriesOf('a', nodes), ...seriesOf('b', [well, well, well])],
+      promql_expr_test: ['8m', '20m'].flatMap(at => [
+        {
+          expr: `count by (cluster, instance, peer) (${firing})`,
+          eval_time: at,
+          exp_samples: alerts.map(label => ({ labels: `{cluster="a", ${label}}`, value: 1 })),
+        },
+        {
+          expr: panel?.replaceAll('$cluster', 'a'),
+          eval_time: at,
+          exp_samples: down === null ? [] : [{ labels: '{}', value: down }],
+        },
+      ]),
+    }))
+    testRules(t, tests)
+  },
+)
+
+function testRules(t: TestContext, tests: readonly object[]): void {
   const directory = mkdtempSync(join(tmpdir(), 'slotcast-rules-'))
   t.after(() => rmSync(directory, { recursive: true }))
   const file = join(directory, 'tests.yaml')
   writeFileSync(file, stringify({ rule_files: [ALERTS], evaluation_interval: '15s', tests }))
   promtool('test', 'rules', file)
-})
+}
