@@ -30,14 +30,10 @@
 # also holds if you set SLOTCAST_PASSWORD later, which changes no password.
 #
 #   docker compose exec node-1 sh -c 'slotcast ctl exec -- ACL SETUSER default ">$(cat /etc/slotcast/password)"'
-x-image: &image
-  build:
-    context: .
-    dockerfile: cluster/Dockerfile
-  image: slotcast:local
-
 x-node: &node
-  <<: *image
+  # The service `secrets` builds it. Several builds of one tag at the same time can fail.
+  image: slotcast:local
+  pull_policy: never
   depends_on:
     secrets:
       condition: service_completed_successfully
@@ -54,7 +50,8 @@ x-environment: &environment
 
 services:
   secrets:
-    <<: *image
+    build: { context: ., dockerfile: cluster/Dockerfile }
+    image: slotcast:local
     entrypoint: [cluster/prepare, /etc/slotcast]
     environment:
       SLOTCAST_PASSWORD: ${SLOTCAST_PASSWORD:-}
