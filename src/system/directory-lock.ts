@@ -60,7 +60,7 @@ function lockByProgram(directory: string, mode: LockMode): DirectoryLock | null 
   // The options that util-linux and BusyBox have in common.
   const { status, signal, stderr, error } = spawnSync('flock', ['-n', FLOCK_FLAGS[mode], '3'], {
     stdio: ['ignore', 'ignore', 'pipe', descriptor],
-    env: { PATH: [SYSTEM_PATH, process.env.PATH].filter(Boolean).join(':') },
+    env: { PATH: [SYSTEM_PATH, process.env['PATH']].filter(Boolean).join(':') },
     encoding: 'utf8',
   })
   if (status === 0) return held(descriptor)

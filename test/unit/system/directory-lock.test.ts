@@ -58,7 +58,7 @@ test('of processes that start at once one wins, also while it is paused and afte
     return { child, lines: createInterface(child.stdout)[Symbol.asyncIterator]() }
   })
   const answers = (): Promise<string[]> =>
-    Promise.all(rivals.map(async ({ lines }) => (await lines.next()).value))
+    Promise.all(rivals.map(async ({ lines }) => String((await lines.next()).value)))
   const race = (): Promise<string[]> => {
     for (const { child } of rivals) child.stdin.write('go\n')
     return answers()
