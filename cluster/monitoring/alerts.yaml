@@ -9,8 +9,8 @@ groups:
   - name: slotcast-replication
     rules:
       - alert: SlotcastNodeDown
-        # A pod that is pending or evicted is no target, so it has no `up`. Its peers name it, unless the targets that are
-        # down account for all nodes that they miss. Where no peer is left, the targets of the last hour count.
+        # A pod that is pending or evicted is no target, so it has no `up`. Its peers name it, unless the targets that
+        # are down account for all nodes that they miss. Where no peer is left, the targets of the last hour count.
         expr: |
           up{job="slotcast"} == 0
           or absent(up{job="slotcast"})
