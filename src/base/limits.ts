@@ -80,6 +80,11 @@ export const limits = {
   patternBytesMax: 1 * KiB,
   /** A pattern of KEYS and SCAN. Each part between two `*` is bounded by `patternBytesMax`, which bounds matching. */
   keyPatternBytesMax: 128 * KiB,
+  /**
+   * Approximate nanoseconds that one command or transaction may search long texts for patterns. Scripts and FILTER
+   * obey it, so it changes only with a level.
+   */
+  matchWorkMax: 200_000_000,
   /** Subscriptions of one client, to channels, sharded channels and patterns. */
   subscriptionsPerClientMax: 1 << 18,
   /** Different channels and patterns on a node. All peers keep a list of them. */

@@ -2,6 +2,7 @@
 //
 //   level 1:       u8 level | u24 KiB of replies | u32 count | f64 now                (little-endian, 16 bytes)
 //   from level 2:  u8 level | u24 KiB of replies | u24 count | u24 stamp | u48 now
+//   from level 7:  the upper seven bits of `count` are the entry's grant of memory (grant.ts)
 //   count x command
 //
 // `level` is that of the cluster when the entry was sealed. `stamp` names the ownership of slots for which the leader
@@ -28,7 +29,8 @@
 
 import { isTextAt } from './ascii.ts'
 import { assert } from './assert.ts'
-import { FIRST_LEVEL, LEVELS } from './level.ts'
+import { type Grant, grantCode, grantOf, UNBOUNDED } from './grant.ts'
+import { FIRST_LEVEL, LEVELS, UNDO_LEVEL } from './level.ts'
 import type { Ms } from './types.ts'
 
 export const PAYLOAD_HEADER_BYTES = 16
@@ -40,6 +42,8 @@ export const AGAIN_MARK = 0x7e
 const KiB = 1024
 const U24_MAX = 0xff_ffff
 const U48_MAX = 0xffff_ffff_ffff
+const COUNT_BITS = 17
+const COUNT_MAX = 2 ** COUNT_BITS - 1
 export const STAMP_MAX = U24_MAX
 
 /** Writes the header into the first PAYLOAD_HEADER_BYTES of `target`. Level 1 has no stamp. */
@@ -50,6 +54,7 @@ export function writePayloadHeader(
   replyBytes = 0,
   level = FIRST_LEVEL,
   stamp = 0,
+  grant = UNBOUNDED,
 ): void {
   target[0] = level
   target.writeUIntLE(Math.min(Math.ceil(replyBytes / KiB), U24_MAX), 1, 3)
@@ -58,7 +63,8 @@ export function writePayloadHeader(
     target.writeDoubleLE(now, 8)
     return
   }
-  target.writeUIntLE(count, 4, 3)
+  assert(level < UNDO_LEVEL || count <= COUNT_MAX, 'the number of commands leaves room for a grant')
+  target.writeUIntLE(level < UNDO_LEVEL ? count : count | (grantCode(grant) << COUNT_BITS), 4, 3)
   target.writeUIntLE(stamp, 7, 3)
   target.writeUIntLE(Math.min(Math.max(0, Math.floor(now)), U48_MAX), 10, 6)
 }
@@ -72,7 +78,15 @@ export function payloadLevel(payload: Buffer): number {
 
 /** Number of commands in `payload`; refuses a level that this build does not know. */
 export function payloadCount(payload: Buffer): number {
-  return payload.readUIntLE(4, payloadLevel(payload) === FIRST_LEVEL ? 4 : 3)
+  const level = payloadLevel(payload)
+  const count = payload.readUIntLE(4, level === FIRST_LEVEL ? 4 : 3)
+  return level < UNDO_LEVEL ? count : count & COUNT_MAX
+}
+
+/** The memory that delivery may take in `payload`. */
+export function payloadGrant(payload: Buffer): Grant {
+  if (payloadLevel(payload) < UNDO_LEVEL) return UNBOUNDED
+  return grantOf(payload.readUIntLE(4, 3) >> COUNT_BITS)
 }
 
 /** The ownership stamp of `payload`; 0: none. */

@@ -4,11 +4,14 @@
 // Without slots a follower publishes them too, as a Redis replica does.
 // Events are collected while a turn applies entries and published at its end. So a client that changes a key it listens
 // to gets the event after its reply. If the setting is off, none of this code runs.
+//
+// A turn keeps a bounded number of events. Whoever listens to a later one gets those before, and is then closed.
 
 import type { Database } from '../base/database.ts'
 import { EVENT, type KeyListener } from '../machine/key-events.ts'
 import type { Shard } from './ports.ts'
 import type { PubSub } from './pubsub/pubsub.ts'
+import type { Channel } from './pubsub/subscriber.ts'
 import type { RuntimeSettings } from './runtime-settings.ts'
 
 const KEYSPACE = 1 << 0
@@ -59,6 +62,20 @@ export function showKeyEvents(flags: number): string {
 
 /** The most events of one turn. A script can cause many millions, which no subscriber's buffer would hold. */
 const GATHERED_MAX = 1_000_000
+/** The bytes of their keys. */
+const KEYS_BYTES_MAX = 64 * 1024 * 1024
+/** Beyond so many events, only those are kept that somebody listens to. That costs a second lookup for each. */
+const UNASKED_MAX = 1_024
+
+type KeyEvent = { readonly event: string; readonly key: string; readonly database: Database }
+
+function keyspaceChannel({ database, key }: KeyEvent): string {
+  return `__keyspace@${database}__:${key}`
+}
+
+function keyeventChannel({ database, event }: KeyEvent): string {
+  return `__keyevent@${database}__:${event}`
+}
 
 export class KeyspaceEvents {
   readonly #pubsub: PubSub
@@ -66,7 +83,10 @@ export class KeyspaceEvents {
   readonly #shards = new Set<Shard>()
   readonly #atFollowers: boolean
   flags = 0
-  #gathered: { readonly event: string; readonly key: string; readonly database: Database }[] = []
+  #gathered: KeyEvent[] = []
+  #keysBytes = 0
+  /** The channels and patterns of events that were not kept. */
+  #missed = new Set<Channel>()
 
   constructor(pubsub: PubSub, settings: RuntimeSettings, atFollowers = false) {
     this.#atFollowers = atFollowers
@@ -91,12 +111,28 @@ export class KeyspaceEvents {
     return {
       classes: this.flags,
       heard: (event, key, database) => {
-        const isWanted =
-          (channels.size > 0 || patterns.size > 0) && this.#gathered.length < GATHERED_MAX
+        const isWanted = channels.size > 0 || patterns.size > 0
         if (isWanted && (this.#atFollowers || shard.replica.isLeader))
-          this.#gathered.push({ event, key, database })
+          this.#gather({ event, key, database })
       },
     }
+  }
+
+  #gather(event: KeyEvent): void {
+    const { length } = this.#gathered
+    const audience = length < UNASKED_MAX ? null : this.#audienceOf(event)
+    if (audience?.length === 0) return
+    if (audience === null || (length < GATHERED_MAX && this.#keysBytes < KEYS_BYTES_MAX)) {
+      this.#gathered.push(event)
+      this.#keysBytes += event.key.length
+    } else for (const channel of audience) this.#missed.add(channel)
+  }
+
+  #audienceOf(event: KeyEvent): Channel[] {
+    const pubsub = this.#pubsub
+    const ofKey = (this.flags & KEYSPACE) === 0 ? [] : pubsub.audienceOf(keyspaceChannel(event))
+    if ((this.flags & KEYEVENT) === 0) return ofKey
+    return ofKey.concat(pubsub.audienceOf(keyeventChannel(event)))
   }
 
   /** Publishes the collected events. */
@@ -104,12 +140,17 @@ export class KeyspaceEvents {
     if (this.#gathered.length === 0) return
     const gathered = this.#gathered
     this.#gathered = []
-    for (const { event, key, database } of gathered) {
+    this.#keysBytes = 0
+    for (const each of gathered) {
       if ((this.flags & KEYSPACE) !== 0)
-        this.#pubsub.publishHere(`__keyspace@${database}__:${key}`, event)
+        this.#pubsub.publishHere(keyspaceChannel(each), each.event)
       if ((this.flags & KEYEVENT) !== 0)
-        this.#pubsub.publishHere(`__keyevent@${database}__:${event}`, key)
+        this.#pubsub.publishHere(keyeventChannel(each), each.key)
     }
+    if (this.#missed.size === 0) return
+    const missed = this.#missed
+    this.#missed = new Set()
+    this.#pubsub.cutOff(missed, 'too many keyspace events at once')
   }
 
   #changed(): void {

@@ -10,6 +10,7 @@ import type { ProcessPort } from '../base/process.ts'
 import type { Ms, NodeId, ShardId } from '../base/types.ts'
 import { IdleCollection, type Replicas } from './idle-collection.ts'
 import { keyReview, type Shards } from './key-review.ts'
+import { MemoryGrants } from './memory-grants.ts'
 import { MemoryLimit } from './memory-limit.ts'
 import type { RuntimeSettings } from './runtime-settings.ts'
 
@@ -36,6 +37,7 @@ export type MemoryPeers = {
 }
 
 export class NodeMemory {
+  readonly grants: MemoryGrants
   readonly #facts: Uint8Array
   readonly #cluster: MemoryPeers
   readonly #limit: MemoryLimit
@@ -55,6 +57,11 @@ export class NodeMemory {
     this.#cluster = cluster
     this.#reviewKeys = keyReview({ clock, process }, settings)
     this.#idleCollection = new IdleCollection({ clock, process })
+    this.grants = new MemoryGrants({ clock, process, logger }, settings, {
+      isFull: shard => this.isFull(shard),
+      isAnyFull: () => this.#limit.full || [...this.#fullPeers].some(peer => cluster.isUp(peer)),
+      voterCount: shard => cluster.votersOf(shard).length,
+    })
     let quietUntil = 0
     this.#limit = new MemoryLimit(clock, process, settings, full => {
       // It changes often when data is removed as fast as it is added.
@@ -77,6 +84,7 @@ export class NodeMemory {
     this.#idleCollection.look(shards)
     this.#reviewKeys(shards)
     this.#limit.look()
+    this.grants.look()
   }
 
   /** Whether a node that holds `shard` is full. Null: only this node is checked. */

@@ -22,6 +22,7 @@ import {
   PAYLOAD_HEADER_BYTES,
   PRODUCER_MARK,
   payloadCount,
+  payloadGrant,
   payloadLevel,
   payloadNow,
   payloadReplyBytes,
@@ -169,6 +170,7 @@ export class EntryApplier implements TransactionSteps {
     this.scripts.beginEntry()
     this.#end = PAYLOAD_HEADER_BYTES
     this.#takenBytesMax = payloadReplyBytes(payload) || REPLY_BYTES_MAX
+    this.#keyspace.shared.growth.begin(payloadGrant(payload))
     this.#checks = this.#ownership.mustCheck(payloadStamp(payload))
     const view = new DataView(payload.buffer, payload.byteOffset, payload.length)
     this.#entry = { payload, view, outcomes, count: payloadCount(payload) }
@@ -213,6 +215,7 @@ export class EntryApplier implements TransactionSteps {
         left -= 1
       }
       if (outcomes !== null) outcomes.push(outcome)
+      if (this.#keyspace.shared.takeStrain()) this.mustPause = true
     }
     this.#observer?.entryDone()
     this.#entry = null

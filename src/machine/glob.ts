@@ -4,17 +4,21 @@
 //
 // A pattern is parsed once into the pieces between its `*`. The text must begin with the first piece
 // and end with the last one. The others are searched from left to right, each once, so the time is
-// linear in the length of the text. A piece without wildcards is found by the engine's own search, any
-// other by the bitap algorithm, 32 places per step (Baeza-Yates and Gonnet, "A New Approach to Text
-// Searching", 1992).
+// linear in the length of the text (glob-piece.ts). A long piece makes each character costly, though, so
+// callers with large or many texts bring a budget.
 //
 // Pattern and text have one character per byte (latin1). A class that is not closed extends to the
 // end of the pattern.
 
 import { limits } from '../base/limits.ts'
+import { CODES, GAVE_UP, type MatchBudget, Piece, type Place, UNLIMITED } from './glob-piece.ts'
 import { type ErrorReply, fail } from './reply.ts'
 
 export const patternTooLong = fail(`ERR pattern is longer than ${limits.patternBytesMax} bytes`)
+
+export const matchingTooLong = fail(
+  'ERR matching the pattern takes too long: use a shorter pattern, or ask for less at a time',
+)
 
 const keyPatternTooLong = fail(`ERR pattern is longer than ${limits.keyPatternBytesMax} bytes`)
 const pieceTooLong = fail(
@@ -28,22 +32,17 @@ const CLOSE = 0x5d
 const BACKSLASH = 0x5c
 const CARET = 0x5e
 const DASH = 0x2d
-const CODES = 256
-const WORD_BITS = 32
 
 const GLOB_BYTES = 512
 const PLACE_BYTES = 16
 /** What stands between two `*`. */
 const PIECE_BYTES = 256
-/** The codes that a place takes, and the masks of its piece. */
+/** The codes that a place takes, and the masks of its piece while it is searched. */
 const CLASS_BYTES = 1536
 
 // Approximate nanoseconds.
-/** To compare a character of plain text, and to search one. */
-const COMPARED = 0.1
-const SEARCHED = 1
-/** The same with wildcards, for a place or for 32 of them. */
-const WILD = 3
+/** What each text may take of its own, so that a budget does not limit the number of ordinary ones. */
+const FREE_WORK = 1_000
 /** To read a byte of a pattern, and of one that may have classes and need masks. */
 const READ = 30
 const READ_WILD = 2_000
@@ -58,102 +57,7 @@ function fold(code: number): number {
   return code >= 0x41 && code <= 0x5a ? code + 0x20 : code
 }
 
-/** Per character code: 1 if one place of a piece matches it. */
-type Place = Uint8Array
-
 const ANY: Place = new Uint8Array(CODES).fill(1)
-
-/** The part of a pattern between two `*`. */
-class Piece {
-  readonly #places: readonly (number | Place)[]
-  /** The piece as text if it has no wildcards; else null. */
-  readonly #text: string | null
-  /** By code, then by word: a bit per place that matches the code. Computed when first needed. */
-  #masks: Uint32Array | null = null
-
-  constructor(places: readonly (number | Place)[]) {
-    this.#places = places
-    const isPlain = places.every(place => typeof place === 'number')
-    this.#text = isPlain ? Buffer.from(places as number[]).latin1Slice() : null
-  }
-
-  get length(): number {
-    return this.#places.length
-  }
-
-  /** Nanoseconds of `isAt`. */
-  get compareWork(): number {
-    return this.length * (this.#text === null ? WILD : COMPARED)
-  }
-
-  /** Nanoseconds of `find`, for each character of the text. */
-  get searchWork(): number {
-    return this.#text === null ? WILD * Math.ceil(this.length / WORD_BITS) : SEARCHED
-  }
-
-  isAt(text: string, from: number): boolean {
-    if (this.#text !== null) return text.startsWith(this.#text, from)
-    const places = this.#places
-    for (let i = 0; i < places.length; i += 1) {
-      const place = places[i] as number | Place
-      const code = text.charCodeAt(from + i)
-      if (typeof place === 'number' ? place !== code : place[code] !== 1) return false
-    }
-    return true
-  }
-
-  /** Its first position in `text` from `from` on, or -1. */
-  find(text: string, from: number): number {
-    if (this.#text !== null) return text.indexOf(this.#text, from)
-    const { length } = this
-    const words = Math.ceil(length / WORD_BITS)
-    this.#masks ??= this.#makeMasks(words)
-    const masks = this.#masks
-    return words === 1 ? findShort(text, from, masks, length) : findLong(text, from, masks, length)
-  }
-
-  #makeMasks(words: number): Uint32Array {
-    const masks = new Uint32Array(CODES * words)
-    for (const [i, place] of this.#places.entries()) {
-      const word = Math.floor(i / WORD_BITS)
-      const bit = 2 ** (i % WORD_BITS)
-      for (let code = 0; code < CODES; code += 1) {
-        if (typeof place === 'number' ? place !== code : place[code] !== 1) continue
-        masks[code * words + word] = (masks[code * words + word] as number) | bit
-      }
-    }
-    return masks
-  }
-}
-
-/** For a piece of up to 32 places. Bit i of `fits`: the text so far ends with the first i + 1 places. */
-function findShort(text: string, from: number, masks: Uint32Array, length: number): number {
-  const last = 1 << (length - 1)
-  let fits = 0
-  for (let t = from; t < text.length; t += 1) {
-    fits = ((fits << 1) | 1) & (masks[text.charCodeAt(t)] as number)
-    if ((fits & last) !== 0) return t + 1 - length
-  }
-  return -1
-}
-
-/** The same for a longer piece, whose places need several words. */
-function findLong(text: string, from: number, masks: Uint32Array, length: number): number {
-  const words = masks.length / CODES
-  const last = 1 << ((length - 1) % WORD_BITS)
-  const fits = new Uint32Array(words)
-  for (let t = from; t < text.length; t += 1) {
-    const row = text.charCodeAt(t) * words
-    let carry = 1
-    for (let w = 0; w < words; w += 1) {
-      const before = fits[w] as number
-      fits[w] = ((before << 1) | carry) & (masks[row + w] as number)
-      carry = before >>> (WORD_BITS - 1)
-    }
-    if (((fits[words - 1] as number) & last) !== 0) return t + 1 - length
-  }
-  return -1
-}
 
 /** Parses a pattern place by place. */
 class Reader {
@@ -295,7 +199,21 @@ export class Glob {
     return this.#pieces.reduce((most, { length }) => Math.max(most, length), 0)
   }
 
+  /** For texts that are short, or whose time the caller counts. */
   matches(whole: string): boolean {
+    return this.#matches(whole, UNLIMITED) === true
+  }
+
+  /** Takes from `budget` what matching needs beyond FREE_WORK. @returns null: the budget is spent, and it is not known */
+  matchesWithin(whole: string, budget: MatchBudget): boolean | null {
+    const before = budget.matchLeft
+    budget.matchLeft = Math.max(before, 0) + FREE_WORK
+    const matches = this.#matches(whole, budget)
+    budget.matchLeft = Math.min(budget.matchLeft, before)
+    return matches
+  }
+
+  #matches(whole: string, budget: MatchBudget): boolean | null {
     // As in Redis, `*` does not match the empty text here. KEYS and SCAN handle a lone `*` themselves.
     if (whole.length === 0) return this.#isEmpty
     if (whole.length < this.#least || this.#matchesNothing) return false
@@ -309,7 +227,8 @@ export class Glob {
     let from = first.length
     for (let i = 1; i < pieces.length - 1; i += 1) {
       const piece = pieces[i] as Piece
-      const found = piece.find(text, from)
+      const found = piece.find(text, from, budget)
+      if (found === GAVE_UP) return null
       if (found < 0) return false
       from = found + piece.length
       if (from > end) return false

@@ -4,6 +4,7 @@
 
 import { FIRST_LEVEL, type Level } from '../base/level.ts'
 import type { Index, Ms } from '../base/types.ts'
+import { Growth } from './delivery/growth.ts'
 import type { KeyListener } from './key-events.ts'
 import type { Micros } from './time-reply.ts'
 import { TouchedKeys } from './touched-keys.ts'
@@ -11,6 +12,9 @@ import { BLOCK_ENTRIES } from './types/stream.ts'
 
 /** Reads that found their key, and those that did not. */
 export type Lookups = { keyHits: number; keyMisses: number }
+
+/** Nanoseconds. */
+const STRAIN_MAX = 5_000_000
 
 export class KeyspaceShared {
   /** The time of the entry or the query. */
@@ -50,6 +54,10 @@ export class KeyspaceShared {
   lookups: Lookups = { keyHits: 0, keyMisses: 0 }
   /** False while an entry is applied whose clients are at another node, or gone: its reads are not counted. */
   isAsked = true
+  /** The memory that delivery may still take in this entry. */
+  readonly growth = new Growth()
+  /** Nanoseconds of long work since the entry has paused. It only decides when the entry pauses next. */
+  strain = 0
   /** The work that the command of a script may still `spend`. Other commands have no such bound. */
   workLeft = Number.POSITIVE_INFINITY
 
@@ -63,6 +71,13 @@ export class KeyspaceShared {
   spend(work: number): boolean {
     this.workLeft -= work
     return this.workLeft >= 0
+  }
+
+  /** Whether commands have worked so long that their entry should pause. That begins the count anew. */
+  takeStrain(): boolean {
+    if (this.strain < STRAIN_MAX) return false
+    this.strain = 0
+    return true
   }
 
   /**

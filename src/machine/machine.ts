@@ -4,6 +4,7 @@ import type { Argv } from '../base/argv.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { type Database, qualifiedKey } from '../base/database.ts'
 import { type Faults, vital } from '../base/faults.ts'
+import type { Grants } from '../base/grant.ts'
 import { limits } from '../base/limits.ts'
 import { moveCommand } from '../base/move-steps.ts'
 import {
@@ -49,6 +50,7 @@ export class Machine implements Surroundings, AlarmSurroundings {
   calendar: Calendar | null = null
   scriptPorts: ScriptPorts | null = null
   isFull: () => boolean = () => false
+  grants: Grants | null = null
   /** Whether a leader on this node proposes to remove expired keys. They are dead either way. */
   activeExpire = true
   replyBytesMax: () => number = () => REPLY_BYTES_MAX

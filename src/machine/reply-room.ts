@@ -1,8 +1,9 @@
 // Limits the size of a reply while a command builds it.
 //
 // Commands whose replies can have any size take room for each item before they add it, and stop when
-// there is none left. All replies of a transaction share one room.
+// there is none left. All replies of a transaction share one room, and its time for patterns.
 
+import { limits } from '../base/limits.ts'
 import { fail, type Reply } from './reply.ts'
 
 /** The default, and the limit for replies that become part of the state. */
@@ -19,11 +20,14 @@ export const replyTooLarge = fail(
 )
 
 export class ReplyRoom {
+  /** See `MatchBudget`. */
+  matchLeft: number = limits.matchWorkMax
   #left = REPLY_BYTES_MAX
 
   /** Starts anew with room for `bytes`. */
   begin(bytes: number): void {
     this.#left = bytes
+    this.matchLeft = limits.matchWorkMax
   }
 
   /** Bytes that are left; negative: it is spent. */

@@ -7,6 +7,7 @@
 import type { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
 import { DATABASE_MARK_BYTES, writeDatabaseMark } from '../base/database.ts'
+import type { OpenGrant } from '../base/grant.ts'
 import { limits } from '../base/limits.ts'
 import {
   AGAIN_MARK,
@@ -32,6 +33,8 @@ export type SealedBatch<R> = {
   readonly starts: readonly number[]
   /** Where its other marks begin (base/payload.ts); equal to its start if it has none. */
   readonly marks: readonly number[]
+  /** null: its memory has no bound. */
+  readonly grant: OpenGrant | null
   /** Its requesters are being told the outcome. */
   isClosed: boolean
 }
@@ -40,6 +43,7 @@ export type SealedBatch<R> = {
 export function closeBatch(batch: SealedBatch<unknown>): void {
   assert(!batch.isClosed, 'a batch is answered once')
   batch.isClosed = true
+  batch.grant?.close()
 }
 
 /** Tells the requesters of `batch` that it has reached `stage`. */
@@ -134,10 +138,10 @@ export class Batch<R> {
    * @param level      the cluster's level
    * @param stamp      the ownership for which all commands were checked; 0: none
    */
-  seal(now: Ms, replyBytes = 0, level = 1, stamp = 0): SealedBatch<R> {
+  seal(now: Ms, replyBytes = 0, level = 1, stamp = 0, grant: OpenGrant | null = null): SealedBatch<R> {
     this.#copyRun()
     if (this.#again.length > 0) this.#dropGone()
-    writePayloadHeader(this.#scratch, now, this.#requesters.length, replyBytes, level, stamp)
+    writePayloadHeader(this.#scratch, now, this.#requesters.length, replyBytes, level, stamp, grant ?? undefined)
     const payload = Buffer.allocUnsafeSlow(this.#used)
     this.#scratch.copy(payload, 0, 0, this.#used)
     const sealed = {
@@ -146,6 +150,7 @@ export class Batch<R> {
       tags: this.#tags,
       starts: this.#starts,
       marks: this.#marks,
+      grant,
       isClosed: false,
     }
     this.#requesters = []

@@ -97,6 +97,7 @@ export class OpenRequests<R> {
     this.#buffer = new ProposalBuffer(clock, () => machine.replyBytesMax?.() ?? 0, {
       level: () => (machine.ownership === undefined ? 1 : (options.level?.() ?? 1)),
       stamp: () => this.slots.stamp,
+      grants: () => machine.grants,
     })
     this.#waiters = new Waiters(clock, waiter => this.#serveDue(waiter))
     this.#retries = new Retries(this.#waiters, blocking, this.#buffer, key =>

@@ -3,6 +3,7 @@
 // `R` is the state machine's reply. A replica passes replies on and does not read them.
 
 import type { Argv } from '../base/argv.ts'
+import type { Grants } from '../base/grant.ts'
 import type { Pop } from '../base/pop.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
 import type { ReplicaId } from '../base/replica-id.ts'
@@ -56,6 +57,8 @@ export interface StateMachine<R> {
   readonly alarms?: AlarmClock
   /** Bytes that one reply may take on this node; absent: it sets no bound. */
   replyBytesMax?(): number
+  /** Absent or null: the memory that an entry takes has no bound. */
+  readonly grants?: Grants | null
   /** Absent: no command ever answers `Wait`. */
   readonly blocking?: Blocking<R>
   /** Set by a replica that keeps unanswered pops. */

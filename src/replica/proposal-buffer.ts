@@ -7,13 +7,14 @@
 
 import type { Argv } from '../base/argv.ts'
 import type { Clock } from '../base/clock.ts'
+import type { Grants } from '../base/grant.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
 import { Batch, type SealedBatch } from './batch.ts'
 import type { Requester } from './ports.ts'
 import { failBatch } from './proposals.ts'
 
 /** What the header of an entry says of the cluster and the shard (base/payload.ts). */
-type Header = { level(): number; stamp(): number }
+type Header = { level(): number; stamp(): number; grants?(): Grants | null | undefined }
 
 const FIRST_LEVEL: Header = { level: () => 1, stamp: () => 0 }
 
@@ -30,6 +31,8 @@ export class ProposalBuffer<R> {
   readonly #header: Header
   /** The stamp as of the first command of the batch. The machine notices any later change of ownership. */
   #stamp = 0
+  /** Whether a command of the batch may need a large grant. */
+  #copies = false
 
   /** @param replyBytesMax the bound of this node, which all replicas then apply; 0: there is none */
   constructor(
@@ -65,6 +68,7 @@ export class ProposalBuffer<R> {
   /** Takes a command. Its bytes are copied before this returns, unless they last (`Argv.isLasting`). */
   add(requester: Requester<R>, tag: number, argv: Argv, producer: ProducerMark | null): void {
     this.#makeRoom()
+    this.#copies ||= this.#header.grants?.()?.copies(argv) === true
     this.#batch.add(requester, tag, argv, producer)
   }
 
@@ -97,7 +101,9 @@ export class ProposalBuffer<R> {
       this.#replyBytesMax(),
       this.#header.level(),
       this.#stamp,
+      this.#header.grants?.()?.open(this.#copies) ?? null,
     )
+    this.#copies = false
     this.#sealed.push(sealed)
     this.#sealedBytes += sealed.payload.length
   }

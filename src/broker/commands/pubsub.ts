@@ -9,7 +9,7 @@ import { limits } from '../../base/limits.ts'
 import { isError } from '../../machine/command.ts'
 import { keyAt, keysFrom } from '../../machine/commands/facts.ts'
 import { badSubcommand } from '../../machine/commands/group-lookup.ts'
-import { readGlob } from '../../machine/glob.ts'
+import { matchingTooLong, readGlob } from '../../machine/glob.ts'
 import { channelTooLong, outOfMemory } from '../../machine/refusals.ts'
 import {
   array,
@@ -124,8 +124,11 @@ function channels(of: (pubsub: PubSub) => ReadonlyMap<string, Channel>): Run {
     const pattern = argv.count === 3 ? readGlob(argv.latin1(2)) : null
     if (isError(pattern)) return pattern
     const items: Reply[] = []
-    for (const { name, bytes } of of(pubsub).values())
-      if (pattern === null || pattern.matches(name)) items.push(bulk(bytes))
+    for (const { name, bytes } of of(pubsub).values()) {
+      const fits = pattern === null || pubsub.listingTime.matches(pattern, name)
+      if (fits === null) return matchingTooLong
+      if (fits) items.push(bulk(bytes))
+    }
     return array(items)
   }
 }

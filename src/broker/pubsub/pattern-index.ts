@@ -5,6 +5,7 @@
 
 import { getOrMake } from '../../base/get-or-make.ts'
 import { Glob } from '../../machine/glob.ts'
+import type { MatchTime } from './match-time.ts'
 
 const WILDCARDS = /[*?[\\]/
 /** Longest prefix that is indexed. It bounds the lookups for one name. */
@@ -50,20 +51,27 @@ export class PatternIndex<T> {
     this.size = 0
   }
 
-  /** The values of the patterns that match `name`. */
-  matching(name: string): T[] {
-    return Array.from(this.#rows(name), ({ value }) => value)
+  /** The values of the patterns that match `name`. @param unknown gets those for which there was no time */
+  matching(name: string, time: MatchTime, unknown: T[]): T[] {
+    const values: T[] = []
+    for (const { glob, value } of this.#candidates(name)) {
+      const matches = time.matches(glob, name)
+      if (matches !== false) (matches ? values : unknown).push(value)
+    }
+    return values
   }
 
-  matchesAny(name: string): boolean {
-    return this.size > 0 && this.#rows(name).next().done !== true
+  /** Whether a pattern matches `name`, or there was no time to find out. */
+  mayMatch(name: string, time: MatchTime): boolean {
+    if (this.size === 0) return false
+    for (const { glob } of this.#candidates(name)) if (time.matches(glob, name) !== false) return true
+    return false
   }
 
-  *#rows(name: string): Generator<Row<T>> {
+  *#candidates(name: string): Generator<Row<T>> {
     for (const [length, byPrefix] of this.#byLength) {
       if (length > name.length) continue
-      for (const row of byPrefix.get(name.slice(0, length))?.values() ?? [])
-        if (row.glob.matches(name)) yield row
+      yield* byPrefix.get(name.slice(0, length))?.values() ?? []
     }
   }
 

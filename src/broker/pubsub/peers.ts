@@ -10,6 +10,7 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import type { Counter, Metrics } from '../../base/metrics.ts'
 import type { Ms, NodeId } from '../../base/types.ts'
 import { channelHash } from './channel-hash.ts'
+import type { MatchTime } from './match-time.ts'
 import { PatternIndex } from './pattern-index.ts'
 import type { Publication } from './publication.ts'
 import { PubSubBatch, type SubscriptionUpdate } from './pubsub-batch.ts'
@@ -40,8 +41,8 @@ export class Peer {
     this.id = id
   }
 
-  wants(name: string, hash: number): boolean {
-    return this.channels.has(hash) || this.patterns.matchesAny(name)
+  wants(name: string, hash: number, time: MatchTime): boolean {
+    return this.channels.has(hash) || this.patterns.mayMatch(name, time)
   }
 }
 

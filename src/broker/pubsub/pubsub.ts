@@ -14,6 +14,7 @@ import type { Counter, Metrics } from '../../base/metrics.ts'
 import type { Random } from '../../base/random.ts'
 import type { NodeId, Slot } from '../../base/types.ts'
 import { channelHash } from './channel-hash.ts'
+import { MatchTime } from './match-time.ts'
 import { type Peer, Peers } from './peers.ts'
 import { Publication } from './publication.ts'
 import { type PubSubBatchReader, readPubSubBatch, type SubscriptionUpdate } from './pubsub-batch.ts'
@@ -50,6 +51,9 @@ const NO_PEERS: readonly Peer[] = []
 
 export class PubSub implements PubSubBatchReader {
   readonly subscriptions: SubscriptionTable
+  /** For PUBSUB CHANNELS, which must not take the time of subscribers. */
+  readonly listingTime: MatchTime
+  readonly #matchTime: MatchTime
   readonly #ports: PubSubPorts
   readonly #peers: Peers
   readonly #routes = new Map<string, Route>()
@@ -68,6 +72,8 @@ export class PubSub implements PubSubBatchReader {
   constructor(ports: PubSubPorts) {
     this.#ports = ports
     const { clock, metrics, random } = ports
+    this.listingTime = new MatchTime(clock)
+    this.#matchTime = new MatchTime(clock)
     this.subscriptions = new SubscriptionTable((kind, name, here) => {
       this.#version += 1
       this.#peers.changed(kind, name, here)
@@ -146,6 +152,24 @@ export class PubSub implements PubSubBatchReader {
     publication.payloadFrom = name.length
     publication.payloadTo = publication.source.length
     this.#deliver(route, only)
+  }
+
+  /** The channel and the patterns of this node that get a message on `name`, or may get it. */
+  audienceOf(name: string): Channel[] {
+    const { channels, patterns } = this.subscriptions
+    const channel = channels.get(name)
+    const all = channel === undefined ? [] : [channel]
+    return patterns.size === 0 ? all : patterns.matching(name, this.#matchTime, all).concat(all)
+  }
+
+  /** Closes the subscribers of `channels`, which miss a message. */
+  cutOff(channels: Iterable<Channel>, reason: string): void {
+    for (const { subscribers } of channels)
+      for (const client of [...subscribers]) {
+        this.#ports.logger.warn({ reason }, 'a subscriber misses a message, and is closed')
+        this.subscriptions.leave(client)
+        client.subscriber.close(reason)
+      }
   }
 
   /** Delivers the message of an SPUBLISH, whose channel is led here. @returns how many subscriptions got it */
@@ -253,13 +277,15 @@ export class PubSub implements PubSubBatchReader {
   #compute(name: string, route: Route): void {
     route.version = this.#version
     route.channel = this.subscriptions.channels.get(name) ?? null
-    route.patterns = this.subscriptions.patterns.matching(name)
+    const unknown: Channel[] = []
+    route.patterns = this.subscriptions.patterns.matching(name, this.#matchTime, unknown)
+    this.cutOff(unknown, 'its pattern takes too long to match')
     let peers: Peer[] | null = null
     let hash = -1
     for (const peer of this.#peers.all()) {
       if (peer.channels.size === 0 && peer.patterns.size === 0) continue
       if (hash < 0) hash = channelHash(name)
-      if (!peer.wants(name, hash)) continue
+      if (!peer.wants(name, hash, this.#matchTime)) continue
       peers ??= []
       peers.push(peer)
     }

@@ -23,6 +23,8 @@ export interface Subscriber {
   deliver(publication: Publication): void
   /** The subscription to a sharded channel has ended. Messages may have been missed already. */
   moved(notice: Moved): void
+  /** It misses a message, and must learn of that: its client is closed after what it has got so far. */
+  close(reason: string): void
 }
 
 /** About how much memory a subscription takes, without its name. */

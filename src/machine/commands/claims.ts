@@ -29,7 +29,7 @@ import { PENDING_COUNT } from '../types/pending.ts'
 import { entryReply, type Stream, type StreamEntry } from '../types/stream.ts'
 import { compareIds, type Half, MIN_ID, type StreamId } from '../types/stream-id.ts'
 import { asIs, command } from './facts.ts'
-import { callingConsumer, findGroup, nameReply, shown } from './group-lookup.ts'
+import { callingConsumer, consumerBytes, findGroup, forcedBytes, nameReply, shown } from './group-lookup.ts'
 
 /** A script's work for each consumer that the summary of XPENDING sorts. */
 const CONSUMER_WORK = 100
@@ -173,8 +173,8 @@ function queryXpending(state: Keyspace, args: XpendingArgs, at: ApplyContext): R
 // --- XCLAIM
 
 /** Whether a consumer that loses an entry may have waited for room. */
-function hasPrefetch({ management }: Group): boolean {
-  return management !== null && management.settings.prefetch > 0
+function limitsConsumers({ management }: Group): boolean {
+  return management?.limitsConsumers === true
 }
 
 /** One XCLAIM or XAUTOCLAIM: its consumer, and the reply so far. */
@@ -297,6 +297,9 @@ function applyXclaim(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const options = parseClaimOptions(argv, i, found.group, at.now)
   if ('kind' in options) return options
   const { group, stream } = found
+  const forced = options.force ? forcedBytes(found, ids) : 0
+  const refusal = state.shared.growth.ask(forced + consumerBytes(group, argv.latin1(3)))
+  if (refusal !== null) return refusal
   const step = stepOn(state, argv.latin1(1), stream, at)
   const advances = compareIds(options.lastId, group.lastId) > 0
   if (advances) group.lastId = options.lastId
@@ -324,7 +327,7 @@ function applyXclaim(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     }
   }
   // A waiting XREADGROUP CLAIM must learn of entries that become due earlier than it knows.
-  if (taken && (time < at.now || group.isAwaited || (!options.owned && hasPrefetch(group))))
+  if (taken && (time < at.now || group.isAwaited || (!options.owned && limitsConsumers(group))))
     state.wake(step.key)
   if (advances) groupsChanged(step)
   if (!options.justId) state.queues?.delivered(group, claim.items.length, at)
@@ -368,6 +371,8 @@ const xautoclaim = command('xautoclaim', {
     const found = findGroup(state, args.key, args.group)
     if ('kind' in found) return found
     const { stream, group } = found
+    const refusal = state.shared.growth.ask(consumerBytes(group, args.consumer))
+    if (refusal !== null) return refusal
     const { pending } = group
     const claim = new Claim(state, args.key, found, args.consumer, args.justId, at)
     const step = stepOn(state, args.key, stream, at)
@@ -393,7 +398,7 @@ const xautoclaim = command('xautoclaim', {
       pending.next()
     }
     const next = pending.valid ? pending.id() : MIN_ID
-    if (hasPrefetch(group)) state.wake(args.key)
+    if (limitsConsumers(group)) state.wake(args.key)
     if (!args.justId) state.queues?.delivered(group, claim.items.length, at)
     upkeep(step, group)
     return array([{ kind: 'id', id: next }, array(claim.items), array(dropped)])

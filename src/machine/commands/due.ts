@@ -65,7 +65,7 @@ function runDue(unbounded: Step, argv: Argv): void {
   const step = { ...unbounded, budget: new TaskBudget(Number(parseInteger(argv, 2) ?? 0)) }
   const { groups } = step.stream
   for (const [name] of groups.managed)
-    endLeases(step, managedOf(name, groups.get(name) as Group) as Managed)
+    endLeases(step, managedOf(name, groups.get(name) as Group) as Managed, 'alarm')
   endEntries(step, argv.count > 3 ? 'no-growth' : 'all')
   upkeep(step)
 }

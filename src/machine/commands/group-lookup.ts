@@ -3,11 +3,13 @@
 import type { Argv } from '../../base/argv.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../command.ts'
+import { CONSUMER_BYTES, PENDING_BYTES } from '../delivery/growth.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { array, type ErrorReply, fail, type Reply } from '../reply.ts'
 import type { Consumer, Group } from '../types/group.ts'
 import type { Stream } from '../types/stream.ts'
+import type { StreamId } from '../types/stream-id.ts'
 
 /** A name (latin1) as it appears in errors: UTF-8 on one line. */
 export function shown(name: string): string {
@@ -40,6 +42,18 @@ export function locatedGroup(state: Keyspace, argv: Argv): Found | ErrorReply {
   if (stream === null || isError(stream)) return stream ?? keyRequired
   const group = stream.groups.get(argv.latin1(3))
   return group === undefined ? noSuchGroup(key, argv.latin1(3)) : { stream, group }
+}
+
+/** The memory that `callingConsumer` takes. */
+export function consumerBytes(group: Group, name: string): number {
+  return group.consumer(name) === null ? CONSUMER_BYTES + name.length : 0
+}
+
+/** The most memory that FORCE takes to make `ids` pending. */
+export function forcedBytes({ stream, group }: Found, ids: readonly StreamId[]): number {
+  let bytes = 0
+  for (const id of ids) if (!group.pending.seek(id) && stream.has(id)) bytes += PENDING_BYTES
+  return bytes
 }
 
 /** The consumer that sent the command. It is created if necessary. */

@@ -1,6 +1,7 @@
 // The ways in which XREADGROUP reads one stream: claims, new entries, and the consumer's history.
 
 import type { ApplyContext } from '../command.ts'
+import { type Growth, PENDING_BYTES } from '../delivery/growth.ts'
 import type { Sieve } from '../delivery/sieve.ts'
 import { array, integer, NULL_ARRAY, type Reply } from '../reply.ts'
 import type { Consumer, Group } from '../types/group.ts'
@@ -20,6 +21,7 @@ export type Reading = {
   /** Most entries from this stream. */
   count: number
   readonly budget: ReadBudget
+  readonly growth: Growth
   readonly at: ApplyContext
 }
 
@@ -98,10 +100,18 @@ export function deliverNew(
   asClaim: boolean,
   sieve: Sieve | null = null,
 ): readonly Reply[] {
-  const { stream, group, consumer, count, budget, at } = reading
+  const { stream, group, consumer, count, budget, growth, at } = reading
   const entries: Reply[] = []
-  const most = Math.min(count, budget.entriesLeft)
-  if (most <= 0 || compareIds(stream.topId(), group.lastId) <= 0) return entries
+  const wanted = Math.min(count, budget.entriesLeft)
+  if (wanted <= 0 || compareIds(stream.topId(), group.lastId) <= 0) return entries
+  const keepsNothing = noAck && (group.management?.lanes ?? null) === null
+  const most = keepsNothing ? wanted : Math.min(wanted, Math.floor(growth.bytes / PENDING_BYTES))
+  if (most === 0) {
+    growth.refuse()
+    budget.lacksMemory = true
+    return entries
+  }
+  const known = group.referenceCount
   const { asked, now } = at
   const needsBounds = asked || budget.needsBounds
   let delivered = 0
@@ -134,6 +144,7 @@ export function deliverNew(
     }
     return delivered < most && !budget.isSpent
   })
+  growth.take((group.referenceCount - known) * PENDING_BYTES)
   if (!noAck && (sieve === null || delivered > 0)) consumer.activeTime = now
   if (at.counters !== null) at.counters.deliveries.first += delivered
   return asked || delivered === 0 ? entries : SOME_ENTRIES

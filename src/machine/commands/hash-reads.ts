@@ -24,7 +24,7 @@ import { BulksBuilder } from '../types/bulks-builder.ts'
 import { Hash } from '../types/hash.ts'
 import { copyBytes, found, foundBytes, type VisitMember } from '../types/member-page.ts'
 import { scriptingLevelCommand as command, firstKey } from './facts.ts'
-import { memberFits, parseMemberScan, SCANNED_NONE } from './scan-options.ts'
+import { Matcher, parseMemberScan, SCANNED_NONE } from './scan-options.ts'
 
 /** A script's work for a byte of a buffer that is not filled. */
 const RESERVED_BYTE = 0.03
@@ -162,18 +162,19 @@ export const hashReadCommands: readonly CommandSpec[] = [
   command('hrandfield', { parse: parseHrandfield, query: queryHrandfield }),
   command('hscan', {
     parse: argv => parseMemberScan(argv, 'NOVALUES'),
-    query(state, { key, cursor, options }, { room }) {
+    query(state, { key, cursor, options }, at) {
       const hash = state.typed(key, 'hash')
       if (!(hash instanceof Hash)) return hash ?? SCANNED_NONE
       if (isError(options)) return options
       const { count, pattern, isBare } = options
       const words = BulksBuilder.for(hash, Math.min(count, hash.size))
-      const take = collector(words, isBare ? 'field' : 'both', room)
+      const take = collector(words, isBare ? 'field' : 'both', at.room)
+      const matcher = new Matcher(state, pattern, at)
       const next = hash.scan(cursor, count, (bytes, from, to, value, valueFrom, valueTo) => {
-        if (memberFits(state, pattern, bytes, from, to))
+        if (matcher.fitsMember(bytes, from, to))
           take(bytes, from, to, value, valueFrom, valueTo)
       })
-      return array([text(String(next)), words.reply()])
+      return matcher.checked(array([text(String(next)), words.reply()]))
     },
   }),
 ]

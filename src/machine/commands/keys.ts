@@ -21,7 +21,7 @@ import {
 } from '../reply.ts'
 import { deleteKey } from './deletion.ts'
 import { command, firstKey } from './facts.ts'
-import { keyFits, parseScanOptions } from './scan-options.ts'
+import { Matcher, parseScanOptions } from './scan-options.ts'
 
 function keyWords(argv: Argv): string[] {
   const keys: string[] = []
@@ -64,13 +64,15 @@ export const keyCommands: readonly CommandSpec[] = [
   command('flushdb', { parse: parseFlush, apply: state => flush([state]) }),
   command('keys', {
     parse: argv => (argv.length(1) === 1 && argv.is(1, '*') ? null : readGlob(argv.latin1(1))),
-    query(state, pattern, { room }) {
+    query(state, pattern, at) {
+      const { room } = at
+      const matcher = new Matcher(state, pattern, at)
       const found: Reply[] = []
       state.scan(0, Number.POSITIVE_INFINITY, key => {
         if (room.isSpent) return
-        if (keyFits(state, pattern, key) && room.item(key.length)) found.push(keyReply(key))
+        if (matcher.fitsKey(key) && room.item(key.length)) found.push(keyReply(key))
       })
-      return array(found)
+      return matcher.checked(array(found))
     },
   }),
   command('randomkey', {
@@ -87,13 +89,15 @@ export const keyCommands: readonly CommandSpec[] = [
       const options = parseScanOptions(argv, 2, true)
       return isError(options) ? options : { ...options, cursor: Number(word) }
     },
-    query(state, args, { room }) {
+    query(state, args, at) {
+      const { room } = at
+      const matcher = new Matcher(state, args.pattern, at)
       const found: Reply[] = []
       const next = state.scan(args.cursor, args.count, (key, type) => {
         if (room.isSpent || (args.type !== null && args.type !== type)) return
-        if (keyFits(state, args.pattern, key) && room.item(key.length)) found.push(keyReply(key))
+        if (matcher.fitsKey(key) && room.item(key.length)) found.push(keyReply(key))
       })
-      return array([text(String(next)), array(found)])
+      return matcher.checked(array([text(String(next)), array(found)]))
     },
   }),
   command('touch', {

@@ -1,13 +1,16 @@
 // XREADGROUP `>` where the group or its stream has settings (docs/delivery.md).
 //
 // The read first does the tasks that are due. Then it delivers, in this order: failed entries whose wait is over, idle
-// ones with CLAIM, entries whose key has become free, and new entries.
+// ones with CLAIM, entries whose key has become free, and new entries. A last attempt ends the read
+// (delivery/last-attempt.ts).
 
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
+import type { ApplyContext } from '../command.ts'
 import { allowanceOf } from '../delivery/allowance.ts'
 import { endEntries, hasExpired } from '../delivery/ending.ts'
 import { endLeases, type Managed, managedOf } from '../delivery/failing.ts'
+import { isLastAttempt, mustFinish } from '../delivery/last-attempt.ts'
 import { settle } from '../delivery/settle.ts'
 import { Sieve } from '../delivery/sieve.ts'
 import type { Step } from '../delivery/step.ts'
@@ -32,6 +35,8 @@ export class ManagedRead {
   readonly entries: Reply[] = []
   /** There may be more for the reader at once, mostly because the budget for tasks was spent. */
   isCut = false
+  /** It has delivered a last attempt, which nothing may follow. */
+  isAlone = false
   readonly #step: Step
   readonly #reading: Reading
   readonly #options: Options
@@ -50,10 +55,10 @@ export class ManagedRead {
     const { group, consumer, at } = reading
     const { noAck, minIdle } = this.#options
     const managed = managedOf(this.#options.group, group)
-    if (managed !== null) endLeases(step, managed)
+    if (managed !== null) endLeases(step, managed, 'reader')
     endEntries(step, 'expiries')
     const allowed = Math.min(reading.count, allowanceOf(group, consumer, at.now))
-    this.#left = allowed
+    this.#left = !noAck && mustFinish(group, consumer, at) ? 0 : allowed
     const leased = group.leasedCount
     if (managed !== null) this.#deliverKnown(managed)
     else if (minIdle !== null) this.#add(claimIdle(reading, minIdle))
@@ -66,8 +71,9 @@ export class ManagedRead {
       const count = known + sieve.count
       management.debt = afterDeliveries(management.debt, management.settings, at.now, count)
       // A consumer that has lost an entry to this one may wait for room.
-      if (management.settings.prefetch > 0 && group.leasedCount < leased + count)
-        step.state.wake(step.key)
+      const hasTaken = management.limitsConsumers && group.leasedCount < leased + count
+      // Busy consumers get nothing while a last attempt is first in line.
+      if (hasTaken || this.isAlone) step.state.wake(step.key)
     }
     const { length } = step.stream
     upkeep(step, group)
@@ -88,9 +94,20 @@ export class ManagedRead {
     // They are found first, so that an entry which this read delivers is not claimed as well.
     const idle = minIdle === null ? [] : group.order.leases(0, now - minIdle, most)
     let next = 0
-    this.#deliverEach(() => group.order.firstReady(now))
+    this.#deliverEach(() => this.#nextFailed())
     this.#deliverEach(() => idle[next++]?.id ?? null)
     this.#deliverEach(() => management.lanes?.firstReady() ?? null)
+  }
+
+  /** The failed entry that is first in line. A last attempt ends the read, and waits unless it is the first entry. */
+  #nextFailed(): StreamId | null {
+    const { stream, group, consumer, budget, at } = this.#reading
+    const id = group.order.firstReady(at.now)
+    if (id === null || this.#options.noAck || !isLastAttempt(group, id, at)) return id
+    if (!stream.has(id) || hasExpired(stream, id, at.now)) return id
+    this.isAlone = budget.isEmpty && !mustFinish(group, consumer, at)
+    this.#left = this.isAlone ? 1 : 0
+    return this.isAlone ? id : null
   }
 
   /** @param next must not return an entry again that was delivered or settled */
@@ -138,9 +155,10 @@ export function claimsNothing({ management }: Group, minIdle: Ms): boolean {
 }
 
 /** When CLAIM `minIdle` will find an entry in a managed group if nothing else changes; null: never. */
-export function nextIdle(group: Group, consumer: Consumer | null, minIdle: Ms, now: Ms): Ms | null {
+export function nextIdle(group: Group, consumer: Consumer | null, minIdle: Ms, at: ApplyContext): Ms | null {
   // A change that lets the consumer have an entry wakes it.
-  if (allowanceOf(group, consumer, now) === 0) return null
+  if (allowanceOf(group, consumer, at.now) === 0) return null
+  if (consumer !== null && mustFinish(group, consumer, at)) return null
   const [oldest] = group.order.leases(0, Number.POSITIVE_INFINITY, 1)
   return oldest === undefined ? null : oldest.time + minIdle
 }

@@ -11,7 +11,7 @@ import type { VisitMember } from '../types/member-page.ts'
 import { MemberSet } from '../types/member-set.ts'
 import { noteTaken } from './deletion.ts'
 import { asIs, command, firstKey } from './facts.ts'
-import { memberFits, parseMemberScan, SCANNED_NONE } from './scan-options.ts'
+import { Matcher, parseMemberScan, SCANNED_NONE } from './scan-options.ts'
 
 export const EMPTY_SET: Reply = { kind: 'set', items: [] }
 
@@ -126,13 +126,14 @@ export const memberCommands: readonly CommandSpec[] = [
       const { count, pattern } = options
       const args = BulksBuilder.for(set, Math.min(count, set.size))
       const take = collector(args, at.room)
+      const matcher = new Matcher(state, pattern, at)
       const visit: VisitMember = (bytes, from, to) => {
-        if (memberFits(state, pattern, bytes, from, to)) take(bytes, from, to)
+        if (matcher.fitsMember(bytes, from, to)) take(bytes, from, to)
       }
       let next = 0
       if (set.isSmall) set.each(visit)
       else next = set.scan(cursor, count, visit)
-      return array([text(String(next)), args.reply()])
+      return matcher.checked(array([text(String(next)), args.reply()]))
     },
   }),
 ]

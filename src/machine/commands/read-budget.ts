@@ -20,6 +20,8 @@ function bulkBytes(length: number): number {
 /** The rest of both limits while one reply is built. */
 export class ReadBudget {
   entriesLeft: number
+  /** A new entry was not delivered, because memory has no room for it among the pending ones. */
+  lacksMemory = false
   readonly #maxSize: number
   readonly #room: ReplyRoom | null
   #bytes = HEADS_BYTES / 2
@@ -39,6 +41,11 @@ export class ReadBudget {
   get isSpent(): boolean {
     if (this.#room?.isSpent === true) return true
     return this.entriesLeft <= 0 || (this.#entries > 0 && this.#bytes >= this.#maxSize)
+  }
+
+  /** Whether no entry was added so far. */
+  get isEmpty(): boolean {
+    return this.#entries === 0
   }
 
   /** The most entries that both limits may still allow. */

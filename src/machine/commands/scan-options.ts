@@ -1,21 +1,28 @@
 // Arguments of SCAN, and of the commands that scan one value.
 
 import type { Argv } from '../../base/argv.ts'
-import { isError } from '../command.ts'
-import { type Glob, readGlob } from '../glob.ts'
+import { UNDO_LEVEL } from '../../base/level.ts'
+import { type ApplyContext, isError } from '../command.ts'
+import { type Glob, matchingTooLong, readGlob } from '../glob.ts'
+import { type MatchBudget, UNLIMITED } from '../glob-piece.ts'
 import { clampToSafe, parseInteger } from '../integers.ts'
 import type { Keyspace } from '../keyspace.ts'
+import type { KeyspaceShared } from '../keyspace-shared.ts'
 import {
   array,
   EMPTY_ARRAY,
   type ErrorReply,
   fail,
   notInteger,
+  type Reply,
   syntaxError,
   text,
 } from '../reply.ts'
 
 const COUNT_DEFAULT = 10
+/** Nanoseconds to make a text of a byte of a long member. */
+const COPIED_BYTE = 0.25
+const COPIED_FREE_BYTES = 4096
 const CURSOR = /^[0-9]{1,20}$/
 const CURSOR_MAX = (1n << 64n) - 1n
 
@@ -73,21 +80,44 @@ export function parseScanOptions(
   return isError(pattern) ? pattern : { count, pattern, type, isBare }
 }
 
-/** Whether `key` fits `pattern`; null: all do. A script counts the work. */
-export function keyFits({ shared }: Keyspace, pattern: Glob | null, key: string): boolean {
-  return pattern === null || (shared.spend(pattern.work(key.length)) && pattern.matches(key))
-}
+/** The pattern of one command that visits keys or members. A script counts the work. */
+export class Matcher {
+  readonly #shared: KeyspaceShared
+  readonly #pattern: Glob | null
+  readonly #budget: MatchBudget
+  #hasGivenUp = false
 
-/** The same for the member in bytes [from, to). */
-export function memberFits(
-  state: Keyspace,
-  pattern: Glob | null,
-  bytes: Buffer,
-  from: number,
-  to: number,
-): boolean {
-  if (pattern === null) return true
-  return state.shared.spend(to - from) && keyFits(state, pattern, bytes.latin1Slice(from, to))
+  /** @param pattern null: all fit */
+  constructor({ shared }: Keyspace, pattern: Glob | null, at: ApplyContext) {
+    this.#shared = shared
+    this.#pattern = pattern
+    this.#budget = at.level >= UNDO_LEVEL ? at.room : UNLIMITED
+  }
+
+  fitsKey(key: string): boolean {
+    const pattern = this.#pattern
+    if (pattern === null) return true
+    if (this.#hasGivenUp || !this.#shared.spend(pattern.work(key.length))) return false
+    const fits = pattern.matchesWithin(key, this.#budget)
+    this.#hasGivenUp = fits === null
+    return fits === true
+  }
+
+  /** The same for the member in bytes [from, to). */
+  fitsMember(bytes: Buffer, from: number, to: number): boolean {
+    if (this.#pattern === null) return true
+    if (this.#hasGivenUp || !this.#shared.spend(to - from)) return false
+    if (to - from > COPIED_FREE_BYTES) {
+      this.#budget.matchLeft -= (to - from) * COPIED_BYTE
+      this.#hasGivenUp = this.#budget.matchLeft < 0
+    }
+    return !this.#hasGivenUp && this.fitsKey(bytes.latin1Slice(from, to))
+  }
+
+  /** `reply`, or an error if it may lack something. */
+  checked(reply: Reply): Reply {
+    return this.#hasGivenUp ? matchingTooLong : reply
+  }
 }
 
 export type MemberScan = {

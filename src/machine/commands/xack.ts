@@ -2,6 +2,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { type ApplyContext, isError } from '../command.ts'
+import { PENDING_BYTES } from '../delivery/growth.ts'
 import { acknowledge } from '../delivery/settle.ts'
 import { stepOn } from '../delivery/step.ts'
 import type { Keyspace } from '../keyspace.ts'
@@ -27,6 +28,7 @@ function applyXack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   let count = 0
   if (stream.isPlain) {
     for (const id of ids) if (group.settle(id, at.now)) count += 1
+    state.shared.growth.take(-count * PENDING_BYTES)
   } else {
     const step = stepOn(state, argv.key(1), stream, at)
     for (const id of ids) if (acknowledge(step, group, id)) count += 1

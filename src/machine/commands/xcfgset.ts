@@ -7,6 +7,7 @@ import type { Ms } from '../../base/types.ts'
 import { type ApplyContext, isError } from '../command.ts'
 import { ownDeadLetter } from '../delivery/companions.ts'
 import { deliveryOf } from '../delivery/ending.ts'
+import { HOLDER_BYTES } from '../delivery/growth.ts'
 import { stepOn } from '../delivery/step.ts'
 import { groupsChanged } from '../delivery/upkeep.ts'
 import { parseInteger } from '../integers.ts'
@@ -137,6 +138,10 @@ function applyXcfgset(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   if (hasRetention(settings)) {
     const retention = retentionOf(stream, key, settings.retention, at.now)
     if (isError(retention)) return retention
+    const own = stream.delivery === null ? HOLDER_BYTES : 0
+    const full = state.shared.growth.ask(own + (settings.retention.deadLetter?.length ?? 0))
+    // A limit frees memory, so it may always be set.
+    if (full !== null && settings.deadLetterAt !== 0) return full
     deliveryOf(stream).retention = retention
     groupsChanged(stepOn(state, key, stream, at))
   }

@@ -6,8 +6,10 @@ import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
 import { companionOf, noCompanion, ownDeadLetter } from '../delivery/companions.ts'
+import { HOLDER_BYTES, PENDING_BYTES } from '../delivery/growth.ts'
 import { redrive } from '../delivery/redrive.ts'
 import { stepOn } from '../delivery/step.ts'
+import { globBytes } from '../glob.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { type ErrorReply, fail, integer, OK, type Reply, syntaxError } from '../reply.ts'
@@ -152,6 +154,15 @@ function managementWith(group: Group, settings: GroupSettings, at: ApplyContext)
   return management
 }
 
+/** The memory that a change takes. One of numbers in a managed group takes none, so it works when memory is full. */
+function addedBytes({ management, pending }: Group, name: string, { given }: Change): number {
+  const { deadLetter = '', orderBy = '', filterField = '', filterPattern = '' } = given
+  // A managed group has an index of its pending entries.
+  const own = management === null ? HOLDER_BYTES + name.length + (pending.size * PENDING_BYTES) / 4 : 0
+  const texts = deadLetter.length + orderBy.length + filterField.length
+  return own + texts + (filterPattern === '' ? 0 : globBytes(filterPattern))
+}
+
 function pauseEnd(management: Management, pause: Ms, now: Ms): Ms {
   if (pause !== 0) return pause < 0 ? FOR_EVER : now + pause
   return Math.min(management.pausedUntil, now)
@@ -170,6 +181,8 @@ function applyChange(state: Keyspace, change: Change, at: ApplyContext): Reply {
   const refusal = refusalOf(found, key, name, settings)
   if (refusal !== null) return refusal
   if (settings === null && group.management === null) return OK
+  const full = state.shared.growth.ask(settings === null ? 0 : addedBytes(group, name, change))
+  if (full !== null) return full
   const management = settings === null ? null : managementWith(group, settings, at)
   const pause = change.pause ?? (resets ? 0 : null)
   if (management !== null && pause !== null)

@@ -9,14 +9,19 @@ import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { type ApplyContext, isError } from '../command.ts'
 import {
+  attemptAt,
+  deadLettersBytes,
   deadLettersOf,
   failEntry,
   giveBack,
   isFinal,
+  letterBytes,
   type Managed,
   managedOf,
 } from '../delivery/failing.ts'
+import { PENDING_BYTES } from '../delivery/growth.ts'
 import { type Step, stepOn } from '../delivery/step.ts'
+import { lacksMemory } from '../delivery/target.ts'
 import { upkeep } from '../delivery/upkeep.ts'
 import { parseInteger } from '../integers.ts'
 import type { Keyspace } from '../keyspace.ts'
@@ -28,6 +33,7 @@ import {
   notInteger,
   type Reply,
 } from '../reply.ts'
+import { attemptBytes } from '../types/attempts.ts'
 import type { Consumer, Group } from '../types/group.ts'
 import { parseIds } from '../types/id-text.ts'
 import { decrement } from '../types/lag.ts'
@@ -35,7 +41,7 @@ import { DELIVERIES_MAX, PENDING_COUNT } from '../types/pending.ts'
 import { formatId, type Half, type StreamId } from '../types/stream-id.ts'
 import { isUpgraded, parseBetween } from './delivery-options.ts'
 import { asIs, command } from './facts.ts'
-import { findGroup, shown } from './group-lookup.ts'
+import { findGroup, forcedBytes, shown } from './group-lookup.ts'
 
 const badMode = fail('ERR mode must be SILENT, FAIL, or FATAL')
 const countNotPositive = fail('ERR numids must be a positive integer')
@@ -162,8 +168,33 @@ function refusalOf(
     )
   })
   if (ends && step.at.taking.isSpent) return transactionFull
-  const target = ends ? deadLettersOf(step, managed) : null
+  if (!ends) return null
+  if (!step.state.shared.growth.spares(failuresBytes(step, managed, args, cause)))
+    return lacksMemory(step)
+  const target = deadLettersOf(step, managed)
   return isError(target) ? target : null
+}
+
+/** The most memory that the failures of the command take. */
+function failuresBytes(
+  step: Step,
+  managed: Managed,
+  args: Nack,
+  cause: 'nack' | 'rejected',
+): number {
+  const failure = { cause, at: step.at.now, reason: args.more.reason }
+  let bytes = deadLettersBytes(step, managed)
+  for (const id of args.ids) {
+    const deliveries = deliveriesOf(step, managed.group, args, id)
+    const entry = deliveries === null ? null : step.stream.get(id)
+    if (deliveries === null || entry === null) continue
+    const attempt = attemptAt(managed, id, failure)
+    // It may become pending, and be noted among the failing and the finished entries.
+    bytes += PENDING_BYTES + 2 * attemptBytes(attempt)
+    if (isFinal(managed.management, cause, deliveries))
+      bytes += letterBytes(step, managed, entry, attempt)
+  }
+  return bytes
 }
 
 function nackManaged(step: Step, managed: Managed, args: Nack): Reply {
@@ -177,7 +208,10 @@ function nackManaged(step: Step, managed: Managed, args: Nack): Reply {
   for (const id of args.ids) {
     const deliveries = deliveriesOf(step, group, args, id)
     if (deliveries === null) continue
-    if (!group.pending.seek(id)) group.releaseNew(id, deliveries)
+    if (!group.pending.seek(id)) {
+      step.state.shared.growth.take(PENDING_BYTES)
+      group.releaseNew(id, deliveries)
+    }
     if (args.mode === 'SILENT') giveBack(step, group, id, deliveries, now, delay ?? 0)
     else if (failEntry(step, managed, id, { cause, at: now, deliveries, reason, delay }) !== null)
       continue
@@ -198,12 +232,16 @@ function applyXnack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const args = parseXnack(argv, isUpgraded(at))
   if (isError(args)) return args
   const { stream, group } = found
+  const { growth } = state.shared
+  const forced = args.force ? forcedBytes(found, args.ids) : 0
+  if (!growth.has(forced)) return growth.refuse()
   const managed = managedOf(argv.latin1(2), group)
   if (managed !== null)
     return nackManaged(stepOn(state, key, stream, at), managed, nackOf(group, args))
   const { delay, reason } = args.more
   if (hasMore(args.more))
     return delay === null && reason === null ? ownerNeedsSettings : needsSettings
+  growth.take(forced)
   let released = 0
   for (const id of args.ids) {
     if (group.pending.seek(id))

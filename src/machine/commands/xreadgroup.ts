@@ -11,9 +11,11 @@ import { optionAt } from '../../base/read-options.ts'
 import { Wait } from '../../base/wait.ts'
 import { groupQueue } from '../blocking-queues.ts'
 import { type ApplyContext, isError } from '../command.ts'
+import { goesAlone } from '../delivery/last-attempt.ts'
 import { stepOn, TaskBudget } from '../delivery/step.ts'
 import { upkeep } from '../delivery/upkeep.ts'
 import type { Keyspace } from '../keyspace.ts'
+import { outOfMemory } from '../refusals.ts'
 import {
   array,
   type ErrorReply,
@@ -30,7 +32,7 @@ import type { Stream } from '../types/stream.ts'
 import { equalIds, MAX_ID, type StreamId } from '../types/stream-id.ts'
 import { isUpgraded } from './delivery-options.ts'
 import { command } from './facts.ts'
-import { callingConsumer, nameReply, shown } from './group-lookup.ts'
+import { callingConsumer, consumerBytes, nameReply, shown } from './group-lookup.ts'
 import { claimIdle, deliverNew, history, nextDue } from './group-reading.ts'
 import { claimsNothing, ManagedRead, nextIdle } from './managed-reading.ts'
 import { ReadBudget } from './read-budget.ts'
@@ -45,6 +47,9 @@ function meaningless(word: string): ErrorReply {
     `ERR The ${word} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The ${word} ID would just return an empty result set.`,
   )
 }
+
+/** A blocked read that got no memory tries again after this time. */
+const NEXT_GRANT_MS = 100
 
 const dollarMeaningless = meaningless('$')
 const plusMeaningless = meaningless('+')
@@ -120,7 +125,8 @@ function read(
   const { stream, group, after } = source
   const consumer = callingConsumer(state, source.key, group, args.consumer, at.now)
   budget.beginStream(source.key)
-  const reading = { stream, group, consumer, count: args.count, budget, at }
+  const { growth } = state.shared
+  const reading = { stream, group, consumer, count: args.count, budget, growth, at }
   const step =
     tasks !== null && hasSettings(source) ? stepOn(state, source.key, stream, at, tasks) : null
   if (after !== 'new') {
@@ -133,6 +139,7 @@ function read(
     const managed = new ManagedRead(step, reading, args)
     managed.run()
     source.isCut = managed.isCut
+    if (managed.isAlone) budget.entriesLeft = 0
     return managed.entries.length === 0 ? null : array(managed.entries)
   }
   const { minIdle } = args
@@ -161,7 +168,7 @@ function waitFor(
     const due =
       group.management === null
         ? nextDue(source, minIdle)
-        : nextIdle(group, group.consumer(args.consumer), minIdle, at.now)
+        : nextIdle(group, group.consumer(args.consumer), minIdle, at)
     if (due === null) source.group.isAwaited = true
     else first = Math.min(first, due)
   }
@@ -180,14 +187,32 @@ function keyReply(key: string): Reply {
   return lastKeyReply
 }
 
+/** The answer if nothing fits. Unless memory is short, other commands have used up the grant of this log entry. */
+function withoutMemory(state: Keyspace, args: XreadgroupArgs, at: ApplyContext): Reply | Wait {
+  if (args.timeout === null || !at.blocks || state.shared.growth.isShort) return outOfMemory
+  const queue = args.minIdle === null ? groupQueue(args.group) : ''
+  return new Wait(args.keys.slice(), args.timeout, queue, at.now + NEXT_GRANT_MS)
+}
+
+/** A stream with a last attempt for the reader comes first, or busy streams before it would keep it waiting for ever. */
+function inTurn(sources: Source[], args: XreadgroupArgs, at: ApplyContext): Source[] {
+  if (sources.length === 1 || args.noAck || sources.some(({ after }) => after !== 'new'))
+    return sources
+  const first = sources.find(({ group }) => goesAlone(group, at))
+  return first === undefined ? sources : [first, ...sources.filter(other => other !== first)]
+}
+
 function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext): Reply | Wait {
   if (args.resumes && !isUpgraded(at)) return syntaxError
   const sources = findSources(state, args)
   if (!Array.isArray(sources)) return sources
+  let bytes = 0
+  for (const { group } of sources) bytes += consumerBytes(group, args.consumer)
+  if (state.shared.growth.ask(bytes) !== null) return withoutMemory(state, args, at)
   const items: Reply[] = []
   const budget = new ReadBudget(args, at.taking)
   const tasks = sources.some(hasSettings) ? new TaskBudget() : null
-  for (const source of sources) {
+  for (const source of tasks === null ? sources : inTurn(sources, args, at)) {
     if (budget.isSpent) break
     const entries = read(state, source, args, budget, tasks, at)
     if (entries === null) continue
@@ -200,6 +225,7 @@ function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext
     }
   }
   if (items.length > 0) return { kind: 'pairs', items }
+  if (budget.lacksMemory) return withoutMemory(state, args, at)
   return args.timeout === null ? NULL_ARRAY : waitFor(sources, args, args.timeout, at)
 }
 

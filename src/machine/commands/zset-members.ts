@@ -25,7 +25,7 @@ import { replyTooLarge } from '../reply-room.ts'
 import { SortedSet } from '../types/sorted-set.ts'
 import { noteTaken } from './deletion.ts'
 import { asIs, firstKey, scriptingLevelCommand } from './facts.ts'
-import { memberFits, parseMemberScan, SCANNED_NONE } from './scan-options.ts'
+import { Matcher, parseMemberScan, SCANNED_NONE } from './scan-options.ts'
 import { SCORE_TEXT_BYTES_MAX, ScoredReply } from './zset-shared.ts'
 
 const outOfRange = fail('ERR value is out of range')
@@ -141,11 +141,12 @@ export const zsetMemberCommands: readonly CommandSpec[] = [
       if (isError(options)) return options
       const { count, pattern } = options
       const members = new ScoredReply(set, Math.min(count, set.size), true, at.room)
+      const matcher = new Matcher(state, pattern, at)
       const next = set.scan(cursor, count, (bytes, from, to, score) => {
-        if (memberFits(state, pattern, bytes, from, to)) members.take(bytes, from, to, score)
+        if (matcher.fitsMember(bytes, from, to)) members.take(bytes, from, to, score)
       })
       // Scores are strings here, in RESP3 too.
-      return array([text(String(next)), members.words.reply()])
+      return matcher.checked(array([text(String(next)), members.words.reply()]))
     },
   }),
 ]

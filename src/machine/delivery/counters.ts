@@ -10,7 +10,7 @@ export class DeliveryCounters {
   readonly ends = { deleted: 0, moved: 0, recurred: 0 }
   deadLetters = 0
   redriven = 0
-  /** Entries that stayed because their target is no stream, or has no ID left. */
+  /** Entries that stayed because their target is no stream or has no ID left, or because memory is short. */
   refused = 0
   /** Is told how long after its time a lease or an entry has ended. */
   readonly late: (delay: Ms) => void

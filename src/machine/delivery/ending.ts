@@ -4,20 +4,25 @@
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../command.ts'
+import type { ErrorReply } from '../reply.ts'
 import { type End, type EndKind, UNPLANNED } from '../types/ends.ts'
 import type { Stream, StreamEntry } from '../types/stream.ts'
 import { StreamDelivery } from '../types/stream-delivery.ts'
 import { formatId, type StreamId } from '../types/stream-id.ts'
 import { companionOf, laterKeyOf, noCompanion } from './companions.ts'
 import { REFUSED_RETRY_MS } from './failing.ts'
-import { asArgv, type Noted, numberOf, readNotes, withNotes } from './notes.ts'
+import { PENDING_BYTES } from './growth.ts'
+import { asArgv, bytesOfWords, type Noted, numberOf, readNotes, withNotes } from './notes.ts'
 import { intervalOf, isValidInterval, nextByInterval, TIME_MAX } from './recurrence.ts'
 import type { Step } from './step.ts'
-import { append, remove, targetOf } from './target.ts'
+import { append, movedBytes, remove, targetBytes, targetOf } from './target.ts'
 import { upkeep } from './upkeep.ts'
 
 /** The longest wait of a delayed entry that its stream has refused. It waits as long as it is late. */
 const REFUSED_WAIT_MAX: Ms = 60_000
+
+/** Approximate memory of the notes of an expired entry, beside its key. */
+const NOTES_BYTES = 64
 
 /** Which ends a command handles. With `no-growth` recurring entries wait, because memory or disk is full. */
 export type Reach = 'expiries' | 'no-growth' | 'all'
@@ -55,12 +60,23 @@ export function endEntries(step: Step, reach: Reach): void {
   }
 }
 
+/** `targetOf`, if memory has room for `bytes`. @param mayWait whether it waits while memory is short */
+function fittingTarget(step: Step, key: string, bytes: number, mayWait: boolean): Step | ErrorReply {
+  const { growth } = step.state.shared
+  const all = bytes + targetBytes(step, key)
+  if (!(mayWait ? growth.spares(all) : growth.has(all))) return growth.refuse()
+  const target = targetOf(step, key)
+  if (!isError(target)) growth.take(all)
+  return target
+}
+
 function expire(step: Step, end: End, entry: StreamEntry, deadLetter: string): void {
   const { key, stream, at } = step
   if (deadLetter !== '') {
     // RENAME can give a stream the name of its dead-letter stream.
     const targetKey = deadLetter === key ? companionOf(key, 'dead') : deadLetter
-    const target = targetKey === null ? noCompanion : targetOf(step, targetKey)
+    const bytes = NOTES_BYTES + key.length + movedBytes(entry)
+    const target = targetKey === null ? noCompanion : fittingTarget(step, targetKey, bytes, true)
     if (isError(target)) {
       setEnd(stream, end.id, at.now + REFUSED_RETRY_MS, 'overdue')
       if (at.counters !== null) at.counters.refused += 1
@@ -96,7 +112,9 @@ function arrive(step: Step, end: End, entry: StreamEntry): void {
     return
   }
   const dueAt = numberOf(noted.notes, '@at', TIME_MAX) ?? end.at
-  const target = targetOf(step, targetKey)
+  const recurs = ends.isRecurring(end.id)
+  const bytes = recurs ? PENDING_BYTES + bytesOfWords(noted.own) : movedBytes(noted.own)
+  const target = fittingTarget(step, targetKey, bytes, recurs)
   if (isError(target)) {
     const wait = Math.min(Math.max(at.now - dueAt, REFUSED_RETRY_MS), REFUSED_WAIT_MAX)
     ends.set(end.id, at.now + wait, 'arrives')
@@ -107,7 +125,6 @@ function arrive(step: Step, end: End, entry: StreamEntry): void {
   const ttl = numberOf(noted.notes, '@ttl', limits.durationMsMax)
   if (ttl !== null) setEnd(target.stream, id, at.now + ttl, 'expires')
   upkeep(target)
-  const recurs = ends.isRecurring(end.id)
   if (recurs) recur(step, end.id, noted, dueAt)
   else remove(step, end.id)
   count(step, end, recurs ? 'recurred' : 'moved')

@@ -1,27 +1,34 @@
 // What happens to an entry of a managed group whose delivery has failed: it waits for a retry, or becomes a dead
 // letter. XNACK and the end of a lease both come here.
 
+import { UNDO_LEVEL } from '../../base/level.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../command.ts'
+import { outOfMemory } from '../refusals.ts'
 import type { ErrorReply } from '../reply.ts'
-import { type Attempt, attemptOf } from '../types/attempts.ts'
+import { type Attempt, attemptBytes, attemptOf } from '../types/attempts.ts'
 import type { Consumer, Group } from '../types/group.ts'
 import { backoffAfter } from '../types/group-settings.ts'
 import { decrement } from '../types/lag.ts'
 import type { Management } from '../types/management.ts'
 import { PENDING_COUNT } from '../types/pending.ts'
+import type { StreamEntry } from '../types/stream.ts'
 import { formatId, type Half, type StreamId } from '../types/stream-id.ts'
 import { deadLetterKeyOf, noCompanion } from './companions.ts'
 import type { FailureCause } from './counters.ts'
+import { park } from './last-attempt.ts'
 import { firstLease, futureLease } from './leases.ts'
-import { withNotes } from './notes.ts'
+import { bytesOfWords, withNotes } from './notes.ts'
 import { settle } from './settle.ts'
 import type { Step } from './step.ts'
-import { append, targetOf } from './target.ts'
+import { append, lacksMemory, targetBytes, targetOf } from './target.ts'
 import { upkeep } from './upkeep.ts'
 
 /** An entry that its target has refused is tried again after this time. */
 export const REFUSED_RETRY_MS: Ms = 1_000
+
+/** Approximate memory of a dead letter's notes, beside the texts that it repeats. */
+const NOTES_BYTES = 256
 
 /** A managed group that may be changed. */
 export type Managed = {
@@ -59,6 +66,37 @@ export function deadLettersOf(step: Step, { name, group }: Managed): Step | Erro
   const target = key === null ? noCompanion : targetOf(step, key)
   if (isError(target) && step.at.counters !== null) step.at.counters.refused += 1
   return target
+}
+
+/** The memory that `deadLettersOf` takes. */
+export function deadLettersBytes(step: Step, { name, group }: Managed): number {
+  const key = deadLetterKeyOf(step.key, name, group)
+  return key === null ? 0 : targetBytes(step, key)
+}
+
+/** How the present delivery of `id` ends. */
+export function attemptAt(
+  { group, management }: Managed,
+  id: StreamId,
+  { cause, at, reason }: Pick<Failure, 'cause' | 'at' | 'reason'>,
+): Attempt {
+  const owner = group.pending.seek(id) ? group.ownerHere() : null
+  const consumer = owner?.name ?? management.attempts.failing.of(id).at(-1)?.consumer
+  return attemptOf(consumer ?? '', at, reason ?? cause)
+}
+
+/** The memory of the dead letter that `entry` becomes after `attempt`. */
+export function letterBytes(
+  step: Step,
+  { name, management }: Managed,
+  entry: StreamEntry,
+  attempt: Attempt,
+): number {
+  let bytes = NOTES_BYTES + step.key.length + name.length + bytesOfWords(entry)
+  // The last attempt is in the history, and in notes of its own.
+  for (const each of [...management.attempts.failing.of(entry.id), attempt, attempt])
+    bytes += each.consumer.length + each.reason.length
+  return bytes
 }
 
 /** Lets a pending entry wait until `delay` after `from`. */
@@ -100,6 +138,10 @@ export function failEntry(
   const { cause, deliveries } = failure
   const entry = step.stream.get(id)
   const ends = entry !== null && isFinal(management, cause, deliveries)
+  const attempt = attemptAt(managed, id, failure)
+  const { growth } = step.state.shared
+  const bytes = ends ? letterBytes(step, managed, entry, attempt) + deadLettersBytes(step, managed) : 0
+  if (ends && !growth.spares(bytes)) return outOfMemory
   const target = ends ? deadLettersOf(step, managed) : null
   if (isError(target)) return target
   const { counters } = step.at
@@ -108,10 +150,10 @@ export function failEntry(
     settle(step, group, id)
     return null
   }
-  group.pending.seek(id)
-  const consumer = group.ownerHere()?.name ?? management.attempts.failing.of(id).at(-1)?.consumer
-  const attempt = attemptOf(consumer ?? '', failure.at, failure.reason ?? cause)
-  const attempts = management.attempts.fail(id, deliveries, attempt)
+  const storiesBytes = management.attempts.bytes
+  const hasRoom = ends || growth.spares(attemptBytes(attempt))
+  const attempts = management.attempts.fail(id, deliveries, attempt, hasRoom)
+  growth.take(bytes + management.attempts.bytes - storiesBytes)
   if (target === null) {
     const delay = failure.delay ?? backoffAfter(management.settings, Number(deliveries))
     giveBack(step, group, id, deliveries, failure.at, delay)
@@ -148,8 +190,12 @@ function restamp(group: Group, id: StreamId, time: Ms): void {
   if (owner !== null) group.claim(id, owner, time, null)
 }
 
-/** Fails the entries whose leases have ended, as far as the budget goes. */
-export function endLeases(step: Step, managed: Managed): void {
+/**
+ * Fails the entries whose leases have ended, as far as the budget goes.
+ *
+ * @param by a reader leaves a dead letter that does not fit to the alarm, which gets more memory
+ */
+export function endLeases(step: Step, managed: Managed, by: 'reader' | 'alarm'): void {
   const { at, budget } = step
   const { group, management } = managed
   for (; !budget.isSpent; budget.spend()) {
@@ -164,7 +210,16 @@ export function endLeases(step: Step, managed: Managed): void {
     group.pending.seek(id)
     const deliveries = group.pending.wide(PENDING_COUNT)
     const failure = { cause: 'lease', at: endsAt, deliveries, reason: null, delay: null } as const
-    if (failEntry(step, managed, id, failure) === null) at.counters?.late(at.now - endsAt)
-    else restamp(group, id, Math.max(0, at.now + REFUSED_RETRY_MS - management.settings.lease))
+    const refusal = failEntry(step, managed, id, failure)
+    if (refusal === null) {
+      at.counters?.late(at.now - endsAt)
+      continue
+    }
+    if (refusal === outOfMemory) {
+      if (by === 'reader') return
+      lacksMemory(step)
+    }
+    restamp(group, id, Math.max(0, at.now + REFUSED_RETRY_MS - management.settings.lease))
+    if (at.level >= UNDO_LEVEL && park(management, id, deliveries)) step.state.wake(step.key)
   }
 }

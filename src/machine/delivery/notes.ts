@@ -63,13 +63,34 @@ export function asArgv({ bytes, bounds }: Fields): Argv {
   return argv
 }
 
+/** Bytes of all words, or with `step` 2 of the names alone. */
+export function bytesOfWords({ bounds }: Fields, step: 1 | 2 = 1): number {
+  let bytes = 0
+  for (let i = 0; i < bounds.length; i += 2 * step)
+    bytes += 1 + (bounds[i + 1] as number) - (bounds[i] as number)
+  return bytes
+}
+
+/** Large entries share one buffer until it is collected. Otherwise each would leave as much garbage as it has bytes. */
+let scratch = new WeakRef(Buffer.alloc(0))
+
+function bufferFor(size: number): Buffer {
+  if (size < Buffer.poolSize) return Buffer.allocUnsafe(size)
+  const known = scratch.deref()
+  if (known !== undefined && known.length >= size) return known
+  const buffer = Buffer.allocUnsafe(size + Buffer.poolSize)
+  scratch = new WeakRef(buffer)
+  return buffer
+}
+
+/** Valid until the next call. */
 export function withNotes({ bytes, bounds }: Fields, notes: Notes): Fields {
   const words = [...notes, [COUNT, String(notes.size)]].flat()
   let size = words.reduce((sum, word) => sum + word.length, 0)
   for (let i = 0; i < bounds.length; i += 2)
     size += (bounds[i + 1] as number) - (bounds[i] as number)
   const source = bufferOf(bytes)
-  const all = Buffer.allocUnsafe(size)
+  const all = bufferFor(size)
   const allBounds: number[] = []
   let end = 0
   const add = (length: number): void => {

@@ -8,9 +8,10 @@ import type { Stream } from '../types/stream.ts'
 import { compareIds, equalIds, idAt, MIN_ID, type StreamId } from '../types/stream-id.ts'
 import { deadLetterKeyOf } from './companions.ts'
 import { deliveryOf } from './ending.ts'
+import { PENDING_BYTES } from './growth.ts'
 import { type Fields, readNotes } from './notes.ts'
 import { type Step, stepOn } from './step.ts'
-import { append, idsExhausted, remove } from './target.ts'
+import { append, idsExhausted, movedBytes, remove } from './target.ts'
 import { upkeep } from './upkeep.ts'
 
 /** Dead letters that one command looks at. Several groups may share their stream. */
@@ -94,7 +95,11 @@ export function redrive(
   const after = stream.lastId
   const top = stream.topId()
   let moved = 0
+  // A run of redriven entries keeps the name of its group.
+  const refusal = state.shared.growth.ask(PENDING_BYTES + name.length)
+  if (refusal !== null) return refusal
   for (const { id, own } of findLetters(dead, key, name, group, count)) {
+    state.shared.growth.take(movedBytes(own))
     if (idAt(stream.lastId, at.now) === null) break
     append(step, own)
     remove(source, id)

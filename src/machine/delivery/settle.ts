@@ -5,10 +5,11 @@
 // DELREF, and XACK in a stream without settings, call `Group.settle` directly. DELCONSUMER in a plain group drops its
 // entries as Redis does, and a sweep follows (upkeep.ts).
 
-import { attemptOf } from '../types/attempts.ts'
+import { attemptBytes, attemptOf } from '../types/attempts.ts'
 import type { Group } from '../types/group.ts'
 import { PENDING_COUNT } from '../types/pending.ts'
 import type { StreamId } from '../types/stream-id.ts'
+import { PENDING_BYTES } from './growth.ts'
 import { removeIfSettled } from './standing-trim.ts'
 import type { Step } from './step.ts'
 
@@ -20,14 +21,21 @@ export function settle(
   outcome: 'acknowledged' | 'dead-letter' | null = null,
 ): void {
   const { management } = group
+  const { growth } = step.state.shared
+  const wakes = management?.limitsLeases === true
+  const storiesBytes = management?.attempts.bytes ?? 0
   const kept = management?.settings.history ?? 0
-  if (kept > 0 && outcome !== null && group.pending.seek(id)) {
+  if (management !== null && kept > 0 && outcome !== null && group.pending.seek(id)) {
     const attempt = attemptOf(group.ownerHere()?.name ?? '', step.at.now, outcome)
-    management?.attempts.finish(id, group.pending.wide(PENDING_COUNT), attempt, kept)
+    const { attempts } = management
+    // Without memory the history does not grow: the oldest entry makes room.
+    const most = growth.spares(attemptBytes(attempt)) ? kept : attempts.finished.size
+    attempts.finish(id, group.pending.wide(PENDING_COUNT), attempt, most)
   }
-  group.settle(id)
+  if (group.settle(id)) growth.take(-PENDING_BYTES)
+  growth.take((management?.attempts.bytes ?? 0) - storiesBytes)
   removeIfSettled(step, id)
-  if (management?.limitsLeases === true) step.state.wake(step.key)
+  if (wakes) step.state.wake(step.key)
 }
 
 /** @returns false: the entry is not pending, and nothing changes */

@@ -1,6 +1,8 @@
 // Decides for each new entry whether a group receives it now: by FILTER, ORDERBY, TTL and redrives.
 
+import { UNDO_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
+import { UNLIMITED } from '../glob-piece.ts'
 import type { Cursor } from '../types/block.ts'
 import type { Group } from '../types/group.ts'
 import { halfSip } from '../types/half-sip.ts'
@@ -40,13 +42,36 @@ export class Sieve {
     const looks = management !== null && (management.lanes !== null || hasFilter(management))
     const fields = looks ? { bytes: entry.bytes, bounds: entry.bounds() } : null
     const isUnwanted =
-      hasExpired(stream, id, at.now) ||
-      stream.delivery?.redrives.isForOther(id, this.#name) === true ||
-      (looks && !passesFilter(management, fields as Fields))
-    if (isUnwanted) return this.#pass(fields, () => this.#noteDone(id))
+      hasExpired(stream, id, at.now) || stream.delivery?.redrives.isForOther(id, this.#name) === true
+    const isWanted = !isUnwanted && (!looks || this.#passesFilter(management, fields as Fields))
+    if (isWanted === null) {
+      this.isCut = true
+      return 'stop'
+    }
+    if (!isWanted) return this.#pass(fields, () => this.#noteDone(id))
     if (!looks || management.lanes === null) return this.#deliver(id)
     const hash = hashOf(management.lanes, fields as Fields, management.settings.orderBy)
     return hash === null ? this.#deliver(id) : this.#inLane(id, fields, management.lanes, hash)
+  }
+
+  /**
+   * Each value has the whole time for matching, so the answer does not depend on what was read with it. One that needs
+   * more is delivered, because to skip it might lose it.
+   *
+   * @returns null: the command or transaction has had its time, and the next one goes on
+   */
+  #passesFilter(management: Management, fields: Fields): boolean | null {
+    if (!hasFilter(management)) return true
+    const position = findValue(fields, management.settings.filterField)
+    if (position < 0) return false
+    const { state, at } = this.#step
+    if (at.level < UNDO_LEVEL) return management.matches(wordAt(fields, position), UNLIMITED)
+    if (at.taking.matchLeft <= 0) return null
+    const own = { matchLeft: limits.matchWorkMax }
+    const passes = management.matches(wordAt(fields, position), own) ?? true
+    at.taking.matchLeft -= limits.matchWorkMax - own.matchLeft
+    state.shared.strain += limits.matchWorkMax - own.matchLeft
+    return passes
   }
 
   #inLane(id: StreamId, fields: Fields | null, lanes: Lanes, hash: number): Verdict {
@@ -91,12 +116,6 @@ export class Sieve {
 
 function hasFilter({ settings }: Management): boolean {
   return settings.filterField !== ''
-}
-
-function passesFilter(management: Management, fields: Fields): boolean {
-  if (!hasFilter(management)) return true
-  const at = findValue(fields, management.settings.filterField)
-  return at >= 0 && management.matches(wordAt(fields, at))
 }
 
 /** @returns null: the entry has no such field, and so no order */

@@ -6,12 +6,32 @@ import { EVENT } from '../key-events.ts'
 import { type ErrorReply, fail } from '../reply.ts'
 import { Stream } from '../types/stream.ts'
 import { idAt, type StreamId } from '../types/stream-id.ts'
-import { asArgv, type Fields } from './notes.ts'
+import { HOLDER_BYTES } from './growth.ts'
+import { asArgv, bytesOfWords, type Fields } from './notes.ts'
 import { type Step, stepOn } from './step.ts'
+
+/** Names of fields up to this size do not count when their entry moves. */
+const NAMES_FREE_BYTES = 256
 
 export const idsExhausted = fail(
   'ERR The stream has exhausted the last possible ID, unable to add more items',
 )
+
+/** The memory that `targetOf` takes. */
+export function targetBytes({ state }: Pick<Step, 'state'>, key: string): number {
+  return state.peek(key) === null ? HOLDER_BYTES + key.length : 0
+}
+
+/** The memory that an entry may gain by a move: a block stores equal names once, and the target's may not. */
+export function movedBytes(fields: Fields): number {
+  return Math.max(0, bytesOfWords(fields, 2) - NAMES_FREE_BYTES)
+}
+
+/** Counts an entry that stays where it is for lack of memory. @returns the error for a client */
+export function lacksMemory({ state, at }: Step): ErrorReply {
+  if (at.counters !== null) at.counters.refused += 1
+  return state.shared.growth.refuse()
+}
 
 /** A step on the stream `key`, which is created if necessary and can take an entry. It shares the budget. */
 export function targetOf(

@@ -1,7 +1,9 @@
 // What happens to moving slots after their cut: how the donor notes it, and how the target repeats it.
 //
 //   WRITE    varint time, u32 state of the random numbers, signed room for what it takes, varint most entries of a
-//            stream block, u8 flags, from level 3 on: u8 level, varint time of the election; the command
+//            stream block, u8 flags, from level 3 on: u8 level, varint time of the election; from level 7 on:
+//            varint time left for patterns, and if memory has a bound: varint rest of the grant;
+//            the command
 //   OUTCOME  producer, varint epoch, varint time, varint sequence, varint slot, the reply unless the command waits
 //
 // A write has all that its effect depends on, so equal values stay equal. The writes of a transaction are noted one by
@@ -10,7 +12,8 @@
 import { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import type { Reader, Writer } from '../../base/bytes.ts'
-import { DELIVERY_LEVEL, ELASTIC_LEVEL } from '../../base/level.ts'
+import { UNBOUNDED } from '../../base/grant.ts'
+import { DELIVERY_LEVEL, ELASTIC_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
 import { parseMultibulk } from '../../base/multibulk.ts'
 import type { Slot } from '../../base/types.ts'
 import { Wait } from '../../base/wait.ts'
@@ -18,6 +21,7 @@ import { type ApplyContext, isError } from '../command.ts'
 import { machineTable } from '../commands/table.ts'
 import { beginFrame, endFrame } from '../frames.ts'
 import type { Keyspace } from '../keyspace.ts'
+import type { KeyspaceShared } from '../keyspace-shared.ts'
 import { Prng } from '../prng.ts'
 import type { Reply } from '../reply.ts'
 import { readReply, writeReply } from '../reply-codec.ts'
@@ -29,6 +33,8 @@ import type { Ledgers } from './ledgers.ts'
 const BLOCKS = 1
 const AGAIN = 2
 const LEVEL = 4
+const GRANT = 8
+const SHORT = 16
 
 const scratch = new Argv()
 const prng = new Prng()
@@ -39,7 +45,7 @@ export function noteWrite(
   writer: Writer,
   argv: Argv,
   at: ApplyContext,
-  blockEntries: number,
+  { blockEntries, growth }: KeyspaceShared,
 ): void {
   const from = beginFrame(writer, FRAME.WRITE)
   writer.varint(at.now)
@@ -47,11 +53,14 @@ export function noteWrite(
   writer.signed(at.taking.left)
   writer.varint(blockEntries)
   const hasLevel = at.level >= DELIVERY_LEVEL
-  writer.u8((at.blocks ? BLOCKS : 0) | (at.again ? AGAIN : 0) | (hasLevel ? LEVEL : 0))
+  const grant = Number.isFinite(growth.bytes) ? GRANT | (growth.isShort ? SHORT : 0) : 0
+  writer.u8((at.blocks ? BLOCKS : 0) | (at.again ? AGAIN : 0) | (hasLevel ? LEVEL : 0) | grant)
   if (hasLevel) {
     writer.u8(at.level)
     writer.varint(at.electedAt)
   }
+  if (at.level >= UNDO_LEVEL) writer.varint(Math.max(0, at.taking.matchLeft))
+  if (grant !== 0) writer.varint(growth.bytes)
   writer.raw(argv.buffer, argv.start, argv.end)
   endFrame(writer, from)
 }
@@ -65,6 +74,9 @@ export function repeatWrite(reader: Reader, frame: Buffer, keyspace: Keyspace): 
   const flags = reader.u8()
   const [level, electedAt] =
     (flags & LEVEL) === 0 ? [ELASTIC_LEVEL, 0] : [reader.u8(), reader.count()]
+  if (level >= UNDO_LEVEL) room.matchLeft = reader.count()
+  const grant =
+    (flags & GRANT) === 0 ? UNBOUNDED : { bytes: reader.count(), isShort: (flags & SHORT) !== 0 }
   const end = parseMultibulk(scratch, frame, frame.length - reader.left, frame.length)
   assert(end === frame.length, 'a noted command is whole')
   const spec = machineTable.find(scratch)
@@ -87,7 +99,11 @@ export function repeatWrite(reader: Reader, frame: Buffer, keyspace: Keyspace): 
     taking: room,
   }
   keyspace.pack()
+  const { growth } = keyspace.shared
+  const own = { bytes: growth.bytes, isShort: growth.isShort }
+  growth.begin(grant)
   keyspace.shared.asSource(now, blockEntries, () => spec.apply?.(keyspace, args, at))
+  growth.begin(own)
 }
 
 export function noteOutcome(

@@ -122,7 +122,7 @@ export class Exporter implements SlotExport {
   }
 
   #noteWrite(argv: Argv, at: ApplyContext): void {
-    noteWrite(this.#newest, argv, at, this.#source.keyspace.shared.blockEntries)
+    noteWrite(this.#newest, argv, at, this.#source.keyspace.shared)
     this.#noted()
   }
 

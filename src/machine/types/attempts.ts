@@ -38,7 +38,12 @@ export function attemptOf(consumer: string, at: Ms, reason: string): Attempt {
   return { consumer: shortened(consumer), at, reason: shortened(reason) }
 }
 
-function bytesOf({ attempts }: Story): number {
+/** The most memory that recording `attempt` adds. */
+export function attemptBytes(attempt: Attempt): number {
+  return bytesOf({ attempts: [attempt] })
+}
+
+function bytesOf({ attempts }: Pick<Story, 'attempts'>): number {
   let bytes = STORY_BYTES
   for (const { consumer, reason } of attempts)
     bytes += ATTEMPT_BYTES + consumer.length + reason.length
@@ -94,11 +99,15 @@ export class Attempts {
   readonly failing = new Stories()
   readonly finished = new Stories()
 
-  /** Records a failure. @returns the last failures of the entry, with this one */
-  fail(id: StreamId, deliveries: Half, attempt: Attempt): readonly Attempt[] {
+  get bytes(): number {
+    return this.failing.bytes + this.finished.bytes
+  }
+
+  /** Records a failure, if there is room. @returns the last failures of the entry, with this one */
+  fail(id: StreamId, deliveries: Half, attempt: Attempt, hasRoom: boolean): readonly Attempt[] {
     const before = this.failing.of(id)
     const attempts = [...before, attempt].slice(-FAILURES_MAX)
-    if (this.failing.bytes < BYTES_MAX) this.failing.set({ id, attempts, deliveries })
+    if (hasRoom && this.failing.bytes < BYTES_MAX) this.failing.set({ id, attempts, deliveries })
     return attempts
   }
 

@@ -8,6 +8,7 @@
 import type { Reader } from '../../base/bytes.ts'
 import type { Ms } from '../../base/types.ts'
 import { Glob } from '../glob.ts'
+import type { MatchBudget } from '../glob-piece.ts'
 import { Attempts, readStory, writeStory } from './attempts.ts'
 import { type Debt, NO_DEBT } from './delivery-rate.ts'
 import { type GroupSettings, readSettings, writeSettings } from './group-settings.ts'
@@ -46,19 +47,29 @@ export class Management {
 
   /** Whether a reader may wait for an entry to be settled or to fail. */
   get limitsLeases(): boolean {
-    return this.lanes !== null || this.settings.maxInFlight > 0 || this.settings.prefetch > 0
+    return this.lanes !== null || this.settings.maxInFlight > 0 || this.limitsConsumers
   }
 
-  /** Whether `value` (latin1) passes the filter. */
-  matches(value: string): boolean {
+  /** Whether a reader may wait for one of its own entries to leave it. */
+  get limitsConsumers(): boolean {
+    return this.settings.prefetch > 0 || this.mayHaveLastAttempts
+  }
+
+  /** See delivery/last-attempt.ts. */
+  get mayHaveLastAttempts(): boolean {
+    const { lease, maxDeliveries } = this.settings
+    return lease > 0 && maxDeliveries > 0 && this.attempts.failing.size > 0
+  }
+
+  /** Whether `value` (latin1) passes the filter. @returns null: the budget is spent, and it is not known */
+  matches(value: string, budget: MatchBudget): boolean | null {
     const pattern = this.settings.filterPattern
     if (this.#filter?.pattern !== pattern) this.#filter = { pattern, glob: new Glob(pattern) }
-    return pattern === '*' || this.#filter.glob.matches(value)
+    return pattern === '*' || this.#filter.glob.matchesWithin(value, budget)
   }
 
   memoryBytes(): number {
-    const { failing, finished } = this.attempts
-    return OVERHEAD_BYTES + (this.lanes?.memoryBytes() ?? 0) + failing.bytes + finished.bytes
+    return OVERHEAD_BYTES + (this.lanes?.memoryBytes() ?? 0) + this.attempts.bytes
   }
 
   copy(): Management {

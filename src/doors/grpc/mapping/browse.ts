@@ -1,5 +1,6 @@
 // StreamService.Browse: one XREAD of limited size, whose entries are filtered here.
 
+import { limits } from '../../../base/limits.ts'
 import type { FieldFilter } from '../../../gen/slotcast/v1/delivery.ts'
 import type { StreamEntry } from '../../../gen/slotcast/v1/stream.ts'
 import type {
@@ -7,6 +8,7 @@ import type {
   StreamServiceBrowseResponse as Response,
 } from '../../../gen/slotcast/v1/stream_service.ts'
 import { Glob } from '../../../machine/glob.ts'
+import type { MatchBudget } from '../../../machine/glob-piece.ts'
 import type { Mapping } from '../unary.ts'
 import * as read from './reading.ts'
 import { type Fault, key, nameFault, word } from './writing.ts'
@@ -38,7 +40,8 @@ export const browse: Mapping<Request, Response> = {
   ],
   answer(reply, request) {
     const [[, list] = []] = read.streamRows(reply)
-    const tests = request.filters.map(testOf)
+    const budget = { matchLeft: limits.matchWorkMax }
+    const tests = request.filters.map(filter => testOf(filter, budget))
     const pageSize = request.pageSize || PAGE_SIZE
     const entries: StreamEntry[] = []
     let last = ''
@@ -66,11 +69,11 @@ function faultOf({ filters, after, pageSize, pageToken }: Request): Fault {
   return null
 }
 
-/** As the filter of a group, it looks at the first field of that name. */
-function testOf({ field, pattern }: FieldFilter): (entry: StreamEntry) => boolean {
+/** As the filter of a group, it looks at the first field of that name, and passes a value that takes too long. */
+function testOf({ field, pattern }: FieldFilter, budget: MatchBudget): (entry: StreamEntry) => boolean {
   const glob = new Glob(pattern.toString('latin1'))
   return ({ fields }) => {
     const found = fields.find(({ name }) => name.equals(field))
-    return found !== undefined && glob.matches(found.value.toString('latin1'))
+    return found !== undefined && glob.matchesWithin(found.value.toString('latin1'), budget) !== false
   }
 }

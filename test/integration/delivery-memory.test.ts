@@ -1,0 +1,90 @@
+// No sequence of delivery commands takes a node far beyond `maxmemory`, and what does not fit is refused or waits.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { LocalCluster } from '../chaos/cluster.ts'
+import { Connection, listOf, type Plain, Refused, textOf } from '../chaos/connection.ts'
+
+const MiB = 1024 * 1024
+const LIMIT = 200 * MiB
+const MOST = 260 * MiB
+const LARGE = 'v'.repeat(8 * MiB)
+const TIMES = 80
+const WAIT_MS = 60_000
+
+function isOom(reply: Plain): boolean {
+  return reply instanceof Refused && reply.text.startsWith('OOM')
+}
+
+function times<T>(count: number, make: (i: number) => T): T[] {
+  return Array.from({ length: count }, (_, i) => make(i))
+}
+
+test('delivery stays near maxmemory', { timeout: 240_000 }, async t => {
+  await LocalCluster.run({ nodes: 1, noSlots: true }, async cluster => {
+    const node = await Connection.open(cluster.respPort(1))
+    const ask = (line: string, ...more: string[]) => node.ask([...line.split(' '), ...more], WAIT_MS)
+    /** Runs the commands in one pipeline, and checks the memory right after them. */
+    const send = async (lines: readonly string[]): Promise<Plain[]> => {
+      const replies = Promise.all(lines.map(line => ask(line)))
+      const used = Number(/used_memory:(\d+)/.exec(textOf(await ask('INFO memory')))?.[1])
+      if (process.env.SHOW) console.log(Math.round(used / MiB), lines[0]?.slice(0, 40))
+      assert.ok(used <= MOST, `${Math.round(used / MiB)} MiB after ${lines[0]?.slice(0, 60)}`)
+      return replies
+    }
+    const anew = async (): Promise<void> => {
+      await ask('FLUSHALL')
+      // A new limit has the garbage collected.
+      for (const bytes of [1, LIMIT]) await ask(`CONFIG SET maxmemory ${bytes}`)
+      while (isOom(await ask('XGROUP CREATE s g 0 MKSTREAM'))) await sleep(50)
+    }
+
+    await t.test('XNACK is refused when its dead letter does not fit', async () => {
+      await anew()
+      await ask('XADD s 1-0 f', LARGE)
+      await ask('XGROUP CFGSET s g LEASE 60000')
+      const nack = 'XNACK s g FATAL IDS 1 1-0 FORCE'
+      const replies = await send(times(TIMES, () => nack))
+      for (let i = 0; i < TIMES; i += 1) replies.push(...(await send([nack])))
+      const made = replies.filter(reply => reply === 1).length
+      assert.ok(made >= 10, `${made} dead letters`)
+      assert.equal(replies.filter(isOom).length, 2 * TIMES - made)
+      assert.equal(await ask('XLEN {s}:dead:g'), made)
+    })
+
+    await t.test('the dead letters of ended leases wait until they fit', async () => {
+      await anew()
+      await ask('XADD s 1-0 f', LARGE)
+      const groups = 40
+      for (let i = 0; i < groups; i += 1)
+        await send([
+          `XGROUP CREATE s g${i} 0`,
+          `XGROUP CFGSET s g${i} MAXDELIVERIES 1 DEADLETTER dead`,
+          `XCLAIM s g${i} c 0 1-0 FORCE JUSTID`,
+        ])
+      await send(times(groups, i => `XGROUP CFGSET s g${i} LEASE 1`))
+      while (!/moves_refused_total [1-9]/.test(await cluster.metrics(1))) await send(['PING'])
+      const pending = await send(times(groups, i => `XPENDING s g${i}`))
+      assert.ok(pending.some(reply => listOf(reply)[0] === 1))
+      for (let dead = 0; dead < groups; await sleep(50))
+        dead += Number((await send(['XTRIM dead MAXLEN 0']))[0])
+    })
+
+    await t.test('pending entries and consumers are refused, and acks make room', async () => {
+      await anew()
+      const entries = 20_000
+      await send(times(entries, i => `XADD s ${i + 1}-0 f v`))
+      await send(times(400, i => `XGROUP CREATE s g${i} 0`))
+      for (let i = 0; !isOom(await ask(`SET filler${i}`, LARGE)); i += 1) await sleep(20)
+      const force = `${times(entries, i => `${i + 1}-0`).join(' ')}`
+      let group = 0
+      while (!isOom((await send([`XNACK s g${group} SILENT IDS ${entries} ${force} FORCE`]))[0] ?? 0))
+        group += 1
+      const read = 'XREADGROUP GROUP g c COUNT 1000 STREAMS s >'
+      const reads = await send(times(300, i => read.replace(' g ', ` g${i + 100} `)))
+      assert.ok(reads.some(isOom))
+    })
+    node.close()
+  })
+})
