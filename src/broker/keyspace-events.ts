@@ -142,10 +142,8 @@ export class KeyspaceEvents {
     this.#gathered = []
     this.#keysBytes = 0
     for (const each of gathered) {
-      if ((this.flags & KEYSPACE) !== 0)
-        this.#pubsub.publishHere(keyspaceChannel(each), each.event)
-      if ((this.flags & KEYEVENT) !== 0)
-        this.#pubsub.publishHere(keyeventChannel(each), each.key)
+      if ((this.flags & KEYSPACE) !== 0) this.#pubsub.publishHere(keyspaceChannel(each), each.event)
+      if ((this.flags & KEYEVENT) !== 0) this.#pubsub.publishHere(keyeventChannel(each), each.key)
     }
     if (this.#missed.size === 0) return
     const missed = this.#missed

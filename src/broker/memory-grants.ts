@@ -12,7 +12,7 @@ import type { Grants, OpenGrant } from '../base/grant.ts'
 import type { Logger } from '../base/log.ts'
 import type { ProcessPort } from '../base/process.ts'
 import type { Ms, ShardId } from '../base/types.ts'
-import type { Tally } from '../machine/delivery/growth.ts'
+import { newTally } from '../machine/delivery/growth.ts'
 import { usedBytes } from './memory-limit.ts'
 import type { RuntimeSettings } from './runtime-settings.ts'
 
@@ -33,6 +33,7 @@ export type GrantNodes = {
   isFull(shard: ShardId): boolean
   isAnyFull(): boolean
   voterCount(shard: ShardId): number
+  isFlooded(): boolean
 }
 
 function copies(argv: Argv): boolean {
@@ -41,7 +42,7 @@ function copies(argv: Argv): boolean {
 
 export class MemoryGrants {
   /** The machines of this node count here. Its bytes are those that are taken from the reserve. */
-  readonly tally: Tally = { bytes: 0, refusals: 0 }
+  readonly tally = newTally()
   readonly #ports: Ports
   readonly #settings: Pick<RuntimeSettings, 'memoryBytesMax'>
   readonly #nodes: GrantNodes
@@ -61,7 +62,11 @@ export class MemoryGrants {
   }
 
   of(shard: ShardId): Grants {
-    return { copies, open: isCopying => this.#open(shard, isCopying) }
+    return {
+      copies,
+      isFlooded: this.#nodes.isFlooded,
+      open: isCopying => this.#open(shard, isCopying),
+    }
   }
 
   #open(shard: ShardId, isCopying: boolean): OpenGrant | null {

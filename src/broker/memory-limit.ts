@@ -1,6 +1,6 @@
 // Decides whether memory is full, so that commands which add data are refused (OOM).
 //
-// The process' memory is read ten times a second, and not for each command. The engine's figure includes garbage. So
+// The process' memory is read ten times a second, or a hundred times near the limit, and not for each command. The engine's figure includes garbage. So
 // before commands are refused, the garbage is collected, but for no more than a fiftieth of the time, unless much was
 // added.
 //
@@ -14,6 +14,9 @@ import type { Ms } from '../base/types.ts'
 import type { RuntimeSettings } from './runtime-settings.ts'
 
 const LOOK_EVERY_MS: Ms = 100
+const NEAR_LOOK_EVERY_MS: Ms = 10
+/** Part of `maxmemory` from which memory is near the limit. */
+const NEAR_SHARE = 3 / 4
 const COLLECT_EVERY_MS: Ms = 1_000
 /** After a collection that took t, the next one waits for this many times t. */
 const COLLECT_REST = 50
@@ -47,6 +50,8 @@ export class MemoryLimit {
   readonly #clock: Clock
   readonly #process: ProcessPort
   readonly #settings: RuntimeSettings
+  /** Bytes until memory is near the limit, as of the last check. */
+  spareBytes = Number.POSITIVE_INFINITY
   #full = false
   /** When it is checked next. */
   #lookAt: Ms = 0
@@ -92,18 +97,24 @@ export class MemoryLimit {
     return this.#full ? 0 : Math.max(1, this.#bound - usedBytes(this.#process))
   }
 
+  /** Whether a collection is under way that may bring memory back within the room for garbage. */
+  get isFlooded(): boolean {
+    return this.#collecting && this.#isUrgent(usedBytes(this.#process) - this.#collectedTo)
+  }
+
   /** Checks the memory if it is time. Runs at the end of every turn, so that it wakes no process at rest. */
   look(): void {
     if (this.#bound > 0 && this.#clock.monotonic() >= this.#lookAt) this.#check()
   }
 
   #check(): void {
-    this.#lookAt = this.#clock.monotonic() + LOOK_EVERY_MS
     this.#bound = this.#settings.memoryBytesMax
     const isBound = this.#bound > 0
-    this.#process.growFreely(
-      isBound && usedBytes(this.#process) <= this.#bound * FREE_GROWTH_SHARE_MAX,
-    )
+    const used = isBound ? usedBytes(this.#process) : 0
+    this.spareBytes = isBound ? this.#bound * NEAR_SHARE - used : Number.POSITIVE_INFINITY
+    this.#lookAt =
+      this.#clock.monotonic() + (this.spareBytes <= 0 ? NEAR_LOOK_EVERY_MS : LOOK_EVERY_MS)
+    this.#process.growFreely(isBound && used <= this.#bound * FREE_GROWTH_SHARE_MAX)
     this.#become(isBound && this.#isOver())
   }
 
@@ -118,7 +129,8 @@ export class MemoryLimit {
     const began = this.#clock.monotonic()
     const grown = usedBytes(this.#process) - this.#collectedTo
     const hasGrown = !this.#full && grown > this.#settings.memoryBytesMax * GROWTH_SHARE_MAX
-    const isDue = began >= (hasGrown ? this.#collectSoonest : this.#collectNotBefore)
+    const isDue =
+      this.#isUrgent(grown) || began >= (hasGrown ? this.#collectSoonest : this.#collectNotBefore)
     if (this.#process.memory().heap > HEAP_AT_ONCE_MAX) {
       if (isDue && !this.#collecting) this.#collectSoon()
       return this.#full || this.#exceeds(1 + GARBAGE_SHARE_MAX)
@@ -127,6 +139,13 @@ export class MemoryLimit {
     this.#process.collect()
     this.#noteCollection(began, this.#clock.monotonic() - began)
     return this.#exceeds(1)
+  }
+
+  /** Whether memory leaves the room for garbage, although a collection may keep it there. */
+  #isUrgent(grown: number): boolean {
+    const room = this.#bound * GARBAGE_SHARE_MAX
+    const most = this.#bound + room
+    return this.#collectedTo <= most && grown > room && this.#collectedTo + grown > most
   }
 
   /** Collecting a large heap at once would block the node for seconds and cost it all leaderships. */

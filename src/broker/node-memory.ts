@@ -60,6 +60,7 @@ export class NodeMemory {
     this.grants = new MemoryGrants({ clock, process, logger }, settings, {
       isFull: shard => this.isFull(shard),
       isAnyFull: () => this.#limit.full || [...this.#fullPeers].some(peer => cluster.isUp(peer)),
+      isFlooded: () => this.#limit.isFlooded,
       voterCount: shard => cluster.votersOf(shard).length,
     })
     let quietUntil = 0
@@ -84,6 +85,7 @@ export class NodeMemory {
     this.#idleCollection.look(shards)
     this.#reviewKeys(shards)
     this.#limit.look()
+    this.grants.tally.spareBytes = this.#limit.spareBytes
     this.grants.look()
   }
 

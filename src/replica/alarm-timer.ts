@@ -17,8 +17,8 @@ const PAUSE_MS: Ms = 2
 export interface AlarmHost<R> {
   /** The term in which this replica leads; 0: it does not. */
   leadsIn(): Term
-  /** Whether an entry is applied in part. */
-  isAmid(): boolean
+  /** Whether an entry is applied in part, or memory has no room for the garbage of moving entries. */
+  mustWait(): boolean
   /** Proposes `commands`, which may be none, and tries the waiters that the ring has woken. */
   rang(requester: Requester<R>, commands: readonly Argv[]): void
 }
@@ -58,7 +58,7 @@ export class AlarmTimer<R> implements Requester<R> {
     this.#timer = null
     this.#setFor = Number.POSITIVE_INFINITY
     const term = this.#host.leadsIn()
-    if (term !== 0 && !this.#host.isAmid()) {
+    if (term !== 0 && !this.#host.mustWait()) {
       const commands = this.#alarms.ring(this.#clock.now(), term)
       this.#open = commands.length
       this.#host.rang(this, commands)

@@ -138,10 +138,24 @@ export class Batch<R> {
    * @param level      the cluster's level
    * @param stamp      the ownership for which all commands were checked; 0: none
    */
-  seal(now: Ms, replyBytes = 0, level = 1, stamp = 0, grant: OpenGrant | null = null): SealedBatch<R> {
+  seal(
+    now: Ms,
+    replyBytes = 0,
+    level = 1,
+    stamp = 0,
+    grant: OpenGrant | null = null,
+  ): SealedBatch<R> {
     this.#copyRun()
     if (this.#again.length > 0) this.#dropGone()
-    writePayloadHeader(this.#scratch, now, this.#requesters.length, replyBytes, level, stamp, grant ?? undefined)
+    writePayloadHeader(
+      this.#scratch,
+      now,
+      this.#requesters.length,
+      replyBytes,
+      level,
+      stamp,
+      grant ?? undefined,
+    )
     const payload = Buffer.allocUnsafeSlow(this.#used)
     this.#scratch.copy(payload, 0, 0, this.#used)
     const sealed = {

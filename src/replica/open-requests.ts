@@ -118,7 +118,7 @@ export class OpenRequests<R> {
         ? null
         : new AlarmTimer(clock, machine.alarms, {
             leadsIn: () => (leadership.isOurs && !this.#isStopped ? leadership.term : 0),
-            isAmid,
+            mustWait: () => isAmid() || machine.grants?.isFlooded() === true,
             rang: (requester, commands) => this.#rang(requester, commands),
           })
     this.#deposed = new DeposedLeader(

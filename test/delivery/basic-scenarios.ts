@@ -32,6 +32,26 @@ const FAILING: readonly Scenario[] = [
     },
   },
   {
+    name: 'a last attempt after a lost lease is made alone',
+    settings: 'LEASE 300 MAXDELIVERIES 2',
+    entries: 3,
+    async play(s) {
+      const t = await s.atOnce(['read a', '1-0 2-0 3-0'])
+      await s.reach(t + 400)
+      const last = await s.atOnce(
+        ['read b', '1-0'],
+        ['read b', null],
+        ['XACK q g 1-0', 1],
+        ['read b', '2-0'],
+        ['read c', '3-0'],
+        ['XACK q g 3-0', 1],
+      )
+      await s.reach(last + 400)
+      await s.eventually('XLEN {q}:dead:g', 1)
+      await s.is('XPENDING q g', NOTHING_PENDING)
+    },
+  },
+  {
     name: 'a blocked reader is woken by time',
     settings: 'LEASE 1000',
     entries: 1,

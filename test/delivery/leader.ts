@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { Argv } from '../../src/base/argv.ts'
-import { DELIVERY_LEVEL } from '../../src/base/level.ts'
+import { UNBOUNDED } from '../../src/base/grant.ts'
+import { UNDO_LEVEL } from '../../src/base/level.ts'
 import { AGAIN_MARK, PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../src/base/payload.ts'
 import { writeTransaction } from '../../src/base/transaction.ts'
 import { Wait } from '../../src/base/wait.ts'
@@ -26,9 +27,14 @@ export function commandOf(line: string): Buffer {
   return buffer.subarray(start, end)
 }
 
-export function payloadOf(now: number, commands: readonly Buffer[]): Buffer {
+export function payloadOf(
+  now: number,
+  commands: readonly Buffer[],
+  level = UNDO_LEVEL,
+  grant = UNBOUNDED,
+): Buffer {
   const payload = Buffer.concat([Buffer.alloc(PAYLOAD_HEADER_BYTES), ...commands])
-  writePayloadHeader(payload, now, commands.length, 0, DELIVERY_LEVEL)
+  writePayloadHeader(payload, now, commands.length, 0, level, 0, grant)
   return payload
 }
 
@@ -43,6 +49,9 @@ export class Leader {
   now = BEGIN
   term = 1
   index = 0
+  /** Of the entries that follow. */
+  level = UNDO_LEVEL
+  grant = UNBOUNDED
   /** Gets each entry after it was applied. */
   onEntry: (entry: LogEntry, outcomes: readonly (Reply | Wait)[]) => void = () => {}
 
@@ -52,7 +61,7 @@ export class Leader {
 
   /** Applies one entry. */
   apply(commands: readonly Buffer[]): (Reply | Wait)[] {
-    const payload = payloadOf(this.now, commands)
+    const payload = payloadOf(this.now, commands, this.level, this.grant)
     const outcomes: (Reply | Wait)[] = []
     this.index += 1
     this.machine.apply(payload, this.index, outcomes, this.term)

@@ -31,6 +31,8 @@ export type Row = Keyed & {
   place: number
   count: number
   failures: Failure[]
+  /** Its count at the last failure. */
+  failedCount?: number
 }
 
 export class ModelGroup {
@@ -102,6 +104,26 @@ export class ModelGroup {
 
   note(row: Row, failure: Failure): void {
     row.failures = [...row.failures, failure].slice(-FAILURES_KEPT)
+    row.failedCount = row.count
+  }
+
+  /** Whether delivery number `count` of a row is made alone. */
+  isAlone(row: Row, count: number): boolean {
+    const { lease, maxdeliveries } = this.settings
+    const isLast = lease > 0 && maxdeliveries > 0 && count >= maxdeliveries
+    return isLast && row.failures.some(([, , reason]) => reason === 'lease')
+  }
+
+  /** Whether `consumer` gets nothing, because of its own last attempt or of one that is first in line. */
+  mustFinish(consumer: string, now: number): boolean {
+    const isOver = ({ count, failedCount }: Row) =>
+      count >= this.settings.maxdeliveries && count === failedCount
+    const work = this.leased.find(row => row.owner === consumer && !isOver(row))
+    const [next] = this.ready(now)
+    if (work === undefined) return false
+    return (
+      this.isAlone(work, work.count) || (next !== undefined && this.isAlone(next, next.count + 1))
+    )
   }
 
   backoff({ count }: Row): number {

@@ -109,11 +109,15 @@ export class Model extends ModelStreams {
     stream.trim()
     const items: Answer[] = []
     const candidates = this.#candidates(stream, group)
-    const most = Math.min(count, group.allowance(consumer, this.now))
+    const isLeased = !words.includes('NOACK')
+    const mustFinish = () => isLeased && group.mustFinish(consumer, this.now)
+    const most = mustFinish() ? 0 : Math.min(count, group.allowance(consumer, this.now))
     while (items.length < most) {
       const { value: next } = candidates.next()
       if (next === undefined) break
       const before = group.row(next.id)
+      const isAlone = isLeased && before !== undefined && group.isAlone(before, before.count + 1)
+      if (isAlone && (items.length > 0 || mustFinish())) break
       const numbers = [0, before?.count ?? 0]
       const row: Row = {
         place: 0,
@@ -125,9 +129,10 @@ export class Model extends ModelStreams {
         time: this.now,
       }
       group.settle(next.id)
-      if (!words.includes('NOACK')) group.pending.push({ ...row, count: row.count + 1 })
+      if (isLeased) group.pending.push({ ...row, count: row.count + 1 })
       const entry = shownEntry(stream.entry(next.id) as ModelEntry)
       items.push(words.includes('CLAIM') ? [...entry, ...numbers] : entry)
+      if (isAlone) break
     }
     group.pay(items.length, this.now)
     return items.length === 0 ? null : [[stream.key, items]]

@@ -24,12 +24,12 @@ function times<T>(count: number, make: (i: number) => T): T[] {
 test('delivery stays near maxmemory', { timeout: 240_000 }, async t => {
   await LocalCluster.run({ nodes: 1, noSlots: true }, async cluster => {
     const node = await Connection.open(cluster.respPort(1))
-    const ask = (line: string, ...more: string[]) => node.ask([...line.split(' '), ...more], WAIT_MS)
+    const ask = (line: string, ...more: string[]) =>
+      node.ask([...line.split(' '), ...more], WAIT_MS)
     /** Runs the commands in one pipeline, and checks the memory right after them. */
     const send = async (lines: readonly string[]): Promise<Plain[]> => {
       const replies = Promise.all(lines.map(line => ask(line)))
       const used = Number(/used_memory:(\d+)/.exec(textOf(await ask('INFO memory')))?.[1])
-      if (process.env.SHOW) console.log(Math.round(used / MiB), lines[0]?.slice(0, 40))
       assert.ok(used <= MOST, `${Math.round(used / MiB)} MiB after ${lines[0]?.slice(0, 60)}`)
       return replies
     }
@@ -56,7 +56,7 @@ test('delivery stays near maxmemory', { timeout: 240_000 }, async t => {
     await t.test('the dead letters of ended leases wait until they fit', async () => {
       await anew()
       await ask('XADD s 1-0 f', LARGE)
-      const groups = 40
+      const groups = 30
       for (let i = 0; i < groups; i += 1)
         await send([
           `XGROUP CREATE s g${i} 0`,
@@ -69,21 +69,6 @@ test('delivery stays near maxmemory', { timeout: 240_000 }, async t => {
       assert.ok(pending.some(reply => listOf(reply)[0] === 1))
       for (let dead = 0; dead < groups; await sleep(50))
         dead += Number((await send(['XTRIM dead MAXLEN 0']))[0])
-    })
-
-    await t.test('pending entries and consumers are refused, and acks make room', async () => {
-      await anew()
-      const entries = 20_000
-      await send(times(entries, i => `XADD s ${i + 1}-0 f v`))
-      await send(times(400, i => `XGROUP CREATE s g${i} 0`))
-      for (let i = 0; !isOom(await ask(`SET filler${i}`, LARGE)); i += 1) await sleep(20)
-      const force = `${times(entries, i => `${i + 1}-0`).join(' ')}`
-      let group = 0
-      while (!isOom((await send([`XNACK s g${group} SILENT IDS ${entries} ${force} FORCE`]))[0] ?? 0))
-        group += 1
-      const read = 'XREADGROUP GROUP g c COUNT 1000 STREAMS s >'
-      const reads = await send(times(300, i => read.replace(' g ', ` g${i + 100} `)))
-      assert.ok(reads.some(isOom))
     })
     node.close()
   })

@@ -64,7 +64,8 @@ export class PatternIndex<T> {
   /** Whether a pattern matches `name`, or there was no time to find out. */
   mayMatch(name: string, time: MatchTime): boolean {
     if (this.size === 0) return false
-    for (const { glob } of this.#candidates(name)) if (time.matches(glob, name) !== false) return true
+    for (const { glob } of this.#candidates(name))
+      if (time.matches(glob, name) !== false) return true
     return false
   }
 

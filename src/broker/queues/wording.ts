@@ -42,7 +42,7 @@ function fateOf(deliveries: number): string {
 
 function leaseAdvice({ group }: TrackedGroup): string {
   return (group.management?.settings.lease ?? 0) > 0
-    ? 'Its lease has expired: check that the dead-letter key of the group is a stream.'
+    ? 'Its lease has expired: check that the dead-letter key of the group is a stream, and that memory is not full.'
     : 'With a lease on the group, the broker does this automatically.'
 }
 

@@ -3,9 +3,10 @@
 // Claiming an entry that was deleted from the stream removes it from the pending entries instead.
 
 import type { Argv } from '../../base/argv.ts'
+import { UNDO_LEVEL } from '../../base/level.ts'
 import type { ApplyContext, CommandSpec } from '../command.ts'
 import { settle } from '../delivery/settle.ts'
-import { stepOn } from '../delivery/step.ts'
+import { ROW_WORK, stepOn } from '../delivery/step.ts'
 import { groupsChanged, upkeep } from '../delivery/upkeep.ts'
 import { clampToSafe, INT64_MAX, parseInteger } from '../integers.ts'
 import type { Keyspace } from '../keyspace.ts'
@@ -29,7 +30,15 @@ import { PENDING_COUNT } from '../types/pending.ts'
 import { entryReply, type Stream, type StreamEntry } from '../types/stream.ts'
 import { compareIds, type Half, MIN_ID, type StreamId } from '../types/stream-id.ts'
 import { asIs, command } from './facts.ts'
-import { callingConsumer, consumerBytes, findGroup, forcedBytes, nameReply, shown } from './group-lookup.ts'
+import {
+  callingConsumer,
+  consumerBytes,
+  findGroup,
+  forcedBytes,
+  nameReply,
+  shown,
+  spareIndex,
+} from './group-lookup.ts'
 
 /** A script's work for each consumer that the summary of XPENDING sorts. */
 const CONSUMER_WORK = 100
@@ -40,6 +49,8 @@ const countNotPositive = fail('ERR COUNT must be > 0')
 const ROW_BYTES = 256
 /** XAUTOCLAIM visits at most this many entries for each one that it may return. */
 const ATTEMPTS_FACTOR = 10
+/** From UNDO_LEVEL on it visits at most so many in all, and its cursor leads to the rest. */
+const ATTEMPTS_MAX = 100_000
 const AUTOCLAIM_COUNT_DEFAULT = 100
 /** As in Redis: the largest signed 64-bit number divided by the size of an ID. */
 const AUTOCLAIM_COUNT_MAX = INT64_MAX / 16n
@@ -165,7 +176,11 @@ function listPending(group: Group, range: PendingRange, at: ApplyContext): Reply
 function queryXpending(state: Keyspace, args: XpendingArgs, at: ApplyContext): Reply {
   const found = findGroup(state, args.key, args.group)
   if ('kind' in found) return found
-  if (args.range !== null) return listPending(found.group, args.range, at)
+  if (args.range !== null) {
+    const reply = listPending(found.group, args.range, at)
+    spareIndex(state, found.group)
+    return reply
+  }
   state.shared.spend(found.group.consumerCount * CONSUMER_WORK)
   return summary(found.group)
 }
@@ -379,9 +394,11 @@ const xautoclaim = command('xautoclaim', {
     const dropped: Reply[] = []
     let left = args.count
     let attempts = args.count * ATTEMPTS_FACTOR
+    if (at.level >= UNDO_LEVEL) attempts = Math.min(attempts, ATTEMPTS_MAX)
     pending.seek(args.start)
     while (pending.valid && left > 0 && attempts > 0) {
       attempts -= 1
+      state.shared.strain += ROW_WORK
       const id = pending.id()
       if (!stream.has(id)) {
         settle(step, group, id)

@@ -3,7 +3,7 @@
 import type { Argv } from '../../base/argv.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../command.ts'
-import { CONSUMER_BYTES, PENDING_BYTES } from '../delivery/growth.ts'
+import { CONSUMER_BYTES, indexBytes, PENDING_BYTES } from '../delivery/growth.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { array, type ErrorReply, fail, type Reply } from '../reply.ts'
@@ -51,9 +51,15 @@ export function consumerBytes(group: Group, name: string): number {
 
 /** The most memory that FORCE takes to make `ids` pending. */
 export function forcedBytes({ stream, group }: Found, ids: readonly StreamId[]): number {
-  let bytes = 0
-  for (const id of ids) if (!group.pending.seek(id) && stream.has(id)) bytes += PENDING_BYTES
-  return bytes
+  const { pending } = group
+  let count = 0
+  for (const id of ids) if (!pending.seek(id) && stream.has(id)) count += 1
+  return count * PENDING_BYTES + indexBytes(pending.size, pending.size + count)
+}
+
+/** To be called after a command that may have built the index of `group`. */
+export function spareIndex({ shared }: Keyspace, group: Group): void {
+  if (shared.growth.tally.spareBytes <= 0) group.dropIndex()
 }
 
 /** The consumer that sent the command. It is created if necessary. */

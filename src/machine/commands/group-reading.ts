@@ -1,7 +1,7 @@
 // The ways in which XREADGROUP reads one stream: claims, new entries, and the consumer's history.
 
 import type { ApplyContext } from '../command.ts'
-import { type Growth, PENDING_BYTES } from '../delivery/growth.ts'
+import { type Growth, indexBytes, PENDING_BYTES } from '../delivery/growth.ts'
 import type { Sieve } from '../delivery/sieve.ts'
 import { array, integer, NULL_ARRAY, type Reply } from '../reply.ts'
 import type { Consumer, Group } from '../types/group.ts'
@@ -112,6 +112,7 @@ export function deliverNew(
     return entries
   }
   const known = group.referenceCount
+  const { size } = group.pending
   const { asked, now } = at
   const needsBounds = asked || budget.needsBounds
   let delivered = 0
@@ -144,7 +145,7 @@ export function deliverNew(
     }
     return delivered < most && !budget.isSpent
   })
-  growth.take((group.referenceCount - known) * PENDING_BYTES)
+  growth.take((group.referenceCount - known) * PENDING_BYTES + indexBytes(size, group.pending.size))
   if (!noAck && (sieve === null || delivered > 0)) consumer.activeTime = now
   if (at.counters !== null) at.counters.deliveries.first += delivered
   return asked || delivered === 0 ? entries : SOME_ENTRIES

@@ -4,8 +4,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
-import { giveBackAll } from '../delivery/failing.ts'
-import { stepOn } from '../delivery/step.ts'
+import { ROW_WORK, stepOn } from '../delivery/step.ts'
 import { groupsChanged, upkeep } from '../delivery/upkeep.ts'
 import { parseInteger } from '../integers.ts'
 import { EVENT } from '../key-events.ts'
@@ -27,7 +26,7 @@ import { Stream } from '../types/stream.ts'
 import type { Half } from '../types/stream-id.ts'
 import { container } from './containers.ts'
 import { asIs, command } from './facts.ts'
-import { badSubcommand, keyRequired, locatedGroup } from './group-lookup.ts'
+import { badSubcommand, keyRequired, locatedGroup, spareIndex } from './group-lookup.ts'
 import { xack } from './xack.ts'
 import { xackdel } from './xdelex.ts'
 import { groupSettingsCommands } from './xgroup-settings.ts'
@@ -147,8 +146,13 @@ function applyDeleteConsumer(state: Keyspace, argv: Argv, at: ApplyContext): Rep
   if (consumer === null) return ZERO
   const pending = consumer.pendingCount
   const step = stepOn(state, argv.latin1(2), stream, at)
-  if (group.management !== null) giveBackAll(step, group, consumer)
+  if (group.management !== null && pending > 0) {
+    group.releaseAllOf(consumer)
+    state.wake(step.key)
+  }
+  state.shared.strain += pending * ROW_WORK
   if (group.deleteConsumer(name) > 0) groupsChanged(step)
+  spareIndex(state, group)
   state.notify(EVENT.STREAM, 'xgroup-delconsumer', argv.latin1(2))
   return integer(pending)
 }

@@ -171,8 +171,7 @@ export const hashReadCommands: readonly CommandSpec[] = [
       const take = collector(words, isBare ? 'field' : 'both', at.room)
       const matcher = new Matcher(state, pattern, at)
       const next = hash.scan(cursor, count, (bytes, from, to, value, valueFrom, valueTo) => {
-        if (matcher.fitsMember(bytes, from, to))
-          take(bytes, from, to, value, valueFrom, valueTo)
+        if (matcher.fitsMember(bytes, from, to)) take(bytes, from, to, value, valueFrom, valueTo)
       })
       return matcher.checked(array([text(String(next)), words.reply()]))
     },

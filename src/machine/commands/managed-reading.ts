@@ -105,7 +105,7 @@ export class ManagedRead {
     const id = group.order.firstReady(at.now)
     if (id === null || this.#options.noAck || !isLastAttempt(group, id, at)) return id
     if (!stream.has(id) || hasExpired(stream, id, at.now)) return id
-    this.isAlone = budget.isEmpty && !mustFinish(group, consumer, at)
+    this.isAlone = budget.entries === 0 && !mustFinish(group, consumer, at)
     this.#left = this.isAlone ? 1 : 0
     return this.isAlone ? id : null
   }
@@ -155,7 +155,12 @@ export function claimsNothing({ management }: Group, minIdle: Ms): boolean {
 }
 
 /** When CLAIM `minIdle` will find an entry in a managed group if nothing else changes; null: never. */
-export function nextIdle(group: Group, consumer: Consumer | null, minIdle: Ms, at: ApplyContext): Ms | null {
+export function nextIdle(
+  group: Group,
+  consumer: Consumer | null,
+  minIdle: Ms,
+  at: ApplyContext,
+): Ms | null {
   // A change that lets the consumer have an entry wakes it.
   if (allowanceOf(group, consumer, at.now) === 0) return null
   if (consumer !== null && mustFinish(group, consumer, at)) return null

@@ -43,9 +43,9 @@ export class ReadBudget {
     return this.entriesLeft <= 0 || (this.#entries > 0 && this.#bytes >= this.#maxSize)
   }
 
-  /** Whether no entry was added so far. */
-  get isEmpty(): boolean {
-    return this.#entries === 0
+  /** Entries that were added so far. */
+  get entries(): number {
+    return this.#entries
   }
 
   /** The most entries that both limits may still allow. */

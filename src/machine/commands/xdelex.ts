@@ -93,9 +93,10 @@ function applyXdelex(state: Keyspace, removal: Removal, at: ApplyContext): Reply
   const ids = idsOf(removal)
   if (ids === null) return invalidStreamId
   const before = stream.length
+  const step = stepOn(state, removal.argv.latin1(1), stream, at)
   const items = ids.map(id => remove(stream, id, removal.policy))
   if (stream.length < before) noteDeleted(state, removal.argv.latin1(1))
-  entriesRemoved(stepOn(state, removal.argv.latin1(1), stream, at))
+  entriesRemoved(step)
   return array(items)
 }
 

@@ -6,15 +6,16 @@ import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
 import { companionOf, noCompanion, ownDeadLetter } from '../delivery/companions.ts'
-import { HOLDER_BYTES, PENDING_BYTES } from '../delivery/growth.ts'
+import { HOLDER_BYTES, INDEXED_BYTES } from '../delivery/growth.ts'
 import { redrive } from '../delivery/redrive.ts'
-import { stepOn } from '../delivery/step.ts'
+import { ROW_WORK, stepOn } from '../delivery/step.ts'
 import { globBytes } from '../glob.ts'
+import { UNLIMITED } from '../glob-piece.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { type ErrorReply, fail, integer, OK, type Reply, syntaxError } from '../reply.ts'
 import { NO_DEBT } from '../types/delivery-rate.ts'
-import type { Group } from '../types/group.ts'
+import { type Group, INDEXED_MIN } from '../types/group.ts'
 import {
   conflictOf,
   DEFAULT_SETTINGS,
@@ -158,7 +159,10 @@ function managementWith(group: Group, settings: GroupSettings, at: ApplyContext)
 function addedBytes({ management, pending }: Group, name: string, { given }: Change): number {
   const { deadLetter = '', orderBy = '', filterField = '', filterPattern = '' } = given
   // A managed group has an index of its pending entries.
-  const own = management === null ? HOLDER_BYTES + name.length + (pending.size * PENDING_BYTES) / 4 : 0
+  const own =
+    management === null
+      ? HOLDER_BYTES + name.length + Math.min(pending.size, INDEXED_MIN) * INDEXED_BYTES
+      : 0
   const texts = deadLetter.length + orderBy.length + filterField.length
   return own + texts + (filterPattern === '' ? 0 : globBytes(filterPattern))
 }
@@ -187,6 +191,9 @@ function applyChange(state: Keyspace, change: Change, at: ApplyContext): Reply {
   const pause = change.pause ?? (resets ? 0 : null)
   if (management !== null && pause !== null)
     management.pausedUntil = pauseEnd(management, pause, at.now)
+  // The filter is read now, and not by a read whose memory has no room for it.
+  if (given.filterPattern !== undefined) management?.matches('', UNLIMITED)
+  state.shared.strain += management === null ? group.releasedCount * ROW_WORK : 0
   stream.groups.manage(name, group, management)
   state.alarms.advance(key, at.now)
   state.wake(key)

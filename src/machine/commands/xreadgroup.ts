@@ -12,7 +12,7 @@ import { Wait } from '../../base/wait.ts'
 import { groupQueue } from '../blocking-queues.ts'
 import { type ApplyContext, isError } from '../command.ts'
 import { goesAlone } from '../delivery/last-attempt.ts'
-import { stepOn, TaskBudget } from '../delivery/step.ts'
+import { ROW_WORK, stepOn, TaskBudget } from '../delivery/step.ts'
 import { upkeep } from '../delivery/upkeep.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { outOfMemory } from '../refusals.ts'
@@ -32,7 +32,7 @@ import type { Stream } from '../types/stream.ts'
 import { equalIds, MAX_ID, type StreamId } from '../types/stream-id.ts'
 import { isUpgraded } from './delivery-options.ts'
 import { command } from './facts.ts'
-import { callingConsumer, consumerBytes, nameReply, shown } from './group-lookup.ts'
+import { callingConsumer, consumerBytes, nameReply, shown, spareIndex } from './group-lookup.ts'
 import { claimIdle, deliverNew, history, nextDue } from './group-reading.ts'
 import { claimsNothing, ManagedRead, nextIdle } from './managed-reading.ts'
 import { ReadBudget } from './read-budget.ts'
@@ -152,6 +152,7 @@ function read(
 
 /** Waits for the keys, and with CLAIM for the next pending entry that becomes old enough. */
 function waitFor(
+  state: Keyspace,
   sources: readonly Source[],
   args: XreadgroupArgs,
   timeout: number,
@@ -169,6 +170,7 @@ function waitFor(
       group.management === null
         ? nextDue(source, minIdle)
         : nextIdle(group, group.consumer(args.consumer), minIdle, at)
+    spareIndex(state, group)
     if (due === null) source.group.isAwaited = true
     else first = Math.min(first, due)
   }
@@ -215,6 +217,7 @@ function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext
   for (const source of tasks === null ? sources : inTurn(sources, args, at)) {
     if (budget.isSpent) break
     const entries = read(state, source, args, budget, tasks, at)
+    spareIndex(state, source.group)
     if (entries === null) continue
     if (entries.kind === 'array') state.queues?.delivered(source.group, entries.items.length, at)
     items.push(at.asked ? keyReply(source.key) : NULL, entries)
@@ -224,9 +227,10 @@ function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext
       state.wake(source.key)
     }
   }
+  state.shared.strain += budget.entries * ROW_WORK
   if (items.length > 0) return { kind: 'pairs', items }
   if (budget.lacksMemory) return withoutMemory(state, args, at)
-  return args.timeout === null ? NULL_ARRAY : waitFor(sources, args, args.timeout, at)
+  return args.timeout === null ? NULL_ARRAY : waitFor(state, sources, args, args.timeout, at)
 }
 
 /** A client that reads at most this many entries is expected to know their size, so its reply is not limited. */

@@ -11,6 +11,8 @@ import type { VisitScored } from '../types/scored-entry.ts'
 import type { SortedSet } from '../types/sorted-set.ts'
 import { deleteKey, noteTaken } from './deletion.ts'
 
+/** Approximate nanoseconds to remove a member (`KeyspaceShared.strain`). */
+const REMOVED_WORK = 500
 /** Most bytes of a score as text. */
 export const SCORE_TEXT_BYTES_MAX = 25
 
@@ -52,6 +54,7 @@ export function removeRange(
 ): void {
   const left = set.size - count
   if (left > 0) set.removeRange(first, count)
+  if (left > 0) state.shared.strain += count * REMOVED_WORK
   noteTaken(state, EVENT.ZSET, event, key, left)
 }
 

@@ -61,7 +61,12 @@ export function endEntries(step: Step, reach: Reach): void {
 }
 
 /** `targetOf`, if memory has room for `bytes`. @param mayWait whether it waits while memory is short */
-function fittingTarget(step: Step, key: string, bytes: number, mayWait: boolean): Step | ErrorReply {
+function fittingTarget(
+  step: Step,
+  key: string,
+  bytes: number,
+  mayWait: boolean,
+): Step | ErrorReply {
   const { growth } = step.state.shared
   const all = bytes + targetBytes(step, key)
   if (!(mayWait ? growth.spares(all) : growth.has(all))) return growth.refuse()

@@ -7,9 +7,8 @@ import { isError } from '../command.ts'
 import { outOfMemory } from '../refusals.ts'
 import type { ErrorReply } from '../reply.ts'
 import { type Attempt, attemptBytes, attemptOf } from '../types/attempts.ts'
-import type { Consumer, Group } from '../types/group.ts'
+import type { Group } from '../types/group.ts'
 import { backoffAfter } from '../types/group-settings.ts'
-import { decrement } from '../types/lag.ts'
 import type { Management } from '../types/management.ts'
 import { PENDING_COUNT } from '../types/pending.ts'
 import type { StreamEntry } from '../types/stream.ts'
@@ -113,16 +112,6 @@ export function giveBack(
   state.wake(key)
 }
 
-/** Gives back all entries of a consumer. Their last deliveries do not count. */
-export function giveBackAll(step: Step, group: Group, consumer: Consumer): void {
-  const ids = group.idsOf(consumer)
-  for (ids.first(); ids.valid; ids.first()) {
-    const id = ids.id()
-    group.pending.seek(id)
-    giveBack(step, group, id, decrement(group.pending.wide(PENDING_COUNT)), step.at.now, 0)
-  }
-}
-
 /**
  * The delivery of the pending entry `id` has failed.
  *
@@ -140,7 +129,9 @@ export function failEntry(
   const ends = entry !== null && isFinal(management, cause, deliveries)
   const attempt = attemptAt(managed, id, failure)
   const { growth } = step.state.shared
-  const bytes = ends ? letterBytes(step, managed, entry, attempt) + deadLettersBytes(step, managed) : 0
+  const bytes = ends
+    ? letterBytes(step, managed, entry, attempt) + deadLettersBytes(step, managed)
+    : 0
   if (ends && !growth.spares(bytes)) return outOfMemory
   const target = ends ? deadLettersOf(step, managed) : null
   if (isError(target)) return target

@@ -6,6 +6,7 @@
 import type { Grant } from '../../base/grant.ts'
 import { outOfMemory } from '../refusals.ts'
 import type { ErrorReply } from '../reply.ts'
+import { INDEXED_MIN } from '../types/group.ts'
 
 // Approximate memory, beside names and fields.
 /** A pending or held entry, with its rows in all indexes. */
@@ -14,16 +15,34 @@ export const PENDING_BYTES = 128
 export const CONSUMER_BYTES = 1024
 /** A stream, or the settings of a stream or of a group. */
 export const HOLDER_BYTES = 2048
+/** A row in the index of a group. */
+export const INDEXED_BYTES = 40
 
-/** What the machines of a node have taken, less what acks have freed, and how often something did not fit. */
-export type Tally = { bytes: number; refusals: number }
+/** The memory of the index that a group builds when its pending entries grow from `before` to `after`. */
+export function indexBytes(before: number, after: number): number {
+  return before < INDEXED_MIN && after >= INDEXED_MIN ? before * INDEXED_BYTES : 0
+}
+
+/** Shared by the machines of a node. No reply and no state may depend on it. */
+export type Tally = {
+  /** What they have taken, less what acks have freed. */
+  bytes: number
+  /** How often something did not fit. */
+  refusals: number
+  /** Memory for indexes that groups can do without. */
+  spareBytes: number
+}
+
+export function newTally(): Tally {
+  return { bytes: 0, refusals: 0, spareBytes: Number.POSITIVE_INFINITY }
+}
 
 export class Growth implements Grant {
   /** What is left. */
   bytes = Number.POSITIVE_INFINITY
   isShort = false
   /** Not part of the state. */
-  tally: Tally = { bytes: 0, refusals: 0 }
+  tally = newTally()
 
   begin({ bytes, isShort }: Grant): void {
     this.bytes = bytes

@@ -42,7 +42,8 @@ export class Sieve {
     const looks = management !== null && (management.lanes !== null || hasFilter(management))
     const fields = looks ? { bytes: entry.bytes, bounds: entry.bounds() } : null
     const isUnwanted =
-      hasExpired(stream, id, at.now) || stream.delivery?.redrives.isForOther(id, this.#name) === true
+      hasExpired(stream, id, at.now) ||
+      stream.delivery?.redrives.isForOther(id, this.#name) === true
     const isWanted = !isUnwanted && (!looks || this.#passesFilter(management, fields as Fields))
     if (isWanted === null) {
       this.isCut = true

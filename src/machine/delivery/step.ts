@@ -5,6 +5,9 @@ import type { ApplyContext } from '../command.ts'
 import type { Keyspace } from '../keyspace.ts'
 import type { Stream } from '../types/stream.ts'
 
+/** Approximate nanoseconds to change a pending entry (`KeyspaceShared.strain`). */
+export const ROW_WORK = 500
+
 /** A word counts as so many bytes more, because an entry may have a million empty ones. */
 const WORD_BYTES = 16
 
@@ -50,5 +53,6 @@ export function stepOn(
   at: ApplyContext,
   budget = new TaskBudget(),
 ): Step {
+  stream.groups.memory = state.shared.growth.tally
   return { state, key, stream, at, budget }
 }

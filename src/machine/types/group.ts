@@ -11,7 +11,7 @@ import type { Ms } from '../../base/types.ts'
 import type { Flow } from '../queues/flow.ts'
 import type { DeliveryOrder } from './delivery-order.ts'
 import { GroupCut } from './group-cut.ts'
-import { increment } from './lag.ts'
+import { decrement, increment } from './lag.ts'
 import type { Management } from './management.ts'
 import type { Cut } from './part.ts'
 import { PENDING_COUNT, PENDING_OWNER, PENDING_TIME, PENDING_WORDS, RETRY_BASE } from './pending.ts'
@@ -24,9 +24,12 @@ import type { Half, StreamId } from './stream-id.ts'
 const GROUP_OVERHEAD_BYTES = 320
 const CONSUMER_OVERHEAD_BYTES = 224
 /** With so many pending entries a group keeps its index: to build it from fewer takes about 2 ms. */
-const INDEXED_MIN = 16_384
+export const INDEXED_MIN = 16_384
 /** A smaller group drops its index after so many changes that no command used it for. */
 const UNUSED_CHANGES_MAX = 4 * INDEXED_MIN
+/** To change a row of the index takes so many times as long as to add it to a new one. */
+const MUCH_FACTOR = 4
+const MUCH_ROWS_MIN = 1_024
 /** Only a group from a client's dump can reach this. The next place must fit a snapshot as well. */
 const PLACE_MAX = Number.MAX_SAFE_INTEGER - 1
 
@@ -159,6 +162,10 @@ export class Group implements Referring {
     this.management?.lanes?.each(visit)
   }
 
+  refersTo(id: StreamId): boolean {
+    return this.pending.seek(id) || (this.management?.lanes?.stateOf(id) ?? null) !== null
+  }
+
   /** The pending entries by time. For managed groups, which always have the index. */
   get order(): DeliveryOrder {
     return this.#indexed().order
@@ -170,10 +177,16 @@ export class Group implements Referring {
     order.recall()
     this.management = management
     if (management !== null) return
-    for (const id of order.retries()) {
-      this.pending.seek(id)
-      this.releaseHere(id, this.pending.wide(PENDING_COUNT))
+    const { pending } = this
+    const ids = order.retries()
+    if (this.#isMuch(ids.length)) this.#index = null
+    for (const id of ids) {
+      pending.seek(id)
+      this.#leaveHere(id)
+      this.#setReleased(pending.wide(PENDING_COUNT), 0)
+      this.#index?.add(id, 0, pending.wide(PENDING_TIME))
     }
+    if (pending.size >= INDEXED_MIN) this.#indexed()
   }
 
   /** In any order. */
@@ -211,6 +224,35 @@ export class Group implements Referring {
       index.add(pending.id(), pending.word(PENDING_OWNER), pending.wide(PENDING_TIME))
     if (here !== null) pending.seek(here)
     return index
+  }
+
+  /** Frees the index if the group can do without. */
+  dropIndex(): void {
+    if (this.management === null && this.pending.size < INDEXED_MIN) this.#index = null
+  }
+
+  /** Whether it takes longer to change `count` rows of the index than to build it anew. */
+  #isMuch(count: number): boolean {
+    return count > MUCH_ROWS_MIN && count * MUCH_FACTOR > this.pending.size
+  }
+
+  /** Calls `change` with the cursor on each entry of `consumer`, in the order of IDs. It must move the cursor on. */
+  #changeAllOf(consumer: Consumer, change: (id: StreamId) => void): void {
+    const { pending } = this
+    if (!this.#isMuch(consumer.pendingCount)) {
+      const ids = this.idsOf(consumer).copy()
+      for (ids.first(); ids.valid; ids.next()) {
+        const found = pending.seek(ids.id())
+        assert(found, 'what is pending for a consumer is pending in its group')
+        change(ids.id())
+      }
+      return
+    }
+    this.#index = null
+    for (pending.first(); pending.valid; )
+      if (pending.word(PENDING_OWNER) === consumer.number) change(pending.id())
+      else pending.next()
+    if (pending.size >= INDEXED_MIN) this.#index = this.#newIndex()
   }
 
   /** IDs of the pending entries of `consumer`. */
@@ -259,22 +301,28 @@ export class Group implements Referring {
     const consumer = this.#consumers.get(name)
     if (consumer === undefined) return 0
     const { number, pendingCount } = consumer
-    if (pendingCount > 0) {
-      const { order } = this.#indexed()
-      const ids = this.idsOf(consumer)
-      for (ids.first(); ids.valid; ids.next()) {
-        const found = this.pending.seek(ids.id())
-        assert(found, 'what is pending for a consumer is pending in its group')
-        order.remove(ids.id(), true, this.pending.wide(PENDING_TIME))
+    if (pendingCount > 0)
+      this.#changeAllOf(consumer, id => {
+        this.#leaveHere(id)
         this.pending.remove()
-        this.references?.forget(ids.id(), this.number)
-      }
-    }
+        this.references?.forget(id, this.number)
+      })
     this.#index?.drop(number)
     this.#consumers.delete(name)
     this.#numbered[number] = null
     this.#freeNumbers.push(number)
     return pendingCount
+  }
+
+  /** Releases all entries of `consumer`, in the order of their IDs. Their last deliveries do not count. */
+  releaseAllOf(consumer: Consumer): void {
+    const { pending } = this
+    this.#changeAllOf(consumer, id => {
+      this.#leaveHere(id)
+      this.#setReleased(decrement(pending.wide(PENDING_COUNT)), 0)
+      this.#index?.add(id, 0, pending.wide(PENDING_TIME))
+      pending.next()
+    })
   }
 
   /** Owner of the pending entry under the cursor; null: it was released. */
@@ -354,7 +402,8 @@ export class Group implements Referring {
    */
   releaseHere(id: StreamId, count: Half, retryAt: Ms = 0): void {
     this.#leaveHere(id)
-    this.#setReleased(id, count, retryAt)
+    this.#setReleased(count, retryAt)
+    this.#joinIndexHere(id)
   }
 
   /** Adds an entry that was not pending as a released one (XNACK FORCE). */
@@ -362,16 +411,16 @@ export class Group implements Referring {
     const isNew = this.pending.place(id)
     assert(isNew, 'the entry was not pending')
     this.#becamePending(id)
-    this.#setReleased(id, count, 0)
+    this.#setReleased(count, 0)
+    this.#joinIndexHere(id)
   }
 
-  #setReleased(id: StreamId, count: Half, retryAt: Ms): void {
+  #setReleased(count: Half, retryAt: Ms): void {
     const place = Math.min(this.#nextRelease, PLACE_MAX)
     this.#released += 1
     this.pending.setWord(PENDING_OWNER, 0)
     this.pending.setWide(PENDING_TIME, retryAt === 0 ? place : RETRY_BASE + retryAt)
     this.pending.setWide(PENDING_COUNT, count)
-    this.#joinIndexHere(id)
     if (retryAt === 0) this.#nextRelease = place + 1
   }
 

@@ -18,7 +18,12 @@ export interface GroupGuard {
 
 const NONE: readonly never[] = []
 
+/** Until a command has named the node's. */
+const LITTLE_MEMORY = { spareBytes: 4 * 1024 * 1024 }
+
 export class Groups {
+  /** What the index of references may take on this node. Not part of the state. */
+  memory: { readonly spareBytes: number } = LITTLE_MEMORY
   /** By name, in byte order if `#isInOrder`. */
   #byName = new Map<string, Group>()
   #highest = ''
@@ -105,7 +110,11 @@ export class Groups {
 
   /** Which entries the groups reference. Built at the first call. */
   get references(): References {
-    this.#references ??= new References(this.#byName.values(), group => this.#tell(group))
+    this.#references ??= new References(
+      this.#byName.values(),
+      group => this.#tell(group),
+      () => this.memory.spareBytes,
+    )
     return this.#references
   }
 

@@ -14,10 +14,10 @@ import {
   unlimitedBytes,
 } from '../../../src/broker/output-limits.ts'
 import type { Shard } from '../../../src/broker/ports.ts'
-import type { PubSub } from '../../../src/broker/pubsub/pubsub.ts'
 import type { RuntimeSettings } from '../../../src/broker/runtime-settings.ts'
 import { EVENT } from '../../../src/machine/key-events.ts'
 import { Machine } from '../../../src/machine/machine.ts'
+import { Ear, WiredNode } from './pubsub/subscribers.ts'
 
 test('event classes are written in the order of Redis', () => {
   const cases: [string, string][] = [
@@ -40,26 +40,52 @@ test('event classes are written in the order of Redis', () => {
   assert.equal(readKeyEvents('KEq'), "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
 })
 
-test('a turn gathers a million events at most, and the next one begins anew', () => {
-  let published = 0
-  const pubsub = {
-    subscriptions: { channels: new Set(['c']), patterns: new Set() },
-    publishHere: () => published++,
-  }
-  const settings = { keyEvents: readKeyEvents('EA'), onChange: () => {} }
-  const events = new KeyspaceEvents(
-    pubsub as unknown as PubSub,
-    settings as unknown as RuntimeSettings,
-    true,
-  )
+function listening() {
+  const { pubsub } = new WiredNode(1)
+  const settings = { keyEvents: readKeyEvents('KA'), onChange: () => {} }
+  const events = new KeyspaceEvents(pubsub, settings as unknown as RuntimeSettings, true)
   events.flags = settings.keyEvents as number
   const machine = new Machine()
   events.attach({ machine } as unknown as Shard)
-  for (const count of [1_000_005, 3]) {
-    for (let i = 0; i < count; i += 1) machine.keyspace.notify(EVENT.STRING, 'set', 'k')
-    events.flush()
+  return {
+    subscribe(key: string): Ear {
+      const ear = new Ear()
+      pubsub.subscriptions.subscribe('channels', ear.listener, `__keyspace@0__:${key}`)
+      return ear
+    },
+    /** One turn with `count` events of the key `many`, and then one of `last`. */
+    turn(count: number, many: string): void {
+      for (let i = 0; i < count; i += 1) machine.keyspace.notify(EVENT.STRING, 'set', many)
+      machine.keyspace.notify(EVENT.STRING, 'set', 'last')
+      events.flush()
+    },
   }
-  assert.equal(published, 1_000_003)
+}
+
+test('events that nobody listens to do not crowd out the others', () => {
+  const { subscribe, turn } = listening()
+  const ear = subscribe('last')
+  turn(1_000_005, 'k')
+  assert.deepEqual([ear.heard, ear.closedFor], [['message __keyspace@0__:last set'], null])
+})
+
+test('whoever misses an event of a burst is closed, and the next turn begins anew', () => {
+  const { subscribe, turn } = listening()
+  const long = 'k'.repeat(60_000)
+  const ears = [subscribe(long), subscribe('last'), subscribe('other')]
+  turn(1_200, long)
+  const reason = 'too many keyspace events at once'
+  assert.deepEqual(
+    ears.map(({ heard, closedFor }) => [heard.length, closedFor]),
+    [
+      [1_119, reason],
+      [0, reason],
+      [0, null],
+    ],
+  )
+  const next = subscribe('last')
+  turn(2_000, 'other')
+  assert.deepEqual([next.heard.length, next.closedFor], [1, null])
 })
 
 test('a value names the output limits that change, and an invalid one changes nothing', () => {

@@ -74,6 +74,20 @@ test('garbage does not make memory full', () => {
   assert.equal(heap.collections, 1)
 })
 
+test('garbage that leaves its room is collected at once, however recent the last collection', () => {
+  const { pass, heap } = made(100)
+  heap.live = 95
+  for (const [garbage, collections] of [
+    [20, 1],
+    [10, 1],
+    [20, 2],
+  ] as const) {
+    heap.garbage = garbage
+    pass(collections === 1 ? 100 : 10)
+    assert.equal(heap.collections, collections)
+  }
+})
+
 test('memory is full while live data exceeds the limit', () => {
   const { pass, heap, limit } = made(100)
   heap.live = 101

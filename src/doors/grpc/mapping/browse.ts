@@ -70,10 +70,15 @@ function faultOf({ filters, after, pageSize, pageToken }: Request): Fault {
 }
 
 /** As the filter of a group, it looks at the first field of that name, and passes a value that takes too long. */
-function testOf({ field, pattern }: FieldFilter, budget: MatchBudget): (entry: StreamEntry) => boolean {
+function testOf(
+  { field, pattern }: FieldFilter,
+  budget: MatchBudget,
+): (entry: StreamEntry) => boolean {
   const glob = new Glob(pattern.toString('latin1'))
   return ({ fields }) => {
     const found = fields.find(({ name }) => name.equals(field))
-    return found !== undefined && glob.matchesWithin(found.value.toString('latin1'), budget) !== false
+    return (
+      found !== undefined && glob.matchesWithin(found.value.toString('latin1'), budget) !== false
+    )
   }
 }

@@ -12,6 +12,7 @@ export class Ear implements Subscriber {
   readonly heard: string[] = []
   readonly sequences: string[] = []
   readonly lost: Moved[] = []
+  closedFor: string | null = null
   readonly listener: Subscriptions = new RealListener(this)
 
   deliver(publication: Publication): void {
@@ -25,6 +26,10 @@ export class Ear implements Subscriber {
 
   moved(notice: Moved): void {
     this.lost.push(notice)
+  }
+
+  close(reason: string): void {
+    this.closedFor = reason
   }
 }
 
