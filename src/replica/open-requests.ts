@@ -97,6 +97,7 @@ export class OpenRequests<R> {
     this.#buffer = new ProposalBuffer(clock, () => machine.replyBytesMax?.() ?? 0, {
       level: () => (machine.ownership === undefined ? 1 : (options.level?.() ?? 1)),
       stamp: () => this.slots.stamp,
+      grants: () => machine.grants,
     })
     this.#waiters = new Waiters(clock, waiter => this.#serveDue(waiter))
     this.#retries = new Retries(this.#waiters, blocking, this.#buffer, key =>
@@ -117,7 +118,7 @@ export class OpenRequests<R> {
         ? null
         : new AlarmTimer(clock, machine.alarms, {
             leadsIn: () => (leadership.isOurs && !this.#isStopped ? leadership.term : 0),
-            isAmid,
+            mustWait: () => isAmid() || machine.grants?.isFlooded() === true,
             rang: (requester, commands) => this.#rang(requester, commands),
           })
     this.#deposed = new DeposedLeader(

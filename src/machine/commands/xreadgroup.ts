@@ -11,9 +11,11 @@ import { optionAt } from '../../base/read-options.ts'
 import { Wait } from '../../base/wait.ts'
 import { groupQueue } from '../blocking-queues.ts'
 import { type ApplyContext, isError } from '../command.ts'
-import { stepOn, TaskBudget } from '../delivery/step.ts'
+import { goesAlone } from '../delivery/last-attempt.ts'
+import { ROW_WORK, stepOn, TaskBudget } from '../delivery/step.ts'
 import { upkeep } from '../delivery/upkeep.ts'
 import type { Keyspace } from '../keyspace.ts'
+import { outOfMemory } from '../refusals.ts'
 import {
   array,
   type ErrorReply,
@@ -30,7 +32,7 @@ import type { Stream } from '../types/stream.ts'
 import { equalIds, MAX_ID, type StreamId } from '../types/stream-id.ts'
 import { isUpgraded } from './delivery-options.ts'
 import { command } from './facts.ts'
-import { callingConsumer, nameReply, shown } from './group-lookup.ts'
+import { callingConsumer, consumerBytes, nameReply, shown, spareIndex } from './group-lookup.ts'
 import { claimIdle, deliverNew, history, nextDue } from './group-reading.ts'
 import { claimsNothing, ManagedRead, nextIdle } from './managed-reading.ts'
 import { ReadBudget } from './read-budget.ts'
@@ -45,6 +47,9 @@ function meaningless(word: string): ErrorReply {
     `ERR The ${word} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The ${word} ID would just return an empty result set.`,
   )
 }
+
+/** A blocked read that got no memory tries again after this time. */
+const NEXT_GRANT_MS = 100
 
 const dollarMeaningless = meaningless('$')
 const plusMeaningless = meaningless('+')
@@ -120,7 +125,8 @@ function read(
   const { stream, group, after } = source
   const consumer = callingConsumer(state, source.key, group, args.consumer, at.now)
   budget.beginStream(source.key)
-  const reading = { stream, group, consumer, count: args.count, budget, at }
+  const { growth } = state.shared
+  const reading = { stream, group, consumer, count: args.count, budget, growth, at }
   const step =
     tasks !== null && hasSettings(source) ? stepOn(state, source.key, stream, at, tasks) : null
   if (after !== 'new') {
@@ -133,6 +139,7 @@ function read(
     const managed = new ManagedRead(step, reading, args)
     managed.run()
     source.isCut = managed.isCut
+    if (managed.isAlone) budget.entriesLeft = 0
     return managed.entries.length === 0 ? null : array(managed.entries)
   }
   const { minIdle } = args
@@ -145,6 +152,7 @@ function read(
 
 /** Waits for the keys, and with CLAIM for the next pending entry that becomes old enough. */
 function waitFor(
+  state: Keyspace,
   sources: readonly Source[],
   args: XreadgroupArgs,
   timeout: number,
@@ -161,7 +169,8 @@ function waitFor(
     const due =
       group.management === null
         ? nextDue(source, minIdle)
-        : nextIdle(group, group.consumer(args.consumer), minIdle, at.now)
+        : nextIdle(group, group.consumer(args.consumer), minIdle, at)
+    spareIndex(state, group)
     if (due === null) source.group.isAwaited = true
     else first = Math.min(first, due)
   }
@@ -180,16 +189,35 @@ function keyReply(key: string): Reply {
   return lastKeyReply
 }
 
+/** The answer if nothing fits. Unless memory is short, other commands have used up the grant of this log entry. */
+function withoutMemory(state: Keyspace, args: XreadgroupArgs, at: ApplyContext): Reply | Wait {
+  if (args.timeout === null || !at.blocks || state.shared.growth.isShort) return outOfMemory
+  const queue = args.minIdle === null ? groupQueue(args.group) : ''
+  return new Wait(args.keys.slice(), args.timeout, queue, at.now + NEXT_GRANT_MS)
+}
+
+/** A stream with a last attempt for the reader comes first, or busy streams before it would keep it waiting for ever. */
+function inTurn(sources: Source[], args: XreadgroupArgs, at: ApplyContext): Source[] {
+  if (sources.length === 1 || args.noAck || sources.some(({ after }) => after !== 'new'))
+    return sources
+  const first = sources.find(({ group }) => goesAlone(group, at))
+  return first === undefined ? sources : [first, ...sources.filter(other => other !== first)]
+}
+
 function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext): Reply | Wait {
   if (args.resumes && !isUpgraded(at)) return syntaxError
   const sources = findSources(state, args)
   if (!Array.isArray(sources)) return sources
+  let bytes = 0
+  for (const { group } of sources) bytes += consumerBytes(group, args.consumer)
+  if (state.shared.growth.ask(bytes) !== null) return withoutMemory(state, args, at)
   const items: Reply[] = []
   const budget = new ReadBudget(args, at.taking)
   const tasks = sources.some(hasSettings) ? new TaskBudget() : null
-  for (const source of sources) {
+  for (const source of tasks === null ? sources : inTurn(sources, args, at)) {
     if (budget.isSpent) break
     const entries = read(state, source, args, budget, tasks, at)
+    spareIndex(state, source.group)
     if (entries === null) continue
     if (entries.kind === 'array') state.queues?.delivered(source.group, entries.items.length, at)
     items.push(at.asked ? keyReply(source.key) : NULL, entries)
@@ -199,8 +227,10 @@ function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext
       state.wake(source.key)
     }
   }
+  state.shared.strain += budget.entries * ROW_WORK
   if (items.length > 0) return { kind: 'pairs', items }
-  return args.timeout === null ? NULL_ARRAY : waitFor(sources, args, args.timeout, at)
+  if (budget.lacksMemory) return withoutMemory(state, args, at)
+  return args.timeout === null ? NULL_ARRAY : waitFor(state, sources, args, args.timeout, at)
 }
 
 /** A client that reads at most this many entries is expected to know their size, so its reply is not limited. */
