@@ -1,2 +1,3 @@
-/** Long work that yields wherever it may pause. */
+// Long work as a generator, which yields wherever it may pause.
+
 export type Sliced<T = void> = Generator<void, T, void>

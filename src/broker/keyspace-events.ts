@@ -8,7 +8,13 @@
 // A turn keeps a bounded number of events. Whoever listens to a later one gets those before, and is then closed.
 
 import type { Database } from '../base/database.ts'
-import { EVENT, type KeyListener } from '../machine/key-events.ts'
+import {
+  EVENT,
+  EVENT_KEYS_BYTES_MAX,
+  EVENTS_MAX,
+  type KeyListener,
+  UNASKED_EVENTS_MAX,
+} from '../machine/key-events.ts'
 import type { Shard } from './ports.ts'
 import type { PubSub } from './pubsub/pubsub.ts'
 import type { Channel } from './pubsub/subscriber.ts'
@@ -60,13 +66,6 @@ export function showKeyEvents(flags: number): string {
   return classes + named(WAYS)
 }
 
-/** The most events of one turn. A script can cause many millions, which no subscriber's buffer would hold. */
-const GATHERED_MAX = 1_000_000
-/** The bytes of their keys. */
-const KEYS_BYTES_MAX = 64 * 1024 * 1024
-/** Beyond so many events, only those are kept that somebody listens to. That costs a second lookup for each. */
-const UNASKED_MAX = 1_024
-
 type KeyEvent = { readonly event: string; readonly key: string; readonly database: Database }
 
 function keyspaceChannel({ database, key }: KeyEvent): string {
@@ -109,21 +108,26 @@ export class KeyspaceEvents {
   /** Collects the events of one shard. */
   #listenerOf(shard: Shard): KeyListener {
     const { channels, patterns } = this.#pubsub.subscriptions
+    const isHeard = () =>
+      (channels.size > 0 || patterns.size > 0) && (this.#atFollowers || shard.replica.isLeader)
     return {
       classes: this.flags,
       heard: (event, key, database) => {
-        const isWanted = channels.size > 0 || patterns.size > 0
-        if (isWanted && (this.#atFollowers || shard.replica.isLeader))
-          this.#gather({ event, key, database })
+        if (isHeard()) this.#gather({ event, key, database })
+      },
+      isWanted: (event, key, database) =>
+        isHeard() && this.#audienceOf({ event, key, database }).length > 0,
+      missed: (event, key, database) => {
+        for (const channel of this.#audienceOf({ event, key, database })) this.#missed.add(channel)
       },
     }
   }
 
   #gather(event: KeyEvent): void {
     const { length } = this.#gathered
-    const audience = length < UNASKED_MAX ? null : this.#audienceOf(event)
+    const audience = length < UNASKED_EVENTS_MAX ? null : this.#audienceOf(event)
     if (audience?.length === 0) return
-    if (audience === null || (length < GATHERED_MAX && this.#keysBytes < KEYS_BYTES_MAX)) {
+    if (audience === null || (length < EVENTS_MAX && this.#keysBytes < EVENT_KEYS_BYTES_MAX)) {
       this.#gathered.push(event)
       this.#keysBytes += event.key.length
     } else for (const channel of audience) this.#missed.add(channel)
@@ -138,7 +142,7 @@ export class KeyspaceEvents {
 
   /** Publishes the collected events. */
   flush(): void {
-    if (this.#gathered.length === 0) return
+    if (this.#gathered.length === 0 && this.#missed.size === 0) return
     const gathered = this.#gathered
     this.#gathered = []
     this.#keysBytes = 0

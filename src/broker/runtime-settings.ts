@@ -4,7 +4,12 @@
 // changed. Most code reads the fields when it needs them. Code that has to act on a change uses `onChange`.
 
 import type { Ms } from '../base/types.ts'
-import { type RunLimits, SCRIPT_MEMORY_BYTES, SCRIPT_WORK, WRITER_MEMORY_BYTES_MAX } from '../machine/lua/limits.ts'
+import {
+  type RunLimits,
+  SCRIPT_MEMORY_BYTES,
+  SCRIPT_WORK,
+  WRITER_MEMORY_BYTES_MAX,
+} from '../machine/lua/limits.ts'
 import { OUTPUT_LIMITS, type OutputLimits } from './output-limits.ts'
 
 /** Redis' log levels. */

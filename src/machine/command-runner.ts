@@ -10,6 +10,7 @@ import type { Exporter } from './moves/exporter.ts'
 import type { Ownership } from './moves/ownership.ts'
 import type { Queries } from './queries.ts'
 import type { Reply } from './reply.ts'
+import { Savepoint } from './undo/savepoint.ts'
 
 /** Spreads an index over 32 bits (2^32 / golden ratio). */
 export const SPREAD = 0x9e3779b1
@@ -45,7 +46,7 @@ export class CommandRunner {
     keyspace.pack()
     keyspace.shared.changeNumber += 1
     this.#ownership.exporter?.beforeWrite(spec, argv, at)
-    keyspace.shared.savepoint?.beforeWrite(argv, at, keyspace)
+    Savepoint.of(keyspace)?.beforeWrite(argv, at, keyspace)
     const outcome = spec.apply(keyspace, args, at)
     if (outcome instanceof Wait) outcome.madeIn(keyspace.number, keyspace.shared.changeNumber)
     else if (outcome.kind === 'id') this.digest = mixId(this.digest, outcome.id.ms, outcome.id.seq)

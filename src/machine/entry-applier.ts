@@ -199,8 +199,7 @@ export class EntryApplier implements TransactionSteps {
     const entry = this.#entry
     if (entry === null) return true
     const { payload, outcomes, count } = entry
-    if (this.#position > 0 || this.#isInStep)
-      this.#observer?.resumed(this.#scriptMs)
+    if (this.#position > 0 || this.#isInStep) this.#observer?.resumed(this.#scriptMs)
     this.#keyspace.shared.begin(this.#at.now, this.index)
     this.#keyspace.shared.level = this.#at.level
     this.#keyspace.shared.isAsked = outcomes !== null

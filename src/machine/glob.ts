@@ -12,16 +12,20 @@
 
 import { limits } from '../base/limits.ts'
 import { CODES, GAVE_UP, type MatchBudget, Piece, type Place, UNLIMITED } from './glob-piece.ts'
-import { type ErrorReply, fail } from './reply.ts'
+import { type ErrorReply, failAtLimit } from './reply.ts'
 
-export const patternTooLong = fail(`ERR pattern is longer than ${limits.patternBytesMax} bytes`)
+export const patternTooLong = failAtLimit(
+  `ERR pattern is longer than ${limits.patternBytesMax} bytes`,
+)
 
-export const matchingTooLong = fail(
+export const matchingTooLong = failAtLimit(
   'ERR matching the pattern takes too long: use a shorter pattern, or ask for less at a time',
 )
 
-const keyPatternTooLong = fail(`ERR pattern is longer than ${limits.keyPatternBytesMax} bytes`)
-const pieceTooLong = fail(
+const keyPatternTooLong = failAtLimit(
+  `ERR pattern is longer than ${limits.keyPatternBytesMax} bytes`,
+)
+const pieceTooLong = failAtLimit(
   `ERR pattern has more than ${limits.patternBytesMax} places between two *`,
 )
 

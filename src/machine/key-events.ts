@@ -21,25 +21,40 @@ export const EVENT = {
   NEW: 1 << 14,
 } as const
 
+/** The key has one character per byte (latin1). */
+type KeyEvent = [event: string, key: string, database: Database]
+
 export interface KeyListener {
   /** The classes that it listens to, as a bit set. */
   readonly classes: number
-  /** @param key one character per byte (latin1) */
-  heard(event: string, key: string, database: Database): void
+  heard(...event: KeyEvent): void
+  /** Whether anybody listens to it. Absent: somebody does. */
+  isWanted?(...event: KeyEvent): boolean
+  /** There is no room to keep it, and those who listen have to learn that. */
+  missed?(...event: KeyEvent): void
 }
 
-/** No subscriber's buffer would hold more events than this. */
-const HELD_MAX = 1_000_000
+/** The most events that are kept at once, and the bytes of their keys. No subscriber's buffer would hold more. */
+export const EVENTS_MAX = 1_000_000
+export const EVENT_KEYS_BYTES_MAX = 64 * 1024 * 1024
+/** Beyond so many events, only those are kept that somebody listens to. That costs a second lookup for each. */
+export const UNASKED_EVENTS_MAX = 1_024
 
 /** The events of a script, until it is certain that its writes stay. */
-export class HeldEvents implements Pick<KeyListener, 'heard'> {
-  readonly #events: Parameters<KeyListener['heard']>[] = []
+export class HeldEvents {
+  readonly #events: KeyEvent[] = []
+  #keysBytes = 0
 
-  heard(event: string, key: string, database: Database): void {
-    if (this.#events.length <= HELD_MAX) this.#events.push([event, key, database])
+  add(listener: KeyListener, event: string, key: string, database: Database): void {
+    const { length } = this.#events
+    if (length >= UNASKED_EVENTS_MAX && listener.isWanted?.(event, key, database) === false) return
+    this.#keysBytes += key.length
+    const fits = length < EVENTS_MAX && this.#keysBytes < EVENT_KEYS_BYTES_MAX
+    if (fits) this.#events.push([event, key, database])
+    else listener.missed?.(event, key, database)
   }
 
   release(listener: KeyListener | null): void {
-    for (const event of this.#events) listener?.heard(...event)
+    for (const [event, key, database] of this.#events) listener?.heard(event, key, database)
   }
 }

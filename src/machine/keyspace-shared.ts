@@ -2,6 +2,8 @@
 //
 // Only `blockEntries` and `scriptTime` are replicated state.
 
+import type { Database } from '../base/database.ts'
+import type { Grant } from '../base/grant.ts'
 import { FIRST_LEVEL, type Level } from '../base/level.ts'
 import type { Index, Ms } from '../base/types.ts'
 import { Growth } from './delivery/growth.ts'
@@ -9,10 +11,12 @@ import type { HeldEvents, KeyListener } from './key-events.ts'
 import type { Micros } from './time-reply.ts'
 import { TouchedKeys } from './touched-keys.ts'
 import { BLOCK_ENTRIES } from './types/stream.ts'
-import type { Savepoint } from './undo/savepoint.ts'
 
 /** Reads that found their key, and those that did not. */
 export type Lookups = { keyHits: number; keyMisses: number }
+
+/** See undo/savepoint.ts. */
+type Savepoint = { addDatabase(number: Database): void; release(): void }
 
 /** Nanoseconds. */
 const STRAIN_MAX = 5_000_000
@@ -120,14 +124,17 @@ export class KeyspaceShared {
   }
 
   /** Runs a write again, as part of an earlier entry. It causes no events, and its reads are not counted. */
-  asBefore(entry: { now: Ms; index: Index; level: Level }, write: () => void): void {
+  asBefore(entry: { now: Ms; index: Index; level: Level } & Grant, write: () => void): void {
     const own = [this.now, this.index, this.level, this.listener, this.isAsked] as const
     this.now = entry.now
     this.index = entry.index
     this.level = entry.level
     this.listener = null
     this.isAsked = false
+    const { bytes, isShort } = this.growth
+    this.growth.begin(entry)
     write()
+    this.growth.begin({ bytes, isShort })
     ;[this.now, this.index, this.level, this.listener, this.isAsked] = own
   }
 

@@ -66,7 +66,7 @@ export class Keyspace {
     this.databases = sibling?.databases ?? []
     this.databases.push(this)
     this.databases.sort((a, b) => a.number - b.number)
-    this.shared.savepoint?.add(this)
+    this.shared.savepoint?.addDatabase(number)
   }
 
   /** Database `number` of the same shard. It is always the same object. */
@@ -117,8 +117,9 @@ export class Keyspace {
   /** Sends a keyspace event. @param eventClass one of EVENT */
   notify(eventClass: number, event: string, key: string): void {
     const { listener, heldEvents } = this.shared
-    if (listener !== null && (listener.classes & eventClass) !== 0)
-      (heldEvents ?? listener).heard(event, key, this.number)
+    if (listener === null || (listener.classes & eventClass) === 0) return
+    if (heldEvents === null) listener.heard(event, key, this.number)
+    else heldEvents.add(listener, event, key, this.number)
   }
 
   /**

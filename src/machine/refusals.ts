@@ -12,4 +12,6 @@ export const keyTooLong = failAtLimit(`ERR key is longer than ${limits.keyBytesM
 export const commandTooLarge = failAtLimit(
   `ERR the command is too large: it may have ${limits.argsMax} arguments, ${limits.valueBytesMax} bytes in each, and ${limits.commandBytesMax} bytes in all`,
 )
-export const channelTooLong = failAtLimit(`ERR channel is longer than ${limits.channelBytesMax} bytes`)
+export const channelTooLong = failAtLimit(
+  `ERR channel is longer than ${limits.channelBytesMax} bytes`,
+)

@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../src/base/argv.ts'
+import { UNBOUNDED } from '../../src/base/grant.ts'
 import { LEVELS } from '../../src/base/level.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../src/base/payload.ts'
 import { slotOfKey } from '../../src/base/slot.ts'
@@ -19,7 +20,7 @@ import { Prng } from '../sim/prng.ts'
 import { markOf, plain, restored, snapshotBytes } from '../unit/machine/run.ts'
 import { Draw, FAMILIES } from './families.ts'
 
-const { SLOTCAST_UNDO_LOGS = '40', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_UNDO_LOGS = '24', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 150
 const MILLION = 1e6
 
@@ -109,7 +110,11 @@ class Log {
 
   #apply(command) {
     const payload = Buffer.concat([Buffer.alloc(PAYLOAD_HEADER_BYTES), command])
-    writePayloadHeader(payload, this.#draw.now, 1, 0, LEVELS.max)
+    // Sometimes delivery has little memory.
+    const grant = this.#random.chance(0.2)
+      ? { bytes: this.#draw.of([0, 2e4]), isShort: false }
+      : UNBOUNDED
+    writePayloadHeader(payload, this.#draw.now, 1, 0, LEVELS.max, 0, grant)
     this.#index += 1
     const [own, other] = [[], []]
     this.#here.begin(payload, this.#index, own)

@@ -10,6 +10,9 @@ import { luaPort } from '../../src/system/lua.ts'
 /** Calls the command in ARGV. */
 export const CALL = 'return redis.pcall(unpack(ARGV))'
 
+/** An endless script ends soon. */
+export const TEST_LIMITS: RunLimits = { work: 250e6, memoryBytes: 160 * 1024 * 1024 }
+
 const shared = replayPorts(luaPort)
 
 /** Lets `machine` run scripts, in the engine that all tests of the file share. */
@@ -23,7 +26,13 @@ export function shaOf(text: string): string {
 }
 
 /** The command that a leader proposes for `EVAL text …words` if the shard does not have the text. */
-export function runOf(text: string, words: readonly string[], terms = 0, rules = '', limits?: RunLimits): Argv {
+export function runOf(
+  text: string,
+  words: readonly string[],
+  terms = 0,
+  rules = '',
+  limits = TEST_LIMITS,
+): Argv {
   const run = { terms: terms | TERMS.KEEPS, rules, sha: shaOf(text), text: Buffer.from(text) }
-  return runCommand(limits === undefined ? run : { ...run, limits }, Argv.of('EVAL', text, ...words)) as Argv
+  return runCommand({ ...run, limits }, Argv.of('EVAL', text, ...words)) as Argv
 }

@@ -71,7 +71,7 @@ export function configOf(
         receivedBytesMax: 0,
         memoryBytesMax: 0,
         // Endless scripts end soon.
-        scriptWorkMax: 40,
+        scriptWorkMax: 4,
         scriptMemoryBytesMax: null,
       },
       storage: knobs.storage,

@@ -42,8 +42,8 @@ export const deliveryBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/keyspace.ts',
-        from: 'own.#take(theirs.#keys)',
-        to: 'theirs.#keys.alarms = own.alarms; own.#take(theirs.#keys)',
+        from: 'own.take(theirs.#keys)',
+        to: 'theirs.#keys.alarms = own.alarms; own.take(theirs.#keys)',
       },
     ],
     caughtBy: { tests: 'test/unit/machine/delivery-bounds.test.ts' },

@@ -8,9 +8,9 @@ export const scriptBugs: readonly Planted[] = [
     what: 'a run begins with the memory that the run before it left, if that was of the same script (scripts.md)',
     edits: [
       {
-        file: 'src/machine/lua/engine.ts',
-        from: 'lua.vm.restore(image)',
-        to: 'if (image !== this.planted) lua.vm.restore(image); this.planted = image',
+        file: 'src/machine/lua/interpreter.ts',
+        from: 'this.vm.restore(image)',
+        to: 'if (image !== this.planted) this.vm.restore(image); this.planted = image',
       },
     ],
     caughtBy: { tests: 'test/sim/scripts.test.ts' },
@@ -26,6 +26,30 @@ export const scriptBugs: readonly Planted[] = [
       },
     ],
     caughtBy: { tests: 'test/sim/scripts.test.ts' },
+  },
+  {
+    name: 'undo-forgets-earlier-writes',
+    what: 'an undo returns to its savepoint, and does not repeat the last write before the script (decisions/0031)',
+    edits: [
+      {
+        file: 'src/machine/undo/savepoint.ts',
+        from: 'this.#writes.repeat(count,',
+        to: 'this.#writes.repeat(Math.max(0, count - 1),',
+      },
+    ],
+    caughtBy: { tests: 'test/fuzz/undo.test.ts' },
+  },
+  {
+    name: 'snapshot-takes-a-returned-key-twice',
+    what: 'a snapshot writes a key that an undo has put back, and also the one that was removed',
+    edits: [
+      {
+        file: 'src/machine/keys-cut.ts',
+        from: 'removed.number <= number',
+        to: 'removed.number < number',
+      },
+    ],
+    caughtBy: { tests: 'test/fuzz/undo.test.ts' },
   },
   {
     name: 'eval-trusts-the-table',

@@ -26,6 +26,10 @@ export const CALLS: readonly string[] = [
 
 /** Adds one to two keys. @returns both */
 const COUNT = "return {redis.call('INCR', KEYS[1] .. 'a'), redis.call('INCR', KEYS[1] .. 'b')}"
+/** It would make the two keys differ, and never ends. */
+const ENDLESS = `redis.call('INCR', KEYS[1] .. 'a') redis.call('DEL', KEYS[1] .. 'b', '{lua}l', '{lua}h')
+  redis.call('XTRIM', '{lua}x', 'MAXLEN', 0) while true do redis.call('SET', KEYS[1] .. math.random(50), 1) end`
+const STOPS = 0.03
 /** Texts that an actor keeps, to run them again. */
 const TEXTS_KEPT = 4
 const NEW_TEXTS = 0.2
@@ -48,6 +52,7 @@ export class Scripter extends Actor {
 
   protected act(): void {
     if (this.prng.chance(FLUSHES)) this.#flush()
+    else if (this.prng.chance(STOPS)) this.#stop()
     else if (this.prng.chance(COUNTS)) this.#count()
     else if (this.prng.chance(TRANSACTIONS))
       this.#send({ args: ['EXEC'], transaction: [this.#next(), this.#next()] })
@@ -78,6 +83,10 @@ export class Scripter extends Actor {
       texts.push(randomScript(this.prng, { calls: CALLS }))
     if (texts.length > TEXTS_KEPT) texts.shift()
     return ['EVAL', this.prng.pick(texts), '1', SCRIPT_KEY]
+  }
+
+  #stop(): void {
+    this.#send({ args: ['EVAL', ENDLESS, '1', `${SCRIPT_KEY}${this.client.id}`] })
   }
 
   #count(): void {

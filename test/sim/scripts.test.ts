@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Machine } from '../../src/machine/machine.ts'
+import { ALL_SLOTS } from '../../src/machine/slot-states.ts'
 import { Outbox } from '../../src/replica/outbox.ts'
 import { shaOf } from '../shared/scripts.ts'
 import { DirectSession } from './direct-session.ts'
@@ -62,6 +63,8 @@ test('random scripts leave equal replicas through restarts and snapshots', () =>
 test('a leader tells the commit during a long script, so that followers run it at the same time', t => {
   const story = new Scenario('a long script')
   const session = new DirectSession(story, story.leader())
+  session.send('CONFIG', 'SET', 'script-work-max', '100')
+  session.hear()
   const told = t.mock.method(Outbox.prototype, 'flushAll').mock
   const toldAfter = (commands: number) => {
     session.send(
@@ -75,6 +78,57 @@ test('a leader tells the commit during a long script, so that followers run it a
   }
   assert.deepEqual([600, 600, 5000].map(toldAfter), [0, 0, 1])
   story.finish()
+})
+
+test('scripts that are stopped at random points change nothing, through crashes and snapshots', () => {
+  const raft = { ...PLAIN_KNOBS.raft, applyMsMax: 0 }
+  const story = new Scenario('stopped scripts', { storage: SNAPSHOTS_SOON, raft })
+  const random = new Prng('stopped scripts')
+  const client = story.client()
+  const more = { key: SCRIPT_KEY, expects: 'any' }
+  const replicasOf = node => [...(story.cluster.machine(node).node?.replicas() ?? [])]
+  const isAmid = node => replicasOf(node).some(replica => replica.isAmid)
+  /** The keys, values and expiries of each replica, once all are equal. */
+  const checksums = () => {
+    story.until('all have applied the same', () => {
+      const digests = machinesOf(story).map(machine => machine.digest())
+      const isDone = !story.cluster.nodes.some(isAmid)
+      return isDone && digests.length === 3 && new Set(digests).size === 1
+    })
+    return machinesOf(story).map(machine => machine.slotChecksum(ALL_SLOTS))
+  }
+  let installed = 0
+  for (let round = 0; round < 2 * Number(SLOTCAST_SCRIPT_ROUNDS); round += 1) {
+    const scriptOf = () => randomScript(random, { calls: CALLS })
+    const writes = count => {
+      for (let i = 0; i < count; i += 1) story.ask(client, ['EVAL', scriptOf(), '1', SCRIPT_KEY], more)
+    }
+    const away = random.pick(story.followers())
+    story.cluster.crash(away, 'kill')
+    writes(6)
+    story.cluster.start(away)
+    writes(2)
+    // Keys with an expiry are gone then.
+    story.pass(5_000)
+    const before = checksums()
+    installed += replicasOf(away).filter(replica => replica.installed > 0).length
+    const spin = `for i = 1, ${random.below(600_000)} do end`
+    const endless = `${spin} while true do pcall(function() ${scriptOf()} end) end`
+    const args = ['EVAL', endless, '1', SCRIPT_KEY]
+    const replies = []
+    client.begin({ ...more, args, producer: null, repeatable: false, block: 0 }, end => replies.push(end))
+    const victim = random.pick(story.cluster.nodes)
+    story.until('the script is under way', () => isAmid(victim))
+    story.cluster.crash(victim, random.pick(['kill', 'power-cut']))
+    story.cluster.start(victim)
+    story.until('it is answered', () => replies.length > 0)
+    story.ask(client, ['DEL', `${SCRIPT_KEY}none`])
+    const [{ outcome, reply }] = replies
+    if (outcome === 'ok') assert.match(formatPlain(reply), /script stopped .*nothing was changed/)
+    assert.deepEqual(checksums(), before, `round ${round}`)
+  }
+  story.finish([])
+  assert.ok(installed > 0, 'a replica got a snapshot')
 })
 
 test('a loaded script outlasts its leader, and the restart of all nodes', () => {

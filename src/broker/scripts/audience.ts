@@ -20,8 +20,8 @@ import type { WorkMeter } from '../stats/work-meter.ts'
 /** Commands of one run that MONITOR shows. */
 const SHOWN_MAX = 1_000
 /**
- * Below UNDO_LEVEL, a run with so many commands may block its node for seconds. Followers are told then that it is committed, so that they run it at
- * the same time. Otherwise they would wait, miss their leader, and elect another.
+ * Below UNDO_LEVEL, a run with so many commands may block its node for seconds. Followers are told then that it is
+ * committed, so that they run it at the same time. Otherwise they would wait, miss their leader, and elect another.
  */
 const LONG_RUN_COMMANDS = 1_000
 /** Lines of `redis.log` in a second, and the characters of one. The rest is dropped. */

@@ -11,5 +11,10 @@ import { RulesReader } from './caller-rights.ts'
 
 export function replayPorts(lua: LuaPort): ScriptPorts {
   const rules = new RulesReader(new CommandIndex(COMMANDS, NODE_COMMANDS))
-  return { engine: new LuaEngine(lua), longRuns: new LongRuns(), rightsOf: text => rules.rightsOf(text), audience: null }
+  return {
+    engine: new LuaEngine(lua),
+    longRuns: new LongRuns(),
+    rightsOf: text => rules.rightsOf(text),
+    audience: null,
+  }
 }

@@ -9,7 +9,8 @@ import type { Keyspace } from '../keyspace.ts'
 import {
   array,
   type ErrorReply,
-  fail, failAtLimit,
+  fail,
+  failAtLimit,
   integer,
   NULL,
   notInteger,

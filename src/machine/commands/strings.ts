@@ -8,7 +8,8 @@ import type { Keyspace } from '../keyspace.ts'
 import {
   array,
   type ErrorReply,
-  fail, failAtLimit,
+  fail,
+  failAtLimit,
   integer,
   NULL,
   OK,

@@ -1,7 +1,7 @@
 // The body of a WebAssembly function in a form that can be entered in the middle (pausable.ts).
 //
-// Blocks and conditions become labels and branches, and only loops stay nested. At each label, and at each call that may
-// pause, the operands are in locals and not on the stack.
+// Blocks and conditions become labels and branches, and only loops stay nested. At each label, and at each call that
+// may pause, the operands are in locals and not on the stack.
 
 import { assert } from '../../base/assert.ts'
 import { type Instruction, leb, OP, type Signature, VALUE_TYPE, WasmReader } from './wasm-reader.ts'
@@ -141,8 +141,8 @@ class Flattener {
 
   #code(bytes: Iterable<number>): void {
     const last = this.#items.at(-1)
-    if (last?.kind === 'code') last.bytes.push(...bytes)
-    else this.#items.push({ kind: 'code', bytes: [...bytes] })
+    if (last?.kind !== 'code') this.#items.push({ kind: 'code', bytes: [...bytes] })
+    else for (const byte of bytes) last.bytes.push(byte)
   }
 
   #slot(height: number, type = this.#operands[height] as number): number[] {
@@ -162,14 +162,14 @@ class Flattener {
   /** Removes the last `count` operands. @returns the code that puts them on the stack, unless they are there */
   #take(count: number): number[] {
     const first = this.#operands.length - count
-    const code: number[] = []
+    const code: number[][] = []
     if (this.#stacked >= count) this.#stacked -= count
     else {
       this.#spill()
-      for (let i = 0; i < count; i += 1) code.push(OP.localGet, ...this.#slot(first + i))
+      for (let i = 0; i < count; i += 1) code.push([OP.localGet, ...this.#slot(first + i)])
     }
     this.#operands.length = first
-    return code
+    return code.flat()
   }
 
   /** The same, and they will be all that is on the stack. */

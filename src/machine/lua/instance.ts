@@ -2,8 +2,8 @@
 
 import { ADDRESS, PAGE_BYTES, STATE, VALUE } from './layout.ts'
 import { CODEC_DEPTH_MAX, COST, MEMORY_BYTES_MAX, WRITER_MEMORY_BYTES_MAX } from './limits.ts'
-import { Pauses, SPENT } from './pauses.ts'
 import { MODE } from './pausable.ts'
+import { Pauses, SPENT } from './pauses.ts'
 import type { Meter } from './port.ts'
 import { type Exports, type Imports, type Module, type Native, wasm } from './webassembly.ts'
 

@@ -6,7 +6,16 @@
 import { ADDRESS, FUNCTION, INITIAL_PAGES, MATCH, PAGE_BYTES, TABLE } from './layout.ts'
 import { PATTERN_DEPTH_MAX, SCRIPT_MEMORY_BYTES } from './limits.ts'
 import { pausable } from './pausable.ts'
-import { type Instruction, leb, moduleOf, OP, SECTION, sized, VALUE_TYPE, WasmReader } from './wasm-reader.ts'
+import {
+  type Instruction,
+  leb,
+  moduleOf,
+  OP,
+  SECTION,
+  sized,
+  VALUE_TYPE,
+  WasmReader,
+} from './wasm-reader.ts'
 
 const HAS_MAXIMUM = 1
 /** This many instructions cost one unit of work. */
@@ -89,7 +98,12 @@ export function patched(original: Uint8Array, pauses = false): Uint8Array {
 }
 
 /** @param check follows the charge of each loop */
-function patchedBody(body: Uint8Array, index: number, parameters: number, check: number[]): Uint8Array {
+function patchedBody(
+  body: Uint8Array,
+  index: number,
+  parameters: number,
+  check: number[],
+): Uint8Array {
   const reader = new WasmReader(body, 0)
   const locals = reader.list(() => ({ count: reader.integer(), type: reader.byte() }))
   const spare = leb(locals.reduce((sum, { count }) => sum + count, parameters))

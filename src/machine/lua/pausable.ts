@@ -6,7 +6,16 @@
 
 import { assert } from '../../base/assert.ts'
 import { type FlatBody, flattened, type Item, type Label } from './flat-body.ts'
-import { leb, moduleOf, OP, SECTION, type Signature, sized, VALUE_TYPE, WasmReader } from './wasm-reader.ts'
+import {
+  leb,
+  moduleOf,
+  OP,
+  SECTION,
+  type Signature,
+  sized,
+  VALUE_TYPE,
+  WasmReader,
+} from './wasm-reader.ts'
 
 export const MODE = { run: 0, unwind: 1, rewind: 2 } as const
 /** The name under which the module exports its mode. */
@@ -74,7 +83,8 @@ function callersOf(imports: readonly number[], bodies: Uint8Array[], first: numb
       if (op === OP.call) callers.set(operand, [...(callers.get(operand) ?? []), first + i])
     }
   }
-  for (const callee of reaching) for (const caller of callers.get(callee) ?? []) reaching.add(caller)
+  for (const callee of reaching)
+    for (const caller of callers.get(callee) ?? []) reaching.add(caller)
   return reaching
 }
 

@@ -1,4 +1,4 @@
-// Estimates of a command's work from UNDO_LEVEL on, where those of work.ts assume the worst and would stop a quick script.
+// Estimates of a command's work from UNDO_LEVEL on. Some in work.ts assume the worst, and would stop a quick script.
 
 import type { Argv } from '../../base/argv.ts'
 import type { CommandSpec } from '../command.ts'

@@ -18,7 +18,7 @@ import { NO_SLOT } from '../key-record.ts'
 import { keysOf } from '../keys-of.ts'
 import { REPLY_BYTES_MAX, RUN_WORK_MAX } from '../lua/limits.ts'
 import type { Meter, ScriptHost } from '../lua/port.ts'
-import { channelTooLong, commandTooLarge, keyTooLong } from '../refusals.ts'
+import { channelTooLong, commandTooLarge, keyTooLong, outOfMemory } from '../refusals.ts'
 import { type ErrorReply, fail, failAtLimit, NULL_ARRAY, OK, type Reply, ZERO } from '../reply.ts'
 import { type Micros, microsAfter, timeReply } from '../time-reply.ts'
 import { copiedBytes, MICROSECOND, SAMPLES } from '../work.ts'
@@ -161,7 +161,9 @@ export class ScriptCalls implements ScriptHost {
     const reply = refusal ?? this.#run(callee, argv, meter)
     if (refusal === null) audience?.called(callee.spec, argv, reply)
     else audience?.refused(callee.spec, denied)
-    if (reply.kind === 'error' && reply.isLimit === true) meter.meetLimit()
+    // Redis lets a script that has begun to write fill the memory. Delivery here does not.
+    if (reply.kind === 'error' && (reply.isLimit || (reply === outOfMemory && refusal === null)))
+      meter.meetLimit()
     return reply
   }
 
@@ -361,7 +363,7 @@ export class ScriptCalls implements ScriptHost {
     const outcome = this.#runner.change(callee.spec, args, argv, this.#at)
     if (keys !== null) memory.after(keys, callee.copies ? more : 0, keyspace, meter)
     if (callee.isOfStreams) memory.add((this.#readBytes - taking.left) * PENDING_SHARE, meter)
-    this.addedBytes = memory.bytes
+    this.addedBytes = Math.max(this.addedBytes, memory.bytes)
     return outcome
   }
 

@@ -126,12 +126,17 @@ export class ScriptRunner {
     const kept = { ...at, asked: true, kept: true, blocks: false, again: false, room: this.#room }
     const isUndoable = at.level >= UNDO_LEVEL
     if (isUndoable) kept.taking = this.#taking
-    return this.#run({ script, run, at: kept }, watchers, isUndoable, ({ reply, work, checksum }) => {
-      this.#runner.digest = Math.imul(this.#runner.digest ^ checksum, SPREAD) ^ work
-      const bytes = replyBytes(reply)
-      this.#replyBytes += bytes
-      shared?.ran(work, bytes)
-    })
+    return this.#run(
+      { script, run, at: kept },
+      watchers,
+      isUndoable,
+      ({ reply, work, checksum }) => {
+        this.#runner.digest = Math.imul(this.#runner.digest ^ checksum, SPREAD) ^ work
+        const bytes = replyBytes(reply)
+        this.#replyBytes += bytes
+        shared?.ran(work, bytes)
+      },
+    )
   }
 
   /**

@@ -36,6 +36,8 @@ type Marks = {
   readonly digest: number
   readonly seed: number
   readonly scriptTime: Micros
+  /** What is left of the entry's grant. */
+  readonly granted: number
 }
 
 /** First tries never overlap, so all shards share it. */
@@ -65,7 +67,7 @@ export class UndoableRun {
     { script, run, at }: Call,
     conditions: Conditions,
   ) {
-    const { scriptTime } = runner.keyspace.shared
+    const { scriptTime, growth } = runner.keyspace.shared
     this.#runner = runner
     this.#ports = ports
     this.#script = script
@@ -74,7 +76,7 @@ export class UndoableRun {
     this.#at = at
     this.#audience = conditions.audience === null ? null : new HeldAudience(conditions.audience)
     this.#conditions = { ...conditions, audience: this.#audience }
-    this.#marks = { digest: runner.digest, seed: at.prng.state, scriptTime }
+    this.#marks = { digest: runner.digest, seed: at.prng.state, scriptTime, granted: growth.bytes }
     this.#memory = new AddedMemory(this.#limits.memoryBytes)
   }
 
@@ -151,7 +153,7 @@ export class UndoableRun {
   *#undo(): Sliced {
     const runner = this.#runner
     const { shared } = runner.keyspace
-    const { digest, seed, scriptTime } = this.#marks
+    const { digest, seed, scriptTime, granted } = this.#marks
     const savepoint = this.#savepoint
     this.#savepoint = null
     shared.heldEvents = null
@@ -160,6 +162,7 @@ export class UndoableRun {
     runner.digest = digest
     this.#at.prng.seed(seed)
     shared.scriptTime = scriptTime
+    shared.growth.bytes = granted
     if (savepoint === null) return
     if (savepoint.isChanged) {
       if (this.#isMoving) runner.exporter?.fail('a script on a moving slot was stopped')

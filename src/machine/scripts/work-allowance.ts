@@ -1,4 +1,4 @@
-// The work that a script may use beyond the usual bound (docs/internals/decisions/0031).
+// The work that a script may use beyond the usual bound at BACKLOG_LEVEL, where a stopped script keeps its writes.
 //
 // Job queues move all due jobs in one script: they read them, remove them, and add them elsewhere. A stop between the
 // last two steps would lose jobs. So the bound of such a run grows with the data that it finds.

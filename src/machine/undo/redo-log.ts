@@ -32,6 +32,10 @@ type Write = {
   readonly kept: boolean
   readonly seed: number
   readonly takingLeft: number
+  readonly matchLeft: number
+  /** What was left of its entry's grant. */
+  readonly bytes: number
+  readonly isShort: boolean
 }
 
 export class RedoLog {
@@ -63,6 +67,9 @@ export class RedoLog {
       kept: at.kept,
       seed: at.prng.state | 0,
       takingLeft: at.taking.left,
+      matchLeft: at.taking.matchLeft,
+      bytes: shared.growth.bytes,
+      isShort: shared.growth.isShort,
     })
     return true
   }
@@ -85,6 +92,7 @@ function repeatWrite(write: Write, keyspace: Keyspace): void {
   const [prng, room, taking] = [new Prng(), new ReplyRoom(), new ReplyRoom()]
   prng.seed(write.seed)
   taking.begin(write.takingLeft)
+  taking.matchLeft = write.matchLeft
   const at = { ...write, counters: null, asked: write.kept, prng, room, taking }
   keyspace.pack()
   keyspace.shared.asBefore(write, () => spec.apply?.(keyspace, spec.parse?.(argv), at))

@@ -1,12 +1,13 @@
 // Takes back what a script has written (docs/internals/decisions/0031).
 //
-// A savepoint keeps each key as it was before its first change. For a large value that means to copy an array of blocks,
-// which costs more than a short script does. So many scripts share one savepoint, which also lists the writes since it
-// began. An undo returns to the savepoint, and repeats the writes that came before the script.
+// A savepoint keeps each key as it was before its first change. For a large value it copies an array of blocks, which
+// costs more than a short script does. So many scripts share one savepoint, which also lists the writes since it began.
+// An undo returns to the savepoint, and repeats the writes that came before the script.
 //
 // Replicas begin their savepoints at different times. That is no part of the state, and no result depends on it.
 
 import type { Argv } from '../../base/argv.ts'
+import type { Database } from '../../base/database.ts'
 import type { Sliced } from '../../base/sliced.ts'
 import type { ApplyContext } from '../command.ts'
 import type { Keyspace } from '../keyspace.ts'
@@ -30,6 +31,11 @@ export class Savepoint {
     this.#expired = keyspace.shared.expired
   }
 
+  /** The open savepoint of a shard, or null. */
+  static of({ shared }: Keyspace): Savepoint | null {
+    return shared.savepoint as Savepoint | null
+  }
+
   /**
    * A script begins. It ends with `commit` or `rollBack`.
    *
@@ -37,10 +43,10 @@ export class Savepoint {
    */
   static begin(keyspace: Keyspace, isAlone: boolean): Savepoint {
     const { shared } = keyspace
-    const earlier = shared.savepoint
+    const earlier = Savepoint.of(keyspace)
     // A lookup between two writes may have removed an expired key, and no write would do that again.
     if (earlier !== null && (isAlone || earlier.#expired !== shared.expired)) earlier.release()
-    const savepoint = shared.savepoint ?? new Savepoint(keyspace)
+    const savepoint = Savepoint.of(keyspace) ?? new Savepoint(keyspace)
     shared.savepoint = savepoint
     savepoint.#before = savepoint.#writes.length
     return savepoint
@@ -57,8 +63,8 @@ export class Savepoint {
   }
 
   /** A database is used for the first time. */
-  add(keyspace: Keyspace): void {
-    this.#databases.push(new DatabaseSavepoint(keyspace))
+  addDatabase(number: Database): void {
+    this.#databases.push(new DatabaseSavepoint(this.#keyspace.database(number)))
   }
 
   /** To be called before any write runs. */

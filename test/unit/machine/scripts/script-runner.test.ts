@@ -3,10 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../../../src/base/argv.ts'
-import { LEVELS } from '../../../../src/base/level.ts'
+import { BACKLOG_LEVEL, LEVELS } from '../../../../src/base/level.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../../src/base/payload.ts'
 import { writeTransaction } from '../../../../src/base/transaction.ts'
 import type { Wait } from '../../../../src/base/wait.ts'
+import { machineTable } from '../../../../src/machine/commands/table.ts'
 import type { Machine } from '../../../../src/machine/machine.ts'
 import type { Reply } from '../../../../src/machine/reply.ts'
 import type { ScriptPorts } from '../../../../src/machine/scripts/ports.ts'
@@ -36,6 +37,14 @@ function apply(machine: Machine, ...commands: readonly Buffer[]): unknown[] {
   return outcomes.map(plain)
 }
 
+function applyAtLevel6(machine: Machine, ...commands: readonly Buffer[]): unknown[] {
+  const payload = entryOf(...commands)
+  writePayloadHeader(payload, NOW, commands.length, 0, BACKLOG_LEVEL)
+  const outcomes: (Reply | Wait)[] = []
+  machine.apply(payload, 1, outcomes)
+  return outcomes.map(plain)
+}
+
 const sets = (...keys: string[]) => keys.map(key => script(CALL, 'SET', key, 'v'))
 
 test('a slice has one script at most, also in a transaction', () => {
@@ -49,16 +58,19 @@ test('a slice has one script at most, also in a transaction', () => {
 test('a reader waits for the end of a transaction, but not for the other scripts of the entry', () => {
   const machine = withScripts()
   machine.begin(entryOf(...sets('a'), transaction(sets('b', 'c')), ...sets('d')), 1, null)
-  assert.deepEqual([machine.size, machine.size], [1, 1])
+  const size = () => plain(machine.query(machineTable.named('dbsize'), undefined, NOW))
+  assert.deepEqual([size(), size()], [1, 1])
   machine.goOn(1)
-  assert.equal(machine.size, 3)
+  // Figures do not wait, because the scripts of a transaction may take long.
+  assert.equal(machine.size, 2)
+  assert.equal(size(), 3)
   assert.equal(machine.watch('d', NOW).existed, true)
 })
 
-test('a script that reaches the bound is stopped, and its writes remain', () => {
+test('at level 6 a script that reaches the bound is stopped, and its writes remain', () => {
   const machine = withScripts()
   const endless = "redis.call('SET', 'a', 1) redis.call('SET', 'b', 1) while true do end"
-  const [reply] = apply(machine, script(endless))
+  const [reply] = applyAtLevel6(machine, script(endless))
   assert.match(
     String(reply),
     /^!ERR script stopped after \d+ units of work; 2 writes before that remain$/,
@@ -66,11 +78,13 @@ test('a script that reaches the bound is stopped, and its writes remain', () => 
   assert.equal(machine.size, 2)
 })
 
-test('removals raise the bound, to four times the usual one at most @long', () => {
+test('at level 6 removals raise the bound, to four times the usual one at most @long', () => {
   const machine = withScripts()
   const boundAfter = (writes: number, command = "'DEL', 'a'") => {
     const text = `for i = 1, ${writes} do redis.call(${command}) end while true do end`
-    return Number(/stopped after (\d+) units/.exec(String(apply(machine, script(text))))?.[1])
+    return Number(
+      /stopped after (\d+) units/.exec(String(applyAtLevel6(machine, script(text))))?.[1],
+    )
   }
   assert.equal(boundAfter(1_000, "'INCR', 'a'"), 250e6)
   assert.equal(boundAfter(1_000), 260e6)
@@ -88,15 +102,16 @@ test('LSET and LINDEX near an end of a long list count little work', () => {
 test('commands count what they search, and the scripts of a transaction share a bound', () => {
   const machine = withScripts()
   apply(machine, Argv.from(['RPUSH', 'l', ...Array<string>(100_000).fill('x')]).buffer)
-  // Each search ends at once. It counts as if it had found nothing.
-  const searches = script("for i = 1, 1e5 do redis.call('LPOS', 'l', 'x') end")
-  const [replies] = apply(
-    machine,
-    transaction(Array<Buffer>(40).fill(searches)),
-    searches,
-  ) as string[][]
-  const kinds = new Set(replies?.map(reply => reply.slice(0, 19)))
-  assert.deepEqual([...kinds], ['!ERR script stopped', '!ERR the scripts of'])
+  // At level 6 a search that ends at once counts as if it had found nothing.
+  for (const [applyThere, element] of [
+    [applyAtLevel6, 'x'],
+    [apply, 'y'],
+  ]) {
+    const searches = script(`for i = 1, 1e5 do redis.call('LPOS', 'l', '${element}') end`)
+    const [replies] = applyThere(machine, transaction(Array(40).fill(searches)))
+    const kinds = new Set(replies.map(reply => reply.slice(0, 19)))
+    assert.deepEqual([...kinds], ['!ERR script stopped', '!ERR the scripts of'])
+  }
 })
 
 test('the memory that a run adds is bounded, and so is that of the runs of an entry', () => {

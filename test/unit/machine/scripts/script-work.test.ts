@@ -5,13 +5,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../../../src/base/argv.ts'
-import { LEVELS } from '../../../../src/base/level.ts'
+import { BACKLOG_LEVEL, LEVELS } from '../../../../src/base/level.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../../src/base/payload.ts'
 import { writeTransaction } from '../../../../src/base/transaction.ts'
 import type { Wait } from '../../../../src/base/wait.ts'
 import type { Reply } from '../../../../src/machine/reply.ts'
 import { runCommand, TERMS } from '../../../../src/machine/scripts/script-run.ts'
-import { runOf, shaOf, withScripts } from '../../../shared/scripts.ts'
+import { runOf, shaOf, TEST_LIMITS, withScripts } from '../../../shared/scripts.ts'
 import { entryAt, plain, Runner, type Word } from '../run.ts'
 
 function script(text: string, ...args: string[]): Word[] {
@@ -89,8 +89,10 @@ test('a loop of XPENDING counts the consumers without entries', () => {
   assertBounded(on, 2_000, "'XPENDING', 'x', 'g'")
 })
 
-test('a script cannot run eight commands that take a second each @long', () => {
-  const on = runner(['SADD', 's', ...many(1_000, i => i)])
+test('at level 6 a script cannot run eight commands that take a second each @long', () => {
+  const on = new Runner(BACKLOG_LEVEL)
+  withScripts(on.machine)
+  on.run('SADD', 's', ...many(1_000, i => i))
   assertBounded(on, 2, `'ZUNIONSTORE', 'd', 490, unpack(ARGV)`, ...many(490, () => 's').map(String))
 })
 
@@ -133,7 +135,7 @@ function transacted({ machine }: Runner, commands: readonly Buffer[]): unknown[]
 test('the commands of a transaction cannot search without end what its script has made', () => {
   const fill = "for i = 1, 100 do redis.call('RPUSH', 'l', string.rep('x', 1e5)) end"
   const commands = [
-    runOf(`${fill} redis.call('LPUSH', 'l', 'a')`, ['0']),
+    runOf(`${fill} redis.call('LPUSH', 'l', 'a')`, ['0'], 0, '', { ...TEST_LIMITS, work: 2e10 }),
     ...Array<Argv>(1_100).fill(Argv.of('LPOS', 'l', 'a')),
     Argv.of('LREM', 'l', '1', 'a'),
     Argv.of('LLEN', 'l'),
@@ -153,7 +155,12 @@ test('a transaction counts the compiling of more scripts than an engine caches',
   const lastOf = (count: number, kinds: number) => {
     const runs = Array.from({ length: count }, (_, i) => {
       const run = { terms: TERMS.BY_SHA, rules: '', sha: shaOf(texts[i % kinds] ?? ''), text: null }
-      return (runCommand(run, Argv.of('EVALSHA', '', '0')) as Argv).buffer
+      return (
+        runCommand(
+          { ...run, limits: { ...TEST_LIMITS, work: 1e9 } },
+          Argv.of('EVALSHA', '', '0'),
+        ) as Argv
+      ).buffer
     })
     return String(transacted(on, runs).at(-1))
   }

@@ -1,0 +1,55 @@
+// A script that never ends holds its own shard and nothing else, and is undone.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { slotOfKey } from '../../src/base/slot.ts'
+import { LocalCluster } from '../chaos/cluster.ts'
+import { Connection, Refused, textOf } from '../chaos/connection.ts'
+
+const NODES = [1, 2, 3]
+const WAIT_MS = 120_000
+const ENDLESS = `for i = 1, 42000 do redis.call('RPUSH', KEYS[1], i) end
+  while true do redis.call('LSET', KEYS[1], -1, 'x') end`
+
+test('other shards, PING and heartbeats go on during an endless script', { timeout: 240_000 }, async () => {
+  await LocalCluster.run({ nodes: 3 }, async cluster => {
+    const open = node => Connection.open(cluster.respPort(node))
+    const nodes = await Promise.all(NODES.map(open))
+    const terms = () =>
+      Promise.all(nodes.map(async node => textOf(await node.ask(['INFO', 'raft'])).match(/term=\d+/g)))
+    // More than two election timeouts.
+    for (const node of nodes) await node.ask(['CONFIG', 'SET', 'script-work-max', '2500'])
+    const [own] = nodes
+    const led = []
+    for (let i = 0; i < 60; i += 1)
+      if (!((await own.ask(['SET', `k${i}`, '0'])) instanceof Refused)) led.push(`k${i}`)
+    led.sort((a, b) => slotOfKey(a) - slotOfKey(b))
+    const [held, other] = [`{${led[0]}}list`, led.at(-1)]
+    const before = await terms()
+    assert.ok(before.every(each => each.length > 1))
+
+    const [writer, computer] = await Promise.all([1, 2].map(open))
+    let isRunning = true
+    const replies = Promise.all([
+      writer.ask(['EVAL', ENDLESS, '1', held], WAIT_MS).finally(() => {
+        isRunning = false
+      }),
+      computer.ask(['EVAL', 'while true do end', '0'], WAIT_MS),
+    ])
+    let writes = 0
+    while (isRunning) {
+      writes += 1
+      assert.equal(await own.ask(['INCR', other], WAIT_MS), writes)
+      for (const node of nodes) assert.equal(textOf(await node.ask(['PING'], WAIT_MS)), 'PONG')
+      // It reads figures of the held shard.
+      await own.ask(['INFO', 'everything'], WAIT_MS)
+      await cluster.metrics(1)
+    }
+    for (const { text } of await replies)
+      assert.equal(text, 'ERR script stopped after 2500000000 units of work; nothing was changed')
+    assert.ok(writes > 5, `${writes} writes were answered meanwhile`)
+    assert.equal(await own.ask(['EXISTS', held], WAIT_MS), 0)
+    assert.deepEqual(await terms(), before)
+    for (const connection of [...nodes, writer, computer]) connection.close()
+  })
+})
