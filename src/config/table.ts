@@ -175,7 +175,7 @@ export const OPTIONS = {
   },
   'cluster.limits.script_work_max': {
     kind: 'integer',
-    default: 20_000,
+    default: 15_000,
     range: [1, 1_000_000],
     doc: 'Work of one script, in millions of units of about a nanosecond. A script that needs more is stopped and undone. Its shard waits until then. Live: `script-work-max`.',
   },

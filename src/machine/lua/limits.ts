@@ -6,7 +6,7 @@ const MIB = 1024 * KIB
 /** What one run may use from UNDO_LEVEL on. The leader writes its settings into the run's command. */
 export type RunLimits = { readonly work: number; readonly memoryBytes: number }
 /** What a command gets that names none, and the most that it can name. */
-export const SCRIPT_WORK = { usual: 20_000_000_000, max: 1e12 } as const
+export const SCRIPT_WORK = { usual: 15_000_000_000, max: 1e12 } as const
 export const SCRIPT_MEMORY_BYTES = { usual: 256 * MIB, max: 1024 * MIB } as const
 /** Work of a run in the module that cannot pause. A run that needs more begins again in the other one. */
 export const FIRST_TRY_WORK = 25_000_000
