@@ -69,7 +69,7 @@ function addLocalClusterCommands(program: Command): void {
     .option('--data-dir <dir>', "directory of the nodes' data", dataDirOf, './data')
     .option(
       '--port-base <p>',
-      'node i: RESP p+i, gRPC p+100+i, peers p+200+i, HTTP p+300+i, RESP as a replica p+400+i',
+      'node i: RESP p+i, gRPC p+100+i, peers p+200+i, HTTP p+300+i, replica or Sentinel p+400+i',
       wholeNumber(1, 65_000),
       7000,
     )

@@ -86,7 +86,11 @@ export function brokerOptionsOf({ cluster, node }: NodeConfig): BrokerOptions {
   return {
     clusterEnabled: cluster.enabled,
     ...(cluster.mode === 'no-slots' && {
-      noSlots: { sentinelName: cluster.sentinelName, forwardsWrites: cluster.forwardWrites },
+      noSlots: {
+        sentinelName: cluster.sentinelName,
+        forwardsWrites: cluster.forwardWrites,
+        sentinelAccess: node.sentinel,
+      },
     }),
     replicaPortOffset: cluster.replicaPortOffset,
     version: VERSION,

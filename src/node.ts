@@ -9,7 +9,6 @@ import { META_SHARD, type NodeId } from './base/types.ts'
 import { firstUserRules } from './broker/acl/first-user.ts'
 import { Broker } from './broker/broker.ts'
 import { NodeMemory } from './broker/node-memory.ts'
-import type { UserStore } from './broker/ports.ts'
 import { trafficOf } from './broker/pubsub/traffic.ts'
 import type { RuntimeSettings } from './broker/runtime-settings.ts'
 import type { NodeConfig } from './config/config.ts'
@@ -24,7 +23,7 @@ import type { Moves } from './control/moves/moves.ts'
 import { type Applicant, readmit } from './control/readmission.ts'
 import { decodeFacts, encodeFacts, Reconciler } from './control/reconciler.ts'
 import { acknowledgeRecovery, noticeOf } from './control/recovery-mark.ts'
-import { UserChanges } from './control/user-changes.ts'
+import { SentinelPorts } from './control/sentinel-ports.ts'
 import { NodeControl } from './node-control.ts'
 import { deliveryMetrics } from './node-delivery.ts'
 import { branched, peerLinks } from './node-forwarding.ts'
@@ -36,6 +35,7 @@ import { NodePeers } from './node-peers.ts'
 import type { NodePorts } from './node-ports.ts'
 import { NodeReplicas } from './node-replicas.ts'
 import { NodeReplyMarks } from './node-reply-marks.ts'
+import { userStoreOf } from './node-users.ts'
 import { ClusterClock } from './replica/cluster-clock.ts'
 import { Conditions } from './replica/conditions.ts'
 import { Leaders } from './replica/leaders.ts'
@@ -80,6 +80,7 @@ export class Node {
   readonly #conditions: Conditions
   readonly #members: NodeMembers
   readonly #memory: NodeMemory
+  readonly #sentinelPorts: SentinelPorts
   readonly #health: Health
   readonly #marks: NodeReplyMarks
   #stopping = false
@@ -100,6 +101,7 @@ export class Node {
     this.#replicas = this.#makeReplicas()
     this.#marks = new NodeReplyMarks(this.#ports, this.#replicas.shards, this.storage)
     this.facts = factsOf(config, this.storage.dataDir.incarnation)
+    this.#sentinelPorts = new SentinelPorts(this.facts, cluster.sentinelPortOffset)
     this.control = this.#makeControl()
     this.#peers = this.#makePeers({ config, roster })
     this.leaderLog = new LeaderLog({
@@ -245,6 +247,10 @@ export class Node {
     const { roster } = this.#peers.runs
     const parts = [this.#replicas, this.#members.changes, this.#reconciler, roster, this.control]
     for (const part of parts) this.turn.onFlush(() => part.look())
+    this.turn.onFlush(() => {
+      const facts = this.#sentinelPorts.takeFacts(this.map().level)
+      if (facts !== null) this.#memory.replaceFacts(facts)
+    })
   }
 
   #sendReplies(): void {
@@ -413,6 +419,7 @@ export class Node {
         map: () => this.map(),
         leaderOf: shard => this.leaders.of(shard),
         isDown: peer => peer !== self && !this.turn.isUp(peer),
+        sentinelPortOf: node => this.#sentinelPorts.of(node),
       },
       options: brokerOptionsOf(this.#config),
       shard: id => this.#replicas.shards.get(id),
@@ -423,7 +430,7 @@ export class Node {
       lua: luaPort,
       calendar,
       tracer,
-      users: this.#userStore(),
+      users: userStoreOf({ clock: this.#clock, random }, this.#replicas),
       settings,
       snapshots: this.#members.rounds,
       schedule: () => this.turn.schedule(),
@@ -438,24 +445,6 @@ export class Node {
         acknowledge: done => acknowledgeRecovery(this.#mapPorts(), done),
       },
     })
-  }
-
-  #userStore(): UserStore {
-    const { meta } = this.#replicas
-    const changes = new UserChanges({
-      clock: this.#clock,
-      random: this.#ports.random,
-      users: () => meta.users,
-      tell: command => this.#replicas.tellMetaLeader(command),
-    })
-    meta.observer = changes
-    return {
-      table: () => meta.users,
-      isKnown: () => this.#replicas.knowsUsers,
-      takeLate: () => changes.takeLate(),
-      change: (base, edits, done) => changes.change(base, edits, done),
-      settle: () => changes.settle(),
-    }
   }
 
   #mapPorts(): MapPorts {
@@ -493,7 +482,7 @@ export class Node {
   }
 
   #heard(from: NodeId, bytes: Uint8Array): void {
-    const facts = decodeFacts(this.#memory.heard(from, bytes))
+    const facts = decodeFacts(this.#sentinelPorts.heard(from, this.#memory.heard(from, bytes)))
     if (facts !== null && facts.id === from) this.#reconciler.heard(facts)
   }
 }

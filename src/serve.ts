@@ -252,11 +252,12 @@ function makeDoors(
     },
     secret: () => node.map().clusterId,
   })
-  const { replicaPortOffset, limits } = config.cluster
+  const { replicaPortOffset, sentinelPortOffset, limits } = config.cluster
   const { sessionOutputBytesMax } = limits
   const respDoor = new RespDoor(broker, {
     ...resp.listen,
     replicaPort: replicaPortOffset === 0 ? null : resp.listen.port + replicaPortOffset,
+    sentinelPort: sentinelPortOffset === 0 ? null : resp.listen.port + sentinelPortOffset,
     logger,
     metrics,
     limits: { ...RESP_LIMITS, outputBytesMax: sessionOutputBytesMax || RESP_LIMITS.outputBytesMax },

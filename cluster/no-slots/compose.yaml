@@ -2,13 +2,15 @@
 #
 #   docker compose -p slotcast-no-slots -f docker-compose.yml -f cluster/no-slots/compose.yaml up --build
 #   redis-cli -p 6379 SET greeting hello
-#   redis-cli -p 7001 SENTINEL GET-MASTER-ADDR-BY-NAME mymaster
+#   redis-cli -p 7401 SENTINEL GET-MASTER-ADDR-BY-NAME mymaster
 #
 # With `-p` the project has volumes of its own. It needs them, because a data directory keeps its mode.
 x-node: &node
   environment:
     SLOTCAST_CLUSTER_ENABLED: "false"
     SLOTCAST_CLUSTER_SHARDS: "1"
+    # 7401, 7402 and so on, which docker-compose.yml publishes.
+    SLOTCAST_CLUSTER_SENTINEL_PORT_OFFSET: "400"
 
 services:
   node-1: *node

@@ -1,7 +1,7 @@
 # kubectl apply -k cluster/no-slots, after the steps of docs/kubernetes.md: a cluster without slots (docs/no-slots.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-resources: [../kubernetes, proxy.yaml]
+resources: [../kubernetes, proxy.yaml, sentinel.yaml]
 configMapGenerator:
   - { name: slotcast-proxy, files: [haproxy.cfg] }
 patches:
@@ -17,3 +17,6 @@ patches:
                 env:
                   - { name: SLOTCAST_CLUSTER_ENABLED, value: "false" }
                   - { name: SLOTCAST_CLUSTER_SHARDS, value: "1" }
+                  - { name: SLOTCAST_CLUSTER_SENTINEL_PORT_OFFSET, value: "400" }
+                ports:
+                  - { name: sentinel, containerPort: 7401 }

@@ -15,6 +15,7 @@ import type { ForwarderPort } from './forwarding/port.ts'
 import type { KeyspaceEvents } from './keyspace-events.ts'
 import type { Monitors } from './monitors.ts'
 import type { NoSlots } from './no-slots/no-slots.ts'
+import type { SentinelLogin } from './no-slots/sentinel-login.ts'
 import type { Pause } from './pause.ts'
 import type { BrokerPorts, Shard } from './ports.ts'
 import type { PubSub } from './pubsub/pubsub.ts'
@@ -65,6 +66,8 @@ export interface BrokerContext {
   readonly errorCounts: ErrorCounts
   readonly users: Users
   readonly logins: Logins
+  /** Present for commands at the Sentinel port. */
+  readonly sentinelLogin?: SentinelLogin
   readonly rights: Rights
   readonly throttle: Throttle
   readonly audit: Audit

@@ -267,7 +267,9 @@ export class Broker {
   }
 
   connect(client: Client, options: SessionOptions): Session {
-    return this.#sessions.open(client, options)
+    const { sentinel } = this.#dispatcher
+    const account = options.isSentinel ? sentinel?.login.accountOf(options) : undefined
+    return this.#sessions.open(client, account === undefined ? options : { ...options, account })
   }
 
   /** `session` acts for `account` from now on, whose client is at `address`. */

@@ -23,6 +23,7 @@ import type { FanOut } from './fan-out-reply.ts'
 import type { Gate } from './gate.ts'
 import type { HeldCommands } from './held-commands.ts'
 import { FollowerDispatcher, HERE } from './no-slots/follower-dispatcher.ts'
+import { SentinelPort } from './no-slots/sentinel-port.ts'
 import { LATER, NO_POSITION, type NodeCommand } from './node-command.ts'
 import type { Parking } from './parking.ts'
 import type { MachinePort, Shard } from './ports.ts'
@@ -50,6 +51,7 @@ export class Dispatcher {
   readonly #fanOut: FanOutDispatcher
   /** Null: there are slots, or the node is standalone. */
   readonly #follower: FollowerDispatcher | null
+  readonly sentinel: SentinelPort | null
   readonly #refusals: Counter
   /** Answers the commands without keys. */
   #emptyMachine: Machine | null = null
@@ -82,6 +84,7 @@ export class Dispatcher {
     this.#fanOut = new FanOutDispatcher(context)
     this.#follower =
       context.noSlots && new FollowerDispatcher(context.noSlots, gate, router, context.scripts)
+    this.sentinel = context.noSlots && new SentinelPort(context, context.noSlots, commands)
     this.#refusals = context.ports.metrics.counter(
       'broker_refused_total',
       'Commands that the broker refused',
@@ -121,7 +124,8 @@ export class Dispatcher {
     const { session, argv } = request
     const { transaction } = session
     if (argv.count === 0) return refusals.emptyCommand
-    const command = this.#commands.find(argv)
+    const sentinel = session.options.isSentinel ? this.sentinel : null
+    const command = (sentinel ?? this.#commands).find(argv)
     if ('kind' in command) return this.#unknown(request, command)
     request.command = command
     this.#found = command.spec
@@ -140,6 +144,7 @@ export class Dispatcher {
       request.hold()
       return null
     }
+    if (sentinel !== null) return this.#atSentinel(request, sentinel)
     const elsewhere = this.#follower === null ? HERE : this.#follower.take(request)
     if (elsewhere !== HERE) return elsewhere
     const shardWork = command.nodeCommand?.shardWork
@@ -219,9 +224,9 @@ export class Dispatcher {
     const { session, argv } = request
     const { users } = this.#context
     if (session.account.user === null && users.isClosedTo(session.address)) return shutOut(session)
-    this.#found = this.#commands.table.named(argv.latin1(0))
+    this.#found = session.options.isSentinel ? null : this.#commands.table.named(argv.latin1(0))
     // EXEC with too many arguments still ends the transaction.
-    if (argv.is(0, 'EXEC')) {
+    if (this.#found?.name === 'exec') {
       session.dropTransaction()
       return refusals.abortedBy(error)
     }
@@ -260,10 +265,14 @@ export class Dispatcher {
     if (command.run === undefined) return wrongArity(command)
     const reply = this.#run(session, argv, request.command, command, position)
     this.#showDone(request, reply !== LATER)
-    if (reply === LATER) return null
-    if (reply === null) session.replies.mark(position, SILENT)
-    else if (request.command.heardInSilence) session.replies.unmark(position, SILENT)
-    return reply ?? OK
+    return replyOfNode(request, reply)
+  }
+
+  /** A command at the Sentinel port. CLIENT PAUSE, MONITOR and the statistics of commands concern the data port. */
+  #atSentinel(request: Request, sentinel: SentinelPort): Reply | null {
+    this.#found = null
+    this.#audit(request)
+    return replyOfNode(request, sentinel.run(request))
   }
 
   /** Runs a command of the node and measures it. */
@@ -465,6 +474,17 @@ function mustHold(session: Session, command: Command): boolean {
   if (command.nodeCommand?.shardWork === 'exec') return mustHoldExec(session)
   if (command.writes) return session.reads > 0 || command.fanOut !== null || command.copies
   return command.barrier
+}
+
+/** What a command of the node has returned, as the dispatcher's result. */
+function replyOfNode(
+  { session, command, position }: Request,
+  reply: Reply | null | typeof LATER,
+): Reply | null {
+  if (reply === LATER) return null
+  if (reply === null) session.replies.mark(position, SILENT)
+  else if (command.heardInSilence) session.replies.unmark(position, SILENT)
+  return reply ?? OK
 }
 
 function keyspaceOf({ machine }: Shard, { database }: Argv): Keyspace {

@@ -36,7 +36,7 @@ export type MemoryPeers = {
 }
 
 export class NodeMemory {
-  readonly #facts: Uint8Array
+  #facts: Uint8Array
   readonly #cluster: MemoryPeers
   readonly #limit: MemoryLimit
   readonly #reviewKeys: (shards: Shards) => void
@@ -95,6 +95,12 @@ export class NodeMemory {
     }
     this.#fullPeers.add(from)
     return facts
+  }
+
+  /** Sends `facts` from now on. */
+  replaceFacts(facts: Uint8Array): void {
+    this.#facts = facts
+    this.#tell(this.#limit.full)
   }
 
   #tell(full: boolean): void {

@@ -102,13 +102,27 @@ export interface Directory {
   leaderOf(shard: ShardId): NodeId
   /** Whether the node is known to be down. CLUSTER NODES shows it as failed. */
   isDown?(node: NodeId): boolean
+  /** The node's port for Sentinel clients. Undefined: it has none, as far as this node knows. */
+  sentinelPortOf?(node: NodeId): number | undefined
+}
+
+/** Whom the Sentinel port serves besides the cluster's users. */
+export type SentinelAccess = {
+  /** Null: it has no password of its own. */
+  readonly password: string | null
+  /** Clients need no login to find the leader. */
+  readonly isOpen: boolean
 }
 
 export type BrokerOptions = {
   /** False: the node looks like a Redis without Cluster. There is one shard, and a command may have any keys. */
   readonly clusterEnabled: boolean
   /** Present if that one shard has replicas on several nodes (docs/no-slots.md). */
-  readonly noSlots?: { readonly sentinelName: string; readonly forwardsWrites: boolean }
+  readonly noSlots?: {
+    readonly sentinelName: string
+    readonly forwardsWrites: boolean
+    readonly sentinelAccess: SentinelAccess
+  }
   /** Added to a node's RESP port to get the port for followers (`CLUSTER SLOTS`); 0: there is none. */
   readonly replicaPortOffset: number
   /** Slotcast's own version. */

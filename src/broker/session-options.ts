@@ -19,6 +19,8 @@ export type SessionOptions = {
    * shown none.
    */
   readonly certificateUser?: string | null
+  /** It came to the Sentinel port. */
+  readonly isSentinel?: boolean
   /** The node that has forwarded its one command. Absent: it is the session of a client of this node. */
   readonly via?: NodeId
   /** The database that it begins with. Absent: 0. */

@@ -154,7 +154,8 @@ export class Sessions implements SessionOwner {
   }
 
   #cleanUp(session: Session): void {
-    const { pause, pubsub, audit, monitors } = this.#context
+    const { pause, noSlots, audit, monitors } = this.#context
+    const pubsub = session.options.isSentinel ? noSlots?.portPubsub : this.#context.pubsub
     if (session.isMonitor) monitors.remove(session)
     audit.left(session)
     session.replies.endTraces()
@@ -165,7 +166,7 @@ export class Sessions implements SessionOwner {
     this.#tally.bytesIn += session.bytesIn
     this.#tally.bytesOut += session.bytesOut
     session.dropTransaction()
-    if (session.subscriptions !== null) pubsub.subscriptions.leave(session.subscriptions)
+    if (session.subscriptions !== null) pubsub?.subscriptions.leave(session.subscriptions)
     this.#gate.inFlight -= session.unanswered
     for (const replica of new Set(session.waits.values())) replica?.forget(session)
     session.waits.clear()

@@ -30,8 +30,8 @@ export type LocalClusterOptions = {
 /** Offsets of a node's ports. The port is base + offset + number of the node. */
 const PORT_OFFSETS = { resp: 0, grpc: 100, peer: 200, admin: 300 } as const
 export type DoorName = keyof typeof PORT_OFFSETS
-/** Offset of the port under which the node is a replica for Redis clients. */
-const REPLICA_PORT_OFFSET = 400
+/** Offset of the second port for Redis clients. The node is a replica there, or without slots a Sentinel. */
+const SECOND_PORT_OFFSET = 400
 /** The nodes are all on this machine, so they need no secret between them. */
 const LOOPBACK = '127.0.0.1'
 export const DOOR_NAMES = Object.keys(PORT_OFFSETS) as readonly DoorName[]
@@ -84,7 +84,7 @@ export class LocalCluster {
    */
   constructor(options: LocalClusterOptions, numbers?: readonly number[]) {
     this.options = options
-    const last = options.portBase + REPLICA_PORT_OFFSET + options.nodes
+    const last = options.portBase + SECOND_PORT_OFFSET + options.nodes
     if (last > PORT_MAX) {
       const base = `--port-base ${options.portBase}`
       throw new OperationalError('CONFIG', `${base} is too high: the last port would be ${last}`)
@@ -157,7 +157,8 @@ export class LocalCluster {
         enabled: cluster,
         shards: cluster ? Math.min(Math.max(nodes, SHARDS_MIN), SHARDS_MAX) : 1,
         replicas_per_shard: !cluster && nodes >= 5 ? 5 : nodes >= 3 ? 3 : 1,
-        replica_port_offset: cluster && nodes >= 3 ? REPLICA_PORT_OFFSET : 0,
+        replica_port_offset: cluster && nodes >= 3 ? SECOND_PORT_OFFSET : 0,
+        ...(cluster || nodes < 3 ? {} : { sentinel_port_offset: SECOND_PORT_OFFSET }),
       },
     })
   }

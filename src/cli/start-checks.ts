@@ -132,7 +132,8 @@ async function checkFree(cluster: LocalCluster, environment: Environment): Promi
 export async function checkPorts({ node, cluster }: NodeConfig): Promise<void> {
   for (const door of DOOR_NAMES) await probe(node[door].listen)
   const { host, port } = node.resp.listen
-  if (cluster.replicaPortOffset > 0) await probe({ host, port: port + cluster.replicaPortOffset })
+  for (const offset of [cluster.replicaPortOffset, cluster.sentinelPortOffset])
+    if (offset > 0) await probe({ host, port: port + offset })
 }
 
 function makeDirectory(dataDir: string): void {

@@ -128,6 +128,11 @@ export class Supervisor {
     ]
     const { admin } = (this.#children[0] as Child).advertise
     say(`console: ${ca === undefined ? 'http' : 'https'}://${admin}/`)
+    const { sentinelPortOffset: offset, sentinelName } = this.#config.cluster
+    if (offset > 0) {
+      const ports = this.#children.map(({ listen }) => listen.resp.port + offset)
+      say(`sentinels: ports ${ports.join(', ')}, name ${sentinelName}`)
+    }
     const command = this.#config.cluster.mode === 'no-slots' ? ' ROLE' : ''
     say(
       `ready: ${count} node${count > 1 ? 's' : ''} after ${seconds} s; try: ${['redis-cli', ...flags].join(' ')} -p ${resp.port}${command}`,

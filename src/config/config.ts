@@ -81,6 +81,8 @@ export type NodeConfig = {
       /** Serves clients on other machines although nobody needs a password. */
       readonly open: boolean
     }
+    /** Whom the Sentinel port serves besides the cluster's users. Null: it has no password of its own. */
+    readonly sentinel: { readonly password: string | null; readonly isOpen: boolean }
     /** The nodes that create the cluster, by id. This one is among them, unless it joins. */
     readonly seeds: readonly Seed[]
     /** Absent: the node is a founder. */
@@ -101,6 +103,8 @@ export type NodeConfig = {
     readonly enabled: boolean
     readonly mode: Mode
     readonly sentinelName: string
+    /** Offset from a node's RESP port to its Sentinel port. 0: there is none. */
+    readonly sentinelPortOffset: number
     readonly forwardWrites: boolean
     readonly redeliverPops: boolean
     readonly redeliverWindowMs: number
@@ -255,6 +259,7 @@ function nodeConfigFrom(settings: Settings, reading: Reading): NodeConfig {
         ...(password === null ? {} : { passwordText: password }),
         open: settings['node.security.open'],
       },
+      sentinel: sentinelAccessFrom(settings, reading),
       seeds,
       ...(join === null ? {} : { join }),
       log: { level: settings['node.log.level'] },
@@ -281,6 +286,18 @@ function nodeConfigFrom(settings: Settings, reading: Reading): NodeConfig {
   }
   checkRelations(config, faults)
   return config
+}
+
+function sentinelAccessFrom(settings: Settings, reading: Reading): NodeConfig['node']['sentinel'] {
+  const { faults } = reading.findings
+  const key = 'node.sentinel.password'
+  const password =
+    secretOf(settings[key], settings[`${key}_file`], { key, ...reading })?.text ?? null
+  const isOpen = settings['node.sentinel.open']
+  if (password !== null && isOpen) faults.push(`${key} and node.sentinel.open are both set`)
+  if (Buffer.byteLength(password ?? '') > limits.passwordBytesMax)
+    faults.push(`${key} may have at most ${limits.passwordBytesMax} bytes`)
+  return { password, isOpen }
 }
 
 function tlsConfigFrom(settings: Settings, faults: string[]): TlsConfig | null {
@@ -316,15 +333,17 @@ function clusterConfigFrom(
   const enabled = settings['cluster.enabled']
   const shardsAuto = enabled ? Math.min(Math.max(nodes, SHARDS_AUTO_MIN), SHARDS_AUTO_MAX) : 1
   const replicasAuto = !enabled && nodes >= 5 ? 5 : nodes >= 3 ? 3 : 1
+  const mode = modeOf(enabled, nodes <= 1 && !joins)
   return {
     name: settings['cluster.name'],
     enabled,
-    mode: modeOf(enabled, nodes <= 1 && !joins),
+    mode,
     forwardWrites: settings['cluster.forward_writes'],
     redeliverPops: settings['cluster.redeliver_pops'],
     redeliverWindowMs: settings['cluster.redeliver_window_ms'],
     redeliverWindowFor: settings['cluster.redeliver_window_for'],
     sentinelName: settings['cluster.sentinel_name'],
+    sentinelPortOffset: mode === 'no-slots' ? settings['cluster.sentinel_port_offset'] : 0,
     shards: settings['cluster.shards'] || shardsAuto,
     replicasPerShard: settings['cluster.replicas_per_shard'] || replicasAuto,
     replicaPortOffset: enabled ? settings['cluster.replica_port_offset'] : 0,
@@ -374,7 +393,8 @@ function checkRelations({ node, cluster }: NodeConfig, faults: string[]): void {
     faults.push(`node.security.password may have at most ${limits.passwordBytesMax} bytes`)
   }
   checkAddresses(node, faults)
-  checkReplicaPort(node, cluster.replicaPortOffset, faults)
+  checkOffset(node, 'cluster.replica_port_offset', cluster.replicaPortOffset, faults)
+  checkOffset(node, 'cluster.sentinel_port_offset', cluster.sentinelPortOffset, faults)
 }
 
 function isWildcard({ host }: Address): boolean {
@@ -395,8 +415,9 @@ function checkAddresses(node: NodeConfig['node'], faults: string[]): void {
   }
 }
 
-function checkReplicaPort(
+function checkOffset(
   { resp, ...node }: NodeConfig['node'],
+  key: OptionKey,
   offset: number,
   faults: string[],
 ): void {
@@ -404,9 +425,7 @@ function checkReplicaPort(
   const others = [node.grpc, node.peer, node.admin].map(({ listen }) => listen.port)
   if (offset === 0) return
   if (Math.max(port, resp.advertise.port + offset) > 65_535 || others.includes(port)) {
-    faults.push(
-      `cluster.replica_port_offset ${offset} leads to port ${port}, which is taken or invalid`,
-    )
+    faults.push(`${key} ${offset} leads to port ${port}, which is taken or invalid`)
   }
 }
 

@@ -9,8 +9,9 @@
 // so they can be changed node by node while the cluster runs.
 
 import { limits } from '../base/limits.ts'
+import { NO_SLOTS_OPTIONS, SENTINEL_LOGIN_OPTIONS } from './no-slots-options.ts'
 import type { Option } from './option.ts'
-import { CLUSTER_NAME, HOST_LABEL, HTTP_URL, NODE_ID, SENTINEL_NAME } from './shapes.ts'
+import { CLUSTER_NAME, HOST_LABEL, HTTP_URL, NODE_ID } from './shapes.ts'
 
 const KiB = 1024
 const MiB = 1024 * KiB
@@ -30,34 +31,7 @@ export const OPTIONS = {
     agreed: true,
     doc: 'Whether clients see slots and redirects. `false` means one shard: a standalone node with one seed, a [cluster without slots](../no-slots.md) with three or more.',
   },
-  'cluster.sentinel_name': {
-    kind: 'text',
-    default: 'mymaster',
-    shape: SENTINEL_NAME,
-    doc: 'Without slots: the leader’s name in `SENTINEL MASTERS`, which redis-py reads. Other Sentinel commands accept any name.',
-  },
-  'cluster.forward_writes': {
-    kind: 'flag',
-    default: false,
-    doc: 'Without slots: followers forward RESP writes to the leader instead of answering `READONLY`.',
-  },
-  'cluster.redeliver_pops': {
-    kind: 'flag',
-    default: true,
-    doc: 'Without slots: a new leader puts back [blocking pops](../no-slots.md#blocking-pops) whose reply may be lost, so a failover can deliver twice. `false` can lose them instead.',
-  },
-  'cluster.redeliver_window_ms': {
-    kind: 'duration',
-    default: 100,
-    range: [0, 5000],
-    doc: 'Pops answered this shortly before a failover are also put back, unless the client has popped again. 0 turns this off.',
-  },
-  'cluster.redeliver_window_for': {
-    kind: 'choice',
-    default: 'relayed',
-    choices: ['relayed', 'all'],
-    doc: '`relayed` gives that window to Celery’s pops and to scripts that take due jobs (Sidekiq, Huey), `all` to every blocking pop. Celery needs `all` with a changed `sep` or `priority_steps`.',
-  },
+  ...NO_SLOTS_OPTIONS,
   'cluster.shards': {
     kind: 'integer',
     default: 0,
@@ -357,6 +331,7 @@ export const OPTIONS = {
     default: false,
     doc: 'Serves other machines without a password, so anybody there can read and delete all data. Otherwise a new node with a reachable address needs a password to start.',
   },
+  ...SENTINEL_LOGIN_OPTIONS,
   'node.tls.certificate': {
     kind: 'path',
     default: '',

@@ -32,6 +32,7 @@ const READY_MS_MAX = 60_000
 const LOG_LINES_SHOWN = 30
 /** Offset of the ports at which nodes listen whose peer ports the switchboard has. */
 const BEHIND_SWITCHBOARD = 400
+export const SENTINEL_PORT_OFFSET = 400
 
 type Ended = { readonly code: number | null; readonly signal: NodeJS.Signals | null }
 
@@ -246,6 +247,11 @@ export class LocalCluster {
 
   respPort(node: number): number {
     return this.#base + node
+  }
+
+  /** Open if the cluster has the setting `sentinel_port_offset: SENTINEL_PORT_OFFSET`. */
+  sentinelPort(node: number): number {
+    return this.respPort(node) + SENTINEL_PORT_OFFSET
   }
 
   grpcAddress(node: number): string {

@@ -1,18 +1,19 @@
-// The Sentinel modes of five clients on one cluster without slots, with TLS and a login, while its leader changes.
+// The Sentinel modes of eight clients on one cluster without slots, with TLS and a login, while its leader changes.
 //
 // Each program keeps a writer, a blocked reader and a subscriber at work. For each line of its input it shows that all
 // three are served, and that a replica reads what was written. The clients are told nothing about the change.
+// The first five show the application's login at the Sentinel port, the others that port's own password.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LocalCluster } from '../chaos/cluster.ts'
-import { askAt, listOf } from '../chaos/connection.ts'
+import { LocalCluster, SENTINEL_PORT_OFFSET } from '../chaos/cluster.ts'
+import { askAt, Connection, listOf } from '../chaos/connection.ts'
 import { LOGIN, withUser } from '../shared/application-user.ts'
 import { makeCertificates } from '../shared/certificates.ts'
 import { missingGo } from '../shared/go.ts'
 import { buildMaven, missingMaven } from '../shared/maven.ts'
 import { until } from '../shared/until.ts'
-import { binaryPath, programPath, type RedisClient, run } from './client.ts'
+import { binaryPath, has, programPath, type RedisClient, run } from './client.ts'
 import { Program } from './program.ts'
 import { redisPy } from './redis-py.ts'
 
@@ -20,6 +21,11 @@ const STEP_MS_MAX = 90_000
 const GO = programPath('go-redis')
 const GO_BINARY = binaryPath('go-redis-sentinel')
 const JEDIS = programPath('jedis')
+const LETTUCE = programPath('lettuce')
+const REDIS_RS = programPath('redis-rs')
+const SENTINEL_PASSWORD = 'only-for-sentinels'
+/** This client is given the data ports as its Sentinels. */
+const AT_DATA_PORTS = 'node-redis-at-data-ports'
 
 function inNode(name: string): RedisClient {
   const command = [process.execPath, programPath('sentinel.ts')]
@@ -29,6 +35,7 @@ function inNode(name: string): RedisClient {
 const CLIENTS: readonly RedisClient[] = [
   inNode('ioredis'),
   inNode('node-redis'),
+  inNode(AT_DATA_PORTS),
   redisPy('redis_py_sentinel.py'),
   {
     name: 'go-redis',
@@ -42,7 +49,33 @@ const CLIENTS: readonly RedisClient[] = [
     build: () => buildMaven(JEDIS),
     command: ['java', '-cp', `${JEDIS}/target/program.jar`, 'Sentinel'],
   },
+  {
+    name: 'lettuce',
+    missing: () => missingMaven(LETTUCE),
+    build: () => buildMaven(LETTUCE),
+    command: ['java', '-XX:TieredStopAtLevel=1', '-jar', `${LETTUCE}/target/program.jar`],
+  },
+  {
+    name: 'redis-rs',
+    missing: () =>
+      !has('cargo', 'fetch', '--locked', '--manifest-path', `${REDIS_RS}/Cargo.toml`) &&
+      'there is no cargo, or it does not get the crates',
+    build: () => run(REDIS_RS, 'cargo', 'build', '--locked', '--target-dir', 'target'),
+    command: [`${REDIS_RS}/target/debug/redis-rs-sentinel`],
+  },
+  {
+    name: 'phpredis',
+    missing: () => !has('php', '--ri', 'redis') && 'there is no php with the extension redis',
+    build() {},
+    command: ['php', programPath('phpredis_sentinel.php')],
+  },
 ]
+
+function sentinelsOf(cluster: LocalCluster, name: string): string {
+  const portOf = (node: number): number =>
+    name === AT_DATA_PORTS ? cluster.respPort(node) : cluster.sentinelPort(node)
+  return cluster.nodes.map(({ number }) => `127.0.0.1:${portOf(number)}`).join()
+}
 
 /** The node that calls itself the leader, without `but`. Waits until there is one. */
 async function leaderOf(cluster: LocalCluster, but = 0): Promise<number> {
@@ -94,6 +127,41 @@ async function checkLog(cluster: LocalCluster, name: string): Promise<void> {
   assert.deepEqual([...new Set(log)].slice(0, acknowledged), expected, name)
 }
 
+/** Lettuce subscribes to every channel of every Sentinel. */
+async function checkLettuceHearsNoApplication(cluster: LocalCluster): Promise<void> {
+  for (const { number } of cluster.nodes) {
+    const sentinel = await Connection.open(cluster.sentinelPort(number))
+    const data = await Connection.open(cluster.respPort(number))
+    await sentinel.ask(['AUTH', SENTINEL_PASSWORD])
+    await data.ask(['AUTH', LOGIN.SLOTCAST_USER, LOGIN.SLOTCAST_PASSWORD])
+    const bytesSent = async (): Promise<number> => {
+      const clients = String(await sentinel.ask(['CLIENT', 'LIST']))
+      return Number(/ psub=1 .* lib-name=Lettuce .* tot-net-out=(\d+)/.exec(clients)?.[1])
+    }
+    const message = 'x'.repeat(100_000)
+    assert.equal(await data.ask(['PUBLISH', 'unheard', message]), 0)
+    assert.ok((await bytesSent()) < message.length)
+    for (const connection of [sentinel, data]) connection.close()
+  }
+}
+
+/** It comes before all other events, so that only `+sdown` can make Lettuce look again. */
+async function checkLettuceLeavesDeadReplica(
+  cluster: LocalCluster,
+  lettuce: Program,
+): Promise<void> {
+  const follower = cluster.node(((await leaderOf(cluster)) % 3) + 1)
+  const step = `without ${cluster.respPort(follower.number)}`
+  await follower.kill()
+  try {
+    lettuce.say(step)
+    await lettuce.tells(lettuce.steps.length, step, STEP_MS_MAX)
+  } finally {
+    follower.start()
+    await cluster.awaitReady()
+  }
+}
+
 test('Sentinel clients follow the leader', { timeout: 900_000 }, async t => {
   const clients: RedisClient[] = []
   for (const client of CLIENTS) {
@@ -102,23 +170,38 @@ test('Sentinel clients follow the leader', { timeout: 900_000 }, async t => {
     if (skip === false) clients.push(client)
   }
   const tls = await makeCertificates()
-  await LocalCluster.run({ noSlots: true, tls }, cluster =>
+  const settings = { sentinel_port_offset: SENTINEL_PORT_OFFSET }
+  const node = { sentinel: { password: SENTINEL_PASSWORD } }
+  await LocalCluster.run({ noSlots: true, settings, node, tls }, cluster =>
     withUser(cluster, async () => {
-      const addresses = cluster.nodes.map(({ number }) => `127.0.0.1:${cluster.respPort(number)}`)
-      const environment = { SLOTCAST_CACERT: tls.ca, ...LOGIN }
+      const environment = {
+        SLOTCAST_CACERT: tls.ca,
+        SLOTCAST_SENTINEL_PASSWORD: SENTINEL_PASSWORD,
+        ...LOGIN,
+      }
       const programs = clients.map(
-        ({ name, command }) => new Program([...command, addresses.join(), name], environment),
+        ({ name, command }) =>
+          new Program([...command, sentinelsOf(cluster, name), name], environment),
       )
+      const lettuce = programs[clients.findIndex(({ name }) => name === 'lettuce')]
       try {
-        for (const [i, round] of ['calm', ...Object.keys(CHANGES)].entries()) {
+        for (const round of ['calm', ...Object.keys(CHANGES)]) {
           await CHANGES[round]?.(cluster, await leaderOf(cluster))
+          const told = programs.map(({ steps }) => steps.length)
           for (const program of programs) program.say(round)
           for (const [k, { name }] of clients.entries())
             await t.test(
               `${name}: ${round}`,
-              async () => void (await programs[k]?.tells(i, round, STEP_MS_MAX)),
+              async () => void (await programs[k]?.tells(told[k] ?? 0, round, STEP_MS_MAX)),
             )
           await cluster.awaitReady()
+          if (round !== 'calm' || lettuce === undefined) continue
+          await t.test('lettuce: gets no messages of applications', () =>
+            checkLettuceHearsNoApplication(cluster),
+          )
+          await t.test('lettuce: leaves a dead replica', () =>
+            checkLettuceLeavesDeadReplica(cluster, lettuce),
+          )
         }
         for (const { name } of clients) await checkLog(cluster, name)
       } finally {

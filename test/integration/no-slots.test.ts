@@ -7,7 +7,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { connect } from '../../src/client/index.ts'
-import { LocalCluster } from '../chaos/cluster.ts'
+import { LocalCluster, SENTINEL_PORT_OFFSET } from '../chaos/cluster.ts'
 import { askAt, Connection, fieldOf, listOf, Refused } from '../chaos/connection.ts'
 import { said, slotcast } from '../chaos/operator.ts'
 import { RedisServer, ServerTarget } from '../conformance/server-target.ts'
@@ -85,6 +85,19 @@ async function likeSentinel(cluster: LocalCluster): Promise<void> {
   const named = ['GET-MASTER-ADDR-BY-NAME', 'MASTER', 'REPLICAS', 'SLAVES', 'SENTINELS', 'CKQUORUM']
   const words = [...named.map(word => `${word} mymaster`), 'MASTERS', 'MYID', 'MASTER', 'NOSUCH']
   const lines = words.map(word => `SENTINEL ${word}`)
+  const absent = ['GET a', 'SELECT 0', 'ECHO a', 'MULTI', 'EXEC', 'CONFIG GET a', 'PUBSUB CHANNELS']
+  const atSentinel = [
+    ...lines,
+    ...absent,
+    'ROLE',
+    'HELLO',
+    'PING',
+    'PUBLISH a b',
+    'AUTH a',
+    'ACL WHOAMI',
+    'INFO sentinel',
+    'INFO replication',
+  ]
   const atReplica = ['ROLE', 'SET a 1', 'GET absent', 'MULTI', 'DEL a', 'EXEC']
   try {
     await passes(async () => {
@@ -92,6 +105,10 @@ async function likeSentinel(cluster: LocalCluster): Promise<void> {
       const [at, beside] = [cluster.respPort(leader), cluster.respPort((leader % 3) + 1)]
       const expected = await shapesAt(ports[0] ?? 0, lines)
       for (const port of [at, beside]) assert.deepEqual(await shapesAt(port, lines), expected)
+      assert.deepEqual(
+        await shapesAt(cluster.sentinelPort(leader), atSentinel),
+        await shapesAt(ports[0] ?? 0, atSentinel),
+      )
       assert.deepEqual(await shapesAt(at, ['ROLE']), await shapesAt(primary.port, ['ROLE']))
       assert.deepEqual(await shapesAt(beside, atReplica), await shapesAt(replica.port, atReplica))
       assert.equal(fieldOf(await askAt(beside, ['HELLO']), 'role'), 'replica')
@@ -208,7 +225,8 @@ async function lostDisk(cluster: LocalCluster): Promise<void> {
 }
 
 test('a cluster without slots', async t => {
-  await LocalCluster.run({ noSlots: true }, async cluster => {
+  const settings = { sentinel_port_offset: SENTINEL_PORT_OFFSET }
+  await LocalCluster.run({ noSlots: true, settings }, async cluster => {
     await t.test('answers as Sentinel and Redis do', { skip: missing(SENTINEL) }, () =>
       likeSentinel(cluster),
     )

@@ -68,10 +68,14 @@ export class Logins {
     this.#wrong = metrics.counter('acl_denied_auth_total', 'Logins with a wrong name or password')
   }
 
-  /** The same as `find`. A wrong login is counted, and noted in ACL LOG. */
-  check(credentials: Credentials, source: LoginSource): Account | ErrorReply {
+  /** The same as `find` of `judge`. A wrong login is counted, and noted in ACL LOG. */
+  check(
+    credentials: Credentials,
+    source: LoginSource,
+    judge: Pick<Logins, 'find'> = this,
+  ): Account | ErrorReply {
     if (this.#users.isClosedTo(source.address)) return protectedMode
-    const found = this.find(credentials)
+    const found = judge.find(credentials)
     if (found !== wrongPassword) return found
     this.#wrong.add()
     const { object, client, context = 'toplevel' } = source

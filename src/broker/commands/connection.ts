@@ -122,13 +122,13 @@ const hello: Run = (context, session, argv, position) => {
     return context.users.isLoading ? context.users.refusal : helloNeedsLogin
   session.protocol = protocol
   if (nameAt > 0) setName(session, argv, nameAt)
+  const known = { server: 'redis', version: REDIS_VERSION, proto: protocol, id: session.id }
+  if (session.options.isSentinel)
+    return record({ ...known, mode: 'sentinel', modules: EMPTY_ARRAY })
   const { noSlots, ports } = context
   const greeting = (leader: NodeId): Reply =>
     record({
-      server: 'redis',
-      version: REDIS_VERSION,
-      proto: protocol,
-      id: session.id,
+      ...known,
       mode: ports.options.clusterEnabled ? 'cluster' : 'standalone',
       role: leader === ports.self ? LEADER_WORD : 'replica',
       modules: EMPTY_ARRAY,
@@ -140,7 +140,8 @@ const hello: Run = (context, session, argv, position) => {
 
 const auth: Run = (context, session, argv, position) => {
   if (argv.count > 3) return syntaxError
-  if (argv.count === 2 && context.users.find(DEFAULT_USER)?.isOpen === true) return noPassword
+  const isOpen = context.users.find(DEFAULT_USER)?.isOpen && !context.sentinelLogin?.hasPassword
+  if (argv.count === 2 && isOpen) return noPassword
   const name = argv.count === 2 ? DEFAULT_USER : argv.latin1(1)
   const password = argv.bytes(argv.count - 1)
   const found = checkLogin(context, session, name, password, 'AUTH', position)

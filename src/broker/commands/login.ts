@@ -34,6 +34,7 @@ export function checkLogin(
       address: session.address,
       door: session.options.door,
     },
+    context.sentinelLogin,
   )
   if (found !== wrongPassword) return found
   if (inTransaction) {

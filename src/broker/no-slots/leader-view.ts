@@ -6,7 +6,7 @@
 import type { Timer } from '../../base/clock.ts'
 import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
 import { OK } from '../../machine/reply.ts'
-import type { NodeRecord, ShardRecord } from '../../topology/slot-map.ts'
+import type { Address, NodeRecord, ShardRecord } from '../../topology/slot-map.ts'
 import type { BrokerPorts } from '../ports.ts'
 
 /** How long a leader waits for a majority. */
@@ -60,6 +60,11 @@ export class LeaderView {
     const { nodes } = this.#ports.directory.map()
     const voters = (this.shard?.voters ?? []).filter(id => id !== leader)
     return voters.sort((a, b) => a - b).flatMap(id => nodes.get(id) ?? [])
+  }
+
+  /** Where a node answers Sentinel clients: at its port for them if one is known, or else at its data port. */
+  sentinelAddressOf({ id, resp }: NodeRecord): Address {
+    return { host: resp.host, port: this.#ports.directory.sentinelPortOf?.(id) ?? resp.port }
   }
 
   /** Runs at the end of every turn. @returns whether the leader has changed */

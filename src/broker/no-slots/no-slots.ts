@@ -1,11 +1,12 @@
 // What a node does for RESP clients in a cluster without slots: it acts as a Redis leader or replica, and as a Sentinel
 // (docs/no-slots.md). Clients of the other doors get redirects, as in every cluster.
 
+import { Metrics } from '../../base/metrics.ts'
 import { NO_NODE, type NodeId } from '../../base/types.ts'
 import type { ErrorReply } from '../../machine/reply.ts'
 import type { PipelinePort } from '../forwarding/pipeline.ts'
-import type { BrokerOptions, BrokerPorts } from '../ports.ts'
-import type { PubSub } from '../pubsub/pubsub.ts'
+import type { BrokerOptions, BrokerPorts, SentinelAccess } from '../ports.ts'
+import { PubSub } from '../pubsub/pubsub.ts'
 import { inDoubt, leaderChanged, unblocked } from '../refusals.ts'
 import type { Session } from '../session.ts'
 import { FormerClients } from './former-clients.ts'
@@ -25,7 +26,10 @@ export type NoSlotsPorts = {
 export class NoSlots {
   readonly view: LeaderView
   readonly events: SentinelEvents
+  /** The channels of the Sentinel port. They are connected to no peer and to no publisher but `events`. */
+  readonly portPubsub: PubSub
   readonly sentinelName: string
+  readonly sentinelAccess: SentinelAccess
   readonly forwardsWrites: boolean
   readonly former: FormerClients
   readonly context: NoSlotsPorts
@@ -36,19 +40,22 @@ export class NoSlots {
 
   constructor(
     context: NoSlotsPorts,
-    { sentinelName, forwardsWrites }: NonNullable<BrokerOptions['noSlots']>,
+    { sentinelName, sentinelAccess, forwardsWrites }: NonNullable<BrokerOptions['noSlots']>,
   ) {
     const { ports, pubsub, kill } = context
     this.context = context
     this.sentinelName = sentinelName
+    this.sentinelAccess = sentinelAccess
     this.forwardsWrites = forwardsWrites
     this.view = new LeaderView(ports)
-    this.events = new SentinelEvents(ports, pubsub, this.view, sentinelName)
+    this.portPubsub = new PubSub({ ...ports, metrics: new Metrics(), schedule: () => {} })
+    this.events = new SentinelEvents(ports, [pubsub, this.portPubsub], this.view, sentinelName)
     this.former = new FormerClients(ports.clock, kill)
   }
 
   /** Runs at the end of every turn, before sessions go on. */
   look(): void {
+    this.events.look()
     if (!this.view.look()) return
     const led = this.leads
     this.leads = this.view.leader === this.context.ports.self
@@ -70,7 +77,9 @@ export class NoSlots {
   }
 
   #dismiss(mustLeave: (session: Session) => boolean): void {
-    const clients = [...this.context.sessions.values()].filter(each => each.options.door === 'resp')
+    const clients = [...this.context.sessions.values()].filter(
+      ({ options }) => options.door === 'resp' && !options.isSentinel,
+    )
     this.former.add(clients.filter(mustLeave))
   }
 

@@ -83,11 +83,12 @@ export function followerRecords(context: BrokerContext, view: LeaderView, leader
 }
 
 /** Every other node is a Sentinel. */
-export function sentinelRecords(context: BrokerContext): Reply {
+export function sentinelRecords(context: BrokerContext, view: LeaderView): Reply {
   const { directory, self } = context.ports
   const describe = (node: NodeRecord): Reply =>
     record({
       ...common(clusterNodeId(node), node, flagsOf(context, node, 'sentinel')),
+      port: `${view.sentinelAddressOf(node).port}`,
       'last-hello-message': '0',
       'voted-leader': '?',
       'voted-leader-epoch': '0',

@@ -41,6 +41,8 @@ export interface Door {
   readonly signpost: string
   /** The user that the certificate of a client logs in, or null. */
   userOf(socket: Socket): string | null
+  /** Whether the client came to the Sentinel port. */
+  isForSentinel(socket: Socket): boolean
   /** `connection` has replies to write at the end of the turn. */
   dirty(connection: Connection): void
   closed(connection: Connection, reason: string): void
@@ -113,6 +115,7 @@ export class Connection implements Client {
       address: `${socket.remoteAddress ?? ''}:${socket.remotePort ?? 0}`,
       localAddress: `${socket.localAddress ?? ''}:${socket.localPort ?? 0}`,
       certificateUser: door.userOf(socket),
+      isSentinel: door.isForSentinel(socket),
     })
     this.#session.replyBytes = FIRST_REPLY_BYTES
     const isStranger = (): boolean =>

@@ -28,6 +28,8 @@ export type RespDoorOptions = {
   readonly port: number
   /** A second port, for clients that see this node as a replica. Absent or null: there is none. */
   readonly replicaPort?: number | null
+  /** The second port is for Sentinel clients instead. Absent or null: there is none. */
+  readonly sentinelPort?: number | null
   readonly logger: Logger
   readonly metrics: Metrics
   readonly limits?: ConnectionLimits
@@ -55,7 +57,7 @@ export class RespDoor implements Door {
   readonly #options: RespDoorOptions
   readonly #logger: Logger
   readonly #server: Server
-  readonly #replicaServer: Server | null
+  readonly #secondServer: Server | null
   readonly #acceptor: Acceptor | null
   readonly #connections = new Set<Connection>()
   readonly #rejected: Counter
@@ -86,7 +88,8 @@ export class RespDoor implements Door {
     // Half-open: a client that closes its side after its commands still gets the replies.
     const make = (): Server => createServer({ allowHalfOpen: true, noDelay: true }, accept)
     this.#server = make()
-    this.#replicaServer = (options.replicaPort ?? null) === null ? null : make()
+    this.#secondServer =
+      (options.replicaPort ?? options.sentinelPort ?? null) === null ? null : make()
     this.#rejected = metrics.counter('resp_rejected_total', 'Connections over the limit')
     this.#slow = metrics.counter(
       'resp_output_limit_total',
@@ -108,7 +111,7 @@ export class RespDoor implements Door {
 
   /** Opens the door. `done` gets null, or why it cannot be opened. */
   listen(done: (error: OperationalError | null) => void): void {
-    const { port, replicaPort } = this.#options
+    const { port, replicaPort, sentinelPort } = this.#options
     const opened = (error: OperationalError | null): void => {
       if (error === null) {
         this.#stallTimer = setInterval(() => this.#checkStalls(), STALL_CHECK_MS)
@@ -116,10 +119,10 @@ export class RespDoor implements Door {
       }
       done(error)
     }
-    const other = this.#replicaServer
+    const other = this.#secondServer
     this.#listenOn(this.#server, port, error => {
       if (error !== null || other === null) opened(error)
-      else this.#listenOn(other, replicaPort ?? 0, opened)
+      else this.#listenOn(other, replicaPort ?? sentinelPort ?? 0, opened)
     })
   }
 
@@ -148,7 +151,7 @@ export class RespDoor implements Door {
       for (const connection of [...this.#connections]) connection.cut('the node stops')
     }, CLOSE_GRACE_MS)
     this.#acceptor?.close()
-    this.#replicaServer?.close()
+    this.#secondServer?.close()
     this.#server.close(() => {
       clearTimeout(grace)
       done()
@@ -159,6 +162,10 @@ export class RespDoor implements Door {
 
   userOf(socket: Socket): string | null {
     return this.#options.tls?.userOf(socket) ?? null
+  }
+
+  isForSentinel(socket: Socket): boolean {
+    return socket.localPort === this.#options.sentinelPort
   }
 
   dirty(connection: Connection): void {

@@ -111,6 +111,23 @@ test('the replica port must be valid and unused', () => {
   assert.match(fault([text(60_000)]), /leads to port 67001/)
 })
 
+test('the Sentinel port exists only without slots, and must be unused', () => {
+  const text = (offset: number, enabled = false) =>
+    `cluster: { enabled: ${enabled}, sentinel_port_offset: ${offset} }\nnode: { id: n1, seeds: [n1=a:7201, n2=b:7201, n3=c:7201] }`
+  assert.equal(load([text(400)]).cluster.sentinelPortOffset, 400)
+  assert.equal(load([text(400, true)]).cluster.sentinelPortOffset, 0)
+  assert.match(fault([text(100)]), /sentinel_port_offset 100 leads to port 7101, which is taken/)
+})
+
+test('the Sentinel port has a password, or is open, or neither', () => {
+  const text = (access: string) => [`node: { id: n1, sentinel: { ${access} } }`]
+  assert.deepEqual(load(text('password: abc')).node.sentinel, { password: 'abc', isOpen: false })
+  assert.deepEqual(load(text('open: true')).node.sentinel, { password: null, isOpen: true })
+  assert.match(fault(text('password: abc, open: true')), /node.sentinel.open are both set/)
+  assert.match(fault(text('password: ""')), /node.sentinel.password .*empty/)
+  assert.match(fault(text(`password: ${'x'.repeat(20_000)}`)), /password may have at most/)
+})
+
 test('origins are read from a list or a line', () => {
   const origins = (text: string) => load([`node: { id: n1, admin: { allow_origins: ${text} } }`])
   assert.deepEqual(
