@@ -1,6 +1,6 @@
 // The servers that flows run against. Each starts when the first flow needs it, and all frameworks share it.
 
-import { type ClusterOptions, LocalCluster } from '../chaos/cluster.ts'
+import { type ClusterOptions, LocalCluster, SENTINEL_PORT_OFFSET } from '../chaos/cluster.ts'
 import { Connection, listOf } from '../chaos/connection.ts'
 import { RedisServer } from '../conformance/server-target.ts'
 import { until } from '../shared/until.ts'
@@ -14,7 +14,12 @@ const PATIENT = { raft: { election_ticks: 100 } }
 
 const CLUSTERS = {
   node: { nodes: 1, settings: PATIENT, noSlots: true },
-  replicas: { nodes: 3, settings: PATIENT, noSlots: true },
+  // As in `slotcast dev`. Frameworks that ask for the other Sentinels learn of those ports.
+  replicas: {
+    nodes: 3,
+    settings: { ...PATIENT, sentinel_port_offset: SENTINEL_PORT_OFFSET },
+    noSlots: true,
+  },
   cluster: { nodes: 3, settings: PATIENT },
 } satisfies Record<string, ClusterOptions>
 

@@ -85,7 +85,15 @@ async function likeSentinel(cluster: LocalCluster): Promise<void> {
   const named = ['GET-MASTER-ADDR-BY-NAME', 'MASTER', 'REPLICAS', 'SLAVES', 'SENTINELS', 'CKQUORUM']
   const words = [...named.map(word => `${word} mymaster`), 'MASTERS', 'MYID', 'MASTER', 'NOSUCH']
   const lines = words.map(word => `SENTINEL ${word}`)
-  const absent = ['GET a', 'SELECT 0', 'ECHO a', 'MULTI', 'EXEC', 'CONFIG GET a', 'PUBSUB CHANNELS']
+  const absent = [
+    'GET a',
+    'SELECT 0',
+    'ECHO a',
+    'MULTI a',
+    'EXEC a',
+    'CONFIG GET a',
+    'PUBSUB CHANNELS',
+  ]
   const atSentinel = [
     ...lines,
     ...absent,

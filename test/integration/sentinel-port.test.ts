@@ -63,6 +63,8 @@ async function apartFromData(cluster: LocalCluster): Promise<void> {
   const [data, sentinel] = [cluster.respPort(1), cluster.sentinelPort(1)]
   const absent = ['SET a 1', 'ACL SETUSER x', 'CLIENT PAUSE 1', 'SHUTDOWN', 'MONITOR', 'RESET']
   assert.deepEqual(await talk(sentinel, AUTH, ...absent), ['OK', ...absent.map(() => 'ERR')])
+  const [, help = ''] = await talk(sentinel, AUTH, 'CLIENT HELP')
+  assert.deepEqual([/SETNAME/.test(help), /PAUSE/.test(help)], [true, false])
   const application = await Connection.open(data)
   assert.equal(await application.ask(['PING']), 'PONG')
   const [, , listed = '', described] = await talk(

@@ -62,7 +62,8 @@ export function sentinelInfo(noSlots: NoSlots): Run {
         const lines = fields(context, leader).map(([field, value]) => `${field}:${value}\r\n`)
         return `# ${title}\r\n${lines.join('')}`
       })
-      return { kind: 'verbatim', text: parts.join('\r\n') }
+      // Unlike a data node, Sentinel sends no verbatim string in RESP3.
+      return text(parts.join('\r\n'))
     }
     const namesLeader = all || wanted.includes('SENTINEL')
     return namesLeader ? withLeader(noSlots.view, session, position, make) : make(NO_NODE)

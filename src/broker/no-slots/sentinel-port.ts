@@ -6,10 +6,12 @@
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import { type CommandSpec, isError } from '../../machine/command.ts'
+import { helpReply } from '../../machine/commands/group-lookup.ts'
 import { CommandTable, wrongArity } from '../../machine/commands/table.ts'
 import { type ErrorReply, fail } from '../../machine/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import type { Command, CommandIndex } from '../command-index.ts'
+import { summaries } from '../commands/define.ts'
 import type { Run } from '../node-command.ts'
 import { tooManyArguments } from '../refusals.ts'
 import type { Request } from '../request.ts'
@@ -37,9 +39,15 @@ function tableOf(all: CommandTable): CommandTable {
   }
   const containers = Object.entries(SUBCOMMANDS).map(([name, words]) => ({
     ...named(name),
-    subcommands: new Map(words.map(word => [word, named(`${name}|${word}`)])),
+    subcommands: new Map([...words, 'help'].map(word => [word, named(`${name}|${word}`)])),
   }))
   return new CommandTable([...COMMANDS.map(named), ...containers])
+}
+
+/** HELP of a command, with only these subcommands. */
+function helpOf(name: string, words: readonly string[]): [string, Run] {
+  const behaviours = Object.fromEntries(words.map(word => [word, {}]))
+  return [`${name}|help`, () => helpReply(name.toUpperCase(), summaries(name, behaviours))]
 }
 
 export class SentinelPort {
@@ -65,6 +73,7 @@ export class SentinelPort {
       ['role', () => sentinelRole(noSlots)],
       ['info', sentinelInfo(noSlots)],
       ['publish', () => noPublishing],
+      ...Object.entries(SUBCOMMANDS).map(([name, words]) => helpOf(name, words)),
     ])
   }
 
