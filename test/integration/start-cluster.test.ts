@@ -30,6 +30,11 @@ test('clusters of every form run side by side, and survive killLeader', async ()
       await using cluster = await startCluster(form)
       const client = await cluster.connect()
       await client.streams.append('orders', { item: 'book' })
+      if ('password' in form) {
+        const sentinel = new Redis((cluster.nodes[0]?.port ?? 0) + 400, { password: form.password })
+        const role = await sentinel.role().finally(() => sentinel.disconnect())
+        assert.deepEqual(role, ['sentinel', ['mymaster']])
+      }
       const before = pidsOf(cluster)
       const killed = await cluster.killLeader('orders')
       await eventually(() => !isAlive(before[cluster.nodes.indexOf(killed)] ?? 0))
