@@ -106,7 +106,7 @@ export interface Directory {
   sentinelPortOf?(node: NodeId): number | undefined
 }
 
-/** Whom the Sentinel port serves besides the cluster's users. */
+/** The clients that the Sentinel port serves besides the cluster's users. */
 export type SentinelAccess = {
   /** Null: it has no password of its own. */
   readonly password: string | null

@@ -81,7 +81,7 @@ export type NodeConfig = {
       /** Serves clients on other machines although nobody needs a password. */
       readonly open: boolean
     }
-    /** Whom the Sentinel port serves besides the cluster's users. Null: it has no password of its own. */
+    /** The logins of the Sentinel port. Null: it has no password of its own. */
     readonly sentinel: { readonly password: string | null; readonly isOpen: boolean }
     /** The nodes that create the cluster, by id. This one is among them, unless it joins. */
     readonly seeds: readonly Seed[]

@@ -23,6 +23,7 @@ const GO_BINARY = binaryPath('go-redis-sentinel')
 const JEDIS = programPath('jedis')
 const LETTUCE = programPath('lettuce')
 const REDIS_RS = programPath('redis-rs')
+const REDIS_RS_TARGET = binaryPath('redis-rs')
 const SENTINEL_PASSWORD = 'only-for-sentinels'
 /** This client is given the data ports as its Sentinels. */
 const AT_DATA_PORTS = 'node-redis-at-data-ports'
@@ -60,8 +61,8 @@ const CLIENTS: readonly RedisClient[] = [
     missing: () =>
       !has('cargo', 'fetch', '--locked', '--manifest-path', `${REDIS_RS}/Cargo.toml`) &&
       'there is no cargo, or it does not get the crates',
-    build: () => run(REDIS_RS, 'cargo', 'build', '--locked', '--target-dir', 'target'),
-    command: [`${REDIS_RS}/target/debug/redis-rs-sentinel`],
+    build: () => run(REDIS_RS, 'cargo', 'build', '--locked', '--target-dir', REDIS_RS_TARGET),
+    command: [`${REDIS_RS_TARGET}/debug/redis-rs-sentinel`],
   },
   {
     name: 'phpredis',

@@ -1,5 +1,5 @@
-// The messages by which Sentinel tells of a new leader, and of nodes that go down or come back. Each node publishes them
-// to its own subscribers, at the data port and at the Sentinel port.
+// The messages by which Sentinel tells of a new leader, and of nodes that go down or come back. Each node publishes
+// them to its own subscribers, at the data port and at the Sentinel port.
 
 import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
 import { type Address, clusterNodeId, type NodeRecord } from '../../topology/slot-map.ts'

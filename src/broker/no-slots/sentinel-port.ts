@@ -45,8 +45,8 @@ function tableOf(all: CommandTable): CommandTable {
 }
 
 /** HELP of a command, with only these subcommands. */
-function helpOf(name: string, words: readonly string[]): [string, Run] {
-  const behaviours = Object.fromEntries(words.map(word => [word, {}]))
+function helpOf(name: string, subcommands: readonly string[]): [string, Run] {
+  const behaviours = Object.fromEntries(subcommands.map(word => [word, {}]))
   return [`${name}|help`, () => helpReply(name.toUpperCase(), summaries(name, behaviours))]
 }
 

@@ -165,7 +165,7 @@ export class RespDoor implements Door {
   }
 
   isForSentinel(socket: Socket): boolean {
-    return socket.localPort === this.#options.sentinelPort
+    return socket.localPort === (this.#options.sentinelPort ?? -1)
   }
 
   dirty(connection: Connection): void {
