@@ -1,6 +1,6 @@
 // The logins of the Sentinel port.
 //
-// The cluster's users may use it, with their rights, because many clients send one login to Sentinels and data nodes alike.
+// The cluster's users may use it with their rights, because many clients send one login to Sentinels and data nodes.
 // The port can also have a password of its own, or need none. Neither gives any access to the other ports.
 
 import { assert } from '../../base/assert.ts'
