@@ -43,6 +43,8 @@ export interface Door {
   readonly replicaPort?: number | null
   /** The user that the certificate of a client logs in, or null. */
   userOf(socket: Socket): string | null
+  /** Whether the client came to the Sentinel port. */
+  isForSentinel(socket: Socket): boolean
   /** `connection` has replies to write at the end of the turn. */
   dirty(connection: Connection): void
   closed(connection: Connection, reason: string): void
@@ -116,6 +118,7 @@ export class Connection implements Client {
       localAddress: `${socket.localAddress ?? ''}:${socket.localPort ?? 0}`,
       certificateUser: door.userOf(socket),
       isReplicaPort: socket.localPort === (door.replicaPort ?? -1),
+      isSentinel: door.isForSentinel(socket),
     })
     this.#session.replyBytes = FIRST_REPLY_BYTES
     const isStranger = (): boolean =>
