@@ -10,7 +10,8 @@
 // `now` is the cluster's time in Unix ms (replica/cluster-clock.ts). The state machine has no other clock.
 //
 // `KiB of replies` limits the reply of a command that removes data, 0: the machine's default. The node
-// disconnects a client whose reply is too large, and then the removed data would be lost.
+// disconnects a client whose reply is too large, and then the removed data would be lost. At level 1, 0 marks
+// an entry of the first release (machine/first-release.ts).
 //
 // A command is in its wire form (multibulk.ts), so that a client's bytes need not be converted. A command of a
 // producer session comes after the session (semantics.md 6):

@@ -61,7 +61,7 @@ export type KeySpec = {
 export type ApplyContext = {
   /** The cluster's time, which the leader wrote into the entry; for a query this node's own. Unix ms. */
   readonly now: Ms
-  /** The level of the entry (base/level.ts). From DELIVERY_LEVEL on it never falls. */
+  /** The level of the entry (base/level.ts, first-release.ts). From DELIVERY_LEVEL on it never falls. */
   readonly level: Level
   /** When the shard's leader began, Unix ms (delivery/election.ts). */
   readonly electedAt: Ms

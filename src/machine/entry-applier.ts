@@ -22,7 +22,6 @@ import {
   PAYLOAD_HEADER_BYTES,
   PRODUCER_MARK,
   payloadCount,
-  payloadLevel,
   payloadNow,
   payloadReplyBytes,
   payloadStamp,
@@ -37,6 +36,7 @@ import { CommandRunner, SPREAD } from './command-runner.ts'
 import { runScript } from './commands/scripts.ts'
 import { machineTable } from './commands/table.ts'
 import { type Election, isOutdated, NO_ELECTION } from './delivery/election.ts'
+import { appliedLevel, FIRST_RELEASE_LEVEL } from './first-release.ts'
 import { NO_SLOT } from './key-record.ts'
 import type { Keyspace } from './keyspace.ts'
 import { slotAt } from './moves/command-slot.ts'
@@ -152,8 +152,9 @@ export class EntryApplier implements TransactionSteps {
     const at = this.#at
     // Clocks may return fractions, but IDs are whole numbers.
     at.now = Math.max(0, Math.floor(payloadNow(payload)))
+    const level = appliedLevel(payload, this.#ownership.isKnown)
     // A leader whose map is behind writes a lower level than its predecessor.
-    at.level = Math.max(payloadLevel(payload), this.election.term === 0 ? 0 : DELIVERY_LEVEL)
+    at.level = Math.max(level, this.election.term === 0 ? 0 : DELIVERY_LEVEL)
     if (at.level >= DELIVERY_LEVEL && isOutdated(this.election, term, at.now))
       this.elected({ term, at: at.now })
     at.asked = outcomes !== null
@@ -169,6 +170,7 @@ export class EntryApplier implements TransactionSteps {
     this.scripts.beginEntry()
     this.#end = PAYLOAD_HEADER_BYTES
     this.#takenBytesMax = payloadReplyBytes(payload) || REPLY_BYTES_MAX
+    if (at.level === FIRST_RELEASE_LEVEL) this.#takenBytesMax = Number.POSITIVE_INFINITY
     this.#checks = this.#ownership.mustCheck(payloadStamp(payload))
     const view = new DataView(payload.buffer, payload.byteOffset, payload.length)
     this.#entry = { payload, view, outcomes, count: payloadCount(payload) }
@@ -448,6 +450,7 @@ export class EntryApplier implements TransactionSteps {
     const ownership = this.#ownership
     let slot = ownership.ledgers.all.length > 0 ? slotAt(payload, end) : NO_SLOT
     const sessions = slot < 0 ? ownership.sessions : ownership.sessionsOf(slot)
+    sessions.firstReleaseEntry = this.#at.level === FIRST_RELEASE_LEVEL ? this.index : 0
     const known =
       sequence < 0 ? sequenceTooLarge : sessions.begin(id, epoch, sequence, this.#at.now)
     if (isKnown(known)) {

@@ -13,6 +13,8 @@ import { readReply, writeReply } from './reply-codec.ts'
 const REPLY_FIXED_BYTES = 96
 /** Kind and length of an encoded status such as OK. */
 const SIMPLE_BYTES = 2
+/** What the first release counted for an ID, a number or a null. */
+const SMALL_REPLY_BYTES = 16
 /** Shorter replies are kept as strings, which need less memory than Buffers. */
 const BUFFER_BYTES_MIN = 4096
 /** Fewer removed replies than this are not worth shorter lists. */
@@ -69,6 +71,14 @@ export class KeptReplies {
     if (at < this.#first) return null
     const kept = this.#replies[at] as Kept
     return isEncoded(kept) ? readReply(new Reader(bytesOf(kept))) : kept
+  }
+
+  /** The size of all replies as the first release counted it. */
+  firstReleaseBytes(): number {
+    let bytes = 0
+    for (let i = this.#first; i < this.#replies.length; i += 1)
+      bytes += keptBytes(this.#replies[i] as Kept) - REPLY_FIXED_BYTES || SMALL_REPLY_BYTES
+    return bytes
   }
 
   hasAbove(sequence: number): boolean {

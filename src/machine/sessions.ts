@@ -23,10 +23,13 @@
 //
 // One user cannot take the places of all others: it gets a new producer only while it has fewer than
 // PLACES_SHARE times as many as there are places left.
+//
+// Entries of the first release (first-release.ts) have its limits: fewer producers, none of which is refused or has a
+// time, replies that count without their overhead, and no limit on their sum.
 
 import type { Reader, Writer } from '../base/bytes.ts'
 import { ownerOf } from '../base/producer-mark.ts'
-import type { Ms, Slot } from '../base/types.ts'
+import type { Index, Ms, Slot } from '../base/types.ts'
 import { KeptReplies, type SlotFilter } from './kept-replies.ts'
 import { NO_SLOT } from './key-record.ts'
 import { fail, type Reply } from './reply.ts'
@@ -44,6 +47,7 @@ export const ALL_REPLY_BYTES_MAX = 64 * 1024 * 1024
 const RELIEVED_SHARE = 7 / 8
 /** Producers remembered per shard, if they belong to one user. */
 export const PRODUCERS_MAX = 65_536
+const FIRST_RELEASE_PRODUCERS_MAX = 4096
 const PLACES_SHARE = 8
 /** The same for all users together. */
 const PLACES = PRODUCERS_MAX + PRODUCERS_MAX / PLACES_SHARE
@@ -67,8 +71,10 @@ export class ProducerState {
   epoch: number
   /** Highest number whose reply was dropped; -1: none was. */
   floor = -1
-  /** Time of the entry with its last command; 0: unknown, from an old snapshot. */
+  /** Time of the entry with its last command; 0: unknown, as in the first release. */
   heardAt: Ms = 0
+  /** The last entry of the first release with a command of it. No snapshot needs it, since it ends with an entry. */
+  heardIn: Index = 0
   replies = new KeptReplies()
   /** Numbers and slots of commands that had to wait, in order. Some of their clients may have left. */
   readonly waiting = new Map<number, Slot>()
@@ -93,6 +99,8 @@ export class ProducerSessions {
   readonly #guards: ProducerGuard[] = []
   /** Bytes of all remembered replies and waits. */
   bytes = 0
+  /** Index of the entry with the current command, if the first release's limits hold for it; otherwise 0. */
+  firstReleaseEntry: Index = 0
   readonly #repliesMax: number
   readonly #bytesMax: number
 
@@ -119,8 +127,10 @@ export class ProducerSessions {
   begin(id: string, epoch: number, sequence: number, now: Ms): Reply | ProducerState {
     let producer = this.#producers.get(id)
     if (producer !== undefined && epoch < producer.epoch) return staleEpoch
-    if (producer === undefined && !this.#hasRoom(ownerOf(id), now)) return tooManyProducers
-    if (producer?.epoch !== epoch || producer.heardAt !== now) producer = this.enter(id, epoch, now)
+    if (this.firstReleaseEntry > 0) producer = this.#enterAsFirstRelease(id, epoch)
+    else if (producer === undefined && !this.#hasRoom(ownerOf(id), now)) return tooManyProducers
+    else if (producer?.epoch !== epoch || producer.heardAt !== now)
+      producer = this.enter(id, epoch, now)
     const kept = producer.replies.get(sequence)
     if (kept !== null) return kept
     const isForgotten = sequence <= producer.floor && !producer.waiting.has(sequence)
@@ -140,6 +150,19 @@ export class ProducerSessions {
       producer.heardAt = now
       this.#producers.delete(id)
       this.#producers.set(id, producer)
+    }
+    return producer
+  }
+
+  #enterAsFirstRelease(id: string, epoch: number): ProducerState {
+    const producer = this.enter(id, epoch, 0)
+    if (producer.heardIn === this.firstReleaseEntry) return producer
+    producer.heardIn = this.firstReleaseEntry
+    this.#producers.delete(id)
+    this.#producers.set(id, producer)
+    for (const oldest of this.#producers.values()) {
+      if (this.#producers.size <= FIRST_RELEASE_PRODUCERS_MAX) break
+      this.#forget(oldest)
     }
     return producer
   }
@@ -166,14 +189,20 @@ export class ProducerSessions {
 
   #shorten(producer: ProducerState): void {
     while (producer.replies.size > 1) {
-      if (producer.replies.size <= this.#repliesMax && producer.bytes <= this.#bytesMax) break
+      if (producer.replies.size <= this.#repliesMax && this.#fits(producer)) break
       this.#dropReply(producer)
     }
     if (this.bytes > ALL_REPLY_BYTES_MAX) this.#relieve()
   }
 
+  #fits({ bytes, replies }: ProducerState): boolean {
+    if (bytes <= this.#bytesMax) return true
+    return this.firstReleaseEntry > 0 && replies.firstReleaseBytes() <= this.#bytesMax
+  }
+
   /** Adds the sessions of a ledger, which had all commands for `slots`. The higher epoch and the higher floor hold. */
   merge(ledger: ProducerSessions, slots: SlotFilter, now: Ms): void {
+    this.firstReleaseEntry = 0
     for (const theirs of ledger.#producers.values()) {
       const ours = this.#producers.get(theirs.id)
       if (ours === undefined) {
@@ -208,6 +237,7 @@ export class ProducerSessions {
 
   /** Drops replies and waits until the total is back at RELIEVED_SHARE of its limit. */
   #relieve(): void {
+    if (this.firstReleaseEntry > 0) return
     const relieved = ALL_REPLY_BYTES_MAX * RELIEVED_SHARE
     for (const most of [REPLY_BYTES_MAX, relieved / this.#producers.size])
       for (const producer of this.#producers.values()) {

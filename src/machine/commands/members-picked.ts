@@ -6,9 +6,11 @@
 import type { Argv } from '../../base/argv.ts'
 import { limits } from '../../base/limits.ts'
 import type { ApplyContext, CommandSpec } from '../command.ts'
+import { FIRST_RELEASE_LEVEL } from '../first-release.ts'
 import { parseCount, parseSigned } from '../integers.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
+import type { Prng } from '../prng.ts'
 import {
   bulk,
   EMPTY_ARRAY,
@@ -28,6 +30,8 @@ import { collector, EMPTY_SET } from './members.ts'
 
 const notPositive = fail('ERR value is out of range, must be positive')
 const tooMany = fail('ERR value is out of range')
+/** Above this share of a set, 1 in so many, the first release shuffled all of it. */
+const DRAWN_SHARE = 3
 
 /** `count` null: one member, returned without an array. */
 type PickArgs = { readonly key: string; readonly count: number | null }
@@ -52,6 +56,15 @@ function popOne(state: Keyspace, key: string, set: MemberSet, at: ApplyContext):
   return reply
 }
 
+/** As the first release did. */
+function popOneByOne(set: MemberSet, count: number, prng: Prng, take: VisitMember): void {
+  for (let left = count; left > 0; left -= 1)
+    set.pop(prng, (bytes, from, to) => {
+      take(bytes, from, to)
+      return true
+    })
+}
+
 function popMany(
   state: Keyspace,
   key: string,
@@ -64,12 +77,33 @@ function popMany(
     if (at.taking.word(to - from)) args?.addBytes(bytes, from, to)
   }
   const isAll = count >= set.size
-  const chosen = isAll ? [] : set.choose(count, at.prng, take)
   if (isAll) set.each(take)
+  else if (at.level === FIRST_RELEASE_LEVEL) popOneByOne(set, count, at.prng, take)
+  else {
+    const chosen = set.choose(count, at.prng, take)
+    if (!at.taking.isSpent) set.removeAll(chosen)
+  }
   if (at.taking.isSpent) return replyTooLarge
-  if (!isAll) set.removeAll(chosen)
   noteTaken(state, EVENT.SET, 'spop', key, isAll ? 0 : set.size)
   return args === null ? EMPTY_SET : args.reply('set')
+}
+
+/** As the first release did. In a producer's transaction, the later commands depend on how many numbers this draws. */
+function drawOneByOne(set: MemberSet, count: number, prng: Prng, take: VisitMember): void {
+  const drawn = new Set<string>()
+  if (count * DRAWN_SHARE <= set.size) {
+    while (drawn.size < count)
+      set.random(prng, (bytes, from, to) => drawn.add(bytes.latin1Slice(from, to)))
+  } else {
+    const members: string[] = []
+    set.each((bytes, from, to) => members.push(bytes.latin1Slice(from, to)))
+    for (let i = 0; i < count; i += 1) {
+      const k = i + prng.below(members.length - i)
+      drawn.add(members[k] as string)
+      members[k] = members[i] as string
+    }
+  }
+  for (const member of drawn) take(Buffer.from(member, 'latin1'), 0, member.length)
 }
 
 function parseSrandmember(argv: Argv): PickArgs | ErrorReply {
@@ -103,6 +137,8 @@ export const memberPickCommands: readonly CommandSpec[] = [
       const args = BulksBuilder.for(set, most)
       const take = collector(args, at.room)
       if (wanted >= set.size) set.each(take)
+      else if (wanted > 0 && at.level === FIRST_RELEASE_LEVEL)
+        drawOneByOne(set, wanted, at.prng, take)
       else if (wanted > 0) set.choose(wanted, at.prng, take)
       else
         for (let left = -wanted; left > 0 && !at.room.isSpent; left -= 1) set.random(at.prng, take)

@@ -2,6 +2,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
+import { FIRST_RELEASE_LEVEL } from '../first-release.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { array, integer, ONE, type Reply, text, ZERO } from '../reply.ts'
@@ -33,6 +34,8 @@ function applySmove(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const from = argv.latin1(1)
   const to = argv.latin1(2)
   const source = state.set(from)
+  // The first release removed an expired target even then.
+  if (isError(source) && at.level === FIRST_RELEASE_LEVEL) state.set(to)
   if (!(source instanceof MemberSet)) return source ?? ZERO
   const target = state.set(to)
   if (isError(target)) return target

@@ -14,6 +14,7 @@ import {
   writePayloadHeader,
 } from '../../../src/base/payload.ts'
 import type { Machine } from '../../../src/machine/machine.ts'
+import type { Ownership } from '../../../src/machine/moves/ownership.ts'
 import { Removals } from '../../../src/machine/removals.ts'
 import { dump } from '../../../src/machine/types/dump.ts'
 import { Runner, recordsOf, restored, snapshotBytes } from '../../unit/machine/run.ts'
@@ -54,6 +55,9 @@ function speak(machine: Machine, now: number, index: number): void {
   const payload = Buffer.concat([Buffer.alloc(PAYLOAD_HEADER_BYTES), mark, command])
   writePayloadHeader(payload, now, 1)
   machine.apply(payload, index, null)
+  // The samples have the digest of this header, which is that of the first release, and the time that later ones keep.
+  for (const producer of (machine.ownership as Ownership).sessions.producers())
+    producer.heardAt = now
 }
 
 const EVERY_TYPE = `snapshot of version ${USUAL}, every type`

@@ -12,6 +12,7 @@ import type { Wait } from '../../../src/base/wait.ts'
 import type { CommandSpec } from '../../../src/machine/command.ts'
 import { Machine } from '../../../src/machine/machine.ts'
 import { bulk, type Reply } from '../../../src/machine/reply.ts'
+import { REPLY_BYTES_MAX } from '../../../src/machine/reply-room.ts'
 import {
   ALL_REPLY_BYTES_MAX,
   PRODUCER_KEPT_MS,
@@ -49,7 +50,7 @@ class Shard {
   send(...sends: Send[]): unknown[] {
     this.index += 1
     const payload = Buffer.concat([Buffer.alloc(PAYLOAD_HEADER_BYTES), ...sends.map(marked)])
-    writePayloadHeader(payload, 1000 + this.index + this.later, sends.length)
+    writePayloadHeader(payload, 1000 + this.index + this.later, sends.length, REPLY_BYTES_MAX)
     const outcomes: (Reply | Wait)[] = []
     this.machine.apply(payload, this.index, outcomes)
     return outcomes.map(plain)
@@ -317,7 +318,7 @@ test('skipped-again: a waiting command that runs again is skipped if its produce
     whole,
     marked({ sequence: 2 }),
   ])
-  writePayloadHeader(payload, 2000, 2)
+  writePayloadHeader(payload, 2000, 2, REPLY_BYTES_MAX)
   const outcomes: (Reply | Wait)[] = []
   shard.machine.apply(payload, 2, outcomes)
   assert.deepEqual(outcomes.map(plain), ['1001-0', '2000-0'])
@@ -332,7 +333,7 @@ function markedTransaction(now: number, sequence: number, ...all: readonly strin
     mark.subarray(0, mark.indexOf('*')),
     writeTransaction([], all.length, commands),
   ])
-  writePayloadHeader(bytes, now, 1)
+  writePayloadHeader(bytes, now, 1, REPLY_BYTES_MAX)
   return bytes
 }
 
