@@ -33,6 +33,8 @@ function findCommit(wanted: string | undefined): string | null {
   return [git('rev-parse', 'HEAD'), ...parents].find(each => levelOf(each) < LEVELS.max) ?? null
 }
 
+/** It knew no cluster versions. Its data and its users' programs keep working. */
+export const FIRST_RELEASE = 'e8b5b7b'
 /** Clusters of this build can be upgraded node by node. */
 export const LAST_RELEASE = '3a69e18f'
 
