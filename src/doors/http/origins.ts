@@ -3,6 +3,8 @@
 // A browser lets any page send a request to any address, and names the page's origin. Requests of other origins are
 // refused unless they are configured. Clients that are no browsers send no origin. Browsers send none either for
 // images and links, but `Sec-Fetch-Site` tells where they are from: each would open an event stream.
+// They send that header only over HTTPS and to localhost. So a worker's GET, which takes entries, is refused
+// whenever a browser does not show where it is from.
 //
 // A `*` admits pages that the operator has never seen. They may read, append and work for a group, and change no more.
 
@@ -86,7 +88,10 @@ export class Origins {
     }
     const foreign = this.#allowed.has(ANY_ORIGIN) ? null : this.#foreign(request)
     const reason = foreign ?? this.#unnamed(request)
-    return reason === null ? null : `${reason}: see node.admin.allow_origins`
+    if (reason !== null) return `${reason}: see node.admin.allow_origins`
+    return mayBeEmbedded(request) && isWorkerByGet(request)
+      ? 'this GET would take entries, and may come from a page of another site: use POST'
+      : null
   }
 
   #foreign(request: IncomingMessage): string | null {
@@ -122,4 +127,20 @@ export class Origins {
 function isOwn(origin: string, { headers: { host = '' }, socket }: IncomingMessage): boolean {
   const isOwnName = origin === `https://${host}` || origin === `http://${host}`
   return isOwnName && (schemeOf(socket) === 'http' || origin.startsWith('https:'))
+}
+
+/** Whether a browser may have sent the request for an image, a link or a script of another site, or in advance. */
+function mayBeEmbedded(request: IncomingMessage): boolean {
+  const { origin, referer, 'sec-fetch-site': site, 'user-agent': agent = '' } = request.headers
+  if (request.headers['sec-purpose'] !== undefined) return true
+  if (origin !== undefined) return false
+  if (site !== undefined) return site !== 'none' && site !== 'same-origin'
+  if (referer !== undefined) return !isOwn(URL.parse(referer)?.origin ?? '', request)
+  // A page can leave out the referrer. It cannot change the agent unless it names its origin.
+  return agent.startsWith('Mozilla/')
+}
+
+function isWorkerByGet({ method, url }: IncomingMessage): boolean {
+  const match = method === 'GET' ? route(method, url) : null
+  return match !== null && 'id' in match && match.id === 'consumeGroup'
 }

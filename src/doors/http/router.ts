@@ -1,6 +1,7 @@
 // Finds the operation of a request in the table of api/routes.ts.
 //
-// A GET changes nothing, because browsers send one for every image and link of a page.
+// Browsers send a GET for every image and link of a page, so a GET changes nothing. The exception is a worker's event
+// stream, for EventSource: origins.ts makes sure that no other site asks for it.
 
 import { segmentOf } from '../../api/address.ts'
 import { OPERATION_IDS, type OperationId, ROUTES } from '../../api/routes.ts'
@@ -20,7 +21,11 @@ export type RouteFault = {
   readonly headers?: Readonly<Record<string, string>>
 }
 
-const TABLE = OPERATION_IDS.map(id => ({ id, ...ROUTES[id], parts: ROUTES[id].path.split('/') }))
+const TABLE = OPERATION_IDS.flatMap(id => {
+  const { method, path } = ROUTES[id]
+  const methods = id === 'consumeGroup' ? ['GET', method] : [method]
+  return methods.map(method => ({ id, method, parts: path.split('/') }))
+})
 
 const MALFORMED = /%(?![0-9a-f]{2})/i
 /** Paths that take the group as a parameter. */

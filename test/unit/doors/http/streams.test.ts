@@ -324,8 +324,8 @@ const METHODS: readonly (readonly [method: string, path: string, allow: string])
   ['PATCH', 'KEY', 'GET, POST, DELETE'],
   ['POST', 'KEY/events', 'GET'],
   ['DELETE', 'KEY/groups/g/ack', 'POST'],
-  ['GET', 'KEY/groups/g/events?consumer=me', 'POST'],
-  ['GET', 'KEY/events?group=g&consumer=me', 'POST'],
+  ['DELETE', 'KEY/groups/g/events?consumer=me', 'GET, POST'],
+  ['DELETE', 'KEY/events?group=g&consumer=me', 'GET, POST'],
 ]
 for (const [method, path, allow] of METHODS) {
   test(`${method} ${path} is refused, and the response names ${allow}`, async () => {
@@ -336,11 +336,48 @@ for (const [method, path, allow] of METHODS) {
   })
 }
 
-test('a GET takes no entry for a consumer, and makes no group', async () => {
+const WORKER_PATHS = ['groups/g/events?consumer=me', 'events?group=g&consumer=me']
+const BROWSER = { 'user-agent': 'Mozilla/5.0' }
+
+test('a worker reads by GET on both paths, as a program or from a page that is allowed', async () => {
+  ask('XGROUP', 'CREATE', key, 'g', '0', 'MKSTREAM')
+  await post(`${key}?id=1-0`, { n: 1 })
+  for (const path of WORKER_PATHS)
+    for (const headers of [
+      {},
+      { ...BROWSER, origin: 'https://board.example.org', 'sec-fetch-site': 'cross-site' },
+      { ...BROWSER, 'sec-fetch-site': 'same-origin' },
+      { ...BROWSER, 'sec-fetch-site': 'none' },
+      { ...BROWSER, referer: `http://127.0.0.1:${door.port}/page` },
+    ]) {
+      const response = await fetch(url(`${key}/${path}`), { headers })
+      assert.equal(response.status, 200, JSON.stringify(headers))
+      let text = ''
+      for await (const part of response.body ?? []) {
+        text += Buffer.from(part).toString()
+        if (text.includes('data: ')) break
+      }
+      assert.match(text, /^id: 1-0$/m)
+    }
+})
+
+test('a GET that may come from another site takes no entry and makes no group, nor does a HEAD', async () => {
   await post(`${key}?id=1-0`, { n: 1 })
   ask('XGROUP', 'CREATE', key, 'g', '0')
-  for (const path of ['groups/g/events?consumer=me', 'groups/new/events?consumer=me&create=0']) {
-    for (const method of ['GET', 'HEAD']) await fetch(url(`${key}/${path}`), { method })
+  for (const path of [...WORKER_PATHS, 'groups/new/events?consumer=me&create=0']) {
+    assert.equal((await fetch(url(`${key}/${path}`), { method: 'HEAD' })).status, 405)
+    for (const headers of [
+      { origin: 'https://other.example' },
+      { 'sec-fetch-site': 'cross-site' },
+      { 'sec-fetch-site': 'same-site' },
+      { 'sec-fetch-site': 'none', 'sec-purpose': 'prefetch' },
+      { referer: 'http://other.example/' },
+      { referer: 'no address' },
+      BROWSER,
+    ]) {
+      const { status } = await fetch(url(`${key}/${path}`), { headers })
+      assert.equal(status, 403, JSON.stringify(headers))
+    }
   }
   assert.deepEqual(ask('XPENDING', key, 'g', '-', '+', '9'), { kind: 'array', items: [] })
   const groups = ask('XINFO', 'GROUPS', key)
