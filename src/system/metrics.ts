@@ -1,5 +1,5 @@
 // Metrics of the process and its machine. Those of the process have the names that prom-client gives them, so that
-// dashboards for Node.js work.
+// dashboards for Node.js work. Some also have the name that the first release gave them.
 
 import { readdirSync, statfsSync, statSync } from 'node:fs'
 import { constants, PerformanceObserver } from 'node:perf_hooks'
@@ -35,6 +35,11 @@ export function measureProcess(metrics: Metrics, openFilesMax: number): void {
   gauge('process_cpu_user_seconds_total', 'CPU time used by the program.', () => cpu('user'))
   gauge('process_cpu_system_seconds_total', 'CPU time used by the kernel.', () => cpu('system'))
   gauge('process_cpu_seconds_total', 'CPU time used by both.', () => cpu('user') + cpu('system'))
+  gauge(
+    'process_cpu_seconds',
+    'Older name of process_cpu_seconds_total.',
+    () => cpu('user') + cpu('system'),
+  )
   gauge('process_resident_memory_bytes', 'Resident memory.', () => process.memoryUsage.rss())
   gauge('process_max_fds', 'Limit of open files and sockets.', () => openFilesMax)
   metrics.series({
@@ -50,6 +55,7 @@ export function measureProcess(metrics: Metrics, openFilesMax: number): void {
     'Objects in the heap, including garbage.',
     memory('heapUsed'),
   )
+  gauge('nodejs_heap_used_bytes', 'Older name of nodejs_heap_size_used_bytes.', memory('heapUsed'))
   gauge('nodejs_external_memory_bytes', 'Memory outside the heap.', memory('external'))
   gauge('nodejs_array_buffers_bytes', 'Of that memory, the buffers.', memory('arrayBuffers'))
   measureLoop(metrics)
@@ -99,6 +105,15 @@ function measureLoop(metrics: Metrics): void {
     })
   for (const percent of [50, 90, 99])
     lag(`p${percent}`, `${percent}th percentile`, () => timerDelay.percentile(percent))
+  metrics.gauge({
+    name: 'nodejs_eventloop_delay_seconds',
+    help: 'Event loop delay since the last scrape, under its older name.',
+    label: 'quantile',
+    read: () =>
+      new Map(
+        [0.5, 0.99, 0.999, 1].map(q => [`${q}`, timerDelay.percentile(q * 100) / NS_PER_SECOND]),
+      ),
+  })
   // Gauges are read in the order of their registration, so the last one begins the next period.
   lag('max', 'maximum', () => {
     const { max } = timerDelay
@@ -115,12 +130,17 @@ function measureCollector(metrics: Metrics): void {
       metrics.histogram('nodejs_gc_duration_seconds', help, { kind }),
     ]),
   )
+  const all = metrics.histogram(
+    'nodejs_gc_pause_seconds',
+    'Pauses of the garbage collector, of all kinds.',
+  )
   new PerformanceObserver(list => {
     for (const entry of list.getEntries()) {
       const { kind } = (entry as unknown as { detail: { kind: number } }).detail
       // Node.js has no name for a minor collection that marks and sweeps.
       const histogram = pauses.get(kind) ?? pauses.get(GC_KINDS.minor)
       histogram?.observe(entry.duration / MS_PER_SECOND)
+      all.observe(entry.duration / MS_PER_SECOND)
     }
   }).observe({ entryTypes: ['gc'] })
 }

@@ -33,6 +33,17 @@ export function exposeMetrics(context: BrokerContext, clients: Sessions, gate: G
     'Commands received since the start or CONFIG RESETSTAT',
     () => tally.commands,
   )
+  gauge('broker_commands', 'Older name of slotcast_broker_commands_total', () => tally.commands)
+  gauge(
+    'resp_carry_bytes',
+    'Older name of slotcast_clients_received_bytes',
+    () => clients.received.bytes,
+  )
+  gauge(
+    'resp_output_bytes',
+    'Older name of slotcast_clients_unread_bytes',
+    () => clients.unread.bytes,
+  )
   gauge('keyspace_hits_total', 'Reads that found their key', () => tally.keyHits)
   gauge('keyspace_misses_total', 'Reads that did not find their key', () => tally.keyMisses)
   gauge(

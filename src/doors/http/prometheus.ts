@@ -40,7 +40,8 @@ function writeFamilies<T extends { readonly name: string; readonly help: string 
 function writeGauge(lines: string[], gauge: Gauge): void {
   const { name, help, label = 'of' } = gauge
   const value = gauge.read()
-  head(lines, name, help, typeOf(name))
+  // Prometheus reserves this label for summaries.
+  head(lines, name, help, label === 'quantile' ? 'summary' : typeOf(name))
   if (typeof value === 'number') {
     lines.push(`${nameOf(name)} ${number(value)}`)
     return
