@@ -9,6 +9,7 @@ import { type TestContext, test } from 'node:test'
 import { Client } from '../chaos/client.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import type { Plain } from '../chaos/connection.ts'
+import { released } from '../golden/released/names.ts'
 import { Authority } from '../shared/authority.ts'
 import { metricsFaults } from '../shared/metrics-rules.ts'
 import { until } from '../shared/until.ts'
@@ -89,6 +90,14 @@ test('the metrics of a cluster with hostile names', { timeout: 240_000 }, async 
       const documented = cells.join().match(/(?<=`)(slotcast|process|nodejs)_\w+/g) ?? []
       const served = texts[0]?.match(/(?<=^# TYPE )\w+/gm) ?? []
       assert.deepEqual(documented.toSorted(), served.toSorted())
+    })
+
+    await t.test('have the names of all releases', () => {
+      const served = new Set(texts[0]?.match(/(?<=^# TYPE )\w+/gm))
+      assert.deepEqual(
+        released('metric').filter(name => !served.has(name)),
+        [],
+      )
     })
 
     await t.test('show one leader of each shard, and replicas that agree', async () => {
