@@ -60,7 +60,7 @@ function popOne(state: Keyspace, key: string, set: MemberSet, at: ApplyContext):
 function popOneByOne(set: MemberSet, count: number, prng: Prng, take: VisitMember): void {
   for (let left = count; left > 0; left -= 1)
     set.pop(prng, (bytes, from, to) => {
-      take(bytes, from, to)
+      take(bytes, from, to, bytes, 0, 0)
       return true
     })
 }
@@ -103,7 +103,10 @@ function drawOneByOne(set: MemberSet, count: number, prng: Prng, take: VisitMemb
       members[k] = members[i] as string
     }
   }
-  for (const member of drawn) take(Buffer.from(member, 'latin1'), 0, member.length)
+  for (const member of drawn) {
+    const bytes = Buffer.from(member, 'latin1')
+    take(bytes, 0, bytes.length, bytes, 0, 0)
+  }
 }
 
 function parseSrandmember(argv: Argv): PickArgs | ErrorReply {
