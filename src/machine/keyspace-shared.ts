@@ -2,15 +2,24 @@
 //
 // Only `blockEntries` and `scriptTime` are replicated state.
 
+import type { Database } from '../base/database.ts'
+import type { Grant } from '../base/grant.ts'
 import { FIRST_LEVEL, type Level } from '../base/level.ts'
 import type { Index, Ms } from '../base/types.ts'
-import type { KeyListener } from './key-events.ts'
+import { Growth } from './delivery/growth.ts'
+import type { HeldEvents, KeyListener } from './key-events.ts'
 import type { Micros } from './time-reply.ts'
 import { TouchedKeys } from './touched-keys.ts'
 import { BLOCK_ENTRIES } from './types/stream.ts'
 
 /** Reads that found their key, and those that did not. */
 export type Lookups = { keyHits: number; keyMisses: number }
+
+/** See undo/savepoint.ts. */
+type Savepoint = { addDatabase(number: Database): void; release(): void }
+
+/** Nanoseconds. */
+const STRAIN_MAX = 5_000_000
 
 export class KeyspaceShared {
   /** The time of the entry or the query. */
@@ -44,12 +53,20 @@ export class KeyspaceShared {
   changeNumber = 0
   /** Gets keyspace events; null: none. */
   listener: KeyListener | null = null
+  /** Takes them in its place while a script runs that may be undone. */
+  heldEvents: HeldEvents | null = null
+  /** Null: no script has run lately. */
+  savepoint: Savepoint | null = null
   /** Number of keys that this node has removed because they expired. */
   expired = 0
   /** The node's counts for INFO. */
   lookups: Lookups = { keyHits: 0, keyMisses: 0 }
   /** False while an entry is applied whose clients are at another node, or gone: its reads are not counted. */
   isAsked = true
+  /** The memory that delivery may still take in this entry. */
+  readonly growth = new Growth()
+  /** Nanoseconds of long work since the entry has paused. It only decides when the entry pauses next. */
+  strain = 0
   /** The work that the command of a script may still `spend`. Other commands have no such bound. */
   workLeft = Number.POSITIVE_INFINITY
 
@@ -63,6 +80,13 @@ export class KeyspaceShared {
   spend(work: number): boolean {
     this.workLeft -= work
     return this.workLeft >= 0
+  }
+
+  /** Whether commands have worked so long that their entry should pause. That begins the count anew. */
+  takeStrain(): boolean {
+    if (this.strain < STRAIN_MAX) return false
+    this.strain = 0
+    return true
   }
 
   /**
@@ -97,6 +121,21 @@ export class KeyspaceShared {
     write()
     this.isAsSource = false
     ;[this.now, this.blockEntries, this.listener, this.expired] = own
+  }
+
+  /** Runs a write again, as part of an earlier entry. It causes no events, and its reads are not counted. */
+  asBefore(entry: { now: Ms; index: Index; level: Level } & Grant, write: () => void): void {
+    const own = [this.now, this.index, this.level, this.listener, this.isAsked] as const
+    this.now = entry.now
+    this.index = entry.index
+    this.level = entry.level
+    this.listener = null
+    this.isAsked = false
+    const { bytes, isShort } = this.growth
+    this.growth.begin(entry)
+    write()
+    this.growth.begin({ bytes, isShort })
+    ;[this.now, this.index, this.level, this.listener, this.isAsked] = own
   }
 
   /** Lets all commands that wait run again, in every database. */

@@ -1,9 +1,10 @@
 // Limits the size of a reply while a command builds it.
 //
 // Commands whose replies can have any size take room for each item before they add it, and stop when
-// there is none left. All replies of a transaction share one room.
+// there is none left. All replies of a transaction share one room, and its time for patterns.
 
-import { fail, type Reply } from './reply.ts'
+import { limits } from '../base/limits.ts'
+import { failAtLimit, type Reply } from './reply.ts'
 
 /** The default, and the limit for replies that become part of the state. */
 export const REPLY_BYTES_MAX = 64 * 1024 * 1024
@@ -14,16 +15,19 @@ const WORD_BYTES = 24
 /** The same for a stream entry with its ID and fields. */
 export const ENTRY_BYTES = 384
 
-export const replyTooLarge = fail(
+export const replyTooLarge = failAtLimit(
   'ERR the reply is too large for this node (half of cluster.limits.unread_bytes_max): ask for less at a time',
 )
 
 export class ReplyRoom {
+  /** See `MatchBudget`. */
+  matchLeft: number = limits.matchWorkMax
   #left = REPLY_BYTES_MAX
 
   /** Starts anew with room for `bytes`. */
   begin(bytes: number): void {
     this.#left = bytes
+    this.matchLeft = limits.matchWorkMax
   }
 
   /** Bytes that are left; negative: it is spent. */

@@ -3,6 +3,7 @@
 // `R` is the state machine's reply. A replica passes replies on and does not read them.
 
 import type { Argv } from '../base/argv.ts'
+import type { Grants } from '../base/grant.ts'
 import type { Pop } from '../base/pop.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
 import type { ReplicaId } from '../base/replica-id.ts'
@@ -41,6 +42,8 @@ export interface StateMachine<R> {
   begin(payload: Buffer, index: Index, outcomes: (R | Wait)[] | null, term: Term): void
   /** Runs about `most` commands of the entry. @returns whether it is done */
   goOn(most: number): boolean
+  /** `goOn` will not be called any more. */
+  abandon?(): void
   /** A running hash over everything applied: equal index, equal digest, on every node. */
   digest(): number
   snapshot(): SnapshotReader
@@ -56,6 +59,8 @@ export interface StateMachine<R> {
   readonly alarms?: AlarmClock
   /** Bytes that one reply may take on this node; absent: it sets no bound. */
   replyBytesMax?(): number
+  /** Absent or null: the memory that an entry takes has no bound. */
+  readonly grants?: Grants | null
   /** Absent: no command ever answers `Wait`. */
   readonly blocking?: Blocking<R>
   /** Set by a replica that keeps unanswered pops. */
@@ -134,6 +139,8 @@ export type FailureReason =
   | 'moved'
   /** Surely not done: the slot of the command has left this shard, or is about to. */
   | 'slot-moved'
+  /** A read at a follower that has a leader, and did not catch up with it in time. */
+  | 'lagging'
   /** Done or not done: leadership was lost before the fate of the entry was known. */
   | 'in-doubt'
   /** A wait that ended because leadership was lost. */

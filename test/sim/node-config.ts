@@ -46,6 +46,7 @@ export function configOf(
       queues: { stuckAfter: 30_000, seriesMax: 1_000 },
       tracing: { endpoint: '', sampleRatio: null },
       slowLog: { slowerThanMicros: 10_000, lengthMax: 128 },
+      keyspaceEvents: knobs.keyspaceEvents ?? '',
       tls: null,
       debugCommands: 'no',
     },
@@ -69,6 +70,9 @@ export function configOf(
         unreadBytesMax: 0,
         receivedBytesMax: 0,
         memoryBytesMax: 0,
+        // Endless scripts end soon.
+        scriptWorkMax: 4,
+        scriptMemoryBytesMax: null,
       },
       storage: knobs.storage,
       // No doors here.

@@ -10,6 +10,7 @@ import {
   array,
   type ErrorReply,
   fail,
+  failAtLimit,
   integer,
   NULL,
   notInteger,
@@ -26,7 +27,7 @@ const badType = fail(
 )
 const badOverflow = fail('ERR Invalid OVERFLOW type specified')
 const onlyGet = fail('ERR BITFIELD_RO only supports the GET subcommand')
-const tooMany = fail(`ERR BITFIELD takes at most ${limits.bitFieldsMax} operations`)
+const tooMany = failAtLimit(`ERR BITFIELD takes at most ${limits.bitFieldsMax} operations`)
 
 const OVERFLOWS = ['WRAP', 'SAT', 'FAIL'] as const
 const VERBS = ['GET', 'SET', 'INCRBY'] as const

@@ -3,9 +3,10 @@
 // Claiming an entry that was deleted from the stream removes it from the pending entries instead.
 
 import type { Argv } from '../../base/argv.ts'
+import { UNDO_LEVEL } from '../../base/level.ts'
 import type { ApplyContext, CommandSpec } from '../command.ts'
 import { settle } from '../delivery/settle.ts'
-import { stepOn } from '../delivery/step.ts'
+import { ROW_WORK, stepOn } from '../delivery/step.ts'
 import { groupsChanged, upkeep } from '../delivery/upkeep.ts'
 import { clampToSafe, INT64_MAX, parseInteger } from '../integers.ts'
 import type { Keyspace } from '../keyspace.ts'
@@ -29,7 +30,15 @@ import { PENDING_COUNT } from '../types/pending.ts'
 import { entryReply, type Stream, type StreamEntry } from '../types/stream.ts'
 import { compareIds, type Half, MIN_ID, type StreamId } from '../types/stream-id.ts'
 import { asIs, command } from './facts.ts'
-import { callingConsumer, findGroup, nameReply, shown } from './group-lookup.ts'
+import {
+  callingConsumer,
+  consumerBytes,
+  findGroup,
+  forcedBytes,
+  nameReply,
+  shown,
+  spareIndex,
+} from './group-lookup.ts'
 
 /** A script's work for each consumer that the summary of XPENDING sorts. */
 const CONSUMER_WORK = 100
@@ -40,6 +49,8 @@ const countNotPositive = fail('ERR COUNT must be > 0')
 const ROW_BYTES = 256
 /** XAUTOCLAIM visits at most this many entries for each one that it may return. */
 const ATTEMPTS_FACTOR = 10
+/** From UNDO_LEVEL on it visits at most so many in all, and its cursor leads to the rest. */
+const ATTEMPTS_MAX = 100_000
 const AUTOCLAIM_COUNT_DEFAULT = 100
 /** As in Redis: the largest signed 64-bit number divided by the size of an ID. */
 const AUTOCLAIM_COUNT_MAX = INT64_MAX / 16n
@@ -165,7 +176,11 @@ function listPending(group: Group, range: PendingRange, at: ApplyContext): Reply
 function queryXpending(state: Keyspace, args: XpendingArgs, at: ApplyContext): Reply {
   const found = findGroup(state, args.key, args.group)
   if ('kind' in found) return found
-  if (args.range !== null) return listPending(found.group, args.range, at)
+  if (args.range !== null) {
+    const reply = listPending(found.group, args.range, at)
+    spareIndex(state, found.group)
+    return reply
+  }
   state.shared.spend(found.group.consumerCount * CONSUMER_WORK)
   return summary(found.group)
 }
@@ -173,8 +188,8 @@ function queryXpending(state: Keyspace, args: XpendingArgs, at: ApplyContext): R
 // --- XCLAIM
 
 /** Whether a consumer that loses an entry may have waited for room. */
-function hasPrefetch({ management }: Group): boolean {
-  return management !== null && management.settings.prefetch > 0
+function limitsConsumers({ management }: Group): boolean {
+  return management?.limitsConsumers === true
 }
 
 /** One XCLAIM or XAUTOCLAIM: its consumer, and the reply so far. */
@@ -297,6 +312,9 @@ function applyXclaim(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const options = parseClaimOptions(argv, i, found.group, at.now)
   if ('kind' in options) return options
   const { group, stream } = found
+  const forced = options.force ? forcedBytes(found, ids) : 0
+  const refusal = state.shared.growth.ask(forced + consumerBytes(group, argv.latin1(3)))
+  if (refusal !== null) return refusal
   const step = stepOn(state, argv.latin1(1), stream, at)
   const advances = compareIds(options.lastId, group.lastId) > 0
   if (advances) group.lastId = options.lastId
@@ -324,7 +342,7 @@ function applyXclaim(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     }
   }
   // A waiting XREADGROUP CLAIM must learn of entries that become due earlier than it knows.
-  if (taken && (time < at.now || group.isAwaited || (!options.owned && hasPrefetch(group))))
+  if (taken && (time < at.now || group.isAwaited || (!options.owned && limitsConsumers(group))))
     state.wake(step.key)
   if (advances) groupsChanged(step)
   if (!options.justId) state.queues?.delivered(group, claim.items.length, at)
@@ -368,15 +386,19 @@ const xautoclaim = command('xautoclaim', {
     const found = findGroup(state, args.key, args.group)
     if ('kind' in found) return found
     const { stream, group } = found
+    const refusal = state.shared.growth.ask(consumerBytes(group, args.consumer))
+    if (refusal !== null) return refusal
     const { pending } = group
     const claim = new Claim(state, args.key, found, args.consumer, args.justId, at)
     const step = stepOn(state, args.key, stream, at)
     const dropped: Reply[] = []
     let left = args.count
     let attempts = args.count * ATTEMPTS_FACTOR
+    if (at.level >= UNDO_LEVEL) attempts = Math.min(attempts, ATTEMPTS_MAX)
     pending.seek(args.start)
     while (pending.valid && left > 0 && attempts > 0) {
       attempts -= 1
+      state.shared.strain += ROW_WORK
       const id = pending.id()
       if (!stream.has(id)) {
         settle(step, group, id)
@@ -393,7 +415,7 @@ const xautoclaim = command('xautoclaim', {
       pending.next()
     }
     const next = pending.valid ? pending.id() : MIN_ID
-    if (hasPrefetch(group)) state.wake(args.key)
+    if (limitsConsumers(group)) state.wake(args.key)
     if (!args.justId) state.queues?.delivered(group, claim.items.length, at)
     upkeep(step, group)
     return array([{ kind: 'id', id: next }, array(claim.items), array(dropped)])

@@ -13,6 +13,7 @@ import {
   bulk,
   type ErrorReply,
   fail,
+  failAtLimit,
   integer,
   NULL,
   type Reply,
@@ -38,7 +39,7 @@ import {
 type Source = Values['list' | 'set' | 'zset']
 
 const notDoubles = fail("ERR One or more scores can't be converted into double")
-const tooMuch = fail(
+const tooMuch = failAtLimit(
   `ERR SORT would read more than ${limits.sortReadsMax} elements and keys: sort less at a time`,
 )
 
