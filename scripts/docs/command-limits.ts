@@ -47,6 +47,11 @@ const ROWS: readonly (readonly [string, string, string])[] = [
     bytes(limits.clientNameBytesMax),
     '`ERR client name is longer than`',
   ],
+  [
+    'Time for a pattern on long names, in a command or transaction',
+    `about ${limits.matchWorkMax / 1_000_000} ms`,
+    '`ERR matching the pattern takes too long`',
+  ],
   ['RESP connections', '`cluster.limits.connections_max`', '`ERR max number of clients reached`'],
   ['Data', '`cluster.limits.memory_bytes_max`', '`OOM` for commands that add data'],
 ]

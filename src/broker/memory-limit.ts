@@ -29,6 +29,10 @@ const GROWTH_SHARE_MAX = 1 / 16
  * A heap up to this size is collected at once, which takes 100 ms at most. A larger one is collected in the background.
  */
 const HEAP_AT_ONCE_MAX = 48 * 1024 * 1024
+/** Less growth may be young objects alone, which the engine collects at once. */
+const URGENT_BYTES_MIN = 16 * 1024 * 1024
+/** Times `maxmemory`. So much data is there only after the limit was lowered, and no collection will help. */
+const HOPELESS_SHARE = 2
 /** Time that a background collection takes from the event loop. */
 const COLLECTED_SOON_MS: Ms = 200
 /** Part of `maxmemory` that garbage may use beyond it until a background collection has ended. */
@@ -141,11 +145,12 @@ export class MemoryLimit {
     return this.#exceeds(1)
   }
 
-  /** Whether memory leaves the room for garbage, although a collection may keep it there. */
+  /** Whether memory is about to leave the room for garbage, although a collection may keep it there. */
   #isUrgent(grown: number): boolean {
-    const room = this.#bound * GARBAGE_SHARE_MAX
-    const most = this.#bound + room
-    return this.#collectedTo <= most && grown > room && this.#collectedTo + grown > most
+    const bound = this.#bound
+    const step = Math.max(URGENT_BYTES_MIN, bound * GROWTH_SHARE_MAX)
+    const mayHelp = this.#collectedTo <= bound * HOPELESS_SHARE
+    return mayHelp && grown > step && this.#collectedTo + grown > bound + step
   }
 
   /** Collecting a large heap at once would block the node for seconds and cost it all leaderships. */

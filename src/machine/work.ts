@@ -332,7 +332,7 @@ export const SLOW_WRITES: ReadonlySet<string> = new Set([...COPYING, 'restore'])
 
 /** The same for reads, whose replies may be short all the same. */
 export const SLOW_READS: ReadonlySet<string> = new Set(
-  'hscan lcs sort_ro sscan zdiff zinter zintercard zscan zunion'.split(' '),
+  'hrandfield hscan lcs sort_ro srandmember sscan zdiff zinter zintercard zrandmember zscan zunion'.split(' '),
 )
 
 /** Memory that one of COPYING adds. */

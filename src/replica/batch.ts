@@ -223,6 +223,8 @@ export class Batch<R> {
     if (wanted <= this.#scratch.length) return
     let capacity = this.#scratch.length * 2
     while (capacity < wanted) capacity *= 2
+    // A batch of this size takes no further command.
+    if (wanted > 2 * limits.entryBytesSoftMax) capacity = wanted
     const grown = Buffer.allocUnsafeSlow(capacity)
     this.#scratch.copy(grown, 0, 0, this.#used)
     this.#scratch = grown

@@ -60,7 +60,9 @@ function collectSoon(done: () => void): void {
 export function makeProcessPort(memoryBytes: number): ProcessPort {
   // The flag must be set before the context is created.
   setFlagsFromString('--expose-gc')
-  const collect = runInNewContext('gc') as () => void
+  const gc = runInNewContext('gc') as (options?: { readonly type: 'minor' }) => void
+  // Dead buffers count as used until the next collection of any kind begins.
+  const freeBuffers = (): void => gc({ type: 'minor' })
   let growsFreely = false
   const asleep = new Int32Array(new SharedArrayBuffer(4))
   return {
@@ -88,8 +90,15 @@ export function makeProcessPort(memoryBytes: number): ProcessPort {
       const { user, system } = process.cpuUsage()
       return { user: user / US_PER_SECOND, system: system / US_PER_SECOND }
     },
-    collect,
-    collectSoon,
+    collect: () => {
+      gc()
+      freeBuffers()
+    },
+    collectSoon: done =>
+      collectSoon(() => {
+        freeBuffers()
+        done()
+      }),
     growFreely: isFree => {
       if (isFree === growsFreely) return
       growsFreely = isFree

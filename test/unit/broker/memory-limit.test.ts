@@ -75,15 +75,12 @@ test('garbage does not make memory full', () => {
 })
 
 test('garbage that leaves its room is collected at once, however recent the last collection', () => {
-  const { pass, heap } = made(100)
-  heap.live = 95
-  for (const [garbage, collections] of [
-    [20, 1],
-    [10, 1],
-    [20, 2],
-  ] as const) {
-    heap.garbage = garbage
-    pass(collections === 1 ? 100 : 10)
+  const MiB = 1024 * 1024
+  const { pass, heap } = made(200 * MiB)
+  heap.live = 195 * MiB
+  for (const [ms, garbage, collections] of [[100, 20, 1], [10, 20, 1], [10, 22, 2]] as const) {
+    heap.garbage = garbage * MiB
+    pass(ms)
     assert.equal(heap.collections, collections)
   }
 })
