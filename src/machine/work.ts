@@ -332,7 +332,9 @@ export const SLOW_WRITES: ReadonlySet<string> = new Set([...COPYING, 'restore'])
 
 /** The same for reads, whose replies may be short all the same. */
 export const SLOW_READS: ReadonlySet<string> = new Set(
-  'hrandfield hscan lcs sort_ro srandmember sscan zdiff zinter zintercard zrandmember zscan zunion'.split(' '),
+  'hrandfield hscan lcs sort_ro srandmember sscan zdiff zinter zintercard zrandmember zscan zunion'.split(
+    ' ',
+  ),
 )
 
 /** Memory that one of COPYING adds. */

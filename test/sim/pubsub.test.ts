@@ -36,6 +36,10 @@ class Ear implements Subscriber {
   }
 
   moved(): void {}
+
+  close(reason: string): void {
+    assert.fail(reason)
+  }
 }
 
 class PubSubScenario {

@@ -78,7 +78,11 @@ test('garbage that leaves its room is collected at once, however recent the last
   const MiB = 1024 * 1024
   const { pass, heap } = made(200 * MiB)
   heap.live = 195 * MiB
-  for (const [ms, garbage, collections] of [[100, 20, 1], [10, 20, 1], [10, 22, 2]] as const) {
+  for (const [ms, garbage, collections] of [
+    [100, 20, 1],
+    [10, 20, 1],
+    [10, 22, 2],
+  ] as const) {
     heap.garbage = garbage * MiB
     pass(ms)
     assert.equal(heap.collections, collections)
