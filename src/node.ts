@@ -360,9 +360,7 @@ export class Node {
         machine.counters = counters
         machine.calendar = calendar
         machine.scriptPorts = this.broker.scriptPorts
-        machine.isFull = () => this.#memory.isFull(shard) || this.turn.diskFull
-        machine.grants = this.#memory.grants.of(shard)
-        machine.keyspace.shared.growth.tally = this.#memory.grants.tally
+        this.#memory.bound(machine, shard, () => this.turn.diskFull)
         machine.keyspace.shared.lookups = this.broker.lookups
         machine.observer = this.broker.meter
         machine.replyBytesMax = () => this.broker.replyBytesMax

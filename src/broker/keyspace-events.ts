@@ -5,7 +5,7 @@
 // Events are collected while a turn applies entries and published at its end. So a client that changes a key it listens
 // to gets the event after its reply. If the setting is off, none of this code runs.
 //
-// A turn keeps a bounded number of events. Whoever listens to a later one gets those before, and is then closed.
+// A turn keeps a bounded number of events. A subscriber of a later one gets those before, and is then closed.
 
 import type { Database } from '../base/database.ts'
 import { EVENT, type KeyListener } from '../machine/key-events.ts'

@@ -1,8 +1,8 @@
 // Decides whether memory is full, so that commands which add data are refused (OOM).
 //
-// The process' memory is read ten times a second, or a hundred times near the limit, and not for each command. The engine's figure includes garbage. So
-// before commands are refused, the garbage is collected, but for no more than a fiftieth of the time, unless much was
-// added.
+// The process' memory is read ten times a second, or a hundred times near the limit, and not for each command. The
+// engine's figure includes garbage. So before commands are refused, the garbage is collected, but for no more than a
+// fiftieth of the time, unless much was added.
 //
 // Three things can end a node: data beyond `maxmemory`, objects beyond the engine's heap, and a process beyond the
 // machine's memory. The last one counts only while there is much data, because freed memory is used again, even if the

@@ -8,6 +8,7 @@ import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/log.ts'
 import type { ProcessPort } from '../base/process.ts'
 import type { Ms, NodeId, ShardId } from '../base/types.ts'
+import type { Machine } from '../machine/machine.ts'
 import { IdleCollection, type Replicas } from './idle-collection.ts'
 import { keyReview, type Shards } from './key-review.ts'
 import { MemoryGrants } from './memory-grants.ts'
@@ -37,7 +38,7 @@ export type MemoryPeers = {
 }
 
 export class NodeMemory {
-  readonly grants: MemoryGrants
+  readonly #grants: MemoryGrants
   readonly #facts: Uint8Array
   readonly #cluster: MemoryPeers
   readonly #limit: MemoryLimit
@@ -57,7 +58,7 @@ export class NodeMemory {
     this.#cluster = cluster
     this.#reviewKeys = keyReview({ clock, process }, settings)
     this.#idleCollection = new IdleCollection({ clock, process })
-    this.grants = new MemoryGrants({ clock, process, logger }, settings, {
+    this.#grants = new MemoryGrants({ clock, process, logger }, settings, {
       isFull: shard => this.isFull(shard),
       isAnyFull: () => this.#limit.full || [...this.#fullPeers].some(peer => cluster.isUp(peer)),
       isFlooded: () => this.#limit.isFlooded,
@@ -80,13 +81,20 @@ export class NodeMemory {
     return this.#limit.freeBytes
   }
 
+  /** Lets the machine of `shard` know how much it may add. */
+  bound(machine: Machine, shard: ShardId, isDiskFull: () => boolean): void {
+    machine.isFull = () => this.isFull(shard) || isDiskFull()
+    machine.grants = this.#grants.of(shard)
+    machine.keyspace.shared.growth.tally = this.#grants.tally
+  }
+
   /** Runs at the end of every turn. */
   look(shards: Shards & Replicas): void {
     this.#idleCollection.look(shards)
     this.#reviewKeys(shards)
     this.#limit.look()
-    this.grants.tally.spareBytes = this.#limit.spareBytes
-    this.grants.look()
+    this.#grants.tally.spareBytes = this.#limit.spareBytes
+    this.#grants.look()
   }
 
   /** Whether a node that holds `shard` is full. Null: only this node is checked. */

@@ -204,7 +204,7 @@ export class Glob {
     return this.#matches(whole, UNLIMITED) === true
   }
 
-  /** Takes from `budget` what matching needs beyond FREE_WORK. @returns null: the budget is spent, and it is not known */
+  /** Takes from `budget` what matching needs beyond FREE_WORK. @returns null: it is spent before the answer is known */
   matchesWithin(whole: string, budget: MatchBudget): boolean | null {
     const before = budget.matchLeft
     budget.matchLeft = Math.max(before, 0) + FREE_WORK

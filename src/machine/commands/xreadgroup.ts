@@ -196,7 +196,7 @@ function withoutMemory(state: Keyspace, args: XreadgroupArgs, at: ApplyContext):
   return new Wait(args.keys.slice(), args.timeout, queue, at.now + NEXT_GRANT_MS)
 }
 
-/** A stream with a last attempt for the reader comes first, or busy streams before it would keep it waiting for ever. */
+/** A stream with a last attempt for the reader comes first, or busy streams before it would starve it. */
 function inTurn(sources: Source[], args: XreadgroupArgs, at: ApplyContext): Source[] {
   if (sources.length === 1 || args.noAck || sources.some(({ after }) => after !== 'new'))
     return sources

@@ -69,7 +69,7 @@ test('events that nobody listens to do not crowd out the others', () => {
   assert.deepEqual([ear.heard, ear.closedFor], [['message __keyspace@0__:last set'], null])
 })
 
-test('whoever misses an event of a burst is closed, and the next turn begins anew', () => {
+test('a subscriber that misses an event of a burst is closed, and the next turn begins anew', () => {
   const { subscribe, turn } = listening()
   const long = 'k'.repeat(60_000)
   const ears = [subscribe(long), subscribe('last'), subscribe('other')]
