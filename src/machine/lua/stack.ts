@@ -62,10 +62,13 @@ export class Stack {
     return ((ints[at + (STATE.top >> 2)] as number) - (ints[at + (STATE.base >> 2)] as number)) >> 4
   }
 
-  /** How deep JSON or MessagePack may nest in the function that runs. */
-  get codecDepthMax(): number {
+  /** Whether JSON or MessagePack may nest deeper than `depth` in the function that runs. */
+  mayNest(depth: number): boolean {
+    if (depth < INNER_CODEC_DEPTH_MAX) return true
     const calls = this.vm.bytes[this.state + STATE.nestedCalls] as number
-    return calls > SHALLOW_CALLS_MAX ? INNER_CODEC_DEPTH_MAX : CODEC_DEPTH_MAX
+    // Redis has the other limit too.
+    if (calls > SHALLOW_CALLS_MAX) this.vm.meetLimit()
+    return calls <= SHALLOW_CALLS_MAX && depth < CODEC_DEPTH_MAX
   }
 
   /** The run is pausing: the host function returns at once. */

@@ -92,7 +92,7 @@ class Decoder {
       return
     if (token !== 'T_OBJ_BEGIN' && token !== 'T_ARR_BEGIN') this.#refuse(token, 'value')
     const lua = this.#lua
-    if (depth >= Math.min(this.#settings.decodeDepth, lua.codecDepthMax) || !lua.reserve(4)) {
+    if (depth >= this.#settings.decodeDepth || !lua.mayNest(depth) || !lua.reserve(4)) {
       lua.raise(
         `Found too many nested data structures (${depth + 1}) at character ${this.#at - this.#start}`,
       )

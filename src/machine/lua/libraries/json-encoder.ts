@@ -52,7 +52,7 @@ class Encoder {
     else if (type === TYPE.boolean) this.#out.text(lua.isTrue(-1) ? 'true' : 'false')
     else if (type === TYPE.nil || type === TYPE.pointer) this.#out.text('null')
     else if (type === TYPE.table) {
-      if (depth >= Math.min(this.#settings.encodeDepth, lua.codecDepthMax) || !lua.reserve(3)) {
+      if (depth >= this.#settings.encodeDepth || !lua.mayNest(depth) || !lua.reserve(3)) {
         lua.raise(`Cannot serialise, excessive nesting (${depth + 1})`)
       }
       const length = this.#arrayLength()

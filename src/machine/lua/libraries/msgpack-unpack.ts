@@ -62,7 +62,7 @@ class Decoder {
   }
 
   #reserve(depth: number): void {
-    if (depth < this.#lua.codecDepthMax && this.#lua.reserve(4)) return
+    if (this.#lua.mayNest(depth) && this.#lua.reserve(4)) return
     this.#lua.raise(
       'stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)',
     )
