@@ -376,7 +376,7 @@ export class Dispatcher {
     const parsed = command.spec.parse?.(argv)
     if (isError(parsed)) return this.#badArguments(command, parsed)
     this.#found = null
-    return this.#context.scripts.runAlone(request, this.#withoutKeys)
+    return this.#context.scripts.runAlone(request, command.spec, this.#withoutKeys)
   }
 
   /** The machine for commands that need no replica. */

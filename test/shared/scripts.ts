@@ -31,8 +31,8 @@ export function runOf(
   words: readonly string[],
   terms = 0,
   rules = '',
-  limits = TEST_LIMITS,
+  limits: RunLimits | null = TEST_LIMITS,
 ): Argv {
   const run = { terms: terms | TERMS.KEEPS, rules, sha: shaOf(text), text: Buffer.from(text) }
-  return runCommand({ ...run, limits }, Argv.of('EVAL', text, ...words)) as Argv
+  return runCommand({ ...run, ...(limits && { limits }) }, Argv.of('EVAL', text, ...words)) as Argv
 }

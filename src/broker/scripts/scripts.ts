@@ -4,6 +4,7 @@
 // after READONLY. In a cluster a script without keys has no shard, and runs on the node that was asked.
 
 import type { Argv } from '../../base/argv.ts'
+import { UNDO_LEVEL } from '../../base/level.ts'
 import type { Ms } from '../../base/types.ts'
 import { type CommandSpec, isError } from '../../machine/command.ts'
 import { evalCommands, noScript } from '../../machine/commands/scripts.ts'
@@ -14,11 +15,10 @@ import { type ErrorReply, fail, type Reply } from '../../machine/reply.ts'
 import { LongRuns } from '../../machine/scripts/long-runs.ts'
 import { PausedScript } from '../../machine/scripts/paused-script.ts'
 import type { ScriptPorts } from '../../machine/scripts/ports.ts'
-import { runCommand, TERMS } from '../../machine/scripts/script-run.ts'
+import { runCommand, type ScriptRun, TERMS } from '../../machine/scripts/script-run.ts'
 import { SHA_DIGITS } from '../../machine/scripts/script-table.ts'
 import type { MachinePort, Shard } from '../ports.ts'
 import { Slices } from '../queues/slices.ts'
-import type { Request } from '../request.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
 import type { Session } from '../session.ts'
 import { textsOf } from '../stats/slow-log.ts'
@@ -37,6 +37,9 @@ export function shaAt(argv: Argv, i: number): string {
 
 /** The scripts that a transaction has given to its shard so far, and those that it loads. */
 type Given = { readonly kept: Set<string>; readonly loaded: Map<string, Script> }
+
+/** See request.ts. */
+type Asked = { readonly session: Session; readonly position: number; readonly argv: Argv }
 
 type WithSettings = { readonly settings: Pick<RuntimeSettings, 'scriptLimits'> }
 
@@ -152,7 +155,8 @@ export class Scripts {
     }
     if (memoryFull(replica.shard)) terms |= TERMS.MEMORY_FULL
     else if (machine.isFull()) terms |= TERMS.DISK_FULL
-    return this.#run(session, argv, terms, sha, text)
+    const hasLimits = this.#context.ports.directory.map().level >= UNDO_LEVEL
+    return this.#run(session, argv, terms, { sha, text }, hasLimits)
   }
 
   /** Compiles a new text of EVAL, and caches it where the node has a cache. @returns its error, or null */
@@ -166,12 +170,12 @@ export class Scripts {
     session: Session,
     argv: Argv,
     own: number,
-    sha: string,
-    text: Buffer | null,
+    { sha, text }: Pick<ScriptRun, 'sha' | 'text'>,
+    hasLimits: boolean,
   ): Argv | ErrorReply {
     const { user } = session.account
     const terms = this.#context.ports.options.clusterEnabled ? own | TERMS.SLOTS : own
-    const limits = this.#context.settings.scriptLimits
+    const limits = hasLimits ? this.#context.settings.scriptLimits : undefined
     // Nobody has logged in only if the user was removed after the command was admitted.
     const rules = user === null ? 'nobody -@all' : rulesOf(user)
     return runCommand({ terms, rules, sha, text, limits }, argv) ?? commandTooLarge
@@ -191,9 +195,8 @@ export class Scripts {
   }
 
   /** Runs a script without keys, which may pause. @param machine an empty one @returns null: it answers later */
-  runAlone(request: Request, machine: MachinePort): Reply | null {
+  runAlone(request: Asked, spec: CommandSpec, machine: MachinePort): Reply | null {
     const { session, position } = request
-    const { spec } = request.command
     const since = this.#context.meter.start(spec)
     const outcome = this.#evaluate(session, spec, request.argv, machine, true)
     if (!(outcome instanceof PausedScript)) {
@@ -238,7 +241,7 @@ export class Scripts {
     if (script === null) return noScript
     const wrong = isBySha ? null : this.#admit(script)
     if (wrong !== null) return wrong
-    const run = this.#run(session, argv, terms, script.sha, script.text)
+    const run = this.#run(session, argv, terms, script, true)
     if (isError(run)) return run
     return this.pace.timed(() => machine.evaluate(run, this.#context.ports.clock.now(), mayPause))
   }

@@ -27,7 +27,7 @@ export const TERMS = {
 
 /**
  * The higher bits of the terms have the limits of the run: 20 bits for millions of units of work, and then MiB of
- * memory. 0: the usual limit. Builds below UNDO_LEVEL do not look at them.
+ * memory. 0: the usual limit. Below UNDO_LEVEL they are 0.
  */
 const WORK_FACTOR = 2 ** 7
 const MEMORY_FACTOR = 2 ** 27
@@ -44,7 +44,7 @@ export type ScriptRun = {
   readonly sha: string
   /** Null: the shard has it. */
   readonly text: Buffer | null
-  readonly limits?: RunLimits
+  readonly limits?: RunLimits | undefined
 }
 
 const CRLF = '\r\n'

@@ -10,7 +10,7 @@ import { SCRIPTING_LEVEL } from '../../../src/base/level.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../src/base/payload.ts'
 import type { Wait } from '../../../src/base/wait.ts'
 import type { Reply } from '../../../src/machine/reply.ts'
-import { TERMS } from '../../../src/machine/scripts/script-run.ts'
+import { limitsOf, TERMS, termsOf } from '../../../src/machine/scripts/script-run.ts'
 import { CALL, runOf, shaOf, withScripts } from '../../shared/scripts.ts'
 import { plain, restored, snapshotBytes } from '../../unit/machine/run.ts'
 
@@ -18,7 +18,7 @@ const PATH = new URL('./scripts.hex', import.meta.url)
 
 function sample(): Buffer {
   const set = (key: string, terms: number, rules = '') =>
-    runOf(CALL, ['1', '{a}', 'SET', key, 'v'], terms, rules)
+    runOf(CALL, ['1', '{a}', 'SET', key, 'v'], terms, rules, null)
   const commands = [
     Argv.of('slotcast.script-flush'),
     Argv.of('slotcast.script-load', shaOf('return 1'), 'return 1'),
@@ -75,4 +75,11 @@ test('the snapshot has both scripts, and is written again as it was', () => {
     texts,
   )
   assert.deepEqual(snapshotBytes(machine), snapshot)
+})
+
+test('the terms have the limits of a run above their flags', () => {
+  const limits = { work: 15e9, memoryBytes: 2 ** 30 }
+  const run = runOf(CALL, ['0'], TERMS.SLOTS, '', limits)
+  assert.equal(run.latin1(1), '137440873500')
+  assert.deepEqual([termsOf(run), limitsOf(run)], [28, limits])
 })

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../../../src/base/argv.ts'
 import { crc32c } from '../../../../src/base/crc32c.ts'
-import { SCRIPTING_LEVEL } from '../../../../src/base/level.ts'
+import { SCRIPTING_LEVEL, UNDO_LEVEL } from '../../../../src/base/level.ts'
 import { limits } from '../../../../src/base/limits.ts'
 import { isError } from '../../../../src/machine/command.ts'
 import { findCallable } from '../../../../src/machine/scripts/callable.ts'
@@ -49,12 +49,20 @@ test('the work and the writes of runs give the digest that earlier builds give',
     `GET ${'k'.repeat(limits.keyBytesMax + 1)}`,
   ]
   const runs = [
-    ...lines.map(line => runOf(CALL, ['0', ...line.split(' ')])),
-    runOf("redis.call('MSET', 1, -2.5, 1e15, 'v') return redis.pcall('SET', 'k', {})", ['0']),
+    ...lines.map(line => runOf(CALL, ['0', ...line.split(' ')], 0, '', null)),
+    runOf(
+      "redis.call('MSET', 1, -2.5, 1e15, 'v') return redis.pcall('SET', 'k', {})",
+      ['0'],
+      0,
+      '',
+      null,
+    ),
   ]
   const commands = runs.map(run => Array.from({ length: run.count }, (_, i) => run.bytes(i)))
   const machine = withScripts()
   machine.apply(entryAt(SCRIPTING_LEVEL, 1_700_000_000_000, commands), 1, null)
   // Builds run together during an upgrade, so this number changes only with a level.
   assert.equal(machine.digest(), 1_396_275_239)
+  machine.apply(entryAt(UNDO_LEVEL, 1_700_000_000_000, commands), 2, null)
+  assert.equal(machine.digest(), 447_380_704)
 })
