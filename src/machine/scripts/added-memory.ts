@@ -70,7 +70,9 @@ export class AddedMemory {
   after(keys: readonly Before[], least: number, keyspace: Keyspace, meter: Meter): void {
     let grown = 0
     for (const { key, bytes, isOld } of keys) {
-      const more = bytesOf(key, keyspace.inspect(key)) - bytes
+      const now = bytesOf(key, keyspace.inspect(key))
+      // A removed key keeps its row, and its name among the touched keys, until the run has ended.
+      const more = Math.max(now, bytes === 0 ? 0 : KEY_BYTES + key.length) - bytes
       grown += isOld ? Math.max(0, more) : more
     }
     if (least > 0) grown = Math.max(grown, least)

@@ -8,6 +8,7 @@ import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
 import { type CommandRunner, SPREAD } from '../command-runner.ts'
 import { flushScripts, loadScript, noScript, tooManyScripts } from '../commands/scripts.ts'
 import { NO_SLOT } from '../key-record.ts'
+import { FIRST_TRY_WORK } from '../lua/limits.ts'
 import { parseShebang, type ScriptFlag } from '../lua/shebang.ts'
 import { diskFull, outOfMemory } from '../refusals.ts'
 import { type ErrorReply, fail, OK, type Reply } from '../reply.ts'
@@ -214,7 +215,9 @@ export class ScriptRunner {
     this.#runner.select(run.database)
     this.#addedBytes += ended.addedBytes
     audience?.ran(work, isStopped)
-    if (isStopped) this.#stops.set(script.sha, (this.#stops.get(script.sha) ?? 0) + 1)
+    // One that has failed at once, for a value that is too large, says nothing about the next.
+    if (isStopped && work > FIRST_TRY_WORK)
+      this.#stops.set(script.sha, (this.#stops.get(script.sha) ?? 0) + 1)
     const isFull =
       full !== null && writes === 0 && isError(reply) && reply.text.startsWith(full.text)
     this.#lastFull = isFull ? reply : null

@@ -37,7 +37,7 @@ function wordsOf(text, limits = TEST_LIMITS, ...args) {
   return Array.from({ length: run.count }, (_, i) => run.bytes(i))
 }
 
-test('1,500 jobs of 11 KB are all moved, or all stay if the script is stopped', () => {
+test('1,500 jobs of 11 KB are all moved, or all stay if the script is stopped @long', () => {
   const r = shard()
   const job = JSON.stringify({
     items: Array.from({ length: 400 }, (_, i) => ({ id: i, name: `item ${i}` })),
@@ -74,6 +74,12 @@ for (const [limit, end, error, limits = SMALL] of [
     /at 67108864 bytes/,
   ],
   ['its messages', "for i = 1, 1e6 do redis.call('PUBLISH', 'c', i) end", /at 67108864 bytes/],
+  [
+    'keys that come and go',
+    "local k = ('k'):rep(6e4) for i = 1, 2e3 do redis.call('SET', i .. k, 1) redis.call('DEL', i .. k) end",
+    /at 67108864 bytes/,
+    { ...SMALL, work: 1e10 },
+  ],
   [
     'its reply',
     "local t, s = {}, ('x'):rep(1e5) for i = 1, 700 do t[i] = s end return t",
@@ -201,4 +207,14 @@ test('while paused scripts hold much memory together, only the oldest goes on', 
   for (let slice = 0; slice < 1_000; slice += 1) assert.equal(second.machine.goOn(1), false)
   first.machine.abandon()
   assert.ok(Array.from({ length: 1_000 }, () => second.machine.goOn(1)).includes(true))
+})
+
+test('runs that fail for their arguments do not keep the same script of their entry from running', () => {
+  const r = shard()
+  const runs = ['2e7', '2e7', '2e7', '0'].map(offset =>
+    wordsOf("return redis.call('SETRANGE', 'v', ARGV[1] + 0, 'x')", TEST_LIMITS, offset),
+  )
+  const outcomes = begin(r, ...runs)
+  while (!r.machine.goOn(1_000));
+  assert.equal(plain(outcomes[3]), 1)
 })
