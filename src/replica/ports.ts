@@ -175,6 +175,8 @@ export interface Query<R> {
   /** The slot that the shard must own when the read runs. Absent or negative: it has none. */
   slot?: Slot
   run(now: Ms): R | Wait
+  /** A majority has confirmed the leader. `run` still waits until the log is applied. */
+  confirmed?(): void
 }
 
 /** Why a replica does not take a request. */

@@ -106,6 +106,7 @@ export class Reads<R> {
       if (round.confirmed) continue
       round.confirmed = true
       if (index > round.index) round.index = index
+      for (const { query } of round.reads) query.confirmed?.()
     }
   }
 

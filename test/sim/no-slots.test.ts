@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeId } from '../../src/base/types.ts'
+import { Replica } from '../../src/replica/replica.ts'
 import { ElasticScenario } from './elastic-scenario.ts'
 import { CLOSED, RedisClient } from './redis-client.ts'
 import { runSeed } from './run.ts'
@@ -113,6 +114,14 @@ test('a leader that was paused or is cut off does not name itself', () => {
   for (const client of late) assert.doesNotMatch(String(client.hear()), claims(next))
   scenario.until('the probe is answered', () => probes.length > 0)
   assert.deepEqual(probes, [false])
+})
+
+test('a leader that is in a long script still names itself', t => {
+  const { leader, at } = start('a busy leader')
+  // A script takes no virtual time. Its effect is that no read is served.
+  t.mock.method(Replica.prototype, 'serveReads', () => {})
+  assert.match(String(at(leader).ask('ROLE')), /^master/)
+  assert.deepEqual(at(leader).ask(WHO_LEADS), addressOf(leader))
 })
 
 test('a leader that is cut off closes all connections but those of Sentinel, and tells nobody INDOUBT', () => {

@@ -11,6 +11,8 @@ import type { BrokerPorts } from '../ports.ts'
 
 /** How long a leader waits for a majority. */
 const CONFIRM_MS: Ms = 1_000
+/** How long it then waits for its log to be applied. During a long script it is the leader all the same. */
+const APPLY_MS: Ms = 100
 /** How long clients wait for an election. This node may be cut off, and another one may know the leader. */
 const ELECTION_MS: Ms = 1_000
 
@@ -87,14 +89,19 @@ export class LeaderView {
       return
     }
     const requester = { closed: false, answer: () => end(true), fail: () => end(false) }
-    const timer = clock.after(CONFIRM_MS, () => end(false))
+    let timer = clock.after(CONFIRM_MS, () => end(false))
     const end = (isConfirmed: boolean): void => {
       if (requester.closed) return
       requester.closed = true
       timer.cancel()
       done(isConfirmed || this.leader !== self ? this.leader : NO_NODE)
     }
-    if (replica.requests.read(requester, 0, { run: () => OK }, false) !== null) end(false)
+    const confirmed = (): void => {
+      timer.cancel()
+      timer = clock.after(APPLY_MS, () => end(true))
+    }
+    if (replica.requests.read(requester, 0, { run: () => OK, confirmed }, false) !== null)
+      end(false)
   }
 
   /** Calls `done` when an election that is under way has ended or has taken too long, or else within this call. */

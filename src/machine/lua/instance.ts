@@ -114,6 +114,18 @@ export class Instance implements Meter {
     this.hasMetLimit = true
   }
 
+  /**
+   * Whether the host may build a string of `bytes`. It is in the memory twice while it is pushed.
+   *
+   * @throws SPENT instead of an answer of false, if the run is one that is stopped for its memory
+   */
+  hasRoomFor(bytes: number): boolean {
+    if (!this.#stopsForMemory) return bytes <= MEMORY_BYTES_MAX / 2
+    if (bytes <= this.#memoryBytesMax / 2) return true
+    this.exceedMemory()
+    throw SPENT
+  }
+
   exceedMemory(): void {
     this.isOutOfMemory ||= this.left >= 0
     this.#count(Number.MAX_SAFE_INTEGER)

@@ -12,7 +12,7 @@ export const SCRIPT_MEMORY_BYTES = { usual: 256 * MIB, max: 1024 * MIB } as cons
 export const FIRST_TRY_WORK = 25_000_000
 /** Work between two pauses. */
 export const SLICE_WORK = 2_000_000
-/** Work within one function of the host, such as `cjson.decode`. A run cannot pause there. */
+/** Work within one function of the host, such as `load`. A run cannot pause there. */
 export const STRETCH_WORK_MAX = 500_000_000
 
 /**

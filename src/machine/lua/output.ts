@@ -1,19 +1,16 @@
 // The bytes of a string that a host function builds. They count as work before they take memory.
 
-import { COST, MEMORY_BYTES_MAX } from './limits.ts'
+import { COST } from './limits.ts'
 import { copy, type Stack } from './stack.ts'
 
-const KEPT_BYTES = 16 * 1024
-/** Shared by all outputs: a function that builds a string calls no Lua meanwhile. */
-const kept = Buffer.allocUnsafeSlow(KEPT_BYTES)
-
 export class Output {
-  bytes = kept
+  bytes: Buffer
   length = 0
   readonly #lua: Stack
 
   constructor(lua: Stack) {
     this.#lua = lua
+    this.bytes = lua.output
   }
 
   /** Adds bytes that the caller must fill. It may replace `bytes`. @returns where they begin */
@@ -22,8 +19,7 @@ export class Output {
     this.#lua.vm.charge(COST.byte + count * COST.copiedByte)
     this.length += count
     if (this.length > this.bytes.length) {
-      // The string is in the memory twice while it is pushed.
-      if (this.length > MEMORY_BYTES_MAX / 2) this.#lua.raise('not enough memory', 0)
+      if (!this.#lua.vm.hasRoomFor(this.length)) this.#lua.raise('not enough memory', 0)
       const larger = Buffer.allocUnsafeSlow(this.length * 2)
       this.bytes.copy(larger, 0, 0, at)
       this.bytes = larger

@@ -10,7 +10,7 @@ import { MODE } from './pausable.ts'
 export const SPENT = Symbol('spent')
 
 /** See `Instance`. */
-type Counter = { readonly left: number; allow(work: number): void }
+type Counter = { readonly left: number; readonly counter: number; allow(work: number): void }
 
 export class Pauses {
   mode: number = MODE.run
@@ -25,6 +25,8 @@ export class Pauses {
   /** Inside the host, the work that is left must not fall below this. */
   #floor = 0
   #isDue = false
+  /** The work of a host function that has paused the run. */
+  #hostWork: unknown = null
 
   constructor(counter: Counter, moduleMode: { value: number }) {
     this.#counter = counter
@@ -59,6 +61,27 @@ export class Pauses {
     if (depth > 0 || !this.#isDue) return
     this.#isDue = false
     this.#counter.allow(-1)
+  }
+
+  /** Whether the host function that runs should call `pauseHost`, if it can. */
+  get isDueInHost(): boolean {
+    return this.hostDepth === 1 && (this.#isDue || this.#counter.counter < 0)
+  }
+
+  /** That function returns at once then. It is called again, and gets `work` from `resumeHost`. */
+  pauseHost(work: unknown): void {
+    this.check()
+    this.#counter.allow(SLICE_WORK)
+    this.#isDue = false
+    this.#hostWork = work
+    this.#setMode(MODE.unwind)
+  }
+
+  resumeHost(): unknown {
+    const work = this.#hostWork
+    this.#hostWork = null
+    this.#setMode(MODE.run)
+    return work
   }
 
   /** A command may take as long in a script as outside. */

@@ -28,6 +28,7 @@ export const ALL_RESULTS = -1
 export const READ_ONLY = 'Attempt to modify a readonly table'
 /** Longer strings are copied by the runtime, shorter ones by a loop. */
 const LOOP_BYTES_MAX = 48
+const OUTPUT_BYTES = 16 * 1024
 const LUA_PRECISION = 14
 const OUT_OF_MEMORY = 4
 
@@ -38,6 +39,8 @@ export type Library = Readonly<Record<string, HostFunction>>
 export class Stack {
   readonly vm: Instance
   readonly c: Exports
+  /** The first buffer of each `Output`. A function that builds a string calls no Lua meanwhile. */
+  readonly output: Buffer = Buffer.allocUnsafeSlow(OUTPUT_BYTES)
   /** The coroutine that runs. */
   state = 0
 
@@ -69,6 +72,11 @@ export class Stack {
     // Redis has the other limit too.
     if (calls > SHALLOW_CALLS_MAX) this.vm.meetLimit()
     return calls <= SHALLOW_CALLS_MAX && depth < CODEC_DEPTH_MAX
+  }
+
+  /** Whether a host function that works in steps should yield now (nested-steps.ts). */
+  get mustPause(): boolean {
+    return this.vm.pauses?.isDueInHost === true
   }
 
   /** The run is pausing: the host function returns at once. */

@@ -1,6 +1,7 @@
 // `cjson.decode`. It reads the text in place, and a zero ends it.
 
 import { COST } from '../limits.ts'
+import type { Steps } from '../nested-steps.ts'
 import { Output } from '../output.ts'
 import type { Stack } from '../stack.ts'
 import type { JsonSettings } from './json-settings.ts'
@@ -47,14 +48,13 @@ const isInWord = (byte: number) =>
   byte === MINUS ||
   byte === 0x2e
 
-export function decode(lua: Stack, settings: Readonly<JsonSettings>): number {
+export function decode(lua: Stack, settings: Readonly<JsonSettings>): Steps {
   const start = lua.checkString(1)
   if (lua.length(1) >= 2 && (lua.vm.bytes[start] === 0 || lua.vm.bytes[start + 1] === 0)) {
     lua.raise('JSON parser does not support UTF-16 or UTF-32')
   }
   lua.vm.charge(lua.length(1) * COST.byte)
-  new Decoder(lua, start, settings).whole()
-  return 1
+  return new Decoder(lua, start, settings).whole()
 }
 
 class Decoder {
@@ -72,8 +72,9 @@ class Decoder {
     this.#settings = settings
   }
 
-  whole(): void {
-    this.#value(this.#token(), 0)
+  *whole(): Steps {
+    const table = this.#value(this.#token(), 0)
+    if (table !== null) yield table
     this.#expect(this.#token(), 'T_END', 'the end')
   }
 
@@ -87,9 +88,10 @@ class Decoder {
     )
   }
 
-  #value(token: string, depth: number): void {
+  /** @returns the steps that fill the value, if it is a table */
+  #value(token: string, depth: number): Steps | null {
     if (token === 'T_STRING' || token === 'T_NUMBER' || token === 'T_BOOLEAN' || token === 'T_NULL')
-      return
+      return null
     if (token !== 'T_OBJ_BEGIN' && token !== 'T_ARR_BEGIN') this.#refuse(token, 'value')
     const lua = this.#lua
     if (depth >= this.#settings.decodeDepth || !lua.mayNest(depth) || !lua.reserve(4)) {
@@ -98,7 +100,11 @@ class Decoder {
       )
     }
     lua.pushTable()
-    const isArray = token === 'T_ARR_BEGIN'
+    return this.#fill(token === 'T_ARR_BEGIN', depth)
+  }
+
+  *#fill(isArray: boolean, depth: number): Steps {
+    const lua = this.#lua
     const end = isArray ? 'T_ARR_END' : 'T_OBJ_END'
     let next = this.#token()
     if (next === end) return
@@ -108,7 +114,9 @@ class Decoder {
         this.#expect(this.#token(), 'T_COLON', 'colon')
         next = this.#token()
       }
-      this.#value(next, depth + 1)
+      const table = this.#value(next, depth + 1)
+      if (table !== null) yield table
+      if (lua.mustPause) yield null
       if (isArray) lua.setItem(position)
       else lua.setPair()
       next = this.#token()

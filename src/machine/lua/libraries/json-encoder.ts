@@ -1,6 +1,7 @@
 // `cjson.encode`.
 
 import { COST } from '../limits.ts'
+import type { Steps } from '../nested-steps.ts'
 import { Output } from '../output.ts'
 import { type Stack, TYPE } from '../stack.ts'
 import type { JsonSettings } from './json-settings.ts'
@@ -25,10 +26,11 @@ const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
 })
 const IS_ESCAPED = Uint8Array.from(ESCAPES, text => text.length)
 
-export function encode(lua: Stack, settings: Readonly<JsonSettings>): number {
+export function* encode(lua: Stack, settings: Readonly<JsonSettings>): Steps {
   const out = new Output(lua)
-  new Encoder(lua, out, settings).value(0)
-  return out.push()
+  const table = new Encoder(lua, out, settings).value(0)
+  if (table !== null) yield table
+  out.push()
 }
 
 class Encoder {
@@ -42,8 +44,8 @@ class Encoder {
     this.#settings = settings
   }
 
-  /** Writes the value on top. */
-  value(depth: number): void {
+  /** Writes the value on top. @returns the steps that do so, if it is a table */
+  value(depth: number): Steps | null {
     const lua = this.#lua
     lua.vm.charge(COST.value)
     const type = lua.type(-1)
@@ -55,10 +57,9 @@ class Encoder {
       if (depth >= this.#settings.encodeDepth || !lua.mayNest(depth) || !lua.reserve(3)) {
         lua.raise(`Cannot serialise, excessive nesting (${depth + 1})`)
       }
-      const length = this.#arrayLength()
-      if (length > 0) this.#array(length, depth + 1)
-      else this.#object(depth + 1)
+      return this.#table(depth + 1)
     } else this.#refuse(-1, 'type not supported')
+    return null
   }
 
   #refuse(index: number, reason: string): never {
@@ -93,8 +94,7 @@ class Encoder {
     else this.#out.text(Number.isNaN(value) ? 'nan' : this.#lua.numberText(value, precision))
   }
 
-  /** @returns 0 if the table is written as an object */
-  #arrayLength(): number {
+  *#table(depth: number): Steps {
     const lua = this.#lua
     let count = 0
     let last = 0
@@ -102,28 +102,38 @@ class Encoder {
       const key = lua.type(-2) === TYPE.number ? lua.number(-2) : 0
       if (Math.floor(key) !== key || key < 1) {
         lua.pop(2)
-        return 0
+        last = 0
+        break
       }
       // Redis keeps the last index in an `int`, which a larger one makes negative.
       if (key > last) last = key < 2 ** 31 ? key : -1
       count += 1
+      if (lua.mustPause) yield null
     }
+    const length = this.#arrayLength(count, last)
+    yield length > 0 ? this.#array(length, depth) : this.#object(depth)
+  }
+
+  /** @param last the highest key, if all are positions @returns 0 if the table is written as an object */
+  #arrayLength(count: number, last: number): number {
     const { convertsSparse, sparseRatio, sparseSafe } = this.#settings
     if (sparseRatio === 0 || last <= count * sparseRatio || last <= sparseSafe) return last
     return convertsSparse ? 0 : this.#refuse(-1, 'excessively sparse array')
   }
 
-  #array(length: number, depth: number): void {
+  *#array(length: number, depth: number): Steps {
     for (let i = 1; i <= length; i += 1) {
       this.#out.text(i === 1 ? '[' : ',')
       this.#lua.pushItem(-1, i)
-      this.value(depth)
+      const table = this.value(depth)
+      if (table !== null) yield table
+      if (this.#lua.mustPause) yield null
       this.#lua.pop(1)
     }
     this.#out.text(']')
   }
 
-  #object(depth: number): void {
+  *#object(depth: number): Steps {
     const lua = this.#lua
     const out = this.#out
     out.text('{')
@@ -137,7 +147,9 @@ class Encoder {
         out.text('"')
       } else this.#refuse(-2, 'table key must be a number or string')
       out.text(':')
-      this.value(depth)
+      const table = this.value(depth)
+      if (table !== null) yield table
+      if (lua.mustPause) yield null
     }
     out.text('}')
   }

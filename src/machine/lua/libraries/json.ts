@@ -1,6 +1,7 @@
 // The library `cjson` and its settings. They last for one run; in Redis they last until the scripts are flushed.
 
 import { COST } from '../limits.ts'
+import { inSteps } from '../nested-steps.ts'
 import type { CurrentRun } from '../run.ts'
 import { type HostFunction, type Library, type Stack, TYPE, UPVALUE } from '../stack.ts'
 import { decode } from './json-decoder.ts'
@@ -70,8 +71,8 @@ export function pushJson(lua: Stack, current: CurrentRun): void {
       return options.length
     }
   const library: Library = {
-    encode: () => encode(checkOne(lua), settings()),
-    decode: () => decode(checkOne(lua), settings()),
+    encode: () => inSteps(lua, () => encode(checkOne(lua), settings())),
+    decode: () => inSteps(lua, () => decode(checkOne(lua), settings())),
     ...Object.fromEntries(
       Object.entries(OPTIONS).map(([name, options]) => [name, configure(options)]),
     ),

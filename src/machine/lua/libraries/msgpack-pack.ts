@@ -1,6 +1,7 @@
 // `cmsgpack.pack`: values of Lua as MessagePack, with the choices that Redis makes.
 
 import { COST } from '../limits.ts'
+import { inSteps, type Steps } from '../nested-steps.ts'
 import { Output } from '../output.ts'
 import { type Stack, TYPE } from '../stack.ts'
 
@@ -13,18 +14,24 @@ const [FLOAT_32, UINT_8, INT_8, STRING_8, ARRAY_16, MAP_16] = [0xca, 0xcc, 0xd0,
 const [SHORT_MAP, SHORT_ARRAY, SHORT_STRING] = [0x80, 0x90, 0xa0]
 
 export function pack(lua: Stack): number {
+  return inSteps(lua, () => packAll(lua))
+}
+
+function* packAll(lua: Stack): Steps {
   const count = lua.top
   if (count === 0) lua.raiseArgument(0, 'MessagePack pack needs input.')
   if (!lua.reserve(count)) lua.raiseArgument(0, 'Too many arguments for MessagePack pack.')
   const out = new Output(lua)
   for (let i = 1; i <= count; i += 1) {
     lua.pushCopy(i)
-    popValue(lua, out, 0)
+    const table = popValue(lua, out, 0)
+    if (table !== null) yield table
   }
-  return out.push()
+  out.push()
 }
 
-function popValue(lua: Stack, out: Output, depth: number): void {
+/** @returns the steps that do it, if the value is a table */
+function popValue(lua: Stack, out: Output, depth: number): Steps | null {
   lua.vm.charge(COST.value)
   const type = lua.type(-1)
   if (type === TYPE.string) {
@@ -34,9 +41,10 @@ function popValue(lua: Stack, out: Output, depth: number): void {
     out.slice(lua.start(-1), lua.start(-1) + length)
   } else if (type === TYPE.number) writeNumber(lua, out, lua.number(-1))
   else if (type === TYPE.boolean) out.byte(lua.isTrue(-1) ? TRUE : FALSE)
-  else if (type === TYPE.table && depth < DEPTH_MAX) writeTable(lua, out, depth + 1)
+  else if (type === TYPE.table && depth < DEPTH_MAX) return popTable(lua, out, depth + 1)
   else out.byte(NIL)
   lua.pop(1)
+  return null
 }
 
 function writeField(out: Output, mark: number, value: number, size: number): void {
@@ -65,7 +73,7 @@ function writeNumber(lua: Stack, out: Output, value: number): void {
   }
 }
 
-function writeTable(lua: Stack, out: Output, depth: number): void {
+function* popTable(lua: Stack, out: Output, depth: number): Steps {
   if (!lua.reserve(4)) lua.raise('stack overflow (in function mp_encode_lua_table)')
   let count = 0
   let last = 0
@@ -73,21 +81,24 @@ function writeTable(lua: Stack, out: Output, depth: number): void {
     const key = lua.type(-2) === TYPE.number ? lua.number(-2) : 0
     last = Number.isInteger(key) && key > 0 ? Math.max(last, key) : Number.POSITIVE_INFINITY
     count += 1
+    if (lua.mustPause) yield null
   }
   const isArray = last === count
   const family = isArray ? ARRAY_16 : MAP_16
   if (count < 16) out.byte((isArray ? SHORT_ARRAY : SHORT_MAP) + count)
   else if (count < 2 ** 16) writeField(out, family, count, 2)
   else writeField(out, family + 1, count, 4)
-  if (isArray) {
-    for (let i = 1; i <= count; i += 1) {
-      lua.pushItem(-1, i)
-      popValue(lua, out, depth)
+  if (!isArray) lua.pushNil()
+  for (let i = 1; isArray ? i <= count : lua.next(); i += 1) {
+    if (isArray) lua.pushItem(-1, i)
+    else {
+      lua.pushCopy(-2)
+      const key = popValue(lua, out, depth)
+      if (key !== null) yield key
     }
-    return
+    const table = popValue(lua, out, depth)
+    if (table !== null) yield table
+    if (lua.mustPause) yield null
   }
-  for (lua.pushNil(); lua.next(); popValue(lua, out, depth)) {
-    lua.pushCopy(-2)
-    popValue(lua, out, depth)
-  }
+  lua.pop(1)
 }

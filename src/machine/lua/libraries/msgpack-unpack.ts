@@ -1,16 +1,27 @@
 // `cmsgpack.unpack` and its relatives. As in Redis, the types `bin` and `ext` are refused.
 
 import { COST } from '../limits.ts'
-import type { Library, Stack } from '../stack.ts'
+import { inSteps, type Steps } from '../nested-steps.ts'
+import type { HostFunction, Library, Stack } from '../stack.ts'
 
 export const UNPACKERS: Library = {
-  unpack: lua => unpack(lua, 0, 0),
-  unpack_one: lua => unpack(lua, 1, lua.checkInt(2, 0)),
-  unpack_limit: lua => unpack(lua, lua.checkInt(2), lua.checkInt(3, 0)),
+  unpack: unpacker(lua => unpack(lua, 0, 0)),
+  unpack_one: unpacker(lua => unpack(lua, 1, lua.checkInt(2, 0))),
+  unpack_limit: unpacker(lua => unpack(lua, lua.checkInt(2), lua.checkInt(3, 0))),
+}
+
+/** The results are all values above the input. */
+function unpacker(begin: (lua: Stack) => Steps): HostFunction {
+  return lua =>
+    inSteps(
+      lua,
+      () => begin(lua),
+      () => lua.top - 1,
+    )
 }
 
 /** With a limit or an offset, the first result is the next offset, or -1 at the end. */
-function unpack(lua: Stack, limit: number, offset: number): number {
+function* unpack(lua: Stack, limit: number, offset: number): Steps {
   const start = lua.checkString(1)
   const length = lua.length(1)
   if (offset < 0 || limit < 0)
@@ -19,12 +30,14 @@ function unpack(lua: Stack, limit: number, offset: number): number {
   const isAll = limit === 0 && offset === 0
   const decoder = new Decoder(lua, start + offset, start + length)
   lua.pop(lua.top - 1)
-  for (let count = 0; decoder.left > 0 && (isAll || count < limit); count += 1) decoder.push(0)
+  for (let count = 0; decoder.left > 0 && (isAll || count < limit); count += 1) {
+    const table = decoder.push(0)
+    if (table !== null) yield table
+  }
   if (!isAll) {
     lua.pushNumber(decoder.left === 0 ? -1 : length - decoder.left)
     lua.c.lua_insert(lua.state, 2)
   }
-  return lua.top - 1
 }
 
 class Decoder {
@@ -42,23 +55,25 @@ class Decoder {
     return this.#end - this.#at
   }
 
-  push(depth: number): void {
+  /** @returns the steps that do it, if the value is a table */
+  push(depth: number): Steps | null {
     const lua = this.#lua
     lua.vm.charge(COST.value)
     if (depth === 0) this.#reserve(depth)
     const mark = this.#unsigned(1)
     if (mark < 0x80) lua.pushNumber(mark)
-    else if (mark < 0x90) this.#map(mark & 0xf, depth)
-    else if (mark < 0xa0) this.#array(mark & 0xf, depth)
+    else if (mark < 0x90) return this.#map(mark & 0xf, depth)
+    else if (mark < 0xa0) return this.#array(mark & 0xf, depth)
     else if (mark < 0xc0) this.#string(mark & 0x1f)
     else if (mark >= 0xe0) lua.pushNumber(mark - 0x100)
     else if (mark === 0xc0) lua.pushNil()
     else if (mark === 0xc2 || mark === 0xc3) lua.pushBoolean(mark === 0xc3)
     else if (mark >= 0xca && mark <= 0xd3) lua.pushNumber(this.#number(mark))
-    else if (mark >= 0xde) this.#map(this.#unsigned(2 << (mark - 0xde)), depth)
-    else if (mark >= 0xdc) this.#array(this.#unsigned(2 << (mark - 0xdc)), depth)
+    else if (mark >= 0xde) return this.#map(this.#unsigned(2 << (mark - 0xde)), depth)
+    else if (mark >= 0xdc) return this.#array(this.#unsigned(2 << (mark - 0xdc)), depth)
     else if (mark >= 0xd9) this.#string(this.#unsigned(1 << (mark - 0xd9)))
     else lua.raise('Bad data format in input.')
+    return null
   }
 
   #reserve(depth: number): void {
@@ -99,21 +114,26 @@ class Decoder {
     this.#lua.pushSlice(this.#take(length), length)
   }
 
-  #array(count: number, depth: number): void {
+  *#array(count: number, depth: number): Steps {
     this.#reserve(depth)
     this.#lua.pushTable()
     for (let i = 1; i <= count; i += 1) {
-      this.push(depth + 1)
+      const table = this.push(depth + 1)
+      if (table !== null) yield table
+      if (this.#lua.mustPause) yield null
       this.#lua.setItem(i)
     }
   }
 
-  #map(count: number, depth: number): void {
+  *#map(count: number, depth: number): Steps {
     this.#reserve(depth)
     this.#lua.pushTable()
     for (let i = 0; i < count; i += 1) {
-      this.push(depth + 1)
-      this.push(depth + 1)
+      const key = this.push(depth + 1)
+      if (key !== null) yield key
+      const table = this.push(depth + 1)
+      if (table !== null) yield table
+      if (this.#lua.mustPause) yield null
       this.#lua.setPair()
     }
   }

@@ -65,5 +65,31 @@ test('a script that tries to hold its node pauses, unless it stays in one functi
     assert.ok(outcome.isStopped, name)
     return pauses === 0
   })
-  assert.deepEqual(unpaused, ['loop in a reader', 'json of holes', 'msgpack of a cycle'])
+  assert.deepEqual(unpaused, ['loop in a reader'])
+})
+
+test('JSON and MessagePack pause within one call, while other runs use them too', () => {
+  const table = "local t = {} for i = 1, 8e3 do t[i] = {id = i, list = {i / 3, 'a\\n' .. i}} end"
+  const scripts = [
+    'cjson.encode(select(2, pcall(cjson.decode, cjson.encode(t))))',
+    'cjson.encode(t)',
+    'cmsgpack.pack(cmsgpack.unpack(cmsgpack.pack(t)))',
+  ].map(text => `${table} return redis.sha1hex(${text})`)
+  const limits = { work: 250e6, memoryBytes: 2 ** 26 }
+  const runs = scripts.map(source => ({
+    source,
+    slices: engine.begin(scriptOf(source), NO_INPUT, HOST, limits),
+    pauses: 0,
+  }))
+  while (runs.some(({ outcome }) => outcome === undefined))
+    for (const each of runs.filter(({ outcome }) => outcome === undefined)) {
+      const { done, value } = each.slices.next()
+      if (done) each.outcome = value
+      else each.pauses += 1
+    }
+  for (const { source, outcome, pauses } of runs) {
+    assert.deepEqual(outcome, run(source))
+    assert.equal(outcome.reply.kind, 'bulk')
+    assert.ok(pauses > (0.8 * outcome.work) / SLICE_WORK - 1, `${pauses} pauses in ${outcome.work}`)
+  }
 })
