@@ -17,6 +17,16 @@ function wholeText(value: number): string {
   return String(((value - low) / LOW) | 0) + String(low | 0).padStart(LOW_DIGITS, '0')
 }
 
+/** A number from 10,000 on that is not whole. `toExponential` would take much longer. */
+function fractionText(value: number): string {
+  const plain = String(value)
+  const point = plain.indexOf('.')
+  if (plain.length - point <= PLAIN_DIGITS) return plain
+  const lead = value < 0 ? 2 : 1
+  const rest = plain.slice(lead, point) + plain.slice(point + 1)
+  return `${plain.slice(0, lead)}.${rest}e+${point - lead}`
+}
+
 /** Such as `1.5`, `-0`, `1e+30`, `inf`, `-inf` and `nan`. */
 export function doubleText(value: number): string {
   if (Number.isSafeInteger(value)) return Object.is(value, -0) ? '-0' : wholeText(value)
@@ -25,6 +35,7 @@ export function doubleText(value: number): string {
   const size = Math.abs(value)
   if (size <= WHOLE_MAX && Number.isInteger(value)) return BigInt(value).toString()
   if (size >= 1e-3 && size < 1e4) return String(value)
+  if (size >= 1e4 && size < WHOLE_MAX) return fractionText(value)
   const scientific = size.toExponential()
   const mark = scientific.indexOf('e')
   const digits = scientific.slice(0, mark).replace('.', '')

@@ -136,7 +136,7 @@ function queryHrandfield(state: Keyspace, args: PickArgs, { room, prng }: ApplyC
   } else if (wanted > 0) {
     hash.choose(wanted, prng, take)
   } else {
-    const draw = hash.drawer(prng, take)
+    const draw = hash.drawer(-wanted, prng, take)
     for (let left = -wanted; left > 0 && !room.isSpent; left -= 1) draw()
   }
   if (part === 'both') return words.reply('pairs')

@@ -143,8 +143,10 @@ export const memberPickCommands: readonly CommandSpec[] = [
       else if (wanted > 0 && at.level === FIRST_RELEASE_LEVEL)
         drawOneByOne(set, wanted, at.prng, take)
       else if (wanted > 0) set.choose(wanted, at.prng, take)
-      else
-        for (let left = -wanted; left > 0 && !at.room.isSpent; left -= 1) set.random(at.prng, take)
+      else {
+        const draw = set.drawer(-wanted, at.prng, take)
+        for (let left = -wanted; left > 0 && !at.room.isSpent; left -= 1) draw()
+      }
       if (count !== null || at.room.isSpent) return args.reply()
       return bulk(args.bytes.subarray(args.bounds[0], args.bounds[1]))
     },

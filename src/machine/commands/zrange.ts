@@ -160,11 +160,11 @@ function removalCommand(kind: RangeKind): CommandSpec {
   const name = `zremrangeby${kind}`
   return scriptingLevelCommand(name, {
     parse: argv => keyAndRange(argv, kind),
-    apply(state, { key, range }) {
+    apply(state, { key, range }, { level }) {
       const set = state.typed(key, 'zset')
       if (!(set instanceof SortedSet)) return set ?? ZERO
       const { first, count } = spanOf(set, range)
-      if (count > 0) removeRange(state, key, set, first, count, name)
+      if (count > 0) removeRange(state, key, set, first, count, name, level)
       return integer(count)
     },
   })

@@ -84,8 +84,10 @@ function queryRandom(state: Keyspace, args: RandomArgs, at: ApplyContext): Reply
   const members = new ScoredReply(set, most, withScores, at.room)
   if (wanted >= set.size) set.each(members.take)
   else if (wanted > 0) set.choose(wanted, at.prng, members.take)
-  for (let left = -wanted; left > 0 && !at.room.isSpent; left -= 1)
-    set.random(at.prng, members.take)
+  else {
+    const draw = set.drawer(-wanted, at.prng, members.take)
+    for (let left = -wanted; left > 0 && !at.room.isSpent; left -= 1) draw()
+  }
   if (count !== null || at.room.isSpent) return members.reply()
   const { bytes, bounds } = members.words
   return bulk(bytes.subarray(bounds[0], bounds[1]))

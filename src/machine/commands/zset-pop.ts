@@ -4,6 +4,7 @@
 // A command that waits runs again only when one of its keys has a sorted set; then the same rules apply.
 
 import type { Argv } from '../../base/argv.ts'
+import type { Level } from '../../base/level.ts'
 import { Wait } from '../../base/wait.ts'
 import { ZSET_QUEUE } from '../blocking-queues.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
@@ -47,9 +48,10 @@ function removeEnd(
   set: SortedSet,
   atHead: boolean,
   count: number,
+  level: Level,
 ): void {
   const first = atHead ? 0 : set.size - count
-  removeRange(state, key, set, first, count, atHead ? 'zpopmin' : 'zpopmax')
+  removeRange(state, key, set, first, count, atHead ? 'zpopmin' : 'zpopmax', level)
 }
 
 /**
@@ -63,7 +65,7 @@ function take(
   set: SortedSet,
   atHead: boolean,
   count: number,
-  { taking, asked }: ApplyContext,
+  { taking, asked, level }: ApplyContext,
 ): Reply[] | ErrorReply {
   const few = Math.min(count, set.size)
   const taken: Reply[] = []
@@ -75,7 +77,7 @@ function take(
       taken.push(bulk(copyOf(bytes, from, to)), double(score))
   })
   if (taking.isSpent) return replyTooLarge
-  removeEnd(state, key, set, atHead, few)
+  removeEnd(state, key, set, atHead, few, level)
   return taken
 }
 
@@ -102,7 +104,7 @@ function pop(state: Keyspace, { key, count }: PopArgs, atHead: boolean, at: Appl
   const members = new ScoredReply(set, few, true, at.taking)
   set.visit(atHead ? 0 : set.size - few, few, !atHead, members.take)
   if (at.taking.isSpent) return replyTooLarge
-  removeEnd(state, key, set, atHead, few)
+  removeEnd(state, key, set, atHead, few, at.level)
   return members.reply()
 }
 

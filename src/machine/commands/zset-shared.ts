@@ -1,6 +1,7 @@
 // Shared by the commands on sorted sets.
 
 import { doubleText } from '../../base/double-text.ts'
+import { type Level, UNDO_LEVEL } from '../../base/level.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { integer, type Reply } from '../reply.ts'
@@ -51,9 +52,10 @@ export function removeRange(
   first: number,
   count: number,
   event: string,
+  level: Level,
 ): void {
   const left = set.size - count
-  if (left > 0) set.removeRange(first, count)
+  if (left > 0) set.removeRange(first, count, level >= UNDO_LEVEL)
   if (left > 0) state.shared.strain += count * REMOVED_WORK
   noteTaken(state, EVENT.ZSET, event, key, left)
 }

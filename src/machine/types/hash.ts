@@ -213,9 +213,9 @@ export class Hash implements Value {
   }
 
   /** A function that visits one random field with each call. Valid until any hash is used otherwise. */
-  drawer(prng: Prng, visit: VisitMember): () => void {
+  drawer(count: number, prng: Prng, visit: VisitMember): () => void {
     const table = this.open()
-    if (table !== null) return () => table.random(prng, visit)
+    if (table !== null) return table.drawer(count, prng, visit)
     const visitNth = packed.byIndex(visit)
     return () => visitNth(prng.below(this.size))
   }

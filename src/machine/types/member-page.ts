@@ -216,7 +216,7 @@ export class Page {
       this.#dropLong(places[i] as number)
       const from = this.endOf(places[i] as number)
       const to = places[i + 1] ?? this.used
-      this.bytes.copyWithin(end, from, to)
+      if (from < to) this.bytes.copyWithin(end, from, to)
       end += to - from
     }
     this.used = end

@@ -10,6 +10,7 @@
 
 import type { Prng } from '../prng.ts'
 import { halfSip } from './half-sip.ts'
+import { drawerOf } from './member-drawer.ts'
 import { memberBytes, PAGE_MEMBERS_MAX, Page, type VisitMember } from './member-page.ts'
 import { cutOfTable } from './member-table-cut.ts'
 import type { Cut } from './part.ts'
@@ -27,6 +28,9 @@ const NO_BYTES = Buffer.alloc(0)
 const WALKED_SHARE_CACHED = 32
 const WALKED_SHARE = 256
 const CACHED_MAX = 100_000
+/** Members that are indexed in the time that the index saves one draw. */
+const INDEXED_SHARE = 8
+const INDEXED_DRAWS_MIN = 1024
 
 /** Approximate memory of a table, of a place in its directory and of a page, besides members. */
 const TABLE_OVERHEAD_BYTES = 128
@@ -299,6 +303,13 @@ export class MemberTable {
     }
   }
 
+  /** A function that does what `random` does, for about `count` calls. The table must not change meanwhile. */
+  drawer(count: number, prng: Prng, visit: VisitMember): () => void {
+    const isMany = count >= INDEXED_DRAWS_MIN && count * INDEXED_SHARE >= this.#size
+    if (!isMany || this.#bits === 0) return () => this.random(prng, visit)
+    return drawerOf(this.#directory, this.#bits, this.#size, prng, visit)
+  }
+
   /** Visits a random member. The table must not be empty. */
   random(prng: Prng, visit: VisitMember): void {
     this.#pick(prng)
@@ -364,7 +375,24 @@ export class MemberTable {
     return [...choices.values()]
   }
 
-  /** Removes the members that `choose` has just returned. */
+  /** The members for which `holds` is true. It sees all of them. */
+  filter(holds: (...member: Parameters<VisitMember>) => boolean): readonly Choice[] {
+    const choices: Choice[] = []
+    let [hash, at] = [0, 0]
+    let places: number[] = []
+    const note: VisitMember = (bytes, from, to, value, valueFrom, valueTo) => {
+      if (holds(bytes, from, to, value, valueFrom, valueTo)) places.push(at)
+    }
+    for (const page of this.#pages()) {
+      places = []
+      for (at = 0; at < page.used; ) at = page.visit(at, note)
+      if (places.length > 0) choices.push({ page, hash, places })
+      hash += 2 ** (HASH_BITS - page.depth)
+    }
+    return choices
+  }
+
+  /** Removes the members that `choose` or `filter` has just returned. */
   removeAll(choices: readonly Choice[]): void {
     for (const { page, hash, places } of choices) {
       const owned = this.#owned(page, this.#place(hash))

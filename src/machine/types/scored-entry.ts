@@ -133,10 +133,11 @@ export class Probe {
       }
       if (length < this.#scoreBytes) return -1
     }
-    return this.#length < 0 ? this.#tie : this.#compareMember(bytes, memberFrom, end) || this.#tie
+    return this.#length < 0 ? this.#tie : this.compareMember(bytes, memberFrom, end) || this.#tie
   }
 
-  #compareMember(bytes: Buffer, from: number, to: number): number {
+  /** The same for the member in bytes [from, to) alone. */
+  compareMember(bytes: Buffer, from: number, to: number): number {
     const member = this.#member
     const own = this.#from
     const common = Math.min(to - from, this.#length)

@@ -24,6 +24,9 @@ export const SMALL_BYTES_MAX = SMALL_MEMBERS_MAX * (SMALL_MEMBER_BYTES_MAX + 10)
 const SMALL_OVERHEAD_BYTES = 64
 const LARGE_OVERHEAD_BYTES = 320
 const SCORE_BYTES = 8
+/** From so many members, and 1 / SWEPT_SHARE of a set, one pass over it is faster. They decide the state. */
+const SWEPT_MIN = 1024
+const SWEPT_SHARE = 12
 
 type Large = { readonly table: MemberTable; readonly order: ScoredOrder }
 
@@ -37,6 +40,16 @@ let sharedText = ''
 function withScore(visit: VisitScored): VisitMember {
   return (bytes, from, to, value, valueFrom) =>
     visit(bytes, from, to, value.readDoubleLE(valueFrom))
+}
+
+/** A function that compares a member with the one of `rank`. Negative: it is before that one. */
+function comparer(order: ScoredOrder, rank: number): (...entry: Parameters<VisitScored>) => number {
+  const edge = new Probe()
+  order.visit(rank, 1, false, (bytes, from, to, score) => edge.atEntry(score, bytes, from, to))
+  return (bytes, from, to, score) => {
+    if (score === edge.score) return edge.compareMember(bytes, from, to)
+    return score < edge.score ? -1 : 1
+  }
 }
 
 export class SortedSet implements Value {
@@ -172,8 +185,12 @@ export class SortedSet implements Value {
     return true
   }
 
-  /** Removes `count` members from the one of rank `first` on. They must exist. */
-  removeRange(first: number, count: number): void {
+  /**
+   * Removes `count` members from the one of rank `first` on. They must exist.
+   *
+   * @param maySweep whether many may be removed in one pass over the table, which can join other pages
+   */
+  removeRange(first: number, count: number, maySweep = false): void {
     const content = this.#content
     if (typeof content === 'string') {
       this.#open(content).remove(shared.skip(0, first), count)
@@ -181,7 +198,15 @@ export class SortedSet implements Value {
       return
     }
     const { table, order } = content
-    order.visit(first, count, false, (bytes, from, to) => table.remove(bytes, from, to))
+    if (maySweep && count >= SWEPT_MIN && count * SWEPT_SHARE >= this.#size) {
+      const low = comparer(order, first)
+      const high = comparer(order, first + count - 1)
+      const swept = table.filter((bytes, from, to, value, valueFrom) => {
+        const score = value.readDoubleLE(valueFrom)
+        return low(bytes, from, to, score) >= 0 && high(bytes, from, to, score) <= 0
+      })
+      table.removeAll(swept)
+    } else order.visit(first, count, false, (bytes, from, to) => table.remove(bytes, from, to))
     order.removeRange(first, count)
     this.#size -= count
   }
@@ -218,11 +243,11 @@ export class SortedSet implements Value {
     return 0
   }
 
-  /** Visits a random member, all with equal probability. The set must not be empty. */
-  random(prng: Prng, visit: VisitScored): void {
+  /** As `MemberTable.drawer`. The set must not be empty. */
+  drawer(count: number, prng: Prng, visit: VisitScored): () => void {
     const content = this.#content
-    if (typeof content === 'string') this.visit(prng.below(this.#size), 1, false, visit)
-    else content.table.random(prng, withScore(visit))
+    if (typeof content !== 'string') return content.table.drawer(count, prng, withScore(visit))
+    return () => this.visit(prng.below(this.#size), 1, false, visit)
   }
 
   /** Visits `count` different random members. The set must have more. */

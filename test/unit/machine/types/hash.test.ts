@@ -123,7 +123,7 @@ test('random fields come with their values, and all are equally likely', () => {
       hash.choose(10, prng, into(chosen))
       assert.equal(new Map(chosen.slice(-10)).size, 10)
     }
-    const draw = hash.drawer(prng, into(drawn))
+    const draw = hash.drawer(hash.size, prng, into(drawn))
     for (let i = 0; i < size * 200; i += 1) draw()
     for (const pairs of [chosen, drawn]) {
       const counts = new Map<string, number>()
