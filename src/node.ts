@@ -425,6 +425,7 @@ export class Node {
       shard: id => this.#replicas.shards.get(id),
       health: () => this.ready(),
       memoryFull: shard => this.#memory.isFull(shard),
+      expectMemory: bytes => this.#memory.expect(bytes),
       process,
       sha256,
       lua: luaPort,

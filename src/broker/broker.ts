@@ -38,6 +38,7 @@ import { Dispatcher } from './dispatcher.ts'
 import { Forwarder } from './forwarding/forwarder.ts'
 import { Gate } from './gate.ts'
 import { HeldCommands } from './held-commands.ts'
+import { Intake } from './intake.ts'
 import { KeyspaceEvents } from './keyspace-events.ts'
 import { type ManagedGroup, managedGroupIn } from './managed-group.ts'
 import { Monitors } from './monitors.ts'
@@ -84,6 +85,8 @@ export class Broker {
   readonly access: Access
   /** What CONFIG SET changes. Doors read it too. */
   readonly settings: RuntimeSettings
+  /** Doors ask it before they read a long command. */
+  readonly intake: Intake
   /** Takes what the work for one client throws. Doors use it too. */
   readonly faults: Faults
   /** Measures commands. The machines report to it as well. */
@@ -128,6 +131,7 @@ export class Broker {
     const { clock, metrics, logger, random, self, schedule = () => {} } = ports
     this.faults = ports.faults ?? new Faults(ports)
     this.settings = ports.settings ?? new RuntimeSettings()
+    this.intake = new Intake(ports, this.settings)
     this.meter = new WorkMeter(clock, this.settings)
     this.pubsub = new PubSub({ clock, logger, metrics, random, schedule, self })
     const isWithoutSlots = ports.options.noSlots !== undefined

@@ -111,6 +111,16 @@ export class MemoryLimit {
     if (this.#bound > 0 && this.#clock.monotonic() >= this.#lookAt) this.#check()
   }
 
+  /** Checks the memory now, because `bytes` are about to be taken. If they need the room for garbage, it is cleared. */
+  expect(bytes: number): void {
+    if (this.#bound === 0) return
+    if (!this.#full && bytes > Math.max(URGENT_BYTES_MIN, this.#bound * GARBAGE_SHARE_MAX)) {
+      this.#collectNotBefore = 0
+      this.#collectSoonest = 0
+    }
+    this.#check()
+  }
+
   #check(): void {
     this.#bound = this.#settings.memoryBytesMax
     const isBound = this.#bound > 0

@@ -81,6 +81,12 @@ export class NodeMemory {
     return this.#limit.freeBytes
   }
 
+  /** See `MemoryLimit.expect`. @returns as `MemoryLimit.isFlooded` */
+  expect(bytes: number): boolean {
+    this.#limit.expect(bytes)
+    return this.#limit.isFlooded
+  }
+
   /** Lets the machine of `shard` know how much it may add. */
   bound(machine: Machine, shard: ShardId, isDiskFull: () => boolean): void {
     machine.isFull = () => this.isFull(shard) || isDiskFull()

@@ -153,6 +153,8 @@ export type BrokerPorts = {
    * @param shard the shard that they add to: all nodes with a replica count; null: this node counts
    */
   memoryFull(shard: ShardId | null): boolean
+  /** See `Intake`. Absent: memory is not checked for long commands. */
+  readonly expectMemory?: (bytes: number) => boolean
   readonly process: ProcessPort
   readonly users: UserStore
   readonly sha256: Sha256

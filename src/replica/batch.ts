@@ -156,8 +156,13 @@ export class Batch<R> {
       stamp,
       grant ?? undefined,
     )
-    const payload = Buffer.allocUnsafeSlow(this.#used)
-    this.#scratch.copy(payload, 0, 0, this.#used)
+    // A buffer that was made for one large command is not kept, so it becomes the entry.
+    const isLarge = this.#scratch.length > 2 * limits.entryBytesSoftMax
+    const payload = isLarge
+      ? this.#scratch.subarray(0, this.#used)
+      : Buffer.allocUnsafeSlow(this.#used)
+    if (isLarge) this.#scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
+    else this.#scratch.copy(payload, 0, 0, this.#used)
     const sealed = {
       payload,
       requesters: this.#requesters,
@@ -172,9 +177,6 @@ export class Batch<R> {
     this.#starts = []
     this.#marks = []
     this.#used = PAYLOAD_HEADER_BYTES
-    // A large buffer is not kept for the sake of one large value.
-    if (this.#scratch.length > 2 * limits.entryBytesSoftMax)
-      this.#scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
     return sealed
   }
 

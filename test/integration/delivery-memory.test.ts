@@ -70,6 +70,28 @@ test('delivery stays near maxmemory', { timeout: 240_000 }, async t => {
       for (let dead = 0; dead < groups; await sleep(50))
         dead += Number((await send(['XTRIM dead MAXLEN 0']))[0])
     })
+
+    await t.test('large entries from many clients stay within the limit on their way', async () => {
+      await anew()
+      const clients = await Promise.all(times(12, () => Connection.open(cluster.respPort(1))))
+      const add = (i: number) => ['XADD', 's', ...(i % 2 ? ['DELAY', 1] : []), '*', 'f', LARGE]
+      let replies: Plain[] | null = null
+      const pipelines = clients.flatMap((client, i) => times(2, () => client.ask(add(i), WAIT_MS)))
+      const all = Promise.all(pipelines).then(given => {
+        replies = given
+        return given
+      })
+      for (; replies === null; await sleep(5)) await send(['PING'])
+      const added = (await all).filter(reply => !isOom(reply))
+      assert.ok(added.length >= 10, `${added.length} entries`)
+      assert.deepEqual(
+        added.filter(reply => reply instanceof Refused),
+        [],
+      )
+      // Clients that have fallen silent keep no buffers.
+      assert.match(await cluster.metrics(1), /clients_received_bytes 0\n/)
+      for (const client of clients) client.close()
+    })
     node.close()
   })
 })

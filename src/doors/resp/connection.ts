@@ -1,8 +1,9 @@
 // One connection of the RESP door: passes commands to the broker and writes replies.
 //
 // Replies and messages are collected in buffers and written once a turn (`flush`). The socket is not read while the
-// session is paused, while too much waits to be written, or when the connection ends. A client that reads too slowly is
-// cut off: when the limit of its class is reached, or when it takes nothing for long.
+// session is paused, while too much waits to be written, while a long command waits for memory, or when the connection
+// ends. A client that reads too slowly is cut off: when the limit of its class is reached, or when it takes nothing for
+// long.
 
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
@@ -14,6 +15,7 @@ import type { Client } from '../../broker/session-client.ts'
 import { fail, type Reply } from '../../machine/reply.ts'
 import { COMMAND, Decoder, FAULT, HTTP2, MORE } from './decoder.ts'
 import { Encoder, SHARED_BYTES_MIN } from './encoder.ts'
+import { Permits } from './permits.ts'
 import { encodePublication } from './publications.ts'
 
 export type ConnectionLimits = {
@@ -69,6 +71,7 @@ export class Connection implements Client {
   readonly #door: Door
   readonly #session: Session
   readonly #decoder: Decoder
+  readonly #permits: Permits
   /** Replies are collected in one buffer while the other is written. */
   #output = new Encoder()
   #spare = new Encoder()
@@ -124,6 +127,9 @@ export class Connection implements Client {
     const isStranger = (): boolean =>
       this.#session.account.user === null && !door.broker.access.isLoading
     this.#decoder = new Decoder(this.#session.received, isStranger)
+    this.#permits = new Permits(door.broker.intake, () => {
+      if (!this.#paused && !this.#isOutputFull) this.#try(() => this.#drain())
+    })
     socket.setNoDelay(true)
     socket.on('data', chunk => this.#try(() => this.#onData(chunk)))
     socket.on('end', () => this.#try(() => this.#onEnd()))
@@ -142,6 +148,7 @@ export class Connection implements Client {
 
   answer(tag: number, reply: Reply): void {
     if (this.#closed) return
+    this.#permits.answered(tag)
     if (reply.kind === 'error' && this.#door.broker.noSlots?.hangsUp(reply) === true) {
       // No later reply may follow, or the client would take it for this one.
       this.#door.broker.disconnect(this.#session)
@@ -158,6 +165,7 @@ export class Connection implements Client {
   }
 
   unheard(): void {
+    this.#permits.answered(this.#tag - 1)
     if (this.#inputEnded) this.#markDirty()
   }
 
@@ -400,13 +408,17 @@ export class Connection implements Client {
       if (found === COMMAND) {
         const tag = this.#tag
         this.#tag += 1
+        this.#permits.runs(decoder.argv.end - decoder.argv.start)
         if (broker.execute(this.#session, decoder.argv, tag, null)) continue
         this.#paused = true
         if (this.#session.waitsForOthers && this.#socket.isPaused()) this.#socket.resume()
         return
       }
       if (found === MORE) {
-        if (this.#socket.isPaused()) this.#socket.resume()
+        if (!this.#permits.allow(this.#tag, decoder.awaited)) {
+          decoder.shrink()
+          this.#socket.pause()
+        } else if (this.#socket.isPaused()) this.#socket.resume()
         return
       }
       if (found === FAULT) this.#refuse(fail(`ERR ${decoder.fault}`))
@@ -478,6 +490,7 @@ export class Connection implements Client {
     if (this.#lingering !== null) clearTimeout(this.#lingering)
     this.#parts = []
     this.#decoder.close()
+    this.#permits.close()
     this.#door.broker.disconnect(this.#session)
     this.#door.closed(this, this.#reason)
   }

@@ -21,6 +21,8 @@ const DIGITS_MAX = 15
 const CARRY_BYTES_MIN = 4096
 /** A larger carry buffer is released when little is left in it. */
 const CARRY_BYTES_KEPT = 64 * 1024
+/** Most bytes that a socket gives at once. */
+const CHUNK_BYTES = 64 * 1024
 /** The buffer for a long argument is at most this many times what has come of it. */
 const CAPACITY_TIMES = 4
 /** Arguments that there is room for from the start. */
@@ -91,6 +93,25 @@ export class Decoder {
   /** Bytes that are not part of a decoded command yet. */
   get pending(): number {
     return this.#end - this.#start
+  }
+
+  /** After MORE: the least size of the incomplete command, by what has come and what it announces. */
+  get awaited(): number {
+    return Math.max(this.pending, this.#position - this.#start + this.#length)
+  }
+
+  /** After MORE: gives up a large carry buffer that is mostly empty, because the next bytes may take long. */
+  shrink(): void {
+    const { pending } = this
+    const { length } = this.#carry
+    if (length <= CARRY_BYTES_KEPT || pending * CAPACITY_TIMES >= length) return
+    const rest = Buffer.allocUnsafeSlow(pending)
+    this.#buffer.copy(rest, 0, this.#start, this.#end)
+    this.#shift(this.#start)
+    this.#room.take(pending - length)
+    this.#buffer = rest
+    this.#carry = rest
+    this.argv.buffer = rest
   }
 
   /**
@@ -169,6 +190,7 @@ export class Decoder {
   /** Everything is decoded, and the next command may come in hours. So the memory of a long one is released. */
   #rest(): void {
     const { argv } = this
+    this.shrink()
     if (argv.bounds.length > 2 * WORDS_FORESEEN_MAX) argv.bounds = new Int32Array(2 * WORDS_KEPT)
   }
 
@@ -303,10 +325,11 @@ export class Decoder {
 
   /**
    * The capacity for a long argument, of which `have` bytes are here, with all before it. It is enough for the whole
-   * argument, but at most four times `have`: a length that a client only announces must not take memory.
+   * argument and the rest of its last chunk, but at most four times `have`: a length that a client only announces must
+   * not take memory.
    */
   #capacityFor(have: number): number {
-    const whole = this.#position - this.#start + this.#length + 2
+    const whole = this.#position - this.#start + this.#length + 2 + CHUNK_BYTES
     return Math.max(have, Math.min(whole, CAPACITY_TIMES * have))
   }
 
