@@ -121,6 +121,7 @@ export class Node {
     this.#memory = new NodeMemory(this.#ports, settings, encodeFacts(this.facts), {
       votersOf: shard => this.map().shards.get(shard)?.voters ?? [],
       isUp: peer => this.turn.isUp(peer),
+      isTakingSnapshot: () => this.#members.snapshots.isTaking,
       tell: facts => this.turn.exchangeFacts(facts, (from, bytes) => this.#heard(from, bytes)),
     })
     this.broker = this.#makeBroker(settings)

@@ -48,7 +48,7 @@ export type OpenGrant = Grant & { close(): void }
 export interface Grants {
   /** Whether the command may copy stream entries, which may be large. */
   copies(argv: Argv): boolean
-  /** Whether garbage is being collected that takes memory too far beyond its limit. Work that can wait should. */
+  /** Whether garbage or a snapshot takes memory beyond its limit for a while. Work that can wait should. */
   isFlooded(): boolean
   /** @param copies whether the entry has such a command. @returns null: memory has no limit */
   open(copies: boolean): OpenGrant | null

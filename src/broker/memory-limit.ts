@@ -106,6 +106,11 @@ export class MemoryLimit {
     return this.#collecting && this.#isUrgent(usedBytes(this.#process) - this.#collectedTo)
   }
 
+  /** Whether memory is full, and the room for garbage is used up too. */
+  get isFarOver(): boolean {
+    return this.#full && usedBytes(this.#process) > this.#bound * (1 + GARBAGE_SHARE_MAX)
+  }
+
   /** Checks the memory if it is time. Runs at the end of every turn, so that it wakes no process at rest. */
   look(): void {
     if (this.#bound > 0 && this.#clock.monotonic() >= this.#lookAt) this.#check()

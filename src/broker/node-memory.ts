@@ -33,6 +33,8 @@ export type NodeMemoryPorts = {
 export type MemoryPeers = {
   votersOf(shard: ShardId): readonly NodeId[]
   isUp(peer: NodeId): boolean
+  /** Whether this node writes a snapshot. Until it ends, entries that move take memory twice. */
+  isTakingSnapshot?(): boolean
   /** Sends `facts` to all peers, now and whenever a link comes up. */
   tell(facts: Uint8Array): void
 }
@@ -61,7 +63,8 @@ export class NodeMemory {
     this.#grants = new MemoryGrants({ clock, process, logger }, settings, {
       isFull: shard => this.isFull(shard),
       isAnyFull: () => this.#limit.full || [...this.#fullPeers].some(peer => cluster.isUp(peer)),
-      isFlooded: () => this.#limit.isFlooded,
+      isFlooded: () =>
+        this.#limit.isFlooded || (cluster.isTakingSnapshot?.() === true && this.#limit.isFarOver),
       voterCount: shard => cluster.votersOf(shard).length,
     })
     let quietUntil = 0

@@ -96,6 +96,10 @@ export class SnapshotTaker {
     this.#persist = work => host.persist(work)
   }
 
+  get isTaking(): boolean {
+    return this.#taking !== null
+  }
+
   /**
    * Writes the next chunk, or begins a snapshot that is due.
    *

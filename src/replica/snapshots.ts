@@ -38,6 +38,11 @@ export class Snapshots implements SnapshotTraffic {
     this.#replicas = replicas
   }
 
+  /** Whether a snapshot is being written. It keeps in memory what is removed meanwhile. */
+  get isTaking(): boolean {
+    return this.#taker.isTaking
+  }
+
   get isBusy(): boolean {
     return this.#sender.isBusy
   }

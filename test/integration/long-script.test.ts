@@ -11,12 +11,16 @@ const WAIT_MS = 120_000
 const ENDLESS = `for i = 1, 42000 do redis.call('RPUSH', KEYS[1], i) end
   while true do redis.call('LSET', KEYS[1], -1, 'x') end`
 
-test('other shards, PING and heartbeats go on during an endless script', { timeout: 240_000 }, async () => {
+test('other shards, PING and heartbeats go on during an endless script', {
+  timeout: 240_000,
+}, async () => {
   await LocalCluster.run({ nodes: 3, settings: { shards: 6 } }, async cluster => {
     const open = node => Connection.open(cluster.respPort(node))
     const nodes = await Promise.all(NODES.map(open))
     const terms = () =>
-      Promise.all(NODES.map(async node => (await cluster.metrics(node)).match(/^slotcast_shard_term.*/gm)))
+      Promise.all(
+        NODES.map(async node => (await cluster.metrics(node)).match(/^slotcast_shard_term.*/gm)),
+      )
     // More than two election timeouts.
     for (const node of nodes) await node.ask(['CONFIG', 'SET', 'script-work-max', '2500'])
     const [own] = nodes

@@ -101,7 +101,8 @@ test('scripts that are stopped at random points change nothing, through crashes 
   for (let round = 0; round < 2 * Number(SLOTCAST_SCRIPT_ROUNDS); round += 1) {
     const scriptOf = () => randomScript(random, { calls: CALLS })
     const writes = count => {
-      for (let i = 0; i < count; i += 1) story.ask(client, ['EVAL', scriptOf(), '1', SCRIPT_KEY], more)
+      for (let i = 0; i < count; i += 1)
+        story.ask(client, ['EVAL', scriptOf(), '1', SCRIPT_KEY], more)
     }
     const away = random.pick(story.followers())
     story.cluster.crash(away, 'kill')
@@ -116,7 +117,9 @@ test('scripts that are stopped at random points change nothing, through crashes 
     const endless = `${spin} while true do pcall(function() ${scriptOf()} end) end`
     const args = ['EVAL', endless, '1', SCRIPT_KEY]
     const replies = []
-    client.begin({ ...more, args, producer: null, repeatable: false, block: 0 }, end => replies.push(end))
+    client.begin({ ...more, args, producer: null, repeatable: false, block: 0 }, end =>
+      replies.push(end),
+    )
     const victim = random.pick(story.cluster.nodes)
     story.until('the script is under way', () => isAmid(victim))
     story.cluster.crash(victim, random.pick(['kill', 'power-cut']))

@@ -23,6 +23,8 @@ const CARRY_BYTES_MIN = 4096
 const CARRY_BYTES_KEPT = 64 * 1024
 /** Most bytes that a socket gives at once. */
 const CHUNK_BYTES = 64 * 1024
+/** The buffer for a longer command has room for one more chunk. */
+const SPARED_BYTES_MIN = 16 * CHUNK_BYTES
 /** The buffer for a long argument is at most this many times what has come of it. */
 const CAPACITY_TIMES = 4
 /** Arguments that there is room for from the start. */
@@ -325,12 +327,13 @@ export class Decoder {
 
   /**
    * The capacity for a long argument, of which `have` bytes are here, with all before it. It is enough for the whole
-   * argument and the rest of its last chunk, but at most four times `have`: a length that a client only announces must
-   * not take memory.
+   * argument, but at most four times `have`: a length that a client only announces must not take memory.
    */
   #capacityFor(have: number): number {
-    const whole = this.#position - this.#start + this.#length + 2 + CHUNK_BYTES
-    return Math.max(have, Math.min(whole, CAPACITY_TIMES * have))
+    const whole = this.#position - this.#start + this.#length + 2
+    // A next command in its last chunk would double the buffer.
+    const spare = whole > SPARED_BYTES_MIN ? CHUNK_BYTES : 0
+    return Math.max(have, Math.min(whole + spare, CAPACITY_TIMES * have))
   }
 
   /** All bytes moved `by` towards the start of the buffer. */

@@ -53,7 +53,7 @@ export function drawerOf(
   }
 }
 
-/** The positions of all members. For each place: where those of its page begin, how many they are, and its unused bits. */
+/** The positions of all members. By place: where those of its page begin, their number, and its unused bits. */
 function indexOf(directory: readonly Page[], bits: number, size: number) {
   const positions = new Uint32Array(size)
   const firsts = new Uint32Array(directory.length)

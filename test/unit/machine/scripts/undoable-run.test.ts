@@ -85,16 +85,8 @@ for (const [limit, end, error, limits = SMALL] of [
     /too large for a script/,
   ],
   ['the size of a value', "redis.call('SETRANGE', 'v', 2e7, 'x')", /maximum allowed size/],
-  [
-    'the nesting of a pattern',
-    "local _ = ('a'):rep(600):match(('a?'):rep(600))",
-    /too complex/,
-  ],
-  [
-    'work that cannot pause',
-    'load(function() while true do end end)',
-    /in one call of a library/,
-  ],
+  ['the nesting of a pattern', "local _ = ('a'):rep(600):match(('a?'):rep(600))", /too complex/],
+  ['work that cannot pause', 'load(function() while true do end end)', /in one call of a library/],
 ])
   test(`a script that ends at the limit on ${limit} leaves no write, message or event`, () => {
     const r = shard()
