@@ -106,9 +106,24 @@ export class MemoryLimit {
     return this.#collecting && this.#isUrgent(usedBytes(this.#process) - this.#collectedTo)
   }
 
+  /** Whether memory is full, and the room for garbage is used up too. */
+  get isFarOver(): boolean {
+    return this.#full && usedBytes(this.#process) > this.#bound * (1 + GARBAGE_SHARE_MAX)
+  }
+
   /** Checks the memory if it is time. Runs at the end of every turn, so that it wakes no process at rest. */
   look(): void {
     if (this.#bound > 0 && this.#clock.monotonic() >= this.#lookAt) this.#check()
+  }
+
+  /** Checks the memory now, because `bytes` are about to be taken. If they need the room for garbage, it is cleared. */
+  expect(bytes: number): void {
+    if (this.#bound === 0) return
+    if (!this.#full && bytes > Math.max(URGENT_BYTES_MIN, this.#bound * GARBAGE_SHARE_MAX)) {
+      this.#collectNotBefore = 0
+      this.#collectSoonest = 0
+    }
+    this.#check()
   }
 
   #check(): void {

@@ -21,6 +21,10 @@ const DIGITS_MAX = 15
 const CARRY_BYTES_MIN = 4096
 /** A larger carry buffer is released when little is left in it. */
 const CARRY_BYTES_KEPT = 64 * 1024
+/** Most bytes that a socket gives at once. */
+const CHUNK_BYTES = 64 * 1024
+/** The buffer for a longer command has room for one more chunk. */
+const SPARED_BYTES_MIN = 16 * CHUNK_BYTES
 /** The buffer for a long argument is at most this many times what has come of it. */
 const CAPACITY_TIMES = 4
 /** Arguments that there is room for from the start. */
@@ -91,6 +95,25 @@ export class Decoder {
   /** Bytes that are not part of a decoded command yet. */
   get pending(): number {
     return this.#end - this.#start
+  }
+
+  /** After MORE: the least size of the incomplete command, by what has come and what it announces. */
+  get awaited(): number {
+    return Math.max(this.pending, this.#position - this.#start + this.#length)
+  }
+
+  /** After MORE: gives up a large carry buffer that is mostly empty, because the next bytes may take long. */
+  shrink(): void {
+    const { pending } = this
+    const { length } = this.#carry
+    if (length <= CARRY_BYTES_KEPT || pending * CAPACITY_TIMES >= length) return
+    const rest = Buffer.allocUnsafeSlow(pending)
+    this.#buffer.copy(rest, 0, this.#start, this.#end)
+    this.#shift(this.#start)
+    this.#room.take(pending - length)
+    this.#buffer = rest
+    this.#carry = rest
+    this.argv.buffer = rest
   }
 
   /**
@@ -169,6 +192,7 @@ export class Decoder {
   /** Everything is decoded, and the next command may come in hours. So the memory of a long one is released. */
   #rest(): void {
     const { argv } = this
+    this.shrink()
     if (argv.bounds.length > 2 * WORDS_FORESEEN_MAX) argv.bounds = new Int32Array(2 * WORDS_KEPT)
   }
 
@@ -307,7 +331,9 @@ export class Decoder {
    */
   #capacityFor(have: number): number {
     const whole = this.#position - this.#start + this.#length + 2
-    return Math.max(have, Math.min(whole, CAPACITY_TIMES * have))
+    // A next command in its last chunk would double the buffer.
+    const spare = whole > SPARED_BYTES_MIN ? CHUNK_BYTES : 0
+    return Math.max(have, Math.min(whole + spare, CAPACITY_TIMES * have))
   }
 
   /** All bytes moved `by` towards the start of the buffer. */
