@@ -51,6 +51,7 @@ class CallerRights implements ScriptRights {
 
   /** Forgets which patterns matched last. They would change the steps, and other replicas do not know them. */
   rewind(): void {
+    if (this.#user.isUnrestricted) return
     for (const { keys, channels } of [this.#user.root, ...this.#user.selectors]) {
       keys.rewind()
       channels.rewind()
