@@ -159,6 +159,12 @@ class Slotcast:
                 self._addresses.append(address)
 
 
+async def _read(stream: grpc.aio.StreamStreamCall):
+    """The next frame. Python 3.11's wait_for would swallow a cancellation that comes together with a frame."""
+    async with asyncio.timeout(2 * HEARTBEAT.seconds):
+        return await stream.read()
+
+
 class _Call:
     """A call to one node, and the frame that leaves next: whoever takes it puts more into it."""
 
@@ -228,7 +234,7 @@ class _Placed:
         begin = getattr(self._stub(self._client.channel(call.address)), self._method)
         stream = begin(call.frames(), metadata=self._client.metadata)
         try:
-            while (frame := await asyncio.wait_for(stream.read(), 2 * HEARTBEAT.seconds)) is not grpc.aio.EOF:
+            while (frame := await _read(stream)) is not grpc.aio.EOF:
                 await self._take(call, frame)
         except (grpc.aio.AioRpcError, asyncio.TimeoutError) as error:
             if isinstance(error, grpc.aio.AioRpcError) and error.code().name not in IN_DOUBT:

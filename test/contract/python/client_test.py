@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import sys
+import types
 import unittest
 from pathlib import Path
 
@@ -237,6 +238,34 @@ class ConsumeTest(unittest.IsolatedAsyncioTestCase):
 
             first.consume, second.consume = be_silent, serve
             self.assertEqual(await self.consume(client, 1), (["1-1"], [1]))
+
+    async def test_a_consumer_ends_although_a_frame_arrives_in_that_moment(self):
+        class Heartbeats:
+            """A call whose next frame is always there."""
+
+            is_over = False
+
+            async def read(self):
+                await asyncio.sleep(0)
+                return grpc.aio.EOF if self.is_over else consume_pb2.ConsumeResponse()
+
+            def cancel(self):
+                pass
+
+        for turns in range(1, 10):
+            call = Heartbeats()
+            async with Slotcast(["127.0.0.1:1"]) as client:
+                consumer = Consumer(client, [b"key"], group=b"g", consumer=b"c")
+                consumer._stub = lambda _: types.SimpleNamespace(Consume=lambda *_, **__: call)
+
+                async def use():
+                    async with consumer:
+                        for _ in range(turns):
+                            await asyncio.sleep(0)
+
+                ended, _ = await asyncio.wait([asyncio.create_task(use())], timeout=WAIT_S)
+                call.is_over = True
+                self.assertTrue(ended, f"after {turns} turns")
 
     async def test_what_is_not_there_to_be_consumed_is_told(self):
         async with node() as served, Slotcast([served.address]) as client:
