@@ -1,8 +1,8 @@
-// BullMQ as a load. It is installed on demand, with the packages of test/frameworks.
+// BullMQ as a load. It is installed on demand, with the packages of test/compat/frameworks.
 
 import { pathToFileURL } from 'node:url'
-import { programPath } from '../test/frameworks/framework.ts'
-import { installNodePackages } from '../test/frameworks/node-frameworks.ts'
+import { programPath } from '../test/compat/frameworks/framework.ts'
+import { installNodePackages } from '../test/compat/frameworks/node-frameworks.ts'
 import { VALUE_BYTES } from './bench-context.ts'
 import type { Drive } from './beside-redis.ts'
 import type { Driven } from './contender.ts'

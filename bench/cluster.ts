@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { flagsFor, machineMemory } from '../src/config/memory-plan.ts'
-import { PROGRAM } from '../test/shared/program.ts'
+import { PROGRAM } from '../test/support/program.ts'
 import { freePortBase, pause, Service } from './processes.ts'
 import { ask } from './redis.ts'
 

@@ -6,9 +6,9 @@ import { once } from 'node:events'
 import { connect } from 'node:http2'
 import { fileURLToPath } from 'node:url'
 import { Server, ServerCredentials, type ServerUnaryCall, type sendUnaryData } from '@grpc/grpc-js'
-import { Call, type CallClient, oneRequest } from '../src/doors/grpc/call.ts'
-import { GrpcPort } from '../src/doors/grpc-port.ts'
-import { prefixed } from '../src/net/grpc-message.ts'
+import { prefixed } from '../src/grpc/grpc-message.ts'
+import { Call, type CallClient, oneRequest } from '../src/server/grpc/call.ts'
+import { GrpcPort } from '../src/server/grpc-port.ts'
 
 const IN_FLIGHT = 64
 const CALLS_EACH = 16

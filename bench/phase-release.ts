@@ -3,7 +3,7 @@
 // Both run from their sources, with the packages of this build.
 
 import { join } from 'node:path'
-import { earlierBuild, LAST_RELEASE } from '../test/shared/earlier-build.ts'
+import { earlierBuild, LAST_RELEASE } from '../test/support/earlier-build.ts'
 import { type Context, ourContender, redisDrive, VALUE_BYTES } from './bench-context.ts'
 import { Cluster, NODES } from './cluster.ts'
 import { type Contender, compete, cpuOf, perSecond, type Round } from './contender.ts'

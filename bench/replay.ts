@@ -16,7 +16,7 @@ import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../src/base/payload.ts
 import type { Wait } from '../src/base/wait.ts'
 import { replayPorts } from '../src/broker/scripts/replay-ports.ts'
 import { Machine } from '../src/machine/machine.ts'
-import type { Reply } from '../src/machine/reply.ts'
+import type { Reply } from '../src/machine/replies/reply.ts'
 import { runCommand, TERMS } from '../src/machine/scripts/script-run.ts'
 import { luaPort } from '../src/system/lua.ts'
 import { bullmqDrives } from './bullmq.ts'

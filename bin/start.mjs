@@ -82,7 +82,10 @@ function nameSources() {
   const plain = (error, frames) => [error, ...frames.map(frame => `    at ${frame}`)].join('\n')
   const named = stack => stack.replace(places, origin)
   // A node takes the two steps apart (src/system/stacks.ts).
-  Error.prepareStackTrace = Object.assign((error, frames) => named(plain(error, frames)), { plain, named })
+  Error.prepareStackTrace = Object.assign((error, frames) => named(plain(error, frames)), {
+    plain,
+    named,
+  })
 }
 
 enableCompileCache()

@@ -1,10 +1,10 @@
 // Writes the pages, and the client's table of commands, that are made from tables in src/. Run: npm run docs
 // With --check it writes nothing and fails when a page on disk differs.
 import { readFileSync, writeFileSync } from 'node:fs'
-import { clientCommands } from './docs/client-commands.ts'
-import { commandsPage } from './docs/commands-page.ts'
 import { openApi } from '../src/api/openapi.ts'
 import { configurationPage } from '../src/config/page.ts'
+import { clientCommands } from './docs/client-commands.ts'
+import { commandsPage } from './docs/commands-page.ts'
 import { errorsPage } from './docs/errors-page.ts'
 
 const pages = [

@@ -7,7 +7,7 @@ import { compile } from '../bin/compile.mjs'
 
 const root = resolve(import.meta.dirname, '..')
 const lib = join(root, 'lib')
-const CLIENT_FOLDERS = ['base', 'client', 'gen', 'net']
+const CLIENT_FOLDERS = ['base', 'client', 'gen', 'grpc']
 /** Name of an imported package, without a path in it. */
 const IMPORTED = /(?:from|import) ['"]((?:@[^/'"]+\/)?[^/.'"@][^/'"]*)/g
 /** The folder of the package that has a file. */
@@ -56,7 +56,8 @@ function writeLicences(inputs) {
 
 function makeClientPackage(folder) {
   rmSync(folder, { recursive: true, force: true })
-  for (const name of CLIENT_FOLDERS) cpSync(join(lib, name), join(folder, name), { recursive: true })
+  for (const name of CLIENT_FOLDERS)
+    cpSync(join(lib, name), join(folder, name), { recursive: true })
   const imported = filesUnder(folder)
     .flatMap(path => [...readFileSync(path, 'utf8').matchAll(IMPORTED)].map(([, name]) => name))
     .filter(name => !name.startsWith('node:'))

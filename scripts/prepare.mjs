@@ -3,7 +3,11 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 
-const { npm_command: command, npm_config_global: isGlobal, _PACOTE_NO_PREPARE_: gitUrl } = process.env
+const {
+  npm_command: command,
+  npm_config_global: isGlobal,
+  _PACOTE_NO_PREPARE_: gitUrl,
+} = process.env
 const run = (program, ...args) => execFileSync(program, args, { stdio: ['ignore', 2, 2] })
 
 // npm would leave a link to its temporary clone in the place of the package.
@@ -19,7 +23,15 @@ if (command !== 'exec' || !existsSync('lib')) {
   // After `npm ci --omit=dev`, or before any `npm ci`, the compilers are missing.
   if (!existsSync('node_modules/esbuild')) {
     const here = ['--global=false', '--dry-run=false', '--prefix', process.cwd()]
-    run('npm', 'ci', ...here, '--include=dev', '--include=optional', '--ignore-scripts', '--no-audit')
+    run(
+      'npm',
+      'ci',
+      ...here,
+      '--include=dev',
+      '--include=optional',
+      '--ignore-scripts',
+      '--no-audit',
+    )
   }
   run('bin/node', 'scripts/package.mjs')
 }

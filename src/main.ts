@@ -11,8 +11,8 @@ import { addAccessFlags } from './cli/access-flags.ts'
 import { addBenchCommand } from './cli/bench/bench.ts'
 import { addCompletionCommand } from './cli/completion/command.ts'
 import { addControlCommands } from './cli/ctl/ctl.ts'
+import type { JoinFlags } from './cli/dev/join.ts'
 import { wholeNumber, withChoices } from './cli/flag-values.ts'
-import type { JoinFlags } from './cli/join.ts'
 import { warnOfVariables } from './cli/variable-warnings.ts'
 import { pathOfFlag, textOfFlag } from './config/command-line.ts'
 import { configurationHelp } from './config/page.ts'
@@ -91,9 +91,9 @@ function addLocalClusterCommands(program: Command): void {
       ).conflicts('dataDir'),
     )
     .action(async (flags: DevFlags) => {
-      const { Supervisor } = await import('./cli/supervisor.ts')
+      const { Supervisor } = await import('./cli/dev/supervisor.ts')
       const cluster = flags.cluster ?? (flags.slots && flags.nodes > 1)
-      const { temporaryDirectory } = await import('./cli/temporary-directory.ts')
+      const { temporaryDirectory } = await import('./cli/dev/temporary-directory.ts')
       const dataDir = flags.temporary ? temporaryDirectory() : flags.dataDir
       await new Supervisor({ ...flags, cluster, dataDir }).run()
       // An IPC channel to a parent would keep this process alive.
@@ -109,7 +109,7 @@ function addLocalClusterCommands(program: Command): void {
     .option('--data-dir <dir>', "directory of the nodes' data (default: that of `dev`)", dataDirOf)
     .option('--node <name>', 'run as this node, even if it has lost its directory')
     .action(async (flags: JoinFlags) => {
-      const { joinLocally } = await import('./cli/join.ts')
+      const { joinLocally } = await import('./cli/dev/join.ts')
       await joinLocally(flags).finally(() => process.connected && process.disconnect())
     })
 }
@@ -131,7 +131,7 @@ function addNodeCommands(program: Command): void {
       const { node, cluster } = loaded.config
       // This may start the process anew, so the rest is loaded after it.
       giveHeap(node.memoryBytes ?? machineMemory(), cluster.limits.memoryBytesMax)
-      const { serveNode } = await import('./serve.ts')
+      const { serveNode } = await import('./node/serve.ts')
       serveNode(loaded)
     })
   program

@@ -1,4 +1,4 @@
-// Command main keeps the contract of every client (test/contract): it appends to streams and consumes them,
+// Command main keeps the contract of every client (test/compat/grpc-clients): it appends to streams and consumes them,
 // publishes and listens.
 //
 //	main ADDRESS[,ADDRESS...] STREAM[,STREAM...] CHANNEL[,CHANNEL...] GROUP RATE

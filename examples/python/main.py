@@ -1,4 +1,4 @@
-"""The contract that every client keeps (test/contract): appends and consumes, publishes and subscribes.
+"""The contract that every client keeps (test/compat/grpc-clients): appends and consumes, publishes and subscribes.
 
     main.py ADDRESS[,ADDRESS...] STREAM[,STREAM...] CHANNEL[,CHANNEL...] GROUP RATE
 

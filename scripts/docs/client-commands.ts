@@ -33,10 +33,13 @@ function rowOf(facts: CommandFacts): string {
   else if (keys.begin.index !== 1) parts.push(`key: ${keys.begin.index}`)
   if (forms.every(isRepeatable)) parts.push('reads: true')
   const hasOption = keys !== undefined && 'keyword' in keys.begin
-  if (keys !== undefined && !hasOption && facts.flags.includes('blocking')) parts.push('blocks: true')
+  if (keys !== undefined && !hasOption && facts.flags.includes('blocking'))
+    parts.push('blocks: true')
   return parts.join(', ')
 }
 
 function isRepeatable({ flags, keys }: CommandFacts): boolean {
-  return flags.includes('readonly') || (keys.length === 0 && flags.every(flag => HARMLESS.has(flag)))
+  return (
+    flags.includes('readonly') || (keys.length === 0 && flags.every(flag => HARMLESS.has(flag)))
+  )
 }

@@ -10,8 +10,16 @@ const ROWS: readonly (readonly [string, string, string])[] = [
     '`ERR Protocol error: invalid bulk length`, with the limit',
   ],
   ['A key', bytes(limits.keyBytesMax), '`ERR key is longer than`'],
-  ['A command with all arguments', bytes(limits.commandBytesMax), '`ERR Protocol error: too big command`'],
-  ['Arguments of a command', String(limits.argsMax), '`ERR Protocol error: invalid multibulk length`'],
+  [
+    'A command with all arguments',
+    bytes(limits.commandBytesMax),
+    '`ERR Protocol error: too big command`',
+  ],
+  [
+    'Arguments of a command',
+    String(limits.argsMax),
+    '`ERR Protocol error: invalid multibulk length`',
+  ],
   [
     'A transaction',
     `${limits.transactionCommandsMax} commands, ${bytes(limits.transactionBytesMax)}`,

@@ -1,11 +1,11 @@
 // Generates docs/reference/commands.md from the tables of commands.
 
 import { NODE_COMMANDS } from '../../src/broker/commands/table.ts'
+import { wrap } from '../../src/config/page.ts'
+import type { CommandFacts } from '../../src/machine/command.ts'
+import { COMMANDS } from '../../src/machine/commands/table.ts'
 import { DIFFERENCES } from './command-differences.ts'
 import { LIMITS_TEXT } from './command-limits.ts'
-import type { CommandFacts } from '../../src/machine/command.ts'
-import { wrap } from '../../src/config/page.ts'
-import { COMMANDS } from '../../src/machine/commands/table.ts'
 
 const INTRODUCTION = `# Commands
 
@@ -20,7 +20,10 @@ Any node answers commands without keys. Commands with keys go to the leader of t
 
 /** Commands that Redis does not have. `COMMAND DOCS` gives them a version all the same, because clients parse it. */
 const ORIGINS: readonly (readonly [RegExp, string])[] = [
-  [/^(slotcast\|.*|xgroup\|(cfgset|redrive)|xinfo\|(entry|settings)|acl\|quota|cluster\|(readmit|recovery))$/, 'Slotcast'],
+  [
+    /^(slotcast\|.*|xgroup\|(cfgset|redrive)|xinfo\|(entry|settings)|acl\|quota|cluster\|(readmit|recovery))$/,
+    'Slotcast',
+  ],
   [/^script\|show$/, 'Valkey'],
 ]
 
@@ -71,8 +74,11 @@ function groupText(title: string, members: readonly CommandFacts[]): string {
     const origin = ORIGINS.find(([names]) => names.test(name))?.[1] ?? since
     return `| \`${shown(name)}\` | ${origin} | ${summary.replaceAll('|', '\\|')} |\n`
   })
-  const notes = DIFFERENCES.filter(({ names }) => members.some(({ name }) => name === names[0])).map(
-    ({ names, note }) => `${wrap(`- ${names.map(name => `\`${shown(name)}\``).join(', ')}: ${note}`, '  ')}\n`,
+  const notes = DIFFERENCES.filter(({ names }) =>
+    members.some(({ name }) => name === names[0]),
+  ).map(
+    ({ names, note }) =>
+      `${wrap(`- ${names.map(name => `\`${shown(name)}\``).join(', ')}: ${note}`, '  ')}\n`,
   )
   const table = `## ${title}\n\n| Command | Since | What it does |\n| --- | --- | --- |\n${rows.join('')}`
   return notes.length === 0 ? table : `${table}\n${notes.join('')}`

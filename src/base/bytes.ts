@@ -2,7 +2,7 @@
 //
 // Numbers are varints (LEB128, low seven bits first): small ones take one byte, 64-bit ones
 // at most ten. Values up to 2^53 - 1 are JavaScript numbers, larger ones are bigints, as in
-// machine/types/stream-id.ts.
+// machine/stream/stream-id.ts.
 
 import { assert } from './assert.ts'
 

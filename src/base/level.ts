@@ -30,7 +30,7 @@ export const FORWARDING_LEVEL: Level = 4
 export const SCRIPTING_LEVEL: Level = 5
 /**
  * From this level on the bound of a script grows with its data (machine/scripts/work-allowance.ts), its TIME has
- * microseconds, and a shard knows its latest removals one by one (machine/removals.ts).
+ * microseconds, and a shard knows its latest removals one by one (machine/keys/removals.ts).
  */
 export const BACKLOG_LEVEL: Level = 6
 /**

@@ -9,13 +9,13 @@ import type { Clock } from '../base/clock.ts'
 import { getOrMake } from '../base/get-or-make.ts'
 import type { Logger } from '../base/log.ts'
 import type { CommandFacts } from '../machine/command.ts'
-import { shown } from '../machine/commands/group-lookup.ts'
-import type { Reply } from '../machine/reply.ts'
+import type { Reply } from '../machine/replies/reply.ts'
+import { shown } from '../machine/stream/commands/group-lookup.ts'
 import type { DoorName } from '../topology/route.ts'
 import { NO_PASSWORD } from './acl/user.ts'
-import type { Session } from './session.ts'
+import { TokenBucket } from './dispatch/token-bucket.ts'
+import type { Session } from './sessions/session.ts'
 import { loggedWords, textsOf } from './stats/slow-log.ts'
-import { TokenBucket } from './token-bucket.ts'
 
 /** Lines about what failed: so many for users with a password, and so many for all others. */
 const FAILURES_PER_SECOND = 10

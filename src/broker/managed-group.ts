@@ -4,9 +4,9 @@
 // must not change the state.
 
 import type { Ms } from '../base/types.ts'
-import type { Keyspace } from '../machine/keyspace.ts'
-import { PENDING_COUNT } from '../machine/types/pending.ts'
-import type { StreamId } from '../machine/types/stream-id.ts'
+import type { Keyspace } from '../machine/keys/keyspace.ts'
+import { PENDING_COUNT } from '../machine/stream/groups/pending.ts'
+import type { StreamId } from '../machine/stream/stream-id.ts'
 
 /** It is valid until the next command is applied. */
 export type ManagedGroup = {

@@ -5,9 +5,9 @@
 
 import type { Argv } from '../base/argv.ts'
 import type { CommandFacts } from '../machine/command.ts'
-import type { Reply } from '../machine/reply.ts'
+import type { Reply } from '../machine/replies/reply.ts'
 import type { BrokerContext } from './broker-context.ts'
-import type { Session } from './session.ts'
+import type { Session } from './sessions/session.ts'
 
 /** The reply comes later, by `session.answer(position, …)`. */
 export const LATER = Symbol('later')

@@ -1,6 +1,6 @@
 // Replies with named fields.
 
-import { integer, type Reply, text } from '../machine/reply.ts'
+import { integer, type Reply, text } from '../machine/replies/reply.ts'
 
 /** A map reply. Strings are sent as text, numbers as integers. */
 export function record(fields: Readonly<Record<string, Reply | string | number | bigint>>): Reply {

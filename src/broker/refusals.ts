@@ -4,7 +4,7 @@
 
 import { limits } from '../base/limits.ts'
 import type { Epoch, ShardId, Slot } from '../base/types.ts'
-import { type ErrorReply, fail } from '../machine/reply.ts'
+import { type ErrorReply, fail } from '../machine/replies/reply.ts'
 import type { DoorName } from '../topology/route.ts'
 import type { NodeFacts } from '../topology/slot-map.ts'
 import { LEADER_DOWN_TEXT, UNBLOCKED_TEXT } from './redis-words.ts'

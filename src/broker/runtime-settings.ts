@@ -10,7 +10,7 @@ import {
   SCRIPT_WORK,
   WRITER_MEMORY_BYTES_MAX,
 } from '../machine/lua/limits.ts'
-import { OUTPUT_LIMITS, type OutputLimits } from './output-limits.ts'
+import { OUTPUT_LIMITS, type OutputLimits } from './sessions/output-limits.ts'
 
 /** Redis' log levels. */
 export const LOG_LEVELS = ['debug', 'verbose', 'notice', 'warning', 'nothing'] as const

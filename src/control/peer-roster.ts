@@ -36,7 +36,7 @@ type Claim = { readonly address: Address; readonly clusterId: string; readonly e
 /** Each takes a link. */
 const UNCONFIRMED_MAX = 128
 
-/** Implements `RosterView` of doors/peer/hello.ts. */
+/** Implements `RosterView` of transport/hello.ts. */
 export class PeerRoster {
   readonly address: Address
   readonly end: PeerRosterPorts['end']

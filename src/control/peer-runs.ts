@@ -29,7 +29,7 @@ export type OwnIdentity = {
   readonly fingerprint: string
 }
 
-/** Implements `PeerIdentity` of doors/peer/hello.ts. */
+/** Implements `PeerIdentity` of transport/hello.ts. */
 export class PeerRuns {
   readonly id: NodeId
   readonly clusterName: string

@@ -6,7 +6,7 @@ import { NO_NODE } from '../base/types.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ClusterView } from '../topology/cluster-view.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
-import type { LeaderLog } from './leader-log.ts'
+import type { LeaderLog } from './leadership/leader-log.ts'
 
 type Own = Replica<unknown>
 type Samples = (readonly [Labels, number])[]

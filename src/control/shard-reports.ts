@@ -3,9 +3,9 @@
 import type { Clock } from '../base/clock.ts'
 import { nodeOf } from '../base/replica-id.ts'
 import type { Index, Ms, NodeId, ShardId } from '../base/types.ts'
+import type { Reports } from '../replica/loop/status-exchange.ts'
 import type { Lead, ShardReport } from '../replica/ports.ts'
 import type { Replica } from '../replica/replica.ts'
-import type { Reports } from '../replica/status-exchange.ts'
 import type { ClusterView, ShardView } from '../topology/cluster-view.ts'
 import type { ShardRecord, SlotMap } from '../topology/slot-map.ts'
 

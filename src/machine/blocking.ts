@@ -10,11 +10,11 @@ import type { Wait } from '../base/wait.ts'
 import { groupOfQueue, isStreamQueue, LIST_QUEUE, ZSET_QUEUE } from './blocking-queues.ts'
 import { type CommandSpec, type Feed, isError } from './command.ts'
 import { machineTable } from './commands/table.ts'
-import { readerOf } from './commands/xreadgroup.ts'
-import { servableOf } from './delivery/allowance.ts'
-import type { Keyspace } from './keyspace.ts'
-import type { Reply } from './reply.ts'
-import type { AnyValue } from './types/value-types.ts'
+import type { Keyspace } from './keys/keyspace.ts'
+import type { AnyValue } from './keys/value-types.ts'
+import type { Reply } from './replies/reply.ts'
+import { readerOf } from './stream/commands/xreadgroup.ts'
+import { servableOf } from './stream/delivery/allowance.ts'
 
 const NO_FEEDS: readonly Feed[] = []
 const NO_COMMANDS: readonly Argv[] = []

@@ -5,11 +5,11 @@ import { assert } from '../base/assert.ts'
 import type { Database } from '../base/database.ts'
 import { Wait } from '../base/wait.ts'
 import { type ApplyContext, type CommandSpec, isError } from './command.ts'
-import type { Keyspace } from './keyspace.ts'
+import type { Keyspace } from './keys/keyspace.ts'
 import type { Exporter } from './moves/exporter.ts'
 import type { Ownership } from './moves/ownership.ts'
 import type { Queries } from './queries.ts'
-import type { Reply } from './reply.ts'
+import type { Reply } from './replies/reply.ts'
 import { Savepoint } from './undo/savepoint.ts'
 
 /** Spreads an index over 32 bits (2^32 / golden ratio). */

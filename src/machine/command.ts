@@ -4,19 +4,19 @@
 //   1. write its facts in commands/facts-table.ts, and the command in the family it belongs to;
 //   2. give it `apply` or `query`, never both (neither: the broker answers it);
 //   3. if it can wait, return Wait when it finds nothing, also when it runs again;
-//   4. record its transcript under test/conformance/.
+//   4. record its transcript under test/compat/conformance/.
 
 import type { Argv } from '../base/argv.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Level } from '../base/level.ts'
 import type { Ms } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
-import type { DeliveryCounters } from './delivery/counters.ts'
-import type { Calendar } from './delivery/recurrence.ts'
-import type { Keyspace } from './keyspace.ts'
+import type { Keyspace } from './keys/keyspace.ts'
 import type { Prng } from './prng.ts'
-import type { ErrorReply, Reply } from './reply.ts'
-import type { ReplyRoom } from './reply-room.ts'
+import type { ErrorReply, Reply } from './replies/reply.ts'
+import type { ReplyRoom } from './replies/reply-room.ts'
+import type { DeliveryCounters } from './stream/delivery/counters.ts'
+import type { Calendar } from './stream/delivery/recurrence.ts'
 
 export type CommandFlag =
   | 'write'

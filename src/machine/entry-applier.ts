@@ -34,30 +34,35 @@ import type { Index, Ms, Slot, Term } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import { type ApplyContext, type CommandSpec, isError } from './command.ts'
 import { CommandRunner, SPREAD } from './command-runner.ts'
-import { runScript } from './commands/scripts.ts'
 import { machineTable } from './commands/table.ts'
-import { type Election, isOutdated, NO_ELECTION } from './delivery/election.ts'
+import { SLOW_WRITES } from './cost/work.ts'
 import { appliedLevel, FIRST_RELEASE_LEVEL } from './first-release.ts'
-import { NO_SLOT } from './key-record.ts'
-import type { Keyspace } from './keyspace.ts'
+import { NO_SLOT } from './keys/key-record.ts'
+import type { Keyspace } from './keys/keyspace.ts'
 import { slotAt } from './moves/command-slot.ts'
 import type { Ownership } from './moves/ownership.ts'
 import { applyStep } from './moves/steps.ts'
 import type { Observer } from './observer.ts'
 import { blockingPop, scriptPop } from './pops.ts'
 import { Prng } from './prng.ts'
+import {
+  isKnown,
+  type ProducerSessions,
+  type ProducerState,
+  sequenceTooLarge,
+} from './producers/sessions.ts'
 import type { Queries } from './queries.ts'
-import { fail, internalError, NULL_ARRAY, type Reply } from './reply.ts'
-import { REPLY_BYTES_MAX, ReplyRoom } from './reply-room.ts'
+import { fail, internalError, NULL_ARRAY, type Reply } from './replies/reply.ts'
+import { REPLY_BYTES_MAX, ReplyRoom } from './replies/reply-room.ts'
+import { runScript } from './scripts/commands/scripts.ts'
 import { PausedScript } from './scripts/paused-script.ts'
 import { ScriptRemoval } from './scripts/script-removal.ts'
 import { askedCommand, termsOf } from './scripts/script-run.ts'
 import { ScriptRunner } from './scripts/script-runner.ts'
 import { transactionSpent } from './scripts/shared-work.ts'
-import { isKnown, type ProducerSessions, type ProducerState, sequenceTooLarge } from './sessions.ts'
+import { type Election, isOutdated, NO_ELECTION } from './stream/delivery/election.ts'
 import type { Surroundings } from './surroundings.ts'
 import { TransactionRun, type TransactionSteps } from './transaction-run.ts'
-import { SLOW_WRITES } from './work.ts'
 
 /** Words of a subcommand's name. */
 const NAME_WORDS_MAX = 2

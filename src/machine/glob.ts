@@ -12,7 +12,7 @@
 
 import { limits } from '../base/limits.ts'
 import { CODES, GAVE_UP, type MatchBudget, Piece, type Place, UNLIMITED } from './glob-piece.ts'
-import { type ErrorReply, failAtLimit } from './reply.ts'
+import { type ErrorReply, failAtLimit } from './replies/reply.ts'
 
 export const patternTooLong = failAtLimit(
   `ERR pattern is longer than ${limits.patternBytesMax} bytes`,

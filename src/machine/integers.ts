@@ -2,8 +2,8 @@
 // timeouts in seconds, parsed as C parses floating-point numbers.
 
 import type { Argv } from '../base/argv.ts'
-import { type ErrorReply, fail, notInteger } from './reply.ts'
-import { parseLongDouble } from './types/long-double.ts'
+import { type ErrorReply, fail, notInteger } from './replies/reply.ts'
+import { parseLongDouble } from './string/long-double.ts'
 
 const ZERO = 0x30
 const NINE = 0x39

@@ -4,7 +4,7 @@ import type { Argv } from '../base/argv.ts'
 import type { Ms } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
 import type { CommandSpec } from './command.ts'
-import type { Reply } from './reply.ts'
+import type { Reply } from './replies/reply.ts'
 
 /**
  * Called for each command of an entry for which this node has clients, one after the other. It counts

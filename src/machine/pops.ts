@@ -1,11 +1,11 @@
-// Describes pops for the replica, which puts them back if their reply may be lost (replica/unanswered-pops.ts).
+// Describes pops for the replica, which puts them back if their reply may be lost (replica/redelivery/unanswered-pops.ts).
 
 import type { Argv } from '../base/argv.ts'
 import type { Pop } from '../base/pop.ts'
 import { Wait } from '../base/wait.ts'
 import { putBackCommands } from './blocking.ts'
 import type { CommandSpec } from './command.ts'
-import type { Reply } from './reply.ts'
+import type { Reply } from './replies/reply.ts'
 import type { ScriptRemoval } from './scripts/script-removal.ts'
 import { WORD } from './scripts/script-run.ts'
 

@@ -5,10 +5,10 @@ import { LEVELS } from '../base/level.ts'
 import type { Ms } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import type { ApplyContext, CommandSpec } from './command.ts'
-import type { Keyspace } from './keyspace.ts'
+import type { Keyspace } from './keys/keyspace.ts'
 import { Prng } from './prng.ts'
-import type { Reply } from './reply.ts'
-import { ReplyRoom, replyTooLarge } from './reply-room.ts'
+import type { Reply } from './replies/reply.ts'
+import { ReplyRoom, replyTooLarge } from './replies/reply-room.ts'
 
 export class Queries {
   /** Random numbers for queries, which need not agree between replicas. */

@@ -8,7 +8,7 @@
 //   TIME     f64 the last answer to TIME in a script  (from level 6 on; time-reply.ts)
 //   KEY      varint number, key, u8 type, varint expiry, varint index of its last change
 //            (keys in the order of their numbers)
-//   PART     a part of the last key's value           (types/part.ts)
+//   PART     a part of the last key's value           (machine/encoding/part.ts)
 //   DATABASE u8 number, varint number of its next key, removals, varint index of its last SWAPDB
 //            (from level 5 on; the keys that follow belong to it, those before the first to database 0)
 //   REMOVED  the recent removals of that database     (from level 6 on; removals.ts)
@@ -27,19 +27,26 @@ import { assert } from '../base/assert.ts'
 import { type Reader, Writer } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import type { Index, Ms } from '../base/types.ts'
-import { type Election, NO_ELECTION } from './delivery/election.ts'
-import { allFrames, beginFrame, endFrame, FrameReader, type Frames, framesOf } from './frames.ts'
-import { KEY, KeysCut, PART } from './keys-cut.ts'
-import { Keyspace } from './keyspace.ts'
+import {
+  allFrames,
+  beginFrame,
+  endFrame,
+  FrameReader,
+  type Frames,
+  framesOf,
+} from './encoding/frames.ts'
+import { type Builder, PART_BYTES } from './encoding/part.ts'
+import { KEY, KeysCut, PART } from './keys/keys-cut.ts'
+import { Keyspace } from './keys/keyspace.ts'
+import { Removals } from './keys/removals.ts'
+import type { Value } from './keys/value.ts'
+import { builderOf } from './keys/value-types.ts'
 import { Ownership } from './moves/ownership.ts'
 import { cutOwnership, PRODUCER, readOwnership, sessionsRead } from './moves/ownership-frames.ts'
-import { Removals } from './removals.ts'
+import { readProducer } from './producers/sessions.ts'
 import { SCRIPT_FRAME, ScriptTable } from './scripts/script-table.ts'
-import { readProducer } from './sessions.ts'
-import { type Builder, PART_BYTES } from './types/part.ts'
-import { BLOCK_ENTRIES } from './types/stream.ts'
-import type { Value } from './types/value.ts'
-import { builderOf } from './types/value-types.ts'
+import { type Election, NO_ELECTION } from './stream/delivery/election.ts'
+import { BLOCK_ENTRIES } from './stream/stream.ts'
 
 /** Each state is written in the oldest version that can represent it. This one is for shards that know their slots. */
 const VERSION = 7

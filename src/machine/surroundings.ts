@@ -2,9 +2,9 @@
 
 import type { Faults } from '../base/faults.ts'
 import type { Pop } from '../base/pop.ts'
-import type { DeliveryCounters } from './delivery/counters.ts'
 import type { Observer } from './observer.ts'
 import type { ScriptPorts } from './scripts/ports.ts'
+import type { DeliveryCounters } from './stream/delivery/counters.ts'
 
 export interface Surroundings {
   /** Sees the commands of entries for which this node has clients; null: none. */

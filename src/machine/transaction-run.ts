@@ -4,7 +4,7 @@
 import { assert } from '../base/assert.ts'
 import type { TransactionHead } from '../base/transaction.ts'
 import type { ApplyContext } from './command.ts'
-import { array, EMPTY_ARRAY, type Reply } from './reply.ts'
+import { array, EMPTY_ARRAY, type Reply } from './replies/reply.ts'
 import { PausedScript } from './scripts/paused-script.ts'
 import { SharedWork } from './scripts/shared-work.ts'
 

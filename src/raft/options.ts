@@ -1,7 +1,7 @@
 // The settings of the Raft core, and their limits.
 //
 // The product always uses the values of raft.md 2. The others exist for the traces of etcd/raft, which test
-// this core (test/traces).
+// this core (test/golden/traces).
 
 import { assert } from '../base/assert.ts'
 import type { Index, NodeId } from '../base/types.ts'

@@ -262,7 +262,7 @@ async function findingOf(
     for (const id of all) acknowledged = Math.max(acknowledged, log.acknowledgedBy(id))
   }
   const lost = Math.max(0, acknowledged - (best?.last ?? 0))
-  // Old copies are repaired without a recovery once all nodes are up (replica/repair-state.ts).
+  // Old copies are repaired without a recovery once all nodes are up (replica/snapshots/repair-state.ts).
   const areAllThere = lost === 0 && damages.every(damage => damage === null || damage === 'old')
   return {
     shard,

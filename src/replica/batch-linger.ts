@@ -8,7 +8,7 @@
 // of them. Answers may take long, and clients may have nothing more to send, so all this waiting has a limit.
 
 import type { Ms } from '../base/types.ts'
-import type { Host } from './host.ts'
+import type { Host } from './loop/host.ts'
 
 /** Longest time that commands wait for others. */
 const LINGER_MS: Ms = 3

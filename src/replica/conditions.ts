@@ -2,7 +2,7 @@
 //
 // A leader that cannot do its work must hand over, although it answers every heartbeat: its log takes seconds for a
 // write, its disk is full, or it refuses clients. Each node judges itself and tells its peers, and a leader hands over
-// to a fitter one (control/handover.ts). If all are equally unfit, no leadership moves.
+// to a fitter one (control/leadership/handover.ts). If all are equally unfit, no leadership moves.
 //
 // One slow write does not make a node slow. The time that writes take beyond what is usual is added up, tick by tick,
 // and forgotten slowly. A node is slow when an election timeout's worth has been lost. Once a problem is found, it

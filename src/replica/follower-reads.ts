@@ -8,7 +8,7 @@
 import type { Timer } from '../base/clock.ts'
 import type { Index, Ms } from '../base/types.ts'
 import type { Raft } from '../raft/raft.ts'
-import type { Host } from './host.ts'
+import type { Host } from './loop/host.ts'
 import type { FailureReason } from './ports.ts'
 import { contextOf, type Read } from './reads.ts'
 

@@ -3,7 +3,7 @@
 // One command is in flight at a time. The machine is asked once a tick, and again as soon as the command before is
 // applied. A command that is lost with the leadership is found again by the next leader.
 
-import type { Host } from './host.ts'
+import type { Host } from './loop/host.ts'
 import type { Requester } from './ports.ts'
 
 export class LeaderTasks<R> implements Requester<R> {

@@ -7,7 +7,7 @@ import { assert } from '../base/assert.ts'
 import type { ShardId } from '../base/types.ts'
 import type { HardState, Message, Ready } from '../raft/message.ts'
 import type { ShardWrite } from '../storage/storage.ts'
-import type { Host } from './host.ts'
+import type { Host } from './loop/host.ts'
 
 export class Persistence {
   readonly #host: Host

@@ -5,13 +5,13 @@ import type { Clock } from '../base/clock.ts'
 import type { Index, Ms } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import type { Raft } from '../raft/raft.ts'
+import type { Waiters } from './blocking/waiters.ts'
 import { FollowerReads } from './follower-reads.ts'
-import type { Host } from './host.ts'
+import type { Host } from './loop/host.ts'
 import type { Query, Refusal, Requester } from './ports.ts'
 import { idIn, type Read, Reads } from './reads.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import type { SlotGate } from './slot-gate.ts'
-import type { Waiters } from './waiters.ts'
 
 /** A waiter costs memory only, so there may be more waiters than reads. */
 const WAITERS_PER_READ = 10

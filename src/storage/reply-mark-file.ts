@@ -1,4 +1,4 @@
-// The file `reply-mark`: the highest reply mark that this node knows (replica/unanswered-pops.ts).
+// The file `reply-mark`: the highest reply mark that this node knows (replica/redelivery/unanswered-pops.ts).
 //
 // Each change is written at once to the page cache, which outlives the process. It is synced in the background, so a
 // loss of power leaves an older mark. A new term is synced at once, because pops of other terms are not put back.

@@ -73,5 +73,5 @@ function next(rule: string, after: Ms): Ms | null {
   }
 }
 
-/** The `Calendar` of machine/delivery/recurrence.ts. */
+/** The `Calendar` of machine/stream/delivery/recurrence.ts. */
 export const calendar = { next }

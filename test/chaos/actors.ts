@@ -1,8 +1,8 @@
 // The load: writers, readers and consumers of a group, each a loop that does one thing
-// after the other and writes down what it saw, in the form that test/checkers judges.
+// after the other and writes down what it saw, in the form that test/support/checkers judges.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Operation } from '../checkers/history.ts'
+import type { Operation } from '../support/checkers/history.ts'
 import { Client, type Ending, type Task } from './client.ts'
 import type { LocalCluster } from './cluster.ts'
 import { entriesOf, listOf, pendingOf, Refused, readEntriesOf, textOf } from './connection.ts'

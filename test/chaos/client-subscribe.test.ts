@@ -7,7 +7,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, type Gap, type Message, type Subscription } from '../../src/client/index.ts'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 
 const CHANNELS = 12

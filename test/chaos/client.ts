@@ -2,7 +2,7 @@
 // says of every operation whether it was done, was surely not done, or nobody knows.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Outcome } from '../checkers/history.ts'
+import type { Outcome } from '../support/checkers/history.ts'
 import type { LocalCluster } from './cluster.ts'
 import { Connection, Dropped, type Plain, Refused } from './connection.ts'
 

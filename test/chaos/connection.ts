@@ -3,7 +3,7 @@
 // may have been done, so a break is an exception of its own and never a reply.
 
 import { connect, type Socket } from 'node:net'
-import { type Wire, WireReader } from '../conformance/wire.ts'
+import { type Wire, WireReader } from '../compat/conformance/wire.ts'
 
 /** An error reply. */
 export class Refused {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { JobHistory } from '../checkers/job-checker.ts'
+import { JobHistory } from '../support/checkers/job-checker.ts'
 import {
   type Answer,
   answerOf,
@@ -10,8 +10,8 @@ import {
   type Entry,
   itemsOf,
   wordsOf,
-} from '../delivery/answers.ts'
-import { Jobs } from '../delivery/jobs.ts'
+} from '../support/delivery/answers.ts'
+import { Jobs } from '../support/delivery/jobs.ts'
 import { Client } from './client.ts'
 import type { LocalCluster } from './cluster.ts'
 

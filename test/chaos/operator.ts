@@ -6,7 +6,7 @@ import { cpSync, existsSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { PROGRAM } from '../shared/program.ts'
+import { PROGRAM } from '../support/program.ts'
 import type { LocalCluster, LocalNode } from './cluster.ts'
 import { Connection, listOf, Refused, textOf } from './connection.ts'
 

@@ -6,9 +6,9 @@ import { once } from 'node:events'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
-import { prometheusConfig, type Rule, ruleGroups } from '../shared/monitoring-files.ts'
-import { freePort } from '../shared/ports.ts'
-import { until } from '../shared/until.ts'
+import { prometheusConfig, type Rule, ruleGroups } from '../support/monitoring-files.ts'
+import { freePort } from '../support/ports.ts'
+import { until } from '../support/until.ts'
 
 const SECONDS_A_MINUTE = 2
 /** Bounds of `for` in seconds: longer than an election, and than a range of two minutes. */

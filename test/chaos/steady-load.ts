@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Cluster } from 'ioredis'
 import { type Client, connect, InDoubtError } from '../../src/client/index.ts'
-import { until } from '../shared/until.ts'
+import { until } from '../support/until.ts'
 
 const GROUP = 'workers'
 /** Between two publications, unless the writers are slower. */

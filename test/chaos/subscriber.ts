@@ -1,7 +1,7 @@
 // A client that listens on one connection and writes down what it is sent.
 
 import { connect, type Socket } from 'node:net'
-import { type Wire, WireReader } from '../conformance/wire.ts'
+import { type Wire, WireReader } from '../compat/conformance/wire.ts'
 import { encode } from './connection.ts'
 
 /** What was sent: its words, whatever their types. */

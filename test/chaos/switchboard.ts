@@ -4,7 +4,7 @@
 
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
-import { callerIn } from '../shared/peer-call.ts'
+import { callerIn } from '../support/peer-call.ts'
 
 type Line = { readonly nodes: readonly number[]; readonly sockets: readonly Socket[] }
 

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection, type Plain } from './connection.ts'
 

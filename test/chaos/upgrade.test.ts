@@ -1,4 +1,4 @@
-// An earlier build and this one in one cluster, under load (test/shared/earlier-build.ts).
+// An earlier build and this one in one cluster, under load (test/support/earlier-build.ts).
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
@@ -6,8 +6,8 @@ import { test } from 'node:test'
 import { LEVELS } from '../../src/base/level.ts'
 import { NodeDisk } from '../../src/storage/node-disk.ts'
 import { readBelonging } from '../../src/storage/roster-file.ts'
-import { earlierBuild, NO_EARLIER_BUILD } from '../shared/earlier-build.ts'
-import { until } from '../shared/until.ts'
+import { earlierBuild, NO_EARLIER_BUILD } from '../support/earlier-build.ts'
+import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Connection } from './connection.ts'
 import { Load } from './load.ts'

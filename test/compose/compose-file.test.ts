@@ -8,7 +8,7 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { Cluster } from 'ioredis'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 import { composeCommand, noEngine, ROOT } from './engine.ts'
 
 const PORTS = [7000, 7100, 7300, 7400].flatMap(base => [1, 2, 3, 4, 5].map(node => base + node))

@@ -19,9 +19,9 @@ import {
 import { slotOf } from '../../src/base/slot.ts'
 import type { LocalCluster } from '../chaos/cluster.ts'
 import { askAt, Connection, listOf } from '../chaos/connection.ts'
-import { LOGIN } from '../shared/application-user.ts'
-import { freePortBase } from '../shared/ports.ts'
-import { until } from '../shared/until.ts'
+import { LOGIN } from '../support/application-user.ts'
+import { freePortBase } from '../support/ports.ts'
+import { until } from '../support/until.ts'
 
 export const NODES = [1, 2, 3] as const
 const PASSWORD = 'for-this-test-only-0123456789abcdef'

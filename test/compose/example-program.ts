@@ -6,9 +6,9 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { GROUP, type Notes } from '../chaos/actors.ts'
-import type { SeenEntry } from '../checkers/history.ts'
-import type { Language } from '../contract/languages/language.ts'
-import { LOGIN } from '../shared/application-user.ts'
+import type { Language } from '../compat/grpc-clients/languages/language.ts'
+import { LOGIN } from '../support/application-user.ts'
+import type { SeenEntry } from '../support/checkers/history.ts'
 import type { Publisher, Subscriber } from './messages.ts'
 
 const APPENDS_A_SECOND = 50

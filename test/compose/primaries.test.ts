@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { LANGUAGES } from '../contract/languages.ts'
+import { LANGUAGES } from '../compat/grpc-clients/languages.ts'
 import { Prng } from '../sim/prng.ts'
 import { ContainerCluster, NODES } from './container-cluster.ts'
 import { buildImage, noEngine } from './engine.ts'

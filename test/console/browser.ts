@@ -10,7 +10,7 @@ import {
   type Locator,
   type Page,
 } from 'playwright-core'
-import { until } from '../shared/until.ts'
+import { until } from '../support/until.ts'
 
 /** Machines that test are busy. */
 export const PATIENCE_MS = 60_000

@@ -100,7 +100,7 @@ test(
 
 test('rates, CPU and memory stand under their titles, in their units', needsChromium, () =>
   stage().visit('streams', async page => {
-    // Real figures change all the time. test/unit/broker/queues/load.test.ts compares them with INFO.
+    // Real figures change all the time. test/unit/broker/queue-monitor/load.test.ts compares them with INFO.
     const real = (await (await fetch(new URL('/v1/overview', page.url()))).json()) as Overview
     const load = {
       ...{ commandRate: 1_234.4, clients: 7, cpu: 0.256, uptimeMs: 90_000 },

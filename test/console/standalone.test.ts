@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { ask, SlotcastProcess } from '../integration/slotcast-process.ts'
-import { freePortBase } from '../shared/ports.ts'
+import { freePortBase } from '../support/ports.ts'
 import { cells, goTo, launch, loaded, needsChromium, settles, visit } from './browser.ts'
 
 test(

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { LEVELS } from '../../src/base/level.ts'
-import type { Value } from '../../src/machine/types/value.ts'
+import type { Value } from '../../src/machine/keys/value.ts'
 import { plain, Runner, recordsOf, snapshotBytes } from '../unit/machine/run.ts'
 import { type ArgvBuilder, filled, writes } from './arguments.ts'
 

@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { deliveredOf, fieldOf, itemsOf, mapOf } from '../delivery/answers.ts'
-import { Leader } from '../delivery/leader.ts'
 import { Prng } from '../sim/prng.ts'
+import { deliveredOf, fieldOf, itemsOf, mapOf } from '../support/delivery/answers.ts'
+import { Leader } from '../support/delivery/leader.ts'
 import { wire } from '../unit/machine/shard.ts'
 import { filled, writes } from './arguments.ts'
 

@@ -8,13 +8,13 @@ import { test } from 'node:test'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { slotOfKey } from '../../src/base/slot.ts'
 import { Wait } from '../../src/base/wait.ts'
-import { deliveredOf, itemsOf, wordsOf } from '../delivery/answers.ts'
-import { Followers } from '../delivery/followers.ts'
-import { Leader, shown } from '../delivery/leader.ts'
 import { Prng } from '../sim/prng.ts'
+import { deliveredOf, itemsOf, wordsOf } from '../support/delivery/answers.ts'
+import { Followers } from '../support/delivery/followers.ts'
+import { Leader, shown } from '../support/delivery/leader.ts'
 import { recordsOf } from '../unit/machine/run.ts'
 import { wire } from '../unit/machine/shard.ts'
-import { assertSound } from '../unit/machine/types/soundness.ts'
+import { assertSound } from '../unit/machine/soundness.ts'
 
 /** One in so many changes is tried. */
 const { SLOTCAST_FORGERY_STRIDE = '12', SLOTCAST_SEED = '1' } = process.env

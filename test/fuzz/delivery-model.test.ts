@@ -5,12 +5,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Answer, fieldOf, itemsOf, mapOf } from '../delivery/answers.ts'
-import { Followers } from '../delivery/followers.ts'
-import { Leader } from '../delivery/leader.ts'
-import { Model } from '../delivery/model.ts'
-import { GROUPS, KEYS, ModelCommands } from '../delivery/model-commands.ts'
 import { Prng } from '../sim/prng.ts'
+import { type Answer, fieldOf, itemsOf, mapOf } from '../support/delivery/answers.ts'
+import { Followers } from '../support/delivery/followers.ts'
+import { Leader } from '../support/delivery/leader.ts'
+import { Model } from '../support/delivery/model.ts'
+import { GROUPS, KEYS, ModelCommands } from '../support/delivery/model-commands.ts'
 
 const { SLOTCAST_DELIVERY_LOGS = '30', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 300

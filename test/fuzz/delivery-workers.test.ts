@@ -3,12 +3,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { checkJobs, JobHistory } from '../checkers/job-checker.ts'
-import { deliveredOf, type Entry, entriesOf, itemsOf } from '../delivery/answers.ts'
-import { Followers } from '../delivery/followers.ts'
-import { Jobs } from '../delivery/jobs.ts'
-import { Leader } from '../delivery/leader.ts'
 import { Prng } from '../sim/prng.ts'
+import { checkJobs, JobHistory } from '../support/checkers/job-checker.ts'
+import { deliveredOf, type Entry, entriesOf, itemsOf } from '../support/delivery/answers.ts'
+import { Followers } from '../support/delivery/followers.ts'
+import { Jobs } from '../support/delivery/jobs.ts'
+import { Leader } from '../support/delivery/leader.ts'
 
 const { SLOTCAST_WORKER_RUNS = '12', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 1200

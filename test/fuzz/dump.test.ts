@@ -6,10 +6,10 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { LEVELS } from '../../src/base/level.ts'
-import type { Keyspace } from '../../src/machine/keyspace.ts'
-import { VALUE_TYPES, type Value } from '../../src/machine/types/value.ts'
+import type { Keyspace } from '../../src/machine/keys/keyspace.ts'
+import { VALUE_TYPES, type Value } from '../../src/machine/keys/value.ts'
 import { plain, Runner, recordsOf, restored, snapshotBytes } from '../unit/machine/run.ts'
-import { assertSound } from '../unit/machine/types/soundness.ts'
+import { assertSound } from '../unit/machine/soundness.ts'
 import { type ArgvBuilder, filled, KEYS, reads, writes } from './arguments.ts'
 
 const { SLOTCAST_DUMPS = '60' } = process.env

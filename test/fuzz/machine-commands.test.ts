@@ -10,7 +10,7 @@ import { isError } from '../../src/machine/command.ts'
 import { COMMANDS, machineTable } from '../../src/machine/commands/table.ts'
 import { keysOf } from '../../src/machine/keys-of.ts'
 import { Machine } from '../../src/machine/machine.ts'
-import type { Reply } from '../../src/machine/reply.ts'
+import type { Reply } from '../../src/machine/replies/reply.ts'
 import { entryAt, plain, restored, snapshotBytes, type Word } from '../unit/machine/run.ts'
 
 const names = COMMANDS.flatMap(spec =>

@@ -5,7 +5,7 @@
 import { join } from 'node:path'
 import type { Level } from '../../src/base/level.ts'
 import type { Watched } from '../../src/base/transaction.ts'
-import type { Reply } from '../../src/machine/reply.ts'
+import type { Reply } from '../../src/machine/replies/reply.ts'
 import type { Word } from '../unit/machine/run.ts'
 
 export type OldArgv = {

@@ -9,12 +9,12 @@ import type { Level } from '../../src/base/level.ts'
 import { AGAIN_MARK, PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../src/base/payload.ts'
 import { type Watched, writeTransaction } from '../../src/base/transaction.ts'
 import type { Wait } from '../../src/base/wait.ts'
-import { FrameReader } from '../../src/machine/frames.ts'
+import { FrameReader } from '../../src/machine/encoding/frames.ts'
 import type { Machine } from '../../src/machine/machine.ts'
 import { PRODUCER } from '../../src/machine/moves/ownership-frames.ts'
-import type { Reply } from '../../src/machine/reply.ts'
-import { readProducer } from '../../src/machine/sessions.ts'
-import { withScripts } from '../shared/scripts.ts'
+import { readProducer } from '../../src/machine/producers/sessions.ts'
+import type { Reply } from '../../src/machine/replies/reply.ts'
+import { withScripts } from '../support/scripts.ts'
 import {
   markOf,
   plain,

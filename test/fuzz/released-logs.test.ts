@@ -12,7 +12,7 @@ import {
   FIRST_RELEASE,
   LAST_RELEASE,
   NO_EARLIER_BUILD,
-} from '../shared/earlier-build.ts'
+} from '../support/earlier-build.ts'
 import { loadBuild, type ReleasedBuild, writesOf } from './released-build.ts'
 import { fromProducer, type Part, ReleasedLog, transaction } from './released-log.ts'
 import { NUMBER_USES, NUMBERS, run, STOPPED_SCRIPTS } from './released-scripts.ts'

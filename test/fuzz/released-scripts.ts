@@ -1,6 +1,6 @@
 // Scripts for the logs of released builds, as the commands that those builds proposed for them.
 
-import { shaOf } from '../shared/scripts.ts'
+import { shaOf } from '../support/scripts.ts'
 import type { Word } from '../unit/machine/run.ts'
 
 /** The command has the text, and the shard keeps it (docs/internals/formats.md). */

@@ -2,8 +2,8 @@
 
 import fc from 'fast-check'
 import type { Watched } from '../../src/base/transaction.ts'
-import { shaOf } from '../shared/scripts.ts'
 import { Prng } from '../sim/prng.ts'
+import { shaOf } from '../support/scripts.ts'
 import type { Word } from '../unit/machine/run.ts'
 import { type ArgvBuilder, filled, KEYS, leaderTasks, reads, writes } from './arguments.ts'
 import { again, fromProducer, type Part, type ReleasedLog, transaction } from './released-log.ts'

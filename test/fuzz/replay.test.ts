@@ -17,7 +17,7 @@ import { Wait } from '../../src/base/wait.ts'
 import { isError } from '../../src/machine/command.ts'
 import { machineTable } from '../../src/machine/commands/table.ts'
 import { Machine } from '../../src/machine/machine.ts'
-import type { Reply } from '../../src/machine/reply.ts'
+import type { Reply } from '../../src/machine/replies/reply.ts'
 import { calendar } from '../../src/system/calendar.ts'
 import {
   markedBytes,

@@ -5,8 +5,8 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
 import { parseMultibulk } from '../../src/base/multibulk.ts'
-import { ByteBudget } from '../../src/broker/byte-budget.ts'
-import { COMMAND, Decoder, MORE } from '../../src/doors/resp/decoder.ts'
+import { ByteBudget } from '../../src/broker/sessions/byte-budget.ts'
+import { COMMAND, Decoder, MORE } from '../../src/server/resp/decoder.ts'
 
 const SEED = 20_261
 const BUDGET = 1 << 20

@@ -6,9 +6,9 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
 import type { Wait } from '../../src/base/wait.ts'
-import { xadd } from '../../src/machine/commands/xadd.ts'
 import { Machine } from '../../src/machine/machine.ts'
-import type { Reply } from '../../src/machine/reply.ts'
+import type { Reply } from '../../src/machine/replies/reply.ts'
+import { xadd } from '../../src/machine/stream/commands/xadd.ts'
 import { entry, plain, snapshotBytes, type Word } from '../unit/machine/run.ts'
 
 const SEED = 12

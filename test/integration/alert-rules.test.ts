@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { stringify } from 'yaml'
-import { dashboard, lacks, MONITORING, rules } from '../shared/monitoring-files.ts'
+import { dashboard, lacks, MONITORING, rules } from '../support/monitoring-files.ts'
 
 const needsPromtool = { skip: lacks('promtool') }
 const ALERTS = join(MONITORING, 'alerts.yaml')

@@ -6,7 +6,7 @@ import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { freePortBase } from '../shared/ports.ts'
+import { freePortBase } from '../support/ports.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'slotcast-bad-'))

@@ -6,7 +6,7 @@ import { after, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, type Consumer, connect, type Delivery } from '../../src/client/index.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 
 const ENTRY_BYTES = 32
 const CLAIM_MS = 600

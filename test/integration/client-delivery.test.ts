@@ -19,7 +19,7 @@ import {
 } from '../../src/client/index.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, listOf } from '../chaos/connection.ts'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 
 /** A renewal may be two thirds of this late. */
 const LEASE_MS = 2_000

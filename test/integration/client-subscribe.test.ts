@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, type Gap, type Message, type Subscription } from '../../src/client/index.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 
 /** Until all nodes know what is listened to. */
 const INTEREST_MS = 300

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 
 export const BIN = join(import.meta.dirname, '../../bin')
 export const SLOTCAST = join(BIN, 'slotcast')

@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { connect } from '../../src/client/index.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 import { type Environment, NO_TERMINAL, Program, run, SLOTCAST, Terminal } from './ctl-process.ts'
 import { ask } from './slotcast-process.ts'
 

@@ -12,8 +12,8 @@ import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { AdminServiceGetHealthResponse } from '../../src/gen/slotcast/v1/admin_service.ts'
 import { GetTopologyResponse } from '../../src/gen/slotcast/v1/cluster_service.ts'
-import { prefixed } from '../../src/net/grpc-message.ts'
-import { ENCODINGS } from '../shared/encodings.ts'
+import { prefixed } from '../../src/grpc/grpc-message.ts'
+import { ENCODINGS } from '../support/encodings.ts'
 import { BIN, type Environment, NO_TERMINAL, run, SLOTCAST, Terminal } from './ctl-process.ts'
 
 const patience = { timeout: 120_000 }

@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { slotcast } from '../chaos/operator.ts'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
 const HAS_REDIS_CLI = spawnSync('redis-cli', ['--version']).error === undefined

@@ -6,7 +6,7 @@ import { NackMode } from '../../src/gen/slotcast/v1/consume.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
 import { slotcast } from '../chaos/operator.ts'
-import { until } from '../shared/until.ts'
+import { until } from '../support/until.ts'
 import { Consumer } from './consumer.ts'
 
 const WAIT_MS = 20_000

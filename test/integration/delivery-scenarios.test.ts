@@ -2,9 +2,9 @@
 
 import { test } from 'node:test'
 import { LocalCluster } from '../chaos/cluster.ts'
-import { BASIC_SCENARIOS } from '../delivery/basic-scenarios.ts'
-import { playOnCluster } from '../delivery/cluster-stage.ts'
-import { EDGE_SCENARIOS } from '../delivery/edge-scenarios.ts'
+import { BASIC_SCENARIOS } from '../support/delivery/basic-scenarios.ts'
+import { playOnCluster } from '../support/delivery/cluster-stage.ts'
+import { EDGE_SCENARIOS } from '../support/delivery/edge-scenarios.ts'
 
 test('the scenarios of delivery hold on a cluster', { concurrency: 12 }, t =>
   LocalCluster.run({}, async cluster => {

@@ -6,9 +6,9 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { earlierBuild, LAST_RELEASE, NO_EARLIER_BUILD } from '../shared/earlier-build.ts'
-import { freePorts } from '../shared/ports.ts'
-import { PROGRAM } from '../shared/program.ts'
+import { earlierBuild, LAST_RELEASE, NO_EARLIER_BUILD } from '../support/earlier-build.ts'
+import { freePorts } from '../support/ports.ts'
+import { PROGRAM } from '../support/program.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
 const UNSHARE = ['--pid', '--net', '--fork', '--mount-proc', '--kill-child']

@@ -14,11 +14,11 @@ import {
   type ServiceError,
 } from '@grpc/grpc-js'
 import { service as healthService } from 'grpc-health-check'
-import { GrpcDoor } from '../../src/doors/grpc/server.ts'
 import { SessionRequest, SessionResponse } from '../../src/gen/slotcast/v1/command_service.ts'
-import { OK } from '../../src/machine/reply.ts'
-import { quiet } from '../shared/logger.ts'
-import { FakeBroker } from '../unit/doors/grpc/fake-broker.ts'
+import { OK } from '../../src/machine/replies/reply.ts'
+import { GrpcDoor } from '../../src/server/grpc/server.ts'
+import { quiet } from '../support/logger.ts'
+import { FakeBroker } from '../unit/server/grpc/fake-broker.ts'
 
 const broker = new FakeBroker()
 const door = new GrpcDoor(broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })

@@ -13,7 +13,6 @@ import {
   Metadata,
   type ServiceError,
 } from '@grpc/grpc-js'
-import { GrpcDoor } from '../../src/doors/grpc/server.ts'
 import { ClusterServiceClient } from '../../src/gen/slotcast/v1/cluster_service.ts'
 import {
   CommandServiceClient,
@@ -26,9 +25,10 @@ import {
   StreamServiceService,
 } from '../../src/gen/slotcast/v1/stream_service.ts'
 import { StringServiceClient } from '../../src/gen/slotcast/v1/string_service.ts'
-import { array, bulk, fail, integer } from '../../src/machine/reply.ts'
-import { quiet } from '../shared/logger.ts'
-import { FakeBroker } from '../unit/doors/grpc/fake-broker.ts'
+import { array, bulk, fail, integer } from '../../src/machine/replies/reply.ts'
+import { GrpcDoor } from '../../src/server/grpc/server.ts'
+import { quiet } from '../support/logger.ts'
+import { FakeBroker } from '../unit/server/grpc/fake-broker.ts'
 
 const broker = new FakeBroker()
 const door = new GrpcDoor(broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })

@@ -6,14 +6,14 @@ import { connect as connectHttp2 } from 'node:http2'
 import { connect } from 'node:net'
 import { after, before, test } from 'node:test'
 import { status as codes, credentials, type ServiceError } from '@grpc/grpc-js'
-import { GrpcDoor } from '../../src/doors/grpc/server.ts'
 import {
   StringServiceClient,
   StringServiceSetRequest,
 } from '../../src/gen/slotcast/v1/string_service.ts'
-import { OK } from '../../src/machine/reply.ts'
-import { quiet } from '../shared/logger.ts'
-import { FakeBroker } from '../unit/doors/grpc/fake-broker.ts'
+import { OK } from '../../src/machine/replies/reply.ts'
+import { GrpcDoor } from '../../src/server/grpc/server.ts'
+import { quiet } from '../support/logger.ts'
+import { FakeBroker } from '../unit/server/grpc/fake-broker.ts'
 
 const KEEPALIVE_MS = 50
 const KEEPALIVE_TIMEOUT_MS = 100

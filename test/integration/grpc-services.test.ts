@@ -34,7 +34,7 @@ import {
 import { SlotMoved } from '../../src/gen/slotcast/v1/topology.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 
 const b = (text: string): Buffer => Buffer.from(text)
 const left = ListEnd.LIST_END_LEFT

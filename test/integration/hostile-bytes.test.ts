@@ -8,7 +8,7 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, encode, Refused } from '../chaos/connection.ts'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 
 const MiB = 1024 * 1024
 /** Half-sent commands of this many connections stay open at a time. */

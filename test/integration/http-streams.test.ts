@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../chaos/cluster.ts'
-import { until } from '../shared/until.ts'
+import { until } from '../support/until.ts'
 
 const ENTRIES = 60
 const WAIT_MS = 30_000

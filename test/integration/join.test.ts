@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { freePortBase } from '../shared/ports.ts'
+import { freePortBase } from '../support/ports.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
 const PASSWORD = 'a password of this test'

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
-import { until } from '../shared/until.ts'
+import { until } from '../support/until.ts'
 
 const PATIENCE_MS = 60_000
 

@@ -8,8 +8,8 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { promisify } from 'node:util'
 import { connect } from '../../src/client/index.ts'
-import { freePortBase } from '../shared/ports.ts'
-import { PROGRAM } from '../shared/program.ts'
+import { freePortBase } from '../support/ports.ts'
+import { PROGRAM } from '../support/program.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
 const run = promisify(execFile)

@@ -6,7 +6,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { freePortBase } from '../shared/ports.ts'
+import { freePortBase } from '../support/ports.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
 const TIMEOUT = { timeout: 120_000 }

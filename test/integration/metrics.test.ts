@@ -10,9 +10,9 @@ import { Client } from '../chaos/client.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import type { Plain } from '../chaos/connection.ts'
 import { released } from '../golden/released/names.ts'
-import { Authority } from '../shared/authority.ts'
-import { metricsFaults } from '../shared/metrics-rules.ts'
-import { until } from '../shared/until.ts'
+import { Authority } from '../support/authority.ts'
+import { metricsFaults } from '../support/metrics-rules.ts'
+import { until } from '../support/until.ts'
 
 const PATIENCE_MS = 60_000
 /** Bytes as latin1. Some are no UTF-8, and would be equal if they were decoded or cut. */

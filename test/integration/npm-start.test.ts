@@ -7,8 +7,8 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { freePortBase } from '../shared/ports.ts'
-import { eventually } from '../shared/until.ts'
+import { freePortBase } from '../support/ports.ts'
+import { eventually } from '../support/until.ts'
 import { ask, isAlive } from './slotcast-process.ts'
 
 const CHECKOUT = join(import.meta.dirname, '../..')

@@ -6,8 +6,8 @@ import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { freePortBase } from '../shared/ports.ts'
-import { eventually } from '../shared/until.ts'
+import { freePortBase } from '../support/ports.ts'
+import { eventually } from '../support/until.ts'
 import { ask, SlotcastProcess } from './slotcast-process.ts'
 
 const OPEN_FILES = 200

@@ -9,9 +9,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { test } from 'node:test'
-import { PYTHON } from '../contract/languages/python.ts'
-import { freePorts } from '../shared/ports.ts'
-import { append, End } from '../unit/doors/peer/end.ts'
+import { PYTHON } from '../compat/grpc-clients/languages/python.ts'
+import { freePorts } from '../support/ports.ts'
+import { append, End } from '../unit/transport/end.ts'
 
 const PROTOC = 'protoc'
 const plugin = spawnSync('which', ['grpc_python_plugin'], { encoding: 'utf8' }).stdout?.trim()

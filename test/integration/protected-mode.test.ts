@@ -6,9 +6,9 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { outside } from '../shared/outside.ts'
-import { freePortBase } from '../shared/ports.ts'
-import { eventually } from '../shared/until.ts'
+import { outside } from '../support/outside.ts'
+import { freePortBase } from '../support/ports.ts'
+import { eventually } from '../support/until.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'slotcast-protected-'))

@@ -13,7 +13,7 @@ import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, type Plain } from '../chaos/connection.ts'
 import { CHANNEL, PATTERN, SHARDED, StreamSubscriber } from '../chaos/stream-subscriber.ts'
 import { Listening } from '../chaos/subscriber.ts'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 
 const b = (text: string): Buffer => Buffer.from(text)
 /** Until all nodes know what is listened to. */

@@ -13,8 +13,8 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, encode, type Plain } from '../chaos/connection.ts'
-import { eventually } from '../shared/until.ts'
 import { Prng } from '../sim/prng.ts'
+import { eventually } from '../support/until.ts'
 import { garbage, pipeline } from './garbage.ts'
 
 const { SLOTCAST_FUZZ_SECONDS = '10', SLOTCAST_SEED = '1' } = process.env

@@ -1,5 +1,5 @@
 // The Sentinel port of real nodes: its logins, its channels, and nodes that differ in it. no-slots.test.ts compares its
-// replies with those of Redis Sentinel, and test/clients/sentinel.test.ts has clients, with TLS.
+// replies with those of Redis Sentinel, and test/compat/redis-clients/sentinel.test.ts has clients, with TLS.
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -9,7 +9,7 @@ import { Redis } from 'ioredis'
 import { parse, stringify } from 'yaml'
 import { LocalCluster, type LocalNode, SENTINEL_PORT_OFFSET } from '../chaos/cluster.ts'
 import { askAt, Connection, fieldOf, listOf, Refused } from '../chaos/connection.ts'
-import { until } from '../shared/until.ts'
+import { until } from '../support/until.ts'
 
 const PATIENCE_MS = 60_000
 const OWN = 'only-for-sentinels'

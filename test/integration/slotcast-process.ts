@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { connect } from 'node:net'
-import { PROGRAM } from '../shared/program.ts'
+import { PROGRAM } from '../support/program.ts'
 
 export class SlotcastProcess {
   readonly child: ChildProcess

@@ -9,8 +9,8 @@ import { join } from 'node:path'
 import { suite, test } from 'node:test'
 import { Redis } from 'ioredis'
 import { startCluster, type TestCluster } from '../../src/testing/cluster.ts'
-import { freePortBase } from '../shared/ports.ts'
-import { eventually } from '../shared/until.ts'
+import { freePortBase } from '../support/ports.ts'
+import { eventually } from '../support/until.ts'
 import { ask, isAlive } from './slotcast-process.ts'
 
 const MODULE = new URL('../../src/testing/cluster.ts', import.meta.url)

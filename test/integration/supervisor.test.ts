@@ -6,8 +6,8 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, suite, test } from 'node:test'
-import { freePortBase } from '../shared/ports.ts'
-import { eventually } from '../shared/until.ts'
+import { freePortBase } from '../support/ports.ts'
+import { eventually } from '../support/until.ts'
 import { ask, isAlive, SlotcastProcess } from './slotcast-process.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'slotcast-dev-'))

@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, encode, type Plain } from '../chaos/connection.ts'
-import { until } from '../shared/until.ts'
+import { until } from '../support/until.ts'
 
 const QUOTAS = { connections: 20, commands: 100, bytes: 1e6, memory: 2e6, waits: 3 }
 const COMMANDS = 3_000

@@ -8,7 +8,7 @@ import { Redis } from 'ioredis'
 import { connect } from '../../src/client/index.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { slotcast } from '../chaos/operator.ts'
-import { until } from '../shared/until.ts'
+import { until } from '../support/until.ts'
 
 type Login = { readonly username: string; readonly password: string } | Record<string, never>
 

@@ -7,9 +7,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { earlierBuild, NO_EARLIER_BUILD } from '../shared/earlier-build.ts'
-import { freePortBase, freePorts } from '../shared/ports.ts'
-import { eventually } from '../shared/until.ts'
+import { earlierBuild, NO_EARLIER_BUILD } from '../support/earlier-build.ts'
+import { freePortBase, freePorts } from '../support/ports.ts'
+import { eventually } from '../support/until.ts'
 import { Program, run, SLOTCAST } from './ctl-process.ts'
 import { ask, SlotcastProcess } from './slotcast-process.ts'
 

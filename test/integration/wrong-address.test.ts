@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { connect } from '../../src/client/index.ts'
-import { freePortBase } from '../shared/ports.ts'
-import { PROGRAM } from '../shared/program.ts'
+import { freePortBase } from '../support/ports.ts'
+import { PROGRAM } from '../support/program.ts'
 import { SlotcastProcess } from './slotcast-process.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'slotcast-address-'))

@@ -8,8 +8,8 @@ import { after, before, suite, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { connect } from '../../src/client/index.ts'
 import { isAlive } from '../integration/slotcast-process.ts'
-import { freePortBase } from '../shared/ports.ts'
-import { eventually } from '../shared/until.ts'
+import { freePortBase } from '../support/ports.ts'
+import { eventually } from '../support/until.ts'
 import { Newcomer, ROOT } from './newcomer.ts'
 
 const { version, devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))

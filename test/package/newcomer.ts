@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
-import { eventually } from '../shared/until.ts'
+import { eventually } from '../support/until.ts'
 
 export const ROOT = join(import.meta.dirname, '../..')
 const NOBODY = 65_534

@@ -1,6 +1,6 @@
 // Those who act on the cluster while a run goes on: each thinks, does one thing, and notes how it ended.
 
-import type { Operation } from '../checkers/history.ts'
+import type { Operation } from '../support/checkers/history.ts'
 import { Client, type Ending, type Task, type World } from './client.ts'
 import type { Families } from './family.ts'
 import { listOf, type Plain, textOf } from './plain.ts'

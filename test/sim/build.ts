@@ -1,16 +1,17 @@
 // The program on a simulated machine: this build, or an earlier one with its own handshake and codec.
 
+import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { FIRST_LEVEL } from '../../src/base/level.ts'
+import { Hello } from '../../src/gen/slotcast/peer/v1/peer.ts'
+import { startNode } from '../../src/node/node.ts'
 import {
   decodeEnvelopeFrame,
   envelopeBytesMax,
   writeEnvelopeFrame,
-} from '../../src/doors/peer/codec.ts'
-import { helloOf, listen, refusalOf } from '../../src/doors/peer/hello.ts'
-import { Hello } from '../../src/gen/slotcast/peer/v1/peer.ts'
-import { startNode } from '../../src/node.ts'
+} from '../../src/transport/codec.ts'
+import { helloOf, listen, refusalOf } from '../../src/transport/hello.ts'
 
 export const PRESENT = {
   startNode,
@@ -33,7 +34,11 @@ export const FIRST_LEVEL_ONLY: Build = {
 /** Loads the build whose `src` is in `directory`. */
 export function loadBuild(directory: string): Build {
   const load = createRequire(join(directory, 'src/'))
-  const handshake = load('./doors/peer/hello.ts')
+  // Builds before cluster version 7 have another layout.
+  const [transport, node] = existsSync(join(directory, 'src/doors'))
+    ? ['./doors/peer', './node.ts']
+    : ['./transport', './node/node.ts']
+  const handshake = load(`${transport}/hello.ts`)
   const theirs: typeof Hello = load('./gen/slotcast/peer/v1/peer.ts').Hello
   const received = (hello?: Hello) => hello && theirs.decode(Hello.encode(hello).finish())
   // The simulated disk throws the class of this build.
@@ -42,8 +47,8 @@ export function loadBuild(directory: string): Build {
     configurable: true,
   })
   return {
-    ...load('./doors/peer/codec.ts'),
-    startNode: load('./node.ts').startNode,
+    ...load(`${transport}/codec.ts`),
+    startNode: load(node).startNode,
     helloOf: (identity, to) =>
       Hello.decode(theirs.encode(handshake.helloOf(identity, to)).finish()),
     listen: (identity, hello) => handshake.listen(identity, received(hello)),

@@ -10,7 +10,7 @@
 import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId } from '../../src/base/types.ts'
 import type { ProducerMark } from '../../src/broker/ports.ts'
-import type { Outcome } from '../checkers/history.ts'
+import type { Outcome } from '../support/checkers/history.ts'
 import { type ArgvBuilder, Connection, type Front } from './connection.ts'
 import { Counts } from './findings.ts'
 import type { Links } from './links.ts'

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { Argv } from '../../src/base/argv.ts'
 import type { NodeId } from '../../src/base/types.ts'
-import type { Session } from '../../src/broker/session.ts'
-import type { Reply } from '../../src/machine/reply.ts'
+import type { Session } from '../../src/broker/sessions/session.ts'
+import type { Reply } from '../../src/machine/replies/reply.ts'
 import { plain } from '../unit/machine/run.ts'
 import type { Scenario } from './scenario.ts'
 

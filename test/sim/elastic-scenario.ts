@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict'
 import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId, ShardId } from '../../src/base/types.ts'
-import type { Node } from '../../src/node.ts'
+import type { Node } from '../../src/node/node.ts'
 import type { Replica } from '../../src/replica/replica.ts'
 import type { MetaCommand, MetaOutcome } from '../../src/topology/meta-command.ts'
 import type { SlotMap, SlotRange } from '../../src/topology/slot-map.ts'

@@ -1,8 +1,8 @@
 // Keys of one slot that some actors use for a while, and then no more: what was done to
 // them is short enough to be checked to the end (linearizability.ts).
 
-import { checkFamily, type Deed } from '../checkers/linearizability.ts'
-import { Model } from '../checkers/plain-model.ts'
+import { checkFamily, type Deed } from '../support/checkers/linearizability.ts'
+import { Model } from '../support/checkers/plain-model.ts'
 
 export type FamilyKind = 'queue' | 'set' | 'string' | 'bid'
 

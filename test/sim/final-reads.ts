@@ -1,7 +1,7 @@
 // The last look: what every replica holds when faults are over and nobody writes any more.
 
 import type { NodeId } from '../../src/base/types.ts'
-import type { Operation } from '../checkers/history.ts'
+import type { Operation } from '../support/checkers/history.ts'
 import { entriesOf } from './actor.ts'
 import { CLIENTS_FROM, Client, type Ending, type Task } from './client.ts'
 import type { Cluster } from './cluster.ts'

@@ -17,16 +17,16 @@ import {
   type ShardId,
   type Term,
 } from '../../src/base/types.ts'
-import { levelsOf } from '../../src/doors/peer/hello.ts'
 import type { Hello } from '../../src/gen/slotcast/peer/v1/peer.ts'
 import { Machine } from '../../src/machine/machine.ts'
-import type { Node } from '../../src/node.ts'
+import type { Node } from '../../src/node/node.ts'
 import type { Message } from '../../src/raft/message.ts'
 import type { RaftStatus } from '../../src/raft/status.ts'
 import type { Envelope } from '../../src/replica/ports.ts'
 import type { Replica } from '../../src/replica/replica.ts'
 import type { ShardLog } from '../../src/storage/shard-log.ts'
 import type { MetaMachine } from '../../src/topology/meta-machine.ts'
+import { levelsOf } from '../../src/transport/hello.ts'
 import { formatConf, hasQuorum } from './conf-history.ts'
 import { Counts, fail } from './findings.ts'
 import { Ledger } from './ledger.ts'

@@ -1,7 +1,7 @@
 // Jobs in a work queue with a managed group: leases, nacks, dead letters, redrives, delays and order per key.
 
-import type { Outcome } from '../checkers/history.ts'
-import { JobHistory } from '../checkers/job-checker.ts'
+import type { Outcome } from '../support/checkers/history.ts'
+import { JobHistory } from '../support/checkers/job-checker.ts'
 import {
   type Answer,
   answerOf,
@@ -10,8 +10,8 @@ import {
   itemsOf,
   msOf,
   wordsOf,
-} from '../delivery/answers.ts'
-import { Jobs } from '../delivery/jobs.ts'
+} from '../support/delivery/answers.ts'
+import { Jobs } from '../support/delivery/jobs.ts'
 import { Actor, type Stage } from './actor.ts'
 import type { Ending, Task } from './client.ts'
 import type { Prng } from './prng.ts'

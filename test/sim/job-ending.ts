@@ -1,6 +1,6 @@
 // The end of a run with jobs: one worker does what is left, time must wake it, and the job checker runs.
 
-import { checkJobs } from '../checkers/job-checker.ts'
+import { checkJobs } from '../support/checkers/job-checker.ts'
 import {
   type Answer,
   answerOf,
@@ -9,7 +9,7 @@ import {
   entriesOf,
   itemsOf,
   wordsOf,
-} from '../delivery/answers.ts'
+} from '../support/delivery/answers.ts'
 import { CLIENTS_FROM, Client, type Ending, type Task } from './client.ts'
 import type { Cluster } from './cluster.ts'
 import { JOBS, type JobSite, jobTask } from './job-actors.ts'

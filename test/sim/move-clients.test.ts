@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { META_SHARD } from '../../src/base/types.ts'
-import { SET_ASIDE_BYTES_MAX } from '../../src/broker/held-commands.ts'
+import { SET_ASIDE_BYTES_MAX } from '../../src/broker/dispatch/held-commands.ts'
 import { slotsOf } from './elastic-scenario.ts'
 import { type Line, MOVING, MoveScenario, SOURCE, STAYING, TARGET } from './move-scenario.ts'
 import { formatPlain, type Plain, Refused } from './plain.ts'

@@ -7,10 +7,10 @@
 // shares an object with another.
 
 import type { NodeId } from '../../src/base/types.ts'
-import { levelsOf, type PeerIdentity } from '../../src/doors/peer/hello.ts'
 import type { Hello } from '../../src/gen/slotcast/peer/v1/peer.ts'
 import type { Envelope, Network, NetworkListener } from '../../src/replica/ports.ts'
-import { encodeEnvelopeFrame } from '../shared/envelope-frame.ts'
+import { levelsOf, type PeerIdentity } from '../../src/transport/hello.ts'
+import { encodeEnvelopeFrame } from '../support/envelope-frame.ts'
 import { type Build, PRESENT } from './build.ts'
 import type { Process } from './host.ts'
 import type { Links } from './links.ts'

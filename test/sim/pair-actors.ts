@@ -1,7 +1,7 @@
 // Workload C: transactions. Two streams get every value together or not at all, and
 // a counter is kept by WATCH alone.
 
-import type { Operation } from '../checkers/history.ts'
+import type { Operation } from '../support/checkers/history.ts'
 import { Actor, baseOf, entriesOf, type Stage } from './actor.ts'
 import type { Ending, Task } from './client.ts'
 import type { Connection } from './connection.ts'

@@ -1,7 +1,7 @@
 // Replies as plain values, taken while they are valid: what a client would have decoded.
 
-import type { Reply } from '../../src/machine/reply.ts'
-import { formatId } from '../../src/machine/types/stream-id.ts'
+import type { Reply } from '../../src/machine/replies/reply.ts'
+import { formatId } from '../../src/machine/stream/stream-id.ts'
 
 /** An error reply. */
 export class Refused {

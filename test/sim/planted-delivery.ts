@@ -11,7 +11,7 @@ export const deliveryBugs: readonly Planted[] = [
     what: 'a lease ends after a quarter of its time',
     edits: [
       {
-        file: 'src/machine/delivery/leases.ts',
+        file: 'src/machine/stream/delivery/leases.ts',
         from: 'since + settings.lease,',
         to: 'since + Math.ceil(settings.lease / 4),',
       },
@@ -21,7 +21,9 @@ export const deliveryBugs: readonly Planted[] = [
   {
     name: 'time-wakes-nobody',
     what: 'a blocked reader sleeps through the end of a backoff',
-    edits: [{ file: 'src/machine/delivery/alarm-clock.ts', from: 'keyspace.wake(key)', to: '' }],
+    edits: [
+      { file: 'src/machine/stream/delivery/alarm-clock.ts', from: 'keyspace.wake(key)', to: '' },
+    ],
     caughtBy: SEEDS,
   },
   {
@@ -29,7 +31,7 @@ export const deliveryBugs: readonly Planted[] = [
     what: '`XADD … ACK` appends although its input is not pending',
     edits: [
       {
-        file: 'src/machine/commands/xadd-delivery.ts',
+        file: 'src/machine/stream/commands/xadd-delivery.ts',
         from: ' || !group.pending.seek(id)) return null',
         to: ') return null',
       },
@@ -41,19 +43,19 @@ export const deliveryBugs: readonly Planted[] = [
     what: 'a stream from a snapshot has no alarm',
     edits: [
       {
-        file: 'src/machine/keyspace.ts',
+        file: 'src/machine/keys/keyspace.ts',
         from: 'own.take(theirs.#keys)',
         to: 'theirs.#keys.alarms = own.alarms; own.take(theirs.#keys)',
       },
     ],
-    caughtBy: { tests: 'test/unit/machine/delivery-bounds.test.ts' },
+    caughtBy: { tests: 'test/unit/machine/stream/delivery/delivery-bounds.test.ts' },
   },
   {
     name: 'held-entry-overtakes',
     what: 'an entry is ready while an earlier one of its key is pending',
     edits: [
       {
-        file: 'src/machine/delivery/sieve.ts',
+        file: 'src/machine/stream/delivery/sieve.ts',
         from: "lanes.add(id, hash, 'held')",
         to: "lanes.add(id, hash, 'ready')",
       },
@@ -65,7 +67,7 @@ export const deliveryBugs: readonly Planted[] = [
     what: 'leases that nobody could renew end right after an election',
     edits: [
       {
-        file: 'src/machine/delivery/leases.ts',
+        file: 'src/machine/stream/delivery/leases.ts',
         from: 'electedAt + ELECTION_GRACE_MS',
         to: 'electedAt',
       },

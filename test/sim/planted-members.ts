@@ -18,7 +18,7 @@ export const memberBugs: readonly Planted[] = [
     what: "a replica replays its log from the map's present members",
     edits: [
       {
-        file: 'src/node-replicas.ts',
+        file: 'src/node/replicas.ts',
         from: 'machine, shard.founders)',
         to: 'machine, shard.members)',
       },
@@ -30,7 +30,7 @@ export const memberBugs: readonly Planted[] = [
     what: 'a new replica begins without members',
     edits: [
       {
-        file: 'src/node-replicas.ts',
+        file: 'src/node/replicas.ts',
         from: 'machine, shard.founders)',
         to: 'machine, shard.founders.voters.includes(id) ? shard.founders : { voters: [], learners: [] })',
       },
@@ -90,7 +90,7 @@ export const memberBugs: readonly Planted[] = [
     what: 'peers accept a node that was removed',
     edits: [
       {
-        file: 'src/doors/peer/hello.ts',
+        file: 'src/transport/hello.ts',
         from: 'if (roster.isRemoved(node)) return removalOf(node)',
         to: 'if (roster.isRemoved(node) || hello.removed) return null',
       },

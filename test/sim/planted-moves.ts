@@ -124,7 +124,7 @@ export const moveBugs: readonly Planted[] = [
         to: 'shard.sessions.merge(ledger.sessions, ledger.slots, now)',
       },
     ],
-    caughtBy: { tests: 'test/unit/machine/slot-moves.test.ts' },
+    caughtBy: { tests: 'test/unit/machine/moves/slot-moves.test.ts' },
   },
   {
     name: 'chance-not-noted',
@@ -143,24 +143,24 @@ export const moveBugs: readonly Planted[] = [
     what: 'the target removes an imported key whose life the source may still extend',
     edits: [
       {
-        file: 'src/machine/keyspace.ts',
+        file: 'src/machine/keys/keyspace.ts',
         from: "slot => this.states.of(slot) !== 'owned')",
         to: "slot => this.states.of(slot) === 'fenced')",
       },
       {
-        file: 'src/machine/keyspace.ts',
+        file: 'src/machine/keys/keyspace.ts',
         from: "this.shared.isAsSource || this.states.of(slot) === 'owned'",
         to: "this.states.of(slot) !== 'fenced'",
       },
     ],
-    caughtBy: { tests: 'test/unit/machine/slot-moves.test.ts' },
+    caughtBy: { tests: 'test/unit/machine/moves/slot-moves.test.ts' },
   },
   {
     name: 'watch-across-shards',
     what: 'EXEC at the target compares the indexes of a WATCH at the source',
     edits: [
       {
-        file: 'src/broker/watch.ts',
+        file: 'src/broker/transactions/watch.ts',
         from: 'return this.#shards.size === 1 && this.#shards.has(shard)',
         to: 'return true',
       },
@@ -177,6 +177,6 @@ export const moveBugs: readonly Planted[] = [
         to: "  shard.importing.phase = 'copying'",
       },
     ],
-    caughtBy: { tests: 'test/unit/machine/slot-moves.test.ts' },
+    caughtBy: { tests: 'test/unit/machine/moves/slot-moves.test.ts' },
   },
 ]

@@ -44,7 +44,7 @@ export const scriptBugs: readonly Planted[] = [
     what: 'a snapshot writes a key that an undo has put back, and also the one that was removed',
     edits: [
       {
-        file: 'src/machine/keys-cut.ts',
+        file: 'src/machine/keys/keys-cut.ts',
         from: 'removed.number <= number',
         to: 'removed.number < number',
       },

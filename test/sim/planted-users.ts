@@ -3,7 +3,7 @@
 import type { Planted } from './planted-bug.ts'
 
 const NODES = { tests: 'test/sim/users.test.ts' }
-const BROKER = { tests: 'test/unit/broker/users.test.ts' }
+const BROKER = { tests: 'test/unit/broker/acl/users.test.ts' }
 
 export const userBugs: readonly Planted[] = [
   {
@@ -23,7 +23,7 @@ export const userBugs: readonly Planted[] = [
     what: 'a node without its data directory takes itself for a new cluster, without passwords',
     edits: [
       {
-        file: 'src/node-replicas.ts',
+        file: 'src/node/replicas.ts',
         from: 'return this.meta.map.nodes.get(options.self)?.incarnation === storage.dataDir.incarnation',
         to: 'return options.self > 0 && storage !== null',
       },

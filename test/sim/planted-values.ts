@@ -12,7 +12,7 @@ export const valueBugs: readonly Planted[] = [
     what: 'a pop of a producer that waited is proposed again without its number, and serves twice (semantics.md 6)',
     edits: [
       {
-        file: 'src/replica/blocked-write.ts',
+        file: 'src/replica/blocking/blocked-write.ts',
         from: "producer: { id: Buffer.from(id, 'latin1').toString('utf8'), epoch, sequence },",
         to: 'producer: sequence < 0 ? { id, epoch, sequence } : null,',
       },
@@ -24,19 +24,19 @@ export const valueBugs: readonly Planted[] = [
     what: 'a pop that is in the log when leadership goes is called surely not done, and asked for again',
     edits: [
       {
-        file: 'src/replica/waiters.ts',
+        file: 'src/replica/blocking/waiters.ts',
         from: 'if (waiter.inFlight) return\n    this.remove(waiter)\n    this.depose(waiter)',
         to: `this.#end(waiter, 'unblocked'); ${DEAF}`,
       },
     ],
-    caughtBy: { tests: 'test/unit/replica/waiters.test.ts' },
+    caughtBy: { tests: 'test/unit/replica/blocking/waiters.test.ts' },
   },
   {
     name: 'timeout-forgets-its-pop',
     what: 'a wait that ends in time is answered null although its pop is in the log',
     edits: [
       {
-        file: 'src/replica/waiters.ts',
+        file: 'src/replica/blocking/waiters.ts',
         from: "waiter.expired = true\n    if (!waiter.inFlight) this.#end(waiter, 'timeout')",
         to: `waiter.expired = true\n    this.#end(waiter, 'timeout'); ${DEAF}`,
       },
@@ -48,7 +48,7 @@ export const valueBugs: readonly Planted[] = [
     what: 'most changes wake nobody who waits for it',
     edits: [
       {
-        file: 'src/machine/keyspace.ts',
+        file: 'src/machine/keys/keyspace.ts',
         from: 'this.shared.touched.add(',
         to: 'if (this.shared.changeNumber % 3 === 0) this.shared.touched.add(',
       },
@@ -60,7 +60,7 @@ export const valueBugs: readonly Planted[] = [
     what: 'SPOP draws otherwise where somebody asked than on the other replicas (semantics.md 5)',
     edits: [
       {
-        file: 'src/machine/commands/members-picked.ts',
+        file: 'src/machine/set/commands/members-picked.ts',
         from: 'set.pop(at.prng, (bytes',
         to: 'if (at.asked) at.prng.next()\n  set.pop(at.prng, (bytes',
       },
@@ -84,7 +84,7 @@ export const valueBugs: readonly Planted[] = [
     what: 'the entry that removes dead keys removes those that were given more time meanwhile, too',
     edits: [
       {
-        file: 'src/machine/commands/active-expire.ts',
+        file: 'src/machine/keys/commands/active-expire.ts',
         from: 'state.expireDue(argv.latin1(i))',
         to: 'state.delete(argv.latin1(i))',
       },
@@ -96,7 +96,7 @@ export const valueBugs: readonly Planted[] = [
     what: 'a replica that takes a snapshot lets all keys live for ever',
     edits: [
       {
-        file: 'src/machine/key-table.ts',
+        file: 'src/machine/keys/key-table.ts',
         from: 'if (expiry !== 0) this.store.setExpiry(record, expiry)',
         to: 'record.expiry = 0',
       },
@@ -108,7 +108,7 @@ export const valueBugs: readonly Planted[] = [
     what: 'a snapshot shows what a key became while it was read: half of a transaction, or an entry twice',
     edits: [
       {
-        file: 'src/machine/keys-cut.ts',
+        file: 'src/machine/keys/keys-cut.ts',
         from: 'if (this.#isPending(record)) this.#early.keep(record)',
         to: 'if (record.number < 0) this.#early.keep(record)',
       },
@@ -120,7 +120,7 @@ export const valueBugs: readonly Planted[] = [
     what: 'who watches a key is not told that another client has overwritten it',
     edits: [
       {
-        file: 'src/machine/commands/set.ts',
+        file: 'src/machine/string/commands/set.ts',
         from: '  state.noteChange(key)\n',
         to: '',
       },
@@ -144,7 +144,7 @@ export const valueBugs: readonly Planted[] = [
     what: 'MEMORY USAGE counts spare capacity of a list, which a restored replica does not have, and a producer keeps the reply',
     edits: [
       {
-        file: 'src/machine/types/list.ts',
+        file: 'src/machine/list/list.ts',
         from: 'blocks * BLOCK_OVERHEAD_BYTES + this.#bytes',
         to: 'this.#blocks.reduce((sum, { bytes }) => sum + BLOCK_OVERHEAD_BYTES + bytes.length, 0)',
       },
@@ -156,18 +156,18 @@ export const valueBugs: readonly Planted[] = [
     what: 'RANDOMKEY of a producer draws from a row in which a replica that was not restored still has dead keys',
     edits: [
       {
-        file: 'src/machine/commands/keys.ts',
+        file: 'src/machine/keys/commands/keys.ts',
         from: 'state.random(at.prng, at.kept)',
         to: 'state.random(at.prng, false)',
       },
       // Only a standalone node has it in transactions, where nobody but its own next life can tell.
       {
-        file: 'src/broker/transaction-dispatcher.ts',
+        file: 'src/broker/transactions/transaction-dispatcher.ts',
         from: 'if (this.#clusterEnabled && fanOut !== null &&',
         to: "if (this.#clusterEnabled && fanOut !== null && spec.name !== 'randomkey' &&",
       },
       {
-        file: 'src/broker/transaction-dispatcher.ts',
+        file: 'src/broker/transactions/transaction-dispatcher.ts',
         from: 'this.#clusterEnabled && slot === NO_KEYS',
         to: 'this.#clusterEnabled && slot === NO_KEYS && fanOut === null',
       },

@@ -21,7 +21,7 @@ const conditions: readonly Planted[] = [
     what: 'a leader whose disk is slow, stuck or full keeps its shards',
     edits: [
       {
-        file: 'src/control/handover.ts',
+        file: 'src/control/leadership/handover.ts',
         from: "if (conditions.own === 'fit') {",
         to: "if (conditions.own !== '') {",
       },
@@ -33,7 +33,7 @@ const conditions: readonly Planted[] = [
     what: 'the first voter of a shard gets it back although it is ill',
     edits: [
       {
-        file: 'src/control/balancer.ts',
+        file: 'src/control/leadership/balancer.ts',
         from: 'return isWelcome(node)',
         to: 'return isWelcome !== undefined',
       },
@@ -369,7 +369,7 @@ const storage: readonly Planted[] = [
       },
       // Else its peers' memory of what it had acknowledged stops it all the same.
       {
-        file: 'src/replica/repair-state.ts',
+        file: 'src/replica/snapshots/repair-state.ts',
         from: 'yours <= lastIndex) return null',
         to: 'yours >= 0) return null',
       },
@@ -379,7 +379,7 @@ const storage: readonly Planted[] = [
   {
     name: 'vote-after-amnesia',
     what: 'a replica with a damaged log goes on voting and acknowledging (raft.md 4.2)',
-    edits: [{ file: 'src/node-replicas.ts', from: 'log.damage,', to: 'null,' }],
+    edits: [{ file: 'src/node/replicas.ts', from: 'log.damage,', to: 'null,' }],
     caughtBy: { seeds: '1..200' },
   },
 ]
@@ -402,7 +402,7 @@ const broker: readonly Planted[] = [
     what: 'producer sessions are left out of snapshots (semantics.md 6)',
     edits: [
       {
-        file: 'src/machine/producers-cut.ts',
+        file: 'src/machine/producers/producers-cut.ts',
         from: 'this.#producers = producers',
         to: 'this.#producers = producers.slice(0, 0)',
       },
@@ -414,7 +414,7 @@ const broker: readonly Planted[] = [
     what: 'the newest pending entry of a group is left out of snapshots (semantics.md 7.4, rule 8)',
     edits: [
       {
-        file: 'src/machine/types/group-cut.ts',
+        file: 'src/machine/stream/groups/group-cut.ts',
         from: 'writer.varint(halfAt(words, at + PENDING_COUNT))',
         to: 'writer.varint(0)',
       },
@@ -438,7 +438,7 @@ const broker: readonly Planted[] = [
     what: 'an ID needs a clock that is ahead of the last one (semantics.md 7.3, rule 4)',
     edits: [
       {
-        file: 'src/machine/commands/xadd.ts',
+        file: 'src/machine/stream/commands/xadd.ts',
         from: 'return idAt(last, now)',
         to: 'return now > last.ms ? { ms: now, seq: 0 } : null',
       },
@@ -474,7 +474,7 @@ const broker: readonly Planted[] = [
     what: 'a transaction does not wait for the WATCH before it',
     edits: [
       {
-        file: 'src/broker/transaction-dispatcher.ts',
+        file: 'src/broker/transactions/transaction-dispatcher.ts',
         from: 'return (transaction.writes || watch !== null) && session.reads > 0',
         to: 'return transaction.writes && watch === null && session.reads > 0',
       },
@@ -510,7 +510,7 @@ const broker: readonly Planted[] = [
     what: 'XCLAIM takes an entry that was delivered just now (semantics.md 7.4, rule 5)',
     edits: [
       {
-        file: 'src/machine/commands/claims.ts',
+        file: 'src/machine/stream/commands/claims.ts',
         from: 'if (!mayClaimHere(group, minIdle, at)) continue',
         to: 'if (!mayClaimHere(group, -1, at)) continue',
       },

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../src/base/argv.ts'
 import type { NodeId } from '../../src/base/types.ts'
-import * as reports from '../../src/broker/queues/reports.ts'
-import type { Reply } from '../../src/machine/reply.ts'
-import { figuresOfQueue, figuresOfTotals, recount } from '../unit/broker/queues/recount.ts'
+import * as reports from '../../src/broker/queue-monitor/reports.ts'
+import type { Reply } from '../../src/machine/replies/reply.ts'
+import { figuresOfQueue, figuresOfTotals, recount } from '../unit/broker/queue-monitor/recount.ts'
 import { MOVING, MoveScenario, SOURCE, STAYING, STEPS } from './move-scenario.ts'
 
 const KEYS = [`${MOVING}list`, `${MOVING}s`, `${STAYING}s`, 'a', 'b', 'c', 'd'].sort()

@@ -12,10 +12,10 @@
 // says what, and the story of the last events.
 
 import type { NodeId, ShardId } from '../../src/base/types.ts'
-import { keySettings } from '../../src/machine/key-settings.ts'
-import type { Operation } from '../checkers/history.ts'
-import { checkLog } from '../checkers/log-checker.ts'
-import { checkOwnership } from '../checkers/ownership-checker.ts'
+import { keySettings } from '../../src/machine/keys/key-settings.ts'
+import type { Operation } from '../support/checkers/history.ts'
+import { checkLog } from '../support/checkers/log-checker.ts'
+import { checkOwnership } from '../support/checkers/ownership-checker.ts'
 import type { Actor } from './actor.ts'
 import { type Build, FIRST_LEVEL_ONLY, PRESENT } from './build.ts'
 import { CLIENTS_FROM, Client } from './client.ts'

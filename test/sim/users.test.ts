@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../src/base/argv.ts'
 import { META_SHARD, type NodeId } from '../../src/base/types.ts'
-import type { Client } from '../../src/broker/session-client.ts'
-import type { Reply } from '../../src/machine/reply.ts'
+import type { Client } from '../../src/broker/sessions/session-client.ts'
+import type { Reply } from '../../src/machine/replies/reply.ts'
 import { Scenario } from './scenario.ts'
 
 /** A connection to one node, without a network between. */

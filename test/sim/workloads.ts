@@ -1,6 +1,6 @@
 // The actors of a run, as its seed selects them, and the checks that all of them make at the end.
 
-import type { Operation } from '../checkers/history.ts'
+import type { Operation } from '../support/checkers/history.ts'
 import { accountQuestions, Bidder, Tally, TallySheet, Teller } from './account-actors.ts'
 import type { Actor, Stage } from './actor.ts'
 import { Anyone } from './any-actor.ts'

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Load } from '../chaos/load.ts'
-import { until } from '../shared/until.ts'
+import { until } from '../support/until.ts'
 
 const KEY = 'orders'
 /** Before the kill, and again after it. */

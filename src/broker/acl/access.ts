@@ -1,8 +1,8 @@
 // Logins and rights, for doors whose clients log in with each request.
 
 import { Argv } from '../../base/argv.ts'
-import type { ErrorReply } from '../../machine/reply.ts'
-import type { CommandIndex } from '../command-index.ts'
+import type { ErrorReply } from '../../machine/replies/reply.ts'
+import type { CommandIndex } from '../dispatch/command-index.ts'
 import { protectedMode } from '../refusals.ts'
 import type { Account } from './account.ts'
 import { READS, WRITES } from './acl-commands.ts'

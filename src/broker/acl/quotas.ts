@@ -3,8 +3,8 @@
 // They are stored behind the rules of the user, as words such as `quota:commands=1000`. ACL LIST does not show them, so
 // that its lines can be copied to a Redis, and ACL SETUSER does not change them.
 
-import { shown } from '../../machine/commands/group-lookup.ts'
-import { type ErrorReply, fail } from '../../machine/reply.ts'
+import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
+import { shown } from '../../machine/stream/commands/group-lookup.ts'
 
 /** What they limit, in the words of refusals. */
 export const QUOTA_UNITS = {

@@ -1,8 +1,8 @@
 // Whether a user may run a command with its keys and channels.
 
 import { Argv } from '../../base/argv.ts'
-import { shown } from '../../machine/commands/group-lookup.ts'
-import { type ErrorReply, fail } from '../../machine/reply.ts'
+import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
+import { shown } from '../../machine/stream/commands/group-lookup.ts'
 import { textOf } from '../stats/slow-log.ts'
 import type { AclCommand } from './acl-commands.ts'
 import { effort } from './effort.ts'

@@ -3,7 +3,7 @@
 import { limits } from '../../base/limits.ts'
 import type { Sha256 } from '../../base/sha256.ts'
 import { isError } from '../../machine/command.ts'
-import { type ErrorReply, fail } from '../../machine/reply.ts'
+import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
 import type { AclCommands } from './acl-commands.ts'
 import { applied } from './draft.ts'
 import type { User } from './user.ts'

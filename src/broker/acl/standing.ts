@@ -7,8 +7,8 @@
 // Everything else is asked at the next command.
 
 import { Argv } from '../../base/argv.ts'
-import type { Command, CommandIndex } from '../command-index.ts'
-import type { Session } from '../session.ts'
+import type { Command, CommandIndex } from '../dispatch/command-index.ts'
+import type { Session } from '../sessions/session.ts'
 import type { Account } from './account.ts'
 import { mayListen } from './refusal.ts'
 import type { Rights } from './rights.ts'

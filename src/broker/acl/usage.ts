@@ -1,9 +1,9 @@
 // What the clients of one user use of this node, and what its quotas refused them.
 
 import type { Ms } from '../../base/types.ts'
-import type { Reply } from '../../machine/reply.ts'
+import type { Reply } from '../../machine/replies/reply.ts'
+import { TokenBucket } from '../dispatch/token-bucket.ts'
 import { record } from '../record.ts'
-import { TokenBucket } from '../token-bucket.ts'
 import { NO_QUOTAS, QUOTA_NAMES, type QuotaName, type Quotas } from './quotas.ts'
 
 export class Usage {

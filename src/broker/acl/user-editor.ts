@@ -6,7 +6,7 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Ms } from '../../base/types.ts'
-import { type ErrorReply, fail, type Reply } from '../../machine/reply.ts'
+import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import type { ChangeOutcome, UserEdits } from '../../topology/user-table.ts'
 import type { UserStore } from '../ports.ts'
 import { clusterDown, inDoubt, overloaded } from '../refusals.ts'

@@ -1,7 +1,7 @@
 // Users as text: as ACL LIST shows them, and as the meta shard stores them. And their fields, for ACL GETUSER.
 
-import { nameReply } from '../../machine/commands/group-lookup.ts'
-import { array, type ErrorReply, type Reply, text } from '../../machine/reply.ts'
+import { array, type ErrorReply, type Reply, text } from '../../machine/replies/reply.ts'
+import { nameReply } from '../../machine/stream/commands/group-lookup.ts'
 import { record } from '../record.ts'
 import type { AclCommands } from './acl-commands.ts'
 import { applied } from './draft.ts'

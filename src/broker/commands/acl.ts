@@ -3,7 +3,6 @@
 import { Argv } from '../../base/argv.ts'
 import { limits } from '../../base/limits.ts'
 import { CATEGORIES, isError } from '../../machine/command.ts'
-import { badSubcommand, nameReply, shown } from '../../machine/commands/group-lookup.ts'
 import { parseInteger } from '../../machine/integers.ts'
 import {
   array,
@@ -15,7 +14,8 @@ import {
   type Reply,
   syntaxError,
   text,
-} from '../../machine/reply.ts'
+} from '../../machine/replies/reply.ts'
+import { badSubcommand, nameReply, shown } from '../../machine/stream/commands/group-lookup.ts'
 import { changedQuotas } from '../acl/quotas.ts'
 import { dryRunText, refusal } from '../acl/refusal.ts'
 import { changed } from '../acl/rules.ts'
@@ -26,7 +26,7 @@ import { DEFAULT_USER } from '../acl/users.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION, type Run } from '../node-command.ts'
 import { record } from '../record.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import { clientLine } from './client-line.ts'
 import { container } from './define.ts'
 

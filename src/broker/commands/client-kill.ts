@@ -2,12 +2,12 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { parseInteger } from '../../machine/integers.ts'
-import { fail, integer, OK, type Reply, syntaxError } from '../../machine/reply.ts'
+import { fail, integer, OK, type Reply, syntaxError } from '../../machine/replies/reply.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import type { Run } from '../node-command.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD } from '../redis-words.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 
 const KILLED = 'killed by CLIENT KILL'
 const noSuchClient = fail('ERR No such client')

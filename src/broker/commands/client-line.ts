@@ -2,7 +2,7 @@
 
 import { DEFAULT_USER } from '../acl/users.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 
 function flagsOf(context: BrokerContext, session: Session): string {
   let flags = ''

@@ -1,7 +1,6 @@
 // CLIENT: lists and closes connections, names them, and ends waits.
 
 import { limits } from '../../base/limits.ts'
-import { badSubcommand } from '../../machine/commands/group-lookup.ts'
 import { parseInteger, parseTimeoutMs } from '../../machine/integers.ts'
 import {
   EMPTY_ARRAY,
@@ -15,12 +14,13 @@ import {
   syntaxError,
   text,
   ZERO,
-} from '../../machine/reply.ts'
+} from '../../machine/replies/reply.ts'
+import { badSubcommand } from '../../machine/stream/commands/group-lookup.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import type { Run } from '../node-command.ts'
 import { record } from '../record.ts'
 import { unblockedByClient } from '../refusals.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import { CLIENT_TYPES, kill, typeOf } from './client-kill.ts'
 import { clientLine } from './client-line.ts'
 import { isPlain, setName } from './connection.ts'

@@ -10,7 +10,7 @@ import type { Argv } from '../../base/argv.ts'
 import { SLOT_COUNT, slotOf } from '../../base/slot.ts'
 import { NO_NODE, type NodeId, type ShardId } from '../../base/types.ts'
 import { parseInteger } from '../../machine/integers.ts'
-import type { Keyspace } from '../../machine/keyspace.ts'
+import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import {
   array,
   bulk,
@@ -20,7 +20,7 @@ import {
   notInteger,
   type Reply,
   text,
-} from '../../machine/reply.ts'
+} from '../../machine/replies/reply.ts'
 import {
   clusterNodeId,
   type NodeFacts,
@@ -29,13 +29,13 @@ import {
   type SlotRange,
   UNASSIGNED,
 } from '../../topology/slot-map.ts'
+import { REDIS_CLUSTER_CHANGES } from '../admin/redis-cluster.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION, type Run } from '../node-command.ts'
-import { REDIS_CLUSTER_CHANGES } from '../operations/redis-cluster.ts'
 import { record } from '../record.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, REPLICAS_OLD_WORD } from '../redis-words.ts'
 import { clusterDisabled, overloaded } from '../refusals.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import { answerLater, container, summaries } from './define.ts'
 
 /** Redis needs these commands from an operator. Here the meta shard does their work. */

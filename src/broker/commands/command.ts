@@ -14,7 +14,7 @@ import {
   type Reply,
   syntaxError,
   text,
-} from '../../machine/reply.ts'
+} from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import type { Run } from '../node-command.ts'
 import { record } from '../record.ts'

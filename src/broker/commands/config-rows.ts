@@ -6,13 +6,13 @@
 
 import { DATABASE_COUNT } from '../../base/database.ts'
 import { limits } from '../../base/limits.ts'
-import { blockEntriesWords } from '../../machine/commands/block-entries.ts'
-import { BLOCK_BYTES_MAX, BLOCK_ENTRIES } from '../../machine/types/stream.ts'
+import { blockEntriesWords } from '../../machine/stream/commands/block-entries.ts'
+import { BLOCK_BYTES_MAX, BLOCK_ENTRIES } from '../../machine/stream/stream.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { readKeyEvents, showKeyEvents } from '../keyspace-events.ts'
-import { readOutputLimits, showOutputLimits } from '../output-limits.ts'
+import { readKeyEvents, showKeyEvents } from '../pubsub/keyspace-events.ts'
 import { LOG_LEVELS, type RuntimeSettings } from '../runtime-settings.ts'
+import { readOutputLimits, showOutputLimits } from '../sessions/output-limits.ts'
 
 /** New values of settings. */
 export type Changes = Partial<RuntimeSettings>

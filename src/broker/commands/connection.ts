@@ -5,8 +5,8 @@ import { DATABASE_METADATA } from '../../base/database.ts'
 import { limits } from '../../base/limits.ts'
 import type { NodeId } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
-import { parseSelect } from '../../machine/commands/databases.ts'
 import { parseInteger } from '../../machine/integers.ts'
+import { parseSelect } from '../../machine/keys/commands/databases.ts'
 import {
   array,
   bulk,
@@ -17,17 +17,17 @@ import {
   type Reply,
   syntaxError,
   text,
-} from '../../machine/reply.ts'
+} from '../../machine/replies/reply.ts'
 import { Account } from '../acl/account.ts'
 import { NO_PASSWORD } from '../acl/user.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
+import { shownLeader } from '../no-slots/replica-port.ts'
 import { withLeader } from '../no-slots/role.ts'
 import type { Run } from '../node-command.ts'
 import { record } from '../record.ts'
 import { LEADER_WORD } from '../redis-words.ts'
 import { clusterDisabled } from '../refusals.ts'
-import { shownLeader } from '../replica-port.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import type { Behaviours } from './define.ts'
 import { checkLogin } from './login.ts'
 

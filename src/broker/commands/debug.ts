@@ -4,12 +4,12 @@ import type { Argv } from '../../base/argv.ts'
 import { isLocalClient } from '../../base/loopback.ts'
 import { slotOf } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
-import { badSubcommand, helpReply } from '../../machine/commands/group-lookup.ts'
-import { memoryUsage } from '../../machine/commands/memory.ts'
-import { fail, noSuchKey, OK, type Reply } from '../../machine/reply.ts'
+import { memoryUsage } from '../../machine/keys/commands/memory.ts'
+import { fail, noSuchKey, OK, type Reply } from '../../machine/replies/reply.ts'
+import { badSubcommand, helpReply } from '../../machine/stream/commands/group-lookup.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import type { NodeCommand, Run } from '../node-command.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 
 const notAllowed = fail(
   'ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.',

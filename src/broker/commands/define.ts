@@ -1,10 +1,10 @@
 // What the node's commands share: how they are defined, and replies with named fields.
 
 import { assert } from '../../base/assert.ts'
-import { helpReply } from '../../machine/commands/group-lookup.ts'
-import { fail, OK } from '../../machine/reply.ts'
+import { fail, OK } from '../../machine/replies/reply.ts'
+import { helpReply } from '../../machine/stream/commands/group-lookup.ts'
 import { LATER, type NodeCommand, type Run } from '../node-command.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import { FACTS } from './facts.ts'
 
 /** What commands do, by name: a function, or also properties that are not in the table of facts.ts. */

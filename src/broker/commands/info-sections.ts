@@ -7,7 +7,7 @@ import type { Ms } from '../../base/types.ts'
 import type { ScriptTable } from '../../machine/scripts/script-table.ts'
 import { clusterNodeId } from '../../topology/slot-map.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { RECEIVED_CUTS, UNREAD_CUTS } from '../byte-budget.ts'
+import { RECEIVED_CUTS, UNREAD_CUTS } from '../sessions/byte-budget.ts'
 import { clientBytes, isBlocked } from './client-line.ts'
 import { REDIS_VERSION } from './connection.ts'
 

@@ -2,8 +2,9 @@
 
 import { DATABASE_COUNT } from '../../base/database.ts'
 import type { NodeId } from '../../base/types.ts'
-import type { Reply } from '../../machine/reply.ts'
+import type { Reply } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
+import { followedShards, shownLeader } from '../no-slots/replica-port.ts'
 import { followerFields, offsetOf, withLeader } from '../no-slots/role.ts'
 import type { Run } from '../node-command.ts'
 import {
@@ -14,7 +15,6 @@ import {
   REPLICATION_ID_FIELD,
   REPLICATION_OFFSET_FIELD,
 } from '../redis-words.ts'
-import { followedShards, shownLeader } from '../replica-port.ts'
 import {
   clients,
   commandStats,

@@ -1,6 +1,6 @@
 // LATENCY: slow events, and histograms of how long commands took.
 
-import { array, fail, integer, type Reply, text } from '../../machine/reply.ts'
+import { array, fail, integer, type Reply, text } from '../../machine/replies/reply.ts'
 import type { Run } from '../node-command.ts'
 import { record } from '../record.ts'
 import type { CommandStats } from '../stats/command-stats.ts'

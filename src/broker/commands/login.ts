@@ -1,11 +1,11 @@
 // Logs a session in, for AUTH and HELLO.
 
-import type { ErrorReply } from '../../machine/reply.ts'
+import type { ErrorReply } from '../../machine/replies/reply.ts'
 import type { Account } from '../acl/account.ts'
 import { wrongPassword } from '../acl/logins.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION } from '../node-command.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import { clientLine } from './client-line.ts'
 
 /**

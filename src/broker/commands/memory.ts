@@ -1,8 +1,8 @@
 // MEMORY: what the node uses its memory for, as far as the engine reports it.
 
-import { memoryUsage } from '../../machine/commands/memory.ts'
-import { OK, type Reply, text } from '../../machine/reply.ts'
-import { usedBytes } from '../memory-limit.ts'
+import { memoryUsage } from '../../machine/keys/commands/memory.ts'
+import { OK, type Reply, text } from '../../machine/replies/reply.ts'
+import { usedBytes } from '../memory/memory-limit.ts'
 import type { NodeCommand, Run } from '../node-command.ts'
 import { record } from '../record.ts'
 import { CLIENTS_OF_FOLLOWERS_STAT } from '../redis-words.ts'

@@ -3,7 +3,7 @@
 // No data depends on them, since every write is on disk before its reply. A snapshot shortens the log and the next
 // start.
 
-import { fail, integer, OK, type Reply, syntaxError } from '../../machine/reply.ts'
+import { fail, integer, OK, type Reply, syntaxError } from '../../machine/replies/reply.ts'
 import { LATER, type Run } from '../node-command.ts'
 import type { Behaviours } from './define.ts'
 

@@ -8,9 +8,8 @@ import type { Argv } from '../../base/argv.ts'
 import { limits } from '../../base/limits.ts'
 import { isError } from '../../machine/command.ts'
 import { keyAt, keysFrom } from '../../machine/commands/facts.ts'
-import { badSubcommand } from '../../machine/commands/group-lookup.ts'
 import { matchingTooLong, readGlob } from '../../machine/glob.ts'
-import { channelTooLong, outOfMemory } from '../../machine/refusals.ts'
+import { channelTooLong, outOfMemory } from '../../machine/replies/refusals.ts'
 import {
   array,
   bulk,
@@ -21,12 +20,13 @@ import {
   type Reply,
   text,
   ZERO,
-} from '../../machine/reply.ts'
+} from '../../machine/replies/reply.ts'
+import { badSubcommand } from '../../machine/stream/commands/group-lookup.ts'
 import { NO_POSITION, type Run } from '../node-command.ts'
 import type { PubSub } from '../pubsub/pubsub.ts'
 import { bytesOf, type Channel, Subscriptions } from '../pubsub/subscriber.ts'
 import type { NameKind } from '../pubsub/subscription-table.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import { type Behaviours, container } from './define.ts'
 
 const needsPush = fail(

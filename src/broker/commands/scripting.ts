@@ -5,23 +5,23 @@
 import { Argv } from '../../base/argv.ts'
 import { SCRIPTING_LEVEL } from '../../base/level.ts'
 import { isError } from '../../machine/command.ts'
-import { notUpgraded } from '../../machine/commands/delivery-options.ts'
+import { TEXT_BYTES_MAX } from '../../machine/lua/limits.ts'
+import { array, bulk, fail, OK, ONE, type Reply, text, ZERO } from '../../machine/replies/reply.ts'
 import {
   flushScripts,
   loadScript,
   noScript,
   scriptTooLong,
   tooManyScripts,
-} from '../../machine/commands/scripts.ts'
-import { TEXT_BYTES_MAX } from '../../machine/lua/limits.ts'
-import { array, bulk, fail, OK, ONE, type Reply, text, ZERO } from '../../machine/reply.ts'
+} from '../../machine/scripts/commands/scripts.ts'
+import { notUpgraded } from '../../machine/stream/commands/delivery-options.ts'
 import { afterProposed } from '../../replica/after-proposed.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { FanOutReply } from '../fan-out-reply.ts'
+import { FanOutReply } from '../dispatch/fan-out-reply.ts'
 import { LATER, NO_POSITION, type Run } from '../node-command.ts'
 import { overloaded } from '../refusals.ts'
 import { shaAt, tooLongHere } from '../scripts/scripts.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import { type Behaviours, container } from './define.ts'
 
 const notBusy = fail('NOTBUSY No scripts in execution right now.')

@@ -2,9 +2,11 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { NO_NODE, type NodeId } from '../../base/types.ts'
-import { array, fail, NULL_ARRAY, OK, type Reply, text } from '../../machine/reply.ts'
+import { array, fail, NULL_ARRAY, OK, type Reply, text } from '../../machine/replies/reply.ts'
 import { mayLead, plannedVoters } from '../../topology/map-queries.ts'
 import { clusterNodeId } from '../../topology/slot-map.ts'
+import { pinHome } from '../admin/changes.ts'
+import { onAnyNode } from '../admin/operation.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import type { LeaderView } from '../no-slots/leader-view.ts'
 import type { NoSlots } from '../no-slots/no-slots.ts'
@@ -16,8 +18,6 @@ import {
   sentinelRecords,
 } from '../no-slots/sentinel-records.ts'
 import type { Run } from '../node-command.ts'
-import { pinHome } from '../operations/changes.ts'
-import { onAnyNode } from '../operations/operation.ts'
 import {
   LEADER_ADDRESS_WORD,
   LEADER_WORD,

@@ -3,13 +3,21 @@
 import type { Argv } from '../../base/argv.ts'
 import { NO_NODE } from '../../base/types.ts'
 import { parseInteger } from '../../machine/integers.ts'
-import { array, fail, integer, notInteger, OK, syntaxError, text } from '../../machine/reply.ts'
-import { microsAfter, timeReply } from '../../machine/time-reply.ts'
-import { MONITORS_MAX } from '../monitors.ts'
+import {
+  array,
+  fail,
+  integer,
+  notInteger,
+  OK,
+  syntaxError,
+  text,
+} from '../../machine/replies/reply.ts'
+import { microsAfter, timeReply } from '../../machine/replies/time-reply.ts'
+import { shownLeader } from '../no-slots/replica-port.ts'
 import { roleReply, withLeader } from '../no-slots/role.ts'
 import { LATER, NO_POSITION, type Run } from '../node-command.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, REPLICAOF_OLD_WORD } from '../redis-words.ts'
-import { shownLeader } from '../replica-port.ts'
+import { MONITORS_MAX } from '../stats/monitors.ts'
 import type { Behaviours } from './define.ts'
 
 const SHUTDOWN_WORDS = ['NOSAVE', 'SAVE', 'NOW', 'FORCE', 'ABORT']

@@ -8,10 +8,10 @@ import {
   setSettings,
   setUpgrade,
   transferLeader,
-} from '../operations/changes.ts'
-import { diagnose } from '../operations/diagnose.ts'
-import { showHealth } from '../operations/health.ts'
-import { onAnyNode, onlyInCluster, onlyWithSlots } from '../operations/operation.ts'
+} from '../admin/changes.ts'
+import { diagnose } from '../admin/diagnose.ts'
+import { showHealth } from '../admin/health.ts'
+import { onAnyNode, onlyInCluster, onlyWithSlots } from '../admin/operation.ts'
 import {
   canStop,
   listNodes,
@@ -19,15 +19,15 @@ import {
   listSlots,
   showLevel,
   showSettings,
-} from '../operations/reports.ts'
-import { cancelRequest, moveSlots } from '../operations/slot-requests.ts'
-import { listMoves, planBalance } from '../operations/work.ts'
-import { collected } from '../queues/collector.ts'
-import { FINDINGS_REPORT } from '../queues/findings-report.ts'
-import { GROUPS_REPORT } from '../queues/groups-report.ts'
-import { HISTORY_REPORT } from '../queues/history-report.ts'
-import { OVERVIEW_REPORT } from '../queues/overview-report.ts'
-import { QUEUES_REPORT } from '../queues/queues-report.ts'
+} from '../admin/reports.ts'
+import { cancelRequest, moveSlots } from '../admin/slot-requests.ts'
+import { listMoves, planBalance } from '../admin/work.ts'
+import { collected } from '../queue-monitor/collector.ts'
+import { FINDINGS_REPORT } from '../queue-monitor/findings-report.ts'
+import { GROUPS_REPORT } from '../queue-monitor/groups-report.ts'
+import { HISTORY_REPORT } from '../queue-monitor/history-report.ts'
+import { OVERVIEW_REPORT } from '../queue-monitor/overview-report.ts'
+import { QUEUES_REPORT } from '../queue-monitor/queues-report.ts'
 import { container } from './define.ts'
 
 const RUNS = {

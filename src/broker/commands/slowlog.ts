@@ -1,8 +1,8 @@
 // SLOWLOG: commands whose execution took too long (stats/work-meter.ts).
 
-import { badSubcommand, nameReply } from '../../machine/commands/group-lookup.ts'
 import { parseInteger } from '../../machine/integers.ts'
-import { array, fail, integer, OK, type Reply, text } from '../../machine/reply.ts'
+import { array, fail, integer, OK, type Reply, text } from '../../machine/replies/reply.ts'
+import { badSubcommand, nameReply } from '../../machine/stream/commands/group-lookup.ts'
 import type { Run } from '../node-command.ts'
 import type { SlowEntry } from '../stats/slow-log.ts'
 import { container } from './define.ts'

@@ -3,9 +3,9 @@
 // EXEC and WATCH need a shard, so the dispatcher handles them (transaction-dispatcher.ts, dispatcher.ts).
 
 import { keysFrom } from '../../machine/commands/facts.ts'
-import { OK } from '../../machine/reply.ts'
+import { OK } from '../../machine/replies/reply.ts'
 import { discardWithoutMulti, needsOrder, nestedMulti } from '../refusals.ts'
-import { Transaction } from '../transaction.ts'
+import { Transaction } from '../transactions/transaction.ts'
 import type { Behaviours } from './define.ts'
 
 export const TRANSACTION_COMMANDS: Behaviours = {

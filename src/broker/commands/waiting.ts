@@ -5,11 +5,19 @@
 
 import type { Index, Ms } from '../../base/types.ts'
 import { parseInteger, parseTimeoutMs } from '../../machine/integers.ts'
-import { array, fail, integer, notInteger, ONE, type Reply, ZERO } from '../../machine/reply.ts'
+import {
+  array,
+  fail,
+  integer,
+  notInteger,
+  ONE,
+  type Reply,
+  ZERO,
+} from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION, type Run } from '../node-command.ts'
 import type { ReplicaPort } from '../ports.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import type { Behaviours } from './define.ts'
 
 const LOOK_EVERY_MS: Ms = 10

@@ -3,7 +3,7 @@
 import { limits } from '../../base/limits.ts'
 import type { Counter } from '../../base/metrics.ts'
 import type { NodeId } from '../../base/types.ts'
-import type { Reply } from '../../machine/reply.ts'
+import type { Reply } from '../../machine/replies/reply.ts'
 import { Assembly } from './assembly.ts'
 import type { Part } from './batch.ts'
 import { BYTES_MAX, SILENT_PROBES_MAX } from './bounds.ts'

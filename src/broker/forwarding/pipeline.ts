@@ -6,7 +6,7 @@ import type { Database } from '../../base/database.ts'
 import { ProtobufError } from '../../base/protobuf-reader.ts'
 import { readTransaction, type Watched, writeTransaction } from '../../base/transaction.ts'
 import type { NodeId } from '../../base/types.ts'
-import { array, bulk, integer, type Reply } from '../../machine/reply.ts'
+import { array, bulk, integer, type Reply } from '../../machine/replies/reply.ts'
 import { NO_BYTES } from './batch.ts'
 import type { Caller, Cancel } from './port.ts'
 

@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { NodeId } from '../../base/types.ts'
-import type { Reply } from '../../machine/reply.ts'
+import type { Reply } from '../../machine/replies/reply.ts'
 import type { Account } from '../acl/account.ts'
 
 /** The client for which a command runs. A `Session` is one. */

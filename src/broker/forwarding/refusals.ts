@@ -1,8 +1,8 @@
 // Which commands are not forwarded, and the texts of all errors of forwarding.
 
 import { limits } from '../../base/limits.ts'
-import { type ErrorReply, fail } from '../../machine/reply.ts'
-import type { Command } from '../command-index.ts'
+import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
+import type { Command } from '../dispatch/command-index.ts'
 
 /** They read or change the state of a connection, or are meant only for the node that the client has connected to. */
 const BOUND_TO_CONNECTION = new Set(

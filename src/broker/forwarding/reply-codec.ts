@@ -5,8 +5,14 @@ import { assert } from '../../base/assert.ts'
 import { BYTES, ProtobufError, ProtobufReader, VARINT } from '../../base/protobuf-reader.ts'
 import { ProtobufWriter } from '../../base/protobuf-writer.ts'
 import { REPLY_DEPTH_MAX } from '../../machine/lua/limits.ts'
-import { type Bulks, type ErrorReply, type Reply, SHAPES, type Shape } from '../../machine/reply.ts'
-import { formatId, half } from '../../machine/types/stream-id.ts'
+import {
+  type Bulks,
+  type ErrorReply,
+  type Reply,
+  SHAPES,
+  type Shape,
+} from '../../machine/replies/reply.ts'
+import { formatId, half } from '../../machine/stream/stream-id.ts'
 import { NO_BYTES } from './batch.ts'
 
 /** By number in peer.proto, from 1 on. */

@@ -3,10 +3,10 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { NodeId } from '../../base/types.ts'
-import { internalError, type Reply } from '../../machine/reply.ts'
-import type { Session } from '../session.ts'
-import type { Client } from '../session-client.ts'
-import type { SessionOptions } from '../session-options.ts'
+import { internalError, type Reply } from '../../machine/replies/reply.ts'
+import type { Session } from '../sessions/session.ts'
+import type { Client } from '../sessions/session-client.ts'
+import type { SessionOptions } from '../sessions/session-options.ts'
 import type { Caller, Cancel } from './port.ts'
 import { unanswered } from './refusals.ts'
 

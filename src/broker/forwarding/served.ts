@@ -2,8 +2,8 @@
 
 import { limits } from '../../base/limits.ts'
 import type { NodeId } from '../../base/types.ts'
-import type { Reply } from '../../machine/reply.ts'
-import { replyBytes } from '../../machine/reply-room.ts'
+import type { Reply } from '../../machine/replies/reply.ts'
+import { replyBytes } from '../../machine/replies/reply-room.ts'
 import { Assembly } from './assembly.ts'
 import type { Part } from './batch.ts'
 import { BYTES_MAX, COMMANDS_MAX, SILENT_PROBES_MAX } from './bounds.ts'

@@ -4,7 +4,7 @@
 
 import type { Clock, Timer } from '../../base/clock.ts'
 import type { Ms } from '../../base/types.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 
 const LOOK_MS: Ms = 10
 /** How long a connection may wait for its replies. A write is in doubt sooner. */

@@ -5,7 +5,7 @@
 
 import type { Timer } from '../../base/clock.ts'
 import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
-import { OK } from '../../machine/reply.ts'
+import { OK } from '../../machine/replies/reply.ts'
 import type { Address, NodeRecord, ShardRecord } from '../../topology/slot-map.ts'
 import type { BrokerPorts } from '../ports.ts'
 

@@ -6,13 +6,13 @@
 import type { Clock, Timer } from '../../base/clock.ts'
 import { writeTransaction } from '../../base/transaction.ts'
 import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
-import type { ErrorReply, Reply } from '../../machine/reply.ts'
+import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
 import type { Account } from '../acl/account.ts'
 import { type Outcome, outcomeOf, type PipelinePort } from '../forwarding/pipeline.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { unanswered } from '../forwarding/refusals.ts'
 import { inDoubt, leaderDown } from '../refusals.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import type { LeaderView } from './leader-view.ts'
 
 /** How long commands look for a leader. An election takes up to two seconds. */

@@ -1,11 +1,11 @@
 // What ROLE, HELLO and INFO say about leader and followers in a cluster without slots, in the words of Redis.
 
 import { NO_NODE, type NodeId } from '../../base/types.ts'
-import { array, integer, type Reply, text } from '../../machine/reply.ts'
+import { array, integer, type Reply, text } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION } from '../node-command.ts'
 import { FOLLOWER_ROLE_WORD as FOLLOWER, LEADER_WORD as LEADER } from '../redis-words.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import type { LeaderView } from './leader-view.ts'
 
 /**

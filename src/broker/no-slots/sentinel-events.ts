@@ -6,7 +6,7 @@ import { type Address, clusterNodeId, type NodeRecord } from '../../topology/slo
 import type { BrokerPorts } from '../ports.ts'
 import type { PubSub } from '../pubsub/pubsub.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, SWITCH_CHANNEL } from '../redis-words.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import type { LeaderView } from './leader-view.ts'
 
 /** Names that clients have asked for and that are kept. The oldest goes first. */

@@ -1,7 +1,7 @@
 // How a node describes itself at its Sentinel port, in ROLE and INFO. Clients check that they talk to a Sentinel.
 
 import { NO_NODE, type NodeId } from '../../base/types.ts'
-import { array, type Reply, text } from '../../machine/reply.ts'
+import { array, type Reply, text } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { clients, cpu, type Fields, server, stats } from '../commands/info-sections.ts'
 import type { Run } from '../node-command.ts'

@@ -6,7 +6,7 @@
 import { assert } from '../../base/assert.ts'
 import type { Sha256 } from '../../base/sha256.ts'
 import { isError } from '../../machine/command.ts'
-import type { ErrorReply } from '../../machine/reply.ts'
+import type { ErrorReply } from '../../machine/replies/reply.ts'
 import { Account } from '../acl/account.ts'
 import type { AclCommands } from '../acl/acl-commands.ts'
 import { applied } from '../acl/draft.ts'
@@ -14,7 +14,7 @@ import { type Credentials, type Logins, wrongPassword } from '../acl/logins.ts'
 import { defaultUser, NO_PASSWORD } from '../acl/user.ts'
 import { DEFAULT_USER, type Users } from '../acl/users.ts'
 import type { SentinelAccess } from '../ports.ts'
-import type { SessionOptions } from '../session-options.ts'
+import type { SessionOptions } from '../sessions/session-options.ts'
 
 /** Clients without any login may find the leader, but neither move it nor see or disturb other clients. */
 const OPEN_RULES = ['-sentinel|failover', '-client|kill', '-client|list']

@@ -3,7 +3,7 @@
 // Raft watches the nodes, and no pings. So the fields about pings and their ages are 0.
 
 import { NO_NODE, type NodeId } from '../../base/types.ts'
-import { array, type Reply } from '../../machine/reply.ts'
+import { array, type Reply } from '../../machine/replies/reply.ts'
 import { clusterNodeId, type NodeRecord } from '../../topology/slot-map.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { record } from '../record.ts'

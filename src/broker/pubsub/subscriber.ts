@@ -2,7 +2,7 @@
 
 import type { Slot } from '../../base/types.ts'
 import { globBytes } from '../../machine/glob.ts'
-import { bulk, integer, type Reply, text } from '../../machine/reply.ts'
+import { bulk, integer, type Reply, text } from '../../machine/replies/reply.ts'
 import type { Publication } from './publication.ts'
 
 /** Another node leads a sharded channel now. Its subscriptions here have ended. */

@@ -3,7 +3,7 @@
 
 import type { Clock, Timer } from '../../base/clock.ts'
 import type { Ms } from '../../base/types.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 
 /** After this time the next commands wait for the next pass. */
 const SLICE_MS: Ms = 5

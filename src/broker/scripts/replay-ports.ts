@@ -5,8 +5,8 @@ import { LuaEngine } from '../../machine/lua/engine.ts'
 import type { LuaPort } from '../../machine/lua/port.ts'
 import { LongRuns } from '../../machine/scripts/long-runs.ts'
 import type { ScriptPorts } from '../../machine/scripts/ports.ts'
-import { CommandIndex } from '../command-index.ts'
 import { NODE_COMMANDS } from '../commands/table.ts'
+import { CommandIndex } from '../dispatch/command-index.ts'
 import { RulesReader } from './caller-rights.ts'
 
 export function replayPorts(lua: LuaPort): ScriptPorts {

@@ -1,10 +1,10 @@
 // The broker's gauges for Prometheus. Counters are beside the code that counts.
 
 import type { BrokerContext } from '../broker-context.ts'
-import type { Gate } from '../gate.ts'
-import { usedBytes } from '../memory-limit.ts'
-import { exposeQueues } from '../queues/queue-metrics.ts'
-import type { Sessions } from '../sessions.ts'
+import type { Gate } from '../dispatch/gate.ts'
+import { usedBytes } from '../memory/memory-limit.ts'
+import { exposeQueues } from '../queue-monitor/queue-metrics.ts'
+import type { Sessions } from '../sessions/sessions.ts'
 
 export function exposeMetrics(context: BrokerContext, clients: Sessions, gate: Gate): void {
   const { ports, tally, sessions } = context

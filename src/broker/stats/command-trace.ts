@@ -3,7 +3,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { CommandRecord, TraceParent } from '../../base/tracing.ts'
 import type { Ms } from '../../base/types.ts'
-import type { Reply } from '../../machine/reply.ts'
+import type { Reply } from '../../machine/replies/reply.ts'
 
 /** docs/tracing.md explains them. */
 export type Stage = 'batch' | 'commit' | 'apply' | 'read' | 'run' | 'wait' | 'reply'

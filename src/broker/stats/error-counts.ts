@@ -1,6 +1,6 @@
 // Counts error replies by their code, the first word, for INFO errorstats.
 
-import type { ErrorReply } from '../../machine/reply.ts'
+import type { ErrorReply } from '../../machine/replies/reply.ts'
 
 /** The most codes that are counted. There are a few dozen. */
 const KINDS_MAX = 128

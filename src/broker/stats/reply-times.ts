@@ -6,7 +6,7 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Histogram, Metrics } from '../../base/metrics.ts'
-import type { ReplyQueue, Stopwatch } from '../reply-queue.ts'
+import type { ReplyQueue, Stopwatch } from '../sessions/reply-queue.ts'
 
 const EXACT_MAX = 2
 /** A prime, so that a client's repeating pattern does not always show the same command. */

@@ -10,9 +10,9 @@ import {
   type TraceParent,
   type Tracer,
 } from '../../base/tracing.ts'
-import type { CommandIndex } from '../command-index.ts'
-import type { Session } from '../session.ts'
-import { TokenBucket } from '../token-bucket.ts'
+import type { CommandIndex } from '../dispatch/command-index.ts'
+import { TokenBucket } from '../dispatch/token-bucket.ts'
+import type { Session } from '../sessions/session.ts'
 import { CommandTrace, type Stage } from './command-trace.ts'
 
 /** Traces a second: so many that continue a client's trace, and so many others. It bounds their CPU time. */

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { OperationalError } from '../../base/errors.ts'
 import { addressOf } from '../../client/routes/slot-cache.ts'
 import { Topology } from '../../gen/slotcast/v1/topology.ts'
-import { STATUS } from '../../net/grpc-status.ts'
+import { STATUS } from '../../grpc/grpc-status.ts'
 import {
   askTopology,
   asOperational,
@@ -15,7 +15,7 @@ import {
   topologyOf,
 } from './calls.ts'
 import { PROBE_MS } from './connection.ts'
-import { safeText } from './untrusted.ts'
+import { safeText } from './output/untrusted.ts'
 
 /** Longer than a node waits for the meta shard. */
 const ANSWER_MS = 8_000

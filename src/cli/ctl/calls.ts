@@ -6,10 +6,10 @@ import { CommandServiceService } from '../../gen/slotcast/v1/command_service.ts'
 import type { Producer } from '../../gen/slotcast/v1/producer.ts'
 import type { Reply } from '../../gen/slotcast/v1/reply.ts'
 import type { Topology } from '../../gen/slotcast/v1/topology.ts'
-import { STATUS } from '../../net/grpc-status.ts'
+import { STATUS } from '../../grpc/grpc-status.ts'
 import type { Access } from '../access-flags.ts'
 import { CallError, Connection } from './connection.ts'
-import { safeText } from './untrusted.ts'
+import { safeText } from './output/untrusted.ts'
 
 export const CALL_MS = 5_000
 const REDIRECTS_MAX = 5

@@ -19,7 +19,7 @@ const DRY_RUN: Flag = ['--dry-run', 'show what would move, and change nothing']
 
 export const CLUSTER_SECTIONS: readonly Section[] = [
   {
-    load: async () => (await import('./health-commands.ts')).HEALTH_COMMANDS,
+    load: async () => (await import('./commands/health-commands.ts')).HEALTH_COMMANDS,
     rows: [
       [
         'health',
@@ -31,7 +31,7 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
     ],
   },
   {
-    load: async () => (await import('./bundle.ts')).BUNDLE_COMMANDS,
+    load: async () => (await import('./commands/bundle.ts')).BUNDLE_COMMANDS,
     rows: [
       [
         'bundle [file]',
@@ -41,7 +41,7 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
     ],
   },
   {
-    load: async () => (await import('./map-commands.ts')).MAP_COMMANDS,
+    load: async () => (await import('./commands/map-commands.ts')).MAP_COMMANDS,
     rows: [
       ['status', 'overall health, nodes and shards; exit code 10 if unhealthy'],
       ['nodes', 'nodes, their states and addresses, what they lead'],
@@ -59,7 +59,7 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
     ],
   },
   {
-    load: async () => (await import('./node-commands.ts')).NODE_COMMANDS,
+    load: async () => (await import('./commands/node-commands.ts')).NODE_COMMANDS,
     rows: [
       [
         'token',
@@ -79,7 +79,7 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
     ],
   },
   {
-    load: async () => (await import('./move-commands.ts')).MOVE_COMMANDS,
+    load: async () => (await import('./commands/move-commands.ts')).MOVE_COMMANDS,
     rows: [
       [
         'moves',
@@ -108,7 +108,7 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
     ],
   },
   {
-    load: async () => (await import('./cluster-commands.ts')).CLUSTER_COMMANDS,
+    load: async () => (await import('./commands/cluster-commands.ts')).CLUSTER_COMMANDS,
     rows: [
       [
         'set [name] [value]',

@@ -11,8 +11,8 @@ import { createSecureContext, getCACertificates } from 'node:tls'
 import { DATABASE_METADATA } from '../../base/database.ts'
 import { OperationalError } from '../../base/errors.ts'
 import type { TlsOptions } from '../../client/tls.ts'
-import { MessageReader, prefixed } from '../../net/grpc-message.ts'
-import { STATUS } from '../../net/grpc-status.ts'
+import { MessageReader, prefixed } from '../../grpc/grpc-message.ts'
+import { STATUS } from '../../grpc/grpc-status.ts'
 import { type Access, withEachReading } from '../access-flags.ts'
 
 /** Timeout for a node that accepts a connection and does not answer. */

@@ -7,8 +7,8 @@ import { decodeText, UNDECODABLE } from '../../base/text-encoding.ts'
 import { readBoolean } from '../../config/quantities.ts'
 import { trimmed } from '../../config/written.ts'
 import type { AccessFlags } from '../access-flags.ts'
-import { refuse } from './output.ts'
-import { safeText, shown } from './untrusted.ts'
+import { refuse } from './output/output.ts'
+import { safeText, shown } from './output/untrusted.ts'
 
 /** Each field means what the flag of its name does. There is none for a password. */
 export type Context = AccessFlags & { readonly address: string }

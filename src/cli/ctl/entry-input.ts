@@ -10,8 +10,8 @@ import {
 } from '../../base/text-encoding.ts'
 import type { Field } from '../../gen/slotcast/v1/stream.ts'
 import { jsonAdvice } from './contexts.ts'
-import { refuse } from './output.ts'
-import { shown } from './untrusted.ts'
+import { refuse } from './output/output.ts'
+import { shown } from './output/untrusted.ts'
 
 const LINE_BYTES_MAX = 16 * 1024 * 1024
 const MARK_BYTES_MAX = 4

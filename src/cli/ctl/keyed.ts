@@ -5,7 +5,7 @@ import { AnyNode } from './any-node.ts'
 import { executeAt } from './calls.ts'
 import { CallError } from './connection.ts'
 import type { ControlFlags } from './flags.ts'
-import { refuse } from './output.ts'
+import { refuse } from './output/output.ts'
 import { nameWord, parseName, shownName } from './shell-words.ts'
 
 const MISSING = /^(?:NOGROUP|WRONGTYPE|ERR no such key|ERR The XGROUP subcommand requires the key)/

@@ -1,8 +1,8 @@
 // IDs of entries and places in a stream, as operators type them. The parsers throw OperationalError CONFIG.
 
 import { tidied } from '../../config/written.ts'
-import { refuse } from './output.ts'
-import { shown } from './untrusted.ts'
+import { refuse } from './output/output.ts'
+import { shown } from './output/untrusted.ts'
 import { parseMs } from './values.ts'
 
 /** Lower than the ID of any entry. */

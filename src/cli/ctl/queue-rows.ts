@@ -14,7 +14,7 @@ const AFTER_ID: Flag = ['--after <id>', 'start after this ID']
 
 export const QUEUE_SECTIONS: readonly Section[] = [
   {
-    load: async () => (await import('./queue-commands.ts')).QUEUE_COMMANDS,
+    load: async () => (await import('./commands/queue-commands.ts')).QUEUE_COMMANDS,
     rows: [
       [
         'streams [pattern]',
@@ -32,7 +32,7 @@ export const QUEUE_SECTIONS: readonly Section[] = [
     ],
   },
   {
-    load: async () => (await import('./top.ts')).TOP_COMMANDS,
+    load: async () => (await import('./commands/top.ts')).TOP_COMMANDS,
     rows: [
       [
         'top [pattern]',
@@ -43,7 +43,7 @@ export const QUEUE_SECTIONS: readonly Section[] = [
     ],
   },
   {
-    load: async () => (await import('./tail.ts')).TAIL_COMMANDS,
+    load: async () => (await import('./commands/tail.ts')).TAIL_COMMANDS,
     rows: [
       [
         'tail <stream>',
@@ -60,7 +60,7 @@ export const QUEUE_SECTIONS: readonly Section[] = [
     ],
   },
   {
-    load: async () => (await import('./add.ts')).ADD_COMMANDS,
+    load: async () => (await import('./commands/add.ts')).ADD_COMMANDS,
     rows: [
       [
         'add <stream> [fields...]',
@@ -77,7 +77,7 @@ Examples:
     ],
   },
   {
-    load: async () => (await import('./delivery-commands.ts')).DELIVERY_COMMANDS,
+    load: async () => (await import('./commands/delivery-commands.ts')).DELIVERY_COMMANDS,
     rows: [
       ['group <stream> <group>', 'the settings of a group, and how many entries are in each state'],
       [
@@ -103,7 +103,7 @@ Examples:
     ],
   },
   {
-    load: async () => (await import('./remedy-commands.ts')).REMEDY_COMMANDS,
+    load: async () => (await import('./commands/remedy-commands.ts')).REMEDY_COMMANDS,
     rows: [
       [
         'nack <stream> <group> [ids...]',

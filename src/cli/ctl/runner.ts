@@ -3,7 +3,7 @@
 import type { Run, Value } from '../../api/value.ts'
 import { clientErrorOf } from '../../base/errors.ts'
 import type { Reply } from '../../gen/slotcast/v1/reply.ts'
-import { STATUS } from '../../net/grpc-status.ts'
+import { STATUS } from '../../grpc/grpc-status.ts'
 import type { AnyNode } from './any-node.ts'
 import { executeAt } from './calls.ts'
 import { CallError } from './connection.ts'

@@ -4,8 +4,8 @@
 
 import { isUtf8 } from 'node:buffer'
 import { nameText } from '../../api/display.ts'
-import { refuse } from './output.ts'
-import { safeText } from './untrusted.ts'
+import { refuse } from './output/output.ts'
+import { safeText } from './output/untrusted.ts'
 
 const ENCODED = 'b64='
 /** Longer names are cut. `--json` has them whole. */

@@ -16,7 +16,7 @@ import {
 } from './calls.ts'
 import { PROBE_MS } from './connection.ts'
 import type { ControlFlags } from './flags.ts'
-import type { NodeState, ShardState } from './print.ts'
+import type { NodeState, ShardState } from './output/print.ts'
 
 const NOBODY_THERE = /refused|ENOTFOUND|EAI_AGAIN|resol|EHOSTUNREACH|ENETUNREACH/i
 

@@ -9,7 +9,7 @@ import { parseAddress } from '../../config/values.ts'
 import { tidied, trimmed } from '../../config/written.ts'
 import { type Access, type AccessFlags, accessOf } from '../access-flags.ts'
 import { CONTEXT_FIELDS, type Context, contextNamed, readContexts } from './contexts.ts'
-import { refuse } from './output.ts'
+import { refuse } from './output/output.ts'
 import { shellWord } from './shell-words.ts'
 
 export const DEFAULT_ADDRESS = '127.0.0.1:7101'

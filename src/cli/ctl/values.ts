@@ -4,7 +4,7 @@ import type { Ms } from '../../base/types.ts'
 import { orRefuse } from '../../config/command-line.ts'
 import { readBoolean, readDuration, readInteger, readSize } from '../../config/quantities.ts'
 import type { Duration } from '../../gen/google/protobuf/duration.ts'
-import { refuse } from './output.ts'
+import { refuse } from './output/output.ts'
 
 const MS_BY_UNIT: Readonly<Record<string, Ms>> = {
   ms: 1,

@@ -9,8 +9,8 @@ import type { NodeStatus } from '../../gen/slotcast/v1/operations.ts'
 import type { AnyNode } from './any-node.ts'
 import { CALL_MS, call } from './calls.ts'
 import type { ControlFlags } from './flags.ts'
-import { EXIT_UNHEALTHY, show, toJson } from './output.ts'
-import { printObstacle, printProgress } from './print-work.ts'
+import { EXIT_UNHEALTHY, show, toJson } from './output/output.ts'
+import { printObstacle, printProgress } from './output/print-work.ts'
 
 const POLL_MS = 250
 const PRINT_MS = 1_000

@@ -4,7 +4,7 @@
 
 import type { Socket } from 'node:net'
 import { type Client, type ClientDuplexStream, connectivityState } from '@grpc/grpc-js'
-import { Arrivals } from '../../net/arrivals.ts'
+import { Arrivals } from '../../grpc/arrivals.ts'
 import type { Credentials } from '../credentials.ts'
 import { connectChannel } from './channel-socket.ts'
 import { dial } from './dial.ts'

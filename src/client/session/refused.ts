@@ -1,7 +1,7 @@
 // Recognizes the answer of a node that did not let a call begin.
 
 import type { ServiceError } from '@grpc/grpc-js'
-import { CODE_TRAILER } from '../../net/grpc-message.ts'
+import { CODE_TRAILER } from '../../grpc/grpc-message.ts'
 import { RefusedError } from '../errors.ts'
 
 const REFUSED = /^(?:NOAUTH|WRONGPASS|NOPERM|DENIED|LOADING) /

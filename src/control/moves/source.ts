@@ -3,7 +3,7 @@
 // It never lifts a fence. If one stands for too long, it asks the meta shard to abort the move.
 
 import type { Index, Ms } from '../../base/types.ts'
-import { OK } from '../../machine/reply.ts'
+import { OK } from '../../machine/replies/reply.ts'
 import type { Move } from '../../topology/slot-map.ts'
 import type { MoveContext, MovingShard } from './ports.ts'
 import { hasApplied, requesterOf, type Steps } from './steps.ts'

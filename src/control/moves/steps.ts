@@ -3,7 +3,7 @@
 import type { Clock } from '../../base/clock.ts'
 import { type MoveStep, moveCommand } from '../../base/move-steps.ts'
 import type { Index, Ms } from '../../base/types.ts'
-import type { Reply } from '../../machine/reply.ts'
+import type { Reply } from '../../machine/replies/reply.ts'
 import type { Requester } from '../../replica/ports.ts'
 import type { MovingShard } from './ports.ts'
 

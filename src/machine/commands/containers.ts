@@ -1,8 +1,8 @@
 // Containers of subcommands, such as XGROUP.
 
 import type { CommandSpec } from '../command.ts'
+import { helpReply } from '../stream/commands/group-lookup.ts'
 import { command } from './facts.ts'
-import { helpReply } from './group-lookup.ts'
 
 /**
  * @param subcommands by their full names, such as `xgroup|create`

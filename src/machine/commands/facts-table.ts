@@ -20,7 +20,7 @@
 // Unlike in Redis, commands that move elements between lists have no `denyoom`: workers drain queues with them, and
 // they add no data.
 
-import { SCRIPT_FACTS } from './script-facts.ts'
+import { SCRIPT_FACTS } from '../scripts/commands/script-facts.ts'
 
 export const FACTS_TABLE = {
   stream: `

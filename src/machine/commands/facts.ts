@@ -10,9 +10,9 @@ import type {
   CommandSpec,
   KeySpec,
 } from '../command.ts'
+import { HASH_FACTS } from '../hash/commands/hash-facts.ts'
+import { ZSET_FACTS } from '../zset/commands/zset-facts.ts'
 import { FACTS_TABLE } from './facts-table.ts'
-import { HASH_FACTS } from './hash-facts.ts'
-import { ZSET_FACTS } from './zset-facts.ts'
 
 /** The forms of keys in the table. */
 const FORMS: Readonly<Record<string, KeySpec['find']>> = {

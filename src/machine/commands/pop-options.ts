@@ -4,8 +4,8 @@ import type { Argv } from '../../base/argv.ts'
 import { Wait } from '../../base/wait.ts'
 import { isError } from '../command.ts'
 import { parseCount, parseTimeoutSeconds } from '../integers.ts'
-import type { Keyspace } from '../keyspace.ts'
-import { type ErrorReply, fail, syntaxError } from '../reply.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
+import { type ErrorReply, fail, syntaxError } from '../replies/reply.ts'
 
 export const countNotPositive = fail('ERR value is out of range, must be positive')
 const numkeysTooSmall = fail('ERR numkeys should be greater than 0')

@@ -1,7 +1,7 @@
 // Returns popped elements to their list, and popped members to their sorted set.
 
 import { Argv } from '../../base/argv.ts'
-import type { Reply } from '../reply.ts'
+import type { Reply } from '../replies/reply.ts'
 
 /** Limits of one command: a pop may have removed more than one command can hold. */
 const ELEMENTS_MAX = 1024

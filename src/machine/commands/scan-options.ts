@@ -6,8 +6,8 @@ import { type ApplyContext, isError } from '../command.ts'
 import { type Glob, matchingTooLong, readGlob } from '../glob.ts'
 import { type MatchBudget, UNLIMITED } from '../glob-piece.ts'
 import { clampToSafe, parseInteger } from '../integers.ts'
-import type { Keyspace } from '../keyspace.ts'
-import type { KeyspaceShared } from '../keyspace-shared.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
+import type { KeyspaceShared } from '../keys/keyspace-shared.ts'
 import {
   array,
   EMPTY_ARRAY,
@@ -17,7 +17,7 @@ import {
   type Reply,
   syntaxError,
   text,
-} from '../reply.ts'
+} from '../replies/reply.ts'
 
 const COUNT_DEFAULT = 10
 /** Nanoseconds to make a text of a byte of a long member. */

@@ -4,7 +4,7 @@
 // before, on what is cached, on how far the memory has grown, or on whether the run can pause.
 
 import { assert } from '../../base/assert.ts'
-import { type ErrorReply, fail, type Reply } from '../reply.ts'
+import { type ErrorReply, fail, type Reply } from '../replies/reply.ts'
 import { ImageCache } from './image-cache.ts'
 import type { Image, Instance } from './instance.ts'
 import { Interpreter, type ScriptInput } from './interpreter.ts'

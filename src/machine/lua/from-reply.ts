@@ -2,8 +2,8 @@
 
 import { unreachable } from '../../base/assert.ts'
 import { doubleOfText } from '../../base/double-text.ts'
-import { type Bulks, type Reply, unpacked } from '../reply.ts'
-import { formatId } from '../types/stream-id.ts'
+import { type Bulks, type Reply, unpacked } from '../replies/reply.ts'
+import { formatId } from '../stream/stream-id.ts'
 import { COST } from './limits.ts'
 import type { Stack } from './stack.ts'
 

@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
-import { type ErrorReply, fail, type Reply } from '../reply.ts'
+import { type ErrorReply, fail, type Reply } from '../replies/reply.ts'
 import type { Image, Instance } from './instance.ts'
 import { pushCompiled } from './libraries/base.ts'
 import { RUN_WORK_MAX } from './limits.ts'

@@ -1,7 +1,7 @@
 // What the Lua engine needs from outside.
 
 import type { Argv } from '../../base/argv.ts'
-import type { Reply } from '../reply.ts'
+import type { Reply } from '../replies/reply.ts'
 
 export interface LuaPort {
   /** The bytes of `liblua5.1.wasm`. Asked for once, when the first script is compiled. */

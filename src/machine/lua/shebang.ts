@@ -1,6 +1,6 @@
 // The first line of a script, if it is like `#!lua flags=no-writes,allow-oom`.
 
-import { type ErrorReply, fail } from '../reply.ts'
+import { type ErrorReply, fail } from '../replies/reply.ts'
 
 const FLAGS = [
   'no-writes',

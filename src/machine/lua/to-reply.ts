@@ -1,6 +1,6 @@
 // Turns the value that a script returns into a reply, by the rules of Redis. No metamethod runs.
 
-import { bulk, double, fail, integer, NULL, ONE, type Reply } from '../reply.ts'
+import { bulk, double, fail, integer, NULL, ONE, type Reply } from '../replies/reply.ts'
 import { COST, REPLY_BYTES_MAX, REPLY_DEPTH_MAX } from './limits.ts'
 import { toInt64 } from './number-text.ts'
 import { copy, type Stack, TYPE } from './stack.ts'

@@ -7,9 +7,9 @@ import { slotOf, slotOfKey } from '../../base/slot.ts'
 import { readTransaction, TRANSACTION_MARK } from '../../base/transaction.ts'
 import type { Slot } from '../../base/types.ts'
 import { type CommandSpec, isError } from '../command.ts'
-import { expireDueKeys } from '../commands/active-expire.ts'
 import { machineTable } from '../commands/table.ts'
-import { NO_SLOT } from '../key-record.ts'
+import { expireDueKeys } from '../keys/commands/active-expire.ts'
+import { NO_SLOT } from '../keys/key-record.ts'
 import { keysOf, soleKey } from '../keys-of.ts'
 
 /** In place of a slot: the command changes all of them. */

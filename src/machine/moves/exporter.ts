@@ -15,12 +15,16 @@ import {
 import type { Index, Ms, Slot } from '../../base/types.ts'
 import type { Wait } from '../../base/wait.ts'
 import type { ApplyContext, CommandSpec } from '../command.ts'
-import { activeExpireCommand, expireDueKeys } from '../commands/active-expire.ts'
-import { allFrames, type Frames, framesOf } from '../frames.ts'
-import type { Keyspace } from '../keyspace.ts'
-import { ProducersCut } from '../producers-cut.ts'
-import type { Reply } from '../reply.ts'
-import { PRODUCER_KEPT_MS, type ProducerSessions, type ProducerState } from '../sessions.ts'
+import { allFrames, type Frames, framesOf } from '../encoding/frames.ts'
+import { activeExpireCommand, expireDueKeys } from '../keys/commands/active-expire.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
+import { ProducersCut } from '../producers/producers-cut.ts'
+import {
+  PRODUCER_KEPT_MS,
+  type ProducerSessions,
+  type ProducerState,
+} from '../producers/sessions.ts'
+import type { Reply } from '../replies/reply.ts'
 import { noteOutcome, noteWrite } from './changes.ts'
 import { slotOfCommand } from './command-slot.ts'
 import { CHECKSUM_BYTES, FILL_HEAD_BYTES, FRAME, firstChecksum } from './fill-format.ts'

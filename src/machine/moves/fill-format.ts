@@ -6,7 +6,7 @@
 //   LEDGER    ranges
 //   PRODUCER  a session of the last ledger
 //   KEY       key, u8 type, varint expiry
-//   PART      a part of the last key's value (types/part.ts)
+//   PART      a part of the last key's value (machine/encoding/part.ts)
 //   KEY_END   empty
 //   WRITE     a command that the source applied after the cut (changes.ts)
 //   OUTCOME   the reply that it kept for a producer (changes.ts)

@@ -6,7 +6,7 @@
 // After Lee et al., "Implementing Linearizability at Large Scale and Low Latency" (RIFL).
 
 import type { Index, Ms, Slot } from '../../base/types.ts'
-import { ALL_REPLY_BYTES_MAX, PRODUCER_KEPT_MS, ProducerSessions } from '../sessions.ts'
+import { ALL_REPLY_BYTES_MAX, PRODUCER_KEPT_MS, ProducerSessions } from '../producers/sessions.ts'
 
 /** With more ledgers the oldest is merged early. */
 export const LEDGERS_MAX = 64

@@ -5,13 +5,13 @@
 
 import type { Writer } from '../../base/bytes.ts'
 import type { Slot } from '../../base/types.ts'
-import { EarlyKeys, type FramesAt } from '../early-keys.ts'
-import { beginFrame, endFrame, type Frames } from '../frames.ts'
-import { type Guard, type KeyCut, type KeyRecord, NOWHERE } from '../key-record.ts'
-import type { KeyStore } from '../key-store.ts'
-import type { Keyspace } from '../keyspace.ts'
-import { type Cut, PART_BYTES } from '../types/part.ts'
-import { VALUE_TYPES } from '../types/value.ts'
+import { beginFrame, endFrame, type Frames } from '../encoding/frames.ts'
+import { type Cut, PART_BYTES } from '../encoding/part.ts'
+import { EarlyKeys, type FramesAt } from '../keys/early-keys.ts'
+import { type Guard, type KeyCut, type KeyRecord, NOWHERE } from '../keys/key-record.ts'
+import type { KeyStore } from '../keys/key-store.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
+import { VALUE_TYPES } from '../keys/value.ts'
 import { FRAME } from './fill-format.ts'
 
 export class SlotCut implements Frames, Guard {

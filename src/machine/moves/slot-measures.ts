@@ -3,8 +3,8 @@
 import { Writer } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { type Ranges, slotsIn } from '../../base/slot-ownership.ts'
-import { NOWHERE } from '../key-record.ts'
-import type { Keyspace } from '../keyspace.ts'
+import { NOWHERE } from '../keys/key-record.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
 import { SlotCut } from './slot-cut.ts'
 
 /** Keys that one estimate measures. Each slot with keys gets at least one. */

@@ -5,7 +5,7 @@
 import type { MoveStep } from '../../base/move-steps.ts'
 import { type Ranges, rangesOfSlots, slotsIn } from '../../base/slot-ownership.ts'
 import type { Index, Ms, Slot } from '../../base/types.ts'
-import { fail, OK, type Reply } from '../reply.ts'
+import { fail, OK, type Reply } from '../replies/reply.ts'
 import { ALL_SLOTS } from '../slot-states.ts'
 import { Importer } from './importer.ts'
 import type { Ownership } from './ownership.ts'

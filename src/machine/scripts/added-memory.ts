@@ -2,10 +2,10 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { Database } from '../../base/database.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
+import type { AnyValue } from '../keys/value-types.ts'
 import { keysOf } from '../keys-of.ts'
-import type { Keyspace } from '../keyspace.ts'
 import type { Meter } from '../lua/port.ts'
-import type { AnyValue } from '../types/value-types.ts'
 import type { Callee } from './callee.ts'
 
 /** So many short writes count by their words alone. To look at their keys would slow down every short run. */

@@ -5,10 +5,10 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import { slotOf } from '../../base/slot.ts'
 import { type CommandFacts, type CommandSpec, isError } from '../command.ts'
 import { readTable } from '../commands/facts.ts'
-import { memoryInTransactions } from '../commands/memory.ts'
 import { COMMANDS, CommandTable, fitsArity, nameHash, wrongArity } from '../commands/table.ts'
-import { array, bulk, type ErrorReply, fail, integer, ONE, ZERO } from '../reply.ts'
-import { timeReply } from '../time-reply.ts'
+import { memoryInTransactions } from '../keys/commands/memory.ts'
+import { array, bulk, type ErrorReply, fail, integer, ONE, ZERO } from '../replies/reply.ts'
+import { timeReply } from '../replies/time-reply.ts'
 import { Callee } from './callee.ts'
 
 export const notInScript = fail('ERR This Redis command is not allowed from script')

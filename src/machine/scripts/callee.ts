@@ -4,8 +4,8 @@
 // different commands, so it would do little else. All callees have one shape.
 
 import type { CommandSpec } from '../command.ts'
+import { COPYING, type Estimate, estimateOf } from '../cost/work.ts'
 import { soleKey } from '../keys-of.ts'
-import { COPYING, type Estimate, estimateOf } from '../work.ts'
 import { closeEstimateOf } from './close-estimates.ts'
 
 const SCANS: ReadonlySet<string> = new Set(['hscan', 'keys', 'scan', 'sscan', 'zscan'])

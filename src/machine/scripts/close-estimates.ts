@@ -2,9 +2,9 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { CommandSpec } from '../command.ts'
+import type { Estimate } from '../cost/work.ts'
 import { parseInteger } from '../integers.ts'
-import { encoded } from '../types/element.ts'
-import type { Estimate } from '../work.ts'
+import { encoded } from '../list/element.ts'
 
 /** A shorter list counts as searched whole. */
 const SEARCHED_WHOLE_MAX = 1024

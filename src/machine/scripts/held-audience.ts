@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { CommandFacts } from '../command.ts'
-import type { Reply } from '../reply.ts'
+import type { Reply } from '../replies/reply.ts'
 import type { Denied, ScriptAudience } from './ports.ts'
 
 /** Messages wait for `release`. All else is told at once, and only once if the run begins again. */

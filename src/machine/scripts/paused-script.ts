@@ -1,7 +1,7 @@
 // A script that has not ended yet, and what has to follow it.
 
 import type { Sliced } from '../../base/sliced.ts'
-import type { Reply } from '../reply.ts'
+import type { Reply } from '../replies/reply.ts'
 import type { Ended, UndoableRun } from './undoable-run.ts'
 
 export class PausedScript {

@@ -3,7 +3,7 @@
 import type { Argv } from '../../base/argv.ts'
 import type { CommandFacts } from '../command.ts'
 import type { LuaEngine } from '../lua/engine.ts'
-import type { ErrorReply, Reply } from '../reply.ts'
+import type { ErrorReply, Reply } from '../replies/reply.ts'
 import type { LongRuns } from './long-runs.ts'
 
 /** Why a script may not call a command. */

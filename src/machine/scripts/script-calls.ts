@@ -11,18 +11,26 @@ import { slotOf } from '../../base/slot.ts'
 import { Wait } from '../../base/wait.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
 import type { CommandRunner } from '../command-runner.ts'
-import { parseSelect } from '../commands/databases.ts'
-import { notUpgraded } from '../commands/delivery-options.ts'
+import { copiedBytes, MICROSECOND, SAMPLES } from '../cost/work.ts'
+import { COMBINING } from '../cost/zset-work.ts'
 import { globWork } from '../glob.ts'
-import { NO_SLOT } from '../key-record.ts'
+import { parseSelect } from '../keys/commands/databases.ts'
+import { NO_SLOT } from '../keys/key-record.ts'
 import { keysOf } from '../keys-of.ts'
 import { REPLY_BYTES_MAX, RUN_WORK_MAX } from '../lua/limits.ts'
 import type { Meter, ScriptHost } from '../lua/port.ts'
-import { channelTooLong, commandTooLarge, keyTooLong, outOfMemory } from '../refusals.ts'
-import { type ErrorReply, fail, failAtLimit, NULL_ARRAY, OK, type Reply, ZERO } from '../reply.ts'
-import { type Micros, microsAfter, timeReply } from '../time-reply.ts'
-import { copiedBytes, MICROSECOND, SAMPLES } from '../work.ts'
-import { COMBINING } from '../zset-work.ts'
+import { channelTooLong, commandTooLarge, keyTooLong, outOfMemory } from '../replies/refusals.ts'
+import {
+  type ErrorReply,
+  fail,
+  failAtLimit,
+  NULL_ARRAY,
+  OK,
+  type Reply,
+  ZERO,
+} from '../replies/reply.ts'
+import { type Micros, microsAfter, timeReply } from '../replies/time-reply.ts'
+import { notUpgraded } from '../stream/commands/delivery-options.ts'
 import type { AddedMemory } from './added-memory.ts'
 import { findCallable, publish, select, spublish, time } from './callable.ts'
 import { Callee } from './callee.ts'

@@ -7,9 +7,9 @@
 import { Argv } from '../../base/argv.ts'
 import { parseMultibulk } from '../../base/multibulk.ts'
 import type { CommandSpec } from '../command.ts'
-import { evalCommands, runScript } from '../commands/scripts.ts'
 import type { ScriptInput } from '../lua/interpreter.ts'
 import { type RunLimits, SCRIPT_MEMORY_BYTES, SCRIPT_WORK } from '../lua/limits.ts'
+import { evalCommands, runScript } from './commands/scripts.ts'
 
 /** The terms of a run, as bits. The lowest two say which of `evalCommands` the client sent. */
 export const TERMS = {

@@ -7,7 +7,7 @@
 
 import type { Reader, Writer } from '../../base/bytes.ts'
 import { limits } from '../../base/limits.ts'
-import { beginFrame, endFrame, type Frames } from '../frames.ts'
+import { beginFrame, endFrame, type Frames } from '../encoding/frames.ts'
 import type { Script } from '../lua/engine.ts'
 
 export const SCRIPT_FRAME = 12

@@ -5,11 +5,11 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { type CommandSpec, isError } from '../command.ts'
-import type { Keyspace } from '../keyspace.ts'
+import { isSearching, MICROSECOND, unseenWork } from '../cost/work.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
 import type { Script } from '../lua/engine.ts'
 import { RUN_WORK_MAX } from '../lua/limits.ts'
-import { fail } from '../reply.ts'
-import { isSearching, MICROSECOND, unseenWork } from '../work.ts'
+import { fail } from '../replies/reply.ts'
 
 export const transactionSpent = fail(
   'ERR the scripts of this transaction have reached the bound on their work',

@@ -3,9 +3,9 @@
 // Job queues move all due jobs in one script: they read them, remove them, and add them elsewhere. A stop between the
 // last two steps would lose jobs. So the bound of such a run grows with the data that it finds.
 
+import type { AnyValue } from '../keys/value-types.ts'
 import { RUN_WORK_MAX } from '../lua/limits.ts'
 import type { Meter } from '../lua/port.ts'
-import type { AnyValue } from '../types/value-types.ts'
 
 const MIB = 1024 * 1024
 

@@ -2,15 +2,15 @@
 
 import type { Sliced } from '../../base/sliced.ts'
 import type { Index, Ms } from '../../base/types.ts'
-import type { Alarms } from '../delivery/alarms.ts'
-import { type KeyRecord, type Location, NOWHERE } from '../key-record.ts'
-import type { KeyStore } from '../key-store.ts'
-import type { KeyTable } from '../key-table.ts'
-import type { Keyspace } from '../keyspace.ts'
-import { Stream } from '../types/stream.ts'
-import { StreamSavepoint } from '../types/stream-savepoint.ts'
-import type { Value } from '../types/value.ts'
-import type { AnyValue } from '../types/value-types.ts'
+import { type KeyRecord, type Location, NOWHERE } from '../keys/key-record.ts'
+import type { KeyStore } from '../keys/key-store.ts'
+import type { KeyTable } from '../keys/key-table.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
+import type { Value } from '../keys/value.ts'
+import type { AnyValue } from '../keys/value-types.ts'
+import type { Alarms } from '../stream/delivery/alarms.ts'
+import { Stream } from '../stream/stream.ts'
+import { StreamSavepoint } from '../stream/stream-savepoint.ts'
 
 /** Keys that are restored between two pauses. */
 const SLICE_KEYS = 2048

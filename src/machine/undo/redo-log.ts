@@ -9,9 +9,9 @@ import type { Sliced } from '../../base/sliced.ts'
 import type { Index, Ms } from '../../base/types.ts'
 import { type ApplyContext, isError } from '../command.ts'
 import { machineTable } from '../commands/table.ts'
-import type { Keyspace } from '../keyspace.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
 import { Prng } from '../prng.ts'
-import { ReplyRoom } from '../reply-room.ts'
+import { ReplyRoom } from '../replies/reply-room.ts'
 
 /** Some hundred runs of a job queue's scripts. */
 const WRITES_MAX = 1024

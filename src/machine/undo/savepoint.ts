@@ -10,7 +10,7 @@ import type { Argv } from '../../base/argv.ts'
 import type { Database } from '../../base/database.ts'
 import type { Sliced } from '../../base/sliced.ts'
 import type { ApplyContext } from '../command.ts'
-import type { Keyspace } from '../keyspace.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
 import { DatabaseSavepoint } from './database-savepoint.ts'
 import { RedoLog } from './redo-log.ts'
 

@@ -2,7 +2,7 @@
 
 import { stringify } from 'yaml'
 import manifest from '../../../package.json' with { type: 'json' }
-import { PROGRAM } from '../../shared/program.ts'
+import { PROGRAM } from '../../support/program.ts'
 import { RespCluster } from './resp-cluster.ts'
 import type { Launch, Servers } from './servers.ts'
 import type { System } from './system.ts'

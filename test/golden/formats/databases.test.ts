@@ -11,7 +11,7 @@ import { FORWARDING_LEVEL, SCRIPTING_LEVEL } from '../../../src/base/level.ts'
 import { writeTransaction } from '../../../src/base/transaction.ts'
 import type { Wait } from '../../../src/base/wait.ts'
 import { Machine } from '../../../src/machine/machine.ts'
-import type { Reply } from '../../../src/machine/reply.ts'
+import type { Reply } from '../../../src/machine/replies/reply.ts'
 import { Batch } from '../../../src/replica/batch.ts'
 import { markedBytes, plain, Runner, restored, snapshotBytes } from '../../unit/machine/run.ts'
 

@@ -10,7 +10,7 @@ import { DELIVERY_LEVEL } from '../../../src/base/level.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../src/base/payload.ts'
 import type { Wait } from '../../../src/base/wait.ts'
 import { Machine } from '../../../src/machine/machine.ts'
-import type { Reply } from '../../../src/machine/reply.ts'
+import type { Reply } from '../../../src/machine/replies/reply.ts'
 import { plain, restored, snapshotBytes } from '../../unit/machine/run.ts'
 
 const PATH = new URL('./delivery.hex', import.meta.url)

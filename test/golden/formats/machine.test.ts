@@ -13,10 +13,10 @@ import {
   PRODUCER_MARK,
   writePayloadHeader,
 } from '../../../src/base/payload.ts'
+import { dump } from '../../../src/machine/encoding/dump.ts'
+import { Removals } from '../../../src/machine/keys/removals.ts'
 import type { Machine } from '../../../src/machine/machine.ts'
 import type { Ownership } from '../../../src/machine/moves/ownership.ts'
-import { Removals } from '../../../src/machine/removals.ts'
-import { dump } from '../../../src/machine/types/dump.ts'
 import { Runner, recordsOf, restored, snapshotBytes } from '../../unit/machine/run.ts'
 
 const PATH = new URL('./machine.hex', import.meta.url)

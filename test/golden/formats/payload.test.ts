@@ -10,7 +10,7 @@ import { Argv } from '../../../src/base/argv.ts'
 import { writeTransaction } from '../../../src/base/transaction.ts'
 import { Wait } from '../../../src/base/wait.ts'
 import { Machine } from '../../../src/machine/machine.ts'
-import type { Reply } from '../../../src/machine/reply.ts'
+import type { Reply } from '../../../src/machine/replies/reply.ts'
 import { Batch } from '../../../src/replica/batch.ts'
 import { plain } from '../../unit/machine/run.ts'
 

@@ -9,9 +9,9 @@ import { Argv } from '../../../src/base/argv.ts'
 import { SCRIPTING_LEVEL } from '../../../src/base/level.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../src/base/payload.ts'
 import type { Wait } from '../../../src/base/wait.ts'
-import type { Reply } from '../../../src/machine/reply.ts'
+import type { Reply } from '../../../src/machine/replies/reply.ts'
 import { limitsOf, TERMS, termsOf } from '../../../src/machine/scripts/script-run.ts'
-import { CALL, runOf, shaOf, withScripts } from '../../shared/scripts.ts'
+import { CALL, runOf, shaOf, withScripts } from '../../support/scripts.ts'
 import { plain, restored, snapshotBytes } from '../../unit/machine/run.ts'
 
 const PATH = new URL('./scripts.hex', import.meta.url)

@@ -3,7 +3,7 @@
 // Each line is a kind, a name, and for a command its flags: `command slotcast verify --data-dir --json`.
 
 import { readFileSync } from 'node:fs'
-import { FIRST_RELEASE, LAST_RELEASE } from '../../shared/earlier-build.ts'
+import { FIRST_RELEASE, LAST_RELEASE } from '../../support/earlier-build.ts'
 
 type Kind = 'route' | 'metric' | 'command' | 'setting' | 'script'
 

@@ -12,7 +12,7 @@ import {
 } from '../../../src/api/operations.ts'
 import { type OperationId, ROUTES } from '../../../src/api/routes.ts'
 import { Failure } from '../../../src/api/schemas/common.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 
 export const WAIT_MS = 60_000
 

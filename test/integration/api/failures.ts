@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Topology } from '../../../src/api/schemas/cluster.ts'
 import type { Overview } from '../../../src/api/schemas/overview.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 import { WAIT_MS } from './api-client.ts'
 import { stage } from './stage.ts'
 

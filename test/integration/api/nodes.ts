@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { listOf } from '../../chaos/connection.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 import { WAIT_MS } from './api-client.ts'
 import { named, rows, stage } from './stage.ts'
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Bytes } from '../../../src/api/schemas/common.ts'
 import { listOf } from '../../chaos/connection.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 import { WAIT_MS } from './api-client.ts'
 import { idsUpTo, named, rows, stage } from './stage.ts'
 

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { listOf } from '../../chaos/connection.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 import { WAIT_MS } from './api-client.ts'
 import { idsIn, idsUpTo, named, stage } from './stage.ts'
 

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OPERATION_IDS, type OperationId, ROUTES } from '../../../src/api/routes.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 import { type ApiClient, type Input, WAIT_MS } from './api-client.ts'
 import { stage } from './stage.ts'
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { after } from 'node:test'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { Connection, listOf, type Plain, Refused } from '../../chaos/connection.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 import { ApiClient, WAIT_MS } from './api-client.ts'
 
 type Words = readonly (string | number)[]

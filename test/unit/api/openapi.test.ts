@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { compileErrors, validate } from '@readme/openapi-parser'
 import { openApi } from '../../../src/api/openapi.ts'
 import { OPERATION_IDS } from '../../../src/api/routes.ts'
-import { route } from '../../../src/doors/http/router.ts'
+import { route } from '../../../src/server/http/router.ts'
 
 type Described = { operationId: string; parameters?: { name: string; in: string }[] }
 

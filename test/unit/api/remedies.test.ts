@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Remedies } from '../../../src/api/remedies.ts'
 import { fieldsOf, numberOf, type Run, textOf } from '../../../src/api/value.ts'
-import { plainOf } from '../../../src/doors/http/api/replies.ts'
-import { QueueRig } from '../broker/queues/rig.ts'
+import { plainOf } from '../../../src/server/http/api/replies.ts'
+import { QueueRig } from '../broker/queue-monitor/rig.ts'
 
 /** `w` has the entries 1-0 and 2-0. The commands `meanwhile` run before the first one that has `word`. */
 function racing(word: string, ...meanwhile: string[]) {

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isAscii } from '../../../src/base/ascii.ts'
-import { Encoder } from '../../../src/doors/resp/encoder.ts'
-import { Text } from '../../../src/machine/types/text.ts'
+import { Text } from '../../../src/machine/string/text.ts'
+import { Encoder } from '../../../src/server/resp/encoder.ts'
 
 test('tells ASCII from other text', () => {
   assert.equal(isAscii(''), true)

@@ -11,8 +11,8 @@ const TEXTS = /(?:\bfail\(|_TEXT =|\btext: ?)\s*['"`]([A-Z]{3,}) ([^'"`]*)/g
 
 function errorTexts(): { word: string; text: string }[] {
   const found: { word: string; text: string }[] = []
-  for (const room of ['machine', 'broker', 'replica', 'doors']) {
-    const folder = join(SRC, room)
+  for (const layer of ['machine', 'broker', 'replica', 'server', 'transport']) {
+    const folder = join(SRC, layer)
     for (const entry of readdirSync(folder, { withFileTypes: true, recursive: true })) {
       if (!entry.isFile() || !entry.name.endsWith('.ts')) continue
       const code = readFileSync(join(entry.parentPath, entry.name), 'utf8')

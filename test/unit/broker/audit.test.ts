@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LogLines } from '../../shared/logger.ts'
+import { LogLines } from '../../support/logger.ts'
 import { Rig, type RigClient } from './rig.ts'
 
 const SECRET = 'hunter2'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { slotOf } from '../../../src/base/slot.ts'
-import { LogLines } from '../../shared/logger.ts'
+import { LogLines } from '../../support/logger.ts'
 import { Rig } from './rig.ts'
 
 /** A key of each shard. */

@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FORWARDING_LEVEL, SCRIPTING_LEVEL } from '../../../src/base/level.ts'
-import { prometheusText } from '../../../src/doors/http/prometheus.ts'
-import type { Reply } from '../../../src/machine/reply.ts'
+import type { Reply } from '../../../src/machine/replies/reply.ts'
 import { ALL_SLOTS } from '../../../src/machine/slot-states.ts'
+import { prometheusText } from '../../../src/server/http/prometheus.ts'
 import { entry, plain } from '../machine/run.ts'
-import { QueueRig } from './queues/rig.ts'
+import { QueueRig } from './queue-monitor/rig.ts'
 import { Rig, type RigClient } from './rig.ts'
 
 const standalone = (level = SCRIPTING_LEVEL) => new Rig({ clusterEnabled: false, level })

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../../src/base/argv.ts'
 import type { ProducerMark } from '../../../src/broker/ports.ts'
-import type { Reply } from '../../../src/machine/reply.ts'
+import type { Reply } from '../../../src/machine/replies/reply.ts'
 import { sha256 } from '../../../src/system/sha256.ts'
 import { Rig, type RigClient } from './rig.ts'
 

@@ -21,10 +21,10 @@ import type {
   ReplicaPort,
   SnapshotsPort,
 } from '../../../src/broker/ports.ts'
-import type { Session } from '../../../src/broker/session.ts'
-import type { Client } from '../../../src/broker/session-client.ts'
+import type { Session } from '../../../src/broker/sessions/session.ts'
+import type { Client } from '../../../src/broker/sessions/session-client.ts'
 import { Machine } from '../../../src/machine/machine.ts'
-import type { Reply } from '../../../src/machine/reply.ts'
+import type { Reply } from '../../../src/machine/replies/reply.ts'
 import { Batch } from '../../../src/replica/batch.ts'
 import type { WaitingCommand } from '../../../src/replica/open-requests.ts'
 import type { FailureReason, Query, Refusal, Requester } from '../../../src/replica/ports.ts'
@@ -32,11 +32,11 @@ import { calendar } from '../../../src/system/calendar.ts'
 import { luaPort } from '../../../src/system/lua.ts'
 import { sha256 } from '../../../src/system/sha256.ts'
 import { type NodeFacts, type ShardFacts, SlotMap } from '../../../src/topology/slot-map.ts'
-import { FakeClock } from '../../shared/clock.ts'
-import { idleProcess } from '../../shared/idle-process.ts'
-import { quiet } from '../../shared/logger.ts'
-import { MemoryUsers } from '../../shared/memory-users.ts'
-import { strictFaults } from '../../shared/strict-faults.ts'
+import { FakeClock } from '../../support/clock.ts'
+import { idleProcess } from '../../support/idle-process.ts'
+import { quiet } from '../../support/logger.ts'
+import { MemoryUsers } from '../../support/memory-users.ts'
+import { strictFaults } from '../../support/strict-faults.ts'
 
 type Work = {
   readonly requester: Requester<Reply>

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SCRIPTING_LEVEL as level } from '../../../src/base/level.ts'
 import { limits } from '../../../src/base/limits.ts'
+import { sealed } from '../machine/encoding/rdb/payloads.ts'
 import { plain } from '../machine/run.ts'
-import { sealed } from '../machine/types/rdb/payloads.ts'
 import { Rig, type RigClient } from './rig.ts'
 
 function ask(client: RigClient, line: string): unknown {

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BrokerTarget } from '../../conformance/broker-target.ts'
-import { transcripts } from '../../conformance/cases.ts'
-import { play } from '../../conformance/target.ts'
+import { BrokerTarget } from '../../compat/conformance/broker-target.ts'
+import { transcripts } from '../../compat/conformance/cases.ts'
+import { play } from '../../compat/conformance/target.ts'
 
 for (const [file, cases] of transcripts())
   for (const each of cases) {

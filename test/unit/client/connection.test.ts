@@ -11,7 +11,7 @@ import { Call, NO_SLOT } from '../../../src/client/session/call.ts'
 import { Connection } from '../../../src/client/session/connection.ts'
 import { Node } from '../../../src/client/session/node.ts'
 import { CommandServiceService } from '../../../src/gen/slotcast/v1/command_service.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 import { TLS_CERTIFICATE, TLS_KEY } from './tls.ts'
 

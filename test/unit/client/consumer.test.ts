@@ -10,7 +10,7 @@ import {
   type DeepPartial,
   NackMode,
 } from '../../../src/gen/slotcast/v1/consume.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 import { PlayedCluster, type PlayedNode } from './played-nodes.ts'
 
 const KEY = Buffer.from('s')

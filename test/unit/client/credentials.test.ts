@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { type ChannelCredentials, credentials, Metadata, ServerCredentials } from '@grpc/grpc-js'
 import { connect } from '../../../src/client/client.ts'
 import { DeadlineError } from '../../../src/client/errors.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 import { TLS_CERTIFICATE, TLS_KEY } from './tls.ts'
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Consumer, Delivery } from '../../../src/client/index.ts'
 import { ConsumeResponse, type DeepPartial } from '../../../src/gen/slotcast/v1/consume.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 import { PlayedCluster, type PlayedNode } from './played-nodes.ts'
 
 type Frame = DeepPartial<ConsumeResponse>

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SHARD_WINDOW } from '../../../src/client/session/window.ts'
-import { eventually } from '../../shared/until.ts'
+import { eventually } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 
 const CASES = [

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { protectedMode } from '../../../src/broker/refusals.ts'
 import { DeadlineError, InDoubtError, ReplyError } from '../../../src/client/errors.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 
 const WRONG = 'WRONGPASS invalid username-password pair or user is disabled.'

@@ -11,7 +11,7 @@ import {
 } from '../../../src/client/errors.ts'
 import type { Gap, Message } from '../../../src/client/subscribe/message.ts'
 import type { Subscription } from '../../../src/client/subscribe/subscription.ts'
-import { until } from '../../shared/until.ts'
+import { until } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 
 const shown = (event: Message | Gap): string =>

@@ -5,8 +5,8 @@ import { test } from 'node:test'
 import type { Call } from '../../../src/client/session/call.ts'
 import { KEY_WINDOW, SHARD_WINDOW, Window } from '../../../src/client/session/window.ts'
 import { Windows } from '../../../src/client/session/windows.ts'
-import { integer } from '../../../src/machine/reply.ts'
-import { ProducerSessions, ProducerState } from '../../../src/machine/sessions.ts'
+import { ProducerSessions, ProducerState } from '../../../src/machine/producers/sessions.ts'
+import { integer } from '../../../src/machine/replies/reply.ts'
 
 /** IDs that a stream remembers of a producer by default. */
 const IDS = 100

@@ -10,7 +10,7 @@ import { type Environment, type LoadedConfig, loadConfig } from '../../../src/co
 import { secretInText } from '../../../src/config/secret-text.ts'
 import { passwordWarning } from '../../../src/config/stored-password.ts'
 import { unknownVariables } from '../../../src/config/variables.ts'
-import { ENCODINGS } from '../../shared/encodings.ts'
+import { ENCODINGS } from '../../support/encodings.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'slotcast-written-')))

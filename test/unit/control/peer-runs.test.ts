@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { LEVELS } from '../../../src/base/level.ts'
 import { PeerRuns } from '../../../src/control/peer-runs.ts'
 import { type NodeFacts, SlotMap } from '../../../src/topology/slot-map.ts'
-import { FakeClock } from '../../shared/clock.ts'
+import { FakeClock } from '../../support/clock.ts'
 import { Rig } from '../storage/rig.ts'
 import { rosterOn } from './roster-rig.ts'
 

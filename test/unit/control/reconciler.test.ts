@@ -7,7 +7,7 @@ import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../src/base/payl
 import { decodeFacts, encodeFacts, Reconciler } from '../../../src/control/reconciler.ts'
 import { MetaMachine, requestCommand } from '../../../src/topology/meta-machine.ts'
 import type { NodeFacts } from '../../../src/topology/slot-map.ts'
-import { quiet } from '../../shared/logger.ts'
+import { quiet } from '../../support/logger.ts'
 import { applyEntry } from '../topology/rig.ts'
 
 const node = (id: number, port = 7000 + id): NodeFacts => {

@@ -11,7 +11,7 @@ import {
   type UserEdits,
   UserTable,
 } from '../../../src/topology/user-table.ts'
-import { FakeClock } from '../../shared/clock.ts'
+import { FakeClock } from '../../support/clock.ts'
 
 const EDITS: UserEdits = [['ann', 'on']]
 

@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Writer } from '../../../src/base/bytes.ts'
-import type { Keyspace } from '../../../src/machine/keyspace.ts'
-import { transcripts } from '../../conformance/cases.ts'
-import { MachineTarget } from '../../conformance/machine-target.ts'
+import type { Keyspace } from '../../../src/machine/keys/keyspace.ts'
+import { transcripts } from '../../compat/conformance/cases.ts'
+import { MachineTarget } from '../../compat/conformance/machine-target.ts'
 import { recordsOf } from './run.ts'
 
 /** For WATCH, changes of groups and of the last ID are none. */

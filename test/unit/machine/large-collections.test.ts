@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BACKLOG_LEVEL, UNDO_LEVEL } from '../../../src/base/level.ts'
 import { Prng } from '../../../src/machine/prng.ts'
-import { MemberSet } from '../../../src/machine/types/member-set.ts'
+import { MemberSet } from '../../../src/machine/set/member-set.ts'
 import { Runner, restored, snapshotBytes } from './run.ts'
 
 const SIZE = 6000

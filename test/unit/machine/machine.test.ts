@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../src/base/payload.ts'
 import type { Wait } from '../../../src/base/wait.ts'
 import { Machine } from '../../../src/machine/machine.ts'
-import type { Reply } from '../../../src/machine/reply.ts'
+import type { Reply } from '../../../src/machine/replies/reply.ts'
 import { entry, plain, Runner, restored, snapshotBytes, type Word } from './run.ts'
 
 const KEYS = ['a', 'b', '{t}c', '{t}d'] as const

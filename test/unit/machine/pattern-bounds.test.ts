@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BACKLOG_LEVEL, UNDO_LEVEL } from '../../../src/base/level.ts'
 import { Glob } from '../../../src/machine/glob.ts'
-import { deliveredOf, itemsOf } from '../../delivery/answers.ts'
-import { Leader } from '../../delivery/leader.ts'
 import { Prng } from '../../sim/prng.ts'
+import { deliveredOf, itemsOf } from '../../support/delivery/answers.ts'
+import { Leader } from '../../support/delivery/leader.ts'
 import { Runner } from './run.ts'
 
 const MiB = 1024 * 1024

@@ -12,12 +12,12 @@ import {
 import { Wait } from '../../../src/base/wait.ts'
 import { type CommandSpec, isError } from '../../../src/machine/command.ts'
 import { machineTable } from '../../../src/machine/commands/table.ts'
-import type { KeyRecord } from '../../../src/machine/key-record.ts'
-import { keySettings } from '../../../src/machine/key-settings.ts'
-import type { Keyspace } from '../../../src/machine/keyspace.ts'
+import type { KeyRecord } from '../../../src/machine/keys/key-record.ts'
+import { keySettings } from '../../../src/machine/keys/key-settings.ts'
+import type { Keyspace } from '../../../src/machine/keys/keyspace.ts'
 import { Machine } from '../../../src/machine/machine.ts'
-import type { Reply } from '../../../src/machine/reply.ts'
-import { formatId } from '../../../src/machine/types/stream-id.ts'
+import type { Reply } from '../../../src/machine/replies/reply.ts'
+import { formatId } from '../../../src/machine/stream/stream-id.ts'
 
 // Tests have few keys, and these must be packed too.
 keySettings.recentMax = 1

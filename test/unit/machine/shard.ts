@@ -8,7 +8,7 @@ import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../src/base/payl
 import { slotOfKey } from '../../../src/base/slot.ts'
 import { type Ranges, rangesOfSlots, type SlotExport } from '../../../src/base/slot-ownership.ts'
 import type { Wait } from '../../../src/base/wait.ts'
-import { OK, type Reply } from '../../../src/machine/reply.ts'
+import { OK, type Reply } from '../../../src/machine/replies/reply.ts'
 import { Runner, type Word } from './run.ts'
 
 export function wire(words: readonly Word[]): Buffer {

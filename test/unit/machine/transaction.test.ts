@@ -14,7 +14,7 @@ import type { Wait } from '../../../src/base/wait.ts'
 import type { CommandSpec } from '../../../src/machine/command.ts'
 import { machineTable } from '../../../src/machine/commands/table.ts'
 import { Machine } from '../../../src/machine/machine.ts'
-import type { Reply } from '../../../src/machine/reply.ts'
+import type { Reply } from '../../../src/machine/replies/reply.ts'
 import { plain, Runner, restored, snapshotBytes, type Word } from './run.ts'
 
 type ArgvBuilder = readonly Word[]

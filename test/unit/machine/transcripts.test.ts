@@ -1,10 +1,10 @@
-// Plays the transcripts of test/conformance on the state machine alone, without a server.
+// Plays the transcripts of test/compat/conformance on the state machine alone, without a server.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { transcripts } from '../../conformance/cases.ts'
-import { MachineTarget } from '../../conformance/machine-target.ts'
-import { play } from '../../conformance/target.ts'
+import { transcripts } from '../../compat/conformance/cases.ts'
+import { MachineTarget } from '../../compat/conformance/machine-target.ts'
+import { play } from '../../compat/conformance/target.ts'
 
 for (const [file, cases] of transcripts())
   for (const each of cases) {

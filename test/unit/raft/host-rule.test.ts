@@ -1,5 +1,5 @@
 // The host's rule that the core cannot keep by itself: if a Ready changes term or vote, its messages wait
-// until that is durable (raft.md 3.8; test/traces/hazards shows the same in etcd/raft).
+// until that is durable (raft.md 3.8; test/golden/traces/hazards shows the same in etcd/raft).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

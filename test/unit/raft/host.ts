@@ -18,7 +18,7 @@ import {
 } from '../../../src/raft/message.ts'
 import type { RaftOptions } from '../../../src/raft/options.ts'
 import { Raft } from '../../../src/raft/raft.ts'
-import { MemoryLog } from '../../traces/memory-log.ts'
+import { MemoryLog } from '../../golden/traces/memory-log.ts'
 import type { Chance } from './prng.ts'
 
 export const OPTIONS: Omit<RaftOptions, 'id' | 'applied'> = {

@@ -13,7 +13,7 @@ import type {
 } from '../../../src/raft/message.ts'
 import type { RaftOptions } from '../../../src/raft/options.ts'
 import { Raft } from '../../../src/raft/raft.ts'
-import { MemoryLog } from '../../traces/memory-log.ts'
+import { MemoryLog } from '../../golden/traces/memory-log.ts'
 import { OPTIONS } from './host.ts'
 import { Chance } from './prng.ts'
 

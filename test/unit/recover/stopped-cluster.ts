@@ -17,7 +17,7 @@ import { Storage } from '../../../src/storage/storage.ts'
 import { systemProcesses, systemRandom } from '../../../src/system/ports.ts'
 import { bootstrapCommand } from '../../../src/topology/meta-machine.ts'
 import { place } from '../../../src/topology/placement.ts'
-import { LogLines } from '../../shared/logger.ts'
+import { LogLines } from '../../support/logger.ts'
 
 export const SHARD = 1
 export const START = Date.parse('2026-01-02T03:04:05.000Z')

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AppliedState } from '../../../src/replica/applied-state.ts'
-import { FakeClock } from '../../shared/clock.ts'
+import { FakeClock } from '../../support/clock.ts'
 import { entry, message } from '../raft/lone.ts'
 
 const ENTRY_MS = 7

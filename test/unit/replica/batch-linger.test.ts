@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { limits } from '../../../src/base/limits.ts'
 import { message } from '../raft/lone.ts'
+import { EMPTY, TurnRig } from './loop/turn-rig.ts'
 import { OPTIONS } from './replica-rig.ts'
-import { EMPTY, TurnRig } from './turn-rig.ts'
 
 /** Room for two full entries. */
 const ROOMY = {

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
-import { COMMAND, Decoder } from '../../../src/doors/resp/decoder.ts'
 import { Batch } from '../../../src/replica/batch.ts'
+import { COMMAND, Decoder } from '../../../src/server/resp/decoder.ts'
 import { Client } from './client.ts'
 
 const PRODUCER = { id: 'pro', epoch: 2, sequence: 7 }

@@ -1,6 +1,6 @@
 // A requester that writes down what it hears: `tag=reply`, or `tag!reason`.
 
-import type { Reply } from '../../../src/machine/reply.ts'
+import type { Reply } from '../../../src/machine/replies/reply.ts'
 import type { FailureReason, Requester } from '../../../src/replica/ports.ts'
 import { plain } from '../machine/run.ts'
 

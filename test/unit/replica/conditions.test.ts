@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Metrics } from '../../../src/base/metrics.ts'
 import { Conditions } from '../../../src/replica/conditions.ts'
-import { FakeClock } from '../../shared/clock.ts'
-import { quiet } from '../../shared/logger.ts'
+import { FakeClock } from '../../support/clock.ts'
+import { quiet } from '../../support/logger.ts'
 
 const TICK_MS = 50
 const ELECTION_TICKS = 20

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { HardState, Message, Ready } from '../../../src/raft/message.ts'
-import type { Host, PersistWork } from '../../../src/replica/host.ts'
+import type { Host, PersistWork } from '../../../src/replica/loop/host.ts'
 import { Persistence } from '../../../src/replica/persistence.ts'
 import { entry, message } from '../raft/lone.ts'
 

@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Envelope } from '../../../src/replica/ports.ts'
-import { fixedRoster } from '../../shared/fixed-roster.ts'
 import { MachineClock, Process } from '../../sim/host.ts'
 import { Links } from '../../sim/links.ts'
 import { SimNetwork } from '../../sim/network.ts'
 import { Prng } from '../../sim/prng.ts'
 import { Scheduler } from '../../sim/scheduler.ts'
+import { fixedRoster } from '../../support/fixed-roster.ts'
 
 const EMPTY: Envelope = {
   messages: [],

@@ -1,7 +1,7 @@
 // Planted bugs are replacements of text in src/: one that no longer fits would prove nothing.
 
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { PLANTED } from '../../sim/planted.ts'
 
@@ -16,4 +16,11 @@ test('each planted bug finds the text that it replaces, once', () => {
     }
   }
   assert.deepEqual(stale, [])
+})
+
+test('the tests that must catch a planted bug exist', () => {
+  const missing = PLANTED.filter(
+    ({ caughtBy }) => 'tests' in caughtBy && globSync(caughtBy.tests).length === 0,
+  )
+  assert.deepEqual(missing, [])
 })

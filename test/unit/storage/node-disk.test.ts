@@ -10,7 +10,7 @@ import { readBirthmark } from '../../../src/storage/birthmark.ts'
 import { DiskError } from '../../../src/storage/disk.ts'
 import { NodeDisk } from '../../../src/storage/node-disk.ts'
 import { Storage } from '../../../src/storage/storage.ts'
-import { LogLines } from '../../shared/logger.ts'
+import { LogLines } from '../../support/logger.ts'
 import { append, contentOf, entries, Rig } from './rig.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'slotcast-disk-'))

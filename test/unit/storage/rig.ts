@@ -8,8 +8,8 @@ import type { DiskError } from '../../../src/storage/disk.ts'
 import type { StorageOptions } from '../../../src/storage/open-storage.ts'
 import type { ShardLog } from '../../../src/storage/shard-log.ts'
 import { type ShardWrite, Storage } from '../../../src/storage/storage.ts'
-import { LogLines } from '../../shared/logger.ts'
 import { FakeDisk } from '../../sim/fake-disk.ts'
+import { LogLines } from '../../support/logger.ts'
 
 export const CONF: ConfState = {
   voters: [1, 2, 3],

@@ -23,7 +23,7 @@ import { type DirectoryLock, lockDataDir } from '../../../src/storage/data-dir.t
 import { NodeDisk } from '../../../src/storage/node-disk.ts'
 import { Storage } from '../../../src/storage/storage.ts'
 import { readingProcesses, systemProcesses } from '../../../src/system/ports.ts'
-import { LogLines } from '../../shared/logger.ts'
+import { LogLines } from '../../support/logger.ts'
 import { Rig } from '../storage/rig.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'slotcast-lock-'))

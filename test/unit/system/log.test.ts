@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
-import { doubleKeys } from '../../shared/log-lines.ts'
+import { doubleKeys } from '../../support/log-lines.ts'
 
 const MODULE = import.meta.resolve('../../../src/system/log.ts')
 

@@ -14,13 +14,13 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import type { TrialPaths } from '../../../src/cli/trial-paths.ts'
+import type { TrialPaths } from '../../../src/cli/dev/trial-paths.ts'
 import type { CertificatePaths } from '../../../src/tls/certificate.ts'
 import { CertificateFiles } from '../../../src/tls/certificate-files.ts'
-import { makeCertificates } from '../../shared/certificates.ts'
-import { ENCODINGS } from '../../shared/encodings.ts'
-import { LogLines } from '../../shared/logger.ts'
-import { until } from '../../shared/until.ts'
+import { makeCertificates } from '../../support/certificates.ts'
+import { ENCODINGS } from '../../support/encodings.ts'
+import { LogLines } from '../../support/logger.ts'
+import { until } from '../../support/until.ts'
 
 const LOOK_MS = 5
 const DAY_MS = 86_400_000

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { WatchedFile } from '../../../src/tls/watched-file.ts'
-import { eventually } from '../../shared/until.ts'
+import { eventually } from '../../support/until.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'slotcast-watched-'))
 const path = join(directory, 'number')

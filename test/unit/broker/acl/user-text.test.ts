@@ -4,7 +4,7 @@ import { AclCommands } from '../../../../src/broker/acl/acl-commands.ts'
 import { defaultUser, newUser, type User } from '../../../../src/broker/acl/user.ts'
 import { describe, textOf, userOf } from '../../../../src/broker/acl/user-text.ts'
 import { isError } from '../../../../src/machine/command.ts'
-import { toWire } from '../../../conformance/wire.ts'
+import { toWire } from '../../../compat/conformance/wire.ts'
 import { dryRun, index, userWith } from './rig.ts'
 
 /** A build without streams. */

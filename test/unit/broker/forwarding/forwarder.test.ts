@@ -6,7 +6,7 @@ import { Argv } from '../../../../src/base/argv.ts'
 import { LEVELS } from '../../../../src/base/level.ts'
 import { COMMANDS_MAX } from '../../../../src/broker/forwarding/bounds.ts'
 import type { Target } from '../../../../src/broker/forwarding/port.ts'
-import { LogLines } from '../../../shared/logger.ts'
+import { LogLines } from '../../../support/logger.ts'
 import { Rig } from '../rig.ts'
 
 const OTHER = { node: 2 }

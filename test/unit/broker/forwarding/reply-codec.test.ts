@@ -6,8 +6,15 @@ import fc from 'fast-check'
 import { ProtobufError } from '../../../../src/base/protobuf-reader.ts'
 import { decodeReply, encodeReply } from '../../../../src/broker/forwarding/reply-codec.ts'
 import { ForwardedReply } from '../../../../src/gen/slotcast/peer/v1/peer.ts'
-import { array, bulk, fail, integer, type Reply, SHAPES } from '../../../../src/machine/reply.ts'
-import { HALF_MAX, half } from '../../../../src/machine/types/stream-id.ts'
+import {
+  array,
+  bulk,
+  fail,
+  integer,
+  type Reply,
+  SHAPES,
+} from '../../../../src/machine/replies/reply.ts'
+import { HALF_MAX, half } from '../../../../src/machine/stream/stream-id.ts'
 
 const bytes = fc.uint8Array({ maxLength: 700, size: 'max' }).map(each => Buffer.from(each))
 const text = fc.string({ unit: 'grapheme', maxLength: 50, size: 'max' })

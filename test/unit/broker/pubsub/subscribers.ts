@@ -6,7 +6,7 @@ import type { Publication } from '../../../../src/broker/pubsub/publication.ts'
 import { PubSub } from '../../../../src/broker/pubsub/pubsub.ts'
 import type { Moved, Subscriber, Subscriptions } from '../../../../src/broker/pubsub/subscriber.ts'
 import { Subscriptions as RealListener } from '../../../../src/broker/pubsub/subscriber.ts'
-import { quiet } from '../../../shared/logger.ts'
+import { quiet } from '../../../support/logger.ts'
 
 export class Ear implements Subscriber {
   readonly heard: string[] = []

@@ -6,7 +6,7 @@ import { Argv } from '../../../../src/base/argv.ts'
 import { replayPorts } from '../../../../src/broker/scripts/replay-ports.ts'
 import { Machine } from '../../../../src/machine/machine.ts'
 import { luaPort } from '../../../../src/system/lua.ts'
-import { CALL, withScripts } from '../../../shared/scripts.ts'
+import { CALL, withScripts } from '../../../support/scripts.ts'
 import { ScriptRig } from './rig.ts'
 
 const TENANT = ['+@all', '-@dangerous', '~app:*', '%R~shared:*', '&app:*']

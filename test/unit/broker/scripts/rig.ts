@@ -1,7 +1,7 @@
 // A broker that runs scripts, with clients whose replies are plain values.
 
 import { LEVELS } from '../../../../src/base/level.ts'
-import { CALL } from '../../../shared/scripts.ts'
+import { CALL } from '../../../support/scripts.ts'
 import { plain } from '../../machine/run.ts'
 import { Rig, type RigClient, type RigSettings } from '../rig.ts'
 

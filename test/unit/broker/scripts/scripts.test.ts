@@ -5,10 +5,10 @@ import { test } from 'node:test'
 import { Argv } from '../../../../src/base/argv.ts'
 import { NODE_COMMANDS } from '../../../../src/broker/commands/table.ts'
 import { isError } from '../../../../src/machine/command.ts'
-import type { Reply } from '../../../../src/machine/reply.ts'
+import type { Reply } from '../../../../src/machine/replies/reply.ts'
 import { findCallable } from '../../../../src/machine/scripts/callable.ts'
-import { FakeClock } from '../../../shared/clock.ts'
-import { CALL, shaOf } from '../../../shared/scripts.ts'
+import { FakeClock } from '../../../support/clock.ts'
+import { CALL, shaOf } from '../../../support/scripts.ts'
 import { ScriptRig } from './rig.ts'
 
 const OOM = "!OOM command not allowed when used memory > 'maxmemory'."

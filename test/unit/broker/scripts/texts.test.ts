@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { limits } from '../../../../src/base/limits.ts'
-import { shaOf } from '../../../shared/scripts.ts'
+import { shaOf } from '../../../support/scripts.ts'
 import { ScriptRig } from './rig.ts'
 
 const TEXT = "return 'a text that is long enough to be found'"

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Histogram, Metrics } from '../../../../src/base/metrics.ts'
-import { ReplyQueue } from '../../../../src/broker/reply-queue.ts'
+import { ReplyQueue } from '../../../../src/broker/sessions/reply-queue.ts'
 import { ReplyTimes } from '../../../../src/broker/stats/reply-times.ts'
-import { FakeClock } from '../../../shared/clock.ts'
+import { FakeClock } from '../../../support/clock.ts'
 
 function setUp() {
   const clock = new FakeClock()

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { Argv } from '../../../../src/base/argv.ts'
 import { LatencyMonitor } from '../../../../src/broker/stats/latency-monitor.ts'
 import { loggedWords, SlowLog, textsOf } from '../../../../src/broker/stats/slow-log.ts'
-import { collect } from '../../../shared/collect.ts'
+import { collect } from '../../../support/collect.ts'
 import { Rig } from '../rig.ts'
 
 const MiB = 1024 * 1024

@@ -10,7 +10,7 @@ import { RuntimeSettings } from '../../../../src/broker/runtime-settings.ts'
 import { WorkMeter } from '../../../../src/broker/stats/work-meter.ts'
 import type { CommandSpec } from '../../../../src/machine/command.ts'
 import { machineTable } from '../../../../src/machine/commands/table.ts'
-import { fail, OK } from '../../../../src/machine/reply.ts'
+import { fail, OK } from '../../../../src/machine/replies/reply.ts'
 
 /** A clock that moves only when told, and counts how often it is read. */
 class CountingClock implements Clock {

@@ -5,17 +5,17 @@ import { createServer, type Server as NetServer, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js'
 import { Argv } from '../../../../src/base/argv.ts'
-import { ByteBudget } from '../../../../src/broker/byte-budget.ts'
+import { ByteBudget } from '../../../../src/broker/sessions/byte-budget.ts'
 import { sessionProtocol } from '../../../../src/cli/bench/grpc.ts'
 import { type LoadOptions, runLoad } from '../../../../src/cli/bench/load.ts'
 import { respProtocol } from '../../../../src/cli/bench/resp.ts'
-import { COMMAND, Decoder } from '../../../../src/doors/resp/decoder.ts'
 import {
   type CallResult,
   CommandServiceService,
   type SessionRequest,
   type SessionResponse,
 } from '../../../../src/gen/slotcast/v1/command_service.ts'
+import { COMMAND, Decoder } from '../../../../src/server/resp/decoder.ts'
 
 const COUNT = 500
 const ID = '1700000000000-7'

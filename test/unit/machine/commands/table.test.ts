@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { Argv } from '../../../../src/base/argv.ts'
 import { type CommandSpec, isError } from '../../../../src/machine/command.ts'
 import { FACTS } from '../../../../src/machine/commands/facts.ts'
-import { isEval } from '../../../../src/machine/commands/scripts.ts'
 import { COMMANDS, CommandTable, machineTable } from '../../../../src/machine/commands/table.ts'
-import { OK } from '../../../../src/machine/reply.ts'
+import { OK } from '../../../../src/machine/replies/reply.ts'
+import { isEval } from '../../../../src/machine/scripts/commands/scripts.ts'
 
 function find(...words: (string | Uint8Array)[]): string {
   const found = machineTable.find(Argv.of(...words))

@@ -7,10 +7,10 @@ import { Argv } from '../../../../src/base/argv.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../../src/base/payload.ts'
 import { writeTransaction } from '../../../../src/base/transaction.ts'
 import type { Wait } from '../../../../src/base/wait.ts'
+import type { List } from '../../../../src/machine/list/list.ts'
 import { Machine } from '../../../../src/machine/machine.ts'
-import type { Reply } from '../../../../src/machine/reply.ts'
-import type { List } from '../../../../src/machine/types/list.ts'
-import type { MemberSet } from '../../../../src/machine/types/member-set.ts'
+import type { Reply } from '../../../../src/machine/replies/reply.ts'
+import type { MemberSet } from '../../../../src/machine/set/member-set.ts'
 import { plain, snapshotBytes } from '../run.ts'
 
 type ArgvBuilder = readonly string[]

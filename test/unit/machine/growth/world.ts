@@ -7,7 +7,7 @@ import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../../src/base/p
 import { writeTransaction } from '../../../../src/base/transaction.ts'
 import type { Wait } from '../../../../src/base/wait.ts'
 import { Machine } from '../../../../src/machine/machine.ts'
-import type { Reply } from '../../../../src/machine/reply.ts'
+import type { Reply } from '../../../../src/machine/replies/reply.ts'
 
 export type ArgvBuilder = readonly (string | number)[]
 

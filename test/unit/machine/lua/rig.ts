@@ -4,7 +4,7 @@ import { Argv } from '../../../../src/base/argv.ts'
 import { LuaEngine, type Outcome } from '../../../../src/machine/lua/engine.ts'
 import { REPLY_BYTES_MAX } from '../../../../src/machine/lua/limits.ts'
 import type { ScriptHost } from '../../../../src/machine/lua/port.ts'
-import { OK } from '../../../../src/machine/reply.ts'
+import { OK } from '../../../../src/machine/replies/reply.ts'
 import { luaPort } from '../../../../src/system/lua.ts'
 
 export const engine = new LuaEngine(luaPort)

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BACKLOG_LEVEL, type Level } from '../../../../src/base/level.ts'
-import { runOf, shaOf, withScripts } from '../../../shared/scripts.ts'
+import { runOf, shaOf, withScripts } from '../../../support/scripts.ts'
 import { Runner, restored, snapshotBytes } from '../run.ts'
 
 const BOUND = 250e6

@@ -9,7 +9,7 @@ import { limits } from '../../../../src/base/limits.ts'
 import { isError } from '../../../../src/machine/command.ts'
 import { findCallable } from '../../../../src/machine/scripts/callable.ts'
 import { WriteChecksum } from '../../../../src/machine/scripts/write-checksum.ts'
-import { CALL, runOf, withScripts } from '../../../shared/scripts.ts'
+import { CALL, runOf, withScripts } from '../../../support/scripts.ts'
 import { entryAt } from '../run.ts'
 
 function found(line: string): string {

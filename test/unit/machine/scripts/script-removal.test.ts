@@ -6,7 +6,7 @@ import { Argv } from '../../../../src/base/argv.ts'
 import { LEVELS } from '../../../../src/base/level.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../../src/base/payload.ts'
 import { writeTransaction } from '../../../../src/base/transaction.ts'
-import { runOf, withScripts } from '../../../shared/scripts.ts'
+import { runOf, withScripts } from '../../../support/scripts.ts'
 
 const NOW = 1_700_000_000_000
 const FILL = ['ZADD', 'due', '-inf', 'a', '0.1', 'b', '9', 'c']

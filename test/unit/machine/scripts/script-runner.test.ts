@@ -9,10 +9,10 @@ import { writeTransaction } from '../../../../src/base/transaction.ts'
 import type { Wait } from '../../../../src/base/wait.ts'
 import { machineTable } from '../../../../src/machine/commands/table.ts'
 import type { Machine } from '../../../../src/machine/machine.ts'
-import type { Reply } from '../../../../src/machine/reply.ts'
+import type { Reply } from '../../../../src/machine/replies/reply.ts'
 import type { ScriptPorts } from '../../../../src/machine/scripts/ports.ts'
 import { runCommand, TERMS } from '../../../../src/machine/scripts/script-run.ts'
-import { CALL, runOf, shaOf, withScripts } from '../../../shared/scripts.ts'
+import { CALL, runOf, shaOf, withScripts } from '../../../support/scripts.ts'
 import { markOf, plain, restored, snapshotBytes } from '../run.ts'
 
 const NOW = 1_700_000_000_123

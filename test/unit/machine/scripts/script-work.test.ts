@@ -9,9 +9,9 @@ import { BACKLOG_LEVEL, LEVELS } from '../../../../src/base/level.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../../src/base/payload.ts'
 import { writeTransaction } from '../../../../src/base/transaction.ts'
 import type { Wait } from '../../../../src/base/wait.ts'
-import type { Reply } from '../../../../src/machine/reply.ts'
+import type { Reply } from '../../../../src/machine/replies/reply.ts'
 import { runCommand, TERMS } from '../../../../src/machine/scripts/script-run.ts'
-import { runOf, shaOf, TEST_LIMITS, withScripts } from '../../../shared/scripts.ts'
+import { runOf, shaOf, TEST_LIMITS, withScripts } from '../../../support/scripts.ts'
 import { entryAt, plain, Runner, type Word } from '../run.ts'
 
 function script(text: string, ...args: string[]): Word[] {

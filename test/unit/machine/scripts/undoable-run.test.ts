@@ -6,7 +6,7 @@ import { Argv } from '../../../../src/base/argv.ts'
 import { BACKLOG_LEVEL, UNDO_LEVEL } from '../../../../src/base/level.ts'
 import { SCRIPT_WORK } from '../../../../src/machine/lua/limits.ts'
 import { LongRuns } from '../../../../src/machine/scripts/long-runs.ts'
-import { runOf, TEST_LIMITS, withScripts } from '../../../shared/scripts.ts'
+import { runOf, TEST_LIMITS, withScripts } from '../../../support/scripts.ts'
 import { entryAt, plain, Runner } from '../run.ts'
 
 const MIB = 1024 * 1024

@@ -1,4 +1,4 @@
-// The contract that every client keeps (test/contract): appends to streams and consumes them, publishes and
+// The contract that every client keeps (test/compat/grpc-clients): appends to streams and consumes them, publishes and
 // listens.
 //
 //     java -jar contract.jar ADDRESS[,ADDRESS...] STREAM[,STREAM...] CHANNEL[,CHANNEL...] GROUP RATE

@@ -1,0 +1,82 @@
+// The layers of src/, and the lint rules that hold them.
+//
+// `npm run floors` writes the rules to layers.json, which biome.json extends. `--check` fails if that file is stale.
+
+import { readFileSync, writeFileSync } from 'node:fs'
+
+/** What each folder may import. src/node and src/main.ts compose all of them. */
+const IMPORTS = {
+  base: '',
+  raft: 'base',
+  machine: 'base',
+  topology: 'base',
+  grpc: 'base',
+  tls: 'base',
+  api: 'base',
+  storage: 'base raft',
+  replica: 'base raft storage',
+  control: 'base machine topology storage replica',
+  broker: 'base machine topology replica',
+  'server/resp': 'base machine broker tls',
+  'server/grpc': 'base machine broker gen grpc tls',
+  'server/http': 'base api machine broker tls',
+  transport: 'base raft replica gen grpc tls server',
+  client: 'base gen grpc',
+  testing: 'base client',
+  console: 'api',
+  config: 'base topology',
+  system: 'base topology storage config',
+  recover: 'base raft machine storage topology replica broker config system',
+  cli: 'base api topology storage client config system recover testing gen grpc',
+}
+/** These folders reach the outside world only through their ports. */
+const PORTED = ['base', 'raft', 'machine', 'topology', 'storage', 'replica', 'control', 'broker']
+const REAL_DISK = '!src/storage/node-disk.ts'
+const DENIED_GLOBALS = {
+  Date: 'time enters by the Clock port',
+  performance: 'time enters by the Clock port',
+  setTimeout: 'use Clock.after',
+  setInterval: 'use Clock.after',
+  setImmediate: 'use Clock.after',
+  process: 'settings enter by options',
+  crypto: 'use the Random port',
+  console: 'use the Logger port',
+}
+
+// Biome matches the text of an import, in which `server/resp` may be only `../resp`.
+const NAMES = new Set([...Object.keys(IMPORTS).flatMap(folder => folder.split('/')), 'gen', 'node'])
+
+const override = (includes, rule, options) => ({
+  includes: [...includes, REAL_DISK],
+  linter: { rules: { style: { [rule]: { level: 'error', options } } } },
+})
+
+function importRules([folder, imports]) {
+  const allowed = [...folder.split('/'), ...imports.split(' ')]
+  const patterns = [
+    {
+      group: [...NAMES].filter(name => !allowed.includes(name)).map(name => `**/${name}/**`),
+      message: `src/${folder} may import only: ${imports || 'nothing'}`,
+    },
+  ]
+  if (PORTED.includes(folder))
+    patterns.push({
+      group: ['node:*', '@grpc/*', '!node:buffer'],
+      message: `src/${folder} opens nothing: ask for a port`,
+    })
+  return override([`src/${folder}/**`], 'noRestrictedImports', { patterns })
+}
+
+const ported = PORTED.map(folder => `src/${folder}/**`)
+const overrides = [
+  ...Object.entries(IMPORTS).map(importRules),
+  override(ported, 'noRestrictedGlobals', { deniedGlobals: DENIED_GLOBALS }),
+]
+const text = `{ "overrides": [\n${overrides.map(each => JSON.stringify(each)).join(',\n')}\n] }\n`
+const path = new URL('layers.json', import.meta.url)
+
+if (!process.argv.includes('--check')) writeFileSync(path, text)
+else if (readFileSync(path, 'utf8') !== text) {
+  console.error('scripts/lint/layers.json is stale: run `npm run floors`')
+  process.exit(1)
+}

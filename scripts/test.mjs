@@ -1,0 +1,64 @@
+// Runs one suite of tests: `scripts/test.mjs SUITE [flags of node --test]`. docs/internals/testing.md describes them.
+
+import { globSync, readFileSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
+import { resolve } from 'node:path'
+
+const MINUTE_MS = 60_000
+const CORES = availableParallelism()
+const within = (...folders) => folders.map(folder => `test/${folder}/**/*.test.ts`)
+const withLongTests = () =>
+  globSync(within('.')).filter(path => readFileSync(path, 'utf8').includes('@long'))
+
+/** `minutes` limits each test. `jobs` files run at once, one by default. */
+const SUITES = {
+  quick: {
+    // support/together runs the four large folders, in one process each.
+    files: [
+      ...within('support/together', 'golden', 'smoke', 'unit/!(broker|control|machine|replica)'),
+      'test/tidy.test.ts',
+    ],
+    minutes: 5,
+    jobs: CORES,
+    flags: ['--test-skip-pattern=@long'],
+  },
+  long: { files: withLongTests, minutes: 5, jobs: CORES },
+  unit: { files: within('unit'), minutes: 5, jobs: Math.max(1, CORES - 1) },
+  simulated: { files: within('fuzz', 'sim'), minutes: 5, jobs: Math.max(1, CORES - 1) },
+  integration: { files: within('integration') },
+  chaos: { files: within('chaos') },
+  compose: { files: within('compose') },
+  package: { files: within('package'), jobs: 2 },
+  console: { files: within('console'), jobs: 2 },
+  conformance: { files: within('compat/conformance'), minutes: 60, jobs: 2 },
+  contract: { files: within('compat/grpc-clients') },
+  clients: { files: within('compat/redis-clients') },
+  frameworks: { files: ['test/compat/frameworks/frameworks.test.ts'], minutes: 60 },
+  campaign: { files: within('compat/frameworks/campaign') },
+}
+
+const [name = '', ...given] = process.argv.slice(2)
+if (!Object.hasOwn(SUITES, name)) {
+  console.error(`there is no suite '${name}'; there are ${Object.keys(SUITES).join(', ')}`)
+  process.exit(2)
+}
+const { files, minutes = 20, jobs = 1, flags = [] } = SUITES[name]
+
+process.chdir(resolve(import.meta.dirname, '..'))
+// Thousands of processes load the same TypeScript, and only the first must compile it. `npm ci` empties the cache.
+process.env.NODE_COMPILE_CACHE ??= resolve('node_modules/.cache/compiled')
+// This process becomes the test runner, so signals reach it.
+process.execve(
+  process.execPath,
+  [
+    process.execPath,
+    '--test',
+    '--test-reporter=./test/support/report/reporter.ts',
+    `--test-timeout=${minutes * MINUTE_MS}`,
+    `--test-concurrency=${jobs}`,
+    ...flags,
+    ...given,
+    ...(typeof files === 'function' ? files() : files),
+  ],
+  process.env,
+)

@@ -1,0 +1,53 @@
+// SLOTCAST HEALTH: a verdict, the problems with their remedies, and notes.
+
+import { LEVELS } from '../../base/level.ts'
+import { array, text } from '../../machine/replies/reply.ts'
+import type { SlotMap } from '../../topology/slot-map.ts'
+import { record } from '../record.ts'
+import { diagnose, type Problem } from './diagnosis.ts'
+import type { Operate, Operation } from './operation.ts'
+import { duePlan, isMoving } from './work.ts'
+
+export const showHealth: Operate = operation => {
+  const problems = problemsOf(operation)
+  return record({
+    healthy: Number(problems.length === 0),
+    problems: array(
+      problems.map(({ text, advice = '', node = '' }) => record({ text, advice, node_id: node })),
+    ),
+    notes: array(notesOf(operation.map).map(text)),
+  })
+}
+
+function problemsOf(operation: Operation): readonly Problem[] {
+  const { map, cluster, ports } = operation
+  if (map.epoch === 0)
+    return [{ text: ports.health() ?? 'this node has no map yet', advice: 'Ask another node' }]
+  const problems = [...diagnose(map, cluster.view(), node => cluster.applicant(node))]
+  const [obstacle] = duePlan(operation).obstacles
+  if (obstacle !== undefined)
+    problems.push({
+      text: obstacle.reason,
+      advice: '`slotcast ctl moves` shows everything that cannot move',
+    })
+  const notice = ports.recovery?.notice() ?? null
+  if (notice !== null) problems.push({ text: notice, advice: 'See docs/recovery.md' })
+  return problems
+}
+
+function notesOf(map: SlotMap): readonly string[] {
+  const notes = [...map.nodes.values()].flatMap(({ name, state, removeWhenEmpty }) => {
+    if (removeWhenEmpty === true)
+      return `${name} will be removed when it has no replicas: \`slotcast ctl activate ${name}\` keeps it`
+    if (state === 'active' || state === 'lost' || state === 'joining') return []
+    return `${name} is ${state === 'maintenance' ? 'in maintenance' : state}`
+  })
+  if (map.settings.replicas === 1 && map.nodes.size >= 3)
+    notes.push(
+      'each shard has one replica, so losing a disk loses data: `slotcast ctl set replicas 3` adds two',
+    )
+  if (isMoving(map)) notes.push('slots or replicas are moving')
+  if (map.epoch > 0 && map.level < LEVELS.max)
+    notes.push(`the cluster version is ${map.level}, and this node supports version ${LEVELS.max}`)
+  return notes
+}

@@ -1,0 +1,197 @@
+// Decides whether memory is full, so that commands which add data are refused (OOM).
+//
+// The process' memory is read ten times a second, or a hundred times near the limit, and not for each command. The
+// engine's figure includes garbage. So before commands are refused, the garbage is collected, but for no more than a
+// fiftieth of the time, unless much was added.
+//
+// Three things can end a node: data beyond `maxmemory`, objects beyond the engine's heap, and a process beyond the
+// machine's memory. The last one counts only while there is much data, because freed memory is used again, even if the
+// process cannot return it.
+
+import type { Clock } from '../../base/clock.ts'
+import type { ProcessPort } from '../../base/process.ts'
+import type { Ms } from '../../base/types.ts'
+import type { RuntimeSettings } from '../runtime-settings.ts'
+
+const LOOK_EVERY_MS: Ms = 100
+const NEAR_LOOK_EVERY_MS: Ms = 10
+/** Part of `maxmemory` from which memory is near the limit. */
+const NEAR_SHARE = 3 / 4
+const COLLECT_EVERY_MS: Ms = 1_000
+/** After a collection that took t, the next one waits for this many times t. */
+const COLLECT_REST = 50
+/**
+ * Part of `maxmemory`. Memory that grew by more since the last collection is probably data, so the next one comes
+ * sooner.
+ */
+const GROWTH_SHARE_MAX = 1 / 16
+/**
+ * A heap up to this size is collected at once, which takes 100 ms at most. A larger one is collected in the background.
+ */
+const HEAP_AT_ONCE_MAX = 48 * 1024 * 1024
+/** Less growth may be young objects alone, which the engine collects at once. */
+const URGENT_BYTES_MIN = 16 * 1024 * 1024
+/** Times `maxmemory`. So much data is there only after the limit was lowered, and no collection will help. */
+const HOPELESS_SHARE = 2
+/** Time that a background collection takes from the event loop. */
+const COLLECTED_SOON_MS: Ms = 200
+/** Part of `maxmemory` that garbage may use beyond it until a background collection has ended. */
+export const GARBAGE_SHARE_MAX = 1 / 8
+/** Part of `maxmemory` up to which memory may grow threefold without a collection. So garbage never fills it. */
+const FREE_GROWTH_SHARE_MAX = 1 / 4
+/** Part of the engine's heap that objects may use. */
+const HEAP_SHARE_MAX = 0.8
+/** Part of the node's memory that the process may use while more than half of `maxmemory` is in use. */
+const RESIDENT_SHARE_MAX = 0.9
+
+/** Bytes that count for `maxmemory`: objects and buffers, as `used_memory` reports them. */
+export function usedBytes(process: ProcessPort): number {
+  const { heap, buffers } = process.memory()
+  return heap + buffers
+}
+
+export class MemoryLimit {
+  readonly #clock: Clock
+  readonly #process: ProcessPort
+  readonly #settings: RuntimeSettings
+  /** Bytes until memory is near the limit, as of the last check. */
+  spareBytes = Number.POSITIVE_INFINITY
+  #full = false
+  /** When it is checked next. */
+  #lookAt: Ms = 0
+  /** `maxmemory` as of the last check. */
+  #bound = 0
+  #collectNotBefore: Ms = 0
+  #collectSoonest: Ms = 0
+  #collecting = false
+  /** Bytes in use after the last collection. */
+  #collectedTo = 0
+  readonly #changed: (full: boolean) => void
+
+  /** @param changed told when memory becomes full, and when it no longer is */
+  constructor(
+    clock: Clock,
+    process: ProcessPort,
+    settings: RuntimeSettings,
+    changed: (full: boolean) => void = () => {},
+  ) {
+    this.#changed = changed
+    this.#clock = clock
+    this.#process = process
+    this.#settings = settings
+    settings.onChange(() => {
+      // A new limit holds for the next command.
+      if (settings.memoryBytesMax !== this.#bound) {
+        this.#collectNotBefore = 0
+        this.#collectSoonest = 0
+      }
+      this.#check()
+    })
+    this.#check()
+  }
+
+  /** As of the last check. */
+  get full(): boolean {
+    return this.#full
+  }
+
+  /** Bytes left below `maxmemory`, where garbage counts as used. 0 only while memory is full. */
+  get freeBytes(): number {
+    if (this.#bound === 0) return Number.POSITIVE_INFINITY
+    return this.#full ? 0 : Math.max(1, this.#bound - usedBytes(this.#process))
+  }
+
+  /** Whether a collection is under way that may bring memory back within the room for garbage. */
+  get isFlooded(): boolean {
+    return this.#collecting && this.#isUrgent(usedBytes(this.#process) - this.#collectedTo)
+  }
+
+  /** Whether memory is full, and the room for garbage is used up too. */
+  get isFarOver(): boolean {
+    return this.#full && usedBytes(this.#process) > this.#bound * (1 + GARBAGE_SHARE_MAX)
+  }
+
+  /** Checks the memory if it is time. Runs at the end of every turn, so that it wakes no process at rest. */
+  look(): void {
+    if (this.#bound > 0 && this.#clock.monotonic() >= this.#lookAt) this.#check()
+  }
+
+  /** Checks the memory now, because `bytes` are about to be taken. If they need the room for garbage, it is cleared. */
+  expect(bytes: number): void {
+    if (this.#bound === 0) return
+    if (!this.#full && bytes > Math.max(URGENT_BYTES_MIN, this.#bound * GARBAGE_SHARE_MAX)) {
+      this.#collectNotBefore = 0
+      this.#collectSoonest = 0
+    }
+    this.#check()
+  }
+
+  #check(): void {
+    this.#bound = this.#settings.memoryBytesMax
+    const isBound = this.#bound > 0
+    const used = isBound ? usedBytes(this.#process) : 0
+    this.spareBytes = isBound ? this.#bound * NEAR_SHARE - used : Number.POSITIVE_INFINITY
+    this.#lookAt =
+      this.#clock.monotonic() + (this.spareBytes <= 0 ? NEAR_LOOK_EVERY_MS : LOOK_EVERY_MS)
+    this.#process.growFreely(isBound && used <= this.#bound * FREE_GROWTH_SHARE_MAX)
+    this.#become(isBound && this.#isOver())
+  }
+
+  #become(full: boolean): void {
+    if (full === this.#full) return
+    this.#full = full
+    this.#changed(full)
+  }
+
+  #isOver(): boolean {
+    if (!this.#exceeds(1)) return false
+    const began = this.#clock.monotonic()
+    const grown = usedBytes(this.#process) - this.#collectedTo
+    const hasGrown = !this.#full && grown > this.#settings.memoryBytesMax * GROWTH_SHARE_MAX
+    const isDue =
+      this.#isUrgent(grown) || began >= (hasGrown ? this.#collectSoonest : this.#collectNotBefore)
+    if (this.#process.memory().heap > HEAP_AT_ONCE_MAX) {
+      if (isDue && !this.#collecting) this.#collectSoon()
+      return this.#full || this.#exceeds(1 + GARBAGE_SHARE_MAX)
+    }
+    if (!isDue) return this.#full
+    this.#process.collect()
+    this.#noteCollection(began, this.#clock.monotonic() - began)
+    return this.#exceeds(1)
+  }
+
+  /** Whether memory is about to leave the room for garbage, although a collection may keep it there. */
+  #isUrgent(grown: number): boolean {
+    const bound = this.#bound
+    const step = Math.max(URGENT_BYTES_MIN, bound * GROWTH_SHARE_MAX)
+    const mayHelp = this.#collectedTo <= bound * HOPELESS_SHARE
+    return mayHelp && grown > step && this.#collectedTo + grown > bound + step
+  }
+
+  /** Collecting a large heap at once would block the node for seconds and cost it all leaderships. */
+  #collectSoon(): void {
+    this.#collecting = true
+    this.#process.collectSoon(() => {
+      this.#collecting = false
+      this.#noteCollection(this.#clock.monotonic(), COLLECTED_SOON_MS)
+      this.#become(this.#settings.memoryBytesMax > 0 && this.#exceeds(1))
+    })
+  }
+
+  #noteCollection(began: Ms, took: Ms): void {
+    this.#collectSoonest = began + COLLECT_EVERY_MS
+    this.#collectNotBefore = began + Math.max(COLLECT_EVERY_MS, took * COLLECT_REST)
+    this.#collectedTo = usedBytes(this.#process)
+  }
+
+  /** @param times factor for the limits */
+  #exceeds(times: number): boolean {
+    const { memoryBytesMax } = this.#settings
+    const { heapBytesMax, memoryBytes } = this.#process
+    const memory = this.#process.memory()
+    const { heap, buffers } = memory
+    const used = heap + buffers
+    if (used > memoryBytesMax * times || heap > heapBytesMax * HEAP_SHARE_MAX * times) return true
+    return used > memoryBytesMax / 2 && memory.resident > memoryBytes * RESIDENT_SHARE_MAX
+  }
+}

@@ -1,0 +1,136 @@
+// Whether this node, or a node that follows it, has no memory left for data.
+//
+// A follower cannot refuse committed entries. So a node whose memory is full tells its peers, and the leaders
+// of the shards that it follows refuse commands that add data. It marks the facts that it sends to its peers
+// (control/reconciler.ts), and sends them again when that changes.
+
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/log.ts'
+import type { ProcessPort } from '../../base/process.ts'
+import type { Ms, NodeId, ShardId } from '../../base/types.ts'
+import type { Machine } from '../../machine/machine.ts'
+import type { RuntimeSettings } from '../runtime-settings.ts'
+import { IdleCollection, type Replicas } from './idle-collection.ts'
+import { keyReview, type Shards } from './key-review.ts'
+import { MemoryGrants } from './memory-grants.ts'
+import { MemoryLimit } from './memory-limit.ts'
+
+const QUIET_MS: Ms = 60_000
+/** The mark after the facts. Older versions ignore marked facts, and later get them again without the mark. */
+const FULL_WORD = Buffer.from(' full')
+
+/** `facts` with the mark of a full memory. */
+export function markFull(facts: Uint8Array): Buffer {
+  return Buffer.concat([facts, FULL_WORD])
+}
+
+export type NodeMemoryPorts = {
+  readonly clock: Clock
+  readonly process: ProcessPort
+  readonly logger: Logger
+}
+
+export type MemoryPeers = {
+  votersOf(shard: ShardId): readonly NodeId[]
+  isUp(peer: NodeId): boolean
+  /** Whether this node writes a snapshot. Until it ends, entries that move take memory twice. */
+  isTakingSnapshot?(): boolean
+  /** Sends `facts` to all peers, now and whenever a link comes up. */
+  tell(facts: Uint8Array): void
+}
+
+export class NodeMemory {
+  readonly #grants: MemoryGrants
+  #facts: Uint8Array
+  readonly #cluster: MemoryPeers
+  readonly #limit: MemoryLimit
+  readonly #reviewKeys: (shards: Shards) => void
+  readonly #idleCollection: IdleCollection
+  /** Peers whose memory is full. */
+  readonly #fullPeers = new Set<NodeId>()
+
+  /** @param facts this node's facts, as they are sent to peers */
+  constructor(
+    { clock, process, logger }: NodeMemoryPorts,
+    settings: RuntimeSettings,
+    facts: Uint8Array,
+    cluster: MemoryPeers,
+  ) {
+    this.#facts = facts
+    this.#cluster = cluster
+    this.#reviewKeys = keyReview({ clock, process }, settings)
+    this.#idleCollection = new IdleCollection({ clock, process })
+    this.#grants = new MemoryGrants({ clock, process, logger }, settings, {
+      isFull: shard => this.isFull(shard),
+      isAnyFull: () => this.#limit.full || [...this.#fullPeers].some(peer => cluster.isUp(peer)),
+      isFlooded: () =>
+        this.#limit.isFlooded || (cluster.isTakingSnapshot?.() === true && this.#limit.isFarOver),
+      voterCount: shard => cluster.votersOf(shard).length,
+    })
+    let quietUntil = 0
+    this.#limit = new MemoryLimit(clock, process, settings, full => {
+      // It changes often when data is removed as fast as it is added.
+      if (full && clock.monotonic() >= quietUntil) {
+        quietUntil = clock.monotonic() + QUIET_MS
+        logger.warn({}, 'memory is full: commands that add data are refused')
+      }
+      this.#tell(full)
+    })
+    this.#tell(this.#limit.full)
+  }
+
+  /** See `MemoryLimit.freeBytes`. */
+  get freeBytes(): number {
+    return this.#limit.freeBytes
+  }
+
+  /** See `MemoryLimit.expect`. @returns as `MemoryLimit.isFlooded` */
+  expect(bytes: number): boolean {
+    this.#limit.expect(bytes)
+    return this.#limit.isFlooded
+  }
+
+  /** Lets the machine of `shard` know how much it may add. */
+  bound(machine: Machine, shard: ShardId, isDiskFull: () => boolean): void {
+    machine.isFull = () => this.isFull(shard) || isDiskFull()
+    machine.grants = this.#grants.of(shard)
+    machine.keyspace.shared.growth.tally = this.#grants.tally
+  }
+
+  /** Runs at the end of every turn. */
+  look(shards: Shards & Replicas): void {
+    this.#idleCollection.look(shards)
+    this.#reviewKeys(shards)
+    this.#limit.look()
+    this.#grants.tally.spareBytes = this.#limit.spareBytes
+    this.#grants.look()
+  }
+
+  /** Whether a node that holds `shard` is full. Null: only this node is checked. */
+  isFull(shard: ShardId | null): boolean {
+    if (this.#limit.full || shard === null || this.#fullPeers.size === 0) return this.#limit.full
+    const voters = this.#cluster.votersOf(shard)
+    return voters.some(node => this.#fullPeers.has(node) && this.#cluster.isUp(node))
+  }
+
+  /** Handles the facts that a peer sent. @returns them without the mark of a full memory */
+  heard(from: NodeId, bytes: Uint8Array): Uint8Array {
+    const facts = bytes.subarray(0, Math.max(0, bytes.length - FULL_WORD.length))
+    if (!FULL_WORD.equals(bytes.subarray(facts.length))) {
+      this.#fullPeers.delete(from)
+      return bytes
+    }
+    this.#fullPeers.add(from)
+    return facts
+  }
+
+  /** Sends `facts` from now on. */
+  replaceFacts(facts: Uint8Array): void {
+    this.#facts = facts
+    this.#tell(this.#limit.full)
+  }
+
+  #tell(full: boolean): void {
+    this.#cluster.tell(full ? markFull(this.#facts) : this.#facts)
+  }
+}

@@ -1,0 +1,104 @@
+// The number of streams and lists of a shard. One walk counts them, and then the count follows every change.
+
+import { type KeyRecord, NOWHERE } from '../../machine/keys/key-record.ts'
+import type { Keyspace } from '../../machine/keys/keyspace.ts'
+import type { Values } from '../../machine/keys/value-types.ts'
+import type { Pace, Sliced } from './slices.ts'
+
+export type Counts = { streams: number; lists: number }
+
+export type QueueValue = Values['stream' | 'list']
+export type QueueRecord = KeyRecord & { readonly value: QueueValue }
+
+/** Whether it is a stream or a list that no move hides. */
+export function isQueue(keyspace: Keyspace, record: KeyRecord): record is QueueRecord {
+  const { type } = record.value
+  return (type === 'stream' || type === 'list') && !keyspace.states.hides(record.slot)
+}
+
+export function queueAt(keyspace: Keyspace, key: string): QueueValue | null {
+  const record = keyspace.recordOf(key)
+  return record !== null && isQueue(keyspace, record) ? record.value : null
+}
+
+/**
+ * Visits the streams and lists that exist now, are still there at their turn, and are not hidden by a move.
+ *
+ * @param visit  returns its work, in the units of slices.ts
+ * @param passed gets the number of each key that the walk comes to
+ */
+export function* eachQueue(
+  keyspace: Keyspace,
+  pace: Pace,
+  visit: (record: QueueRecord) => number,
+  passed: (number: number) => void = () => {},
+): Sliced {
+  const { store, nextNumber } = keyspace
+  for (let location = store.order.from(0); location !== NOWHERE; ) {
+    const number = store.numberOf(location)
+    if (number >= nextNumber) return
+    passed(number)
+    const record = store.openAt(location)
+    const isSeen = record !== null && isQueue(keyspace, record)
+    if (pace.spend(isSeen ? 1 + visit(record) : 1)) yield
+    location = store.order.from(number + 1)
+  }
+}
+
+export class Census implements Counts {
+  streams = 0
+  lists = 0
+  /** Rises when a stream or list is created or removed. */
+  revision = 0
+  readonly #keyspace: Keyspace
+  /** The slots that were visible at the walk; null: there must be another one. */
+  #slots: unknown = null
+  /** The walk has yet to come to the keys with the numbers between these two. */
+  #passed = 0
+  #end = 0
+
+  constructor(keyspace: Keyspace) {
+    this.#keyspace = keyspace
+  }
+
+  /** False: the keys were replaced, or slots have moved. */
+  get isValid(): boolean {
+    return this.#slots === this.#keyspace.states.visible
+  }
+
+  /** Whether the numbers are those of all keys. */
+  get isWhole(): boolean {
+    return this.isValid && this.#end === 0
+  }
+
+  reset(): void {
+    this.#slots = null
+  }
+
+  /** A stream or list was created or removed. */
+  count(record: KeyRecord, change: 1 | -1): void {
+    if (record.number > this.#passed && record.number < this.#end) return
+    if (record.value.type === 'stream') this.streams += change
+    else this.lists += change
+    this.revision += 1
+  }
+
+  /** Counts anew. @param visit as for `eachQueue` */
+  *walk(pace: Pace, visit: (record: QueueRecord) => number): Sliced {
+    const keyspace = this.#keyspace
+    this.#slots = keyspace.states.visible
+    this.#passed = 0
+    this.#end = keyspace.nextNumber
+    this.streams = 0
+    this.lists = 0
+    this.revision += 1
+    const count = (record: QueueRecord): number => {
+      this.count(record, 1)
+      return visit(record)
+    }
+    yield* eachQueue(keyspace, pace, count, number => {
+      this.#passed = number
+    })
+    this.#end = 0
+  }
+}

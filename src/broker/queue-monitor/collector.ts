@@ -1,0 +1,231 @@
+// Answers a report: asks the other nodes for their parts, makes its own, and merges them.
+//
+// Another node gets the same command with `LOCAL 1,4,7`: the shards that it leads by the asked node's knowledge. So no
+// shard counts twice while two nodes believe that they lead it.
+
+import { Argv } from '../../base/argv.ts'
+import type { Timer } from '../../base/clock.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { slotOfKey } from '../../base/slot.ts'
+import { type Ms, NO_NODE, type NodeId, type ShardId } from '../../base/types.ts'
+import { isError } from '../../machine/command.ts'
+import { globBytes } from '../../machine/glob.ts'
+import { fail, type Reply, syntaxError } from '../../machine/replies/reply.ts'
+import type { BrokerContext } from '../broker-context.ts'
+import type { Cancel } from '../forwarding/port.ts'
+import { LATER, type Run } from '../node-command.ts'
+import type { Session } from '../sessions/session.ts'
+import { Options } from './options.ts'
+import type { Question, Report, Viewer } from './report.ts'
+import { FLAG, recordOf } from './shape.ts'
+import { sightOf } from './sight.ts'
+import type { Sliced } from './slices.ts'
+
+/** After each round the nodes that are silent are left out. One that is heard may be walking many keys. */
+const ROUND_MS: Ms = 250
+/** From this round on also those that are late. */
+const LATE_ROUND = 6
+const ROUNDS_MAX = 20
+
+const INFO = Argv.of('INFO')
+const busy = fail('TRYAGAIN too many reports are under way')
+const noMap = fail('CLUSTERDOWN this node has no map yet')
+
+/** @param isWhole false: the node does not lead all shards that it was asked for */
+type Part<P> = { readonly part: P; readonly isWhole: boolean }
+
+type Request<P> = {
+  readonly context: BrokerContext
+  readonly session: Session
+  readonly position: number
+  readonly report: Report<P>
+  readonly question: Question<P>
+  readonly viewer: Viewer
+  /** Gives its room back. */
+  readonly leave: () => void
+}
+
+function nameOf({ ports }: BrokerContext, node: NodeId): string {
+  return ports.directory.map().nodes.get(node)?.name ?? `n${node}`
+}
+
+function partShape<P>({ shape }: Report<P>) {
+  return recordOf({ part: shape, isWhole: FLAG })
+}
+
+function* ownPart<P>(request: Request<P>, shards: readonly ShardId[]): Sliced<Part<P>> {
+  const { context, question, viewer } = request
+  const { queues, ports } = context
+  // A database that was never used gets its tracker now.
+  for (const { machine } of context.ledShards()) machine.keyspace.database(viewer.database)
+  const trackers = queues
+    .trackers()
+    .filter(({ id, keyspace }) => keyspace.number === viewer.database && shards.includes(id))
+  if (question.isPast !== true) for (const tracker of trackers) yield* tracker.settle()
+  const part = yield* question.part({
+    ...{ ...viewer, context, trackers, pace: queues.pace },
+    now: Math.floor(ports.clock.now()),
+    node: nameOf(context, ports.self),
+  })
+  return { part, isWhole: trackers.length === shards.length }
+}
+
+/** Runs `work` in slices while the client is there. @param work returns the reply, or null: it comes later */
+function runFor<P>(request: Request<P>, work: Sliced<Reply | null>): void {
+  const { context, session, position, question, leave } = request
+  const { slices, walks } = context.queues
+  const lane = question.isWalk === true ? walks : slices
+  lane.add(() => {
+    if (session.closed) {
+      leave()
+      return false
+    }
+    let reply: Reply | null
+    try {
+      const step = work.next()
+      if (step.done !== true) return true
+      reply = step.value
+    } catch (error) {
+      reply = session.fault(error)
+    }
+    if (reply === null) return false
+    leave()
+    session.answer(position, reply)
+    // Replies are sent at the end of a turn.
+    context.ports.schedule?.()
+    return false
+  })
+}
+
+function* answerLocally<P>(request: Request<P>, shards: readonly ShardId[]): Sliced<Reply> {
+  return partShape(request.report).write(yield* ownPart(request, shards))
+}
+
+class Collector<P> {
+  readonly #request: Request<P>
+  readonly #missing = new Set<NodeId>()
+  readonly #awaited = new Map<NodeId, Cancel>()
+  readonly #replies = new Map<NodeId, Reply>()
+  #own: Part<P> | null = null
+  #timer: Timer | null = null
+
+  constructor(request: Request<P>) {
+    this.#request = request
+  }
+
+  begin(argv: Argv): void {
+    const { context, session } = this.#request
+    const { self, directory } = context.ports
+    const words = Array.from({ length: argv.count }, (_, i) => argv.bytes(i))
+    for (const [node, shards] of this.#shardsByNode()) {
+      if (node === self) {
+        this.#awaited.set(node, () => {})
+        runFor(this.#request, this.#makeOwn(shards))
+      } else if (directory.isDown?.(node) === true) this.#missing.add(node)
+      else {
+        const local = Argv.from([...words, 'LOCAL', shards.join(',')])
+        local.database = argv.database
+        const cancel = context.forwarder.execute(session, { node }, local, reply => {
+          if (reply.kind === 'error') this.#missing.add(node)
+          else this.#replies.set(node, reply)
+          this.#arrived(node)
+        })
+        this.#awaited.set(node, cancel)
+      }
+    }
+    if (this.#awaited.size === 0) runFor(this.#request, this.#merge())
+    else this.#wait(1)
+  }
+
+  /** The nodes to ask. The home of a shard without a leader is missing. */
+  #shardsByNode(): ReadonlyMap<NodeId, readonly ShardId[]> {
+    const { context, question } = this.#request
+    const { directory } = context.ports
+    const map = directory.map()
+    const { keys } = question
+    const byNode = new Map<NodeId, ShardId[]>()
+    if (keys === undefined) for (const node of map.nodes.keys()) byNode.set(node, [])
+    for (const shard of new Set(
+      keys?.map(key => map.ownerOf(slotOfKey(key))) ?? map.shards.keys(),
+    )) {
+      const leader = directory.leaderOf(shard)
+      if (leader === NO_NODE) this.#missing.add(map.shard(shard)?.voters[0] ?? NO_NODE)
+      else getOrMake(byNode, leader, () => []).push(shard)
+    }
+    return byNode
+  }
+
+  *#makeOwn(shards: readonly ShardId[]): Sliced<null> {
+    this.#own = yield* ownPart(this.#request, shards)
+    this.#arrived(this.#request.context.ports.self)
+    return null
+  }
+
+  #wait(round: number): void {
+    const { context, session } = this.#request
+    const { clock, operations, self } = context.ports
+    this.#timer = clock.after(ROUND_MS, () => {
+      const isOver = round === ROUNDS_MAX || session.closed
+      if (!isOver) this.#wait(round + 1)
+      const { silent, late } = operations?.view() ?? {}
+      for (const [node, cancel] of this.#awaited) {
+        const isLate = round >= LATE_ROUND && late?.has(node) === true
+        if (node === self || !(isOver || isLate || silent?.has(node) === true)) continue
+        cancel()
+        this.#missing.add(node)
+        this.#arrived(node)
+      }
+    })
+  }
+
+  #arrived(node: NodeId): void {
+    this.#awaited.delete(node)
+    if (this.#awaited.size > 0) return
+    this.#timer?.cancel()
+    runFor(this.#request, this.#merge())
+  }
+
+  *#merge(): Sliced<Reply> {
+    const { context, report, question } = this.#request
+    const parts = new Map<NodeId, Part<P>>()
+    if (this.#own !== null) parts.set(context.ports.self, this.#own)
+    for (const [node, reply] of this.#replies) {
+      parts.set(node, partShape(report).read(reply))
+      yield
+    }
+    for (const [node, { isWhole }] of parts) if (!isWhole) this.#missing.add(node)
+    const merged = question.merge(
+      [...parts].sort(([a], [b]) => a - b).map(([, { part }]) => part),
+      [...this.#missing].sort((a, b) => a - b).map(node => nameOf(context, node)),
+      Math.floor(context.ports.clock.now()),
+    )
+    return isError(merged) ? merged : report.shape.write(merged)
+  }
+}
+
+/** The command that answers `report`. */
+export function collected<P>(report: Report<P>): Run {
+  return (context, session, argv, position) => {
+    const { aclCommands, rights, queues } = context
+    const { account } = session
+    if (!queues.room.has(account)) return busy
+    const viewer = {
+      database: argv.database,
+      sight: sightOf(account.user, aclCommands.called(`slotcast|${report.name}`), argv),
+      seesNodes: rights.allow(account, aclCommands.called('info'), INFO),
+    }
+    const options = new Options(argv, report.first, [...report.optionNames, 'LOCAL'])
+    const question = report.parse(options, viewer, argv)
+    const local = options.text('LOCAL')
+    if (options.error !== null) return options.error
+    if (local !== null && !/^[\d,]*$/.test(local)) return syntaxError
+    if (context.ports.directory.map().shards.size === 0) return noMap
+    const bytes = argv.end - argv.start + globBytes(options.text('MATCH') ?? '')
+    const leave = queues.room.take(account, bytes)
+    const request = { context, session, position, report, question, viewer, leave }
+    session.markWait(position, null)
+    if (local === null) new Collector(request).begin(argv)
+    else runFor(request, answerLocally(request, (local.match(/\d+/g) ?? []).map(Number)))
+    return LATER
+  }
+}

@@ -1,0 +1,74 @@
+// SLOTCAST OVERVIEW: the totals of the cluster, and the load of each node.
+
+import { usedBytes } from '../memory/memory-limit.ts'
+import type { Load } from './node-meter.ts'
+import { largest, type Report, type Scene, sumOf } from './report.ts'
+import { type NodeLoad, OVERVIEW, type Overview, type Totals } from './reports.ts'
+import { ALL_KEYS } from './sight.ts'
+import type { Sliced } from './slices.ts'
+import { countQueues, sumGroups, sumRates } from './sums.ts'
+
+function* loadOf({ cpu, commandRate }: Load, scene: Scene): Sliced<NodeLoad> {
+  const { context, trackers, pace, now, node } = scene
+  const { ports, settings, sessions, startedAt } = context
+  return {
+    ...{ node, cpu, commandRate },
+    ...(yield* sumRates(trackers, ALL_KEYS, flow => flow.rate(now), pace)),
+    version: ports.options.version,
+    uptimeMs: ports.clock.monotonic() - startedAt,
+    memoryBytes: usedBytes(ports.process),
+    memoryLimitBytes: settings.memoryBytesMax,
+    diskFreeBytes: ports.disk?.freeBytes ?? 0,
+    diskUsedBytes: ports.disk?.usedBytes ?? 0,
+    clients: sessions.size,
+  }
+}
+
+function* partOf(scene: Scene): Sliced<Overview> {
+  const { trackers, sight, pace, now } = scene
+  const load = scene.seesNodes ? scene.context.queues.meter.recent() : null
+  const counts = { streams: 0, lists: 0 }
+  for (const tracker of trackers) {
+    const { streams, lists } = yield* countQueues(tracker, sight, now, pace)
+    counts.streams += streams
+    counts.lists += lists
+  }
+  const sums = yield* sumGroups(trackers, sight, pace)
+  const { groups, lag, pending, deadLetters } = sums
+  const totals = {
+    ...{ ...counts, groups, lag, pending, deadLetters },
+    ...(yield* sumRates(trackers, sight, flow => flow.rate(now), pace)),
+    commandRate: load?.commandRate ?? null,
+    writeP99Ms: load?.writeP99Ms ?? null,
+    oldestPendingMs: sums.oldestPendingMs(now),
+  }
+  return { totals, nodes: load === null ? [] : [yield* loadOf(load, scene)], missing: [] }
+}
+
+function merge(parts: readonly Overview[], missing: readonly string[]): Overview {
+  const sum = (of: keyof Totals): number => sumOf(parts, ({ totals }) => totals[of] ?? 0)
+  const most = (of: keyof Totals): number | null => largest(parts.map(({ totals }) => totals[of]))
+  const nodes = parts.flatMap(part => part.nodes)
+  const totals = {
+    writeRate: sum('writeRate'),
+    deliveryRate: sum('deliveryRate'),
+    commandRate: nodes.length === 0 ? null : sum('commandRate'),
+    writeP99Ms: most('writeP99Ms'),
+    streams: sum('streams'),
+    lists: sum('lists'),
+    groups: sum('groups'),
+    lag: sum('lag'),
+    pending: sum('pending'),
+    deadLetters: sum('deadLetters'),
+    oldestPendingMs: most('oldestPendingMs'),
+  }
+  return { totals, nodes, missing }
+}
+
+export const OVERVIEW_REPORT: Report<Overview> = {
+  name: 'overview',
+  first: 2,
+  optionNames: [],
+  shape: OVERVIEW,
+  parse: () => ({ part: partOf, merge }),
+}

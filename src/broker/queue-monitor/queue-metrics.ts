@@ -1,0 +1,230 @@
+// The metrics by stream, list and group, for the shards that this node leads (docs/stuck-groups.md).
+
+import { isUtf8 } from 'node:buffer'
+import { crc32c } from '../../base/crc32c.ts'
+import { bareKey, type Database, databaseOf, qualifiedKey } from '../../base/database.ts'
+import type { Labels } from '../../base/metrics.ts'
+import type { Ms } from '../../base/types.ts'
+import { figuresOf, type GroupFigures } from '../../machine/stream/delivery/figures.ts'
+import type { BrokerContext } from '../broker-context.ts'
+import { type QueueValue, queueAt } from './census.ts'
+import { byActivity, notableGroups, type Ranked } from './notable.ts'
+import type { ShardTracker } from './shard-tracker.ts'
+import { ALL_KEYS } from './sight.ts'
+import type { Sliced } from './slices.ts'
+import { sumGroups } from './sums.ts'
+import { Top } from './top.ts'
+import type { TrackedGroup } from './tracked-group.ts'
+
+/** A scrape works for at most so many slices. If that is not enough, it shows the choice before. */
+const SCRAPE_SLICES_MAX = 30
+/** Bytes of a name in a label. */
+const LABEL_MAX = 256
+const SECOND_MS: Ms = 1_000
+const HEX = 16
+
+type Choice = {
+  readonly stuck: number
+  readonly groups: readonly TrackedGroup[]
+  /** Qualified. */
+  readonly keys: readonly string[]
+}
+
+type GroupSample = {
+  readonly labels: Labels
+  readonly row: TrackedGroup
+  readonly now: Ms
+  /** Null: the group is plain. */
+  readonly figures: GroupFigures | null
+}
+
+type Scrape = {
+  readonly stuck: number
+  readonly groups: readonly GroupSample[]
+  readonly queues: readonly { readonly labels: Labels; readonly value: QueueValue }[]
+}
+
+/** Name, help, and the value of a sample; undefined: it has none. */
+type Family<S> = readonly [string, string, (sample: S) => number | undefined]
+
+const OF_GROUPS: readonly Family<GroupSample>[] = [
+  ['lag', 'Entries that a group has yet to receive.', ({ row }) => row.lag],
+  [
+    'pending',
+    'Entries that a group has delivered and that are not acknowledged.',
+    ({ row }) => row.pending,
+  ],
+  [
+    'oldest_pending_seconds',
+    'Longest time since the last delivery of an entry that a consumer has.',
+    ({ row, now }) => Math.max(0, now - row.survey.oldestAt) / SECOND_MS,
+  ],
+  [
+    'deliveries_total',
+    'Entries that a group has delivered while this node led its stream.',
+    ({ row }) => row.group.deliveries?.total ?? 0,
+  ],
+  ['consumers', 'Consumers of a group.', ({ row }) => row.group.consumerCount],
+  [
+    'stuck',
+    '1 while a group is stuck. SLOTCAST FINDINGS says why.',
+    ({ row }) => Number(row.isStuck),
+  ],
+  ['dead', 'Length of the dead-letter stream of a group.', ({ row }) => row.dead],
+  [
+    'leased',
+    'Entries that the consumers of a managed group have.',
+    ({ figures }) => figures?.leased,
+  ],
+  ['held', 'Entries that ORDERBY holds back.', ({ figures }) => figures?.held],
+  [
+    'oldest_seconds',
+    'Age of the oldest entry that a managed group has not settled.',
+    ({ figures }) => (figures === null ? undefined : Math.max(0, figures.oldest) / SECOND_MS),
+  ],
+]
+
+const OF_QUEUES: readonly Family<Scrape['queues'][number]>[] = [
+  [
+    'stream_length',
+    'Entries of a stream.',
+    ({ value }) => (value.type === 'stream' ? value.length : undefined),
+  ],
+  [
+    'stream_entries_added_total',
+    'Entries that were ever added to a stream.',
+    ({ value }) => (value.type === 'stream' ? Number(value.entriesAdded) : undefined),
+  ],
+  [
+    'list_length',
+    'Elements of a list.',
+    ({ value }) => (value.type === 'list' ? value.length : undefined),
+  ],
+]
+
+/** A name (latin1) as text. One that is cut or is no UTF-8 ends with its checksum, so that labels stay distinct. */
+function labelOf(name: string): string {
+  if (name.length <= LABEL_MAX && /^[ -~]*$/.test(name)) return name
+  const bytes = Buffer.from(name, 'latin1')
+  const start = bytes.toString('utf8', 0, LABEL_MAX)
+  return bytes.length <= LABEL_MAX && isUtf8(bytes)
+    ? start
+    : `${start}~${crc32c(bytes).toString(HEX)}`
+}
+
+/** Database 0 has none, so the series of a cluster are as without databases. */
+function databaseLabel(database: Database): Labels {
+  return database === 0 ? {} : { database: String(database) }
+}
+
+class Scraper {
+  readonly #context: BrokerContext
+  #choice: Choice = { stuck: 0, groups: [], keys: [] }
+  #isChoosing = false
+
+  constructor(context: BrokerContext) {
+    this.#context = context
+  }
+
+  scrape(): Scrape {
+    const { queues, ports } = this.#context
+    const trackers = queues.trackers()
+    if (!this.#isChoosing) this.#begin(trackers)
+    const now = Math.floor(ports.clock.now())
+    const { stuck, groups, keys } = this.#choice
+    const trackerOf = (database: Database, key: string): ShardTracker | undefined =>
+      trackers.find(
+        ({ keyspace }) => keyspace.number === database && queueAt(keyspace, key) !== null,
+      )
+    return {
+      stuck,
+      groups: groups.flatMap(row => {
+        const { database, key, name, group } = row
+        const tracker = trackerOf(database, key)
+        const tracked = tracker?.streams.get(key)
+        if (tracker === undefined || tracked === undefined) return []
+        const figures = group.management && figuresOf(tracker.keyspace, tracked, name, group, now)
+        const labels = { stream: labelOf(key), group: labelOf(name), ...databaseLabel(database) }
+        return { labels, row, now, figures }
+      }),
+      queues: keys.flatMap(qualified => {
+        const [database, key] = [databaseOf(qualified), bareKey(qualified)]
+        const tracker = trackerOf(database, key)
+        const value = tracker === undefined ? null : queueAt(tracker.keyspace, key)
+        return value === null
+          ? []
+          : { labels: { [value.type]: labelOf(key), ...databaseLabel(database) }, value }
+      }),
+    }
+  }
+
+  #begin(trackers: readonly ShardTracker[]): void {
+    const work = this.#choose(trackers)
+    for (let i = 0; i < SCRAPE_SLICES_MAX; i += 1) if (work.next().done === true) return
+    this.#isChoosing = true
+    this.#context.queues.run(work, () => {
+      this.#isChoosing = false
+    })
+  }
+
+  *#choose(trackers: readonly ShardTracker[]): Sliced {
+    const { queues, ports, settings } = this.#context
+    const { pace } = queues
+    const { seriesMax } = settings
+    const now = ports.clock.now()
+    const top = new Top<Ranked>(seriesMax, byActivity)
+    for (const tracker of trackers) {
+      yield* tracker.settle()
+      yield* tracker.notable.choose(seriesMax, now, pace)
+      for (const ranked of tracker.notable.chosen) if (top.offer(ranked, pace)) yield
+    }
+    const { stuck } = yield* sumGroups(trackers, ALL_KEYS, pace)
+    const groups = yield* notableGroups(trackers, seriesMax, now, pace)
+    // The streams of the first groups get half of the places for certain.
+    const named = [...groups.slice(0, seriesMax / 2), ...top.first(), ...groups]
+    const keys = [...new Set(named.map(({ database, key }) => qualifiedKey(database, key)))].slice(
+      0,
+      seriesMax,
+    )
+    this.#choice = { stuck, groups, keys }
+  }
+}
+
+export function exposeQueues(context: BrokerContext): void {
+  const { metrics } = context.ports
+  const scraper = new Scraper(context)
+  let scrape: Scrape | null = null
+  const read = new Set<string>()
+  /** The families of one scrape share their samples. A family that is read again begins the next scrape. */
+  const scrapeFor = (name: string): Scrape => {
+    if (scrape === null || read.has(name)) {
+      read.clear()
+      scrape = scraper.scrape()
+    }
+    read.add(name)
+    return scrape
+  }
+  const expose = <S extends { readonly labels: Labels }>(
+    [name, help, figureOf]: Family<S>,
+    samplesOf: (scrape: Scrape) => readonly S[],
+  ): void =>
+    metrics.series({
+      ...{ name, help },
+      read() {
+        const samples: [Labels, number][] = []
+        for (const sample of samplesOf(scrapeFor(name))) {
+          const value = figureOf(sample)
+          if (value !== undefined) samples.push([sample.labels, value])
+        }
+        return samples
+      },
+    })
+  for (const [name, ...rest] of OF_GROUPS)
+    expose([`group_${name}`, ...rest], ({ groups }) => groups)
+  for (const family of OF_QUEUES) expose(family, ({ queues }) => queues)
+  metrics.gauge({
+    name: 'groups_stuck',
+    help: 'Groups that are stuck, of all streams that this node leads.',
+    read: () => scrapeFor('groups_stuck').stuck,
+  })
+}

@@ -1,0 +1,210 @@
+// SLOTCAST QUEUES: a page of streams and lists.
+//
+// Each leader walks its keys and keeps the first ones after the cursor. The cursor is the place of the last key in the
+// order, so no node remembers anything between pages.
+
+import { isError } from '../../machine/command.ts'
+import { type Glob, readGlob } from '../../machine/glob.ts'
+import { usedBytesOf } from '../../machine/keys/commands/memory.ts'
+import { formatId } from '../../machine/stream/stream-id.ts'
+import { eachQueue, isQueue, type QueueRecord } from './census.ts'
+import type { Options } from './options.ts'
+import { NameRoom, type Report, type Scene, sumOf } from './report.ts'
+import { GROUP_STATES, QUEUE_PAGE, type Queue, type QueuePage } from './reports.ts'
+import { rounded } from './shape.ts'
+import type { ShardTracker } from './shard-tracker.ts'
+import { matchCost } from './sight.ts'
+import type { Sliced } from './slices.ts'
+import { byName, Top } from './top.ts'
+import { timeOfId } from './tracked-group.ts'
+
+const COUNT_DEFAULT = 100
+const COUNT_MAX = 1_000
+const SORTS = ['name', 'length', 'rate', 'bytes', 'lag'] as const
+/** Bytes of a pattern that count as one more pattern. */
+const PATTERN_BYTES = 32
+const ROW_UNITS = 4
+/** `next` of a part that has ended early, because its keys are long. The page ends with that part's last key. */
+const CUT = 'cut'
+
+type Sort = (typeof SORTS)[number]
+
+/** A place in the order: larger values first, then by key. */
+type Place = { readonly key: string; readonly value: number }
+type Candidate = Place & { readonly record: QueueRecord; readonly tracker: ShardTracker }
+
+type Query = {
+  readonly glob: Glob | null
+  readonly globWeight: number
+  readonly type: Queue['type'] | null
+  readonly sort: Sort
+  readonly count: number
+  readonly after: Place | null
+  readonly keys: readonly string[] | undefined
+}
+
+function byPlace(a: Place, b: Place): number {
+  return b.value - a.value || byName(a.key, b.key)
+}
+
+function cursorOf(sort: Sort, { value, key }: Place): string {
+  return `${sort}_${value}_${Buffer.from(key, 'latin1').toString('base64url')}`
+}
+
+function readCursor(options: Options, sort: Sort): Place | null {
+  const cursor = options.text('AFTER')
+  if (cursor === null) return null
+  const [, value = '', key = ''] = /^[a-z]+_([^_]+)_(.*)$/.exec(cursor) ?? []
+  const place = { value: Number(value), key: Buffer.from(key, 'base64url').toString('latin1') }
+  if (Number.isNaN(place.value) || cursorOf(sort, place) !== cursor)
+    options.refuse('AFTER needs the cursor of a page with the same SORT')
+  return place
+}
+
+function lagOf({ key, value }: QueueRecord, tracker: ShardTracker): number {
+  if (value.type !== 'stream' || value.groups.size === 0) return 0
+  const groups = tracker.streams.get(key)?.groups ?? []
+  return groups.reduce((most, { lag }) => Math.max(most, lag), 0)
+}
+
+/** Each value is as in the reply, because the asked node sorts the parts again. */
+const VALUES: Readonly<
+  Record<Sort, (record: QueueRecord, tracker: ShardTracker, now: number) => number>
+> = {
+  name: () => 0,
+  length: ({ value }) => value.length,
+  rate: ({ key }, { changes }, now) => rounded(changes.writeRate(key, now) ?? 0),
+  bytes: ({ key, value }) => usedBytesOf(key, value),
+  lag: (record, tracker) => Math.min(lagOf(record, tracker), Number.MAX_SAFE_INTEGER),
+}
+
+/** The work of measuring a value and its groups. */
+function measureCost({ key, value }: QueueRecord, tracker: ShardTracker): number {
+  if (value.type !== 'stream' || value.groups.size === 0) return ROW_UNITS
+  const groups = tracker.streams.get(key)?.groups ?? []
+  return ROW_UNITS + sumOf(groups, ({ group }) => ROW_UNITS + group.consumerCount)
+}
+
+function rowOf(candidate: Candidate, sort: Sort, { now, node }: Scene): Queue {
+  const { key, record, tracker } = candidate
+  const { value } = record
+  const stream = value.type === 'stream' && value.length > 0 ? value : null
+  const groups = tracker.streams.get(key)?.groups ?? []
+  const worst = groups.reduce(
+    (most, row) => Math.max(most, GROUP_STATES.indexOf(row.state(now))),
+    -1,
+  )
+  // The value that has placed the key must not change, or the next page would begin elsewhere.
+  const figure = (of: Sort): number =>
+    of === sort ? candidate.value : VALUES[of](record, tracker, now)
+  return {
+    ...{ key, node, type: value.type, shard: tracker.id },
+    length: figure('length'),
+    bytes: figure('bytes'),
+    writeRate: tracker.changes.writeRate(key, now) === null ? null : figure('rate'),
+    oldestAt: stream && timeOfId(stream.firstId()),
+    firstId: stream && formatId(stream.firstId()),
+    lastId: stream && formatId(stream.topId()),
+    groupCount: groups.length,
+    lag: figure('lag'),
+    pending: sumOf(groups, ({ pending }) => pending),
+    state: GROUP_STATES[worst] ?? null,
+    deliveryRate: groups.length === 0 ? null : sumOf(groups, group => group.rate(now)),
+  }
+}
+
+function* eachNamed(
+  { keyspace }: ShardTracker,
+  keys: readonly string[],
+  { pace }: Scene,
+  visit: (record: QueueRecord) => number,
+): Sliced {
+  for (const key of keys) {
+    const record = keyspace.recordOf(key)
+    if (pace.spend(record !== null && isQueue(keyspace, record) ? visit(record) : 1)) yield
+  }
+}
+
+function* partOf(query: Query, scene: Scene): Sliced<QueuePage> {
+  const { glob, type, sort, after, keys } = query
+  const { sight, pace, now } = scene
+  // One more tells whether there is another page.
+  const top = new Top<Candidate>(query.count + 1, byPlace)
+  const figureOf = VALUES[sort]
+  let total = 0
+  for (const tracker of scene.trackers) {
+    const visit = (record: QueueRecord): number => {
+      const { key, expiry } = record
+      const cost = sight.cost(key) + matchCost(key, query.globWeight)
+      if ((type !== null && record.value.type !== type) || (expiry !== 0 && expiry <= now)) return 1
+      if (glob?.matches(key) === false || !sight.sees(key)) return cost
+      total += 1
+      const candidate = { key, value: figureOf(record, tracker, now), record, tracker }
+      if (after === null || byPlace(candidate, after) > 0) top.offer(candidate)
+      return cost + (sort === 'bytes' || sort === 'lag' ? measureCost(record, tracker) : ROW_UNITS)
+    }
+    yield* keys === undefined
+      ? eachQueue(tracker.keyspace, pace, visit)
+      : eachNamed(tracker, keys, scene, visit)
+  }
+  const queues: Queue[] = []
+  const room = new NameRoom()
+  for (const candidate of top.first()) {
+    if (!room.take(candidate.key)) return { queues, total, next: CUT, missing: [] }
+    queues.push(rowOf(candidate, sort, scene))
+    if (pace.spend(ROW_UNITS * measureCost(candidate.record, candidate.tracker))) yield
+  }
+  return { queues, total, next: null, missing: [] }
+}
+
+function merge(
+  { sort, count }: Query,
+  parts: readonly QueuePage[],
+  missing: readonly string[],
+): QueuePage {
+  // At the end of a move both shards may have a key.
+  const byKey = new Map(parts.flatMap(({ queues }) => queues).map(queue => [queue.key, queue]))
+  const placed = Array.from(byKey.values(), queue => {
+    const value = sort === 'name' ? 0 : queue[sort === 'rate' ? 'writeRate' : sort]
+    return { key: queue.key, value: value ?? 0, queue }
+  }).sort(byPlace)
+  const cut = placed.findIndex(({ key }) =>
+    parts.some(({ next, queues }) => next === CUT && queues.at(-1)?.key === key),
+  )
+  const size = cut < 0 ? count : Math.min(count, cut + 1)
+  const last = placed.length > size || cut >= 0 ? placed[size - 1] : undefined
+  return {
+    queues: placed.slice(0, size).map(({ queue }) => queue),
+    total: sumOf(parts, ({ total }) => total),
+    next: last === undefined ? null : cursorOf(sort, last),
+    missing,
+  }
+}
+
+export const QUEUES_REPORT: Report<QueuePage> = {
+  name: 'queues',
+  first: 2,
+  optionNames: ['MATCH', 'TYPE', 'SORT', 'COUNT', 'AFTER', 'KEYS'],
+  shape: QUEUE_PAGE,
+  parse(options) {
+    const pattern = options.text('MATCH') ?? '*'
+    const glob = pattern === '*' ? null : readGlob(pattern)
+    if (isError(glob)) options.error ??= glob
+    const sort = options.choice('SORT', SORTS) ?? 'name'
+    const keys = options.keys === null ? undefined : [...new Set(options.keys)]
+    const query: Query = {
+      ...{ sort, keys },
+      glob: isError(glob) ? null : glob,
+      globWeight: glob === null ? 0 : 1 + pattern.length / PATTERN_BYTES,
+      type: options.choice('TYPE', ['stream', 'list'] as const),
+      count: options.number('COUNT', keys?.length || COUNT_DEFAULT, 1, COUNT_MAX),
+      after: readCursor(options, sort),
+    }
+    return {
+      keys,
+      isWalk: keys === undefined,
+      part: scene => partOf(query, scene),
+      merge: (parts, missing) => merge(query, parts, missing),
+    }
+  },
+}

@@ -1,0 +1,84 @@
+// A command that any node answers for the whole cluster. Each leader makes a part, and the asked node merges them.
+
+import type { Argv } from '../../base/argv.ts'
+import type { Database } from '../../base/database.ts'
+import type { Ms } from '../../base/types.ts'
+import type { ErrorReply } from '../../machine/replies/reply.ts'
+import type { BrokerContext } from '../broker-context.ts'
+import type { Options } from './options.ts'
+import type { Shape } from './shape.ts'
+import type { ShardTracker } from './shard-tracker.ts'
+import type { Sight } from './sight.ts'
+import type { Pace, Sliced } from './slices.ts'
+
+const NAME_BYTES_MAX = 4 * 1024 * 1024
+
+/** The client that asks. */
+export type Viewer = {
+  /** The selected database. A report covers no other. */
+  readonly database: Database
+  readonly sight: Sight
+  /** Whether it has the right to INFO. */
+  readonly seesNodes: boolean
+}
+
+/** What the part of one node is made of. */
+export type Scene = Viewer & {
+  readonly context: BrokerContext
+  /** The shards of the part, up to date. */
+  readonly trackers: readonly ShardTracker[]
+  readonly pace: Pace
+  /** Unix ms. */
+  readonly now: Ms
+  /** The name of this node. */
+  readonly node: string
+}
+
+/** One request. */
+export type Question<P> = {
+  /** Only the leaders of these keys have a part. Absent: all nodes. */
+  readonly keys?: readonly string[] | undefined
+  /** Its parts do not need the present state of the groups. */
+  readonly isPast?: boolean
+  /** Its parts walk all keys. */
+  readonly isWalk?: boolean
+  part(scene: Scene): Sliced<P>
+  /** @param missing the names of the nodes whose part is missing */
+  merge(parts: readonly P[], missing: readonly string[], now: Ms): P | ErrorReply
+}
+
+export type Report<P> = {
+  /** The subcommand, in lower case. */
+  readonly name: string
+  /** The place of the first option, and their words. */
+  readonly first: number
+  readonly optionNames: readonly string[]
+  /** Of the reply, and of each part. */
+  readonly shape: Shape<P>
+  /** Mistakes are noted in `options`. `argv` is valid only until this returns. */
+  parse(options: Options, viewer: Viewer, argv: Argv): Question<P>
+}
+
+export function sumOf<T>(items: readonly T[], of: (item: T) => number): number {
+  return items.reduce((sum, item) => sum + of(item), 0)
+}
+
+/** Null if all values are. */
+export function largest(values: readonly (number | null)[]): number | null {
+  const known = values.filter(value => value !== null)
+  return known.length === 0 ? null : known.reduce((a, b) => Math.max(a, b))
+}
+
+/** The bytes of keys and names that a part may have. Only its first row may exceed them. */
+export class NameRoom {
+  #left = NAME_BYTES_MAX
+  #isEmpty = true
+
+  /** @returns false: the row with these names must be left out */
+  take(...names: readonly (string | null | undefined)[]): boolean {
+    const isFirst = this.#isEmpty
+    this.#isEmpty = false
+    this.#left -= sumOf(names, name => name?.length ?? 0)
+    return isFirst || this.#left >= 0
+  }
+}

@@ -1,0 +1,212 @@
+// What the leader of a shard knows of the streams, lists and groups of one database (docs/internals/decisions/0021).
+//
+// The keyspace notes which streams with groups have changed. `settle` looks at those, and at those whose time has come.
+// All keys are walked only when the node begins to lead, and when keys were replaced or slots have moved.
+
+import { qualifiedKey } from '../../base/database.ts'
+import type { Ms, ShardId } from '../../base/types.ts'
+import type { KeyRecord } from '../../machine/keys/key-record.ts'
+import type { Keyspace } from '../../machine/keys/keyspace.ts'
+import { type KeyCounter, QueueChanges } from '../../machine/queue-monitor/queue-changes.ts'
+import type { Shard } from '../ports.ts'
+import type { RuntimeSettings } from '../runtime-settings.ts'
+import { Census, isQueue, queueAt } from './census.ts'
+import { byActivity, CHOSEN_EACH, Notable } from './notable.ts'
+import type { Pace, Sliced } from './slices.ts'
+import { NEVER } from './survey.ts'
+import { Top } from './top.ts'
+import type { TrackedGroup } from './tracked-group.ts'
+import { type Look, streamLength, TrackedStream } from './tracked-stream.ts'
+import { GROWTH_STEPS } from './trouble.ts'
+
+const LOOKUP_UNITS = 3
+
+export type TrackerPorts = {
+  readonly clock: { now(): Ms; monotonic(): Ms }
+  readonly settings: Pick<RuntimeSettings, 'stuckAfter' | 'seriesMax'>
+  readonly pace: Pace
+}
+
+export class ShardTracker implements KeyCounter {
+  readonly id: ShardId
+  readonly shard: Shard
+  readonly keyspace: Keyspace
+  readonly changes: QueueChanges
+  readonly census: Census
+  readonly notable: Notable
+  /** The streams with groups, by key. */
+  readonly streams = new Map<string, TrackedStream>()
+  /** Those of them with findings. */
+  readonly troubled = new Map<string, TrackedStream>()
+  /** Rises when something in `streams` changes. */
+  revision = 0
+  readonly #ports: TrackerPorts
+  /** The groups that have a `deadKey`, by the key of their stream. */
+  readonly #withDead = new Map<string, readonly TrackedGroup[]>()
+  /** No stream is due before. */
+  #dueAt: Ms = NEVER
+  #stuckAfter: Ms = 0
+  #lookedAt: Ms = 0
+  /** The pass that is under way. Each report that waits for it drives it. */
+  #pass: Sliced | null = null
+  /** The end of the last step, monotonic, and `revision` then; -1: groups have moved in that step. */
+  #stepAt: Ms
+  #stepRevision = -1
+
+  constructor(shard: Shard, keyspace: Keyspace, ports: TrackerPorts) {
+    this.id = shard.replica.shard
+    this.shard = shard
+    this.#ports = ports
+    this.#stepAt = ports.clock.monotonic()
+    this.keyspace = keyspace
+    this.census = new Census(this.keyspace)
+    this.changes = new QueueChanges(this, Math.floor(ports.clock.now()))
+    this.notable = new Notable(this.keyspace, this.changes)
+    this.keyspace.queues = this.changes
+  }
+
+  close(): void {
+    const { keyspace, changes } = this
+    keyspace.queues = null
+    for (const key of changes.writesByKey.keys()) changes.unfollow(key, keyspace.inspect(key))
+  }
+
+  count(record: KeyRecord, change: 1 | -1): void {
+    if (!isQueue(this.keyspace, record)) return
+    const { key, value } = record
+    this.census.count(record, change)
+    // A value may move to another key, and one with entries was renamed, copied or restored.
+    value.writes = null
+    if (change === 1 && value.length > 0) this.changes.follow(key)
+    if (value.type !== 'stream') return
+    if (this.streams.has(key) || (change === 1 && value.groups.size > 0)) this.changes.change(key)
+    else if (change === -1) this.changes.forget(key)
+  }
+
+  reset(): void {
+    this.census.reset()
+  }
+
+  /** Brings all up to date with the changes before this call. */
+  *settle(): Sliced {
+    // A pass that began earlier may have missed some.
+    if (this.#pass !== null) yield* this.#drive(this.#pass)
+    this.#pass ??= this.#makePass()
+    yield* this.#drive(this.#pass)
+  }
+
+  *#drive(pass: Sliced): Sliced {
+    // A generator that has thrown is done at its next call.
+    while (pass.next().done !== true) yield
+    if (this.#pass === pass) this.#pass = null
+  }
+
+  *#makePass(): Sliced {
+    const { clock, settings, pace } = this.#ports
+    const { stuckAfter } = settings
+    // The getter finishes an entry that is half applied.
+    const keyspace = this.shard.machine.keyspace.database(this.keyspace.number)
+    while (!this.census.isValid) yield* this.#walk()
+    const now = Math.floor(clock.now())
+    const keys = this.changes.takeChanged()
+    yield* this.#addDue(keys, stuckAfter !== this.#stuckAfter || now < this.#lookedAt ? NEVER : now)
+    this.#stuckAfter = stuckAfter
+    this.#lookedAt = now
+    const { requests } = this.shard.replica
+    const blockedOn: Look['blockedOn'] = key =>
+      requests.blockedOn?.(qualifiedKey(keyspace.number, key)) ?? []
+    const look = { keyspace, pace, now, stuckAfter, blockedOn }
+    for (const key of keys) {
+      yield* this.#lookAt(key, look)
+      if (pace.spend(LOOKUP_UNITS)) yield
+    }
+  }
+
+  *#walk(): Sliced {
+    const { pace, settings } = this.#ports
+    for (const key of this.streams.keys()) {
+      this.changes.change(key)
+      if (pace.spend(LOOKUP_UNITS)) yield
+    }
+    const longest = new Top(Math.max(settings.seriesMax, CHOSEN_EACH), byActivity)
+    yield* this.census.walk(pace, ({ key, value }) => {
+      // After SWAPDB it still has the flow of its key in the other database.
+      value.writes = null
+      if (value.type === 'stream' && value.groups.size > 0) this.changes.change(key)
+      longest.offer({ database: this.keyspace.number, key, rate: 0, length: value.length })
+      return LOOKUP_UNITS
+    })
+    this.notable.chosen = longest.first()
+  }
+
+  /** Adds the streams that are due at `until`, and those whose dead letters have changed. */
+  *#addDue(keys: Set<string>, until: Ms): Sliced {
+    const { pace } = this.#ports
+    for (const [key, rows] of this.#withDead) {
+      if (rows.some(row => streamLength(this.keyspace, row.deadKey) !== row.dead)) keys.add(key)
+      if (pace.spend(rows.length * LOOKUP_UNITS)) yield
+    }
+    if (this.#dueAt > until) return
+    this.#dueAt = NEVER
+    for (const { key, dueAt } of this.streams.values()) {
+      if (dueAt <= until) keys.add(key)
+      else this.#dueAt = Math.min(this.#dueAt, dueAt)
+      if (pace.spend(1)) yield
+    }
+  }
+
+  *#lookAt(key: string, look: Look): Sliced {
+    const stream = queueAt(this.keyspace, key)
+    this.revision += 1
+    if (stream?.type !== 'stream' || stream.groups.size === 0) {
+      this.streams.delete(key)
+      this.troubled.delete(key)
+      this.#withDead.delete(key)
+      return
+    }
+    let tracked = this.streams.get(key)
+    if (tracked?.stream !== stream) {
+      tracked = new TrackedStream(key, stream)
+      this.streams.set(key, tracked)
+    }
+    yield* tracked.look(look)
+    // Sums that were made meanwhile are outdated too.
+    this.revision += 1
+    this.#dueAt = Math.min(this.#dueAt, tracked.dueAt)
+    if (tracked.troubled.length > 0) this.troubled.set(key, tracked)
+    else this.troubled.delete(key)
+    const withDead = tracked.groups.filter(({ deadKey }) => deadKey !== null)
+    if (withDead.length > 0) this.#withDead.set(key, withDead)
+    else this.#withDead.delete(key)
+  }
+
+  /** Ends a step of the history. @returns false: nothing has happened in it, nor in the one before */
+  *endStep(): Sliced<boolean> {
+    const { clock, pace, settings } = this.#ports
+    const { changes } = this
+    yield* this.settle()
+    const elapsed = clock.monotonic() - this.#stepAt
+    this.#stepAt += elapsed
+    changes.writes.endStep(elapsed)
+    changes.deliveries.endStep(elapsed)
+    const wasWritten = changes.writesByKey.size > 0
+    if (wasWritten) yield* this.notable.choose(settings.seriesMax, clock.now(), pace)
+    for (const [key, flow] of changes.writesByKey) {
+      flow.endStep(elapsed)
+      if (flow.stepRate === 0) changes.unfollow(key, this.keyspace.inspect(key))
+      if (pace.spend(LOOKUP_UNITS)) yield
+    }
+    if (this.#stepRevision === this.revision) return wasWritten
+    this.#stepRevision = this.revision
+    for (const { key, groups } of this.streams.values()) {
+      for (const row of groups) {
+        const wasGrowing = row.rises >= GROWTH_STEPS
+        row.endStep(elapsed)
+        if (wasGrowing !== row.rises >= GROWTH_STEPS) changes.change(key)
+        if (row.rises > 0 || (row.group.deliveries?.stepRate ?? 0) > 0) this.#stepRevision = -1
+      }
+      if (pace.spend(groups.length)) yield
+    }
+    return true
+  }
+}

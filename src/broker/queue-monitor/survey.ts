@@ -1,0 +1,160 @@
+// One pass over the pending entries and the consumers of a group.
+//
+// It reads the rows and not the group's index, which a look must not build. The group may change between two slices.
+
+import type { Ms } from '../../base/types.ts'
+import { ELECTION_GRACE_MS } from '../../machine/stream/delivery/leases.ts'
+import type { Consumer, Group } from '../../machine/stream/groups/group.ts'
+import { PENDING_COUNT, PENDING_TIME } from '../../machine/stream/groups/pending.ts'
+import type { StreamId } from '../../machine/stream/stream-id.ts'
+import type { Pace, Sliced } from './slices.ts'
+import { Top } from './top.ts'
+
+export const NEVER = Number.POSITIVE_INFINITY
+/** Deliveries from which an entry is a poison entry. */
+const POISON_DELIVERIES = 5
+/** Consumers of one group with a finding of their own. */
+const OWNERS_MAX = 5
+
+/** A consumer with overdue entries. */
+export type Owner = {
+  readonly consumer: Consumer
+  count: number
+  /** The one that was delivered first, and when. */
+  id: StreamId
+  since: Ms
+}
+
+/** Entries with up to so many deliveries are no poison entries before `until`, Unix ms (bystanders.ts). */
+export type Bystanders = { readonly deliveriesMax: number; readonly until: Ms }
+
+export class Survey {
+  /** The earliest last delivery of an entry that a consumer has. */
+  oldestAt: Ms = NEVER
+  /** When the next entry becomes overdue, or a poison entry. */
+  overdueAt: Ms = NEVER
+  maxDeliveries = 0
+  poisonCount = 0
+  /** The poison entry with the most deliveries, and its consumer. */
+  poison: { readonly id: StreamId; readonly consumer: string | null } | null = null
+  /** Those with the most overdue entries. */
+  owners: readonly Owner[] = NO_OWNERS
+  /** The entry without a consumer that is first in line: its place, and the end of its backoff or 0. */
+  released: { readonly id: StreamId; readonly place: number; readonly retryAt: Ms } | null = null
+  /** The last sign of life of any consumer. */
+  seenAt: Ms = -NEVER
+}
+
+const NO_OWNERS: readonly Owner[] = []
+
+/**
+ * The last sign of life of `consumer`: a command, or an acknowledgement of one of its entries.
+ *
+ * Others can act in its name. So a claim that made entries older is none, nor are acknowledgements after a silence.
+ */
+export function lastSeen(consumer: Consumer, stuckAfter: Ms): Ms {
+  const { seenTime, backdatedAt, ackedAt, ackPause } = consumer
+  if (seenTime === backdatedAt) return -NEVER
+  return ackPause < stuckAfter ? Math.max(seenTime, ackedAt) : seenTime
+}
+
+/**
+ * Since when an entry that was delivered at `time` waits. A consumer may read ahead, so the entry gets as much time as
+ * the last acknowledged one took, but not beyond that acknowledgement.
+ */
+function waitsSince(time: Ms, consumer: Consumer, stuckAfter: Ms): Ms {
+  const { ackedAt, ackDelay, ackPause, seenTime, backdatedAt } = consumer
+  if (ackPause >= stuckAfter || seenTime === backdatedAt) return time
+  return Math.max(time, Math.min(time + ackDelay, ackedAt))
+}
+
+/** The idle time from which an entry is overdue. The broker takes a leased entry back by itself. */
+function overdueAfter({ management }: Group, stuckAfter: Ms): Ms {
+  const lease = management?.settings.lease ?? 0
+  return lease === 0 ? stuckAfter : lease + ELECTION_GRACE_MS + stuckAfter
+}
+
+export function isPoison(deliveries: number, { management }: Group): boolean {
+  // Up to its limit the broker deals with the entry.
+  return deliveries >= POISON_DELIVERIES && deliveries > (management?.settings.maxDeliveries ?? 0)
+}
+
+/** Notes the delivery count of the entry under the cursor. */
+function noteDeliveries(survey: Survey, group: Group, bystanders: Bystanders | null): void {
+  const deliveries = Number(group.pending.wide(PENDING_COUNT))
+  if (bystanders !== null && deliveries <= bystanders.deliveriesMax)
+    survey.overdueAt = Math.min(survey.overdueAt, bystanders.until)
+  else if (isPoison(deliveries, group)) {
+    survey.poisonCount += 1
+    if (deliveries > survey.maxDeliveries)
+      survey.poison = { id: group.pending.id(), consumer: group.ownerHere()?.name ?? null }
+  }
+  survey.maxDeliveries = Math.max(survey.maxDeliveries, deliveries)
+}
+
+function noteReleased(survey: Survey, group: Group): void {
+  const place = Number(group.pending.wide(PENDING_TIME))
+  if (place < (survey.released?.place ?? NEVER))
+    survey.released = { id: group.pending.id(), place, retryAt: group.retryAtHere() }
+}
+
+function noteOverdue(owners: Map<Consumer, Owner>, consumer: Consumer, group: Group): void {
+  const since = group.timeHere()
+  const owner = owners.get(consumer)
+  if (owner === undefined) {
+    owners.set(consumer, { consumer, count: 1, id: group.pending.id(), since })
+    return
+  }
+  owner.count += 1
+  if (since >= owner.since) return
+  owner.id = group.pending.id()
+  owner.since = since
+}
+
+function* worstOf(owners: Map<Consumer, Owner>, pace: Pace): Sliced<readonly Owner[]> {
+  const top = new Top<Owner>(OWNERS_MAX, (a, b) => b.count - a.count || a.since - b.since)
+  for (const owner of owners.values()) if (top.offer(owner, pace)) yield
+  return top.first()
+}
+
+export function* surveyOf(
+  group: Group,
+  { now, stuckAfter, pace }: { now: Ms; stuckAfter: Ms; pace: Pace },
+  bystanders: Bystanders | null,
+): Sliced<Survey> {
+  const survey = new Survey()
+  const { pending } = group
+  const patience = overdueAfter(group, stuckAfter)
+  let owners: Map<Consumer, Owner> | null = null
+  // Entries and consumers that are added meanwhile must not keep the pass from ending.
+  pending.first()
+  for (let left = pending.size; left > 0 && pending.valid; left -= 1) {
+    noteDeliveries(survey, group, bystanders)
+    const consumer = group.ownerHere()
+    if (consumer === null) noteReleased(survey, group)
+    else {
+      const time = group.timeHere()
+      survey.oldestAt = Math.min(survey.oldestAt, time)
+      const overdueAt = waitsSince(time, consumer, stuckAfter) + patience
+      if (overdueAt > now) survey.overdueAt = Math.min(survey.overdueAt, overdueAt)
+      else {
+        owners ??= new Map()
+        noteOverdue(owners, consumer, group)
+      }
+    }
+    pending.next()
+    if (!pending.valid || !pace.spend(2)) continue
+    const next = pending.id()
+    yield
+    pending.seek(next)
+  }
+  let left = group.consumerCount
+  for (const consumer of group.consumers()) {
+    survey.seenAt = Math.max(survey.seenAt, lastSeen(consumer, stuckAfter))
+    left -= 1
+    if (left === 0) break
+    if (pace.spend(1)) yield
+  }
+  if (owners !== null) survey.owners = yield* worstOf(owners, pace)
+  return survey
+}

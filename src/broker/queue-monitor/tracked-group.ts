@@ -1,0 +1,102 @@
+// What the leader knows of one group, as of its last look (tracked-stream.ts).
+
+import type { Database } from '../../base/database.ts'
+import type { Ms } from '../../base/types.ts'
+import type { Group } from '../../machine/stream/groups/group.ts'
+import type { Stream } from '../../machine/stream/stream.ts'
+import { equalIds, MIN_ID, type StreamId } from '../../machine/stream/stream-id.ts'
+import type { GroupState } from './reports.ts'
+import { NEVER, Survey } from './survey.ts'
+import { isStuck, type Standing, type Trouble, type Verdict } from './trouble.ts'
+
+/** IDs outside of the years 2001 to 2286 are a client's own numbers. */
+const TIME_MIN: Ms = 1e12
+const TIME_MAX: Ms = 1e13
+
+const NO_SURVEY = new Survey()
+const NO_TROUBLES: readonly Trouble[] = []
+
+/** The Unix ms in an ID; null: it is not a time. */
+export function timeOfId({ ms }: StreamId): Ms | null {
+  return ms >= TIME_MIN && ms < TIME_MAX ? Number(ms) : null
+}
+
+export class TrackedGroup implements Standing {
+  /** Both as latin1 text. */
+  readonly database: Database
+  readonly key: string
+  readonly name: string
+  readonly group: Group
+  lag = 0
+  pending = 0
+  /** Its dead-letter stream, if that must be tracked. */
+  deadKey: string | null = null
+  dead = 0
+  survey = NO_SURVEY
+  surveyedAt: Ms = -NEVER
+  unreadSince: Ms = NEVER
+  releasedSince: Ms = NEVER
+  rises = 0
+  troubles = NO_TROUBLES
+  #isBehind = false
+  #lastId = MIN_ID
+  #lagAtStep = NEVER
+
+  constructor(database: Database, key: string, name: string, group: Group) {
+    this.database = database
+    this.key = key
+    this.name = name
+    this.group = group
+  }
+
+  get isStuck(): boolean {
+    const worst = this.troubles[0]
+    return worst !== undefined && isStuck(worst)
+  }
+
+  state(now: Ms): GroupState {
+    if (this.isStuck) return 'stuck'
+    if (this.#isBehind) return 'behind'
+    return this.lag > 0 || this.pending > 0 || this.rate(now) > 0 ? 'flowing' : 'idle'
+  }
+
+  /** Deliveries per second. */
+  rate(now: Ms): number {
+    return this.group.deliveries?.rate(now) ?? 0
+  }
+
+  /** An entry waits since the time in its ID, or since a look first found it next in line. */
+  noteLag(stream: Stream, lag: number, now: Ms): void {
+    const { lastId, passedCount, pending } = this.group
+    this.lag = lag
+    this.pending = pending.size
+    if (lag <= passedCount || !equalIds(lastId, this.#lastId)) this.unreadSince = NEVER
+    this.#lastId = lastId
+    if (lag <= passedCount || this.unreadSince !== NEVER) return
+    stream.after(lastId, entry => {
+      this.unreadSince = Math.min(now, timeOfId(entry) ?? now)
+      return false
+    })
+  }
+
+  noteSurvey(survey: Survey, now: Ms): void {
+    if (survey.released?.place !== this.survey.released?.place)
+      this.releasedSince = survey.released === null ? NEVER : now
+    this.survey = survey
+    this.surveyedAt = now
+  }
+
+  noteVerdict({ troubles, isBehind }: Verdict): void {
+    this.troubles = troubles.length === 0 ? NO_TROUBLES : troubles
+    this.#isBehind = isBehind
+  }
+
+  /** Ends a step of the history. */
+  endStep(elapsed: Ms): void {
+    this.group.deliveries?.endStep(elapsed)
+    // The lag of a stuck or paused group does not show that its consumers are too few.
+    const isHeld = this.isStuck || this.troubles.some(({ cause }) => cause === 'paused')
+    this.rises = !isHeld && this.lag > this.#lagAtStep ? this.rises + 1 : 0
+    this.#lagAtStep = this.lag
+  }
+}

@@ -1,0 +1,143 @@
+// A stream with groups, and the look that brings what is known of them up to date.
+
+import type { Argv } from '../../base/argv.ts'
+import type { Database } from '../../base/database.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { Ms } from '../../base/types.ts'
+import type { Keyspace } from '../../machine/keys/keyspace.ts'
+import { readerOf } from '../../machine/stream/commands/xreadgroup.ts'
+import { deadLetterKeyOf } from '../../machine/stream/delivery/companions.ts'
+import { type Lag, lagCounter } from '../../machine/stream/delivery/figures.ts'
+import type { Group } from '../../machine/stream/groups/group.ts'
+import type { Stream } from '../../machine/stream/stream.ts'
+import { bystandersOf } from './bystanders.ts'
+import type { Pace, Sliced } from './slices.ts'
+import { NEVER, surveyOf } from './survey.ts'
+import { TrackedGroup } from './tracked-group.ts'
+import { Verdict } from './trouble.ts'
+
+/** A group with more pending entries and consumers is not surveyed at every look. */
+const SURVEYED_ALWAYS_MAX = 10_000
+/** It waits this long for each of them, which is some hundred times the work. */
+const SURVEY_PAUSE_MS: Ms = 0.02
+const GROUP_UNITS = 30
+const READER_UNITS = 8
+
+export type Look = {
+  readonly keyspace: Keyspace
+  readonly pace: Pace
+  readonly now: Ms
+  readonly stuckAfter: Ms
+  /** The writes that are blocked on `key`. */
+  blockedOn(key: string): readonly Argv[]
+}
+
+/** The length of the stream at `key`; 0: there is none. */
+export function streamLength(keyspace: Keyspace, key: string | null): number {
+  const value = key === null ? null : keyspace.inspect(key)
+  return value?.type === 'stream' ? value.length : 0
+}
+
+/** The consumers that are blocked on `key`, by group. */
+function* readersOn(key: string, look: Look): Sliced<Map<string, Set<string>>> {
+  const readers = new Map<string, Set<string>>()
+  for (const argv of look.blockedOn(key)) {
+    const reader = readerOf(argv)
+    if (reader !== null) getOrMake(readers, reader.group, () => new Set()).add(reader.consumer)
+    if (look.pace.spend(READER_UNITS)) yield
+  }
+  return readers
+}
+
+/** When the next survey is allowed, Unix ms. */
+function surveyAt({ group, surveyedAt }: TrackedGroup, now: Ms): Ms {
+  const size = group.pending.size + group.consumerCount
+  return size <= SURVEYED_ALWAYS_MAX || now < surveyedAt ? now : surveyedAt + size * SURVEY_PAUSE_MS
+}
+
+export class TrackedStream {
+  readonly key: string
+  readonly stream: Stream
+  /** By name. A look replaces the array. */
+  groups: readonly TrackedGroup[] = []
+  /** Those of them with findings. */
+  troubled: readonly TrackedGroup[] = []
+  /** From when on it needs a look although it has not changed, Unix ms. */
+  dueAt: Ms = 0
+
+  constructor(key: string, stream: Stream) {
+    this.key = key
+    this.stream = stream
+  }
+
+  find(name: string): TrackedGroup | undefined {
+    const { groups } = this
+    let low = 0
+    for (let high = groups.length; low < high; ) {
+      const middle = (low + high) >>> 1
+      if ((groups[middle] as TrackedGroup).name < name) low = middle + 1
+      else high = middle
+    }
+    return groups[low]?.name === name ? groups[low] : undefined
+  }
+
+  *look(look: Look): Sliced {
+    const { pace, now, stuckAfter } = look
+    const rows = this.#rows(look.keyspace.number)
+    let readers: Map<string, Set<string>> | null = null
+    let lagOf: Lag | null = null
+    let lagSlice = 0
+    let dueAt = NEVER
+    for (const row of rows) {
+      const { group, name } = row
+      const allowedAt = surveyAt(row, now)
+      if (allowedAt > now) dueAt = Math.min(dueAt, allowedAt)
+      else row.noteSurvey(yield* surveyOf(group, look, bystandersOf(row, look)), now)
+      // A counter holds only until the stream changes, which it may between two slices.
+      if (lagOf === null || lagSlice !== pace.slice) {
+        lagOf = lagCounter(this.stream)
+        lagSlice = pace.slice
+      }
+      // As in Redis, a wrong count of the entries read can make the lag negative.
+      this.#count(row, Math.max(0, Number(lagOf(name, group))), look)
+      let verdict = new Verdict(row, now, stuckAfter)
+      if (verdict.needsReaders) {
+        readers ??= yield* readersOn(this.key, look)
+        if (readers.has(name)) verdict = new Verdict(row, now, stuckAfter, readers.get(name))
+      }
+      row.noteVerdict(verdict)
+      dueAt = Math.min(dueAt, verdict.holdsUntil)
+      if (pace.spend(GROUP_UNITS)) yield
+    }
+    this.groups = rows
+    this.troubled = rows.filter(({ troubles }) => troubles.length > 0)
+    this.dueAt = dueAt
+  }
+
+  /** One row for each group. A group keeps its row. */
+  #rows(database: Database): readonly TrackedGroup[] {
+    const { groups } = this.stream
+    const known = this.groups
+    let same = 0
+    for (const [, group] of groups) {
+      if (known[same]?.group !== group) break
+      same += 1
+    }
+    if (same === groups.size && same === known.length) return known
+    const rows = new Map<Group, TrackedGroup>(known.map(row => [row.group, row]))
+    return Array.from(
+      groups,
+      ([name, group]) => rows.get(group) ?? new TrackedGroup(database, this.key, name, group),
+    )
+  }
+
+  #count(row: TrackedGroup, lag: number, { keyspace, now }: Look): void {
+    const { group, name } = row
+    row.noteLag(this.stream, lag, now)
+    const deadKey = deadLetterKeyOf(this.key, name, group)
+    row.dead = streamLength(keyspace, deadKey)
+    // A group's own dead letters arrive with a change of its stream. A named stream may be shared.
+    const isNamed = (group.management?.settings.deadLetter ?? '') !== ''
+    row.deadKey = row.dead > 0 || isNamed ? deadKey : null
+  }
+}

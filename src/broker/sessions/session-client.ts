@@ -1,0 +1,41 @@
+// What a door provides for each of its sessions.
+
+import type { Reply } from '../../machine/replies/reply.ts'
+import type { Publication } from '../pubsub/publication.ts'
+import type { Moved } from '../pubsub/subscriber.ts'
+
+/**
+ * The door's end of a session. Its methods may call the broker. Commands that they execute run at the end of the turn.
+ * Sessions that they disconnect get no more replies and are cleaned up then.
+ */
+export interface Client {
+  /** Called once for each `execute`, in ordered sessions in the order of the calls. */
+  answer(tag: number, reply: Reply): void
+  /** A command is done whose reply the client does not want (CLIENT REPLY). */
+  unheard?(): void
+  /** A bug prevented a reply: end the connection or the call at once. Absent: there is nothing to end. */
+  broken?(): void
+  /** The session takes commands again after `execute` returned false. It may execute at once. */
+  resume(): void
+  /** The broker ends the session (QUIT, CLIENT KILL): send the replies so far, then close and disconnect. */
+  close(reason: string): void
+  /** A message that the session subscribed to. Absent: this client cannot get messages. */
+  deliver?(publication: Publication): void
+  /**
+   * A subscription to a sharded channel ended because the channel moved. Absent: `push` tells the client in Redis'
+   * words.
+   */
+  moved?(notice: Moved): void
+  /** Sends something that is no reply to a command. */
+  push?(reply: Reply): void
+  /** Keeps messages until `releaseMessages`, so that they come after the reply that is given meanwhile. */
+  holdMessages?(): void
+  releaseMessages?(): void
+  /** Bytes in the door's buffers: received and incomplete, and not yet sent. Absent: the door does not count them. */
+  buffers?(): { readonly input: number; readonly output: number }
+  /**
+   * Ends the session at once, without the replies that are still missing, because the node holds too much for it. It
+   * may be called within `execute`. Absent: the session is closed.
+   */
+  cut?(reason: string): void
+}

@@ -1,0 +1,455 @@
+// One client at the broker: its state, and the replies that it waits for.
+//
+// Replicas answer the session by position. It passes the replies on to its door, in an ordered session in the order of
+// the commands. The broker owns all fields. Doors read `protocol` and count bytes.
+
+import type { Database } from '../../base/database.ts'
+import type { Ms } from '../../base/types.ts'
+import type { CommandFacts } from '../../machine/command.ts'
+import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
+import { replyBytes } from '../../machine/replies/reply-room.ts'
+import type { FailureReason, MovedWait, Requester } from '../../replica/ports.ts'
+import type { Account } from '../acl/account.ts'
+import type { ReplicaPort } from '../ports.ts'
+import type { Publication } from '../pubsub/publication.ts'
+import {
+  type Moved,
+  type Subscriber,
+  type Subscriptions,
+  sunsubscribed,
+} from '../pubsub/subscriber.ts'
+import type { Transaction } from '../transactions/transaction.ts'
+import type { Watch } from '../transactions/watch.ts'
+import type { ByteBudget, Share } from './byte-budget.ts'
+import {
+  AUDITED,
+  CHARGED,
+  EXECS,
+  READS,
+  ReplyQueue,
+  SILENT,
+  TIMED,
+  TRACED,
+  WAITS,
+} from './reply-queue.ts'
+import type { Client } from './session-client.ts'
+import type { SessionOptions } from './session-options.ts'
+
+/** A command that may not run yet. */
+export interface HeldCommand {
+  /** Dispatches the command again. It may be held again. */
+  retry(): void
+  /** The command will not run. */
+  refuse(reply: ErrorReply): void
+}
+
+/** What can end a command's wait: a replica, or another part of the broker. */
+export type WaitEnder = Pick<ReplicaPort['requests'], 'forget' | 'unblock'> &
+  Partial<Pick<ReplicaPort['requests'], 'waitOf'>>
+
+/** Callbacks from a session to the broker. */
+export interface SessionOwner {
+  /** `depth`: calls of `Client` methods that are running now. */
+  readonly callbacks: { depth: number }
+  /** Bytes that clients sent and the node keeps. */
+  readonly received: ByteBudget
+  /** Bytes that clients have not read yet. */
+  readonly unread: ByteBudget
+  /** Bytes that unanswered commands add, counted only for commands that add much. */
+  readonly adding: { bytes: number }
+  /** A command waits for data although the rights of the session changed while it was on its way. */
+  waitsLate(session: Session): void
+  /** Cuts off the client, because it holds most of a budget that is exceeded. */
+  cut(session: Session, reason: string): void
+  /** The audited command at `position` was answered with `reply`. */
+  audited(session: Session, position: number, reply: Reply): void
+  /** A command was answered with `reply`. */
+  settled(session: Session, reply: Reply, isExec: boolean): void
+  /** The reply for a command that the replica failed with `why`. */
+  failureReply(session: Session, position: number, why: FailureReason): Reply
+  /** See `Requester.follows`. */
+  follows(session: Session, position: number, moved: MovedWait<Reply>): boolean
+  /** Work for the session threw `error`. @returns the reply */
+  fault(session: Session, error: unknown): ErrorReply
+}
+
+export class Session implements Requester<Reply>, Subscriber {
+  /** Rises from 1 since the start of the process. */
+  readonly id: number
+  readonly client: Client
+  readonly options: SessionOptions
+  readonly ordered: boolean
+  readonly connectedAt: Ms
+  readonly #owner: SessionOwner
+  /** The replies that it waits for. */
+  readonly replies: ReplyQueue
+  /** The client's share of `SessionOwner.received`: incomplete, queued, waiting and running commands. */
+  readonly received: Share
+  /** The client's share of `SessionOwner.unread`. The door counts it. */
+  readonly unread: Share
+  /** Part of `unread`: replies that came before their turn. */
+  earlyBytes = 0
+  /** Bytes of large unanswered commands, by position. */
+  readonly #charges = new Map<number, number>()
+  /** Bytes that unanswered commands add (`SessionOwner.adding`), by position. */
+  readonly #additions = new Map<number, number>()
+  /** Memory for what the session keeps between commands, as of the last `recount`. */
+  #kept = 0
+
+  /** The user of the client. All sessions of a user share it. `become` changes it for RESP. */
+  account: Account
+  /** Its user has too many connections, and this one does not count as one of them. */
+  isSurplus = false
+  /** Remote `host:port`. A session that serves many clients has that of the last one. */
+  address: string
+  /** See `SessionOptions`. It changes with the address. */
+  traceparent: string
+  /** The version of RESP. A reply is encoded in the version that holds when it is given. */
+  protocol: 2 | 3 = 2
+  /** Changed by SELECT. A session that serves many clients has that of the last one. */
+  database: Database
+  name = ''
+  libName = ''
+  libVersion = ''
+  /** READONLY: followers may serve its reads. */
+  readonly = false
+  noEvict = false
+  noTouch = false
+  /** It has sent MONITOR. `Monitors` sets it. */
+  isMonitor = false
+  /** CLIENT REPLY: `all` until ON; `next`: for the next command. */
+  silence: 'none' | 'next' | 'all' = 'none'
+  /** Null: the session is not between MULTI and EXEC. */
+  transaction: Transaction | null = null
+  watch: Watch | null = null
+  /** Made by the first subscription. */
+  subscriptions: Subscriptions | null = null
+  /** Messages are kept until the current command is answered (`Client.holdMessages`). */
+  holdsMessages = false
+  /** Name of the last command, for CLIENT LIST. */
+  lastCommand = 'NULL'
+  lastAt: Ms
+  commandCount = 0
+  /** `commandCount` when RESET last ended a login. */
+  commandsBefore = 0
+  bytesIn = 0
+  bytesOut = 0
+  /** The expected size of a reply: the largest of the last ones. The door sets it; 0: unknown. */
+  replyBytes = 0
+
+  /** Commands without a reply. */
+  unanswered = 0
+  /** Of these: reads. */
+  reads = 0
+  /**
+   * Positions of commands that block an ordered session until they are answered, with what can end their wait. Null:
+   * nothing can, because the shards or the broker are at work and will answer.
+   */
+  readonly waits = new Map<number, WaitEnder | null>()
+  /** The commands at these positions, if they are counted when their wait ends without a reply of a shard. */
+  readonly waiting = new Map<number, CommandFacts>()
+  /** Of `waits`: commands that found no data and wait for it. */
+  readonly blocked = new Set<number>()
+  /** Its rights changed while commands were on their way. If one of them begins to wait, it is judged again. */
+  isJudgedLate = false
+  /** Positions whose wait was ended with an error, such as by CLIENT UNBLOCK. */
+  readonly unblockErrors = new Map<number, ErrorReply>()
+  /** A command that may not run yet. The session is paused until it may. */
+  held: HeldCommand | null = null
+  /** Until when the held command waits for its shard to have a leader. Monotonic. */
+  parkedUntil: Ms | null = null
+  /** `execute` returned false, and the client waits for `resume`. */
+  paused = false
+  /** The broker will look at the session at the end of the turn. */
+  waking = false
+  /** Why the session ends after its replies so far; null: it does not. */
+  closing: string | null = null
+  closed = false
+
+  constructor(
+    id: number,
+    client: Client,
+    options: SessionOptions,
+    account: Account,
+    owner: SessionOwner,
+    now: Ms,
+  ) {
+    this.id = id
+    this.account = account
+    if (options.door === 'resp') account.usage.connections += 1
+    this.client = client
+    this.options = options
+    this.address = options.address
+    this.traceparent = options.traceparent ?? ''
+    this.database = options.database ?? 0
+    this.ordered = options.ordered
+    this.#owner = owner
+    this.replies = new ReplyQueue(options.ordered)
+    this.received = owner.received.open(reason => owner.cut(this, reason))
+    this.unread = owner.unread.open(reason => owner.cut(this, reason))
+    this.connectedAt = now
+    this.lastAt = now
+  }
+
+  /** Acts for `account` from now on. */
+  become(account: Account): void {
+    this.#use(-1)
+    this.isSurplus = false
+    this.account = account
+    this.#use(1)
+  }
+
+  /** The client is gone: its user has one connection less, and no waits of it. */
+  leave(): void {
+    this.#use(-1)
+  }
+
+  /** Changes what the user uses by what this session does. */
+  #use(sign: 1 | -1): void {
+    const { usage } = this.account
+    if (this.options.door === 'resp' && !this.isSurplus) usage.connections += sign
+    for (const ender of this.waits.values()) if (ender !== null) usage.waits += sign
+  }
+
+  setSurplus(isSurplus: boolean): void {
+    if (isSurplus === this.isSurplus) return
+    this.isSurplus = isSurplus
+    this.account.usage.connections += isSurplus ? -1 : 1
+  }
+
+  /** Takes a position for the reply to a command. */
+  enqueue(tag: number): number {
+    this.unanswered += 1
+    this.commandCount += 1
+    return this.replies.open(tag)
+  }
+
+  /** Positions in use: commands without a reply, or with an early one. */
+  get queuedCount(): number {
+    return this.replies.count
+  }
+
+  markRead(position: number): void {
+    this.replies.mark(position, READS)
+    this.reads += 1
+  }
+
+  /** @param command counted when its wait ends without a reply of a shard */
+  markWait(position: number, ender: WaitEnder | null, command: CommandFacts | null = null): void {
+    this.replies.mark(position, WAITS)
+    if (ender !== null) this.account.usage.waits += 1
+    this.waits.set(position, ender)
+    if (command !== null) this.waiting.set(position, command)
+  }
+
+  /** Whether a command may wait for another client, perhaps forever. */
+  get waitsForOthers(): boolean {
+    for (const ender of this.waits.values()) if (ender !== null) return true
+    return false
+  }
+
+  /** Counts `bytes` until the command at `position` is answered. The client may be cut off for it. */
+  charge(position: number, bytes: number): void {
+    this.replies.mark(position, CHARGED)
+    this.#charges.set(position, (this.#charges.get(position) ?? 0) + bytes)
+    this.received.take(bytes)
+  }
+
+  /** The command at `position` adds `bytes`. They count until it is answered. */
+  adds(position: number, bytes: number): void {
+    this.#additions.set(position, bytes)
+    this.#owner.adding.bytes += bytes
+  }
+
+  /** The command at `position` has ended, perhaps after its client left. */
+  #settleAddition(position: number): void {
+    if (this.#additions.size === 0) return
+    this.#owner.adding.bytes -= this.#additions.get(position) ?? 0
+    this.#additions.delete(position)
+  }
+
+  /** Counts the memory that is kept between commands: a transaction, watched keys, subscriptions. */
+  recount(): void {
+    const { transaction, watch, subscriptions } = this
+    const bytes =
+      (transaction?.memoryBytes ?? 0) + (watch?.bytes ?? 0) + (subscriptions?.memoryBytes ?? 0)
+    const more = bytes - this.#kept
+    if (more === 0) return
+    this.#kept = bytes
+    this.received.take(more)
+  }
+
+  /** Whether `recount` has something to count, or had the last time. */
+  get keeps(): boolean {
+    return (
+      this.transaction !== null ||
+      this.watch !== null ||
+      this.subscriptions !== null ||
+      this.#kept > 0
+    )
+  }
+
+  /** Whether it has subscriptions. */
+  get subscribed(): boolean {
+    return this.subscriptions !== null && this.subscriptions.total > 0
+  }
+
+  /** The session publishes and may get its own message: keeps messages until `releaseMessages`. */
+  holdMessages(): void {
+    if (this.holdsMessages) return
+    this.holdsMessages = true
+    this.client.holdMessages?.()
+  }
+
+  /** The command that published was answered. */
+  releaseMessages(): void {
+    this.holdsMessages = false
+    this.client.releaseMessages?.()
+  }
+
+  /** Ends MULTI and WATCH. */
+  dropTransaction(): void {
+    this.transaction = null
+    this.watch = null
+  }
+
+  answer(position: number, reply: Reply): void {
+    this.#settleAddition(position)
+    if (this.closed) return
+    const marks = this.replies.marks(position)
+    if ((marks & READS) !== 0) this.reads -= 1
+    if ((marks & AUDITED) !== 0) this.#owner.audited(this, position, reply)
+    if ((marks & TIMED) !== 0) this.replies.stopTiming(position, this.blocked.has(position))
+    if ((marks & TRACED) !== 0) this.replies.traceAnswer(position, reply)
+    if ((marks & WAITS) !== 0) {
+      if (this.waits.get(position)) this.account.usage.waits -= 1
+      this.waits.delete(position)
+      this.waiting.delete(position)
+      this.blocked.delete(position)
+      this.unblockErrors.delete(position)
+    }
+    if ((marks & CHARGED) !== 0) {
+      this.received.take(-(this.#charges.get(position) ?? 0))
+      this.#charges.delete(position)
+    }
+    this.unanswered -= 1
+    if (this.replies.isNext(position)) {
+      this.#hand(position, reply)
+      for (let next = this.replies.nextEarly(); next >= 0; next = this.replies.nextEarly())
+        this.#hand(next, this.#takeEarly(next))
+    } else {
+      this.#keepEarly(position, reply)
+    }
+    this.#owner.settled(this, reply, (marks & EXECS) !== 0)
+  }
+
+  /** Early replies count as unread. */
+  #keepEarly(position: number, reply: Reply): void {
+    this.replies.keep(position, reply)
+    if (!('bytes' in reply) && !('items' in reply)) return
+    const bytes = replyBytes(reply)
+    this.earlyBytes += bytes
+    this.unread.take(bytes)
+  }
+
+  #takeEarly(position: number): Reply {
+    const reply = this.replies.takeEarly(position)
+    if (this.earlyBytes === 0 || (!('bytes' in reply) && !('items' in reply))) return reply
+    const bytes = replyBytes(reply)
+    this.earlyBytes -= bytes
+    this.unread.take(-bytes)
+    return reply
+  }
+
+  /** Work for this session threw `error`. @returns the reply */
+  fault(error: unknown): ErrorReply {
+    return this.#owner.fault(this, error)
+  }
+
+  /** Calls `make`. If that throws, the reply is an internal error. */
+  replyOf(make: () => Reply): Reply {
+    try {
+      return make()
+    } catch (error) {
+      return this.fault(error)
+    }
+  }
+
+  /** For replicas: the command at `position` found no data and waits. */
+  blocks(position: number): void {
+    this.blocked.add(position)
+    this.reaches(position, 'wait')
+    if (this.isJudgedLate) this.#owner.waitsLate(this)
+  }
+
+  reaches(position: number, stage: 'commit' | 'apply' | 'wait'): void {
+    this.replies.traceOf(position)?.enter(stage)
+  }
+
+  follows(position: number, moved: MovedWait<Reply>): boolean {
+    return !this.closed && this.#owner.follows(this, position, moved)
+  }
+
+  fail(position: number, why: FailureReason): void {
+    this.#settleAddition(position)
+    if (this.closed) return
+    this.answer(
+      position,
+      this.replyOf(() => this.#owner.failureReply(this, position, why)),
+    )
+  }
+
+  #hand(position: number, reply: Reply): void {
+    const tag = this.replies.tag(position)
+    const silent = (this.replies.marks(position) & SILENT) !== 0
+    this.replies.close(position)
+    if (this.closed) return
+    const { callbacks } = this.#owner
+    callbacks.depth += 1
+    try {
+      if (silent) this.client.unheard?.()
+      else this.client.answer(tag, reply)
+    } catch (error) {
+      this.fault(error)
+      this.client.broken?.()
+    } finally {
+      callbacks.depth -= 1
+    }
+  }
+
+  deliver(publication: Publication): void {
+    const { callbacks } = this.#owner
+    callbacks.depth += 1
+    try {
+      this.client.deliver?.(publication)
+    } catch (error) {
+      this.fault(error)
+      this.client.broken?.()
+    } finally {
+      callbacks.depth -= 1
+    }
+  }
+
+  moved(notice: Moved): void {
+    this.tell(client => {
+      if (client.moved === undefined) client.push?.(sunsubscribed(notice))
+      else client.moved(notice)
+    })
+  }
+
+  /** Calls the door for anything but a reply or a message. */
+  tell(callback: (client: Client) => void): void {
+    const { callbacks } = this.#owner
+    callbacks.depth += 1
+    try {
+      callback(this.client)
+    } finally {
+      callbacks.depth -= 1
+    }
+  }
+
+  /** Closes the client after its replies so far. */
+  close(reason: string): void {
+    this.tell(client => client.close(reason))
+  }
+}

@@ -1,0 +1,29 @@
+// WATCH as a read: it finds what the keys are now, for EXEC to compare.
+
+import type { Ms } from '../../base/types.ts'
+import { keysOf } from '../../machine/keys-of.ts'
+import { OK, type Reply } from '../../machine/replies/reply.ts'
+import type { Query } from '../../replica/ports.ts'
+import type { Request } from '../dispatch/request.ts'
+import type { Shard } from '../ports.ts'
+import { tooManyWatched } from '../refusals.ts'
+import type { WorkMeter } from '../stats/work-meter.ts'
+import { Watch } from './watch.ts'
+
+export function watchQuery(
+  { session, argv, position, command }: Request,
+  { replica, machine }: Shard,
+  meter: WorkMeter,
+): Query<Reply> {
+  session.watch ??= new Watch()
+  const { watch } = session
+  watch.ask(session.replies.slot(position), replica.shard)
+  const { database } = argv
+  const keys = keysOf(command.spec, argv).map(arg => argv.latin1(arg))
+  const run = (now: Ms): Reply => {
+    meter.stop(command.spec, -1, null)
+    const known = keys.map(key => machine.watch(key, now, database))
+    return watch.note(known) ? OK : tooManyWatched
+  }
+  return { run: now => session.replyOf(() => run(now)) }
+}

@@ -1,0 +1,148 @@
+// The commands of `slotcast ctl` for groups, their pending entries and dead letters and single entries.
+
+import { GroupServiceService as groups } from '../../../gen/slotcast/v1/group_service.ts'
+import { StreamServiceService as streams } from '../../../gen/slotcast/v1/stream_service.ts'
+import type { AnyNode } from '../any-node.ts'
+import { type DeadLetter, deadLetterOf } from '../dead-letter.ts'
+import type { ControlCommand, ControlFlags } from '../flags.ts'
+import { type Names, withNames } from '../keyed.ts'
+import { refuse, show } from '../output/output.ts'
+import {
+  entryFacts,
+  groupFacts,
+  printDeadLetter,
+  printEntry,
+  printGroup,
+} from '../output/print-delivery.ts'
+import { pendingFacts, printPending } from '../output/print-queues.ts'
+import { parseId } from '../positions.ts'
+import { nextMark } from '../producer.ts'
+import { parseName, shownName } from '../shell-words.ts'
+import { parseCount, parseDuration } from '../values.ts'
+
+const PENDING_LISTED = '100'
+const PENDING_MAX = 10_000
+const LISTED = 20
+const LISTED_MAX = 1000
+/** Entries that one call of Browse or Redrive takes. */
+const PAGE = 1000
+/** A list ends early after so many bytes of payloads. */
+const LISTED_BYTES_MAX = 32 * 1024 * 1024
+
+export const DELIVERY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
+  group: ofGroup(group),
+  pending: ofGroup(pending),
+  'dead-letters': ofGroup(deadLetters),
+  entry,
+  redrive: ofGroup(redrive),
+}
+
+function ofGroup(
+  work: (flags: ControlFlags, cluster: AnyNode, names: Names) => Promise<void>,
+): ControlCommand {
+  return (flags, args) => withNames(flags, args, (cluster, names) => work(flags, cluster, names))
+}
+
+async function group(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
+  const facts = groupFacts(await cluster.askLeader(groups.describe, names))
+  show(flags, facts, () => printGroup(facts))
+}
+
+async function pending(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
+  const { after, minIdle, consumer = '' } = flags
+  const count = parseCount('--count', flags.count ?? PENDING_LISTED, PENDING_MAX)
+  const found = await cluster.askLeader(groups.pendingEntries, {
+    ...names,
+    minIdle: minIdle === undefined ? undefined : parseDuration('--min-idle', minIdle, 'ms'),
+    start: after === undefined ? '-' : `(${parseId(after)}`,
+    end: '+',
+    count: BigInt(count + 1),
+    consumer: parseName(consumer),
+  })
+  const entries = found.entries.slice(0, count)
+  const next = found.entries.length > count ? (entries.at(-1)?.id ?? null) : null
+  const isFiltered = after !== undefined || minIdle !== undefined || consumer !== ''
+  show(flags, { entries: entries.map(pendingFacts), next }, () =>
+    [
+      entries.length > 0
+        ? printPending(entries)
+        : `No ${isFiltered ? 'such ' : ''}entry is pending.`,
+      ...(next === null ? [] : [`There are more: add --after ${next}`]),
+    ].join('\n'),
+  )
+}
+
+function entry(flags: ControlFlags, [stream = '', id = '']: string[]): Promise<void> {
+  return withNames(flags, [stream], async (cluster, { key }) => {
+    const facts = entryFacts(await cluster.askLeader(streams.entry, { key, id }))
+    show(flags, facts, () => printEntry(facts))
+  })
+}
+
+async function deadLetters(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
+  const count = flags.count === undefined ? LISTED : parseCount('--count', flags.count)
+  if (count > LISTED_MAX) refuse(`--count is at most ${LISTED_MAX}; continue with --after`)
+  const { settings } = await cluster.askLeader(groups.describe, names)
+  const key = settings?.deadLetterKey ?? refuse('this group has no dead-letter stream')
+  const found: DeadLetter[] = []
+  let bytes = 0
+  let after: string | null = null
+  for await (const letter of lettersIn(cluster, key, flags.after ?? '')) {
+    // Several groups may share a dead-letter stream.
+    if (letter.stream !== names.key.toString() || letter.group !== names.group.toString()) continue
+    if (found.length === count || bytes > LISTED_BYTES_MAX) {
+      after = found.at(-1)?.id ?? null
+      break
+    }
+    found.push(letter)
+    for (const { name, value } of letter.fields) bytes += name.length + value.length
+  }
+  show(flags, { key, deadLetters: found, after }, () =>
+    [
+      ...found.map(printDeadLetter),
+      ...(found.length === 0
+        ? [`There are no dead letters of this group in ${shownName(key)}.`]
+        : []),
+      ...(after === null ? [] : [`There are more: add --after ${after}`]),
+    ].join('\n'),
+  )
+}
+
+async function* lettersIn(cluster: AnyNode, key: Buffer, after: string): AsyncIterable<DeadLetter> {
+  let pageToken = ''
+  do {
+    const request = { key, after, pageToken, pageSize: PAGE, filters: [] }
+    const page = await cluster.askLeader(streams.browse, request)
+    for (const entry of page.entries) {
+      const letter = deadLetterOf(entry)
+      if (letter !== null) yield letter
+    }
+    pageToken = page.nextPageToken
+  } while (pageToken !== '')
+}
+
+async function redrive(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
+  const count = flags.count === undefined ? Infinity : parseCount('--count', flags.count)
+  const dead = async () => Number((await cluster.askLeader(groups.describe, names)).dead)
+  // Entries that fail again meanwhile must not keep it going.
+  const before = await dead()
+  const wanted = Math.min(count, before)
+  // A call may find only the letters of other groups. The next one searches on behind them.
+  let missesLeft = Math.ceil(before / PAGE)
+  let redriven = 0
+  while (redriven < wanted) {
+    // With the mark, a call that is repeated after a change of leader moves nothing more.
+    const producer = nextMark()
+    const request = { ...names, count: Math.min(wanted - redriven, PAGE), producer }
+    const moved = Number((await cluster.askLeader(groups.redrive, request)).redriven)
+    if (moved === 0 && missesLeft === 0) break
+    if (moved === 0) missesLeft -= 1
+    redriven += moved
+  }
+  const left = await dead()
+  show(
+    flags,
+    { redriven, left },
+    () => `Redriven: ${redriven}. Left in the dead-letter stream: ${left}.`,
+  )
+}

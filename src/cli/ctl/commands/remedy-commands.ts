@@ -1,0 +1,152 @@
+// The commands of `slotcast ctl` that get a stuck group going. api/remedies.ts has the steps, as for the console.
+
+import { Remedies, RemedyRefused } from '../../../api/remedies.ts'
+import type { Outcome } from '../../../api/schemas/groups.ts'
+import { readBoolean } from '../../../config/quantities.ts'
+import { GroupSettings } from '../../../gen/slotcast/v1/delivery.ts'
+import { GroupServiceService as groups } from '../../../gen/slotcast/v1/group_service.ts'
+import type { ControlCommand, ControlFlags } from '../flags.ts'
+import { withNames } from '../keyed.ts'
+import { refuse, show } from '../output/output.ts'
+import { groupFacts, printGroup } from '../output/print-delivery.ts'
+import { safeText } from '../output/untrusted.ts'
+import { idBefore, isId, isWord, parseId } from '../positions.ts'
+import { nextMark } from '../producer.ts'
+import { runner } from '../runner.ts'
+import { nameWord, parseName, shownName } from '../shell-words.ts'
+import { parseCount, parseDuration } from '../values.ts'
+
+/** More than 100 years means until the pause is ended. */
+const ENDLESS = { seconds: 315_576_000_000n, nanos: 0 }
+const NO_TIME = { seconds: 0n, nanos: 0 }
+
+export const REMEDY_COMMANDS: Readonly<Record<string, ControlCommand>> = {
+  nack,
+  reject,
+  ack,
+  claim,
+  configure,
+  seek,
+}
+
+function nack(flags: ControlFlags, args: string[]): Promise<void> {
+  const ids = args.slice(2).map(parseId)
+  const { consumer } = flags
+  if (ids.length > 0 === (consumer !== undefined)) refuse('nack needs either IDs or --consumer')
+  const which = consumer === undefined ? { ids } : { consumer: parseName(consumer) }
+  return apply(flags, args, which.consumer, remedies => remedies.release(which))
+}
+
+function reject(flags: ControlFlags, args: string[]): Promise<void> {
+  const ids = args.slice(2).map(parseId)
+  return apply(flags, args, undefined, remedies => remedies.setAside(ids, flags.reason))
+}
+
+function claim(flags: ControlFlags, args: string[]): Promise<void> {
+  const to = parseName(args[2] ?? '')
+  const ids = args.slice(3).map(parseId)
+  const { from } = flags
+  if (ids.length > 0 === (from !== undefined)) refuse('claim needs either IDs or --from')
+  const which = from === undefined ? { ids } : { from: parseName(from) }
+  return apply(flags, args, which.from, remedies => remedies.claim(to, which))
+}
+
+/** Repeats a remedy until it is through. @param owner the consumer whose entries it takes, if any */
+function apply(
+  flags: ControlFlags,
+  args: string[],
+  owner: Buffer | undefined,
+  remedy: (remedies: Remedies) => Promise<Outcome>,
+): Promise<void> {
+  return withNames(flags, args, async (cluster, { key, group }) => {
+    const remedies = new Remedies(runner(cluster), key, group)
+    const round = () =>
+      remedy(remedies).catch((error: unknown) => {
+        throw error instanceof RemedyRefused ? refuse(safeText(error.message)) : error
+      })
+    const rounds = [await round()]
+    if (owner !== undefined && rounds[0]?.done === 0) {
+      const { consumers } = await cluster.askLeader(groups.listConsumers, { key, group })
+      if (!consumers.some(({ name }) => name.equals(owner)))
+        refuse(`${shownName(group)} has no consumer ${shownName(owner)}`)
+    }
+    // A consumer that lives gets new entries meanwhile.
+    for (let left = rounds[0]?.remaining ?? 0; left > 0; ) {
+      const next = await round()
+      rounds.push(next)
+      left = next.done === 0 ? 0 : Math.min(next.remaining, left - next.done)
+    }
+    report(flags, {
+      done: rounds.reduce((sum, { done }) => sum + done, 0),
+      remaining: rounds.at(-1)?.remaining ?? 0,
+      madeManaged: rounds.some(({ madeManaged }) => madeManaged),
+      text: rounds.map(({ text }) => text).join(' '),
+    })
+  })
+}
+
+/** Exit code 1 if no entry was found by its ID, which may be mistyped. */
+function report(flags: ControlFlags, outcome: Outcome): void {
+  show(flags, outcome, () => safeText(outcome.text))
+  if (outcome.done === 0 && flags.consumer === undefined && flags.from === undefined)
+    process.exitCode = 1
+}
+
+function ack(flags: ControlFlags, args: string[]): Promise<void> {
+  const ids = [...new Set(args.slice(2).map(parseId))]
+  return withNames(flags, args, async (cluster, names) => {
+    const request = { ...names, ids, producer: nextMark() }
+    const done = Number((await cluster.askLeader(groups.ack, request)).acknowledged)
+    // An acknowledgement does not tell that the group is missing.
+    if (done === 0) await cluster.askLeader(groups.describe, names)
+    const text = done === 0 ? 'No such entry is pending.' : `Acknowledged ${done} of ${ids.length}.`
+    report(flags, { done, remaining: 0, madeManaged: false, text })
+  })
+}
+
+function configure(flags: ControlFlags, args: string[]): Promise<void> {
+  const { lease, maxDeliveries: limit, pause, resume } = flags
+  if (pause && resume) refuse('--pause and --resume cannot be combined')
+  const settings = GroupSettings.create()
+  if (lease !== undefined)
+    settings.lease = isOff(lease) ? NO_TIME : parseDuration('--lease', lease, 'ms')
+  if (limit !== undefined)
+    settings.maxDeliveries = isOff(limit) ? 0 : parseCount('--max-deliveries', limit)
+  if (pause || resume) settings.pause = pause ? ENDLESS : NO_TIME
+  if (Object.values(settings).every(value => value === undefined))
+    refuse('configure needs one of --lease, --max-deliveries, --pause and --resume')
+  return withNames(flags, args, async (cluster, names) => {
+    await cluster.askLeader(groups.configure, {
+      ...names,
+      settings,
+      reset: false,
+      producer: nextMark(),
+    })
+    const facts = groupFacts(await cluster.askLeader(groups.describe, names))
+    show(flags, facts, () => printGroup(facts))
+  })
+}
+
+function isOff(text: string): boolean {
+  return readBoolean(text) === false
+}
+
+function seek(flags: ControlFlags, args: string[]): Promise<void> {
+  const [, , place = ''] = args
+  const id = isWord(place, 'end') ? '$' : isId(place) ? place : idBefore('seek', place, Date.now())
+  return withNames(flags, args, async (cluster, names) => {
+    const position = async () => {
+      const all = await cluster.askLeader(groups.listGroups, names)
+      return all.groups.find(({ name }) => name.equals(names.group))?.lastDeliveredId
+    }
+    const before = await position()
+    await cluster.askLeader(groups.setId, { ...names, id, producer: nextMark() })
+    const after = id === '$' ? await position() : parseId(id)
+    const undo = `${flags.invocation} seek ${nameWord(names.key)} ${nameWord(names.group)} ${before}`
+    show(
+      flags,
+      { position: after, before },
+      () => `The group continues after ${after}. \`${undo}\` undoes this.`,
+    )
+  })
+}

@@ -1,0 +1,81 @@
+// What is wrong with a group, with the commands of `slotcast ctl` that help.
+
+import type { AdminServiceListFindingsResponse } from '../../../gen/slotcast/v1/admin_service.ts'
+import type { Finding } from '../../../gen/slotcast/v1/queues.ts'
+import { nameWord, shownName } from '../shell-words.ts'
+import { bytesJson } from './output.ts'
+import { safeText } from './untrusted.ts'
+
+/** The arguments of `slotcast ctl`, in the order in which to run them. None if only a worker can help. */
+function remediesOf({ key, group, cause, consumer, entryId }: Finding): string[] {
+  const names = `${nameWord(key)} ${nameWord(group)}`
+  const owner = consumer === undefined ? entryId : `--consumer ${nameWord(consumer)}`
+  switch (cause) {
+    case 'silent-consumer':
+    case 'unacknowledged':
+      return [`nack ${names} ${owner}`]
+    case 'given-back':
+      return [`nack ${names} ${entryId}`]
+    case 'poison-entry':
+      return [
+        `tail ${nameWord(key)} --from ${entryId} --count 1 --no-follow`,
+        `reject ${names} ${entryId}`,
+      ]
+    case 'dead-letters':
+      return [`dead-letters ${names}`, `redrive ${names}`]
+    case 'paused':
+      return [`configure ${names} --resume`]
+    default:
+      return []
+  }
+}
+
+function commandsOf(finding: Finding, invocation: string): string[] {
+  return remediesOf(finding).map(words => `${invocation} ${safeText(words)}`)
+}
+
+/** What `--json` prints. */
+export function findingFacts(finding: Finding, invocation: string) {
+  const { key, group, consumer, entryId } = finding
+  return {
+    ...finding,
+    key: bytesJson(key),
+    group: bytesJson(group),
+    consumer: consumer === undefined ? null : bytesJson(consumer),
+    entryId: entryId || null,
+    commands: commandsOf(finding, invocation),
+  }
+}
+
+export function findingLine({ key, group, severity, text }: Finding): string {
+  const label = severity === 'stuck' ? 'Stuck' : 'Warning'
+  return `${label}: group ${shownName(group)} of ${shownName(key)}: ${safeText(text)}`
+}
+
+export function printFinding(finding: Finding, invocation: string): string {
+  return [
+    findingLine(finding),
+    `  ${safeText(finding.advice)}`,
+    ...commandsOf(finding, invocation).map(command => `    ${command}`),
+  ].join('\n')
+}
+
+/** `2 groups are stuck, 1 other needs a look.` */
+export function groupsVerdict({
+  stuck,
+  warnings,
+  missing,
+}: AdminServiceListFindingsResponse): string {
+  const first =
+    stuck === 0n
+      ? `No group is stuck${missing.length > 0 ? ' on the nodes that answer' : ''}`
+      : `${stuck} ${stuck === 1n ? 'group is' : 'groups are'} stuck`
+  if (warnings === 0n) return `${first}.`
+  return `${first}, ${warnings}${stuck === 0n ? '' : ' more'} ${warnings === 1n ? 'needs' : 'need'} attention.`
+}
+
+/** No line if all nodes have answered. */
+export function missingNote(missing: readonly string[]): string[] {
+  if (missing.length === 0) return []
+  return [`Note: no answer from ${safeText(missing.join(', '))}, so keys may be missing here.`]
+}

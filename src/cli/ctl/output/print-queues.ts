@@ -1,0 +1,92 @@
+// Streams, lists, groups and pending entries in the output of `slotcast ctl`. The facts are what `--json` prints.
+
+import { stateText } from '../../../api/display.ts'
+import type { PendingDelivery } from '../../../gen/slotcast/v1/group_service.ts'
+import type { GroupSummary, Queue } from '../../../gen/slotcast/v1/queues.ts'
+import { shownName } from '../shell-words.ts'
+import { ageText, bytesText, msOf, rateText } from '../values.ts'
+import { columns } from './columns.ts'
+import { findingFacts } from './findings.ts'
+import { bytesJson } from './output.ts'
+
+/** `oldestAt` is in Unix ms. null: unknown, or there is none. */
+export function queueFacts(queue: Queue) {
+  const { key, writeRate = null, oldestAt, state } = queue
+  return {
+    ...queue,
+    key: bytesJson(key),
+    writeRate,
+    oldestAt: msOf(oldestAt),
+    state: state || null,
+  }
+}
+
+/** @param nameMax longer names are cut */
+export function printQueues(queues: readonly Queue[], nameMax = Number.POSITIVE_INFINITY): string {
+  const rows = queues.map(queue => {
+    const name = shownName(queue.key)
+    const oldestAt = msOf(queue.oldestAt)
+    const ofGroups = (value: bigint): string => (queue.groupCount === 0n ? '-' : `${value}`)
+    return [
+      name.length > nameMax ? `${name.slice(0, nameMax - 1).toWellFormed()}…` : name,
+      queue.type,
+      `${queue.length}`,
+      rateText(queue.writeRate),
+      bytesText(queue.bytes),
+      ageText(oldestAt === null ? null : Date.now() - oldestAt),
+      ofGroups(queue.groupCount),
+      ofGroups(queue.lag),
+      ofGroups(queue.pending),
+      stateText(queue.state, queue.deliveryRate) || '-',
+    ]
+  })
+  return columns(
+    'NAME TYPE LENGTH> IN/S> SIZE> OLDEST> GROUPS> LAG> PENDING> STATE'.split(' '),
+    rows,
+  )
+}
+
+export function summaryFacts({ oldestPending, ...summary }: GroupSummary, invocation: string) {
+  return {
+    ...summary,
+    key: bytesJson(summary.key),
+    group: bytesJson(summary.group),
+    oldestPendingMs: msOf(oldestPending),
+    deliveryRate: summary.deliveryRate ?? null,
+    findings: summary.findings.map(finding => findingFacts(finding, invocation)),
+  }
+}
+
+export function printGroups(groups: readonly GroupSummary[]): string {
+  const rows = groups.map(group => [
+    shownName(group.group),
+    stateText(group.state, group.deliveryRate),
+    `${group.lag}`,
+    `${group.pending}`,
+    ageText(msOf(group.oldestPending)),
+    `${group.consumers}`,
+    rateText(group.deliveryRate),
+    `${group.deadLetters}`,
+    group.lastDeliveredId,
+  ])
+  return columns(
+    'GROUP STATE LAG> PENDING> OLDEST> CONSUMERS> OUT/S> DEAD> POSITION'.split(' '),
+    rows,
+  )
+}
+
+/** An entry that was given back has neither a consumer nor an idle time. */
+export function pendingFacts({ id, consumer, idle, deliveryCount }: PendingDelivery) {
+  const owner = idle === undefined ? null : bytesJson(consumer)
+  return { id, consumer: owner, idleMs: msOf(idle), deliveries: deliveryCount }
+}
+
+export function printPending(entries: readonly PendingDelivery[]): string {
+  const rows = entries.map(({ id, consumer, idle, deliveryCount }) => [
+    id,
+    idle === undefined ? '-' : shownName(consumer),
+    ageText(msOf(idle)),
+    `${deliveryCount}`,
+  ])
+  return columns(['ID', 'CONSUMER', 'IDLE>', 'DELIVERIES>'], rows)
+}

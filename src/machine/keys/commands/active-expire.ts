@@ -1,0 +1,24 @@
+// The command that removes expired keys. Only leaders propose it.
+//
+// It names keys, and removes those that have expired at the time of its entry. So a key whose expiry was
+// extended in the meantime stays.
+
+import type { Argv } from '../../../base/argv.ts'
+import { asIs, command } from '../../commands/facts.ts'
+import { OK } from '../../replies/reply.ts'
+
+/** Logs contain this name, so it cannot change. */
+const NAME = 'slotcast.bury'
+
+export const expireDueKeys = command(NAME, {
+  parse: asIs,
+  apply(state, argv) {
+    for (let i = 1; i < argv.count; i += 1) state.expireDue(argv.latin1(i))
+    return OK
+  },
+})
+
+/** Fills `argv` with the command for `keys` (latin1). */
+export function activeExpireCommand(argv: Argv, keys: readonly string[]): void {
+  argv.assign([NAME, ...keys.map(key => Buffer.from(key, 'latin1'))])
+}

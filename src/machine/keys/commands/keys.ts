@@ -1,0 +1,119 @@
+// Commands on keys with values of any type: DEL, EXISTS, TYPE, KEYS, SCAN and others.
+//
+// Each works on one shard. The broker runs commands on all keys (DBSIZE, KEYS, SCAN, FLUSHALL) on each
+// shard and merges the replies.
+
+import type { Argv } from '../../../base/argv.ts'
+import { type CommandSpec, isError } from '../../command.ts'
+import { command, firstKey } from '../../commands/facts.ts'
+import { Matcher, parseScanOptions } from '../../commands/scan-options.ts'
+import { readGlob } from '../../glob.ts'
+import {
+  array,
+  bulk,
+  type ErrorReply,
+  fail,
+  integer,
+  NULL,
+  OK,
+  type Reply,
+  syntaxError,
+  text,
+} from '../../replies/reply.ts'
+import type { Keyspace } from '../keyspace.ts'
+import { deleteKey } from './deletion.ts'
+
+function keyWords(argv: Argv): string[] {
+  const keys: string[] = []
+  for (let i = 1; i < argv.count; i += 1) keys.push(argv.latin1(i))
+  return keys
+}
+
+function keyReply(key: string): Reply {
+  return bulk(Buffer.from(key, 'latin1'))
+}
+
+function deleteKeys(state: Keyspace, keys: readonly string[]): Reply {
+  let deleted = 0
+  for (const key of keys) if (deleteKey(state, key)) deleted += 1
+  return integer(deleted)
+}
+
+const invalidCursor = fail('ERR invalid cursor')
+const CURSOR = /^[0-9]{1,20}$/
+
+function parseFlush(argv: Argv): null | ErrorReply {
+  if (argv.count === 1) return null
+  if (argv.count === 2 && (argv.is(1, 'ASYNC') || argv.is(1, 'SYNC'))) return null
+  return syntaxError
+}
+
+function flush(databases: readonly Keyspace[]): Reply {
+  for (const database of databases) database.clear()
+  return OK
+}
+
+export const keyCommands: readonly CommandSpec[] = [
+  command('dbsize', { parse: () => null, query: state => integer(state.size) }),
+  command('del', { parse: keyWords, apply: deleteKeys }),
+  command('exists', {
+    parse: keyWords,
+    query: (state, keys) => integer(keys.filter(key => state.noteRead(key)).length),
+  }),
+  command('flushall', { parse: parseFlush, apply: state => flush(state.databases) }),
+  command('flushdb', { parse: parseFlush, apply: state => flush([state]) }),
+  command('keys', {
+    parse: argv => (argv.length(1) === 1 && argv.is(1, '*') ? null : readGlob(argv.latin1(1))),
+    query(state, pattern, at) {
+      const { room } = at
+      const matcher = new Matcher(state, pattern, at)
+      const found: Reply[] = []
+      state.scan(0, Number.POSITIVE_INFINITY, key => {
+        if (room.isSpent) return
+        if (matcher.fitsKey(key) && room.item(key.length)) found.push(keyReply(key))
+      })
+      return matcher.checked(array(found))
+    },
+  }),
+  command('randomkey', {
+    parse: () => null,
+    query(state, _args, at) {
+      const key = state.random(at.prng, at.kept)
+      return key === null ? NULL : keyReply(key)
+    },
+  }),
+  command('scan', {
+    parse(argv) {
+      const word = argv.latin1(1)
+      if (!CURSOR.test(word)) return invalidCursor
+      const options = parseScanOptions(argv, 2, true)
+      return isError(options) ? options : { ...options, cursor: Number(word) }
+    },
+    query(state, args, at) {
+      const { room } = at
+      const matcher = new Matcher(state, args.pattern, at)
+      const found: Reply[] = []
+      const next = state.scan(args.cursor, args.count, (key, type) => {
+        if (room.isSpent || (args.type !== null && args.type !== type)) return
+        if (matcher.fitsKey(key) && room.item(key.length)) found.push(keyReply(key))
+      })
+      return matcher.checked(array([text(String(next)), array(found)]))
+    },
+  }),
+  command('touch', {
+    parse: keyWords,
+    query(state, keys) {
+      const found = keys.filter(key => state.noteRead(key))
+      for (const key of found) state.leaveIdle(key, 0)
+      return integer(found.length)
+    },
+  }),
+  command('type', {
+    parse: firstKey,
+    query(state, key) {
+      state.noteRead(key)
+      return { kind: 'simple', text: state.peek(key)?.type ?? 'none' }
+    },
+  }),
+  command('unlink', { parse: keyWords, apply: deleteKeys }),
+]

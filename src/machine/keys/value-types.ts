@@ -1,0 +1,40 @@
+// The class of each value type, and how a snapshot's parts become a value again.
+
+import type { Builder } from '../encoding/part.ts'
+import { type Hash, HashBuilder } from '../hash/hash.ts'
+import type { List } from '../list/list.ts'
+import { ListBuilder } from '../list/list-builder.ts'
+import { type MemberSet, MemberSetBuilder } from '../set/member-set.ts'
+import type { Stream } from '../stream/stream.ts'
+import { StreamBuilder } from '../stream/stream-builder.ts'
+import { type Text, TextBuilder } from '../string/text.ts'
+import type { SortedSet } from '../zset/sorted-set.ts'
+import { SortedSetBuilder } from '../zset/sorted-set-builder.ts'
+import { VALUE_TYPES, type Value, type ValueType } from './value.ts'
+
+export type Values = {
+  stream: Stream
+  list: List
+  set: MemberSet
+  string: Text
+  hash: Hash
+  zset: SortedSet
+}
+
+/** A value of any type, as a union discriminated by `type`. */
+export type AnyValue = Values[ValueType]
+
+const BUILDERS: { readonly [T in ValueType]: () => Builder<Values[T]> } = {
+  stream: () => new StreamBuilder(),
+  list: () => new ListBuilder(),
+  set: () => new MemberSetBuilder(),
+  string: () => new TextBuilder(),
+  hash: () => new HashBuilder(),
+  zset: () => new SortedSetBuilder(),
+}
+
+/** @returns null if this build does not know the type */
+export function builderOf(number: number): Builder<Value> | null {
+  const type = VALUE_TYPES[number]
+  return type === undefined ? null : BUILDERS[type]()
+}

@@ -1,0 +1,376 @@
+// Producer sessions: a producer's repeated command gets its first reply and changes nothing.
+//
+// A producer numbers its commands. Each shard sees only some of the numbers, so gaps are normal, and
+// numbers may come out of order, because a refused command is sent again after later ones. A shard
+// remembers the last replies of each producer:
+//
+//   number is remembered          returns the first reply, applies nothing
+//   number is at or below `floor` the reply was forgotten: INDOUBT
+//   any other number              applies the command and remembers its reply
+//   higher epoch                  the producer has restarted: its older replies are dropped
+//   lower epoch                   refused: a newer process uses this producer's id
+//
+// A waiting command has no reply yet. It is applied when it runs again, even if its number is below
+// the floor by then. A limited number of waiting commands is remembered per producer.
+//
+// The floor is the highest number whose reply was dropped. All limits are deterministic:
+//
+//   replies per producer, and their bytes   drops the producer's oldest replies, but always keeps the last one
+//   bytes of all replies and waits          shortens first the producers above REPLY_BYTES_MAX, then those above
+//                                           an equal share; each time the one silent for the longest first
+//   number of producers                     drops the one silent for the longest, unless it may still repeat a
+//                                           command: then a new producer is refused
+//
+// One user cannot take the places of all others: it gets a new producer only while it has fewer than
+// PLACES_SHARE times as many as there are places left.
+//
+// Entries of the first release (first-release.ts) have its limits: fewer producers, none of which is refused or has a
+// time, replies that count without their overhead, and no limit on their sum.
+
+import type { Reader, Writer } from '../../base/bytes.ts'
+import { ownerOf } from '../../base/producer-mark.ts'
+import type { Index, Ms, Slot } from '../../base/types.ts'
+import { NO_SLOT } from '../keys/key-record.ts'
+import { fail, type Reply } from '../replies/reply.ts'
+import { readReply } from '../replies/reply-codec.ts'
+import { KeptReplies, type SlotFilter } from './kept-replies.ts'
+
+/** Replies remembered per producer: more than it has commands in flight. */
+const REPLIES_MAX = 1024
+/** Encoded bytes of the replies remembered per producer. */
+const REPLY_BYTES_MAX = 256 * 1024
+/** Waiting commands remembered per producer. */
+const WAITING_MAX = 256
+/** Bytes of the replies and waits remembered of all producers. */
+export const ALL_REPLY_BYTES_MAX = 64 * 1024 * 1024
+/** Share of the limit that is left after shortening, so that this work is rare. */
+const RELIEVED_SHARE = 7 / 8
+/** Producers remembered per shard, if they belong to one user. */
+export const PRODUCERS_MAX = 65_536
+const FIRST_RELEASE_PRODUCERS_MAX = 4096
+const PLACES_SHARE = 8
+/** The same for all users together. */
+const PLACES = PRODUCERS_MAX + PRODUCERS_MAX / PLACES_SHARE
+/** How long a producer is remembered after its last command: within this time it may repeat one. */
+export const PRODUCER_KEPT_MS: Ms = 10 * 60_000
+/** Memory per waiting command, as measured. */
+const WAIT_BYTES = 24
+
+export const staleEpoch = fail('ERR producer epoch is older than the one this producer began')
+export const forgotten = fail(
+  'INDOUBT the reply to this producer sequence is no longer remembered, the command may have been applied',
+)
+export const sequenceTooLarge = fail('ERR producer sequence is out of range')
+
+export const tooManyProducers = fail(
+  `TRYAGAIN the shard remembers too many producers of this user, all of them of the last ${PRODUCER_KEPT_MS / 60_000} minutes`,
+)
+
+export class ProducerState {
+  readonly id: string
+  epoch: number
+  /** Highest number whose reply was dropped; -1: none was. */
+  floor = -1
+  /** Time of the entry with its last command; 0: unknown, as in the first release. */
+  heardAt: Ms = 0
+  /** The last entry of the first release with a command of it. No snapshot needs it, since it ends with an entry. */
+  heardIn: Index = 0
+  replies = new KeptReplies()
+  /** Numbers and slots of commands that had to wait, in order. Some of their clients may have left. */
+  readonly waiting = new Map<number, Slot>()
+  bytes = 0
+
+  constructor(id: string, epoch: number) {
+    this.id = id
+    this.epoch = epoch
+  }
+}
+
+/** Must see a producer before it changes: a cut. */
+export interface ProducerGuard {
+  beforeProducer(producer: ProducerState): void
+}
+
+export class ProducerSessions {
+  /** By id, the one silent for the longest first. */
+  readonly #producers = new Map<string, ProducerState>()
+  /** How many of them each user has. */
+  readonly #counts = new Map<string, number>()
+  readonly #guards: ProducerGuard[] = []
+  /** Bytes of all remembered replies and waits. */
+  bytes = 0
+  /** Index of the entry with the current command, if the first release's limits hold for it; otherwise 0. */
+  firstReleaseEntry: Index = 0
+  readonly #repliesMax: number
+  readonly #bytesMax: number
+
+  /** @param scale multiplies the limits of replies per producer */
+  constructor(scale = 1) {
+    this.#repliesMax = scale * REPLIES_MAX
+    this.#bytesMax = scale * REPLY_BYTES_MAX
+  }
+
+  get size(): number {
+    return this.#producers.size
+  }
+
+  /** Producers, the one silent for the longest first. */
+  producers(): ProducerState[] {
+    return [...this.#producers.values()]
+  }
+
+  /**
+   * Looks up a command before it is applied.
+   *
+   * @returns a reply: return it and do not apply the command; or the producer, for `remember`
+   */
+  begin(id: string, epoch: number, sequence: number, now: Ms): Reply | ProducerState {
+    let producer = this.#producers.get(id)
+    if (producer !== undefined && epoch < producer.epoch) return staleEpoch
+    if (this.firstReleaseEntry > 0) producer = this.#enterAsFirstRelease(id, epoch)
+    else if (producer === undefined && !this.#hasRoom(ownerOf(id), now)) return tooManyProducers
+    else if (producer?.epoch !== epoch || producer.heardAt !== now)
+      producer = this.enter(id, epoch, now)
+    const kept = producer.replies.get(sequence)
+    if (kept !== null) return kept
+    const isForgotten = sequence <= producer.floor && !producer.waiting.has(sequence)
+    return isForgotten ? forgotten : producer
+  }
+
+  /** The session for a command that was accepted, here or by the source of a move. */
+  enter(id: string, epoch: number, now: Ms): ProducerState {
+    let producer = this.#producers.get(id)
+    if (producer?.epoch !== epoch) {
+      if (producer !== undefined) this.#forget(producer)
+      producer = new ProducerState(id, epoch)
+      producer.heardAt = now
+      this.#add(producer)
+    } else if (producer.heardAt !== now) {
+      this.#beforeChange(producer)
+      producer.heardAt = now
+      this.#producers.delete(id)
+      this.#producers.set(id, producer)
+    }
+    return producer
+  }
+
+  #enterAsFirstRelease(id: string, epoch: number): ProducerState {
+    const producer = this.enter(id, epoch, 0)
+    if (producer.heardIn === this.firstReleaseEntry) return producer
+    producer.heardIn = this.firstReleaseEntry
+    this.#producers.delete(id)
+    this.#producers.set(id, producer)
+    for (const oldest of this.#producers.values()) {
+      if (this.#producers.size <= FIRST_RELEASE_PRODUCERS_MAX) break
+      this.#forget(oldest)
+    }
+    return producer
+  }
+
+  /** Records that a command waits and will run again. */
+  noteWait(producer: ProducerState, sequence: number, slot: Slot = NO_SLOT): void {
+    const { waiting } = producer
+    if (waiting.has(sequence)) return
+    this.#beforeChange(producer)
+    waiting.set(sequence, slot)
+    this.#count(producer, WAIT_BYTES)
+    if (waiting.size > WAITING_MAX) this.#dropWait(producer)
+    if (this.bytes > ALL_REPLY_BYTES_MAX) this.#relieve()
+  }
+
+  /** Keeps the first reply to a command. */
+  remember(producer: ProducerState, sequence: number, reply: Reply, slot: Slot = NO_SLOT): void {
+    if (this.#guards.length > 0) this.#beforeChange(producer)
+    if (producer.waiting.size > 0 && producer.waiting.delete(sequence))
+      this.#count(producer, -WAIT_BYTES)
+    this.#count(producer, producer.replies.add(sequence, reply, slot))
+    this.#shorten(producer)
+  }
+
+  #shorten(producer: ProducerState): void {
+    while (producer.replies.size > 1) {
+      if (producer.replies.size <= this.#repliesMax && this.#fits(producer)) break
+      this.#dropReply(producer)
+    }
+    if (this.bytes > ALL_REPLY_BYTES_MAX) this.#relieve()
+  }
+
+  #fits({ bytes, replies }: ProducerState): boolean {
+    if (bytes <= this.#bytesMax) return true
+    return this.firstReleaseEntry > 0 && replies.firstReleaseBytes() <= this.#bytesMax
+  }
+
+  /** Adds the sessions of a ledger, which had all commands for `slots`. The higher epoch and the higher floor hold. */
+  merge(ledger: ProducerSessions, slots: SlotFilter, now: Ms): void {
+    this.firstReleaseEntry = 0
+    for (const theirs of ledger.#producers.values()) {
+      const ours = this.#producers.get(theirs.id)
+      if (ours === undefined) {
+        // A producer that may repeat a command is kept even if there is no room.
+        if (!this.#hasRoom(ownerOf(theirs.id), now) && now - theirs.heardAt >= PRODUCER_KEPT_MS)
+          continue
+      } else if (ours.epoch > theirs.epoch) continue
+      const both = this.enter(theirs.id, theirs.epoch, Math.max(theirs.heardAt, ours?.heardAt ?? 0))
+      this.#mergeInto(both, theirs, slots)
+    }
+  }
+
+  #mergeInto(ours: ProducerState, theirs: ProducerState, slots: SlotFilter): void {
+    this.#beforeChange(ours)
+    const { waiting } = ours
+    let replyBytes = ours.bytes - waiting.size * WAIT_BYTES
+    // Most ledgers have only replies that the shard would have forgotten by now.
+    if (theirs.replies.hasAbove(ours.floor)) {
+      const { replies } = ours
+      ours.replies = new KeptReplies()
+      replyBytes = ours.replies.addBoth(theirs.replies, replies)
+    }
+    ours.floor = Math.max(ours.floor, theirs.floor)
+    // A wait from before its slot left may have been served elsewhere, and must not pass the floor again.
+    for (const [sequence, slot] of waiting)
+      if (slot === NO_SLOT || slots.has(slot)) waiting.delete(sequence)
+    for (const [sequence, slot] of theirs.waiting) if (slots.has(slot)) waiting.set(sequence, slot)
+    this.#count(ours, replyBytes + waiting.size * WAIT_BYTES - ours.bytes)
+    while (waiting.size > WAITING_MAX) this.#dropWait(ours)
+    this.#shorten(ours)
+  }
+
+  /** Drops replies and waits until the total is back at RELIEVED_SHARE of its limit. */
+  #relieve(): void {
+    if (this.firstReleaseEntry > 0) return
+    const relieved = ALL_REPLY_BYTES_MAX * RELIEVED_SHARE
+    for (const most of [REPLY_BYTES_MAX, relieved / this.#producers.size])
+      for (const producer of this.#producers.values()) {
+        if (this.bytes <= relieved) return
+        if (producer.bytes <= most) continue
+        this.#beforeChange(producer)
+        while (producer.bytes > most)
+          if (producer.replies.size > 0) this.#dropReply(producer)
+          else this.#dropWait(producer)
+      }
+  }
+
+  /** Drops the oldest reply. */
+  #dropReply(producer: ProducerState): void {
+    producer.floor = Math.max(producer.floor, producer.replies.oldest)
+    this.#count(producer, -producer.replies.shift())
+  }
+
+  /** Drops the oldest wait. */
+  #dropWait(producer: ProducerState): void {
+    for (const sequence of producer.waiting.keys()) {
+      producer.waiting.delete(sequence)
+      this.#count(producer, -WAIT_BYTES)
+      return
+    }
+  }
+
+  #count(producer: ProducerState, bytes: number): void {
+    producer.bytes += bytes
+    this.bytes += bytes
+  }
+
+  /** Makes room for one more producer of a user, if necessary by dropping those that can no longer repeat a command. */
+  #hasRoom(owner: string, now: Ms): boolean {
+    while (this.#isFullFor(owner)) {
+      const [oldest] = this.#producers.values()
+      if (oldest === undefined || now - oldest.heardAt < PRODUCER_KEPT_MS) return false
+      this.#forget(oldest)
+    }
+    return true
+  }
+
+  #isFullFor(owner: string): boolean {
+    return (this.#counts.get(owner) ?? 0) >= PLACES_SHARE * (PLACES - this.#producers.size)
+  }
+
+  #add(producer: ProducerState): void {
+    this.#producers.set(producer.id, producer)
+    this.#countFor(producer, 1)
+  }
+
+  #forget(producer: ProducerState): void {
+    this.#producers.delete(producer.id)
+    this.#countFor(producer, -1)
+    this.bytes -= producer.bytes
+  }
+
+  #countFor({ id }: ProducerState, more: 1 | -1): void {
+    const owner = ownerOf(id)
+    const count = (this.#counts.get(owner) ?? 0) + more
+    if (count === 0) this.#counts.delete(owner)
+    else this.#counts.set(owner, count)
+  }
+
+  #beforeChange(producer: ProducerState): void {
+    for (const guard of this.#guards) guard.beforeProducer(producer)
+  }
+
+  /** Adds a producer from a snapshot. Call it in the snapshot's order. */
+  adopt(producer: ProducerState): void {
+    this.#add(producer)
+    this.bytes += producer.bytes
+  }
+
+  guard(guard: ProducerGuard): void {
+    this.#guards.push(guard)
+  }
+
+  unguard(guard: ProducerGuard): void {
+    const i = this.#guards.indexOf(guard)
+    if (i >= 0) this.#guards.splice(i, 1)
+  }
+}
+
+/** @param slots writes the replies and waits for these, each with its slot; null: all, without slots */
+export function writeProducer(
+  writer: Writer,
+  producer: ProducerState,
+  slots: SlotFilter | null = null,
+): void {
+  writer.latin1(producer.id)
+  writer.varint(producer.epoch)
+  writer.varint(producer.heardAt)
+  writer.signed(producer.floor)
+  producer.replies.write(writer, slots)
+  const waiting = [...producer.waiting].filter(([, slot]) => slots?.has(slot) ?? true)
+  writer.varint(waiting.length)
+  for (const [sequence, slot] of waiting) {
+    writer.varint(sequence)
+    if (slots !== null) writer.signed(slot)
+  }
+}
+
+/**
+ * @param hasWaiting whether the snapshot has waiting commands: old ones do not
+ * @param hasTime    whether it has the time of the last command: old ones have an entry's index instead
+ * @param hasSlots   whether replies and waits have their slots
+ */
+export function readProducer(
+  reader: Reader,
+  hasWaiting: boolean,
+  hasTime: boolean,
+  hasSlots = false,
+): ProducerState {
+  const readSlot = () => (hasSlots ? Number(reader.signed()) : NO_SLOT)
+  const id = reader.latin1()
+  const producer = new ProducerState(id, reader.count())
+  const heard = reader.count()
+  if (hasTime) producer.heardAt = heard
+  producer.floor = Number(reader.signed())
+  for (let left = reader.count(); left > 0; left -= 1) {
+    const sequence = reader.count()
+    const slot = readSlot()
+    producer.bytes += producer.replies.add(sequence, readReply(reader), slot)
+  }
+  if (!hasWaiting) return producer
+  for (let left = reader.count(); left > 0; left -= 1)
+    producer.waiting.set(reader.count(), readSlot())
+  producer.bytes += producer.waiting.size * WAIT_BYTES
+  return producer
+}
+
+/** Whether `begin` returned a reply. */
+export function isKnown(value: Reply | ProducerState): value is Reply {
+  return !(value instanceof ProducerState)
+}

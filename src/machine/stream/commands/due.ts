@@ -1,0 +1,100 @@
+// The commands that a leader proposes when the alarm of a stream rings (delivery/alarm-clock.ts).
+//
+//   slotcast.due    key tasks [FULL]      ends leases and entries, and trims. FULL: recurring entries wait
+//   slotcast.plan   key id unix-ms        sets the next occurrence of a cron entry; -1: there is none
+//   slotcast.forget key group name ...    deletes consumers that have been silent for CONSUMERTTL
+//
+// Each does only what is due at the time of its entry, so it may come late or twice. Logs contain these names, so they
+// cannot change.
+
+import { Argv } from '../../../base/argv.ts'
+import type { Ms } from '../../../base/types.ts'
+import type { CommandSpec } from '../../command.ts'
+import { asIs, command } from '../../commands/facts.ts'
+import { parseInteger } from '../../integers.ts'
+import { EVENT } from '../../keys/key-events.ts'
+import { OK } from '../../replies/reply.ts'
+import { endEntries, plan } from '../delivery/ending.ts'
+import { UNPLANNED } from '../delivery/ends.ts'
+import { endLeases, type Managed, managedOf } from '../delivery/failing.ts'
+import { readNotes } from '../delivery/notes.ts'
+import { TIME_MAX } from '../delivery/recurrence.ts'
+import { type Step, stepOn, TaskBudget } from '../delivery/step.ts'
+import { alarmAt, upkeep } from '../delivery/upkeep.ts'
+import type { Group } from '../groups/group.ts'
+import { parseId } from '../id-text.ts'
+import { Stream } from '../stream.ts'
+import { formatId, type StreamId } from '../stream-id.ts'
+
+const DUE = 'slotcast.due'
+const PLAN = 'slotcast.plan'
+const FORGET = 'slotcast.forget'
+
+const bytesOf = (name: string): Buffer => Buffer.from(name, 'latin1')
+
+export function dueCommand(key: string, tasks: number, isFull: boolean): Argv {
+  return Argv.from([DUE, bytesOf(key), String(tasks), ...(isFull ? ['FULL'] : [])])
+}
+
+export function planCommand(key: string, id: StreamId, at: Ms | null): Argv {
+  return Argv.of(PLAN, bytesOf(key), formatId(id), String(at ?? -1))
+}
+
+export function forgetCommand(key: string, group: string, consumers: readonly string[]): Argv {
+  return Argv.from([FORGET, ...[key, group, ...consumers].map(bytesOf)])
+}
+
+/** A command on the stream in word 1. Afterwards the stream's readers run again, and its alarm is exact. */
+function alarmCommand(name: string, run: (step: Step, argv: Argv) => void): CommandSpec {
+  return command(name, {
+    parse: asIs,
+    apply(state, argv, at) {
+      const key = argv.latin1(1)
+      const stream = state.stream(key)
+      if (!(stream instanceof Stream)) return OK
+      run(stepOn(state, key, stream, at), argv)
+      state.wake(key)
+      // A stream with more to do comes after the others that are due.
+      state.alarms.set(key, Math.max(at.now, alarmAt(stream, at.now, at.electedAt)))
+      return OK
+    },
+  })
+}
+
+function runDue(unbounded: Step, argv: Argv): void {
+  const step = { ...unbounded, budget: new TaskBudget(Number(parseInteger(argv, 2) ?? 0)) }
+  const { groups } = step.stream
+  for (const [name] of groups.managed)
+    endLeases(step, managedOf(name, groups.get(name) as Group) as Managed, 'alarm')
+  endEntries(step, argv.count > 3 ? 'no-growth' : 'all')
+  upkeep(step)
+}
+
+function runPlan(step: Step, argv: Argv): void {
+  const id = parseId(argv, 2)
+  const ends = step.stream.delivery?.ends
+  if (id === null || ends?.of(id)?.at !== UNPLANNED) return
+  const at = Number(parseInteger(argv, 3) ?? -1)
+  const entry = step.stream.get(id)
+  const noted = entry === null ? null : readNotes(entry)
+  if (noted === null || at < 0 || at > TIME_MAX) ends.remove(id)
+  else plan(step, id, noted, at)
+}
+
+function runForget({ state, key, stream, at }: Step, argv: Argv): void {
+  const group = stream.groups.get(argv.latin1(2))
+  const ttl = group?.management?.settings.consumerTtl ?? 0
+  if (group === undefined || ttl === 0) return
+  for (let i = 3; i < argv.count; i += 1) {
+    const consumer = group.consumer(argv.latin1(i))
+    if (consumer === null || consumer.pendingCount > 0 || consumer.seenTime + ttl > at.now) continue
+    group.deleteConsumer(consumer.name)
+    state.notify(EVENT.STREAM, 'xgroup-delconsumer', key)
+  }
+}
+
+export const alarmCommands: readonly CommandSpec[] = [
+  alarmCommand(DUE, runDue),
+  alarmCommand(PLAN, runPlan),
+  alarmCommand(FORGET, runForget),
+]

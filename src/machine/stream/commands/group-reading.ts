@@ -1,0 +1,182 @@
+// The ways in which XREADGROUP reads one stream: claims, new entries, and the consumer's history.
+
+import type { ApplyContext } from '../../command.ts'
+import { array, integer, NULL_ARRAY, type Reply } from '../../replies/reply.ts'
+import { type Growth, indexBytes, PENDING_BYTES } from '../delivery/growth.ts'
+import type { Sieve } from '../delivery/sieve.ts'
+import type { Consumer, Group } from '../groups/group.ts'
+import { entriesReadAt, hasTombstoneFrom, increment } from '../groups/lag.ts'
+import { PENDING_COUNT } from '../groups/pending.ts'
+import { entryReply, type Stream, type StreamEntry } from '../stream.ts'
+import { compareIds, type Half, type StreamId } from '../stream-id.ts'
+import type { ReadBudget } from './read-budget.ts'
+
+/** Approximate bytes of the two numbers after an entry. Constant, because the exact size depends on the time. */
+export const CLAIM_NUMBERS_BYTES = 16
+
+export type Reading = {
+  readonly stream: Stream
+  readonly group: Group
+  readonly consumer: Consumer
+  /** Most entries from this stream. */
+  count: number
+  readonly budget: ReadBudget
+  readonly growth: Growth
+  readonly at: ApplyContext
+}
+
+type Claimable = { readonly entry: StreamEntry; readonly idle: number; readonly count: Half }
+
+/** An entry in a reply with CLAIM: with its idle time and number of deliveries before this one. */
+export function claimReply(reply: Reply, idle: number, count: Half): Reply {
+  return reply.kind === 'array' ? array([...reply.items, integer(idle), integer(count)]) : reply
+}
+
+/**
+ * What the visitor of `due` returns for a pending entry that is not in the stream.
+ *
+ * @returns null: it is gone for good; true: it may be added again, because XSETID has set the last ID back
+ */
+function passingOver(id: StreamId, stream: Stream): true | null {
+  return compareIds(id, stream.lastId) > 0 ? true : null
+}
+
+/**
+ * Gives the consumer the pending entries that were idle for `minIdle` ms, oldest delivery first. Entries
+ * that were deleted from the stream are skipped.
+ */
+export function claimIdle(reading: Reading, minIdle: number): Reply[] {
+  const { stream, group, consumer, count, budget, at } = reading
+  const found: Claimable[] = []
+  group.due(at.now - minIdle, stream.setBacks, id => {
+    if (found.length >= count || budget.isSpent) return false
+    const entry = stream.get(id)
+    if (entry === null) return passingOver(id, stream)
+    group.pending.seek(id)
+    budget.add(id, entry.bounds, CLAIM_NUMBERS_BYTES)
+    const idle = Math.max(0, at.now - group.timeHere())
+    found.push({ entry, idle, count: group.pending.wide(PENDING_COUNT) })
+    return true
+  })
+  for (const { entry } of found) {
+    group.pending.seek(entry.id)
+    group.claim(entry.id, consumer, at.now, group.countHere())
+  }
+  if (found.length > 0) consumer.activeTime = at.now
+  if (at.counters !== null) at.counters.deliveries.again += found.length
+  if (!at.asked) return found.map(() => NULL_ARRAY)
+  return found.map(({ entry, idle, count: before }) =>
+    claimReply(entryReply(entry.id, entry.bytes, entry.bounds), idle, before),
+  )
+}
+
+/** When `claimIdle` will find an entry if nothing else changes; null: never. */
+export function nextDue(
+  { stream, group }: Pick<Reading, 'stream' | 'group'>,
+  minIdle: number,
+): number | null {
+  let due: number | null = null
+  group.due(Number.POSITIVE_INFINITY, stream.setBacks, id => {
+    if (!stream.has(id)) return passingOver(id, stream)
+    group.pending.seek(id)
+    due = group.timeHere() + minIdle
+    return false
+  })
+  return due
+}
+
+/** What a replica without the client returns for the entries that it delivered. */
+const SOME_ENTRIES: readonly Reply[] = [NULL_ARRAY]
+
+/**
+ * Delivers entries that are new to the group.
+ *
+ * @param asClaim whether entries have the two numbers of claimed ones
+ * @param sieve   decides for each entry; null: all are delivered
+ */
+export function deliverNew(
+  reading: Reading,
+  noAck: boolean,
+  asClaim: boolean,
+  sieve: Sieve | null = null,
+): readonly Reply[] {
+  const { stream, group, consumer, count, budget, growth, at } = reading
+  const entries: Reply[] = []
+  const wanted = Math.min(count, budget.entriesLeft)
+  if (wanted <= 0 || compareIds(stream.topId(), group.lastId) <= 0) return entries
+  const keepsNothing = noAck && (group.management?.lanes ?? null) === null
+  const most = keepsNothing ? wanted : Math.min(wanted, Math.floor(growth.bytes / PENDING_BYTES))
+  if (most === 0) {
+    growth.refuse()
+    budget.lacksMemory = true
+    return entries
+  }
+  const known = group.referenceCount
+  const { size } = group.pending
+  const { asked, now } = at
+  const needsBounds = asked || budget.needsBounds
+  let delivered = 0
+  // Once the number of an entry is known and none after it was deleted, the numbers rise by one.
+  let isCounted = false
+  stream.after(group.lastId, entry => {
+    if (budget.isSpent) return false
+    const id = { ms: entry.ms, seq: entry.seq }
+    const verdict = sieve === null ? 'deliver' : sieve.judge(id, entry)
+    if (verdict === 'stop') return false
+    if (isCounted) {
+      group.entriesRead = increment(group.entriesRead ?? 0)
+    } else {
+      group.entriesRead = entriesReadAt(stream, group, id)
+      isCounted = group.entriesRead !== null && !hasTombstoneFrom(stream, id)
+    }
+    group.lastId = id
+    if (verdict === 'pass') return true
+    delivered += 1
+    if (!noAck) group.deliver(id, consumer, now)
+    if (needsBounds) {
+      const bounds = entry.bounds()
+      budget.add(id, bounds, asClaim ? CLAIM_NUMBERS_BYTES : 0)
+      if (asked) {
+        const reply = entryReply(id, entry.bytes, bounds)
+        entries.push(asClaim ? claimReply(reply, 0, 0) : reply)
+      }
+    } else {
+      budget.addUnread(entry.wordCount, entry.wordBytes)
+    }
+    return delivered < most && !budget.isSpent
+  })
+  growth.take((group.referenceCount - known) * PENDING_BYTES + indexBytes(size, group.pending.size))
+  if (!noAck && (sieve === null || delivered > 0)) consumer.activeTime = now
+  if (at.counters !== null) at.counters.deliveries.first += delivered
+  return asked || delivered === 0 ? entries : SOME_ENTRIES
+}
+
+/**
+ * Delivers the consumer's pending entries after `after` again. Deleted ones are returned without fields.
+ *
+ * @param counts false: their delivery counts stay as they are
+ */
+export function history(reading: Reading, after: StreamId, counts: boolean): Reply[] {
+  const { stream, group, consumer, count, budget, at } = reading
+  const entries: Reply[] = []
+  const ids = group.idsOf(consumer)
+  let left = count
+  if (ids.seek(after)) ids.next()
+  for (; ids.valid && left > 0 && !budget.isSpent; ids.next()) {
+    const id = ids.id()
+    const entry = stream.get(id)
+    budget.add(id, entry?.bounds ?? null)
+    if (entry !== null) {
+      group.pending.seek(id)
+      group.claim(id, consumer, at.now, counts ? group.countHere() : null)
+    }
+    if (at.asked)
+      entries.push(
+        entry === null
+          ? array([{ kind: 'id', id }, NULL_ARRAY])
+          : entryReply(id, entry.bytes, entry.bounds),
+      )
+    left -= 1
+  }
+  return entries
+}

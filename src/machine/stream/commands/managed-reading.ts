@@ -1,0 +1,169 @@
+// XREADGROUP `>` where the group or its stream has settings (docs/delivery.md).
+//
+// The read first does the tasks that are due. Then it delivers, in this order: failed entries whose wait is over, idle
+// ones with CLAIM, entries whose key has become free, and new entries. A last attempt ends the read
+// (delivery/last-attempt.ts).
+
+import { limits } from '../../../base/limits.ts'
+import type { Ms } from '../../../base/types.ts'
+import type { ApplyContext } from '../../command.ts'
+import { NULL_ARRAY, type Reply } from '../../replies/reply.ts'
+import { allowanceOf } from '../delivery/allowance.ts'
+import { afterDeliveries } from '../delivery/delivery-rate.ts'
+import { endEntries, hasExpired } from '../delivery/ending.ts'
+import { endLeases, type Managed, managedOf } from '../delivery/failing.ts'
+import { isLastAttempt, mustFinish } from '../delivery/last-attempt.ts'
+import { settle } from '../delivery/settle.ts'
+import { Sieve } from '../delivery/sieve.ts'
+import type { Step } from '../delivery/step.ts'
+import { upkeep } from '../delivery/upkeep.ts'
+import type { Consumer, Group } from '../groups/group.ts'
+import { PENDING_COUNT } from '../groups/pending.ts'
+import { entryReply } from '../stream.ts'
+import type { StreamId } from '../stream-id.ts'
+import {
+  CLAIM_NUMBERS_BYTES,
+  claimIdle,
+  claimReply,
+  deliverNew,
+  type Reading,
+} from './group-reading.ts'
+
+type Options = { readonly group: string; readonly noAck: boolean; readonly minIdle: Ms | null }
+
+export class ManagedRead {
+  readonly entries: Reply[] = []
+  /** There may be more for the reader at once, mostly because the budget for tasks was spent. */
+  isCut = false
+  /** It has delivered a last attempt, which nothing may follow. */
+  isAlone = false
+  readonly #step: Step
+  readonly #reading: Reading
+  readonly #options: Options
+  /** Entries that may still be delivered. */
+  #left = 0
+
+  constructor(step: Step, reading: Reading, options: Options) {
+    this.#step = step
+    this.#reading = reading
+    this.#options = options
+  }
+
+  run(): void {
+    const step = this.#step
+    const reading = this.#reading
+    const { group, consumer, at } = reading
+    const { noAck, minIdle } = this.#options
+    const managed = managedOf(this.#options.group, group)
+    if (managed !== null) endLeases(step, managed, 'reader')
+    endEntries(step, 'expiries')
+    const allowed = Math.min(reading.count, allowanceOf(group, consumer, at.now))
+    this.#left = !noAck && mustFinish(group, consumer, at) ? 0 : allowed
+    const leased = group.leasedCount
+    if (managed !== null) this.#deliverKnown(managed)
+    else if (minIdle !== null) this.#add(claimIdle(reading, minIdle))
+    const known = this.entries.length
+    const sieve = new Sieve(step, this.#options.group, group, noAck)
+    this.#add(deliverNew({ ...reading, count: this.#left }, noAck, minIdle !== null, sieve))
+    sieve.end()
+    if (managed !== null) {
+      const { management } = managed
+      const count = known + sieve.count
+      management.debt = afterDeliveries(management.debt, management.settings, at.now, count)
+      // A consumer that has lost an entry to this one may wait for room.
+      const hasTaken = management.limitsConsumers && group.leasedCount < leased + count
+      // Busy consumers get nothing while a last attempt is first in line.
+      if (hasTaken || this.isAlone) step.state.wake(step.key)
+    }
+    const { length } = step.stream
+    upkeep(step, group)
+    // Dead letters may have taken the room for the reply, and DELREF may have freed a key or a place in flight.
+    this.isCut ||= sieve.isCut || at.taking.isSpent || step.stream.length < length
+  }
+
+  #add(entries: readonly Reply[]): void {
+    for (const entry of entries) this.entries.push(entry)
+    this.#left -= entries.length
+  }
+
+  /** Delivers entries that the group has come to before. */
+  #deliverKnown({ group, management }: Managed): void {
+    const { now } = this.#step.at
+    const { minIdle } = this.#options
+    const most = Math.min(this.#left, this.#reading.budget.entriesMax)
+    // They are found first, so that an entry which this read delivers is not claimed as well.
+    const idle = minIdle === null ? [] : group.order.leases(0, now - minIdle, most)
+    let next = 0
+    this.#deliverEach(() => this.#nextFailed())
+    this.#deliverEach(() => idle[next++]?.id ?? null)
+    this.#deliverEach(() => management.lanes?.firstReady() ?? null)
+  }
+
+  /** The failed entry that is first in line. A last attempt ends the read, and waits unless it is the first entry. */
+  #nextFailed(): StreamId | null {
+    const { stream, group, consumer, budget, at } = this.#reading
+    const id = group.order.firstReady(at.now)
+    if (id === null || this.#options.noAck || !isLastAttempt(group, id, at)) return id
+    if (!stream.has(id) || hasExpired(stream, id, at.now)) return id
+    this.isAlone = budget.entries === 0 && !mustFinish(group, consumer, at)
+    this.#left = this.isAlone ? 1 : 0
+    return this.isAlone ? id : null
+  }
+
+  /** @param next must not return an entry again that was delivered or settled */
+  #deliverEach(next: () => StreamId | null): void {
+    const step = this.#step
+    const { stream, group, budget, at } = this.#reading
+    while (this.#left > 0 && !budget.isSpent && !this.isCut) {
+      const id = next()
+      if (id === null) return
+      const entry = hasExpired(stream, id, at.now) ? null : stream.get(id)
+      if (entry !== null) {
+        budget.add(id, entry.bounds, this.#options.minIdle === null ? 0 : CLAIM_NUMBERS_BYTES)
+        this.#deliver(id, at.asked ? entryReply(id, entry.bytes, entry.bounds) : NULL_ARRAY)
+      } else if (step.budget.isSpent) {
+        this.isCut = true
+        this.#left = 0
+      } else {
+        step.budget.spend()
+        settle(step, group, id)
+      }
+    }
+  }
+
+  #deliver(id: StreamId, reply: Reply): void {
+    const { group, consumer, at } = this.#reading
+    const { noAck, minIdle } = this.#options
+    const isPending = group.pending.seek(id)
+    const before = isPending ? group.pending.wide(PENDING_COUNT) : 0
+    const idle = isPending && group.ownerHere() !== null ? at.now - group.timeHere() : 0
+    this.#add([minIdle === null ? reply : claimReply(reply, Math.max(0, idle), before)])
+    if (at.counters !== null) at.counters.deliveries[isPending ? 'again' : 'first'] += 1
+    if (noAck) {
+      settle(this.#step, group, id)
+      return
+    }
+    if (isPending) group.claim(id, consumer, at.now, group.countHere())
+    else group.deliver(id, consumer, at.now)
+    consumer.activeTime = at.now
+  }
+}
+
+/** Whether CLAIM `minIdle` adds nothing to a read of `group`, because no lease lasts so long. */
+export function claimsNothing({ management }: Group, minIdle: Ms): boolean {
+  return management !== null && minIdle > limits.durationMsMax
+}
+
+/** When CLAIM `minIdle` will find an entry in a managed group if nothing else changes; null: never. */
+export function nextIdle(
+  group: Group,
+  consumer: Consumer | null,
+  minIdle: Ms,
+  at: ApplyContext,
+): Ms | null {
+  // A change that lets the consumer have an entry wakes it.
+  if (allowanceOf(group, consumer, at.now) === 0) return null
+  if (consumer !== null && mustFinish(group, consumer, at)) return null
+  const [oldest] = group.order.leases(0, Number.POSITIVE_INFINITY, 1)
+  return oldest === undefined ? null : oldest.time + minIdle
+}

@@ -1,0 +1,165 @@
+// The options of XADD that Redis does not have: TTL, DELAY, AT, EVERY with FIRST, and ACK (docs/delivery.md).
+
+import { Argv } from '../../../base/argv.ts'
+import { limits } from '../../../base/limits.ts'
+import type { Ms } from '../../../base/types.ts'
+import { type ApplyContext, isError } from '../../command.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import { type ErrorReply, fail, invalidStreamId } from '../../replies/reply.ts'
+import type { Delayed } from '../delivery/delaying.ts'
+import { UNPLANNED } from '../delivery/ends.ts'
+import { fieldsOf } from '../delivery/notes.ts'
+import {
+  type Calendar,
+  INTERVAL_MIN,
+  intervalOf,
+  isValidInterval,
+  TIME_MAX,
+} from '../delivery/recurrence.ts'
+import { acknowledge } from '../delivery/settle.ts'
+import { type Step, stepOn } from '../delivery/step.ts'
+import { upkeep } from '../delivery/upkeep.ts'
+import type { Group } from '../groups/group.ts'
+import { parseId } from '../id-text.ts'
+import type { StreamId } from '../stream-id.ts'
+import { parseBetween } from './delivery-options.ts'
+
+const ACKS_MAX = 100
+/** Of a recurring entry's name, and of its rule. */
+const TEXT_BYTES_MAX = 256
+
+const twice = fail(
+  'ERR syntax error, TTL and FIRST may stand once, and only one of DELAY, AT and EVERY',
+)
+const tooManyAcks = fail(`ERR ACK may stand at most ${ACKS_MAX} times`)
+const badName = fail(`ERR the name of EVERY must have 1 to ${TEXT_BYTES_MAX} bytes`)
+const badRule = fail(
+  `ERR the rule of EVERY must be at least ${INTERVAL_MIN} ms, or five cron fields and perhaps a time zone, with a time to come`,
+)
+const tooLarge = fail(`ERR a recurring entry has at most ${limits.recurringBytesMax} bytes`)
+const firstAlone = fail('ERR syntax error, FIRST needs EVERY')
+const notPlain = fail('ERR syntax error, DELAY, AT and EVERY need the ID * and no trimming option')
+
+type Ack = { readonly keyAt: number; readonly id: StreamId }
+/** A pending entry that the command acknowledges. */
+export type Input = { readonly step: Step; readonly group: Group; readonly id: StreamId }
+
+/** Words of each option, its name included. */
+const OPTIONS = [
+  ['TTL', 2],
+  ['DELAY', 2],
+  ['AT', 2],
+  ['EVERY', 3],
+  ['FIRST', 2],
+  ['ACK', 4],
+] as const
+
+export type DeliveryOption = (typeof OPTIONS)[number]
+
+/** The option at word i; undefined: it is another word, or its values are missing. */
+export function deliveryOptionAt(argv: Argv, i: number): DeliveryOption | undefined {
+  return OPTIONS.find(([name, words]) => argv.is(i, name) && i + words <= argv.count)
+}
+
+export class XaddDelivery {
+  ttl: Ms | null = null
+  readonly acks: Ack[] = []
+  #when: 'DELAY' | 'AT' | 'EVERY' | null = null
+  /** The value of DELAY or AT. */
+  #time: Ms = 0
+  #first: Ms | null = null
+  #every: Delayed['every'] = null
+
+  get isDelayed(): boolean {
+    return this.#when !== null
+  }
+
+  parse(argv: Argv, i: number, [name]: DeliveryOption): ErrorReply | null {
+    if (name === 'ACK') return this.#parseAck(argv, i)
+    const before = name === 'TTL' ? this.ttl : name === 'FIRST' ? this.#first : this.#when
+    if (before !== null) return twice
+    if (name === 'EVERY') return this.#parseEvery(argv, i)
+    const max = name === 'TTL' || name === 'DELAY' ? limits.durationMsMax : TIME_MAX
+    const value = parseBetween(argv, i + 1, name, name === 'TTL' ? 1 : 0, max)
+    if (isError(value)) return value
+    if (name === 'TTL') this.ttl = value
+    else if (name === 'FIRST') this.#first = value
+    else [this.#when, this.#time] = [name, value]
+    return null
+  }
+
+  #parseAck(argv: Argv, i: number): ErrorReply | null {
+    const id = parseId(argv, i + 3)
+    if (id === null) return invalidStreamId
+    return this.acks.push({ keyAt: i + 1, id }) > ACKS_MAX ? tooManyAcks : null
+  }
+
+  #parseEvery(argv: Argv, i: number): ErrorReply | null {
+    if (argv.length(i + 1) === 0 || argv.length(i + 1) > TEXT_BYTES_MAX) return badName
+    if (argv.length(i + 2) > TEXT_BYTES_MAX) return badRule
+    const rule = argv.latin1(i + 2)
+    const interval = intervalOf(rule)
+    if (interval !== null && !isValidInterval(interval)) return badRule
+    this.#when = 'EVERY'
+    this.#every = { name: argv.latin1(i + 1), rule }
+    return null
+  }
+
+  /** Checks the combination of all options. @param isPlain the ID is `*`, and there is no trimming option */
+  finish(isPlain: boolean): ErrorReply | null {
+    if (this.#first !== null && this.#every === null) return firstAlone
+    return this.isDelayed && !isPlain ? notPlain : null
+  }
+
+  /** Checks a cron rule, and adds its first occurrence to the command. @returns null: nothing changes */
+  prepared(argv: Argv, calendar: Calendar, now: Ms): Argv | ErrorReply | null {
+    const rule = this.#every?.rule
+    if (rule === undefined || intervalOf(rule) !== null) return null
+    const first = calendar.next(rule, now)
+    if (first === null) return badRule
+    if (this.#first !== null) return null
+    // The leader plans it after it is applied, if the command has no room for more words.
+    if (argv.count + 2 > limits.argsMax) return null
+    const words = Array.from({ length: argv.count }, (_, i) => argv.bytes(i))
+    return Argv.from([...words.slice(0, 2), 'FIRST', String(first), ...words.slice(2)])
+  }
+
+  /** Checks the fields. Commands with equal options share this object, so `parse` cannot. */
+  refusalOf(argv: Argv, firstField: number): ErrorReply | null {
+    const bytes = argv.end - argv.from(firstField)
+    return this.#every !== null && bytes > limits.recurringBytesMax ? tooLarge : null
+  }
+
+  /** The entry of a command with DELAY, AT or EVERY. */
+  delayed(argv: Argv, firstField: number, now: Ms): Delayed {
+    const fields = fieldsOf(argv, firstField)
+    return { key: argv.latin1(1), fields, at: this.#dueAt(now), ttl: this.ttl, every: this.#every }
+  }
+
+  #dueAt(now: Ms): Ms {
+    if (this.#every === null) return this.#when === 'AT' ? this.#time : now + this.#time
+    const interval = intervalOf(this.#every.rule)
+    return this.#first ?? (interval === null ? UNPLANNED : now + interval)
+  }
+
+  /** The entries that ACK names. @returns null: one of them is not pending */
+  inputs(state: Keyspace, argv: Argv, at: ApplyContext): readonly Input[] | ErrorReply | null {
+    const inputs: Input[] = []
+    for (const { keyAt, id } of this.acks) {
+      const key = argv.latin1(keyAt)
+      const stream = state.stream(key)
+      if (isError(stream)) return stream
+      const group = stream?.groups.get(argv.latin1(keyAt + 1))
+      if (stream === null || group === undefined || !group.pending.seek(id)) return null
+      inputs.push({ step: stepOn(state, key, stream, at, inputs[0]?.step.budget), group, id })
+    }
+    return inputs
+  }
+}
+
+export function acknowledgeAll(inputs: readonly Input[]): void {
+  for (const { step, group, id } of inputs) {
+    acknowledge(step, group, id)
+    upkeep(step)
+  }
+}

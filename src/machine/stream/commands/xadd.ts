@@ -1,0 +1,330 @@
+// XADD.
+//
+// The hottest path of all: all calls share one object for their arguments, because `apply` follows `parse`
+// at once.
+
+import type { Argv } from '../../../base/argv.ts'
+import { DELIVERY_LEVEL, FIRST_LEVEL } from '../../../base/level.ts'
+import { isStreamQueue } from '../../blocking-queues.ts'
+import { type ApplyContext, isError } from '../../command.ts'
+import { command } from '../../commands/facts.ts'
+import { EVENT } from '../../keys/key-events.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import { type ErrorReply, fail, invalidStreamId, NULL, type Reply } from '../../replies/reply.ts'
+import { laterKeyOf, noCompanion } from '../delivery/companions.ts'
+import { delay } from '../delivery/delaying.ts'
+import { setEnd } from '../delivery/ending.ts'
+import { stepOn, TaskBudget } from '../delivery/step.ts'
+import { idsExhausted, targetOf } from '../delivery/target.ts'
+import { upkeep } from '../delivery/upkeep.ts'
+import { hashFields } from '../field-hash.ts'
+import { isStar, parseId, parseTimeWithStar } from '../id-text.ts'
+import { Idempotence } from '../idempotence.ts'
+import { Stream } from '../stream.ts'
+import {
+  compareIds,
+  equalIds,
+  type Half,
+  idAt,
+  MAX_ID,
+  MIN_ID,
+  nextId,
+  type StreamId,
+} from '../stream-id.ts'
+import { isUpgraded } from './delivery-options.ts'
+import { Trim } from './trimming.ts'
+import { acknowledgeAll, deliveryOptionAt, XaddDelivery } from './xadd-delivery.ts'
+
+const arity = fail("ERR wrong number of arguments for 'xadd' command")
+const notAboveZero = fail('ERR The ID specified in XADD must be greater than 0-0')
+const notAboveTop = fail(
+  'ERR The ID specified in XADD is equal or smaller than the target stream top item',
+)
+
+const severalProducers = fail('ERR syntax error, IDMP/IDMPAUTO specified multiple times')
+const onlyAutomatic = fail(
+  'ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs',
+)
+const noProducerOfAuto = fail('ERR syntax error, IDMPAUTO requires a non-empty producer ID')
+const noProducer = fail('ERR syntax error, IDMP requires a non-empty producer ID')
+const noIid = fail('ERR syntax error, IDMP requires a non-empty idempotent ID')
+
+class XaddArgs {
+  argv: Argv | null = null
+  makeStream = true
+  /** null: `*`, or `time` with a generated sequence. */
+  id: StreamId | null = null
+  time: Half | null = null
+  firstField = 0
+  /** Position of the idempotent producer's name; 0: there is none. */
+  producer = 0
+  /** IDMPAUTO: the idempotent ID is a hash of the fields. Otherwise it is the word after `producer`. */
+  isAuto = false
+  readonly trim = new Trim()
+  /** null: it has only options that Redis has. */
+  delivery: XaddDelivery | null = null
+}
+
+const xaddArgs = new XaddArgs()
+/** The idempotent ID of the current command. */
+const iid: { bytes: Buffer; from: number; to: number } = { bytes: Buffer.alloc(0), from: 0, to: 0 }
+
+/** Parses IDMP or IDMPAUTO at word i. */
+function parseProducer(argv: Argv, i: number, isAuto: boolean): ErrorReply | null {
+  if (xaddArgs.producer > 0) return severalProducers
+  if (argv.length(i + 1) === 0) return isAuto ? noProducerOfAuto : noProducer
+  if (!isAuto && argv.length(i + 2) === 0) return noIid
+  xaddArgs.producer = i + 1
+  xaddArgs.isAuto = isAuto
+  return null
+}
+
+/**
+ * The last options with the ID `*`, from the end of the key on, in wire format. Clients repeat them, and `xaddArgs`
+ * has their meaning.
+ */
+const options = Buffer.alloc(128)
+/** 0: `xaddArgs` belongs to other words. */
+let optionsBytes = 0
+
+/** Whether the words between the key and the first field are those of `options`. */
+function hasSameOptions(argv: Argv): boolean {
+  const first = xaddArgs.firstField
+  if (optionsBytes === 0 || argv.count < first + 2) return false
+  const { buffer } = argv
+  const from = argv.to(1)
+  if (argv.to(first - 1) - from !== optionsBytes) return false
+  for (let i = 0; i < optionsBytes; i += 1) if (buffer[from + i] !== options[i]) return false
+  return true
+}
+
+function keepOptions(argv: Argv): void {
+  const from = argv.to(1)
+  const bytes = argv.to(xaddArgs.firstField - 1) - from
+  if (bytes > options.length) return
+  argv.buffer.copy(options, 0, from, from + bytes)
+  optionsBytes = bytes
+}
+
+function parseXadd(argv: Argv): XaddArgs | ErrorReply {
+  const args = xaddArgs
+  args.argv = argv
+  if (hasSameOptions(argv)) return (argv.count - args.firstField) % 2 === 1 ? arity : args
+  optionsBytes = 0
+  args.makeStream = true
+  args.id = null
+  args.time = null
+  args.producer = 0
+  args.delivery = null
+  args.trim.reset()
+  let i = 2
+  while (i < argv.count && !isStar(argv, i)) {
+    const next = args.trim.parse(argv, i)
+    if (typeof next !== 'number') return next
+    if (next > 0) {
+      i = next
+    } else if (argv.is(i, 'NOMKSTREAM')) {
+      args.makeStream = false
+      i += 1
+    } else if (argv.is(i, 'IDMPAUTO') && i + 1 < argv.count) {
+      const fault = parseProducer(argv, i, true)
+      if (fault !== null) return fault
+      i += 2
+    } else if (argv.is(i, 'IDMP') && i + 2 < argv.count) {
+      const fault = parseProducer(argv, i, false)
+      if (fault !== null) return fault
+      i += 3
+    } else {
+      const option = deliveryOptionAt(argv, i)
+      if (option !== undefined) {
+        args.delivery ??= new XaddDelivery()
+        const fault = args.delivery.parse(argv, i, option)
+        if (fault !== null) return fault
+        i += option[1]
+        continue
+      }
+      // The first word that is not an option is the ID.
+      args.time = parseTimeWithStar(argv, i)
+      if (args.time !== null) break
+      args.id = parseId(argv, i)
+      if (args.id === null) return invalidStreamId
+      break
+    }
+  }
+  const isAutomatic = args.id === null && args.time === null
+  const fault =
+    args.trim.finish(null) ?? args.delivery?.finish(isAutomatic && !args.trim.isGiven) ?? null
+  if (fault !== null) return fault
+  if (args.producer > 0 && !isAutomatic) return onlyAutomatic
+  args.firstField = i + 1
+  const words = argv.count - args.firstField
+  if (words < 2 || words % 2 === 1) return arity
+  if (args.id !== null && equalIds(args.id, MIN_ID)) return notAboveZero
+  if (isAutomatic && args.producer === 0) keepOptions(argv)
+  return args
+}
+
+/** The ID of the new entry, or null if the given one is not above the last one. */
+function idFor(stream: Stream, args: XaddArgs, now: number): StreamId | null {
+  const last = stream.lastId
+  if (args.id !== null) return compareIds(args.id, last) > 0 ? args.id : null
+  if (args.time !== null) {
+    if (args.time === last.ms) {
+      const next = nextId(last)
+      return next !== null && next.ms === last.ms ? next : null
+    }
+    return args.time > last.ms ? { ms: args.time, seq: 0 } : null
+  }
+  return idAt(last, now)
+}
+
+/** Sets `iid`. */
+function readIid(args: XaddArgs): void {
+  const argv = args.argv as Argv
+  if (args.isAuto) {
+    iid.bytes = hashFields(argv, args.firstField)
+    iid.from = 0
+    iid.to = iid.bytes.length
+  } else {
+    iid.bytes = argv.buffer
+    iid.from = argv.from(args.producer + 1)
+    iid.to = argv.to(args.producer + 1)
+  }
+}
+
+/** The ID of the entry that this producer has already added with this idempotent ID, or null. */
+function firstOf(stream: Stream | null, args: XaddArgs, now: number): StreamId | null {
+  readIid(args)
+  const idempotence = stream?.idempotence ?? null
+  if (idempotence === null) return null
+  const producer = (args.argv as Argv).latin1(args.producer)
+  const first = idempotence.find(producer, iid.bytes, iid.from, iid.to, now)
+  if (first !== null) idempotence.noteDuplicate()
+  return first
+}
+
+/** Remembers the idempotent ID that `firstOf` set. */
+function remember(stream: Stream, args: XaddArgs, id: StreamId, now: number): void {
+  stream.idempotence ??= new Idempotence()
+  const producer = (args.argv as Argv).latin1(args.producer)
+  stream.idempotence.remember(producer, iid.bytes, iid.from, iid.to, id, now)
+}
+
+function append(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
+  const argv = args.argv as Argv
+  const key = argv.key(1)
+  let stream = state.stream(key)
+  if (!(stream instanceof Stream)) {
+    if (stream !== null) return stream
+    if (!args.makeStream) return NULL
+    stream = new Stream()
+    state.put(key, stream)
+  }
+  if (args.producer > 0) {
+    const first = firstOf(stream, args, at.now)
+    if (first !== null) return { kind: 'id', id: first }
+  }
+  if (equalIds(stream.lastId, MAX_ID)) return idsExhausted
+  const id = idFor(stream, args, at.now)
+  if (id === null) return notAboveTop
+  stream.append(id, argv, args.firstField, state.shared.blockEntries)
+  state.queues?.wrote(key, stream, 1, at)
+  if (args.producer > 0) remember(stream, args, id, at.now)
+  const ttl = args.delivery?.ttl ?? null
+  if (ttl !== null) setEnd(stream, id, at.now + ttl, 'expires')
+  const trimmed = args.trim.apply(stream, state.shared.blockEntries)
+  state.touch(key)
+  if (state.shared.listener !== null) {
+    state.notify(EVENT.STREAM, 'xadd', key)
+    if (trimmed > 0) state.notify(EVENT.STREAM, 'xtrim', key)
+  }
+  if (stream.delivery !== null) upkeep(stepOn(state, key, stream, at))
+  return { kind: 'id', id }
+}
+
+/** DELAY, AT or EVERY. @param key of the stream in which the entry waits */
+function appendLater(
+  state: Keyspace,
+  key: string,
+  args: XaddArgs,
+  delivery: XaddDelivery,
+  at: ApplyContext,
+): Reply {
+  const later = targetOf({ state, at, budget: new TaskBudget() }, key)
+  if (isError(later)) return later
+  const id = delay(later, delivery.delayed(args.argv as Argv, args.firstField, at.now))
+  if (isError(id)) return id
+  if (args.producer > 0) remember(later.stream, args, id, at.now)
+  upkeep(later)
+  return { kind: 'id', id }
+}
+
+/** Everything is checked before the first change, so the entry is added and its inputs are acknowledged, or neither. */
+function applyWithDelivery(
+  state: Keyspace,
+  args: XaddArgs,
+  delivery: XaddDelivery,
+  at: ApplyContext,
+): Reply {
+  // Earlier builds take the first of these options for the ID.
+  if (!isUpgraded(at)) return invalidStreamId
+  const argv = args.argv as Argv
+  const refusal = delivery.refusalOf(argv, args.firstField)
+  if (refusal !== null) return refusal
+  const own = state.stream(argv.key(1))
+  if (isError(own)) return own
+  if (own === null && !args.makeStream) return NULL
+  const key = delivery.isDelayed ? laterKeyOf(argv.key(1)) : argv.key(1)
+  if (key === null) return noCompanion
+  const stream = delivery.isDelayed ? state.stream(key) : own
+  if (isError(stream)) return stream
+  const first = args.producer > 0 ? firstOf(stream, args, at.now) : null
+  const inputs = delivery.inputs(state, argv, at)
+  if (first !== null) {
+    // The result exists. An input that repeats an earlier one would otherwise stay pending, and fail.
+    if (inputs !== null && !isError(inputs)) acknowledgeAll(inputs)
+    return { kind: 'id', id: first }
+  }
+  if (inputs === null || isError(inputs)) return inputs ?? NULL
+  const reply = delivery.isDelayed
+    ? appendLater(state, key, args, delivery, at)
+    : append(state, args, at)
+  if (isError(reply)) return reply
+  acknowledgeAll(inputs)
+  state.alarms.noteAdded(Number(delivery.isDelayed) + Number(delivery.ttl !== null))
+  return reply
+}
+
+function applyXadd(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
+  return args.delivery === null
+    ? append(state, args, at)
+    : applyWithDelivery(state, args, args.delivery, at)
+}
+
+/** `XADD key TTL ms * field value` */
+const DELIVERY_WORDS_MIN = 7
+
+/** Its options that Redis does not have; null: none, or the command is wrong. */
+function deliveryOf(argv: Argv): XaddDelivery | null {
+  if (argv.count < DELIVERY_WORDS_MIN || isStar(argv, 2)) return null
+  const args = parseXadd(argv)
+  return isError(args) ? null : args.delivery
+}
+
+const NO_KEYS: readonly number[] = []
+
+export const xadd = command('xadd', {
+  parse: parseXadd,
+  level: argv => (deliveryOf(argv) === null ? FIRST_LEVEL : DELIVERY_LEVEL),
+  moreKeys: argv => deliveryOf(argv)?.acks.map(({ keyAt }) => keyAt) ?? NO_KEYS,
+  prepared: (args, argv, calendar, clock) =>
+    args.delivery?.prepared(argv, calendar, clock.now()) ?? null,
+  parsedWords: args => args.firstField,
+  // Each group can give the entry to one waiter. The first waiter runs right after this command, the
+  // others are retried when the entry is applied.
+  feeds: argv =>
+    deliveryOf(argv)?.isDelayed === true
+      ? []
+      : [{ key: argv.latin1(1), count: 1, queue: isStreamQueue }],
+  apply: applyXadd,
+})

@@ -1,0 +1,198 @@
+// XCFGSET and XIDMPRECORD: the settings of a stream, and records of its idempotent producers.
+
+import type { Argv } from '../../../base/argv.ts'
+import { DELIVERY_LEVEL, FIRST_LEVEL } from '../../../base/level.ts'
+import { limits } from '../../../base/limits.ts'
+import type { Ms } from '../../../base/types.ts'
+import { type ApplyContext, isError } from '../../command.ts'
+import { asIs, command } from '../../commands/facts.ts'
+import { parseInteger } from '../../integers.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import {
+  type ErrorReply,
+  fail,
+  invalidStreamId,
+  noSuchKey,
+  notInteger,
+  OK,
+  type Reply,
+  syntaxError,
+} from '../../replies/reply.ts'
+import { ownDeadLetter } from '../delivery/companions.ts'
+import { deliveryOf } from '../delivery/ending.ts'
+import { HOLDER_BYTES } from '../delivery/growth.ts'
+import { stepOn } from '../delivery/step.ts'
+import {
+  NO_LIMIT,
+  NO_RETENTION,
+  RETAINED_MAX,
+  type Retention,
+} from '../delivery/stream-delivery.ts'
+import { groupsChanged } from '../delivery/upkeep.ts'
+import { parseId } from '../id-text.ts'
+import { DURATION_MAX, Idempotence, MAXSIZE_MAX } from '../idempotence.ts'
+import { Stream } from '../stream.ts'
+import { equalIds, MIN_ID } from '../stream-id.ts'
+import { isUpgraded, parseBetween } from './delivery-options.ts'
+import { refPolicyAt } from './trimming.ts'
+
+const noParameter = fail('ERR At least one parameter must be specified')
+const badDuration = fail(`ERR IDMP-DURATION must be between 1 and ${DURATION_MAX} seconds`)
+const badMaxSize = fail(`ERR IDMP-MAXSIZE must be between 1 and ${MAXSIZE_MAX} entries`)
+const durationTwice = fail('ERR IDMP-DURATION specified multiple times')
+const maxSizeTwice = fail('ERR IDMP-MAXSIZE specified multiple times')
+const deletesAll = fail('ERR MAXLEN 0 needs ACKED, or it would delete every entry at once')
+const noTimes = fail('ERR the IDs of this stream are no times')
+
+const DAY_MS: Ms = 24 * 60 * 60 * 1000
+const LIMITS = [
+  ['MAXLEN', 'maxLength', NO_LIMIT, RETAINED_MAX],
+  ['MAXAGE', 'maxAge', NO_LIMIT, limits.durationMsMax],
+  ['MAXBYTES', 'maxBytes', NO_LIMIT, RETAINED_MAX],
+] as const
+
+/** null or absent: unchanged. */
+type Settings = {
+  duration: number | null
+  maxSize: number | null
+  readonly retention: { -readonly [K in keyof Retention]?: Retention[K] }
+  /** Position of the dead-letter key; 0: none is named. */
+  deadLetterAt: number
+}
+
+/** Parses IDMP-DURATION or IDMP-MAXSIZE at word i. @returns the position after it */
+function parseIdempotence(argv: Argv, i: number, settings: Settings): number | ErrorReply {
+  const isDuration = argv.is(i, 'IDMP-DURATION')
+  if ((!isDuration && !argv.is(i, 'IDMP-MAXSIZE')) || i + 1 >= argv.count) return syntaxError
+  if ((isDuration ? settings.duration : settings.maxSize) !== null)
+    return isDuration ? durationTwice : maxSizeTwice
+  const value = parseInteger(argv, i + 1)
+  if (value === null) return notInteger
+  if (value < 1 || value > (isDuration ? DURATION_MAX : MAXSIZE_MAX))
+    return isDuration ? badDuration : badMaxSize
+  if (isDuration) settings.duration = Number(value)
+  else settings.maxSize = Number(value)
+  return i + 2
+}
+
+/** Parses an option that Redis does not have. @returns the position after it; null: another word, or a repetition */
+function parseRetention(argv: Argv, i: number, settings: Settings): number | ErrorReply | null {
+  const { retention } = settings
+  const policy = refPolicyAt(argv, i)
+  if (policy !== null && retention.policy === undefined) {
+    retention.policy = policy
+    return i + 1
+  }
+  if (i + 1 >= argv.count) return null
+  if (argv.is(i, 'DEADLETTER') && retention.deadLetter === undefined) {
+    retention.deadLetter = argv.latin1(i + 1)
+    if (retention.deadLetter !== '') settings.deadLetterAt = i + 1
+    return i + 2
+  }
+  const limit = LIMITS.find(([name, field]) => argv.is(i, name) && retention[field] === undefined)
+  if (limit === undefined) return null
+  const [name, field, min, max] = limit
+  const value = parseBetween(argv, i + 1, name, min, max)
+  if (isError(value)) return value
+  if (value === 0 && field !== 'maxLength')
+    return fail(`ERR ${name} must be positive, or -1 for no limit`)
+  retention[field] = value
+  return i + 2
+}
+
+/** @param knowsRetention false: as builds without the standing trim do */
+function parseSettings(argv: Argv, knowsRetention: boolean): Settings | ErrorReply {
+  if (argv.count === 2) return noParameter
+  const settings: Settings = { duration: null, maxSize: null, retention: {}, deadLetterAt: 0 }
+  for (let i = 2; i < argv.count; ) {
+    const next =
+      (knowsRetention ? parseRetention(argv, i, settings) : null) ??
+      parseIdempotence(argv, i, settings)
+    if (isError(next)) return next
+    i = next
+  }
+  return settings
+}
+
+function hasRetention(settings: Settings | ErrorReply): boolean {
+  return !isError(settings) && Object.keys(settings.retention).length > 0
+}
+
+/** The stream's retention with the changes, or why it cannot have it. */
+function retentionOf(
+  stream: Stream,
+  key: string,
+  given: Partial<Retention>,
+  now: Ms,
+): Retention | ErrorReply {
+  const retention = { ...(stream.delivery?.retention ?? NO_RETENTION), ...given }
+  if (retention.maxLength === 0 && retention.policy !== 'mind') return deletesAll
+  if (key !== '' && given.deadLetter === key) return ownDeadLetter
+  const { lastId } = stream
+  const hasTimes = equalIds(lastId, MIN_ID) || (lastId.ms >= now / 2 && lastId.ms <= now + DAY_MS)
+  return (given.maxAge ?? NO_LIMIT) === NO_LIMIT || hasTimes ? retention : noTimes
+}
+
+/** The arguments are parsed here, because a missing key comes first. */
+function applyXcfgset(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
+  const key = argv.latin1(1)
+  const stream = state.stream(key)
+  if (!(stream instanceof Stream)) return stream ?? noSuchKey
+  const settings = parseSettings(argv, isUpgraded(at))
+  if (isError(settings)) return settings
+  if (hasRetention(settings)) {
+    const retention = retentionOf(stream, key, settings.retention, at.now)
+    if (isError(retention)) return retention
+    const own = stream.delivery === null ? HOLDER_BYTES : 0
+    const full = state.shared.growth.ask(own + (settings.retention.deadLetter?.length ?? 0))
+    // A limit frees memory, so it may always be set.
+    if (full !== null && settings.deadLetterAt !== 0) return full
+    deliveryOf(stream).retention = retention
+    groupsChanged(stepOn(state, key, stream, at))
+  }
+  const { duration, maxSize } = settings
+  if (duration !== null || maxSize !== null) {
+    const idempotence = stream.idempotence ?? new Idempotence()
+    idempotence.configure(duration ?? idempotence.duration, maxSize ?? idempotence.maxSize)
+    stream.idempotence = idempotence
+  }
+  state.noteChange(key)
+  return OK
+}
+
+export const xcfgset = command('xcfgset', {
+  parse: asIs,
+  level: argv => (hasRetention(parseSettings(argv, true)) ? DELIVERY_LEVEL : FIRST_LEVEL),
+  moreKeys(argv) {
+    const settings = parseSettings(argv, true)
+    return isError(settings) || settings.deadLetterAt === 0 ? [] : [settings.deadLetterAt]
+  },
+  apply: applyXcfgset,
+})
+
+const emptyProducer = fail('ERR producer ID must be non-empty')
+const emptyIid = fail('ERR idempotent ID must be non-empty')
+const noSuchEntry = fail('ERR No such message in stream')
+const otherEntry = fail('ERR IID already exists for this producer with a different stream ID')
+
+export const xidmprecord = command('xidmprecord', {
+  parse(argv) {
+    const id = parseId(argv, 4)
+    if (id === null) return invalidStreamId
+    if (argv.length(2) === 0) return emptyProducer
+    return argv.length(3) === 0 ? emptyIid : { argv, id }
+  },
+  apply(state, { argv, id }, at) {
+    const stream = state.stream(argv.latin1(1))
+    if (!(stream instanceof Stream)) return stream ?? noSuchKey
+    if (!stream.has(id)) return noSuchEntry
+    const idempotence = stream.idempotence ?? new Idempotence()
+    const producer = argv.latin1(2)
+    const known = idempotence.find(producer, argv.buffer, argv.from(3), argv.to(3), at.now)
+    if (known !== null) return equalIds(known, id) ? OK : otherEntry
+    idempotence.remember(producer, argv.buffer, argv.from(3), argv.to(3), id, at.now)
+    stream.idempotence = idempotence
+    state.noteChange(argv.latin1(1))
+    return OK
+  },
+})

@@ -1,0 +1,195 @@
+// The leader's look at the streams whose alarms have rung. It changes no replicated state.
+//
+// A stream with a task gets a command in the log (commands/due.ts). For any other stream the leader wakes the blocked
+// readers, which time may have served, and sets the alarm anew.
+
+import type { Argv } from '../../../base/argv.ts'
+import { limits } from '../../../base/limits.ts'
+import type { Ms, Term } from '../../../base/types.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import { dueCommand, forgetCommand, planCommand } from '../commands/due.ts'
+import type { Group } from '../groups/group.ts'
+import type { Stream } from '../stream.ts'
+import type { StreamId } from '../stream-id.ts'
+import type { Election } from './election.ts'
+import type { Management } from './management.ts'
+import { numberOf, readNotes } from './notes.ts'
+import { type Calendar, TIME_MAX } from './recurrence.ts'
+import { alarmAt, taskAt } from './upkeep.ts'
+
+/** Streams that one ring looks at. A managed group counts as one more. */
+const LOOKS_MAX = 500
+/** Streams with tasks in one log entry. The same for consumers that are forgotten. */
+const NAMED_MAX = 250
+/** Tasks that are later than this are a backlog. Its steps are small, because other clients wait for each. */
+const BACKLOG_MS: Ms = 250
+const BACKLOG_TASKS = 100
+/** Cron rules that one ring evaluates. One with a time zone takes up to a millisecond. */
+const PLANS_MAX = 8
+/** Names of the consumers that one ring forgets. */
+const FORGOTTEN_BYTES_MAX = 64 * 1024
+/** An alarm rings again after this time if its command was lost. */
+const LOST_MS: Ms = 1_000
+/** The same for a stream whose slot is not owned. */
+const MOVING_MS: Ms = 100
+/** Consumers are searched at most this often. */
+const FORGET_EVERY_MS: Ms = 100
+
+/** What the leader needs of its machine. */
+export interface AlarmSurroundings {
+  /** Database 0. */
+  readonly keyspace: Keyspace
+  readonly election: Election
+  /** null: recurring entries with cron rules end after their next occurrence. */
+  readonly calendar: Calendar | null
+  /** Whether memory or disk is full. Then recurring entries wait. */
+  readonly isFull: () => boolean
+  readonly nextAlarm: Ms
+}
+
+/** What one ring has found, and may still do. */
+type Ring = {
+  readonly now: Ms
+  readonly due: { readonly keyspace: Keyspace; readonly key: string }[]
+  readonly commands: Argv[]
+  /** One of the streams has no backlog. */
+  isPunctual: boolean
+  looks: number
+  plans: number
+  forgotten: number
+}
+
+export class AlarmClock {
+  readonly #machine: AlarmSurroundings
+
+  constructor(machine: AlarmSurroundings) {
+    this.#machine = machine
+  }
+
+  /** Unix ms of the earliest alarm; Infinity: none is set. */
+  get next(): Ms {
+    return this.#machine.nextAlarm
+  }
+
+  /** Whether the leader of `term` should call `ring` at once: leases get more time from its first entry on. */
+  awaitsEntryOf(term: Term): boolean {
+    const { election } = this.#machine
+    return election.term !== 0 && election.term !== term && this.next !== Number.POSITIVE_INFINITY
+  }
+
+  /** @returns the commands that the leader of `term` proposes, in one entry. It rings again when they are applied */
+  ring(time: Ms, term: Term): readonly Argv[] {
+    const { databases } = this.#machine.keyspace
+    const first = earliest(databases)
+    if (first.alarms.first !== null && this.awaitsEntryOf(term))
+      return [commandIn(first, dueCommand(first.alarms.first.key, 0, false))]
+    const now = Math.floor(time)
+    const ring: Ring = {
+      now,
+      due: [],
+      commands: [],
+      isPunctual: false,
+      looks: 0,
+      plans: 0,
+      forgotten: 0,
+    }
+    while (ring.looks < LOOKS_MAX && ring.due.length < NAMED_MAX) {
+      const keyspace = earliest(databases)
+      const alarm = keyspace.alarms.first
+      if (alarm === null || alarm.expiry > now) break
+      ring.looks += 1
+      if (keyspace.states.of(alarm.slot) === 'owned') this.#look(keyspace, alarm.key, ring)
+      else keyspace.alarms.set(alarm.key, now + MOVING_MS)
+    }
+    // Ends that were added since the last ring count too, so that the steps grow with the producers' rate.
+    const added = databases.reduce((sum, { alarms }) => sum + alarms.takeAdded(), 0)
+    const wanted = added + (ring.isPunctual ? limits.deliveryTasksMax : BACKLOG_TASKS)
+    const tasks = Math.floor(Math.min(wanted, limits.deliveryTasksMax) / ring.due.length) || 1
+    const { isFull } = this.#machine
+    const due = ring.due.map(({ keyspace, key }) =>
+      commandIn(keyspace, dueCommand(key, tasks, isFull())),
+    )
+    return [...due, ...ring.commands]
+  }
+
+  #look(keyspace: Keyspace, key: string, ring: Ring): void {
+    const { election } = this.#machine
+    const { now, commands } = ring
+    const stream = keyspace.peek(key)
+    keyspace.alarms.set(key, now + LOST_MS)
+    // The key has expired, and its removal will remove the alarm.
+    if (stream === null) return
+    if (stream.type !== 'stream') {
+      keyspace.alarms.remove(key)
+      return
+    }
+    const known = commands.length
+    ring.looks += stream.groups.managed.length
+    this.#plan(keyspace, key, stream, ring)
+    for (const [name, group] of stream.groups.managed) {
+      const names = silentConsumers(group, group.management as Management, ring)
+      if (names.length > 0) commands.push(commandIn(keyspace, forgetCommand(key, name, names)))
+    }
+    const dueAt = taskAt(stream, now, election.at)
+    if (dueAt <= now) {
+      ring.due.push({ keyspace, key })
+      ring.isPunctual ||= now - dueAt <= BACKLOG_MS
+    } else if (commands.length === known) {
+      // The next ring does the work that this one had no room for.
+      keyspace.alarms.set(key, Math.max(now + 1, alarmAt(stream, now, election.at)))
+      keyspace.shared.changeNumber += 1
+      keyspace.wake(key)
+    }
+  }
+
+  #plan(keyspace: Keyspace, key: string, stream: Stream, ring: Ring): void {
+    const ids = stream.delivery?.ends.unplanned(PLANS_MAX - ring.plans) ?? []
+    ring.plans += ids.length
+    for (const id of ids)
+      ring.commands.push(
+        commandIn(keyspace, planCommand(key, id, this.#nextOf(stream, id, ring.now))),
+      )
+  }
+
+  /** The next occurrence of a cron entry, or null. It comes after the last one, also if this clock is behind. */
+  #nextOf(stream: Stream, id: StreamId, now: Ms): Ms | null {
+    const entry = stream.get(id)
+    const notes = entry === null ? undefined : readNotes(entry)?.notes
+    if (notes === undefined) return null
+    const after = Math.max(now, numberOf(notes, '@at', TIME_MAX) ?? 0)
+    return this.#machine.calendar?.next(notes.get('@rule') ?? '', after) ?? null
+  }
+}
+
+/** The database with the earliest alarm. */
+function earliest(databases: readonly Keyspace[]): Keyspace {
+  return databases.reduce((best, next) => (next.alarms.next < best.alarms.next ? next : best))
+}
+
+function commandIn({ number }: Keyspace, command: Argv): Argv {
+  command.database = number
+  return command
+}
+
+/** Consumers that CONSUMERTTL lets the group forget. If there is none, notes when there may be one. */
+function silentConsumers(group: Group, management: Management, ring: Ring): string[] {
+  const { now } = ring
+  const { consumerTtl } = management.settings
+  const names: string[] = []
+  if (consumerTtl === 0 || management.forgetsAt > now) return names
+  let next = now + consumerTtl
+  for (const { name, seenTime, pendingCount } of group.consumers()) {
+    if (ring.forgotten >= FORGOTTEN_BYTES_MAX) return names
+    const silentAt = seenTime + consumerTtl
+    if (silentAt > now) next = Math.min(next, silentAt)
+    else if (pendingCount > 0) next = Math.min(next, now + LOST_MS)
+    else {
+      names.push(name)
+      ring.forgotten += name.length + FORGOTTEN_BYTES_MAX / NAMED_MAX
+    }
+  }
+  // A search of many consumers takes long, so it is rarer.
+  const pause = Math.max(FORGET_EVERY_MS, Math.ceil(group.consumerCount / FORGET_EVERY_MS))
+  if (names.length === 0) management.forgetsAt = Math.max(next, now + pause)
+  return names
+}

@@ -1,0 +1,44 @@
+// How many entries a managed group hands out now, by PAUSE, RATE, MAXINFLIGHT and PREFETCH.
+
+import type { Ms } from '../../../base/types.ts'
+import type { Consumer, Group } from '../groups/group.ts'
+import type { Stream } from '../stream.ts'
+import { nextTokenAt, tokensAt } from './delivery-rate.ts'
+import type { Management } from './management.ts'
+
+const NEVER = Number.POSITIVE_INFINITY
+
+/** @param consumer null: any consumer */
+export function allowanceOf(group: Group, consumer: Consumer | null, now: Ms): number {
+  if (group.management === null) return NEVER
+  const { settings, pausedUntil, debt } = group.management
+  if (pausedUntil > now) return 0
+  let most = tokensAt(debt, settings, now)
+  if (settings.maxInFlight > 0) most = Math.min(most, settings.maxInFlight - group.leasedCount)
+  if (settings.prefetch > 0 && consumer !== null)
+    most = Math.min(most, settings.prefetch - consumer.pendingCount)
+  return Math.max(0, most)
+}
+
+/** Entries that the group has come to before, and may deliver at `now`. */
+export function readyCountOf(group: Group, now: Ms): number {
+  const { management } = group
+  if (management === null) return group.releasedCount
+  return group.order.countReady(now) + (management.lanes?.readyCount ?? 0)
+}
+
+/** The most readers of the group that can get something at `now`. */
+export function servableOf(stream: Stream, group: Group, now: Ms): number {
+  if (group.management === null) return stream.countAfter(group.lastId)
+  const allowance = allowanceOf(group, null, now)
+  if (allowance === 0) return 0
+  return Math.min(allowance, readyCountOf(group, now) + stream.countAfter(group.lastId))
+}
+
+/** The first time after `now` at which a retry, the end of a pause or the rate may serve a reader. */
+export function opensAt(group: Group, management: Management, now: Ms): Ms {
+  const { settings, pausedUntil, debt } = management
+  if (pausedUntil > now) return pausedUntil
+  const token = nextTokenAt(debt, settings)
+  return token > now ? token : group.order.nextRetry(now)
+}

@@ -1,0 +1,20 @@
+// When the shard's present leader began. Leases from before get more time, because nobody could renew them meanwhile.
+//
+// It is replicated state from DELIVERY_LEVEL on: every replica sees the same term and time in an entry.
+
+import { limits } from '../../../base/limits.ts'
+import type { Ms, Term } from '../../../base/types.ts'
+
+export type Election = {
+  /** Term of the last entry; 0: the shard has applied no entry of that level. */
+  readonly term: Term
+  /** Time of the first entry of that term, Unix ms. */
+  readonly at: Ms
+}
+
+export const NO_ELECTION: Election = { term: 0, at: 0 }
+
+/** Whether an entry replaces `election`: it has another term, or shows that a wrong clock has stamped the election. */
+export function isOutdated(election: Election, term: Term, now: Ms): boolean {
+  return term !== election.term || election.at > now + limits.futureMsMax
+}

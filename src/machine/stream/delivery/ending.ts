@@ -1,0 +1,150 @@
+// Entries whose end has come. One with a TTL is deleted or becomes a dead letter. A delayed one leaves `{key}:later`
+// and arrives in its stream. A recurring one arrives as a copy, and waits again.
+
+import { limits } from '../../../base/limits.ts'
+import type { Ms } from '../../../base/types.ts'
+import { isError } from '../../command.ts'
+import type { ErrorReply } from '../../replies/reply.ts'
+import type { Stream, StreamEntry } from '../stream.ts'
+import { formatId, type StreamId } from '../stream-id.ts'
+import { companionOf, laterKeyOf, noCompanion } from './companions.ts'
+import { type End, type EndKind, UNPLANNED } from './ends.ts'
+import { REFUSED_RETRY_MS } from './failing.ts'
+import { PENDING_BYTES } from './growth.ts'
+import { asArgv, bytesOfWords, type Noted, numberOf, readNotes, withNotes } from './notes.ts'
+import { intervalOf, isValidInterval, nextByInterval, TIME_MAX } from './recurrence.ts'
+import type { Step } from './step.ts'
+import { StreamDelivery } from './stream-delivery.ts'
+import { append, movedBytes, remove, targetBytes, targetOf } from './target.ts'
+import { upkeep } from './upkeep.ts'
+
+/** The longest wait of a delayed entry that its stream has refused. It waits as long as it is late. */
+const REFUSED_WAIT_MAX: Ms = 60_000
+
+/** Approximate memory of the notes of an expired entry, beside its key. */
+const NOTES_BYTES = 64
+
+/** Which ends a command handles. With `no-growth` recurring entries wait, because memory or disk is full. */
+export type Reach = 'expiries' | 'no-growth' | 'all'
+
+export function deliveryOf(stream: Stream): StreamDelivery {
+  stream.delivery ??= new StreamDelivery()
+  return stream.delivery
+}
+
+export function setEnd(stream: Stream, id: StreamId, at: Ms, kind: EndKind): void {
+  deliveryOf(stream).ends.set(id, at, kind)
+}
+
+/** Whether the TTL of the entry `id` is over. */
+export function hasExpired({ delivery }: Stream, id: StreamId, now: Ms): boolean {
+  const end = delivery === null || delivery.ends.size === 0 ? null : delivery.ends.of(id)
+  return end !== null && (end.kind === 'overdue' || (end.kind === 'expires' && end.at <= now))
+}
+
+/** Handles the ends that have come, as far as the budget goes. */
+export function endEntries(step: Step, reach: Reach): void {
+  const { stream, at, budget } = step
+  const { delivery } = stream
+  if (delivery === null) return
+  for (; !budget.isSpent; budget.spend()) {
+    const end = delivery.ends.first()
+    if (end === null || end.at > at.now) return
+    if (end.kind === 'arrives' && reach === 'expiries') return
+    const entry = stream.get(end.id)
+    if (entry === null) delivery.ends.remove(end.id)
+    else if (end.kind !== 'arrives') expire(step, end, entry, delivery.retention.deadLetter)
+    else if (reach === 'no-growth' && delivery.ends.isRecurring(end.id))
+      setEnd(stream, end.id, at.now + REFUSED_RETRY_MS, 'arrives')
+    else arrive(step, end, entry)
+  }
+}
+
+/** `targetOf`, if memory has room for `bytes`. @param mayWait whether it waits while memory is short */
+function fittingTarget(
+  step: Step,
+  key: string,
+  bytes: number,
+  mayWait: boolean,
+): Step | ErrorReply {
+  const { growth } = step.state.shared
+  const all = bytes + targetBytes(step, key)
+  if (!(mayWait ? growth.spares(all) : growth.has(all))) return growth.refuse()
+  const target = targetOf(step, key)
+  if (!isError(target)) growth.take(all)
+  return target
+}
+
+function expire(step: Step, end: End, entry: StreamEntry, deadLetter: string): void {
+  const { key, stream, at } = step
+  if (deadLetter !== '') {
+    // RENAME can give a stream the name of its dead-letter stream.
+    const targetKey = deadLetter === key ? companionOf(key, 'dead') : deadLetter
+    const bytes = NOTES_BYTES + key.length + movedBytes(entry)
+    const target = targetKey === null ? noCompanion : fittingTarget(step, targetKey, bytes, true)
+    if (isError(target)) {
+      setEnd(stream, end.id, at.now + REFUSED_RETRY_MS, 'overdue')
+      if (at.counters !== null) at.counters.refused += 1
+      return
+    }
+    const notes = new Map([
+      ['@key', key],
+      ['@id', formatId(end.id)],
+      ['@at', String(at.now)],
+      ['@reason', 'expired'],
+    ])
+    append(target, withNotes(entry, notes))
+    upkeep(target)
+  }
+  remove(step, end.id)
+  count(step, end, deadLetter === '' ? 'deleted' : 'moved')
+}
+
+function count({ at }: Step, end: End, how: 'deleted' | 'moved' | 'recurred'): void {
+  if (at.counters === null) return
+  at.counters.ends[how] += 1
+  at.counters.late(at.now - end.at)
+}
+
+function arrive(step: Step, end: End, entry: StreamEntry): void {
+  const { key, stream, at } = step
+  const { ends } = deliveryOf(stream)
+  const noted = readNotes(entry)
+  const targetKey = noted?.notes.get('@key')
+  // A copy of the stream under another name delivers nothing. So a forged dump cannot reach other keys either.
+  if (noted === null || targetKey === undefined || laterKeyOf(targetKey) !== key) {
+    ends.remove(end.id)
+    return
+  }
+  const dueAt = numberOf(noted.notes, '@at', TIME_MAX) ?? end.at
+  const recurs = ends.isRecurring(end.id)
+  const bytes = recurs ? PENDING_BYTES + bytesOfWords(noted.own) : movedBytes(noted.own)
+  const target = fittingTarget(step, targetKey, bytes, recurs)
+  if (isError(target)) {
+    const wait = Math.min(Math.max(at.now - dueAt, REFUSED_RETRY_MS), REFUSED_WAIT_MAX)
+    ends.set(end.id, at.now + wait, 'arrives')
+    if (at.counters !== null) at.counters.refused += 1
+    return
+  }
+  const id = append(target, noted.own)
+  const ttl = numberOf(noted.notes, '@ttl', limits.durationMsMax)
+  if (ttl !== null) setEnd(target.stream, id, at.now + ttl, 'expires')
+  upkeep(target)
+  if (recurs) recur(step, end.id, noted, dueAt)
+  else remove(step, end.id)
+  count(step, end, recurs ? 'recurred' : 'moved')
+}
+
+function recur(step: Step, id: StreamId, noted: Noted, last: Ms): void {
+  const interval = intervalOf(noted.notes.get('@rule') ?? '')
+  if (interval === null || !isValidInterval(interval)) setEnd(step.stream, id, UNPLANNED, 'arrives')
+  else plan(step, id, noted, nextByInterval(last, interval, step.at.now))
+}
+
+/** Sets the next occurrence of a recurring entry, also in its note. */
+export function plan({ state, key, stream }: Step, id: StreamId, noted: Noted, at: Ms): void {
+  const notes = new Map(noted.notes).set('@at', String(at))
+  stream.rewrite(id, asArgv(withNotes(noted.own, notes)))
+  setEnd(stream, id, at, 'arrives')
+  state.noteChange(key)
+}

@@ -1,0 +1,150 @@
+// The ends of a stream's entries: when an entry expires, or when a delayed one arrives in its stream.
+//
+// XDEL removes the end of its entry. Trimming does not, because it removes whole blocks at once. Those ends are dropped
+// later, in steps (delivery/ending.ts).
+
+import type { Ms } from '../../../base/types.ts'
+import {
+  type FixedRows,
+  highWord,
+  ID_WORDS,
+  lowWord,
+  Rows,
+  rowsBytes,
+  TIMED_WORDS,
+} from '../rows.ts'
+import { compareIds, formatId, MIN_ID, type StreamId } from '../stream-id.ts'
+
+/** By their numbers in snapshots. `overdue`: it has expired, but its dead-letter stream has refused it so far. */
+const KINDS = ['expires', 'overdue', 'arrives'] as const
+export type EndKind = (typeof KINDS)[number]
+
+export type End = { readonly id: StreamId; readonly at: Ms; readonly kind: EndKind }
+/** A recurring entry, by the name that XADD EVERY gave it. */
+export type Recurring = { readonly name: string; readonly id: StreamId }
+
+/** The time of a cron entry whose next occurrence the leader has yet to compute. It sorts after all others. */
+export const UNPLANNED: Ms = 2 ** 52
+
+const TIME = ID_WORDS
+const KIND = ID_WORDS + 2
+export const END_WORDS = ID_WORDS + 3
+const TWO_32 = 0x1_0000_0000
+const RECURRING_BYTES = 256
+
+export class Ends {
+  /** ID, time, kind. */
+  #byId = new Rows(END_WORDS)
+  #byTime = new Rows(TIMED_WORDS, true)
+  readonly #byName = new Map<string, Recurring>()
+  /** The same by ID as text. */
+  readonly #recurring = new Map<string, Recurring>()
+
+  get size(): number {
+    return this.#byId.size
+  }
+
+  get recurringCount(): number {
+    return this.#byName.size
+  }
+
+  of(id: StreamId): End | null {
+    const rows = this.#byId
+    if (!rows.seek(id)) return null
+    return { id, at: Number(rows.wide(TIME)), kind: KINDS[rows.word(KIND)] as EndKind }
+  }
+
+  /** The earliest end, or null. */
+  first(): End | null {
+    this.#byTime.first()
+    return this.#byTime.valid ? this.of(this.#byTime.id()) : null
+  }
+
+  /** The lowest ID with an end, or null. */
+  firstId(): StreamId | null {
+    this.#byId.first()
+    return this.#byId.valid ? this.#byId.id() : null
+  }
+
+  /** At most `count` entries with the time UNPLANNED. */
+  unplanned(count: number): StreamId[] {
+    const rows = this.#byTime
+    const ids: StreamId[] = []
+    rows.seekTimed(highWord(UNPLANNED), 0, MIN_ID)
+    for (; rows.valid && ids.length < count; rows.next()) ids.push(rows.id())
+    return ids
+  }
+
+  /** Sets or replaces the end of an entry. */
+  set(id: StreamId, at: Ms, kind: EndKind): void {
+    const rows = this.#byId
+    if (!rows.place(id)) this.#leaveTimeHere(id)
+    rows.setWide(TIME, at)
+    rows.setWord(KIND, KINDS.indexOf(kind))
+    this.#byTime.placeTimed(highWord(at), lowWord(at), id)
+  }
+
+  #leaveTimeHere(id: StreamId): void {
+    const rows = this.#byId
+    if (this.#byTime.seekTimed(rows.word(TIME), rows.word(TIME + 1), id)) this.#byTime.remove()
+  }
+
+  remove(id: StreamId): void {
+    if (!this.#byId.seek(id)) return
+    this.#leaveTimeHere(id)
+    this.#byId.remove()
+    const recurring = this.#recurring.size === 0 ? undefined : this.#recurring.get(formatId(id))
+    if (recurring === undefined) return
+    this.#recurring.delete(formatId(id))
+    this.#byName.delete(recurring.name)
+  }
+
+  /** Removes the ends of all IDs above `id`. */
+  removeAfter(id: StreamId): void {
+    const rows = this.#byId
+    for (rows.last(); rows.valid && compareIds(rows.id(), id) > 0; rows.last())
+      this.remove(rows.id())
+  }
+
+  named(name: string): StreamId | null {
+    return this.#byName.get(name)?.id ?? null
+  }
+
+  isRecurring(id: StreamId): boolean {
+    return this.#recurring.size > 0 && this.#recurring.has(formatId(id))
+  }
+
+  /** Names an entry that has an end. @returns false: it has none or a name, or the name is taken */
+  name(recurring: Recurring): boolean {
+    const { name, id } = recurring
+    if (!this.#byId.seek(id) || this.#byName.has(name) || this.isRecurring(id)) return false
+    this.#byName.set(name, recurring)
+    this.#recurring.set(formatId(id), recurring)
+    return true
+  }
+
+  /** Adds a row of `cut`. @returns what is wrong with it, or null */
+  adopt(id: StreamId, [high = 0, low = 0, number = 0]: readonly number[]): string | null {
+    const at = high * TWO_32 + low
+    const kind = KINDS[number]
+    if (kind === undefined || at > UNPLANNED) return 'an end has a kind and a time'
+    this.set(id, at, kind)
+    return null
+  }
+
+  cut(): { readonly rows: FixedRows; readonly recurring: readonly Recurring[] } {
+    return { rows: this.#byId.cut(), recurring: [...this.#byName.values()] }
+  }
+
+  copy(): Ends {
+    const ends = new Ends()
+    ends.#byId = this.#byId.copy()
+    ends.#byTime = this.#byTime.copy()
+    for (const recurring of this.#byName.values()) ends.name(recurring)
+    return ends
+  }
+
+  memoryBytes(): number {
+    return rowsBytes(this.size, END_WORDS + TIMED_WORDS) + this.#byName.size * RECURRING_BYTES
+  }
+}

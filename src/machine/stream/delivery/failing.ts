@@ -1,0 +1,216 @@
+// What happens to an entry of a managed group whose delivery has failed: it waits for a retry, or becomes a dead
+// letter. XNACK and the end of a lease both come here.
+
+import { UNDO_LEVEL } from '../../../base/level.ts'
+import type { Ms } from '../../../base/types.ts'
+import { isError } from '../../command.ts'
+import { outOfMemory } from '../../replies/refusals.ts'
+import type { ErrorReply } from '../../replies/reply.ts'
+import type { Group } from '../groups/group.ts'
+import { PENDING_COUNT } from '../groups/pending.ts'
+import type { StreamEntry } from '../stream.ts'
+import { formatId, type Half, type StreamId } from '../stream-id.ts'
+import { type Attempt, attemptBytes, attemptOf } from './attempts.ts'
+import { deadLetterKeyOf, noCompanion } from './companions.ts'
+import type { FailureCause } from './counters.ts'
+import { backoffAfter } from './group-settings.ts'
+import { park } from './last-attempt.ts'
+import { firstLease, futureLease } from './leases.ts'
+import type { Management } from './management.ts'
+import { bytesOfWords, withNotes } from './notes.ts'
+import { settle } from './settle.ts'
+import type { Step } from './step.ts'
+import { append, lacksMemory, targetBytes, targetOf } from './target.ts'
+import { upkeep } from './upkeep.ts'
+
+/** An entry that its target has refused is tried again after this time. */
+export const REFUSED_RETRY_MS: Ms = 1_000
+
+/** Approximate memory of a dead letter's notes, beside the texts that it repeats. */
+const NOTES_BYTES = 256
+
+/** A managed group that may be changed. */
+export type Managed = {
+  readonly name: string
+  readonly group: Group
+  readonly management: Management
+}
+
+/** @returns null: the group is plain */
+export function managedOf(name: string, group: Group): Managed | null {
+  return group.management === null ? null : { name, group, management: group.management }
+}
+
+export type Failure = {
+  readonly cause: FailureCause
+  /** Unix ms. The wait counts from here. */
+  readonly at: Ms
+  /** Deliveries of the entry, the failed one included. */
+  readonly deliveries: Half
+  /** null: the name of the cause. */
+  readonly reason: string | null
+  /** null: the backoff. */
+  readonly delay: Ms | null
+}
+
+export function isFinal({ settings }: Management, cause: FailureCause, deliveries: Half): boolean {
+  return (
+    cause === 'rejected' || (settings.maxDeliveries > 0 && deliveries >= settings.maxDeliveries)
+  )
+}
+
+/** The group's dead-letter stream, or why it cannot take an entry. */
+export function deadLettersOf(step: Step, { name, group }: Managed): Step | ErrorReply {
+  const key = deadLetterKeyOf(step.key, name, group)
+  const target = key === null ? noCompanion : targetOf(step, key)
+  if (isError(target) && step.at.counters !== null) step.at.counters.refused += 1
+  return target
+}
+
+/** The memory that `deadLettersOf` takes. */
+export function deadLettersBytes(step: Step, { name, group }: Managed): number {
+  const key = deadLetterKeyOf(step.key, name, group)
+  return key === null ? 0 : targetBytes(step, key)
+}
+
+/** How the present delivery of `id` ends. */
+export function attemptAt(
+  { group, management }: Managed,
+  id: StreamId,
+  { cause, at, reason }: Pick<Failure, 'cause' | 'at' | 'reason'>,
+): Attempt {
+  const owner = group.pending.seek(id) ? group.ownerHere() : null
+  const consumer = owner?.name ?? management.attempts.failing.of(id).at(-1)?.consumer
+  return attemptOf(consumer ?? '', at, reason ?? cause)
+}
+
+/** The memory of the dead letter that `entry` becomes after `attempt`. */
+export function letterBytes(
+  step: Step,
+  { name, management }: Managed,
+  entry: StreamEntry,
+  attempt: Attempt,
+): number {
+  let bytes = NOTES_BYTES + step.key.length + name.length + bytesOfWords(entry)
+  // The last attempt is in the history, and in notes of its own.
+  for (const each of [...management.attempts.failing.of(entry.id), attempt, attempt])
+    bytes += each.consumer.length + each.reason.length
+  return bytes
+}
+
+/** Lets a pending entry wait until `delay` after `from`. */
+export function giveBack(
+  { state, key }: Step,
+  group: Group,
+  id: StreamId,
+  deliveries: Half,
+  from: Ms,
+  delay: Ms,
+): void {
+  group.pending.seek(id)
+  group.releaseHere(id, deliveries, delay === 0 ? 0 : from + delay)
+  state.wake(key)
+}
+
+/**
+ * The delivery of the pending entry `id` has failed.
+ *
+ * @returns an error if it must become a dead letter and cannot. Then nothing has changed
+ */
+export function failEntry(
+  step: Step,
+  managed: Managed,
+  id: StreamId,
+  failure: Failure,
+): ErrorReply | null {
+  const { group, management } = managed
+  const { cause, deliveries } = failure
+  const entry = step.stream.get(id)
+  const ends = entry !== null && isFinal(management, cause, deliveries)
+  const attempt = attemptAt(managed, id, failure)
+  const { growth } = step.state.shared
+  const bytes = ends
+    ? letterBytes(step, managed, entry, attempt) + deadLettersBytes(step, managed)
+    : 0
+  if (ends && !growth.spares(bytes)) return outOfMemory
+  const target = ends ? deadLettersOf(step, managed) : null
+  if (isError(target)) return target
+  const { counters } = step.at
+  if (counters !== null) counters.failures[cause] += 1
+  if (entry === null) {
+    settle(step, group, id)
+    return null
+  }
+  const storiesBytes = management.attempts.bytes
+  const hasRoom = ends || growth.spares(attemptBytes(attempt))
+  const attempts = management.attempts.fail(id, deliveries, attempt, hasRoom)
+  growth.take(bytes + management.attempts.bytes - storiesBytes)
+  if (target === null) {
+    const delay = failure.delay ?? backoffAfter(management.settings, Number(deliveries))
+    giveBack(step, group, id, deliveries, failure.at, delay)
+    return null
+  }
+  const notes = new Map([
+    ['@key', step.key],
+    ['@group', managed.name],
+    ['@id', formatId(id)],
+    ['@consumer', attempt.consumer],
+    ['@deliveries', String(deliveries)],
+    ['@at', String(step.at.now)],
+    ['@reason', attempt.reason],
+    ['@history', attempts.map(lineOf).join('\n')],
+  ])
+  const letter = withNotes(entry, notes)
+  // The entry stays in its stream, so a transaction could copy it again and again.
+  step.at.taking.entry(letter.bounds)
+  append(target, letter)
+  upkeep(target)
+  settle(step, group, id, 'dead-letter')
+  if (counters !== null) counters.deadLetters += 1
+  return null
+}
+
+function lineOf({ consumer, at, reason }: Attempt): string {
+  return `${consumer} ${at} ${reason}`.replace(/[\r\n]/g, ' ')
+}
+
+/** Lets the lease of `id` begin at `time`. */
+function restamp(group: Group, id: StreamId, time: Ms): void {
+  group.pending.seek(id)
+  const owner = group.ownerHere()
+  if (owner !== null) group.claim(id, owner, time, null)
+}
+
+/**
+ * Fails the entries whose leases have ended, as far as the budget goes.
+ *
+ * @param by a reader leaves a dead letter that does not fit to the alarm, which gets more memory
+ */
+export function endLeases(step: Step, managed: Managed, by: 'reader' | 'alarm'): void {
+  const { at, budget } = step
+  const { group, management } = managed
+  for (; !budget.isSpent; budget.spend()) {
+    const future = futureLease(group, management, at.now)
+    if (future !== null) {
+      restamp(group, future, at.now)
+      continue
+    }
+    const lease = firstLease(group, management, at.electedAt)
+    if (lease === null || lease.endsAt > at.now) return
+    const { id, endsAt } = lease
+    group.pending.seek(id)
+    const deliveries = group.pending.wide(PENDING_COUNT)
+    const failure = { cause: 'lease', at: endsAt, deliveries, reason: null, delay: null } as const
+    const refusal = failEntry(step, managed, id, failure)
+    if (refusal === null) {
+      at.counters?.late(at.now - endsAt)
+      continue
+    }
+    if (refusal === outOfMemory) {
+      if (by === 'reader') return
+      lacksMemory(step)
+    }
+    restamp(group, id, Math.max(0, at.now + REFUSED_RETRY_MS - management.settings.lease))
+    if (at.level >= UNDO_LEVEL && park(management, id, deliveries)) step.state.wake(step.key)
+  }
+}

@@ -1,0 +1,65 @@
+// How a group stands, for XINFO and for metrics.
+
+import type { Ms } from '../../../base/types.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import type { Group } from '../groups/group.ts'
+import { lagOf } from '../groups/lag.ts'
+import type { Stream } from '../stream.ts'
+import { compareIds, type StreamId } from '../stream-id.ts'
+import { readyCountOf } from './allowance.ts'
+import { deadLetterKeyOf } from './companions.ts'
+
+export type Lag = (name: string, group: Group) => number | bigint
+
+/** Counts the entries that groups have yet to receive, before anything changes. Held ones are among them. */
+export function lagCounter(stream: Stream): Lag {
+  const countAfter = stream.counter()
+  const forOthers = stream.delivery?.redrives.counter(countAfter)
+  return (name, group) => {
+    const lag = lagOf(stream, group, countAfter)
+    const more = group.passedCount - (forOthers?.(name, group.lastId) ?? 0)
+    if (more === 0) return lag
+    return typeof lag === 'number' ? Math.max(0, lag + more) : lag + BigInt(more)
+  }
+}
+
+export type GroupFigures = {
+  readonly ready: number
+  readonly waiting: number
+  readonly leased: number
+  readonly held: number
+  /** Length of its dead-letter stream. */
+  readonly dead: number
+  /** Age of the oldest entry that it has not settled, by the ID; -1: there is none. */
+  readonly oldest: Ms
+}
+
+function oldestId(stream: Stream, group: Group): StreamId | null {
+  const ids = [group.management?.lanes?.firstId() ?? null]
+  group.pending.first()
+  if (group.pending.valid) ids.push(group.pending.id())
+  stream.after(group.lastId, ({ ms, seq }) => ids.push({ ms, seq }) < 0)
+  return ids.filter(id => id !== null).sort(compareIds)[0] ?? null
+}
+
+export function figuresOf(
+  state: Keyspace,
+  { key, stream }: { readonly key: string; readonly stream: Stream },
+  name: string,
+  group: Group,
+  now: Ms,
+): GroupFigures {
+  const ready = readyCountOf(group, now)
+  const readyInLanes = group.management?.lanes?.readyCount ?? 0
+  const deadKey = deadLetterKeyOf(key, name, group)
+  const dead = deadKey === null ? null : state.peek(deadKey)
+  const oldest = oldestId(stream, group)
+  return {
+    ready,
+    waiting: group.releasedCount - (ready - readyInLanes),
+    leased: group.leasedCount,
+    held: group.passedCount - readyInLanes,
+    dead: dead?.type === 'stream' ? dead.length : 0,
+    oldest: oldest === null ? -1 : Math.max(0, now - Number(oldest.ms)),
+  }
+}

@@ -1,0 +1,80 @@
+// The memory that delivery may still take in the log entry that is being applied (base/grant.ts).
+//
+// All replicas begin with the same grant and count the same sizes, so they agree on what fits. That makes the sizes
+// part of the cluster version.
+
+import type { Grant } from '../../../base/grant.ts'
+import { outOfMemory } from '../../replies/refusals.ts'
+import type { ErrorReply } from '../../replies/reply.ts'
+import { INDEXED_MIN } from '../groups/group.ts'
+
+// Approximate memory, beside names and fields.
+/** A pending or held entry, with its rows in all indexes. */
+export const PENDING_BYTES = 128
+/** A consumer, with the first chunks of rows for its entries. */
+export const CONSUMER_BYTES = 1024
+/** A stream, or the settings of a stream or of a group. */
+export const HOLDER_BYTES = 2048
+/** A row in the index of a group. */
+export const INDEXED_BYTES = 40
+
+/** The memory of the index that a group builds when its pending entries grow from `before` to `after`. */
+export function indexBytes(before: number, after: number): number {
+  return before < INDEXED_MIN && after >= INDEXED_MIN ? before * INDEXED_BYTES : 0
+}
+
+/** Shared by the machines of a node. No reply and no state may depend on it. */
+export type Tally = {
+  /** What they have taken, less what acks have freed. */
+  bytes: number
+  /** How often something did not fit. */
+  refusals: number
+  /** Memory for indexes that groups can do without. */
+  spareBytes: number
+}
+
+export function newTally(): Tally {
+  return { bytes: 0, refusals: 0, spareBytes: Number.POSITIVE_INFINITY }
+}
+
+export class Growth implements Grant {
+  /** What is left. */
+  bytes = Number.POSITIVE_INFINITY
+  isShort = false
+  /** Not part of the state. */
+  tally = newTally()
+
+  begin({ bytes, isShort }: Grant): void {
+    this.bytes = bytes
+    this.isShort = isShort
+  }
+
+  /** Whether `bytes` fit. */
+  has(bytes: number): boolean {
+    return bytes <= this.bytes
+  }
+
+  /** The same for what no consumer needs to drain a queue: copies, and the history of entries. */
+  spares(bytes: number): boolean {
+    return !this.isShort && bytes <= this.bytes
+  }
+
+  /** @param bytes negative: they were freed, which later grants will show */
+  take(bytes: number): void {
+    if (bytes > 0) this.bytes = Math.max(0, this.bytes - bytes)
+    this.tally.bytes += bytes
+  }
+
+  /** Takes `bytes` if they fit. @returns the error if they do not, or null */
+  ask(bytes: number): ErrorReply | null {
+    if (!this.has(bytes)) return this.refuse()
+    this.take(bytes)
+    return null
+  }
+
+  /** Notes that something does not fit. @returns the error for its client */
+  refuse(): ErrorReply {
+    this.tally.refusals += 1
+    return outOfMemory
+  }
+}

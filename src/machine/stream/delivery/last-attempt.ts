@@ -1,0 +1,76 @@
+// An entry that crashes its consumer ends the leases of all that the consumer holds, and nobody knows which one it was.
+// So an entry whose lease has ended before makes its last attempt alone: it goes to a consumer that holds nothing else
+// of the group, and that consumer gets nothing else until the attempt is over.
+//
+// All of this follows from the history of failures (machine/stream/delivery/attempts.ts), and applies from UNDO_LEVEL on.
+
+import { UNDO_LEVEL } from '../../../base/level.ts'
+import type { ApplyContext } from '../../command.ts'
+import type { Consumer, Group } from '../groups/group.ts'
+import { PENDING_COUNT } from '../groups/pending.ts'
+import type { Half, StreamId } from '../stream-id.ts'
+import type { Management } from './management.ts'
+
+/** Parked entries of a consumer that a read looks past. */
+const PARKED_MAX = 100
+
+function managementOf({ management }: Group, at: ApplyContext): Management | null {
+  return at.level >= UNDO_LEVEL && management?.mayHaveLastAttempts === true ? management : null
+}
+
+function hasLostLease({ attempts }: Management, id: StreamId): boolean {
+  return attempts.failing.of(id).some(({ reason }) => reason === 'lease')
+}
+
+function deliveriesOf({ pending }: Group, id: StreamId): Half {
+  return pending.seek(id) ? pending.wide(PENDING_COUNT) : 0
+}
+
+/** Whether the next delivery of the failed entry `id` must be made alone. */
+export function isLastAttempt(group: Group, id: StreamId, at: ApplyContext): boolean {
+  const management = managementOf(group, at)
+  if (management === null) return false
+  const isLast = deliveriesOf(group, id) >= management.settings.maxDeliveries - 1
+  return isLast && hasLostLease(management, id)
+}
+
+/** The same for the entry that is first in line. */
+export function goesAlone(group: Group, at: ApplyContext): boolean {
+  const first = managementOf(group, at) === null ? null : group.order.firstReady(at.now)
+  return first !== null && isLastAttempt(group, first, at)
+}
+
+/**
+ * Notes that the delivery of `id` is over, although it stays leased until it can become a dead letter. Otherwise it
+ * would keep its consumer from draining the queue.
+ *
+ * @returns whether that is new
+ */
+export function park({ attempts }: Management, id: StreamId, deliveries: Half): boolean {
+  const story = attempts.failing.get(id)
+  if (story === undefined || story.deliveries === deliveries) return false
+  attempts.failing.set({ ...story, deliveries })
+  return true
+}
+
+/** An entry that the consumer is working on, or null. */
+function workOf(group: Group, management: Management, consumer: Consumer): StreamId | null {
+  const ids = group.idsOf(consumer)
+  let left = PARKED_MAX
+  for (ids.first(); ids.valid && left > 0; ids.next(), left -= 1) {
+    const id = ids.id()
+    const deliveries = deliveriesOf(group, id)
+    const isLast = deliveries >= management.settings.maxDeliveries
+    if (!isLast || management.attempts.failing.get(id)?.deliveries !== deliveries) return id
+  }
+  return null
+}
+
+/** Whether the consumer gets nothing now: it makes a last attempt, or must finish its work before the next one. */
+export function mustFinish(group: Group, consumer: Consumer, at: ApplyContext): boolean {
+  const management = managementOf(group, at)
+  const id = management === null ? null : workOf(group, management, consumer)
+  if (management === null || id === null) return false
+  const isLast = deliveriesOf(group, id) >= management.settings.maxDeliveries
+  return (isLast && hasLostLease(management, id)) || goesAlone(group, at)
+}

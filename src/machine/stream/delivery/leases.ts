@@ -1,0 +1,39 @@
+// When the leases of a managed group end. A lease is a pending entry with an owner, and begins at its last delivery.
+
+import { limits } from '../../../base/limits.ts'
+import type { Ms } from '../../../base/types.ts'
+import type { Group } from '../groups/group.ts'
+import type { StreamId } from '../stream-id.ts'
+import type { Management } from './management.ts'
+
+/** A lease from before an election does not end until so long after it: consumers need time to find the leader. */
+export const ELECTION_GRACE_MS: Ms = 10_000
+const NEVER = Number.POSITIVE_INFINITY
+
+export type Lease = { readonly id: StreamId; readonly endsAt: Ms }
+
+/** The end of a lease that began at `since`, Unix ms; Infinity: never. */
+export function leaseEnd({ settings, pausedUntil }: Management, since: Ms, electedAt: Ms): Ms {
+  if (settings.lease === 0) return NEVER
+  const graceEnd = since < electedAt ? electedAt + ELECTION_GRACE_MS : 0
+  return Math.max(since + settings.lease, graceEnd, pausedUntil)
+}
+
+/** The lease that ends first, or null. */
+export function firstLease(group: Group, management: Management, electedAt: Ms): Lease | null {
+  if (management.settings.lease === 0) return null
+  const firstFrom = (from: Ms): (Lease & { readonly since: Ms }) | null => {
+    const [first] = group.order.leases(from, NEVER, 1)
+    if (first === undefined) return null
+    return { id: first.id, since: first.time, endsAt: leaseEnd(management, first.time, electedAt) }
+  }
+  const oldest = firstFrom(0)
+  const newer = oldest !== null && oldest.since < electedAt ? firstFrom(electedAt) : null
+  return oldest !== null && newer !== null && newer.endsAt < oldest.endsAt ? newer : oldest
+}
+
+/** A lease that a wrong clock has stamped, or null. */
+export function futureLease(group: Group, management: Management, now: Ms): StreamId | null {
+  if (management.settings.lease === 0) return null
+  return group.order.leases(now + limits.futureMsMax + 1, NEVER, 1)[0]?.id ?? null
+}

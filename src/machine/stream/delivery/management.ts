@@ -1,0 +1,148 @@
+// What a managed group has beside the state of a plain one. In snapshots it follows the group's other parts:
+//
+//   head     := 0, settings, pause, debt (amount, time), ID of the redrive, with ORDERBY: u32 secret x 2
+//   lanes    := 1, rows
+//   failing  := 2, stories
+//   finished := 3, stories
+
+import type { Reader } from '../../../base/bytes.ts'
+import type { Ms } from '../../../base/types.ts'
+import { type Cut, cutOf, type Parts } from '../../encoding/part.ts'
+import {
+  partsOfList,
+  partsOfRows,
+  readId,
+  readList,
+  readRows,
+  writeId,
+} from '../../encoding/tagged-parts.ts'
+import { Glob } from '../../glob.ts'
+import type { MatchBudget } from '../../glob-piece.ts'
+import type { Rows } from '../rows.ts'
+import { MIN_ID, type StreamId } from '../stream-id.ts'
+import { Attempts, readStory, writeStory } from './attempts.ts'
+import { type Debt, NO_DEBT } from './delivery-rate.ts'
+import { type GroupSettings, readSettings, writeSettings } from './group-settings.ts'
+import { LANE_WORDS, Lanes } from './lanes.ts'
+
+/** `pausedUntil` of a group that is paused until it is told to go on. */
+export const FOR_EVER: Ms = Number.MAX_SAFE_INTEGER
+const OVERHEAD_BYTES = 512
+
+const HEAD = 0
+const LANES = 1
+const FAILING = 2
+const FINISHED = 3
+
+export class Management {
+  settings: GroupSettings
+  /** Unix ms; 0: it never was paused. */
+  pausedUntil: Ms = 0
+  debt: Debt = NO_DEBT
+  /** Up to this ID the dead-letter stream has only letters of other groups. */
+  searchedTo: StreamId = MIN_ID
+  /** null without ORDERBY. */
+  lanes: Lanes | null = null
+  attempts = new Attempts()
+  /** No consumer can be forgotten before. Only a leader raises it, so it is not part of the state. */
+  forgetsAt: Ms = 0
+  #filter: { readonly pattern: string; readonly glob: Glob } | null = null
+
+  constructor(settings: GroupSettings) {
+    this.settings = settings
+  }
+
+  /** Whether a reader may wait for an entry to be settled or to fail. */
+  get limitsLeases(): boolean {
+    return this.lanes !== null || this.settings.maxInFlight > 0 || this.limitsConsumers
+  }
+
+  /** Whether a reader may wait for one of its own entries to leave it. */
+  get limitsConsumers(): boolean {
+    return this.settings.prefetch > 0 || this.mayHaveLastAttempts
+  }
+
+  /** See delivery/last-attempt.ts. */
+  get mayHaveLastAttempts(): boolean {
+    const { lease, maxDeliveries } = this.settings
+    return lease > 0 && maxDeliveries > 0 && this.attempts.failing.size > 0
+  }
+
+  /** Whether `value` (latin1) passes the filter. @returns null: the budget is spent, and it is not known */
+  matches(value: string, budget: MatchBudget): boolean | null {
+    const pattern = this.settings.filterPattern
+    if (this.#filter?.pattern !== pattern) this.#filter = { pattern, glob: new Glob(pattern) }
+    return pattern === '*' || this.#filter.glob.matchesWithin(value, budget)
+  }
+
+  memoryBytes(): number {
+    return OVERHEAD_BYTES + (this.lanes?.memoryBytes() ?? 0) + this.attempts.bytes
+  }
+
+  copy(): Management {
+    const copy = new Management(this.settings)
+    copy.pausedUntil = this.pausedUntil
+    copy.debt = this.debt
+    copy.searchedTo = this.searchedTo
+    copy.lanes = this.lanes?.copy() ?? null
+    copy.attempts = this.attempts.copy()
+    return copy
+  }
+
+  cut(): Cut {
+    return cutOf(this.#parts())
+  }
+
+  *#parts(): Parts {
+    const { settings, pausedUntil, debt, searchedTo, lanes } = this
+    const rows = lanes?.cut()
+    const failing = this.attempts.failing.all()
+    const finished = this.attempts.finished.all()
+    const { writer } = yield
+    writer.u8(HEAD)
+    writeSettings(writer, settings)
+    for (const value of [pausedUntil, debt.amount, debt.at]) writer.varint(value)
+    writeId(writer, searchedTo)
+    for (const word of lanes?.secret ?? []) writer.u32(word)
+    if (rows !== undefined) yield* partsOfRows(LANES, rows)
+    yield* partsOfList(FAILING, failing, writeStory)
+    yield* partsOfList(FINISHED, finished, writeStory)
+  }
+}
+
+function readHead(reader: Reader): Management | string {
+  const settings = readSettings(reader)
+  if (typeof settings === 'string') return settings
+  const management = new Management(settings)
+  management.pausedUntil = reader.count()
+  management.debt = { amount: reader.count(), at: reader.count() }
+  management.searchedTo = readId(reader)
+  if (settings.orderBy !== '') management.lanes = new Lanes([reader.u32(), reader.u32()])
+  const isDebtValid = management.debt.amount <= settings.rateCount * settings.rateMs
+  return isDebtValid ? management : 'a rate is not exceeded'
+}
+
+/**
+ * Reads one part.
+ *
+ * @param before  the result for the part before; null: this is the first one
+ * @param pending the group's pending entries
+ * @returns what was read so far, or what is wrong
+ */
+export function readManagement(
+  reader: Reader,
+  before: Management | null,
+  pending: Rows,
+): Management | string {
+  const tag = reader.u8()
+  if (before === null) return tag === HEAD ? readHead(reader) : 'the settings of a group come first'
+  const { lanes, attempts } = before
+  if (tag === LANES && lanes !== null) {
+    const adopt = (id: StreamId, words: readonly number[]) =>
+      lanes.adopt(id, words, pending.seek(id))
+    return readRows(reader, LANE_WORDS, adopt) ?? before
+  }
+  if (tag !== FAILING && tag !== FINISHED) return `part ${tag} of a group is unknown here`
+  const stories = tag === FAILING ? attempts.failing : attempts.finished
+  return readList(reader, () => readStory(reader, stories)) ?? before
+}

@@ -1,0 +1,115 @@
+// Gives dead letters back to the group that has failed them (XGROUP REDRIVE).
+
+import { limits } from '../../../base/limits.ts'
+import { isError } from '../../command.ts'
+import { type ErrorReply, fail } from '../../replies/reply.ts'
+import type { Group } from '../groups/group.ts'
+import type { Stream } from '../stream.ts'
+import { compareIds, equalIds, idAt, MIN_ID, type StreamId } from '../stream-id.ts'
+import { deadLetterKeyOf } from './companions.ts'
+import { deliveryOf } from './ending.ts'
+import { PENDING_BYTES } from './growth.ts'
+import { type Fields, readNotes } from './notes.ts'
+import { type Step, stepOn } from './step.ts'
+import { append, idsExhausted, movedBytes, remove } from './target.ts'
+import { upkeep } from './upkeep.ts'
+
+/** Dead letters that one command looks at. Several groups may share their stream. */
+const SEARCHED_MAX = 10_000
+/** Most bytes of the letters that one command moves, except for the first one. */
+const MOVED_BYTES_MAX = 4 * limits.deliveryBytesMax
+
+const tooManyRedrives = fail(
+  `ERR a group of this stream has not read its last ${limits.redrivesMax} redrives yet`,
+)
+
+type Letter = { readonly id: StreamId; readonly own: Fields }
+
+/** The oldest letters of the group `name`. A search that finds none goes on at the next call. */
+function findLetters(
+  dead: Stream,
+  key: string,
+  name: string,
+  group: Group,
+  count: number,
+): Letter[] {
+  const { management } = group
+  const searchedTo = management?.searchedTo ?? MIN_ID
+  const letters: Letter[] = []
+  let last = MIN_ID
+  let searched = 0
+  let bytes = 0
+  dead.after(compareIds(searchedTo, dead.topId()) < 0 ? searchedTo : MIN_ID, entry => {
+    last = { ms: entry.ms, seq: entry.seq }
+    const noted = readNotes({ bytes: entry.bytes, bounds: entry.bounds() })
+    if (noted?.notes.get('@key') === key && noted.notes.get('@group') === name)
+      letters.push({ id: last, own: noted.own })
+    searched += 1
+    bytes += entry.wordBytes + entry.wordCount
+    return letters.length < count && searched < SEARCHED_MAX && bytes < MOVED_BYTES_MAX
+  })
+  if (management !== null) management.searchedTo = equalIds(last, dead.topId()) ? MIN_ID : last
+  return letters
+}
+
+/** Makes room for one more redrive. @returns false: a group needs all that are remembered */
+function makeRoom(stream: Stream): boolean {
+  const redrives = stream.delivery?.redrives
+  if (redrives === undefined) return true
+  if (stream.length === 0) redrives.dropAfter(MIN_ID)
+  else redrives.dropBefore(stream.firstId())
+  if (redrives.size < limits.redrivesMax) return true
+  let lowest = stream.lastId
+  for (const { lastId } of stream.groups.values())
+    if (compareIds(lastId, lowest) < 0) lowest = lastId
+  redrives.dropBefore(lowest)
+  return redrives.size < limits.redrivesMax
+}
+
+/** Groups that had read up to `top` move past the redriven entries, so that a work queue does not keep them. */
+function moveOthersOn(stream: Stream, name: string, top: StreamId): void {
+  for (const [other, { lastId }] of stream.groups) {
+    if (other === name || compareIds(lastId, top) < 0) continue
+    if (compareIds(lastId, stream.lastId) >= 0) continue
+    const group = stream.groups.get(other) as Group
+    group.lastId = stream.lastId
+    group.entriesRead = stream.entriesAdded
+  }
+}
+
+/** @returns how many entries were appended, at most `count` */
+export function redrive(
+  step: Step,
+  name: string,
+  group: Group,
+  count: number,
+): number | ErrorReply {
+  const { state, key, stream, at } = step
+  const deadKey = deadLetterKeyOf(key, name, group)
+  const dead = deadKey === null ? null : state.stream(deadKey)
+  if (isError(dead)) return dead
+  if (deadKey === null || dead === null) return 0
+  if (idAt(stream.lastId, at.now) === null) return idsExhausted
+  if (!makeRoom(stream)) return tooManyRedrives
+  const source = stepOn(state, deadKey, dead, at)
+  const after = stream.lastId
+  const top = stream.topId()
+  let moved = 0
+  // A run of redriven entries keeps the name of its group.
+  const refusal = state.shared.growth.ask(PENDING_BYTES + name.length)
+  if (refusal !== null) return refusal
+  for (const { id, own } of findLetters(dead, key, name, group, count)) {
+    state.shared.growth.take(movedBytes(own))
+    if (idAt(stream.lastId, at.now) === null) break
+    append(step, own)
+    remove(source, id)
+    moved += 1
+  }
+  if (moved === 0) return 0
+  deliveryOf(stream).redrives.add({ after, last: stream.lastId, group: name })
+  moveOthersOn(stream, name, top)
+  upkeep(source)
+  upkeep(step)
+  if (at.counters !== null) at.counters.redriven += moved
+  return moved
+}

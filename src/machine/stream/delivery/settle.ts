@@ -1,0 +1,47 @@
+// The way out of a group. An entry is settled when it is acknowledged, becomes a dead letter, is passed over for
+// good, is read with NOACK, or turns out to be gone.
+//
+// Settling frees the entry's key (ORDERBY) and its place in flight. In a work queue it may remove the entry.
+// DELREF, and XACK in a stream without settings, call `Group.settle` directly. DELCONSUMER in a plain group drops its
+// entries as Redis does, and a sweep follows (upkeep.ts).
+
+import type { Group } from '../groups/group.ts'
+import { PENDING_COUNT } from '../groups/pending.ts'
+import type { StreamId } from '../stream-id.ts'
+import { attemptBytes, attemptOf } from './attempts.ts'
+import { PENDING_BYTES } from './growth.ts'
+import { removeIfSettled } from './standing-trim.ts'
+import type { Step } from './step.ts'
+
+/** @param outcome what HISTORY remembers of a pending entry; null: nothing */
+export function settle(
+  step: Step,
+  group: Group,
+  id: StreamId,
+  outcome: 'acknowledged' | 'dead-letter' | null = null,
+): void {
+  const { management } = group
+  const { growth } = step.state.shared
+  const wakes = management?.limitsLeases === true
+  const storiesBytes = management?.attempts.bytes ?? 0
+  const kept = management?.settings.history ?? 0
+  if (management !== null && kept > 0 && outcome !== null && group.pending.seek(id)) {
+    const attempt = attemptOf(group.ownerHere()?.name ?? '', step.at.now, outcome)
+    const { attempts } = management
+    // Without memory the history does not grow: the oldest entry makes room.
+    const most = growth.spares(attemptBytes(attempt)) ? kept : attempts.finished.size
+    attempts.finish(id, group.pending.wide(PENDING_COUNT), attempt, most)
+  }
+  if (group.settle(id)) growth.take(-PENDING_BYTES)
+  growth.take((management?.attempts.bytes ?? 0) - storiesBytes)
+  removeIfSettled(step, id)
+  if (wakes) step.state.wake(step.key)
+}
+
+/** @returns false: the entry is not pending, and nothing changes */
+export function acknowledge(step: Step, group: Group, id: StreamId): boolean {
+  if (!group.pending.seek(id)) return false
+  group.ownerHere()?.noteAck(group.timeHere(), step.at.now)
+  settle(step, group, id, 'acknowledged')
+  return true
+}

@@ -1,0 +1,70 @@
+// The pending entries of a group, by consumer and in the order of delivery.
+//
+// XREADGROUP needs it for a consumer's history and for CLAIM, XPENDING for one consumer. New deliveries and XACK do
+// not, and would be twice as slow. So a group has an index only while such commands use it, or while it has so many
+// pending entries that building one would take long (group.ts). The index is derived from the pending entries, so
+// snapshots leave it out.
+
+import { assert } from '../../../base/assert.ts'
+import { ID_WORDS, Rows } from '../rows.ts'
+import type { Half, StreamId } from '../stream-id.ts'
+import { DeliveryOrder } from './delivery-order.ts'
+
+export class PendingIndex {
+  readonly order: DeliveryOrder
+  /** IDs of each consumer's entries, by its number; null: it has none. */
+  readonly #ids: (Rows | null)[]
+
+  constructor(order = new DeliveryOrder(), ids: (Rows | null)[] = []) {
+    this.order = order
+    this.#ids = ids
+  }
+
+  /** A copy for another stream. */
+  copy(): PendingIndex {
+    return new PendingIndex(
+      this.order.copy(),
+      this.#ids.map(ids => ids?.copy() ?? null),
+    )
+  }
+
+  /** IDs of the entries of consumer `number`. Only this class changes them. */
+  idsOf(number: number): Rows {
+    while (this.#ids.length <= number) this.#ids.push(null)
+    const ids = this.#ids[number] ?? new Rows(ID_WORDS)
+    this.#ids[number] = ids
+    return ids
+  }
+
+  /**
+   * Adds an entry.
+   *
+   * @param owner number of its consumer; 0: it was released
+   * @param time  of its delivery; of a released entry: its place in the order of release
+   */
+  add(id: StreamId, owner: number, time: Half): void {
+    if (owner !== 0) this.idsOf(owner).place(id)
+    this.order.add(id, owner !== 0, time)
+  }
+
+  /** Removes an entry that was added with the same arguments. */
+  remove(id: StreamId, owner: number, time: Half): void {
+    this.order.remove(id, owner !== 0, time)
+    if (owner === 0) return
+    const ids = this.idsOf(owner)
+    const found = ids.seek(id)
+    assert(found, 'an owner has what is pending for it')
+    ids.remove()
+  }
+
+  /** An entry stays with its consumer, but was delivered again. */
+  retime(id: StreamId, before: Half, time: Half): void {
+    this.order.remove(id, true, before)
+    this.order.add(id, true, time)
+  }
+
+  /** Consumer `number` is deleted. Its entries must have left `order`. */
+  drop(number: number): void {
+    if (number < this.#ids.length) this.#ids[number] = null
+  }
+}

@@ -1,0 +1,133 @@
+// Restores a stream from the parts that stream-cut.ts wrote.
+
+import type { Reader } from '../../base/bytes.ts'
+import { limits } from '../../base/limits.ts'
+import { type Builder, flawAtEnd } from '../encoding/part.ts'
+import { readId } from '../encoding/tagged-parts.ts'
+import { type Block, checked, isBefore } from './block.ts'
+import { readDelivery, type StreamDelivery } from './delivery/stream-delivery.ts'
+import type { Group } from './groups/group.ts'
+import { GroupBuilder } from './groups/group-builder.ts'
+import { COUNT_MAX } from './groups/lag.ts'
+import { type Idempotence, readIdempotence } from './idempotence.ts'
+import { Stream, type StreamFacts } from './stream.ts'
+import {
+  PART_BLOCKS,
+  PART_DELIVERY,
+  PART_GROUP,
+  PART_GROUP_NAME,
+  PART_HEAD,
+  PART_IDEMPOTENCE,
+} from './stream-cut.ts'
+
+/** Fewest bytes of a block: an ID and three counts. */
+const BLOCK_BYTES_MIN = 5
+
+export class StreamBuilder implements Builder<Stream> {
+  #facts: StreamFacts | null = null
+  #idempotence: Idempotence | null = null
+  #delivery: StreamDelivery | null = null
+  #managedCount = 0
+  #blockCount = 0
+  #groupCount = 0
+  readonly #blocks: Block[] = []
+  readonly #groups: (readonly [string, Group])[] = []
+  #name = ''
+  #group: GroupBuilder | null = null
+
+  read(reader: Reader): string | null {
+    const part = reader.u8()
+    let flaw: string | null = null
+    if (part === PART_HEAD && this.#facts === null) this.#readHead(reader)
+    else if (part === PART_IDEMPOTENCE) flaw = this.#readIdempotence(reader)
+    else if (part === PART_DELIVERY) flaw = this.#readDelivery(reader)
+    else if (part === PART_BLOCKS) flaw = this.#readBlocks(reader)
+    else if (part === PART_GROUP_NAME) flaw = this.#beginGroup(reader.latin1())
+    else if (part === PART_GROUP && this.#group !== null) flaw = this.#group.read(reader)
+    else flaw = `part ${part} of a stream is unknown here`
+    return flaw ?? flawAtEnd(reader)
+  }
+
+  #readHead(reader: Reader): void {
+    const lastId = readId(reader)
+    const maxDeletedId = readId(reader)
+    this.#facts = { lastId, maxDeletedId, entriesAdded: reader.varint() }
+    this.#blockCount = reader.count()
+    this.#groupCount = reader.count()
+  }
+
+  #readIdempotence(reader: Reader): string | null {
+    const idempotence = readIdempotence(reader, this.#idempotence)
+    if (typeof idempotence === 'string') return idempotence
+    this.#idempotence = idempotence
+    return null
+  }
+
+  #readDelivery(reader: Reader): string | null {
+    const delivery = readDelivery(reader, this.#delivery)
+    if (typeof delivery === 'string') return delivery
+    this.#delivery = delivery
+    return null
+  }
+
+  #readBlocks(reader: Reader): string | null {
+    for (let left = reader.things32(BLOCK_BYTES_MIN); left > 0; left -= 1) {
+      const base = readId(reader)
+      const count = reader.count()
+      const namesBytes = reader.count()
+      const entryBytes = reader.count()
+      const block = checked(reader.raw(namesBytes + entryBytes), base, namesBytes, count)
+      if (block === null) return 'a block has as many entries as it says'
+      const before = this.#blocks[this.#blocks.length - 1]
+      const rises =
+        before === undefined ||
+        isBefore(before.lastMs, before.lastSeq, block.firstMs, block.firstSeq)
+      if (!rises) return 'blocks have rising IDs'
+      this.#blocks.push(block)
+    }
+    return null
+  }
+
+  #beginGroup(name: string): string | null {
+    const flaw = this.#endGroup()
+    // Code units of latin1 text are its bytes.
+    const before = this.#groups[this.#groups.length - 1]
+    if (before !== undefined && before[0] >= name) return 'groups are in the order of their names'
+    this.#name = name
+    this.#group = new GroupBuilder()
+    return flaw
+  }
+
+  #endGroup(): string | null {
+    if (this.#group === null) return null
+    const group = this.#group.finish()
+    this.#group = null
+    if (typeof group === 'string') return group
+    this.#groups.push([this.#name, group])
+    if (group.management === null) return null
+    if (this.#name.length > limits.keyBytesMax) return 'a managed group has a short name'
+    this.#managedCount += 1
+    return this.#managedCount > limits.managedGroupsMax ? 'few groups are managed' : null
+  }
+
+  finish(): Stream | string {
+    const flaw = this.#endGroup()
+    if (flaw !== null) return flaw
+    const facts = this.#facts
+    if (facts === null) return 'a stream has a head'
+    if (this.#blocks.length !== this.#blockCount) return 'a stream has all its blocks'
+    if (this.#groups.length !== this.#groupCount) return 'a stream has all its groups'
+    if (facts.entriesAdded > COUNT_MAX) return 'a count of entries is within its limit'
+    const last = this.#blocks[this.#blocks.length - 1]
+    if (
+      last !== undefined &&
+      isBefore(facts.lastId.ms, facts.lastId.seq, last.lastMs, last.lastSeq)
+    )
+      return 'no entry comes after the last ID'
+    const stream = Stream.of(facts, this.#blocks, this.#groups, this.#idempotence)
+    stream.delivery = this.#delivery
+    stream.delivery?.ends.removeAfter(facts.lastId)
+    stream.delivery?.redrives.dropAfter(facts.lastId)
+    return stream
+  }
+}

@@ -1,0 +1,240 @@
+// Unions, intersections and differences of sorted sets. A plain set counts as one whose scores are all 1.
+//
+// The work is counted before it is done, from the sizes alone, so that every replica refuses the same commands.
+
+import type { Argv } from '../../../base/argv.ts'
+import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
+import { scriptingLevelCommand } from '../../commands/facts.ts'
+import { clampToSafe, parseCount, parseInteger } from '../../integers.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import type { Prng } from '../../prng.ts'
+import {
+  type ErrorReply,
+  fail,
+  integer,
+  notInteger,
+  syntaxError,
+  wrongType,
+} from '../../replies/reply.ts'
+import { MemberSet } from '../../set/member-set.ts'
+import { parseScore } from '../score-text.ts'
+import type { VisitScored } from '../scored-entry.ts'
+import { SortedSet } from '../sorted-set.ts'
+import { Gathered, isTooMuch, tooMuch } from './zset-gathered.ts'
+import { ScoredReply, store } from './zset-shared.ts'
+
+export type Operation = 'union' | 'inter' | 'diff'
+/** What becomes of the result. The names are the endings of the commands. */
+type Use = '' | 'store' | 'card'
+type Aggregate = (a: number, b: number) => number
+
+/** Where infinities cancel each other or are multiplied by 0, Redis takes 0. */
+const orZero = (score: number): number => (Number.isNaN(score) ? 0 : score)
+const sum: Aggregate = (a, b) => orZero(a + b)
+const AGGREGATES: readonly (readonly [string, Aggregate])[] = [
+  ['SUM', sum],
+  ['MIN', (a, b) => (Number.isNaN(b) ? a : Math.min(a, b))],
+  ['MAX', (a, b) => (Number.isNaN(b) ? a : Math.max(a, b))],
+]
+
+const badWeight = fail('ERR weight value is not a float')
+const negativeLimit = fail("ERR LIMIT can't be negative")
+
+type Options = {
+  /** Empty: all are 1. */
+  weights: readonly number[]
+  aggregate: Aggregate
+  withScores: boolean
+  /** 0: none. */
+  limit: number
+}
+
+type AlgebraArgs = {
+  /** The key of a result that is stored. */
+  readonly target: string
+  readonly keys: readonly string[]
+  /** As in Redis, a key of the wrong type comes before an error in the options. */
+  readonly options: Readonly<Options> | ErrorReply
+}
+
+/** Parses WEIGHTS or AGGREGATE at word i. @returns the number of their words */
+function parseScoring(argv: Argv, i: number, keys: number, options: Options): number | ErrorReply {
+  if (argv.is(i, 'WEIGHTS') && i + keys < argv.count) {
+    options.weights = Array.from({ length: keys }, (_, k) => parseScore(argv, i + 1 + k))
+    return options.weights.some(Number.isNaN) ? badWeight : 1 + keys
+  }
+  if (!argv.is(i, 'AGGREGATE') || i + 1 === argv.count) return syntaxError
+  const aggregate = AGGREGATES.find(([name]) => argv.is(i + 1, name))?.[1]
+  if (aggregate === undefined) return syntaxError
+  options.aggregate = aggregate
+  return 2
+}
+
+/** Parses LIMIT at word i. @returns the number of its words */
+export function parseLimit(argv: Argv, i: number, options: { limit: number }): number | ErrorReply {
+  if (!argv.is(i, 'LIMIT') || i + 1 === argv.count) return syntaxError
+  const limit = parseCount(argv, i + 1, 0, negativeLimit)
+  if (typeof limit !== 'number') return limit
+  options.limit = limit
+  return 2
+}
+
+function parseOptions(
+  argv: Argv,
+  first: number,
+  keys: number,
+  operation: Operation,
+  use: Use,
+): Options | ErrorReply {
+  const options: Options = { weights: [], aggregate: sum, withScores: false, limit: 0 }
+  for (let i = first; i < argv.count; ) {
+    let words: number | ErrorReply = syntaxError
+    if (use === '' && argv.is(i, 'WITHSCORES')) {
+      options.withScores = true
+      words = 1
+    } else if (use === 'card') words = parseLimit(argv, i, options)
+    else if (operation !== 'diff') words = parseScoring(argv, i, keys, options)
+    if (typeof words !== 'number') return words
+    i += words
+  }
+  return options
+}
+
+function parser(operation: Operation, use: Use): (argv: Argv) => AlgebraArgs | ErrorReply {
+  const noKeys = fail(`ERR at least 1 input key is needed for 'z${operation}${use}' command`)
+  const first = use === 'store' ? 3 : 2
+  return argv => {
+    const given = parseInteger(argv, first - 1)
+    if (given === null) return notInteger
+    if (given < 1) return noKeys
+    const count = clampToSafe(given)
+    if (count > argv.count - first) return syntaxError
+    const keys = Array.from({ length: count }, (_, i) => argv.latin1(first + i))
+    const options = parseOptions(argv, first + count, count, operation, use)
+    return { target: argv.latin1(1), keys, options }
+  }
+}
+
+type Input = { readonly set: SortedSet | MemberSet; readonly weight: number }
+
+const NOTHING = new SortedSet()
+
+function each({ set }: Input, visit: VisitScored): void {
+  if (set instanceof SortedSet) set.each(visit)
+  else set.each((bytes, from, to) => visit(bytes, from, to, 1))
+}
+
+/** NaN: there is no such member. */
+function scoreIn({ set }: Input, bytes: Buffer, from: number, to: number): number {
+  if (set instanceof SortedSet) return set.score(bytes, from, to)
+  return set.has(bytes, from, to) ? 1 : Number.NaN
+}
+
+function gather(input: Input): Gathered {
+  const members = new Gathered()
+  each(input, (bytes, from, to, score) =>
+    members.add(bytes, from, to, orZero(score * input.weight)),
+  )
+  return members
+}
+
+function union(inputs: readonly Input[], aggregate: Aggregate, prng: Prng): SortedSet {
+  const result = new SortedSet()
+  for (const input of inputs)
+    gather(input).update((bytes, from, to, score) => {
+      const old = result.score(bytes, from, to)
+      const next = Number.isNaN(old) ? score : aggregate(old, score)
+      if (Number.isNaN(old)) result.add(bytes, from, to, next, prng)
+      else if (next !== old) result.move(bytes, from, to, old, next)
+      return next
+    })
+  return result
+}
+
+/** The members of the first input that are in all others, or with `aggregate` null in none of them. */
+function filter([first, ...others]: readonly Input[], aggregate: Aggregate | null): Gathered {
+  const members = gather(first as Input)
+  for (const other of others)
+    members.update((bytes, from, to, score) => {
+      const theirs = scoreIn(other, bytes, from, to)
+      if (aggregate === null) return Number.isNaN(theirs) ? score : Number.NaN
+      return Number.isNaN(theirs) ? theirs : aggregate(score, theirs * other.weight)
+    })
+  return members
+}
+
+/** A union visits all inputs. The others look for each member of the first input in every one. */
+export function isTooLarge(operation: Operation, inputs: readonly Input['set'][]): boolean {
+  let members = 0
+  let bytes = 0
+  for (const input of inputs) {
+    const set = operation === 'union' ? input : (inputs[0] as Input['set'])
+    members += set.size
+    bytes += set.size === 0 ? 0 : set.bytesOf(set.size)
+  }
+  return isTooMuch(members, bytes)
+}
+
+type Task = { readonly inputs: readonly Input[]; readonly options: Readonly<Options> }
+
+function taskOf(state: Keyspace, args: AlgebraArgs, operation: Operation): Task | ErrorReply {
+  const sets: (SortedSet | MemberSet)[] = []
+  for (const key of args.keys) {
+    const value = state.value(key)
+    state.noteReadInWrite(key)
+    if (value !== null && !(value instanceof SortedSet || value instanceof MemberSet))
+      return wrongType
+    sets.push(value ?? NOTHING)
+  }
+  const { options } = args
+  if (isError(options)) return options
+  const inputs = sets.map((set, i) => ({ set, weight: options.weights[i] ?? 1 }))
+  // Sums of doubles depend on their order. Redis begins with the smallest set.
+  if (operation !== 'diff') inputs.sort((a, b) => a.set.size - b.set.size)
+  const ordered = inputs.map(({ set }) => set)
+  return isTooLarge(operation, ordered) ? tooMuch : { inputs, options }
+}
+
+function resultOf({ inputs, options }: Task, operation: Operation, at: ApplyContext): SortedSet {
+  if (operation === 'union') return union(inputs, options.aggregate, at.prng)
+  return filter(inputs, operation === 'inter' ? options.aggregate : null).toSet(at.prng)
+}
+
+function algebraCommands(operation: Operation): readonly CommandSpec[] {
+  const name = `z${operation}`
+  return [
+    scriptingLevelCommand(name, {
+      parse: parser(operation, ''),
+      query(state, args, at) {
+        const task = taskOf(state, args, operation)
+        if (isError(task)) return task
+        const set = resultOf(task, operation, at)
+        const members = new ScoredReply(set, set.size, task.options.withScores, at.room)
+        set.each(members.take)
+        return members.reply()
+      },
+    }),
+    scriptingLevelCommand(`${name}store`, {
+      parse: parser(operation, 'store'),
+      apply(state, args, at) {
+        const task = taskOf(state, args, operation)
+        if (isError(task)) return task
+        return store(state, args.target, resultOf(task, operation, at), `${name}store`)
+      },
+    }),
+  ]
+}
+
+export const zsetAlgebraCommands: readonly CommandSpec[] = [
+  ...algebraCommands('union'),
+  ...algebraCommands('inter'),
+  ...algebraCommands('diff'),
+  scriptingLevelCommand('zintercard', {
+    parse: parser('inter', 'card'),
+    query(state, args) {
+      const task = taskOf(state, args, 'inter')
+      if (isError(task)) return task
+      return integer(filter(task.inputs, sum).count(task.options.limit))
+    },
+  }),
+]

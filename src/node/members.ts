@@ -1,0 +1,85 @@
+// Joins the parts of a node that copy replicas, change the members of shards, and tell other nodes of them.
+
+import type { Clock } from '../base/clock.ts'
+import type { Logger } from '../base/log.ts'
+import type { Ms, NodeId } from '../base/types.ts'
+import type { NodeConfig } from '../config/config.ts'
+import { MemberChanges } from '../control/member-changes.ts'
+import { ShardReports } from '../control/shard-reports.ts'
+import type { Leaders } from '../replica/leaders.ts'
+import type { Turn } from '../replica/loop/turn.ts'
+import { Repairs } from '../replica/snapshots/repairs.ts'
+import { SnapshotReceiver } from '../replica/snapshots/snapshot-receiver.ts'
+import { SnapshotRounds } from '../replica/snapshots/snapshot-rounds.ts'
+import { SnapshotSender } from '../replica/snapshots/snapshot-sender.ts'
+import { SnapshotTaker } from '../replica/snapshots/snapshot-taker.ts'
+import { Snapshots } from '../replica/snapshots/snapshots.ts'
+import type { Storage } from '../storage/storage.ts'
+import type { AskMeta } from '../topology/meta-command.ts'
+import type { NodeReplicas } from './replicas.ts'
+
+export type MembersPorts = {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly storage: Storage
+  readonly turn: Turn
+  readonly leaders: Leaders
+  readonly replicas: NodeReplicas
+  readonly ask: AskMeta
+  /** Bytes. */
+  readonly freeMemory: () => number
+  /** Longest time between two announcements of a leader. */
+  readonly announceMs: Ms
+}
+
+export type NodeMembers = {
+  readonly snapshots: Snapshots
+  readonly rounds: SnapshotRounds
+  readonly reports: ShardReports
+  readonly changes: MemberChanges
+}
+
+/** A node is silent when so many of its announcements are missing. */
+const MISSED_ANNOUNCEMENTS = 4
+
+export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig): NodeMembers {
+  const { clock, logger, storage, turn } = ports
+  const { all: replicas, shards, meta } = ports.replicas
+  const { snapshotLogBytes: logBytes, logTailBytes: tailBytes } = cluster.storage
+  const common = {
+    ...ports,
+    replicas,
+    self: node.id,
+    outbox: turn.outbox,
+    map: () => meta.map,
+    schedule: () => turn.schedule(),
+    isUp: (peer: NodeId) => turn.isUp(peer),
+  }
+  const taker = new SnapshotTaker(storage, { logBytes, tailBytes }, logger, turn)
+  const sender = new SnapshotSender({
+    ...common,
+    report: (shard, peer, ok) => replicas.get(shard)?.raft.reportSnapshot(peer, ok),
+    logBytes,
+    copyBytesPerSecond: () => meta.map.settings.copyBytesPerSecond,
+  })
+  const receiver = new SnapshotReceiver(storage, turn.outbox, logger, common.schedule)
+  const repairs = new Repairs({ ...common, taker, sender }, replicas)
+  const snapshots = new Snapshots(taker, sender, receiver, repairs, replicas)
+  turn.useSnapshots(snapshots)
+  const reports = new ShardReports({
+    ...common,
+    lastHeard: peer => turn.lastHeard(peer),
+    keysOf: shard => shards.get(shard)?.machine.size ?? 0,
+    bytesOf: shard =>
+      shards.get(shard)?.machine.estimate(meta.map.shard(shard)?.ranges ?? []).bytes ?? 0,
+    copyOf: shard => sender.copyOf(shard),
+    freeBytes: () => Math.min(ports.freeMemory(), storage.freeBytes),
+    validMs: MISSED_ANNOUNCEMENTS * ports.announceMs,
+  })
+  return {
+    snapshots,
+    reports,
+    rounds: new SnapshotRounds(clock, taker, replicas),
+    changes: new MemberChanges(common),
+  }
+}

@@ -1,0 +1,490 @@
+// The composition root of a node: makes all its parts but the doors, and joins them.
+//
+// Everything that a node needs of the outside world comes in by ports, so the same
+// function starts a production process and a node of the simulator.
+
+import { vitalClock } from '../base/faults.ts'
+import type { JoinAnswer, JoinRequest } from '../base/roster.ts'
+import { META_SHARD, type NodeId } from '../base/types.ts'
+import { firstUserRules } from '../broker/acl/first-user.ts'
+import { Broker } from '../broker/broker.ts'
+import { NodeMemory } from '../broker/memory/node-memory.ts'
+import { trafficOf } from '../broker/pubsub/traffic.ts'
+import type { RuntimeSettings } from '../broker/runtime-settings.ts'
+import type { NodeConfig } from '../config/config.ts'
+import { exposedAddress, isOpenToNodes } from '../config/exposure.ts'
+import { ApplyLog } from '../control/apply-log.ts'
+import { Health } from '../control/health.ts'
+import { Balancer } from '../control/leadership/balancer.ts'
+import { Handover } from '../control/leadership/handover.ts'
+import { LeaderLog } from '../control/leadership/leader-log.ts'
+import type { MapPorts } from '../control/map-leader.ts'
+import type { Moves } from '../control/moves/moves.ts'
+import { type Applicant, readmit } from '../control/readmission.ts'
+import { decodeFacts, encodeFacts, Reconciler } from '../control/reconciler.ts'
+import { acknowledgeRecovery, noticeOf } from '../control/recovery-mark.ts'
+import { SentinelPorts } from '../control/sentinel-ports.ts'
+import { ClusterClock } from '../replica/cluster-clock.ts'
+import { Conditions } from '../replica/conditions.ts'
+import { Leaders } from '../replica/leaders.ts'
+import { Turn } from '../replica/loop/turn.ts'
+import type { Network } from '../replica/ports.ts'
+import type { Replica } from '../replica/replica.ts'
+import { Storage } from '../storage/storage.ts'
+import { calendar } from '../system/calendar.ts'
+import { luaPort } from '../system/lua.ts'
+import { sha256 } from '../system/sha256.ts'
+import { stopRefusals } from '../topology/can-stop.ts'
+import type { ClusterView } from '../topology/cluster-view.ts'
+import { mayLead, stays } from '../topology/map-queries.ts'
+import type { NodeFacts, SlotMap } from '../topology/slot-map.ts'
+import { NodeControl } from './control.ts'
+import { deliveryMetrics } from './delivery-metrics.ts'
+import { branched, peerLinks } from './forwarding.ts'
+import { type Identified, identify } from './identity.ts'
+import { joinMembers, type NodeMembers } from './members.ts'
+import { joinMoves } from './moves.ts'
+import { brokerOptionsOf, factsOf, replicaOptionsOf, settingsOf } from './options.ts'
+import { NodePeers } from './peers.ts'
+import type { NodePorts } from './ports.ts'
+import { NodeReplicas } from './replicas.ts'
+import { NodeReplyMarks } from './reply-marks.ts'
+import { userStoreOf } from './users.ts'
+
+/** A leader tells its peers what it leads at least once in so many ticks. */
+const ANNOUNCE_TICKS = 10
+
+export function startNode(ports: NodePorts, config: NodeConfig): Node {
+  return new Node(ports, config)
+}
+
+export class Node {
+  readonly broker: Broker
+  readonly storage: Storage
+  readonly turn: Turn
+  readonly leaders: Leaders
+  readonly leaderLog: LeaderLog
+  readonly facts: NodeFacts
+  readonly moves: Moves
+  readonly control: NodeControl
+  readonly #ports: NodePorts
+  /** The broker's clock. A bug in a timer of `#ports.clock` ends the process; one in the broker's does not. */
+  readonly #clock: ClusterClock
+  readonly #config: NodeConfig
+  readonly #replicas: NodeReplicas
+  readonly #peers: NodePeers
+  #network: Network | null = null
+  readonly #reconciler: Reconciler
+  readonly #balancer: Balancer
+  readonly #handover: Handover
+  readonly #conditions: Conditions
+  readonly #members: NodeMembers
+  readonly #memory: NodeMemory
+  readonly #sentinelPorts: SentinelPorts
+  readonly #health: Health
+  readonly #marks: NodeReplyMarks
+  #stopping = false
+
+  constructor(ports: NodePorts, given: NodeConfig) {
+    const { config, roster } = identify(ports.disk, given)
+    this.#clock = new ClusterClock(
+      ports.clock,
+      ports.logger,
+      ports.metrics,
+      () => this.#replicas.logTime,
+    )
+    this.#ports = { ...ports, clock: vitalClock(this.#clock) }
+    this.#config = config
+    const { node, cluster } = config
+    const { clock, logger } = this.#ports
+    this.storage = this.#openStorage()
+    this.#replicas = this.#makeReplicas()
+    this.#marks = new NodeReplyMarks(this.#ports, this.#replicas.shards, this.storage)
+    this.facts = factsOf(config, this.storage.dataDir.incarnation)
+    this.#sentinelPorts = new SentinelPorts(this.facts, cluster.sentinelPortOffset)
+    this.control = this.#makeControl()
+    this.#peers = this.#makePeers({ config, roster })
+    this.leaderLog = new LeaderLog({
+      clock,
+      logger,
+      self: node.id,
+      lastHeard: peer => this.turn.lastHeard(peer),
+      takeover: shard => this.#replicas.all.get(shard)?.takeover,
+    })
+    this.leaders = new Leaders(this.leaderLog.changed.bind(this.leaderLog))
+    this.#conditions = this.#makeConditions(ports)
+    this.turn = this.#makeTurn()
+    const applyLog = new ApplyLog(clock, logger, this.#replicas.all)
+    this.#health = this.#makeHealth(applyLog)
+    this.#members = this.#joinMembers()
+    const settings = settingsOf(config, ports.process, level => ports.setLogLevel?.(level))
+    this.#memory = new NodeMemory(this.#ports, settings, encodeFacts(this.facts), {
+      votersOf: shard => this.map().shards.get(shard)?.voters ?? [],
+      isUp: peer => this.turn.isUp(peer),
+      isTakingSnapshot: () => this.#members.snapshots.isTaking,
+      tell: facts => this.turn.exchangeFacts(facts, (from, bytes) => this.#heard(from, bytes)),
+    })
+    this.broker = this.#makeBroker(settings)
+    this.turn.usePubSub(trafficOf(this.broker.pubsub, this.broker.faults))
+    this.broker.forwarder.peers.links = peerLinks(this.#network, this.control.levelsOf)
+    const members = roster.founders
+    this.#replicas.hostMeta(members, this.#peers.runs.isEmptied)
+    this.#reconciler = this.#makeReconciler(members)
+    const leading = { clock, self: node.id, isUp: (peer: NodeId) => this.turn.isUp(peer) }
+    this.#balancer = new Balancer({
+      ...leading,
+      map: () => this.map(),
+      replica: id => this.#replicas.all.get(id),
+      isWelcome: peer => this.#conditions.isWelcome(peer),
+      isSteady: !cluster.enabled,
+    })
+    this.#handover = new Handover({
+      ...leading,
+      logger,
+      replicas: () => this.replicas(),
+      mayLead: peer => mayLead(this.map(), peer),
+      stays: (shard, peer) => stays(this.map(), shard, peer),
+      conditions: this.#conditions,
+      patience: cluster.raft.electionTicks * cluster.raft.tickMs,
+    })
+    this.leaders.onChange(() => this.broker.topologyChanged())
+    this.#followMap()
+    this.moves = joinMoves(this, this.#ports, this.#replicas.shards, this.#memory)
+    this.turn.onFlush(() => this.#sendReplies())
+    this.turn.onFlush(() => this.#memory.look(this.#replicas.shards))
+    this.turn.onFlush(() => applyLog.flush())
+    this.turn.onFlush(() => this.#handover.look())
+    this.turn.onFlush(() => this.#balancer.look())
+    this.#replicas.look()
+    this.#reconciler.look()
+    this.broker.queues.start()
+  }
+
+  /** Answers a node that asks to join (control/admissions.ts). */
+  admit(request: JoinRequest, done: (answer: JoinAnswer) => void, from = ''): void {
+    this.#peers.admissions.admit(request, from, done)
+  }
+
+  get isRemoved(): boolean {
+    return this.#peers.runs.roster.isDismissed
+  }
+
+  /** The data directory with which `node` asked lately to be let in, or null. */
+  applicant(node: NodeId): Applicant | null {
+    return this.#peers.runs.applicant(node)
+  }
+
+  /** Takes back a node that lost its data directory (control/readmission.ts). */
+  readmit(name: string, done: (refusal: string | null) => void): void {
+    const ports = {
+      ...this.#mapPorts(),
+      isUp: (node: NodeId) => node === this.facts.id || this.turn.isUp(node),
+      applicant: (node: NodeId) => this.applicant(node),
+    }
+    readmit(ports, name, done)
+  }
+
+  /** Null when this node serves, otherwise why not. */
+  ready(): string | null {
+    return this.#health.refusal
+  }
+
+  /** Null when this node serves and knows a leader of every shard, otherwise what is missing. */
+  awaited(): string | null {
+    return this.#health.awaited
+  }
+
+  /** Without slots: tells whether this node serves and leads, once a majority has confirmed it. */
+  leads(done: (leads: boolean) => void): void {
+    const view = this.broker.noSlots?.view
+    if (this.ready() !== null || view === undefined) done(this.ready() === null)
+    else view.confirm(leader => done(leader === this.facts.id))
+  }
+
+  view(): ClusterView {
+    return this.#members.reports.view()
+  }
+
+  /** Why `node` must not stop now, one sentence for each shard that needs it. Empty: it can. */
+  canStop(node: NodeId = this.facts.id): readonly string[] {
+    return stopRefusals(this.map(), this.view(), node)
+  }
+
+  /** Problems of a node that serves all the same, one sentence each. */
+  ailments(): readonly string[] {
+    return this.#health.ailments
+  }
+
+  map(): SlotMap {
+    return this.#replicas.meta.map
+  }
+
+  /** All replicas, the meta shard's included. */
+  replicas(): IterableIterator<Replica<unknown>> {
+    return this.#replicas.all.values()
+  }
+
+  /**
+   * Stops in order. Leaderships go to other nodes first, so that clients see only redirects.
+   * Commands that are still open then are answered INDOUBT.
+   */
+  stop(done: () => void): void {
+    if (this.#stopping) return
+    this.#stopping = true
+    this.#balancer.stop()
+    this.control.stop()
+    this.broker.queues.stop()
+    const isBusy = (): boolean => [...this.replicas()].some(replica => replica.open > 0)
+    this.#handover.stop(isBusy, () => {
+      this.turn.stop()
+      this.#marks.stop()
+      this.storage.close()
+      done()
+    })
+  }
+
+  /** These parts run before the broker sends replies, so that redirects use the newest map. */
+  #followMap(): void {
+    const { roster } = this.#peers.runs
+    const parts = [this.#replicas, this.#members.changes, this.#reconciler, roster, this.control]
+    for (const part of parts) this.turn.onFlush(() => part.look())
+    this.turn.onFlush(() => {
+      const facts = this.#sentinelPorts.takeFacts(this.map().level)
+      if (facts !== null) this.#memory.replaceFacts(facts)
+    })
+  }
+
+  #sendReplies(): void {
+    this.broker.flush()
+    if (!this.#config.cluster.enabled) this.#marks.send(this.#network, this.broker.forwarder.peers)
+  }
+
+  #makeControl(): NodeControl {
+    return new NodeControl({
+      ...this.#ports,
+      self: this.facts.id,
+      replicas: this.#replicas,
+      view: () => this.view(),
+      peerLevels: peer => (this.turn.isUp(peer) ? this.#peers.runs.levelsOf(peer) : null),
+    })
+  }
+
+  #makePeers(identified: Identified): NodePeers {
+    const { logger, exit, dismissed = exit } = this.#ports
+    return new NodePeers(
+      {
+        clock: this.#clock,
+        logger,
+        storage: this.storage,
+        replicas: this.#replicas,
+        network: () => this.#network,
+        isUp: peer => this.turn.isUp(peer),
+        ask: this.control.ask,
+        end: dismissed,
+      },
+      identified,
+    )
+  }
+
+  #openStorage(): Storage {
+    const { disk, clock, random, logger, metrics, processes } = this.#ports
+    const { node, cluster, fingerprint } = this.#config
+    return Storage.open(
+      disk,
+      {
+        directory: node.dataDir,
+        segmentBytes: cluster.storage.segmentBytes,
+        cacheBytesPerShard: cluster.storage.cacheBytes,
+        reserveBytes: cluster.storage.diskReserveBytes,
+        nodeId: node.id,
+        cluster: fingerprint,
+        processes,
+        random,
+        monotonic: () => clock.monotonic(),
+      },
+      logger,
+      metrics,
+    )
+  }
+
+  #makeConditions(ports: NodePorts): Conditions {
+    const { storage } = this
+    const signs = {
+      writing: () => storage.writing,
+      diskFull: () => storage.full,
+      shut: () => this.#health.isShut,
+    }
+    return new Conditions(ports, signs, this.#config.cluster.raft.electionTicks)
+  }
+
+  #makeTurn(): Turn {
+    const { clock, random, logger, metrics, exit, network } = this.#ports
+    const { node, cluster } = this.#config
+    const peers = () => this.broker.forwarder.peers
+    return new Turn(
+      {
+        clock,
+        random,
+        logger,
+        metrics,
+        exit,
+        clocks: this.#clock,
+        storage: this.storage,
+        leaders: this.leaders,
+        conditions: this.#conditions,
+        reports: () => this.#members.reports,
+        network: listener => {
+          const all = this.#marks.hearing(branched(listener, peers))
+          this.#network = network(all, this.#peers.runs)
+          return this.#network
+        },
+      },
+      {
+        self: node.id,
+        tickMs: cluster.raft.tickMs,
+        electionTicks: cluster.raft.electionTicks,
+        announceTicks: ANNOUNCE_TICKS,
+      },
+    )
+  }
+
+  #makeReplicas(): NodeReplicas {
+    const { logger, exit, tracer } = this.#ports
+    const settling = (requesters: readonly unknown[]): void =>
+      this.broker.meter.settling(requesters)
+    const counters = deliveryMetrics(this.#ports.metrics)
+    return new NodeReplicas({
+      storage: this.storage,
+      turn: () => this.turn,
+      logger,
+      exit,
+      options: {
+        ...replicaOptionsOf(this.#config, settling),
+        level: () => this.map().level,
+        isTraced: Boolean(tracer),
+      },
+      prepare: (machine, shard) => {
+        machine.counters = counters
+        machine.calendar = calendar
+        machine.scriptPorts = this.broker.scriptPorts
+        this.#memory.bound(machine, shard, () => this.turn.diskFull)
+        machine.keyspace.shared.lookups = this.broker.lookups
+        machine.observer = this.broker.meter
+        machine.replyBytesMax = () => this.broker.replyBytesMax
+        machine.faults = this.broker.faults
+      },
+      hosted: shard => {
+        this.broker.keyspaceEvents.attach(shard)
+        this.#marks.restore(shard)
+      },
+      dropped: shard => this.broker.dropped(shard),
+      forget: shard => this.#members.snapshots.forget(shard),
+    })
+  }
+
+  #makeHealth(applyLog: ApplyLog): Health {
+    return new Health({
+      isStopping: () => this.#stopping,
+      peerRuns: this.#peers.runs,
+      replicas: () => this.replicas(),
+      map: () => this.map(),
+      leaderOf: shard => this.leaders.of(shard),
+      conditions: this.#conditions,
+      applyLog,
+      lacksUsers: () => this.broker.access.isLoading,
+      openTo: () => this.broker.access.openTo,
+      isExposed: exposedAddress(this.#config) !== null,
+      isOpenToNodes: isOpenToNodes(this.#config),
+    })
+  }
+
+  #joinMembers(): NodeMembers {
+    const { storage, turn, leaders } = this
+    const { clock, logger } = this.#ports
+    const announceMs = ANNOUNCE_TICKS * this.#config.cluster.raft.tickMs
+    const ports = { clock, logger, storage, turn, leaders, announceMs, replicas: this.#replicas }
+    const freeMemory = (): number => this.#memory.freeBytes
+    return joinMembers({ ...ports, freeMemory, ask: this.control.ask }, this.#config)
+  }
+
+  #makeBroker(settings: RuntimeSettings): Broker {
+    const { random, logger, metrics, process, shutdown, faults, tracer = null } = this.#ports
+    const self = this.#config.node.id
+    return new Broker({
+      clock: this.#clock,
+      random,
+      logger,
+      metrics,
+      self,
+      directory: {
+        map: () => this.map(),
+        leaderOf: shard => this.leaders.of(shard),
+        isDown: peer => peer !== self && !this.turn.isUp(peer),
+        sentinelPortOf: node => this.#sentinelPorts.of(node),
+      },
+      options: brokerOptionsOf(this.#config),
+      shard: id => this.#replicas.shards.get(id),
+      health: () => this.ready(),
+      memoryFull: shard => this.#memory.isFull(shard),
+      expectMemory: bytes => this.#memory.expect(bytes),
+      process,
+      sha256,
+      lua: luaPort,
+      calendar,
+      tracer,
+      users: userStoreOf({ clock: this.#clock, random }, this.#replicas),
+      settings,
+      snapshots: this.#members.rounds,
+      schedule: () => this.turn.schedule(),
+      tellCommits: () => this.turn.outbox.flushAll(),
+      ...(shutdown === undefined ? {} : { shutdown }),
+      ...(faults === undefined ? {} : { faults }),
+      disk: this.storage,
+      operations: this,
+      readmit: (name, done) => this.readmit(name, done),
+      recovery: {
+        notice: () => noticeOf(this.map()),
+        acknowledge: done => acknowledgeRecovery(this.#mapPorts(), done),
+      },
+    })
+  }
+
+  #mapPorts(): MapPorts {
+    return {
+      map: () => this.map(),
+      leadsMeta: () => this.#replicas.leadsMeta,
+      metaLeader: () => this.leaders.of(META_SHARD),
+      propose: (command, done) => this.#replicas.proposeToMeta(command, done),
+    }
+  }
+
+  #makeReconciler(members: readonly NodeId[]): Reconciler {
+    const { random, logger } = this.#ports
+    const { shards: shardCount, replicasPerShard } = this.#config.cluster
+    const { password } = this.#config.node.security
+    return new Reconciler({
+      random,
+      logger,
+      meta: this.#replicas.meta,
+      self: this.facts,
+      members,
+      levelsOf: node => this.control.levelsOf(node) ?? this.#peers.runs.levelsOf(node),
+      shardCount,
+      replicasPerShard,
+      defaultRules: password === null ? null : firstUserRules(password, sha256),
+      leadsMeta: () => this.#replicas.leadsMeta,
+      propose: (command, done) => this.#replicas.proposeToMeta(command, () => done()),
+      mapChanged: map => this.#mapChanged(map),
+    })
+  }
+
+  #mapChanged(map: SlotMap): void {
+    this.#peers.follow(map)
+    this.broker.topologyChanged()
+  }
+
+  #heard(from: NodeId, bytes: Uint8Array): void {
+    const facts = decodeFacts(this.#sentinelPorts.heard(from, this.#memory.heard(from, bytes)))
+    if (facts !== null && facts.id === from) this.#reconciler.heard(facts)
+  }
+}

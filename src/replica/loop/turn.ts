@@ -1,0 +1,487 @@
+// The turn: how one event loop serves many shards.
+//
+// Messages from peers wait in the inbox, commands of clients in the proposal buffer of their replica. Once per loop
+// iteration the turn takes both, steps the replicas that have work, and writes what they produced with one append and
+// one sync:
+//
+//   inbox -> tick -> submit -> gather -> send -> persist -> apply -> flush
+//
+// Only this file decides which of these stages overlap. At most one write is in flight. Appends to followers leave
+// beside the leader's own write; acknowledgements and votes leave after it.
+
+import { assert } from '../../base/assert.ts'
+import type { Clock, Timer } from '../../base/clock.ts'
+import type { Logger } from '../../base/log.ts'
+import type { Counter, Metrics } from '../../base/metrics.ts'
+import type { Random } from '../../base/random.ts'
+import type { Index, Ms, NodeId, ShardId, Term } from '../../base/types.ts'
+import type { Message } from '../../raft/message.ts'
+import type { Damage } from '../../storage/shard-state.ts'
+import type { Envelope, Network, NetworkListener } from '../ports.ts'
+import type { Replica } from '../replica.ts'
+import { ApplyShare } from './apply-share.ts'
+import { GroupCommit } from './group-commit.ts'
+import { Heartbeats } from './heartbeats.ts'
+import type { Host, PersistWork } from './host.ts'
+import { Outbox } from './outbox.ts'
+import { type Member, StatusExchange, type StatusPorts } from './status-exchange.ts'
+import { REST_TICKS, TickPlan } from './tick-plan.ts'
+import { hasOnlyMessages, isRoutine, type PubSubTraffic, type SnapshotTraffic } from './traffic.ts'
+
+/** The part of a replica that the turn uses. */
+type Driven = Member &
+  Pick<
+    Replica<unknown>,
+    | 'tick'
+    | 'receive'
+    | 'hearsOnly'
+    | 'isReady'
+    | 'isSteady'
+    | 'silence'
+    | 'peerDown'
+    | 'peerUnreachable'
+    | 'submit'
+    | 'gather'
+    | 'apply'
+    | 'serveReads'
+    | 'serveFollowerReads'
+    | 'unwritten'
+    | 'stop'
+  >
+
+export type TurnPorts = StatusPorts & {
+  readonly random: Random
+  readonly logger: Logger
+  readonly metrics: Metrics
+  readonly network: (listener: NetworkListener) => Network
+  /** Ends the process: the disk cannot be trusted any more. */
+  readonly exit: (code: number, reason: string) => void
+}
+
+export type TurnOptions = {
+  readonly self: NodeId
+  readonly tickMs: Ms
+  readonly electionTicks: number
+  /** Ticks between two announcements of what this node leads. */
+  readonly announceTicks: number
+}
+
+/** Rounds of gather and apply in one turn, before other input is looked at. */
+const ROUNDS_MAX = 4
+
+export class Turn implements Host, NetworkListener {
+  readonly clock: Clock
+  readonly random: Random
+  readonly outbox: Outbox
+  /** Takes the messages of slot moves. */
+  onMoves: ((from: NodeId, messages: readonly Uint8Array[]) => void) | null = null
+  readonly #ports: TurnPorts
+  readonly #replicas = new Map<ShardId, Driven>()
+  readonly #commit: GroupCommit
+  readonly #status: StatusExchange
+  readonly #heartbeats: Heartbeats
+  /** What peers sent since the last turn, in order. With `heardAt` it has waited, and its status is taken. */
+  readonly #inbox: { from: NodeId; envelope: Envelope; heardAt: Ms | null }[] = []
+  readonly #flushListeners: (() => void)[] = []
+  /** Null until `useSnapshots`. */
+  #snapshots: SnapshotTraffic | null = null
+  /** Null until `usePubSub`. */
+  #pubsub: PubSubTraffic | null = null
+  readonly #room: (to: NodeId) => number
+  readonly #sendPubSub: (to: NodeId, bytes: Buffer) => void
+  /** The next turn is waiting to run. */
+  #isScheduled = false
+  /** There is work for all stages of the next turn. Otherwise it ends after the ticks if no replica has work. */
+  #isDue = false
+  #isRunning = false
+  /** The next turn is for all replicas: each looks now and then whether it has something to propose. */
+  #isSweep = false
+  /** The replicas that the current turn is for. */
+  readonly #active: Driven[] = []
+  readonly #share = new ApplyShare(() => this.clock.monotonic())
+  /** `schedule` was called within the turn that runs: another one follows. */
+  #again = false
+  #isStopped = false
+  /** Ticks that the replicas have not had yet. */
+  #ticksDue = 0
+  /** Ticks that the replicas have had. */
+  ticks = 0
+  readonly #plan: TickPlan
+  #timer: Timer
+  readonly #turns: Counter
+  readonly #messages: Counter
+
+  constructor(ports: TurnPorts, options: TurnOptions) {
+    const { clock, metrics } = ports
+    this.#ports = ports
+    this.clock = clock
+    this.random = ports.random
+    const now = clock.monotonic()
+    this.#plan = new TickPlan(options.tickMs, options.electionTicks, now)
+    this.#turns = metrics.counter('turns_total', 'Rounds of the loop that drives the shards.')
+    this.#messages = metrics.counter('peer_messages_total', 'Raft messages received from peers.')
+    this.outbox = new Outbox(
+      ports.network(this),
+      clock,
+      (peer, envelope) => this.#undelivered(peer, envelope),
+      (shard, message) => this.#heartbeats.tellCommit(shard, message),
+    )
+    this.#room = to => this.outbox.room(to)
+    this.#sendPubSub = (to, bytes) => {
+      this.outbox.to(to).pubsub = bytes
+    }
+    const { storage, conditions, exit } = ports
+    this.#commit = new GroupCommit(
+      {
+        storage,
+        conditions,
+        exit,
+        schedule: () => this.schedule(),
+        ended: () => this.#onWritten(),
+      },
+      now,
+    )
+    this.#status = new StatusExchange(ports, this.outbox, this.#replicas, options.announceTicks)
+    this.#heartbeats = new Heartbeats(options.self, this.outbox, this.#replicas)
+    this.#timer = clock.after(options.tickMs, () => this.#onTick())
+  }
+
+  get diskFull(): boolean {
+    return this.#ports.storage.full
+  }
+
+  get isFit(): boolean {
+    return this.#ports.conditions.own === 'fit'
+  }
+
+  get diskBusy(): boolean {
+    return this.#ports.storage.busy
+  }
+
+  // ── called by the node ──────────────────────────────────────────────────────
+
+  /** Joins what streams snapshots. It needs the turn, so it is made later. */
+  useSnapshots(snapshots: SnapshotTraffic): void {
+    this.#snapshots = snapshots
+  }
+
+  /** Joins the broker, which is made later, too. */
+  usePubSub(pubsub: PubSubTraffic): void {
+    this.#pubsub = pubsub
+    for (const peer of this.#status.up) pubsub.up(peer)
+  }
+
+  add(replica: Driven): void {
+    this.#replicas.set(replica.shard, replica)
+    this.schedule()
+  }
+
+  /** Call it between two turns. */
+  remove(shard: ShardId): void {
+    this.#replicas.delete(shard)
+    this.schedule()
+  }
+
+  /** Whether the link to `peer` works. */
+  isUp(peer: NodeId): boolean {
+    return this.#status.up.has(peer)
+  }
+
+  /** When `peer` last said something, or when its process was seen to end; null: never. Monotonic. */
+  lastHeard(peer: NodeId): Ms | null {
+    return this.#status.lastHeard(peer)
+  }
+
+  /** Runs at the end of each turn: doors write what they gathered. */
+  onFlush(listener: () => void): void {
+    this.#flushListeners.push(listener)
+  }
+
+  /** Sets what each peer is told of this node when a link comes up, and who takes what peers tell. */
+  exchangeFacts(own: Uint8Array, heard: (from: NodeId, facts: Uint8Array) => void): void {
+    this.#status.exchangeFacts(own, heard)
+    this.schedule()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#commit.stop()
+    for (const replica of this.#replicas.values()) replica.stop()
+    for (const listener of this.#flushListeners) listener()
+  }
+
+  // ── called by the network ───────────────────────────────────────────────────
+
+  receive(from: NodeId, envelope: Envelope): void {
+    if (
+      this.#plan.isAsleep &&
+      isRoutine(envelope) &&
+      this.#status.knowsLeads(from, envelope.leads)
+    ) {
+      // The rest waits for the next turn.
+      const heardAt = this.clock.monotonic()
+      this.#status.receive(from, envelope, heardAt)
+      this.#inbox.push({ from, envelope, heardAt })
+      return
+    }
+    this.#inbox.push({ from, envelope, heardAt: null })
+    if (hasOnlyMessages(envelope)) this.#runSoon()
+    else this.schedule()
+  }
+
+  up(peer: NodeId): void {
+    this.#status.linked(peer)
+    this.#heartbeats.linked(peer)
+    this.#pubsub?.up(peer)
+    this.schedule()
+  }
+
+  down(peer: NodeId): void {
+    this.#status.unlinked(peer, true)
+    this.#heartbeats.unlinked(peer)
+    for (const replica of this.#replicas.values()) replica.peerDown(peer)
+    this.#snapshots?.peerLost(peer)
+    this.#pubsub?.down(peer, true)
+    this.schedule()
+  }
+
+  unreachable(peer: NodeId): void {
+    this.#status.unlinked(peer, false)
+    this.#heartbeats.unlinked(peer)
+    for (const replica of this.#replicas.values()) replica.peerUnreachable(peer)
+    this.#snapshots?.peerLost(peer)
+    this.#pubsub?.down(peer, false)
+    this.schedule()
+  }
+
+  // ── called by the replicas ──────────────────────────────────────────────────
+
+  schedule(): void {
+    this.#isDue = true
+    this.#runSoon()
+  }
+
+  #runSoon(): void {
+    if (this.#isRunning) this.#again = true
+    if (this.#isScheduled || this.#isRunning || this.#isStopped) return
+    this.#isScheduled = true
+    this.clock.soon(() => {
+      this.#isScheduled = false
+      this.#run()
+    })
+  }
+
+  persist(work: PersistWork): void {
+    this.#commit.add(work)
+    if (!this.#plan.worked()) return
+    // Ticks show whether the disk is slow.
+    this.#timer.cancel()
+    this.#timer = this.clock.after(this.#plan.wake(this.clock.monotonic()), () => this.#onTick())
+  }
+
+  send(shard: ShardId, message: Message): void {
+    this.outbox.message(shard, message)
+  }
+
+  sendHeartbeat(shard: ShardId, message: Message): void {
+    this.#heartbeats.send(shard, message)
+  }
+
+  sendSnapshot(shard: ShardId, message: Message): void {
+    this.#snapshots?.send(shard, message)
+  }
+
+  damaged(shard: ShardId, reason: string, kind: Damage): void {
+    this.#ports.storage.markDamaged(shard, reason, kind)
+    this.#commit.markDue()
+  }
+
+  repaired(shard: ShardId): void {
+    this.#ports.storage.clearDamage(shard)
+    this.#commit.markDue()
+  }
+
+  snapshotKept(shard: ShardId, index: Index): void {
+    this.#ports.storage.snapshots.dropOlder(shard, index)
+  }
+
+  leaderChanged(shard: ShardId, leader: NodeId, term: Term): void {
+    this.#ports.leaders.set(shard, leader, term)
+    this.#status.announceSoon()
+  }
+
+  // ── the turn ────────────────────────────────────────────────────────────────
+
+  #run(): void {
+    if (this.#isStopped) return
+    assert(!this.#isRunning, 'a turn does not begin within another')
+    this.#isRunning = true
+    this.#again = false
+    this.#emptyInbox()
+    this.#tickReplicas()
+    this.#choose()
+    if (this.#isDue || this.#active.length > 0) this.#runStages()
+    this.#isRunning = false
+    if (this.#again) this.schedule()
+  }
+
+  #runStages(): void {
+    this.#isDue = false
+    this.#turns.add()
+    // What is due now leaves in the same envelope as the heartbeats.
+    this.#status.announce()
+    for (const replica of this.#active) replica.submit()
+    this.#share.begin()
+    let rounds = 0
+    let worked = true
+    while (worked && rounds < ROUNDS_MAX) {
+      worked = this.#round()
+      rounds += 1
+    }
+    this.#snapshots?.slice()
+    this.#status.announce()
+    this.#pubsub?.collect(this.#room, this.#sendPubSub)
+    this.outbox.flush()
+    this.#isRunning = false
+    for (const listener of this.#flushListeners) listener()
+    if (worked || this.#share.isOver) this.schedule()
+  }
+
+  /** Chooses the replicas that the stages of this turn are for. Most have nothing to do between two ticks. */
+  #choose(): void {
+    this.#active.length = 0
+    // Only leaders propose anything by themselves, so an idle node leaves the others out.
+    const isForAll = this.#isSweep && !this.#plan.isAsleep
+    for (const replica of this.#replicas.values())
+      if (isForAll || (this.#isSweep && replica.isLeader) || replica.isReady)
+        this.#active.push(replica)
+    this.#isSweep = false
+  }
+
+  #isAnyReady(): boolean {
+    for (const replica of this.#replicas.values()) if (replica.isReady) return true
+    return false
+  }
+
+  #emptyInbox(): void {
+    const { isAsleep } = this.#plan
+    const now = this.#inbox.length > 0 || isAsleep ? this.clock.monotonic() : 0
+    for (const { from, envelope, heardAt } of this.#inbox) {
+      const { messages, heartbeats, leads, pubsub, chunks, acks } = envelope
+      this.#messages.add(messages.length)
+      if (isAsleep) this.#catchUp(heardAt ?? now)
+      if (heardAt === null) this.#status.receive(from, envelope, now)
+      for (const { shard, message } of messages) this.#deliver(from, shard, message)
+      if (heartbeats) this.#heartbeats.receive(from, heartbeats)
+      this.#status.receiveLeads(from, leads)
+      if (pubsub.length > 0) this.#pubsub?.receive(from, bufferOf(pubsub))
+      if (envelope.moves) this.onMoves?.(from, envelope.moves)
+      for (const chunk of chunks) this.#snapshots?.receiveChunk(from, chunk)
+      for (const ack of acks) this.#snapshots?.receiveAck(from, ack)
+    }
+    this.#inbox.length = 0
+    if (isAsleep) this.#catchUp(now)
+  }
+
+  /** A snapshot message counts only if its data came before (snapshots.ts). */
+  #deliver(from: NodeId, shard: ShardId, message: Message): void {
+    if (message.type === 'snapshot') {
+      this.#isDue = true
+      this.#snapshots?.receive(from, shard, message)
+    } else this.#replicas.get(shard)?.receive(message)
+  }
+
+  /** Gives the replicas the ticks of a sleep up to `now`. Heartbeats and their answers wait for the timer. */
+  #catchUp(now: Ms): void {
+    for (let left = this.#plan.passed(now); left > 0; left -= 1) {
+      this.ticks += 1
+      for (const replica of this.#replicas.values()) replica.tick(false)
+    }
+  }
+
+  #tickReplicas(): void {
+    for (; this.#ticksDue > 0; this.#ticksDue -= 1) {
+      this.ticks += 1
+      const isLast = this.#ticksDue === 1
+      const isAsleep = this.#plan.isAsleep
+      if (isAsleep ? isLast : this.ticks % REST_TICKS === 0) {
+        this.#isDue = true
+        this.#isSweep = true
+        this.#heartbeats.answer(this.ticks, isAsleep)
+      }
+      for (const replica of this.#replicas.values()) replica.tick(isLast)
+    }
+  }
+
+  /** @returns whether another round may find work */
+  #round(): boolean {
+    let worked = false
+    for (const replica of this.#active) worked = replica.gather() || worked
+    this.outbox.flush()
+    const hasReleased = this.#commit.write()
+    if (hasReleased) {
+      worked = true
+      this.outbox.flush()
+    }
+    worked = this.#share.run(this.#active) || worked
+    // A replica that this turn is not for may have got its own pre-vote.
+    if (hasReleased && this.#isAnyReady()) this.#again = true
+    return worked
+  }
+
+  /** A write of the log has ended. What waited for it leaves at once. A turn runs only if there is more to do. */
+  #onWritten(): void {
+    this.outbox.flush()
+    if (this.#commit.isWaiting || this.#isAnyReady()) this.schedule()
+  }
+
+  #onTick(): void {
+    if (this.#isStopped) return
+    // Heartbeats that have waited show how long the next sleep may be.
+    if (this.#plan.isAsleep) this.#emptyInbox()
+    const now = this.clock.monotonic()
+    const { planned, elapsed, due } = this.#plan.fired(now)
+    this.#ticksDue = due
+    if (planned > REST_TICKS) this.#status.skip(planned - REST_TICKS)
+    if (planned > 1) this.#status.tick(1)
+    this.#status.tick(elapsed - planned + 1)
+    this.#commit.tick(now, () =>
+      [...this.#replicas.values()].flatMap(replica => replica.unwritten() ?? []),
+    )
+    const delay = this.#plan.next(this.ticks + due, this.#isAtRest(), () => this.#silence() + due)
+    this.#timer = this.clock.after(delay, () => this.#onTick())
+    this.#runSoon()
+  }
+
+  /** Whether nothing needs the next tick at its time. */
+  #isAtRest(): boolean {
+    if (this.diskBusy || !this.isFit) return false
+    for (const replica of this.#replicas.values()) if (!replica.isSteady) return false
+    return this.#replicas.size > 0
+  }
+
+  /** The most ticks since a replica heard its leader. Infinite: this node must not sleep. */
+  #silence(): number {
+    const isBusy = this.diskBusy || this.#snapshots?.isBusy === true
+    if (isBusy || !this.isFit || this.#replicas.size === 0) return Number.POSITIVE_INFINITY
+    let most = 0
+    for (const { silence } of this.#replicas.values()) most = Math.max(most, silence)
+    return most
+  }
+
+  /** The network did not take an envelope. */
+  #undelivered(peer: NodeId, envelope: Envelope): void {
+    for (const { shard, message } of envelope.messages) {
+      if (message.type === 'append') this.#replicas.get(shard)?.raft.reportUnreachable(message.to)
+    }
+    if (envelope.pubsub.length > 0) this.#pubsub?.undelivered(peer)
+    // Facts are told once. The next envelope takes them, unless it has newer ones.
+    if (envelope.facts.length === 0 || !this.isUp(peer)) return
+    const next = this.outbox.to(peer)
+    if (next.facts.length === 0) next.facts = envelope.facts
+  }
+}
+
+function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+}

@@ -1,0 +1,244 @@
+// Takes snapshots: writes the state of a shard to a file, a chunk a turn, while the shard goes on serving.
+//
+// The reader shows the state as of the moment when it was made. Once the file is durable, the log before it can be
+// dropped. A node takes one snapshot at a time, so that the event loop and the disk have time for other work.
+
+import type { Clock } from '../../base/clock.ts'
+import { limits } from '../../base/limits.ts'
+import type { Logger } from '../../base/log.ts'
+import type { Index, Ms, ShardId } from '../../base/types.ts'
+import type { ConfState, SnapshotMeta } from '../../raft/message.ts'
+import { DiskError } from '../../storage/disk.ts'
+import type { SnapshotWriterFile } from '../../storage/snapshot-file.ts'
+import type { Storage } from '../../storage/storage.ts'
+import type { PersistWork } from '../loop/host.ts'
+import type { SnapshotReader } from '../ports.ts'
+import type { Replica } from '../replica.ts'
+
+export type SnapshotOptions = {
+  /** A snapshot is taken when a restart would replay more bytes of log than this, and than the last snapshot has. */
+  readonly logBytes: number
+  /** Bytes of log before a snapshot that are kept, for followers that are a little late. */
+  readonly tailBytes: number
+}
+
+/** What the taker needs of a replica. */
+export type Subject = Pick<
+  Replica<unknown>,
+  | 'shard'
+  | 'isDamaged'
+  | 'machine'
+  | 'raft'
+  | 'applied'
+  | 'isAmid'
+  | 'bytesSinceSnapshot'
+  | 'msSinceSnapshot'
+  | 'installed'
+  | 'snapshotBegun'
+  | 'isLeader'
+  | 'isStopped'
+>
+
+/** How long to wait after a failure. */
+const RETRY_MS: Ms = 1_000
+/** A snapshot is also taken when a restart would replay for longer than this. A few bytes of script can take long. */
+const REPLAY_MS_MAX: Ms = 2_000
+/** That rule waits until the log has taken so many times as long as the last snapshot. */
+const REPLAY_PER_SNAPSHOT = 5
+
+/** The size of a snapshot, and the time from its beginning until it was on disk. */
+type Cost = { readonly bytes: number; readonly ms: Ms }
+const NO_COST: Cost = { bytes: 0, ms: 0 }
+
+/** The snapshot that is being taken. */
+type Taking = {
+  readonly subject: Subject
+  readonly meta: SnapshotMeta
+  readonly reader: SnapshotReader
+  readonly draft: SnapshotWriterFile
+  /** Monotonic. */
+  readonly begunAt: Ms
+  /** Written so far. */
+  bytes: number
+}
+
+export class SnapshotTaker {
+  readonly #storage: Storage
+  readonly #options: SnapshotOptions
+  readonly #logger: Logger
+  readonly #clock: Clock
+  readonly #schedule: () => void
+  readonly #persist: (work: PersistWork) => void
+  #taking: Taking | null = null
+  /** A write of the file is in flight. */
+  #writing = false
+  /** Shards whose snapshot was asked for. */
+  readonly #wanted = new Set<ShardId>()
+  /** No snapshot begins before this time: the last one failed, most often because the disk is full. Monotonic. */
+  #notBefore: Ms = 0
+  /** Of the last snapshot of each shard. */
+  readonly #lastCosts = new Map<ShardId, Cost>()
+  /** Configurations with which a snapshot was begun. A new member takes only a snapshot that names it. */
+  readonly #confs = new WeakSet<ConfState>()
+  #onEnd: (shard: ShardId, ok: boolean) => void = () => {}
+
+  constructor(
+    storage: Storage,
+    options: SnapshotOptions,
+    logger: Logger,
+    host: { readonly clock: Clock; schedule(): void; persist(work: PersistWork): void },
+  ) {
+    this.#clock = host.clock
+    this.#storage = storage
+    this.#options = options
+    this.#logger = logger
+    this.#schedule = () => host.schedule()
+    this.#persist = work => host.persist(work)
+  }
+
+  get isTaking(): boolean {
+    return this.#taking !== null
+  }
+
+  /**
+   * Writes the next chunk, or begins a snapshot that is due.
+   *
+   * @param busyUpTo the entries of a shard after this index must stay in the log
+   */
+  slice(subjects: Iterable<Subject>, busyUpTo: (shard: ShardId) => Index): void {
+    if (this.#writing) return
+    if (this.#taking === null) {
+      if (this.#clock.monotonic() < this.#notBefore) return
+      for (const subject of subjects) {
+        if (!this.#due(subject)) continue
+        this.#begin(subject)
+        break
+      }
+      return
+    }
+    if (!this.#taking.subject.isStopped) this.#step(this.#taking, busyUpTo)
+  }
+
+  /** The replica of `shard` was removed. @returns false: a file is being written, ask again */
+  forget(shard: ShardId): boolean {
+    const taking = this.#taking?.subject.shard === shard ? this.#taking : null
+    if (taking !== null) {
+      if (this.#writing) return false
+      this.#taking = null
+      taking.reader.close()
+      taking.draft.abort()
+    }
+    this.#lastCosts.delete(shard)
+    // A round of snapshots must not wait for it.
+    if (this.#wanted.delete(shard) || taking !== null) this.#onEnd(shard, true)
+    return true
+  }
+
+  /** `listener` is told that a snapshot is on disk, or could not be written. */
+  onEnd(listener: (shard: ShardId, ok: boolean) => void): void {
+    this.#onEnd = listener
+  }
+
+  /** Asks for a snapshot of `shard`, however short its log is. */
+  want(shard: ShardId): void {
+    if (this.#wanted.has(shard) || this.#taking?.subject.shard === shard) return
+    this.#wanted.add(shard)
+    this.#schedule()
+  }
+
+  #begin(subject: Subject): void {
+    const index = subject.applied
+    const term = this.#storage.shard(subject.shard).term(index)
+    if (typeof term !== 'number') return
+    const meta: SnapshotMeta = { index, term, conf: subject.raft.status().conf }
+    let draft: SnapshotWriterFile
+    try {
+      draft = this.#storage.snapshots.create(subject.shard, meta)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.#fail(subject.shard, error)
+      return
+    }
+    this.#wanted.delete(subject.shard)
+    this.#confs.add(meta.conf)
+    const begunAt = this.#clock.monotonic()
+    this.#taking = { subject, meta, reader: subject.machine.snapshot(), draft, begunAt, bytes: 0 }
+    subject.snapshotBegun()
+    this.#schedule()
+  }
+
+  #due(subject: Subject): boolean {
+    // The machine would apply the rest of the entry at once, which may take longer than an election timeout.
+    if (subject.isDamaged || subject.isAmid) return false
+    if (this.#wanted.has(subject.shard)) return true
+    if (subject.raft.needsSnapshot && !this.#confs.has(subject.raft.conf)) return true
+    const last = this.#lastCosts.get(subject.shard) ?? NO_COST
+    return (
+      subject.bytesSinceSnapshot >= Math.max(this.#options.logBytes, last.bytes) ||
+      subject.msSinceSnapshot >= Math.max(REPLAY_MS_MAX, last.ms * REPLAY_PER_SNAPSHOT)
+    )
+  }
+
+  #step(taking: Taking, busyUpTo: (shard: ShardId) => Index): void {
+    const chunk = taking.reader.next(limits.snapshotChunkBytes)
+    this.#writing = true
+    if (chunk === null) {
+      taking.draft.commit(error => this.#end(taking, error, busyUpTo))
+      return
+    }
+    taking.bytes += chunk.length
+    taking.draft.append(chunk, error => {
+      this.#writing = false
+      if (error !== null) this.#end(taking, error, busyUpTo)
+      this.#schedule()
+    })
+  }
+
+  #end(taking: Taking, error: DiskError | null, busyUpTo: (shard: ShardId) => Index): void {
+    const { subject, meta, bytes } = taking
+    const { shard } = subject
+    this.#writing = false
+    this.#taking = null
+    taking.reader.close()
+    if (error !== null) {
+      taking.draft.abort()
+      this.#wanted.add(shard)
+      this.#fail(shard, error)
+      return
+    }
+    this.#lastCosts.set(shard, { bytes, ms: this.#clock.monotonic() - taking.begunAt })
+    // A newer snapshot from the leader may have replaced the log meanwhile, or be about to.
+    // If this one were recorded after it, acknowledged entries would be lost.
+    if (subject.installed >= meta.index) {
+      this.#storage.snapshots.dropOlder(shard, subject.installed)
+      this.#onEnd(shard, true)
+      return
+    }
+    const write = { shard, hardState: null, entries: [], snapshot: meta }
+    this.#persist({
+      write,
+      done: () => {
+        this.#logger.info({ shard, index: meta.index, bytes }, 'snapshot taken')
+        this.#compact(taking, busyUpTo(shard))
+        this.#storage.snapshots.dropOlder(shard, meta.index)
+        this.#onEnd(shard, true)
+      },
+    })
+    this.#schedule()
+  }
+
+  #fail(shard: ShardId, error: DiskError): void {
+    this.#notBefore = this.#clock.monotonic() + RETRY_MS
+    this.#logger.warn({ shard, error: error.message }, 'a snapshot could not be written')
+    this.#onEnd(shard, false)
+  }
+
+  /** Drops the log before the snapshot, except its tail and what a transfer in progress will need. */
+  #compact(taking: Taking, neededFrom: Index): void {
+    const { subject, meta } = taking
+    const log = this.#storage.shard(subject.shard)
+    const tail = log.stored.tailFrom(meta.index, this.#options.tailBytes)
+    const upTo = Math.min(meta.index, neededFrom, tail - 1)
+    if (upTo >= log.firstIndex()) this.#storage.compact(subject.shard, upTo)
+  }
+}

@@ -1,0 +1,387 @@
+// One call of a gRPC client on its HTTP/2 stream: messages in both directions, and the status at the end.
+//
+// The call counts the memory of what its client has sent and its handler has not finished with (broker/sessions/byte-budget.ts).
+// Once the handler has ended the call, it also counts what the client has not read.
+
+import { EventEmitter } from 'node:events'
+import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
+import type { Writable } from 'node:stream'
+import { status as codes } from '@grpc/grpc-js'
+import { assert } from '../../base/assert.ts'
+import type { Database } from '../../base/database.ts'
+import type { Faults } from '../../base/faults.ts'
+import { traceparentOf } from '../../base/tracing.ts'
+import type { Account } from '../../broker/acl/account.ts'
+import type { Share } from '../../broker/sessions/byte-budget.ts'
+import { MessageReader, prefixed, type Refusal, statusHeaders } from '../../grpc/grpc-message.ts'
+import { internalError } from '../../machine/replies/reply.ts'
+import { refuse } from '../grpc-connections.ts'
+import { PING_BYTES, type Pulse } from '../pulse.ts'
+import { inflate } from './inflate.ts'
+import { TooManyParts } from './parts.ts'
+import { inPieces } from './pieces.ts'
+import { invalid, statusOf } from './status.ts'
+import { timeoutMs } from './timeout.ts'
+
+/**
+ * Bytes that HTTP/2 lets a client send to a call that is not read. A larger window would save no CPU, and clients take
+ * its updates for signs of life (grpc/arrivals.ts).
+ */
+const WINDOW_BYTES = 64 * 1024
+/** A message keeps alive all that was read from its connection at once. */
+const READ_BYTES = 64 * 1024
+/** Memory of a call without messages and long headers, as measured. */
+const CALL_BYTES = 8 * 1024
+/** Headers that this call, a late refusal of its login, or Node.js keeps. Each may have nearly 64 KiB. */
+const KEPT_HEADERS = [':authority', ':scheme', 'grpc-encoding', 'authorization']
+
+const ENCODINGS = 'identity,deflate,gzip'
+const ANSWER = {
+  ':status': 200,
+  'content-type': 'application/grpc',
+  'grpc-accept-encoding': ENCODINGS,
+}
+const ANSWER_OPTIONS = { waitForTrailers: true, sendDate: false }
+const OK = { 'grpc-status': '0' }
+
+/** Longest delay of a timer in Node.js. */
+const TIMER_MS_MAX = 2 ** 31 - 1
+
+/** The part of a method in the generated code that a call needs. */
+export type Method<Q, A> = {
+  readonly path: string
+  requestDeserialize(bytes: Buffer): Q
+  responseSerialize(answer: A): Buffer
+}
+
+/** What calls of one client share. */
+export type CallClient = {
+  readonly address: string
+  /** For the options of the broker's sessions. */
+  readonly certificateUser: string | null
+  readonly share: Pick<Share, 'take'>
+  readonly messageBytesMax: number
+  readonly faults: Pick<Faults, 'survive'>
+  /** Paces large output. Null: it is written at once. */
+  readonly pulse: Pulse | null
+  /** Closes the connection at once, with all of its calls. */
+  end(): void
+}
+
+type Events<Q> = {
+  /** A message, which the handler may keep until it calls `resume`. */
+  data: [Q]
+  /** The client sends no more messages. */
+  end: []
+  /** There is room for messages again. */
+  drain: []
+  /** The client has left, its deadline has passed, or everything was sent to it. */
+  close: []
+}
+
+export class Call<Q, A> extends EventEmitter<Events<Q>> {
+  readonly #stream: ServerHttp2Stream
+  /** The stream itself, until its output has to be paced. */
+  #output: Writable
+  readonly #method: Method<Q, A>
+  readonly #client: CallClient
+  #account: Account | null = null
+  readonly #encoding: string | undefined
+  /** Memory of the call without messages. */
+  readonly #ownBytes: number
+  readonly #reader: MessageReader
+  readonly #deadline: NodeJS.Timeout | undefined
+  #isPaused = false
+  #isInflating = false
+  /** An inflated message that was not handed on yet. */
+  #inflated: Buffer | null = null
+  #isReading = false
+  /** The client has closed its side, and the handler was not told yet. */
+  #isHalfClosed = false
+  /** The status is sent, or is sent after the last message. */
+  #isEnded = false
+  /** Bytes of messages that the handler may still keep. */
+  #keptBytes = 0
+  /** Bytes of messages that the client had not read when the call ended. */
+  #unreadBytes = 0
+  /** Bytes that are counted now. */
+  #countedBytes = 0
+  /** The header of that name, or ''. */
+  readonly traceparent: string
+  /** The database that its metadata names. The door sets it before a handler gets the call. */
+  database: Database = 0
+  /** `close` was emitted, perhaps before there was a listener. */
+  isOver = false
+
+  constructor(
+    stream: ServerHttp2Stream,
+    headers: IncomingHttpHeaders,
+    method: Method<Q, A>,
+    client: CallClient,
+  ) {
+    super()
+    this.#stream = stream
+    this.#output = stream
+    this.#method = method
+    this.#client = client
+    this.#encoding = headers['grpc-encoding'] as string | undefined
+    const { traceparent } = headers
+    this.traceparent = traceparentOf(traceparent)
+    this.#ownBytes = CALL_BYTES
+    for (const name of KEPT_HEADERS) this.#ownBytes += headers[name]?.length ?? 0
+    const inflates = this.#encoding === 'gzip' || this.#encoding === 'deflate'
+    this.#reader = new MessageReader(client.messageBytesMax, this.#encoding, inflates)
+    stream.on('data', (bytes: Buffer) => {
+      if (this.#isEnded) return
+      this.#reader.add(bytes)
+      this.#read()
+    })
+    stream.on('end', () => {
+      this.#isHalfClosed = true
+      this.#read()
+    })
+    stream.on('drain', () => this.isFull || this.#tell('drain'))
+    // A stream that is paused would not close.
+    stream.on('aborted', () => this.#close())
+    stream.on('close', () => {
+      this.#close()
+      client.share.take(-this.#countedBytes)
+    })
+    this.#count()
+    const timeout = headers['grpc-timeout'] as string | undefined
+    if (timeout !== undefined) this.#deadline = this.#endAfter(timeout)
+  }
+
+  /** The user of the client. */
+  get account(): Account {
+    assert(this.#account !== null, 'this call needs no login')
+    return this.#account
+  }
+
+  /** The client has logged in. */
+  set account(account: Account) {
+    this.#account = account
+  }
+
+  /** Address of the client. */
+  get address(): string {
+    return this.#client.address
+  }
+
+  /** The user that the client's certificate names, or null. */
+  get certificateUser(): string | null {
+    return this.#client.certificateUser
+  }
+
+  /** Closes the client's connection at once, with all of its calls. */
+  cut(): void {
+    this.#client.end()
+  }
+
+  /** There is no room for messages until `drain`. */
+  get isFull(): boolean {
+    return this.#output.writableNeedDrain
+  }
+
+  /** @param written the connection has taken the message. @returns false: there is no room until `drain` */
+  write(message: A, written?: () => void): boolean {
+    if (this.#isEnded || this.isOver) return false
+    return this.writePrefixed(prefixed(this.#method.responseSerialize(message)), written)
+  }
+
+  /** The same for encoded messages, each with its prefix. They are not copied, and must not change until `written`. */
+  writePrefixed(bytes: Buffer, written?: () => void): boolean {
+    const stream = this.#stream
+    if (this.#isEnded || this.isOver) return false
+    if (!stream.headersSent) stream.respond(ANSWER, ANSWER_OPTIONS)
+    const { pulse } = this.#client
+    if (pulse !== null && this.#output === stream) {
+      if (pulse.isFull || stream.writableLength + bytes.length > PING_BYTES)
+        this.#output = inPieces(stream, pulse).on('drain', () => this.#tell('drain'))
+      else pulse.sending(bytes.length)
+    }
+    return this.#output.write(bytes, written)
+  }
+
+  /** Ends the call with one message. The caller counts a large one until `close`. */
+  answer(message: A): void {
+    this.write(message)
+    this.end(undefined, true)
+  }
+
+  /**
+   * Ends the call after all messages.
+   *
+   * @param refusal absent: the status is OK
+   * @param isCounted the caller goes on to count what the client has not read
+   */
+  end(refusal?: Refusal, isCounted = false): void {
+    if (this.#isEnded || this.isOver) return
+    this.#isEnded = true
+    clearTimeout(this.#deadline)
+    const stream = this.#stream
+    if (refusal !== undefined && !stream.headersSent) refuse(stream, refusal, ENCODINGS)
+    else {
+      if (!stream.headersSent) stream.respond(ANSWER, ANSWER_OPTIONS)
+      const trailers = refusal === undefined ? OK : statusHeaders(refusal)
+      stream.once('wantTrailers', () => stream.sendTrailers(trailers))
+      this.#output.end()
+    }
+    // What the client still sends is dropped.
+    stream.resume()
+    const unread = Math.max(stream.writableLength, this.#output.writableLength)
+    if (isCounted || unread === 0) return
+    this.#unreadBytes = unread
+    this.#count()
+  }
+
+  /** Ends the call because of a bug. */
+  broke(error: unknown): void {
+    this.#client.faults.survive(error, this.#method.path)
+    this.#giveUp(statusOf(internalError, null))
+  }
+
+  /** HTTP/2 holds the client back until `resume`. */
+  pause(): void {
+    if (this.#isPaused) return
+    this.#isPaused = true
+    this.#stream.pause()
+    this.#count()
+  }
+
+  /** Reads on. The handler has finished with the messages that it was given. */
+  resume(): void {
+    if (!this.#isInflating && this.#inflated === null) this.#keptBytes = 0
+    if (!this.#isPaused) return
+    this.#isPaused = false
+    this.#read()
+    if (!this.#isStill) this.#stream.resume()
+  }
+
+  get #isStill(): boolean {
+    return this.#isPaused || this.#isInflating || this.#isEnded || this.isOver
+  }
+
+  /** Hands on the messages that are there, until the call is paused. */
+  #read(): void {
+    if (this.#isReading) return
+    this.#isReading = true
+    const reader = this.#reader
+    while (!this.#isStill) {
+      const inflated = this.#inflated
+      if (inflated !== null) {
+        this.#inflated = null
+        this.#receive(inflated)
+        continue
+      }
+      const message = reader.next()
+      if (message === null) break
+      this.#keptBytes += message.length
+      if (reader.isCompressed) this.#inflate(message)
+      else this.#receive(message)
+    }
+    this.#isReading = false
+    if (reader.refusal !== null) this.#giveUp(reader.refusal)
+    this.#count()
+    if (!this.#isHalfClosed || this.#isStill) return
+    this.#isHalfClosed = false
+    this.#tell('end')
+  }
+
+  #receive(bytes: Buffer): void {
+    let message: Q
+    try {
+      message = this.#method.requestDeserialize(bytes)
+    } catch (error) {
+      const isLong = error instanceof TooManyParts
+      const details = 'the message is malformed'
+      this.#giveUp(isLong ? invalid(error.message) : { code: codes.INTERNAL, details })
+      return
+    }
+    try {
+      this.emit('data', message)
+    } catch (error) {
+      this.broke(error)
+    }
+  }
+
+  #inflate(message: Buffer): void {
+    this.#isInflating = true
+    this.#stream.pause()
+    const grow = (bytes: number): boolean => {
+      this.#keptBytes += bytes
+      return !this.isOver && this.#count()
+    }
+    const { messageBytesMax } = this.#client
+    inflate(message, this.#encoding === 'gzip', messageBytesMax, grow, (refusal, inflated) => {
+      this.#isInflating = false
+      if (refusal === null) this.#inflated = inflated
+      else this.#giveUp(refusal)
+      // The call may have been paused meanwhile. Then the message waits for `resume`.
+      this.#read()
+      if (!this.#isStill) this.#stream.resume()
+    })
+  }
+
+  #tell(event: 'end' | 'drain' | 'close'): void {
+    try {
+      this.emit(event as 'end')
+    } catch (error) {
+      this.broke(error)
+    }
+  }
+
+  /** Ends the call before its handler does. */
+  #giveUp(refusal: Refusal): void {
+    this.end(refusal)
+    this.#close()
+  }
+
+  #close(): void {
+    if (this.isOver) return
+    this.isOver = true
+    clearTimeout(this.#deadline)
+    this.#stream.resume()
+    this.#tell('close')
+  }
+
+  /** @param timeout the header `grpc-timeout` */
+  #endAfter(timeout: string): NodeJS.Timeout | undefined {
+    const ms = timeoutMs(timeout)
+    if (ms === null)
+      this.#giveUp({ code: codes.INTERNAL, details: `invalid grpc-timeout: ${timeout}` })
+    if (ms === null || ms > TIMER_MS_MAX) return undefined
+    const refusal = { code: codes.DEADLINE_EXCEEDED, details: 'Deadline exceeded' }
+    return setTimeout(() => this.#giveUp(refusal), ms)
+  }
+
+  /** Counts the memory of this call. @returns false: the client was cut off */
+  #count(): boolean {
+    // The count was given back, or is when the stream closes.
+    if (this.#stream.destroyed) return false
+    const read = this.#keptBytes > 0 ? READ_BYTES : 0
+    const waiting = this.#isPaused || this.#isInflating ? WINDOW_BYTES + read : 0
+    const held = this.#reader.heldBytes + this.#keptBytes + this.#unreadBytes
+    const bytes = this.#ownBytes + held + waiting
+    const more = bytes - this.#countedBytes
+    this.#countedBytes = bytes
+    return more === 0 || this.#client.share.take(more)
+  }
+}
+
+export type Handler<Q, A> = (call: Call<Q, A>) => void
+
+/** The handler of a call with one request. `handle` runs when the client has closed its side. */
+export function oneRequest<Q, A>(handle: (call: Call<Q, A>, request: Q) => void): Handler<Q, A> {
+  return call => {
+    let request: Q | undefined
+    call.on('data', message => {
+      if (request === undefined) request = message
+      else call.end({ code: codes.UNIMPLEMENTED, details: 'the call has more than one request' })
+    })
+    call.on('end', () => {
+      if (request !== undefined) handle(call, request)
+      else call.end({ code: codes.UNIMPLEMENTED, details: 'the call has no request' })
+    })
+  }
+}

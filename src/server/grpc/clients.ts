@@ -1,0 +1,212 @@
+// The connections of gRPC clients: how much of their data the door keeps, and who handles their calls.
+
+import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
+import type { Socket } from 'node:net'
+import { status as codes, type ServiceDefinition } from '@grpc/grpc-js'
+import { DATABASE_COUNT, DATABASE_METADATA, databaseOfText } from '../../base/database.ts'
+import type { Logger } from '../../base/log.ts'
+import type { Metrics } from '../../base/metrics.ts'
+import type { Account } from '../../broker/acl/account.ts'
+import type { Share } from '../../broker/sessions/byte-budget.ts'
+import type { ErrorReply } from '../../machine/replies/reply.ts'
+import type { ClientTls } from '../../tls/client-tls.ts'
+import { credentialsOf } from '../authorization.ts'
+import type { BrokerPort } from '../broker-port.ts'
+import type { Descriptors } from '../descriptors.ts'
+import { refuse } from '../grpc-connections.ts'
+import { GrpcPort } from '../grpc-port.ts'
+import type { Pulse } from '../pulse.ts'
+import { Call, type CallClient, type Handler, type Method } from './call.ts'
+import { statusOf } from './status.ts'
+
+/** Memory of a connection without calls, as measured. */
+const CONNECTION_BYTES = 6 * 1024
+/** Wrong logins of one connection that wait for their refusal. One with more is closed. */
+const LATE_LOGINS_MAX = 256
+
+/** Options that an operator may set (config/table.ts). */
+export type GrpcLimits = {
+  /** A connection that is silent for so long is pinged; 0: never. */
+  readonly keepaliveMs: number
+  /** How long the answer to a ping may take, if no other bytes arrive. */
+  readonly keepaliveTimeoutMs: number
+  /** Calls of one connection at a time. */
+  readonly streamsMax: number
+  /** Largest message from a client. */
+  readonly messageBytesMax: number
+}
+
+export type ClientsOptions = {
+  readonly host: string
+  readonly port: number
+  readonly limits: GrpcLimits
+  readonly descriptors: Descriptors
+  readonly tls: ClientTls | null
+  readonly logger: Logger
+  readonly metrics: Metrics
+}
+
+/** A method and its handler. */
+export type Served = {
+  readonly method: Method<unknown, unknown>
+  readonly handle: Handler<unknown, unknown>
+  /** It needs no login. */
+  readonly isOpen: boolean
+}
+
+type AnyCall = Call<unknown, unknown>
+
+type Client = CallClient & {
+  readonly share: Share
+  /** Wrong logins that were not refused yet. */
+  lateLogins: number
+}
+
+export class Clients {
+  readonly #broker: BrokerPort
+  readonly #options: ClientsOptions
+  readonly #port: GrpcPort<Client>
+  /** By the path of their calls. */
+  readonly #methods = new Map<string, Served>()
+  #isStopping = false
+
+  constructor(broker: BrokerPort, options: ClientsOptions) {
+    this.#broker = broker
+    this.#options = options
+    const { host, port, descriptors, logger, metrics, tls } = options
+    const { keepaliveMs, keepaliveTimeoutMs, streamsMax } = options.limits
+    const rejected = metrics.counter('grpc_rejected_total', 'Connections over the limit')
+    this.#port = new GrpcPort({
+      ...{ host, port, streamsMax },
+      ...(keepaliveMs > 0 && { pingMs: keepaliveMs, silenceMs: keepaliveMs + keepaliveTimeoutMs }),
+      tls,
+      admit: (socket, end, pulse) => {
+        const hasRoom = descriptors.take()
+        if (!hasRoom) rejected.add()
+        return hasRoom ? this.#enter(socket, end, pulse) : null
+      },
+      left: client => this.#leave(client),
+      call: (stream, headers, client) => this.#answer(stream, headers, client),
+      failed: error => logger.error({ error: error.message }, 'gRPC server error'),
+    })
+    metrics.gauge({
+      name: 'grpc_connections',
+      help: 'Open connections of gRPC clients',
+      read: () => this.#port.connections.size,
+    })
+  }
+
+  /**
+   * Serves the methods of a service that have a handler.
+   *
+   * @param isOpen clients need no login for it
+   */
+  serve(service: object, handlers: Record<string, Handler<never, never>>, isOpen = false): void {
+    for (const [name, method] of Object.entries(service as ServiceDefinition)) {
+      const handle = handlers[name] as Handler<unknown, unknown> | undefined
+      if (handle !== undefined) this.#methods.set(method.path, { method, handle, isOpen })
+    }
+  }
+
+  /** Starts to listen. @param done gets null and the bound port, or the error */
+  listen(done: (error: Error | null, port: number) => void): void {
+    this.#port.listen(done)
+  }
+
+  /** Takes no more calls. @param done runs when the last one has ended */
+  stop(done: () => void): void {
+    this.#isStopping = true
+    this.#port.close()
+    this.#port.connections.whenEmpty(done)
+    this.#port.connections.goAway()
+  }
+
+  /** Closes everything now. */
+  kill(): void {
+    this.#port.close()
+    this.#port.connections.endAll()
+  }
+
+  /** @returns null: there is no room for the client */
+  #enter(socket: Socket, end: () => void, pulse: Pulse | null): Client | null {
+    const { logger, limits, tls } = this.#options
+    const address = `${socket.remoteAddress}:${socket.remotePort}`
+    const { received, faults } = this.#broker
+    const share = received.open(reason => {
+      logger.warn({ address, door: 'grpc', reason }, 'client cut off')
+      end()
+    })
+    const { messageBytesMax } = limits
+    const certificateUser = tls?.userOf(socket) ?? null
+    const client = {
+      ...{ address, certificateUser, share, messageBytesMax, faults, end, pulse },
+      lateLogins: 0,
+    }
+    if (share.take(CONNECTION_BYTES)) return client
+    this.#leave(client)
+    return null
+  }
+
+  #leave({ share }: Client): void {
+    share.close()
+    this.#options.descriptors.give()
+  }
+
+  #answer(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, client: Client): void {
+    const path = headers[':path'] ?? ''
+    const served = this.#methods.get(path)
+    const named = headers[DATABASE_METADATA]
+    const database = named === undefined ? 0 : databaseOfText(String(named))
+    if (this.#isStopping) {
+      refuse(stream, { code: codes.UNAVAILABLE, details: 'the node is stopping' })
+    } else if (served === undefined) {
+      refuse(stream, { code: codes.UNIMPLEMENTED, details: `unknown method ${path}` })
+    } else if (database === null || (database !== 0 && this.#broker.self.mode === 'cluster')) {
+      const details = `${DATABASE_METADATA} must be 0 to ${DATABASE_COUNT - 1}, and 0 in a cluster with slots`
+      refuse(stream, { code: codes.INVALID_ARGUMENT, details })
+    } else {
+      const call = new Call(stream, headers, served.method, client)
+      call.database = database
+      if (served.isOpen) handle(call, served)
+      else this.#identify(call, served, client, headers.authorization)
+    }
+  }
+
+  /** Handles the call once its client has logged in. */
+  #identify(call: AnyCall, served: Served, client: Client, authorization?: string): void {
+    const { address, certificateUser } = client
+    const credentials = credentialsOf(authorization)
+    const source = { object: 'GRPC', client: `addr=${address}`, address, door: 'grpc' } as const
+    const visitor = { credentials, certificateUser, ...source }
+    const found = this.#broker.access.identify(visitor, later => {
+      client.lateLogins -= 1
+      welcome(call, served, later)
+      call.resume()
+    })
+    if (found !== null) {
+      welcome(call, served, found)
+      return
+    }
+    // HTTP/2 holds the client back meanwhile, and the call counts its memory.
+    call.pause()
+    client.lateLogins += 1
+    if (client.lateLogins > LATE_LOGINS_MAX) client.end()
+  }
+}
+
+function welcome(call: AnyCall, served: Served, found: Account | ErrorReply): void {
+  if ('kind' in found) {
+    call.end(statusOf(found, null))
+    return
+  }
+  call.account = found
+  handle(call, served)
+}
+
+function handle(call: AnyCall, served: Served): void {
+  try {
+    if (!call.isOver) served.handle(call)
+  } catch (error) {
+    call.broke(error)
+  }
+}

@@ -1,0 +1,27 @@
+// The outcome of a failed command that is one of many in a call: a `redirect` or an `error`. A call that fails as a
+// whole has a status instead (status.ts).
+
+import type { Duration } from '../../gen/google/protobuf/duration.ts'
+import type { Error as ErrorMessage, Redirect } from '../../gen/slotcast/v1/reply.ts'
+import type { ErrorReply } from '../../machine/replies/reply.ts'
+import type { BrokerPort } from '../broker-port.ts'
+import { errorWord, retryDelay } from './status.ts'
+import { slotMoved } from './topology.ts'
+
+export type Failure =
+  | { readonly $case: 'redirect'; readonly value: Redirect }
+  | { readonly $case: 'error'; readonly value: ErrorMessage }
+
+/** @param inDoubtDelay when a command in doubt may be repeated, if it may */
+export function failureOf(
+  broker: Pick<BrokerPort, 'map' | 'leaderOf'>,
+  reply: ErrorReply,
+  inDoubtDelay?: Duration,
+): Failure {
+  const { redirect, text } = reply
+  if (redirect !== undefined)
+    return { $case: 'redirect', value: { text, moved: slotMoved(broker, redirect) } }
+  const code = errorWord(text)
+  const delay = retryDelay(reply) ?? (code === 'INDOUBT' ? inDoubtDelay : undefined)
+  return { $case: 'error', value: { code, text, retryDelay: delay } }
+}

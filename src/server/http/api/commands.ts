@@ -1,0 +1,130 @@
+// Runs the commands of one request as its user, on whichever node serves them, and within a time.
+
+import type { Arg, Value } from '../../../api/value.ts'
+import { Argv } from '../../../base/argv.ts'
+import type { Ms, NodeId } from '../../../base/types.ts'
+import type { Caller, Target } from '../../../broker/forwarding/port.ts'
+import { unanswered } from '../../../broker/forwarding/refusals.ts'
+import { commandTooLarge } from '../../../machine/replies/refusals.ts'
+import type { Reply } from '../../../machine/replies/reply.ts'
+import type { BrokerPort } from '../../broker-port.ts'
+import { isTooLarge } from '../http-session.ts'
+import { CommandFault, HttpFault, isUnavailable } from './faults.ts'
+import { plainOf } from './replies.ts'
+
+/** How long a command may take, and what is known of it afterwards. */
+type Patience = { readonly ms: Ms; readonly onlyReads: boolean }
+
+/** An election usually fits into it. */
+const READ: Patience = { ms: 2_000, onlyReads: true }
+/** The part of one node in a response about all nodes. */
+const PART: Patience = { ms: 1_500, onlyReads: true }
+/** These commands ask other nodes themselves, and have their own time for that. */
+const REPORT: Patience = { ms: 10_000, onlyReads: true }
+/** Longer than the search for a leader, so that a change that has found none is known to have had no effect. */
+const CHANGE: Patience = { ms: 10_000, onlyReads: false }
+
+export type Node = { readonly id: NodeId; readonly name: string }
+
+/** The answers of several nodes. `missing` names those that gave none. */
+export type Parts<T> = {
+  readonly parts: readonly { readonly node: string; readonly value: T }[]
+  readonly missing: string[]
+}
+
+/** The methods that run a command reject with CommandFault. Without `node`, the leader of its key runs it. */
+export class Commands {
+  readonly broker: BrokerPort
+  readonly caller: Caller
+  /** Each ends a command that has no reply yet. */
+  readonly #open = new Set<() => void>()
+  #isCancelled = false
+
+  constructor(broker: BrokerPort, caller: Caller) {
+    this.broker = broker
+    this.caller = caller
+  }
+
+  /** A no is noted nowhere. */
+  allows(args: readonly Arg[]): boolean {
+    return this.broker.access.allows(this.caller.account, args)
+  }
+
+  async read(args: readonly Arg[], node?: Node): Promise<Value> {
+    return plainOf(await this.readReply(args, node))
+  }
+
+  /** For replies that are too large to convert as a whole. */
+  readReply(args: readonly Arg[], node?: Node): Promise<Reply> {
+    return this.#run(args, node, node === undefined ? READ : PART)
+  }
+
+  /** Runs a subcommand of SLOTCAST that changes nothing. */
+  async report(args: readonly Arg[]): Promise<Value> {
+    return plainOf(await this.#run(['SLOTCAST', ...args], undefined, REPORT))
+  }
+
+  async change(args: readonly Arg[], node?: Node): Promise<Value> {
+    return plainOf(await this.#run(args, node, CHANGE))
+  }
+
+  /** The nodes of the cluster. */
+  get nodes(): Node[] {
+    return [...this.broker.map().nodes.values()]
+  }
+
+  /** @throws HttpFault */
+  nodeNamed(name: string): Node {
+    const node = this.nodes.find(each => each.name === name)
+    if (node === undefined) throw new HttpFault(404, `there is no node ${name}`)
+    return node
+  }
+
+  /** Asks all `nodes` at once. */
+  async onEach<T>(ask: (node: Node) => Promise<T>, nodes = this.nodes): Promise<Parts<T>> {
+    const missing: string[] = []
+    const answers = nodes.map(node =>
+      ask(node).then(
+        value => [{ node: node.name, value }],
+        error => {
+          if (!isUnavailable(error)) throw error
+          missing.push(node.name)
+          return []
+        },
+      ),
+    )
+    return { parts: (await Promise.all(answers)).flat(), missing: missing.sort() }
+  }
+
+  /** Ends the commands in progress, and refuses further ones. */
+  cancel(): void {
+    this.#isCancelled = true
+    for (const end of [...this.#open]) end()
+  }
+
+  #run(args: readonly Arg[], node: Node | undefined, patience: Patience): Promise<Reply> {
+    const target: Target = node === undefined ? 'leader' : { node: node.id }
+    const silence = (): Reply =>
+      unanswered(`${node?.name ?? 'the leader'} has not answered in time`, patience.onlyReads)
+    return new Promise((resolve, reject) => {
+      const settle = (reply: Reply): void =>
+        reply.kind === 'error' ? reject(new CommandFault(reply)) : resolve(reply)
+      if (this.#isCancelled || isTooLarge(args)) {
+        settle(this.#isCancelled ? silence() : commandTooLarge)
+        return
+      }
+      const finish = (reply: Reply): void => {
+        clearTimeout(timer)
+        this.#open.delete(end)
+        settle(reply)
+      }
+      const cancel = this.broker.forwarder.execute(this.caller, target, Argv.from(args), finish)
+      const end = (): void => {
+        cancel()
+        finish(silence())
+      }
+      const timer = setTimeout(end, patience.ms).unref()
+      this.#open.add(end)
+    })
+  }
+}

@@ -1,0 +1,74 @@
+// Checks the path, the query and the body of a request against the schemas of its operation.
+
+import type { IncomingMessage } from 'node:http'
+import * as z from 'zod'
+import type { Operation } from '../../../api/operations.ts'
+import type { ByteBudget } from '../../../broker/sessions/byte-budget.ts'
+import { BodyFault, NO_BODY, readBody } from '../request-body.ts'
+import type { Match } from '../router.ts'
+import { HttpFault } from './faults.ts'
+import { bytesOf } from './replies.ts'
+
+/** Larger bodies are only needed for entries, which streams.ts takes. */
+const BODY_BYTES_MAX = 512 * 1024
+
+/** @throws HttpFault */
+export function paramsOf({ params }: Operation, match: Match): unknown {
+  return params && fromWords(params, name => [match.params.get(name) as Buffer])
+}
+
+/** Parameters that the schema does not have are ignored. @throws HttpFault */
+export function queryOf({ query }: Operation, match: Match): unknown {
+  return query && fromWords(query, name => match.query.all(name))
+}
+
+/** An empty body counts as `{}`. Rejects with HttpFault. */
+export async function bodyOf(
+  { body }: Operation,
+  request: IncomingMessage,
+  received: ByteBudget,
+): Promise<unknown> {
+  if (body === undefined) {
+    request.resume()
+    return undefined
+  }
+  const json = await new Promise(resolve => {
+    readBody(request, received, resolve, BODY_BYTES_MAX)
+    request.once('close', () => resolve(new BodyFault('the body is incomplete')))
+  })
+  if (json instanceof BodyFault && json !== NO_BODY) throw new HttpFault(400, json.text)
+  return checked(body, json === NO_BODY ? {} : json)
+}
+
+function fromWords(schema: z.ZodObject, wordsOf: (name: string) => readonly Buffer[]): unknown {
+  const given = Object.entries(schema.shape).flatMap(([name, field]) => {
+    const words = wordsOf(name)
+    return words.length === 0 ? [] : [[name, typed(field, words)]]
+  })
+  return checked(schema, Object.fromEntries(given))
+}
+
+/** The words as the type that `schema` wants. What does not look like that type stays text, and is refused later. */
+function typed(schema: unknown, words: readonly Buffer[]): unknown {
+  if (schema instanceof z.ZodOptional || schema instanceof z.ZodDefault)
+    return typed(schema.unwrap(), words)
+  if (schema instanceof z.ZodArray) return words.map(word => typed(schema.element, [word]))
+  if (schema instanceof z.ZodUnion) return bytesOf(words[0])
+  const text = String(words[0])
+  if (schema instanceof z.ZodNumber && /^-?\d+$/.test(text)) return Number(text)
+  if (schema instanceof z.ZodBoolean && /^(true|false)$/.test(text)) return text === 'true'
+  return text
+}
+
+function checked(schema: z.ZodType, input: unknown): unknown {
+  const result = schema.safeParse(input)
+  if (result.success) return result.data
+  throw new HttpFault(400, describe(result.error.issues[0] as z.core.$ZodIssue))
+}
+
+function describe(issue: z.core.$ZodIssue): string {
+  const place = issue.path.length === 0 ? '' : `${issue.path.join('.')}: `
+  if (issue.code !== 'invalid_union') return place + issue.message
+  const reasons = issue.errors.flatMap(([first]) => (first === undefined ? [] : describe(first)))
+  return place + [...new Set(reasons)].join('; or ')
+}

@@ -1,0 +1,118 @@
+// Streams and lists as a whole: the search, one of them, and its deletion.
+
+import * as z from 'zod'
+import type { Bytes } from '../../../api/schemas/common.ts'
+import { GroupSummary, type Queue, QueuePage } from '../../../api/schemas/queues.ts'
+import type { List, StreamSettings } from '../../../api/schemas/streams.ts'
+import { type Arg, bufferOf, fieldsOf, listOf, numberOf, textOf } from '../../../api/value.ts'
+import { wrongType } from '../../../machine/replies/reply.ts'
+import { FETCHED_BYTES_MAX, inBatches, VALUE_BYTES_SHOWN } from './batches.ts'
+import type { Commands } from './commands.ts'
+import { CommandFault, HttpFault } from './faults.ts'
+import type { Handlers } from './handler.ts'
+import { argOf, bytesOf, bytesOrNull, cut, decode, numberOrNull, option } from './replies.ts'
+import { mayUnder } from './rights.ts'
+
+export const Groups = z.object({ groups: z.array(GroupSummary) })
+
+/** Rejects if the key is missing or of another type. */
+async function queueOf(commands: Commands, key: Arg, type: Queue['type']): Promise<Queue> {
+  const { queues, missing } = decode(QueuePage, await commands.report(['QUEUES', 'KEYS', '1', key]))
+  const [queue] = queues
+  if (queue?.type === type) return queue
+  if (queue !== undefined) throw new CommandFault(wrongType)
+  if (missing.length > 0) throw new HttpFault(503, `${missing.join(', ')} did not answer`)
+  throw new HttpFault(404, `there is no such ${type}`)
+}
+
+async function settingsOf(commands: Commands, key: Arg): Promise<StreamSettings | null> {
+  const args = ['XINFO', 'SETTINGS', key]
+  if (!commands.allows(args)) return null
+  const fields = fieldsOf(await commands.read(args))
+  return {
+    maxLength: numberOrNull(fields.get('maxlen')),
+    maxAgeMs: numberOrNull(fields.get('maxage')),
+    maxBytes: numberOrNull(fields.get('maxbytes')),
+    references: textOf(fields.get('references')) as StreamSettings['references'],
+    deadLetterKey: bytesOrNull(fields.get('deadletter')),
+    trimmedUnread: numberOf(fields.get('trimmed-unread')),
+  }
+}
+
+async function itemsOf(
+  commands: Commands,
+  key: Arg,
+  start: number,
+  count: number,
+): Promise<List['items']> {
+  type Item = { readonly index: number; readonly value: Buffer; readonly bytes: number }
+  const all = inBatches<Item>(count, async (size, last) => {
+    const first = last === undefined ? start : last.index + 1
+    const reply = await commands.read(['LRANGE', key, String(first), String(first + size - 1)])
+    return listOf(reply)
+      .map(bufferOf)
+      .map((value, i) => ({ index: first + i, value, bytes: value.length }))
+  })
+  const items: List['items'] = []
+  let fetched = 0
+  for await (const { index, value, bytes } of all) {
+    const shown = cut(value, VALUE_BYTES_SHOWN)
+    items.push({ index, value: bytesOf(shown), bytes, truncated: shown.length < bytes })
+    fetched += bytes
+    if (items.length === count || fetched >= FETCHED_BYTES_MAX) break
+  }
+  return items
+}
+
+/** @param lengthCommand it refuses a key of another type */
+async function remove(commands: Commands, name: Bytes, lengthCommand: string) {
+  await commands.read([lengthCommand, argOf(name)])
+  return { deleted: numberOf(await commands.change(['DEL', argOf(name)])) }
+}
+
+export const queueHandlers = {
+  async listQueues({ commands, query: { match, type, sort, count, after, key } }) {
+    const args = [
+      ...option('MATCH', match),
+      ...option('TYPE', type),
+      ...option('SORT', sort),
+      ...option('COUNT', count),
+      ...option('AFTER', after),
+      ...(key === undefined ? [] : ['KEYS', String(key.length), ...key.map(argOf)]),
+    ]
+    return decode(QueuePage, await commands.report(['QUEUES', ...args]))
+  },
+
+  async getStream({ commands, params }) {
+    const key = argOf(params.key)
+    const queue = await queueOf(commands, key, 'stream')
+    const [settings, groups] = await Promise.all([
+      settingsOf(commands, key),
+      commands.report(['GROUPS', key]),
+    ])
+    return {
+      ...queue,
+      settings,
+      groups: decode(Groups, groups).groups,
+      may: mayUnder(commands, '/v1/streams/', key),
+    }
+  },
+
+  deleteStream: ({ commands, params }) => remove(commands, params.key, 'XLEN'),
+
+  async trimStream({ commands, params, body }) {
+    const bound = 'minId' in body ? ['MINID', body.minId] : ['MAXLEN', String(body.maxLength)]
+    return { deleted: numberOf(await commands.change(['XTRIM', argOf(params.key), ...bound])) }
+  },
+
+  async getList({ commands, params, query: { start, count } }) {
+    const key = argOf(params.key)
+    const items = await itemsOf(commands, key, start, count)
+    const queue = await queueOf(commands, key, 'list')
+    const end = start + items.length
+    const next = items.length > 0 && end < queue.length ? end : null
+    return { ...queue, items, next, may: mayUnder(commands, '/v1/lists/', key) }
+  },
+
+  deleteList: ({ commands, params }) => remove(commands, params.key, 'LLEN'),
+} satisfies Partial<Handlers>

@@ -1,0 +1,80 @@
+// The permits of one connection to read long commands (broker/sessions/intake.ts). Each lasts until its command is answered.
+
+import { type Intake, LONG_COMMAND_BYTES, type Permit } from '../../broker/sessions/intake.ts'
+
+/** Shorter commands, such as reads and acks, need no permit however many they are. */
+const COUNTED_BYTES_MIN = 256
+
+export class Permits {
+  readonly #intake: Intake
+  /** The oldest first, with the tags of their commands. */
+  readonly #held: { readonly tag: number; readonly permit: Permit }[] = []
+  /** The tag of the command that waits for its permit; -1: none does. */
+  #asking = -1
+  #answered = -1
+  /** Bytes of the commands that have run without a permit since the last `allow`. */
+  #ranBytes = 0
+  readonly #take: (permit: Permit) => void
+
+  /** @param goOn called when a command that had to wait may be read */
+  constructor(intake: Intake, goOn: () => void) {
+    this.#intake = intake
+    this.#take = permit => {
+      this.#hold(this.#asking, permit)
+      this.#asking = -1
+      goOn()
+    }
+  }
+
+  /** A command of `bytes` is about to run. Many that come at once count as one long command. */
+  runs(bytes: number): void {
+    if (bytes < COUNTED_BYTES_MIN) return
+    if (bytes < LONG_COMMAND_BYTES) this.#ranBytes += bytes
+    else this.#intake.arrived(bytes)
+  }
+
+  /** Whether more may be read. The next command has `tag`, and at least `bytes`. */
+  allow(tag: number, bytes: number): boolean {
+    const ranBytes = this.#ranBytes
+    this.#ranBytes = 0
+    if (this.#asking >= 0) return false
+    if (bytes >= LONG_COMMAND_BYTES) return this.#ask(tag, bytes)
+    return ranBytes < LONG_COMMAND_BYTES || this.#ask(tag - 1, ranBytes)
+  }
+
+  #ask(tag: number, bytes: number): boolean {
+    const last = this.#held.at(-1)
+    const before = last?.tag === tag ? last.permit : null
+    if (before !== null && before.bytes >= bytes) return true
+    if (before !== null) this.#held.pop()
+    // The size of a command with many arguments shows only bit by bit.
+    const wanted = Math.max(bytes, 2 * (before?.bytes ?? 0))
+    const permit = this.#intake.ask(wanted, before, this.#take)
+    if (permit === null) this.#asking = tag
+    else this.#hold(tag, permit)
+    return permit !== null
+  }
+
+  #hold(tag: number, permit: Permit): void {
+    if (tag <= this.#answered) this.#intake.release(permit)
+    else this.#held.push({ tag, permit })
+  }
+
+  /** The commands up to `tag` are answered. */
+  answered(tag: number): void {
+    this.#answered = tag
+    for (
+      let first = this.#held[0];
+      first !== undefined && first.tag <= tag;
+      first = this.#held[0]
+    ) {
+      this.#held.shift()
+      this.#intake.release(first.permit)
+    }
+  }
+
+  close(): void {
+    this.#intake.forget(this.#take)
+    for (const { permit } of this.#held.splice(0)) this.#intake.release(permit)
+  }
+}

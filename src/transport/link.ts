@@ -1,0 +1,279 @@
+// The link to one peer: a stream in each direction, and one state for both.
+//
+// This node receives on the stream that it opened at the peer, and sends on the one that the peer opened here. The link
+// is up when both are open.
+
+import type { Logger } from '../base/log.ts'
+import { type Address, isSameAddress } from '../base/roster.ts'
+import type { NodeId } from '../base/types.ts'
+import type { Hello, Refusal } from '../gen/slotcast/peer/v1/peer.ts'
+import { EMPTY_ENVELOPE } from '../replica/loop/traffic.ts'
+import type { Envelope, NetworkListener } from '../replica/ports.ts'
+import { Dialer, type Target } from './dialer.ts'
+import type { Lock } from './lock.ts'
+import type { Outlet } from './outlet.ts'
+
+export type LinkOptions = {
+  readonly peer: NodeId
+  /** As for `follow`. */
+  readonly addresses: readonly Address[]
+  readonly lock: Lock | null
+  /** The handshake of this node, as of now. */
+  readonly hello: () => Hello
+  readonly listener: NetworkListener
+  readonly logger: Logger
+  /** Why this node refuses the sender of a hello; null if it does not. */
+  readonly refusal: (hello: Hello) => string | null
+  /** The peer refuses this node. */
+  readonly told: (refusal: Refusal) => void
+  readonly received: (bytes: number) => void
+}
+
+type LinkState = 'unknown' | 'up' | 'unreachable' | 'down'
+
+export class Link {
+  readonly #options: LinkOptions
+  readonly #dialer: Dialer
+  readonly #bulkDialer: Dialer
+  #outlet: Outlet | null = null
+  #bulkOutlet: Outlet | null = null
+  #hears = false
+  #bulkStarted = false
+  #state: LinkState = 'unknown'
+  #lastRefusal = ''
+  /** The run of the peer that was accepted last. */
+  #run = ''
+  #listed: readonly Target[] = []
+  /** Where the peer says that it is. The map has a new address only after the peer has had a link. */
+  #claimed: Target | null = null
+
+  constructor(options: LinkOptions) {
+    this.#options = options
+    const { lock, hello, told, peer: to } = options
+    this.follow(options.addresses)
+    const dialing = { lock, targets: () => this.#targets }
+    const welcome = (said: Hello): string | null => {
+      if (said.node !== options.peer)
+        return `n${said.node} answers at the address of n${options.peer}`
+      return options.refusal(said)
+    }
+    const refused = (reason: string): void => this.refused(reason)
+    this.#dialer = new Dialer(
+      { ...dialing, opening: () => ({ hello: hello(), bulk: false, to }) },
+      {
+        welcome: said => {
+          const reason = welcome(said)
+          if (reason === null) this.#heard()
+          return reason
+        },
+        frame: (frame, bytes) => {
+          if (frame.kind === 'envelope') this.#receive(frame.envelope, bytes)
+          else if (frame.kind === 'goodbye') this.#gone('it said goodbye')
+        },
+        closed: reason => this.#deaf(reason),
+        gone: () => this.#gone('its connection closed and a new one is refused'),
+        refused,
+        told,
+      },
+    )
+    this.#bulkDialer = new Dialer(
+      { ...dialing, opening: () => ({ hello: hello(), bulk: true, to }) },
+      {
+        welcome,
+        frame: (frame, bytes) => {
+          if (frame.kind === 'envelope') this.#receive(frame.envelope, bytes)
+        },
+        closed: () => undefined,
+        gone: () => undefined,
+        refused,
+        told: () => undefined,
+      },
+    )
+  }
+
+  get peer(): NodeId {
+    return this.#options.peer
+  }
+
+  /** Where the map and the seeds have the peer. */
+  get listed(): readonly Target[] {
+    return this.#listed
+  }
+
+  get #targets(): readonly Target[] {
+    const claimed = this.#claimed
+    if (claimed === null) return this.#listed
+    const isListed = this.#listed.some(({ address }) => isSameAddress(address, claimed.address))
+    return isListed ? this.#listed : [...this.#listed, claimed]
+  }
+
+  /** Sets the addresses for the next connections: at least one. Open connections stay. */
+  follow(addresses: readonly Address[]): void {
+    const name = `n${this.#options.peer}`
+    this.#listed = addresses.map(address => ({ address, peer: { name, host: address.host } }))
+  }
+
+  /** The peer was accepted, and has said where it is. */
+  claim(target: Target): void {
+    this.#claimed = target
+  }
+
+  /** host:port. */
+  get address(): string {
+    const { host, port } = (this.#claimed ?? (this.#listed[0] as Target)).address
+    return `${host}:${port}`
+  }
+
+  get isUp(): boolean {
+    return this.#state === 'up'
+  }
+
+  /** Whether another process than the sender of `hello` is connected as this peer now. */
+  isTaken({ run }: Hello): boolean {
+    return this.#hears && run !== '' && this.#run !== '' && run !== this.#run
+  }
+
+  /** The peer was accepted. */
+  admit({ run }: Hello): void {
+    this.#run = run
+  }
+
+  start(): void {
+    this.#dialer.start()
+  }
+
+  /** The peer opened its stream. If there is an older one, the link broke: what was sent there may be lost. */
+  speak(outlet: Outlet): void {
+    const older = this.#outlet
+    older?.end()
+    if (older !== null) this.silence(older)
+    this.#outlet = outlet
+    this.#lastRefusal = ''
+    this.#dialer.hurry()
+    this.#look()
+  }
+
+  speakBulk(outlet: Outlet): void {
+    this.#bulkOutlet?.end()
+    this.#bulkOutlet = outlet
+  }
+
+  /** The peer's stream ended. */
+  silence(outlet: Outlet): void {
+    if (this.#bulkOutlet === outlet) this.#bulkOutlet = null
+    if (this.#outlet !== outlet) return
+    this.#outlet = null
+    this.#look()
+  }
+
+  /** @returns bytes taken; 0 when the envelope, or a part of it, is lost */
+  send(envelope: Envelope): number {
+    if (envelope.chunks.length === 0) return this.#outlet?.send(envelope) ?? 0
+    const chunks = this.#bulkOutlet?.send({ ...EMPTY_ENVELOPE, chunks: envelope.chunks }) ?? 0
+    const { messages, acks, leads, standings, facts, pubsub, condition, heartbeats } = envelope
+    const others = acks.length + leads.length + standings.length + facts.length + pubsub.length
+    if (messages.length + others === 0 && condition === null && !heartbeats && !envelope.moves)
+      return chunks
+    const rest = this.#outlet?.send({ ...envelope, chunks: [] }) ?? 0
+    return chunks === 0 || rest === 0 ? 0 : chunks + rest
+  }
+
+  flush(): void {
+    this.#outlet?.flush()
+  }
+
+  /** Bytes that the link still takes for messages that may be lost (pub/sub). */
+  get room(): number {
+    return this.#outlet?.room ?? 0
+  }
+
+  /** Closes both directions. The peer may connect again if the handshake accepts it. */
+  part(reason: string): void {
+    this.#endOutlets()
+    this.#bulkDialer.refuse(reason)
+    this.#dialer.refuse(reason)
+    this.#look()
+  }
+
+  /** Closes the streams of this node to which the lock objects now. Those that are good are opened again. */
+  review(): void {
+    this.#dialer.review()
+    this.#bulkDialer.review()
+  }
+
+  /** Says goodbye to the peer and closes the link. */
+  stop(): void {
+    this.#dialer.stop()
+    this.#bulkDialer.stop()
+    this.#outlet?.goodbye()
+    this.#endOutlets()
+  }
+
+  /** Closes the link to a node that is no peer any more. */
+  drop(): void {
+    this.#dialer.stop()
+    this.#bulkDialer.stop()
+    this.#gone('it is not a member')
+  }
+
+  /** Logs each new reason once, since a refused peer tries again every second. */
+  refused(reason: string): void {
+    if (reason === this.#lastRefusal) return
+    this.#lastRefusal = reason
+    this.#options.logger.warn({ peer: this.#options.peer, reason }, 'peer refused')
+  }
+
+  #receive(envelope: Envelope, bytes: number): void {
+    this.#options.received(bytes)
+    this.#options.listener.receive(this.#options.peer, envelope)
+  }
+
+  #heard(): void {
+    this.#hears = true
+    this.#lastRefusal = ''
+    if (!this.#bulkStarted) {
+      this.#bulkStarted = true
+      this.#bulkDialer.start()
+    }
+    this.#look()
+  }
+
+  #deaf(reason: string): void {
+    this.#hears = false
+    this.#options.logger.debug({ peer: this.#options.peer, reason }, 'peer stream closed')
+    this.#look()
+  }
+
+  #gone(why: string): void {
+    this.#hears = false
+    // If the peer is alive after all, it sees its streams end and opens new ones.
+    this.#endOutlets()
+    if (this.#state === 'down') return
+    const known = this.#state !== 'unknown'
+    this.#state = 'down'
+    const { peer, listener, logger } = this.#options
+    if (known) logger.warn({ peer, why }, 'peer is gone')
+    listener.down(peer)
+  }
+
+  #endOutlets(): void {
+    this.#outlet?.end()
+    this.#bulkOutlet?.end()
+    this.#outlet = null
+    this.#bulkOutlet = null
+  }
+
+  #look(): void {
+    const { peer, listener, logger } = this.#options
+    const works = this.#hears && this.#outlet !== null
+    if (works && this.#state !== 'up') {
+      this.#state = 'up'
+      logger.info({ peer }, 'peer link is up')
+      listener.up(peer)
+    } else if (!works && this.#state === 'up') {
+      this.#state = 'unreachable'
+      logger.warn({ peer }, 'peer link broke')
+      listener.unreachable(peer)
+    }
+  }
+}

@@ -1,0 +1,62 @@
+// What the programs of the contract do without a cluster, and when nobody talks to them.
+
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { test } from 'node:test'
+import { LocalCluster } from '../../chaos/cluster.ts'
+import { ask } from '../../integration/slotcast-process.ts'
+import { LOGIN } from '../../support/application-user.ts'
+import type { Language } from './languages/language.ts'
+import { LANGUAGES } from './languages.ts'
+
+const RUN_MS_MAX = 60_000
+/** Nothing listens there. */
+const NOBODY = '127.0.0.1:9'
+
+/** How long the input stays open. */
+const INPUT_S = 4
+
+/** The program with an input that says nothing and ends. */
+function run({ command }: Language, address: string, login: object) {
+  const args = [...command, address, 'alone-stream', 'alone-channel', 'alone', '50']
+  // Unlike `sleep | program`, this does not wait for the input if the program ends before.
+  const pipe = ['-c', `exec "$@" < <(sleep ${INPUT_S} 2>&-)`, 'bash', ...args]
+  const env = { ...process.env, ...login }
+  return spawnSync('bash', pipe, { encoding: 'utf8', timeout: RUN_MS_MAX, env })
+}
+
+for (const language of LANGUAGES) {
+  const skip = language.missing()
+  test(`without a cluster the program in ${language.name} ends with one line`, { skip }, () => {
+    language.build()
+    const { status, stdout, stderr } = run(language, NOBODY, {})
+    assert.equal(status, 1, stderr)
+    assert.equal(stdout, '')
+    assert.match(stderr, /^no cluster answers: 127\.0\.0\.1:9: .+\n$/)
+  })
+
+  test(`the program in ${language.name} logs in, and without input it ends with true counts`, {
+    skip,
+  }, async () => {
+    language.build()
+    await LocalCluster.run({}, async cluster => {
+      const port = cluster.respPort(1)
+      const { SLOTCAST_USER: user, SLOTCAST_PASSWORD: password } = LOGIN
+      await ask(port, ['ACL', 'SETUSER', user, 'on', `>${password}`, '~*', '&*', '+@all'])
+      await ask(port, ['ACL', 'SETUSER', 'default', 'off'])
+      assert.match(run(language, cluster.grpcAddress(1), {}).stderr, /NOAUTH/)
+      const { status, stdout, stderr } = run(language, cluster.grpcAddress(1), LOGIN)
+      assert.equal(status, 0, stderr)
+      const told = stdout
+        .trim()
+        .split('\n')
+        .map(line => JSON.parse(line))
+      const last = told.at(-1)
+      assert.equal(last.event, 'done')
+      for (const name of ['appended', 'settled', 'published', 'message'])
+        assert.equal(last[name], told.filter(({ event }) => event === name).length, name)
+      assert.ok(last.appended > 0)
+      assert.equal(last.settled, last.appended)
+    })
+  })
+}

@@ -1,0 +1,15 @@
+// go-redis: ClusterClient, which the module proxy has.
+
+import { missingGo } from '../../support/go.ts'
+import { binaryPath, programPath, run } from './client.ts'
+import { livesThrough } from './scenario.ts'
+
+const MODULE = programPath('go-redis')
+const BINARY = binaryPath('go-redis')
+
+livesThrough({
+  name: 'go-redis',
+  missing: () => missingGo(MODULE),
+  build: () => run(MODULE, 'go', 'build', '-o', BINARY, '.'),
+  command: [BINARY],
+})

@@ -1,0 +1,45 @@
+// Whether a node, or a follower of its shards, has no memory left.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { markFull, NodeMemory } from '../../../../src/broker/memory/node-memory.ts'
+import { decodeFacts, encodeFacts } from '../../../../src/control/reconciler.ts'
+import { FakeClock } from '../../../support/clock.ts'
+import { idleProcess } from '../../../support/idle-process.ts'
+import { quiet } from '../../../support/logger.ts'
+import { nodeFacts, Rig } from '../rig.ts'
+
+const FACTS = Buffer.from('facts')
+
+test('a full follower makes the shards that it follows full, and no others', () => {
+  const sent: string[] = []
+  const up = new Set([2, 3])
+  const memory = new NodeMemory(
+    { clock: new FakeClock(), process: idleProcess, logger: quiet },
+    new Rig().broker.settings,
+    FACTS,
+    {
+      votersOf: shard => (shard === 1 ? [1, 2] : [1, 3]),
+      isUp: peer => up.has(peer),
+      tell: facts => sent.push(Buffer.from(facts).toString()),
+    },
+  )
+  assert.deepEqual(sent, ['facts'])
+  assert.deepEqual(Buffer.from(memory.heard(2, markFull(FACTS))), FACTS)
+  assert.deepEqual(
+    [1, 2, null].map(shard => memory.isFull(shard)),
+    [true, false, false],
+  )
+  up.delete(2)
+  assert.equal(memory.isFull(1), false)
+  up.add(2)
+  assert.equal(memory.isFull(1), true)
+  assert.deepEqual(Buffer.from(memory.heard(2, FACTS)), FACTS)
+  assert.equal(memory.isFull(1), false, 'the peer reports that it has room')
+})
+
+test('a version that does not know the mark ignores the marked facts', () => {
+  const facts = encodeFacts(nodeFacts(2))
+  assert.equal(decodeFacts(facts)?.id, 2)
+  assert.equal(decodeFacts(markFull(facts)), null)
+})

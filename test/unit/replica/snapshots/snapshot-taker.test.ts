@@ -1,0 +1,72 @@
+// When a snapshot begins.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { SnapshotTaker, type Subject } from '../../../../src/replica/snapshots/snapshot-taker.ts'
+import { FakeClock } from '../../../support/clock.ts'
+import { append, CONF, entries, Rig as StorageRig } from '../../storage/rig.ts'
+
+const SHARD = 1
+const LOG_BYTES = 1_000
+
+/** A replica whose snapshot has one chunk of `bytes`, and takes `ms`. */
+function rig({ bytes = 10, ms = 0 } = {}) {
+  const disk = new StorageRig()
+  disk.open()
+  disk.write(append(SHARD, entries(1, 100, 1)))
+  const clock = new FakeClock()
+  let begun = 0
+  const replica = {
+    shard: SHARD,
+    applied: 1,
+    installed: 0,
+    isAmid: false,
+    bytesSinceSnapshot: 0,
+    msSinceSnapshot: 0,
+    raft: { status: () => ({ conf: CONF }) },
+    machine: {
+      snapshot() {
+        const chunks = [Buffer.alloc(bytes)]
+        clock.time += ms
+        return { next: () => chunks.pop() ?? null, close() {} }
+      },
+    },
+    snapshotBegun() {
+      begun += 1
+      Object.assign(replica, { bytesSinceSnapshot: 0, msSinceSnapshot: 0 })
+    },
+  }
+  const options = { logBytes: LOG_BYTES, tailBytes: 0 }
+  const host = { clock, schedule() {}, persist() {} }
+  const taker = new SnapshotTaker(disk.storage, options, disk.logger, host)
+  /** Applies an entry, changes the replica, and runs turns. @returns whether a snapshot was taken */
+  const takesAt = (change: Partial<typeof replica>): boolean => {
+    const before = begun
+    Object.assign(replica, change, { applied: replica.applied + 1 })
+    for (let turn = 0; turn < 3; turn += 1) {
+      taker.slice([replica as unknown as Subject], () => Number.POSITIVE_INFINITY)
+      disk.loop.run()
+    }
+    return begun > before
+  }
+  return { taker, takesAt }
+}
+
+test('a snapshot is due when the log is as large as the setting, and as the last snapshot', () => {
+  const { takesAt } = rig({ bytes: 3_000 })
+  const taken = [999, 1_000, 2_999, 3_000].map(bytes => takesAt({ bytesSinceSnapshot: bytes }))
+  assert.deepEqual(taken, [false, true, false, true])
+})
+
+test('slow-replay: a short log that took long to apply gets a snapshot, unless snapshots take long too', () => {
+  const { takesAt } = rig({ ms: 1_000 })
+  const taken = [1_999, 2_000, 4_999, 5_000].map(ms => takesAt({ msSinceSnapshot: ms }))
+  assert.deepEqual(taken, [false, true, false, true])
+})
+
+test('snapshot-amid-an-entry: a snapshot waits for the end of an entry that is applied in part', () => {
+  const { taker, takesAt } = rig()
+  taker.want(SHARD)
+  assert.equal(takesAt({ isAmid: true, bytesSinceSnapshot: LOG_BYTES }), false)
+  assert.equal(takesAt({ isAmid: false }), true)
+})
