@@ -7,7 +7,7 @@ import { connect } from 'node:http2'
 import { fileURLToPath } from 'node:url'
 import { Server, ServerCredentials, type ServerUnaryCall, type sendUnaryData } from '@grpc/grpc-js'
 import { prefixed } from '../src/grpc/grpc-message.ts'
-import { Call, type CallClient, oneRequest } from '../src/server/grpc/call.ts'
+import { type CallClient, oneRequest, ServerCall } from '../src/server/grpc/call.ts'
 import { GrpcPort } from '../src/server/grpc-port.ts'
 
 const IN_FLIGHT = 64
@@ -62,7 +62,7 @@ function serveOurs(listening: (error: Error | null, port: number) => void): void
   new GrpcPort<CallClient>({
     ...{ host: '127.0.0.1', port: 0, streamsMax: 10_000, pingMs: 20_000, silenceMs: 30_000 },
     admit: (_socket, end, pulse) => ({ ...client, end, pulse }) as unknown as CallClient,
-    call: (stream, headers, from) => handle(new Call(stream, headers, ECHO, from)),
+    call: (stream, headers, from) => handle(new ServerCall(stream, headers, ECHO, from)),
     left: () => {},
     failed: assert.ifError,
   }).listen(listening)

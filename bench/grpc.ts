@@ -22,12 +22,12 @@ import { Faults } from '../src/base/faults.ts'
 import { Metrics } from '../src/base/metrics.ts'
 import { ByteBudget } from '../src/broker/sessions/byte-budget.ts'
 import { OUTPUT_LIMITS } from '../src/broker/sessions/output-limits.ts'
-import type { Client as BrokerClient } from '../src/broker/sessions/session-client.ts'
+import type { SessionClient as BrokerClient } from '../src/broker/sessions/session-client.ts'
 import { SessionRequest } from '../src/gen/slotcast/v1/command_service.ts'
 import { StreamServiceService } from '../src/gen/slotcast/v1/stream_service.ts'
 import { ONE, type Reply } from '../src/machine/replies/reply.ts'
 import type { BrokerPort } from '../src/server/broker-port.ts'
-import { GrpcDoor } from '../src/server/grpc/server.ts'
+import { GrpcServer } from '../src/server/grpc/server.ts'
 import { systemClock } from '../src/system/ports.ts'
 import { quiet } from '../test/support/logger.ts'
 import { openAccess } from '../test/support/open-access.ts'
@@ -97,7 +97,7 @@ class InstantBroker implements BrokerPort<BrokerClient> {
   }
 
   disconnect(): void {}
-  leaves(): void {}
+  setUnreadBytes(): void {}
   onFlush(listener: () => void): void {
     this.#listeners.push(listener)
   }
@@ -121,7 +121,7 @@ class InstantBroker implements BrokerPort<BrokerClient> {
 
 /** The process under test: says its ports, and its CPU time when asked. */
 function serve(): void {
-  const door = new GrpcDoor(new InstantBroker(), {
+  const door = new GrpcServer(new InstantBroker(), {
     host: '127.0.0.1',
     port: 0,
     nodeName: 'n1',

@@ -6,7 +6,7 @@
 
 import { Argv } from '../src/base/argv.ts'
 import { Machine } from '../src/machine/machine.ts'
-import { Batch } from '../src/replica/batch.ts'
+import { ProposalBatch } from '../src/replica/batch.ts'
 
 const BATCH = 256
 const VALUE_BYTES = 128
@@ -21,7 +21,7 @@ declare const gc: (() => void) | undefined
 const value = Buffer.alloc(VALUE_BYTES, 'x')
 const xadd = (key: string): Argv => Argv.of('XADD', key, '*', 'field', value)
 const nobody = { closed: false, answer: () => undefined, fail: () => undefined }
-const batch = new Batch<unknown>()
+const batch = new ProposalBatch<unknown>()
 
 /** @param firstSequence of the producer that sends the commands; null: they have none */
 function payload(

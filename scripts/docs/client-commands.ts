@@ -1,7 +1,7 @@
 // What the TypeScript client knows of commands, as source text: the file src/client/command-table.ts.
 
 import { NODE_COMMANDS } from '../../src/broker/commands/table.ts'
-import type { CommandFacts } from '../../src/machine/command.ts'
+import type { CommandInfo } from '../../src/machine/command.ts'
 import { COMMANDS } from '../../src/machine/commands/table.ts'
 
 const INTRODUCTION = `// Made from the tables of commands by \`npm run docs\`. Do not edit.
@@ -16,14 +16,14 @@ export const COMMAND_TABLE: ReadonlyMap<string, CommandRow> = new Map<string, Co
 const HARMLESS = new Set(['loading', 'stale', 'fast', 'pubsub'])
 
 export function clientCommands(): string {
-  const rows = [...COMMANDS, ...NODE_COMMANDS].flatMap((facts: CommandFacts) => {
+  const rows = [...COMMANDS, ...NODE_COMMANDS].flatMap((facts: CommandInfo) => {
     const row = rowOf(facts)
     return row === '' ? [] : [`  ['${facts.name.toUpperCase()}', { ${row} }],\n`]
   })
   return `${INTRODUCTION}${rows.sort().join('')}])\n`
 }
 
-function rowOf(facts: CommandFacts): string {
+function rowOf(facts: CommandInfo): string {
   const forms = [...(facts.subcommands?.values() ?? [facts])]
   const keys = forms.flatMap(form => form.keys.slice(0, 1))[0]
   const parts: string[] = []
@@ -38,7 +38,7 @@ function rowOf(facts: CommandFacts): string {
   return parts.join(', ')
 }
 
-function isRepeatable({ flags, keys }: CommandFacts): boolean {
+function isRepeatable({ flags, keys }: CommandInfo): boolean {
   return (
     flags.includes('readonly') || (keys.length === 0 && flags.every(flag => HARMLESS.has(flag)))
   )

@@ -2,7 +2,7 @@
 
 import { NODE_COMMANDS } from '../../src/broker/commands/table.ts'
 import { wrap } from '../../src/config/page.ts'
-import type { CommandFacts } from '../../src/machine/command.ts'
+import type { CommandInfo } from '../../src/machine/command.ts'
 import { COMMANDS } from '../../src/machine/commands/table.ts'
 import { DIFFERENCES } from './command-differences.ts'
 import { LIMITS_TEXT } from './command-limits.ts'
@@ -46,8 +46,8 @@ const TITLES: ReadonlyMap<string, string> = new Map([
 ])
 
 /** All commands by name, with subcommands instead of their containers. */
-export function documentedCommands(): readonly CommandFacts[] {
-  const all = [...COMMANDS, ...NODE_COMMANDS].flatMap((facts: CommandFacts) => {
+export function documentedCommands(): readonly CommandInfo[] {
+  const all = [...COMMANDS, ...NODE_COMMANDS].flatMap((facts: CommandInfo) => {
     const subs = [...(facts.subcommands?.values() ?? [])]
     // COMMAND is the only container that is also a command.
     return facts.subcommands === undefined || facts.arity === -1 ? [facts, ...subs] : subs
@@ -57,7 +57,7 @@ export function documentedCommands(): readonly CommandFacts[] {
 
 /** The text of docs/reference/commands.md. */
 export function commandsPage(): string {
-  const groups = new Map<string, CommandFacts[]>([...TITLES.keys()].map(group => [group, []]))
+  const groups = new Map<string, CommandInfo[]>([...TITLES.keys()].map(group => [group, []]))
   for (const facts of documentedCommands()) {
     const members = groups.get(facts.group)
     if (members === undefined) groups.set(facts.group, [facts])
@@ -69,7 +69,7 @@ export function commandsPage(): string {
   return parts.join('\n')
 }
 
-function groupText(title: string, members: readonly CommandFacts[]): string {
+function groupText(title: string, members: readonly CommandInfo[]): string {
   const rows = members.map(({ name, since, summary }) => {
     const origin = ORIGINS.find(([names]) => names.test(name))?.[1] ?? since
     return `| \`${shown(name)}\` | ${origin} | ${summary.replaceAll('|', '\\|')} |\n`

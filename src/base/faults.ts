@@ -2,8 +2,8 @@
 //
 // Code that works on replicated state must not continue after a half-finished step: a stopped
 // replica can be repaired, but wrong state would spread. So every error thrown in Raft, storage,
-// the turn, or while an entry is proposed or applied becomes a VitalFailure. `vitally` wraps the
-// callbacks of the disk, the clock and the peers, and `vital` the errors in a proposal.
+// the turn, or while an entry is proposed or applied becomes a FatalError. `fatalOnError` wraps the
+// callbacks of the disk, the clock and the peers, and `fatal` the errors in a proposal.
 //
 // All other code works for one client: it parses a command, reads, or encodes a reply. Its callers
 // catch errors and pass them to `survive`: the bug is logged and counted, the client gets an error,
@@ -15,7 +15,7 @@ import type { Counter, Metrics } from './metrics.ts'
 import type { Ms } from './types.ts'
 
 /** Replicated state may be inconsistent. Only the process entry point catches this error; it ends the process. */
-export class VitalFailure extends Error {
+export class FatalError extends Error {
   override readonly name = 'VitalFailure'
 
   constructor(cause: unknown, what = 'a step on replicated state failed') {
@@ -24,12 +24,12 @@ export class VitalFailure extends Error {
 }
 
 /** Wraps `error` so that it ends the process. `what` failed, for the last line of the log. */
-export function vital(error: unknown, what?: string): VitalFailure {
-  return error instanceof VitalFailure ? error : new VitalFailure(error, what)
+export function fatal(error: unknown, what?: string): FatalError {
+  return error instanceof FatalError ? error : new FatalError(error, what)
 }
 
 /** Wraps `work`, a callback that changes replicated state: its errors end the process. */
-export function vitally<A extends readonly unknown[]>(
+export function fatalOnError<A extends readonly unknown[]>(
   work: (...given: A) => void,
 ): (...given: A) => void {
   return (...given) => {
@@ -37,18 +37,18 @@ export function vitally<A extends readonly unknown[]>(
       // biome-ignore lint/plugin: as many as `work` names
       work(...given)
     } catch (error) {
-      throw vital(error)
+      throw fatal(error)
     }
   }
 }
 
 /** A clock whose callbacks change replicated state. */
-export function vitalClock(clock: Clock): Clock {
+export function fatalClock(clock: Clock): Clock {
   return {
     now: () => clock.now(),
     monotonic: () => clock.monotonic(),
-    after: (delay, callback) => clock.after(delay, vitally(callback)),
-    soon: callback => clock.soon(vitally(callback)),
+    after: (delay, callback) => clock.after(delay, fatalOnError(callback)),
+    soon: callback => clock.soon(fatalOnError(callback)),
   }
 }
 
@@ -98,12 +98,12 @@ export class Faults {
   }
 
   /**
-   * Logs and counts an error thrown by the work for one client. Rethrows a VitalFailure.
+   * Logs and counts an error thrown by the work for one client. Rethrows a FatalError.
    *
    * @param where the command or the kind of work, without data of the client
    */
   survive(error: unknown, where: string): void {
-    if (error instanceof VitalFailure) throw error
+    if (error instanceof FatalError) throw error
     this.#count.add()
     const now = this.#ports.clock.monotonic()
     if (now - this.#windowFrom >= WINDOW_MS) {

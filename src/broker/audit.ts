@@ -8,10 +8,10 @@ import type { Argv } from '../base/argv.ts'
 import type { Clock } from '../base/clock.ts'
 import { getOrMake } from '../base/get-or-make.ts'
 import type { Logger } from '../base/log.ts'
-import type { CommandFacts } from '../machine/command.ts'
+import type { CommandInfo } from '../machine/command.ts'
 import type { Reply } from '../machine/replies/reply.ts'
 import { shown } from '../machine/stream/commands/group-lookup.ts'
-import type { DoorName } from '../topology/route.ts'
+import type { ClientProtocol } from '../topology/route.ts'
 import { NO_PASSWORD } from './acl/user.ts'
 import { TokenBucket } from './dispatch/token-bucket.ts'
 import type { Session } from './sessions/session.ts'
@@ -31,7 +31,7 @@ const UNKNOWN = '(unknown)'
 /** Strangers have shown no password. */
 type Origin = 'strangers' | 'users'
 
-type Told = {
+type AuditRecord = {
   readonly origin: Origin
   readonly line: {
     readonly user: string
@@ -44,7 +44,7 @@ type Told = {
 }
 
 /** A command that waits for its outcome. */
-type Entry = Told & {
+type Entry = AuditRecord & {
   /** For the lines about such commands of its user. */
   readonly changes: TokenBucket
 }
@@ -68,7 +68,7 @@ export class Audit {
   }
 
   /** An audited command of `session` begins. `end` or `left` tells how it ended. */
-  begin(session: Session, position: number, command: CommandFacts, argv: Argv): void {
+  begin(session: Session, position: number, command: CommandInfo, argv: Argv): void {
     const entries = this.#open.get(session) ?? new Map<number, Entry>()
     this.#open.set(session, entries.set(position, entryOf(session, command, argv)))
   }
@@ -91,7 +91,7 @@ export class Audit {
   }
 
   /** A command ran within EXEC. */
-  ran(session: Session, command: CommandFacts, argv: Argv, reply: Reply): void {
+  ran(session: Session, command: CommandInfo, argv: Argv, reply: Reply): void {
     this.#write(entryOf(session, command, argv), reply)
   }
 
@@ -99,7 +99,7 @@ export class Audit {
    * @param user    null: there is none with the name that the client gave. It is not told: it may be a password
    * @param command or the protocol
    */
-  wrongLogin(user: string | null, command: string, address: string, door: DoorName): void {
+  wrongLogin(user: string | null, command: string, address: string, door: ClientProtocol): void {
     const name = user === null ? UNKNOWN : shown(user)
     const line = { user: name, address, door, command: [command] }
     this.#fail({ origin: 'strangers', line }, 'WRONGPASS')
@@ -112,12 +112,12 @@ export class Audit {
     // Otherwise it changed nothing, as a CLIENT KILL that closes nobody.
   }
 
-  #fail(told: Told, outcome: string): void {
-    this.#log(told, outcome, this.#failures[told.origin], FAILURES_PER_SECOND)
+  #fail(record: AuditRecord, outcome: string): void {
+    this.#log(record, outcome, this.#failures[record.origin], FAILURES_PER_SECOND)
   }
 
   /** @param bucket limits such lines to `perSecond` */
-  #log({ line }: Told, outcome: string, bucket: TokenBucket, perSecond: number): void {
+  #log({ line }: AuditRecord, outcome: string, bucket: TokenBucket, perSecond: number): void {
     if (bucket.left(perSecond, this.#clock.monotonic()) < 1) {
       this.#omitted += 1
       return
@@ -143,7 +143,7 @@ function outcomeOf(reply: Reply | null): string {
   return reply.kind === 'simple' ? reply.text : 'OK'
 }
 
-function entryOf({ account, address, options }: Session, facts: CommandFacts, argv: Argv): Entry {
+function entryOf({ account, address, options }: Session, facts: CommandInfo, argv: Argv): Entry {
   const hides = facts.name === 'acl|setuser' ? allButRules : facts.hides
   const command = loggedWords({ hides }, textsOf(argv), argv.count)
   return {

@@ -30,7 +30,7 @@ import type { ReplyTimes } from './stats/reply-times.ts'
 import type { WorkMeter } from './stats/work-meter.ts'
 
 /** Counts since the start or CONFIG RESETSTAT, for INFO. */
-export type Tally = Lookups & {
+export type ServerStats = Lookups & {
   connections: number
   commands: number
   errors: number
@@ -40,7 +40,7 @@ export type Tally = Lookups & {
   bytesOut: number
 }
 
-export function newTally(): Tally {
+export function newServerStats(): ServerStats {
   return {
     connections: 0,
     commands: 0,
@@ -61,7 +61,7 @@ export interface BrokerContext {
   readonly commands: CommandTable
   /** The same for the rights of users. */
   readonly aclCommands: AclCommands
-  readonly tally: Tally
+  readonly tally: ServerStats
   /** Error replies by their code, the first word. */
   readonly errorCounts: ErrorCounts
   readonly users: Users

@@ -18,17 +18,17 @@ import type { Lookups } from '../machine/keys/keyspace-shared.ts'
 import type { Reply } from '../machine/replies/reply.ts'
 import type { ScriptPorts } from '../machine/scripts/ports.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
-import { Access } from './acl/access.ts'
 import type { Account } from './acl/account.ts'
 import { AclLog } from './acl/acl-log.ts'
 import { Logins } from './acl/logins.ts'
+import { RequestAuth } from './acl/request-auth.ts'
+import { AclRevoker } from './acl/revoker.ts'
 import { Rights } from './acl/rights.ts'
-import { Standing } from './acl/standing.ts'
 import { Throttle } from './acl/throttle.ts'
 import { UserEditor } from './acl/user-editor.ts'
 import { Users } from './acl/users.ts'
 import { Audit } from './audit.ts'
-import { type BrokerContext, newTally } from './broker-context.ts'
+import { type BrokerContext, newServerStats } from './broker-context.ts'
 import { clientLine } from './commands/client-line.ts'
 import { NODE_COMMANDS } from './commands/table.ts'
 import { CommandIndex } from './dispatch/command-index.ts'
@@ -53,7 +53,7 @@ import type { ByteBudget } from './sessions/byte-budget.ts'
 import { Intake } from './sessions/intake.ts'
 import { SILENT } from './sessions/reply-queue.ts'
 import type { Session } from './sessions/session.ts'
-import type { Client } from './sessions/session-client.ts'
+import type { SessionClient } from './sessions/session-client.ts'
 import type { SessionOptions } from './sessions/session-options.ts'
 import { Sessions } from './sessions/sessions.ts'
 import { ArgumentRing } from './stats/argument-ring.ts'
@@ -79,10 +79,10 @@ export class Broker {
   readonly #dispatcher: Dispatcher
   readonly #sessions: Sessions
   readonly #users: Users
-  readonly #standing: Standing
+  readonly #revoker: AclRevoker
   readonly #tracing: Tracing | null
   /** Logins and rights, for doors whose clients log in with each request. */
-  readonly access: Access
+  readonly access: RequestAuth
   /** What CONFIG SET changes. Doors read it too. */
   readonly settings: RuntimeSettings
   /** Doors ask it before they read a long command. */
@@ -105,22 +105,22 @@ export class Broker {
   readonly #refreshUsers = () => {
     const { isLoading } = this.#users
     const changed = this.#users.refresh()
-    this.#standing.changed(changed)
+    this.#revoker.changed(changed)
     if (changed.size > 0) this.#context.throttle.usersChanged()
-    if (changed.size > 0 && !this.#users.isLoading) this.#sessions.letIn(isLoading)
+    if (changed.size > 0 && !this.#users.isLoading) this.#sessions.reassignAnonymous(isLoading)
   }
   readonly #onUsers = () => {
     // The reply to a change comes before it ends the client's own session.
     this.#context.ports.users.settle()
     this.#refreshUsers()
-    if (!this.#standing.flush()) return
-    this.#context.monitors.judge()
+    if (!this.#revoker.flush()) return
+    this.#context.monitors.closeRevoked()
     for (const listener of this.#userListeners) this.#guard(listener, 'users')
   }
   readonly #onKeyspaceEvents = () => this.keyspaceEvents.flush()
-  readonly #onScripts = () => this.#context.scripts.audience.flush()
+  readonly #onScripts = () => this.#context.scripts.observer.flush()
   readonly #ledShards = () => this.#shards().filter(({ replica }) => replica.isLeader)
-  readonly #onLeader = () => this.#context.noSlots?.look()
+  readonly #onLeader = () => this.#context.noSlots?.followLeader()
   readonly #wake = (session: Session) => this.#sessions.wake(session)
   readonly #onHeld = () => this.#held.release()
   readonly #dispatch = (request: Request) => this.#dispatcher.take(request)
@@ -151,8 +151,8 @@ export class Broker {
     const describe = (session: Session): string => clientLine(this.#context, session)
     const rights = new Rights(clock, metrics, users, aclLog, describe)
     this.#users = users
-    this.access = new Access(users, logins, rights, throttle, index)
-    const counts = { tally: newTally(), writeTimes: new ReplyTimes(ports, 'write') }
+    this.access = new RequestAuth(users, logins, rights, throttle, index)
+    const counts = { tally: newServerStats(), writeTimes: new ReplyTimes(ports, 'write') }
     this.queues = new Queues({ ...counts, ports, settings, faults, ledShards: this.#ledShards })
     const parts = {
       ...counts,
@@ -194,9 +194,9 @@ export class Broker {
     this.#parking = new Parking(clock, this.#wake)
     this.#held = new HeldCommands({ clock, wake: this.#wake, isMoving: s => router.isMoving(s) })
     this.#dispatcher = new Dispatcher(this.#context, index, router, gate, this.#parking, this.#held)
-    this.#standing = new Standing({ sessions: maps.byId, index, rights, kill: parts.kill })
+    this.#revoker = new AclRevoker({ sessions: maps.byId, index, rights, kill: parts.kill })
     const flush = (): void => this.flush()
-    this.#sessions = new Sessions(this.#context, maps, gate, router, faults, this.#standing, flush)
+    this.#sessions = new Sessions(this.#context, maps, gate, router, faults, this.#revoker, flush)
     exposeMetrics(this.#context, this.#sessions, gate)
   }
 
@@ -245,7 +245,7 @@ export class Broker {
   ): Throttle {
     return new Throttle({
       ...{ clock, metrics, users, sessions },
-      pause: (session, ms) => logins.punish(session, ms),
+      pause: (session, ms) => logins.penalize(session, ms),
       cut: (session, reason) => this.#sessions.cut(session, reason),
     })
   }
@@ -270,7 +270,7 @@ export class Broker {
     return this.#sessions.unread
   }
 
-  connect(client: Client, options: SessionOptions): Session {
+  connect(client: SessionClient, options: SessionOptions): Session {
     const { sentinel } = this.#dispatcher
     const account = options.isSentinel ? sentinel?.login.accountOf(options) : undefined
     return this.#sessions.open(client, account === undefined ? options : { ...options, account })
@@ -332,7 +332,7 @@ export class Broker {
   }
 
   /** For doors: `bytes` wait now for the session's client to read them. The client may be cut off for it. */
-  leaves(session: Session, bytes: number): void {
+  setUnreadBytes(session: Session, bytes: number): void {
     session.unread.hold(bytes)
   }
 
@@ -366,7 +366,7 @@ export class Broker {
     this.#guard(this.#onKeyspaceEvents, 'keyspace events')
     this.#guard(this.#onLeader, 'a change of the leader')
     this.#guard(this.#onScripts, 'messages of scripts')
-    this.#context.commandRate.look(now, this.#context.tally.commands)
+    this.#context.commandRate.sample(now, this.#context.tally.commands)
     this.#context.readTimes.flush()
     this.#context.writeTimes.flush()
     this.#guard(this.#onHeld, 'held commands')

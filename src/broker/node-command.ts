@@ -1,10 +1,10 @@
 // The definition of a command that the broker answers itself.
 //
-// To add one, write a row in commands/facts.ts and a function in commands/<family>.ts. Commands that read or change a
-// shard belong to the machine.
+// To add one, write a row in broker/commands/command-info.ts and a function in commands/<family>.ts. Commands that read
+// or change a shard belong to the machine.
 
 import type { Argv } from '../base/argv.ts'
-import type { CommandFacts } from '../machine/command.ts'
+import type { CommandInfo } from '../machine/command.ts'
 import type { Reply } from '../machine/replies/reply.ts'
 import type { BrokerContext } from './broker-context.ts'
 import type { Session } from './sessions/session.ts'
@@ -16,14 +16,14 @@ export const LATER = Symbol('later')
 export const NO_POSITION = -1
 
 /** `position` is the place of the reply, or NO_POSITION. @returns null: the client wants no reply */
-export type Run = (
+export type RunCommand = (
   context: BrokerContext,
   session: Session,
   argv: Argv,
   position: number,
 ) => Reply | null | typeof LATER
 
-export interface NodeCommand extends CommandFacts {
+export interface NodeCommand extends CommandInfo {
   /** An ordered session runs it only after all earlier commands are answered. */
   readonly barrier?: boolean
   /** Its reply is sent although replies are off: CLIENT REPLY ON. */
@@ -35,7 +35,7 @@ export interface NodeCommand extends CommandFacts {
   /** It needs a shard although it is a command of the node: the dispatcher handles it. */
   readonly shardWork?: 'exec' | 'watch'
   /** Absent for containers, EXEC and WATCH, and for subcommands of the machine, which have `query`. */
-  readonly run?: Run
+  readonly run?: RunCommand
   readonly subcommands?: ReadonlyMap<string, NodeCommand>
   /** A RESP2 client may call it while it has subscriptions. */
   readonly whileSubscribed?: boolean

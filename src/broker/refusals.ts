@@ -5,8 +5,8 @@
 import { limits } from '../base/limits.ts'
 import type { Epoch, ShardId, Slot } from '../base/types.ts'
 import { type ErrorReply, fail } from '../machine/replies/reply.ts'
-import type { DoorName } from '../topology/route.ts'
-import type { NodeFacts } from '../topology/slot-map.ts'
+import type { ClientProtocol } from '../topology/route.ts'
+import type { NodeInfo } from '../topology/slot-map.ts'
 import { LEADER_DOWN_TEXT, UNBLOCKED_TEXT } from './redis-words.ts'
 
 export const crossSlot = fail("CROSSSLOT Keys in request don't hash to the same slot")
@@ -111,8 +111,8 @@ export function moved(
   slot: Slot,
   epoch: Epoch,
   shard: ShardId,
-  leader: NodeFacts,
-  door: DoorName,
+  leader: NodeInfo,
+  door: ClientProtocol,
 ): ErrorReply {
   const { host, port } = leader[door]
   const text = `MOVED ${slot} ${host}:${port}`

@@ -1,7 +1,7 @@
 // The client of a cluster: typed methods, any command, consumers and subscriptions, over one connection to each node.
 
 import { wrongWords } from './arguments.ts'
-import { factsOf } from './command-facts.ts'
+import { routingOf } from './command-routing.ts'
 import { type ConsumeOptions, Consumer } from './consume/consumer.ts'
 import type { Entry, Fields } from './entry.ts'
 import { DeadlineError } from './errors.ts'
@@ -128,7 +128,7 @@ export class Client implements Executor {
   #execute(args: readonly Word[], options: ExecuteOptions, windowKey: string): Promise<Value> {
     const wrong = wrongWords(args)
     if (wrong !== null) return Promise.reject(wrong)
-    const facts = factsOf(args)
+    const facts = routingOf(args)
     const slot = slotOfKey(options.key === undefined ? facts.key : options.key)
     const call = new Call(args, options.as ?? 'text', slot, facts.reads, facts.blocks)
     call.isBulky = facts.isBulky

@@ -13,23 +13,23 @@ import type { NodeId } from '../base/types.ts'
 import type { Address } from '../topology/slot-map.ts'
 import { emptyWarnings } from './empty-options.ts'
 import { type ConfigFile, keptDataDir, readConfigFile } from './files.ts'
-import { type Findings, PASSWORD, settleDoubts } from './findings.ts'
+import { type ConfigFindings, PASSWORD, settleDoubts } from './findings.ts'
 import { type JoinConfig, joinConfigFrom, tokenFrom } from './join.ts'
 import { isNumber } from './option.ts'
 import { type PeerLockConfig, peerLockFrom } from './peer-lock.ts'
 import { secretOf } from './secret.ts'
 import type { SecretText } from './secret-text.ts'
-import { type Reading, referredBy, type Settings, settingsFrom } from './settings.ts'
+import { type ReadContext, referredBy, type Settings, settingsFrom } from './settings.ts'
 import { readEnvironment } from './sources.ts'
 import { OPTION_KEYS, OPTIONS, type OptionKey } from './table.ts'
-import type { Seed, ValueOf } from './values.ts'
+import type { OptionValue, Seed } from './values.ts'
 import { ignoring, unknownVariables } from './variables.ts'
 import type { Environment } from './written.ts'
 import { readYaml } from './yaml-source.ts'
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
 
-export type Door = { readonly listen: Address; readonly advertise: Address }
+export type PortAddresses = { readonly listen: Address; readonly advertise: Address }
 
 /** The end of an option's key as the name of a field: `tick_ms` becomes `tickMs`. */
 type FieldName<S extends string> = S extends `${infer Head}_${infer Tail}`
@@ -38,7 +38,9 @@ type FieldName<S extends string> = S extends `${infer Head}_${infer Tail}`
 
 /** The options whose keys begin with `P`. table.ts explains them. */
 type Section<P extends string> = {
-  readonly [K in OptionKey as K extends `${P}.${infer Name}` ? FieldName<Name> : never]: ValueOf<K>
+  readonly [K in OptionKey as K extends `${P}.${infer Name}`
+    ? FieldName<Name>
+    : never]: OptionValue<K>
 }
 
 /** TLS for clients. Paths are absolute. */
@@ -66,10 +68,10 @@ export type NodeConfig = {
     readonly dataDir: string
     /** The part of the machine's memory that the node may use, in bytes. Null: all of it. */
     readonly memoryBytes: number | null
-    readonly resp: Door
-    readonly grpc: Door
-    readonly peer: Door & { readonly lock: PeerLockConfig | null }
-    readonly admin: Door & {
+    readonly resp: PortAddresses
+    readonly grpc: PortAddresses
+    readonly peer: PortAddresses & { readonly lock: PeerLockConfig | null }
+    readonly admin: PortAddresses & {
       readonly allowOrigins: readonly string[]
       readonly allowHosts: readonly string[]
     }
@@ -157,7 +159,7 @@ export function loadConfig(paths: readonly string[], environment: Environment): 
 
 /** The same for texts that need not be files. */
 export function readConfig(files: readonly ConfigFile[], environment: Environment): LoadedConfig {
-  const findings: Findings = { faults: [], warnings: [], doubts: [] }
+  const findings: ConfigFindings = { faults: [], warnings: [], doubts: [] }
   const { faults, warnings } = findings
   const reading = { environment, findings }
   const sources = files.map(({ file, text }) => readYaml(file, text, faults))
@@ -215,7 +217,7 @@ function isAboutId(fault: string): boolean {
   return /node[._](id|join) /i.test(fault)
 }
 
-function nodeConfigFrom(settings: Settings, reading: Reading): NodeConfig {
+function nodeConfigFrom(settings: Settings, reading: ReadContext): NodeConfig {
   const { faults } = reading.findings
   const password = secretOf(settings[PASSWORD], settings[`${PASSWORD}_file`], {
     key: PASSWORD,
@@ -232,7 +234,7 @@ function nodeConfigFrom(settings: Settings, reading: Reading): NodeConfig {
     settings['node.seeds'].length > 0 || join !== null
       ? [...settings['node.seeds']].sort((a, b) => a.id - b.id)
       : [{ id, name, host: peerAdvertise.host, port: peerAdvertise.port }]
-  const door = (listen: Address, advertise: Address | null): Door => ({
+  const door = (listen: Address, advertise: Address | null): PortAddresses => ({
     listen,
     advertise: addressOf(advertise ?? listen),
   })
@@ -291,7 +293,10 @@ function nodeConfigFrom(settings: Settings, reading: Reading): NodeConfig {
   return config
 }
 
-function sentinelAccessFrom(settings: Settings, reading: Reading): NodeConfig['node']['sentinel'] {
+function sentinelAccessFrom(
+  settings: Settings,
+  reading: ReadContext,
+): NodeConfig['node']['sentinel'] {
   const { faults } = reading.findings
   const key = 'node.sentinel.password'
   const password =

@@ -6,11 +6,11 @@ import { OperationalError } from '../base/errors.ts'
 import { isLoopback } from '../base/loopback.ts'
 import { formatAddress, type NodeConfig } from './config.ts'
 
-const CLIENT_DOORS = ['resp', 'grpc', 'admin'] as const
+const CLIENT_PORTS = ['resp', 'grpc', 'admin'] as const
 
 /** An address for clients that other machines can reach, with the name of its option. Null: there is none. */
 export function exposedAddress({ node }: NodeConfig): string | null {
-  const door = CLIENT_DOORS.find(name => !isLoopback(node[name].listen.host))
+  const door = CLIENT_PORTS.find(name => !isLoopback(node[name].listen.host))
   return door === undefined ? null : `node.${door}.listen ${formatAddress(node[door].listen)}`
 }
 

@@ -5,7 +5,7 @@ import { resolve } from 'node:path'
 import { OperationalError } from '../base/errors.ts'
 import { decodeText } from '../base/text-encoding.ts'
 import { readPath } from './paths.ts'
-import type { Reading } from './settings.ts'
+import type { ReadContext } from './settings.ts'
 import type { ConfigSource } from './sources.ts'
 import { OPTIONS } from './table.ts'
 import { type Environment, quoted } from './written.ts'
@@ -41,7 +41,7 @@ export function keptDataDir(
   dataDir: string,
   files: readonly ConfigFile[],
   sources: readonly ConfigSource[],
-  { findings }: Reading,
+  { findings }: ReadContext,
 ): string {
   const key = 'node.data_dir'
   const hasData = (directory: string): boolean => existsSync(`${directory}/identity`)

@@ -10,7 +10,7 @@ export const PASSWORD = 'node.security.password'
  */
 type Doubt = { readonly key: string; readonly cause: string; readonly cure: string }
 
-export type Findings = {
+export type ConfigFindings = {
   /** Each refuses the start. */
   readonly faults: string[]
   readonly warnings: string[]
@@ -22,7 +22,7 @@ export type Findings = {
  *
  * @param joins the node joins a cluster, and gets its users from there
  */
-export function settleDoubts(findings: Findings, dataDir: string, joins: boolean): void {
+export function settleDoubts(findings: ConfigFindings, dataDir: string, joins: boolean): void {
   for (const { key, cause, cure } of findings.doubts) {
     const isKept = hasCluster(dataDir) || (joins && key === PASSWORD)
     findings[isKept ? 'warnings' : 'faults'].push(`${cause}. ${cure}`)

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import type { Address } from '../base/roster.ts'
 import { secretOf } from './secret.ts'
-import type { Reading, Settings } from './settings.ts'
+import type { ReadContext, Settings } from './settings.ts'
 import { parseAddress } from './values.ts'
 
 export type JoinConfig = {
@@ -18,7 +18,7 @@ type TokenKey = 'node.join_token' | 'cluster.join_token'
 const TOKEN = /^[\x21-\x7e]{16,256}$/
 
 /** @returns null: `node.join` is not set */
-export function joinConfigFrom(settings: Settings, reading: Reading): JoinConfig | null {
+export function joinConfigFrom(settings: Settings, reading: ReadContext): JoinConfig | null {
   const items = settings['node.join']
   if (items.length === 0) return null
   const addresses = items.filter(item => item !== 'wait').map(item => parseAddress(item) as Address)
@@ -28,7 +28,7 @@ export function joinConfigFrom(settings: Settings, reading: Reading): JoinConfig
 }
 
 /** @returns null: neither the option nor its file is set */
-export function tokenFrom(settings: Settings, key: TokenKey, reading: Reading): string | null {
+export function tokenFrom(settings: Settings, key: TokenKey, reading: ReadContext): string | null {
   const token = secretOf(settings[key], settings[`${key}_file`], { key, ...reading })?.text ?? null
   if (token !== null && !TOKEN.test(token))
     reading.findings.faults.push(`${key} needs 16 to 256 characters of ASCII, without spaces`)

@@ -1,6 +1,6 @@
 // The kinds of options: what a row of table.ts says.
 
-import type { Shape } from './shapes.ts'
+import type { TextPattern } from './shapes.ts'
 
 type Common = {
   /** For docs/reference/configuration.md. */
@@ -33,7 +33,7 @@ export type Option = Common &
     | {
         readonly kind: 'text'
         readonly default: string
-        readonly shape?: Shape
+        readonly shape?: TextPattern
       }
     | { readonly kind: 'path'; readonly default: string }
     /** Text that is not shown anywhere: not in the log, not in errors. */

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { UNDECODABLE } from '../base/text-encoding.ts'
-import { type Findings, PASSWORD } from './findings.ts'
+import { type ConfigFindings, PASSWORD } from './findings.ts'
 import { type SecretText, secretInFile, secretInText } from './secret-text.ts'
 import type { Written } from './sources.ts'
 import {
@@ -27,7 +27,7 @@ export type SecretPlace = {
   /** For messages: the option with its file, or its variable. */
   readonly name: string
   readonly environment: Environment
-  readonly findings: Findings
+  readonly findings: ConfigFindings
 }
 
 /** Reads a secret that is the value of an option. */

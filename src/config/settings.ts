@@ -1,25 +1,25 @@
 // Turns what the sources say into one typed value for each option. The last source that names an option wins.
 
-import type { Findings } from './findings.ts'
+import type { ConfigFindings } from './findings.ts'
 import type { Option } from './option.ts'
 import { readPath } from './paths.ts'
 import { isAmbiguousNumber } from './quantities.ts'
 import { exactly, secretOfOption } from './secret.ts'
 import type { ConfigSource, Written } from './sources.ts'
 import { OPTION_KEYS, OPTIONS, type OptionKey } from './table.ts'
-import { defaultOf, parseOption, type ValueOf } from './values.ts'
+import { defaultOf, type OptionValue, parseOption } from './values.ts'
 import { type Environment, expanded, tidied, variablesIn } from './written.ts'
 
 /** Values by key, with defaults filled in. */
-export type Settings = { readonly [K in OptionKey]: ValueOf<K> }
+export type Settings = { readonly [K in OptionKey]: OptionValue<K> }
 
 /** What the values of all options are read with. */
-export type Reading = { readonly environment: Environment; readonly findings: Findings }
+export type ReadContext = { readonly environment: Environment; readonly findings: ConfigFindings }
 
 /** A variable whose value no message may show. */
 const SECRET_NAME = /PASS|PWD|SECRET|TOKEN|KEY|AUTH|CRED/i
 
-export function settingsFrom(sources: readonly ConfigSource[], reading: Reading): Settings {
+export function settingsFrom(sources: readonly ConfigSource[], reading: ReadContext): Settings {
   const { faults } = reading.findings
   const settings: Record<string, unknown> = {}
   for (const key of OPTION_KEYS) {
@@ -46,7 +46,7 @@ export function referredBy({ text }: Written): readonly string[] {
   return [text ?? []].flat().flatMap(variablesIn)
 }
 
-function readValue(key: OptionKey, name: string, written: Written, reading: Reading): unknown {
+function readValue(key: OptionKey, name: string, written: Written, reading: ReadContext): unknown {
   const option: Option = OPTIONS[key]
   const { environment, findings } = reading
   const { text, isExact = false, number } = written

@@ -44,7 +44,7 @@ type Read<O> = O extends { kind: 'integer' | 'size' | 'duration' | 'fraction' }
                 : string
 
 /** The type of a key's value. */
-export type ValueOf<K extends OptionKey> = Read<(typeof OPTIONS)[K]>
+export type OptionValue<K extends OptionKey> = Read<(typeof OPTIONS)[K]>
 
 type Value =
   | number

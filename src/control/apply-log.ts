@@ -15,7 +15,7 @@ type Lag = {
 
 type Replicas = ReadonlyMap<
   ShardId,
-  Pick<Replica<unknown>, 'shard' | 'applied' | 'commit' | 'isAmid'>
+  Pick<Replica<unknown>, 'shard' | 'applied' | 'commit' | 'isApplying'>
 >
 
 const LOOK_EVERY_MS: Ms = 1_000
@@ -47,9 +47,9 @@ export class ApplyLog {
     const now = this.#clock.monotonic()
     if (now - this.#lookedAt < LOOK_EVERY_MS) return
     this.#lookedAt = now
-    for (const { shard, applied, commit, isAmid } of this.#replicas.values()) {
+    for (const { shard, applied, commit, isApplying } of this.#replicas.values()) {
       // `applied` includes the entry that is being applied.
-      const done = isAmid ? applied - 1 : applied
+      const done = isApplying ? applied - 1 : applied
       const lag = this.#lags.get(shard)
       if (lag === undefined || done >= lag.target) {
         if (done >= commit) this.#lags.delete(shard)

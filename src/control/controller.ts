@@ -12,7 +12,7 @@ import type { ClusterView } from '../topology/cluster-view.ts'
 import type { AskMeta } from '../topology/meta-command.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
 import { nextStep } from '../topology/steps/next-step.ts'
-import type { Obstacle, Step } from '../topology/steps/situation.ts'
+import type { Obstacle, PlacementStep } from '../topology/steps/situation.ts'
 import { commonLevel, type LevelsOf, levelCommand } from './levels.ts'
 import { SteadyLoads } from './steady-loads.ts'
 
@@ -62,7 +62,7 @@ export class Controller {
   }
 
   /** Decides if the map has changed. Runs at the end of every turn. */
-  look(): void {
+  reconcile(): void {
     if (this.#state === 'ready' && this.#ports.map() !== this.#map) this.#decide()
   }
 
@@ -101,7 +101,7 @@ export class Controller {
     }
   }
 
-  #levelStep(map: SlotMap, now: Ms): Step | null {
+  #levelStep(map: SlotMap, now: Ms): PlacementStep | null {
     const { levelsOf } = this.#ports
     if (map.epoch === 0 || commonLevel(map.nodes.keys(), levelsOf) <= map.level)
       this.#notUpgradedAt = now
@@ -114,7 +114,7 @@ export class Controller {
     }
   }
 
-  #take({ command, text, bytes }: Step, version: number): void {
+  #take({ command, text, bytes }: PlacementStep, version: number): void {
     const { ask, logger, steps } = this.#ports
     this.#state = 'asking'
     ask({ ...command, version }, outcome => {

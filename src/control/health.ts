@@ -9,7 +9,7 @@ import type { ApplyLog } from './apply-log.ts'
 import type { PeerRuns } from './peer-runs.ts'
 import { noticeOf } from './recovery-mark.ts'
 
-type ReplicaFacts = Pick<
+type ReplicaHealth = Pick<
   Replica<unknown>,
   'shard' | 'damage' | 'repairState' | 'leader' | 'isVoter'
 >
@@ -18,11 +18,11 @@ export type HealthPorts = {
   readonly isStopping: () => boolean
   readonly peerRuns: Pick<PeerRuns, 'estrangement'> &
     Partial<Pick<PeerRuns, 'rejection' | 'knowsCluster'>>
-  readonly replicas: () => Iterable<ReplicaFacts>
+  readonly replicas: () => Iterable<ReplicaHealth>
   readonly map: () => SlotMap
   /** NO_NODE: none is known. */
   readonly leaderOf: (shard: ShardId) => NodeId
-  readonly conditions: Pick<Conditions, 'ailments'>
+  readonly conditions: Pick<Conditions, 'warnings'>
   readonly applyLog: Pick<ApplyLog, 'sentences'>
   /** The node does not know its users, and lets nobody in. */
   readonly lacksUsers: () => boolean
@@ -95,13 +95,13 @@ export class Health {
   }
 
   /** Problems of a node that serves all the same, one sentence each. */
-  get ailments(): readonly string[] {
+  get warnings(): readonly string[] {
     const { conditions, applyLog, map, replicas } = this.#ports
     const isCutOff = [...replicas()].some(
       ({ shard, leader }) => shard === META_SHARD && leader === NO_NODE,
     )
     const notice = noticeOf(map())
-    const own = conditions.ailments.map(({ what, since }) => `${what}, since ${isoTime(since)}`)
+    const own = conditions.warnings.map(({ what, since }) => `${what}, since ${isoTime(since)}`)
     return [
       ...own,
       ...(isCutOff ? [CUT_OFF] : []),
@@ -120,7 +120,7 @@ export class Health {
 }
 
 /** What is wrong with a damaged replica, and what its repair waits for. */
-function describeDamage({ shard, damage, repairState }: ReplicaFacts): string {
+function describeDamage({ shard, damage, repairState }: ReplicaHealth): string {
   if (damage === 'forked')
     return `shard ${shard} here holds what its leader's history does not have: it is kept and serves nothing, see docs/recovery.md`
   if (damage === 'lost')

@@ -46,10 +46,10 @@ export class Hosting {
   }
 
   /** Runs at the start, and at the end of every turn. */
-  look(): void {
+  reconcile(): void {
     const map = this.#ports.map()
     this.#followMeta(map)
-    if (this.#dropping.size > 0) this.#goOnDropping()
+    if (this.#dropping.size > 0) this.#continueDropping()
     if (map === this.#matched) return
     this.#matched = map
     for (const shard of map.shards.values()) if (!this.#dropping.has(shard.id)) this.#match(shard)
@@ -104,7 +104,7 @@ export class Hosting {
     this.#ports.start(shard, id)
   }
 
-  #goOnDropping(): void {
+  #continueDropping(): void {
     const { storage, forget, afterWrites } = this.#ports
     for (const [shard, awaited] of this.#dropping) {
       if (awaited === 'record' && !storage.isDropping(shard)) {

@@ -44,12 +44,12 @@ export class MemberChanges {
   }
 
   /** Runs at the end of every turn. */
-  look(): void {
+  reconcile(): void {
     const map = this.#ports.map()
     const learners = this.#ports.replicas.get(META_SHARD)?.raft.conf.learners ?? NONE
     if (map !== this.#map || learners !== this.#learners) this.#read(map, learners)
     if (this.#wanted.size === 0) return
-    for (const [shard, wanted] of this.#wanted) this.#membershipOf(shard)?.look(wanted)
+    for (const [shard, wanted] of this.#wanted) this.#membershipOf(shard)?.reconcile(wanted)
   }
 
   #read(map: SlotMap, learners: readonly NodeId[]): void {
@@ -88,7 +88,7 @@ export class MemberChanges {
     this.#reporting.add(shard)
     const { ask, clock, logger, map, schedule } = this.#ports
     const before = map().shard(shard)
-    const goOn = (): void => {
+    const resume = (): void => {
       this.#reporting.delete(shard)
       schedule()
     }
@@ -101,8 +101,8 @@ export class MemberChanges {
         )
       else if (outcome.kind === 'done' && ended > 0)
         logger.info({ shard, voters: after?.voters.join() }, 'a change of members has ended')
-      if (after === before) clock.after(RETRY_MS, goOn)
-      else goOn()
+      if (after === before) clock.after(RETRY_MS, resume)
+      else resume()
     })
   }
 }

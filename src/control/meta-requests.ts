@@ -12,7 +12,7 @@ import {
   registerCommand,
   requestCommand,
 } from '../topology/meta-machine.ts'
-import { plainFacts } from '../topology/meta-snapshot.ts'
+import { plainInfo } from '../topology/meta-snapshot.ts'
 import { type LevelsOf, levelAdvice } from './levels.ts'
 import { RepeatedCommands, type RepeatPorts } from './repeated-commands.ts'
 
@@ -45,7 +45,7 @@ export class MetaRequests implements RequestObserver {
   }
 
   /** See `AskMeta`. */
-  ask(command: MetaCommand, done: (outcome: MetaOutcome) => void): void {
+  request(command: MetaCommand, done: (outcome: MetaOutcome) => void): void {
     const { meta, clock } = this.#ports
     const id = this.#open.drawId()
     const entry = this.#entryOf(id, command)
@@ -102,7 +102,7 @@ export class MetaRequests implements RequestObserver {
     if (own === undefined) return refused('this node is not a member')
     const serial =
       [...nodes.values()].reduce((last, { hold }) => Math.max(last, hold?.serial ?? 0), 0) + 1
-    return registerCommand({ ...plainFacts(own), hold: { id, serial, isHeld } })
+    return registerCommand({ ...plainInfo(own), hold: { id, serial, isHeld } })
   }
 }
 

@@ -105,7 +105,7 @@ export class PeerRoster {
   }
 
   /** Drops the unconfirmed peers once a member brings the map. Their epochs may be false. Runs after every turn. */
-  look(): void {
+  reconcile(): void {
     if (this.#unconfirmed.size === 0 || !this.nodes.has(this.#ports.metaLeader())) return
     this.#unconfirmed.clear()
     this.#derive()

@@ -10,14 +10,14 @@ import type { Random } from '../base/random.ts'
 import type { NodeId } from '../base/types.ts'
 import { bootstrapCommand, type MetaMachine, registerCommand } from '../topology/meta-machine.ts'
 import { place } from '../topology/placement.ts'
-import type { NodeFacts, SlotMap } from '../topology/slot-map.ts'
+import type { NodeInfo, SlotMap } from '../topology/slot-map.ts'
 import { commonLevel, type LevelsOf } from './levels.ts'
 
 export type ReconcilerPorts = {
   readonly random: Random
   readonly logger: Logger
   readonly meta: MetaMachine
-  readonly self: NodeFacts
+  readonly self: NodeInfo
   /** Nodes of the configuration. The cluster is created when all of them are known. */
   readonly members: readonly NodeId[]
   readonly levelsOf: LevelsOf
@@ -39,7 +39,7 @@ const FACTS_BYTES_MAX = 16 * 1024
 
 export class Reconciler {
   readonly #ports: ReconcilerPorts
-  readonly #known = new Map<NodeId, NodeFacts>()
+  readonly #known = new Map<NodeId, NodeInfo>()
   #proposing = false
   /** The map, a node's facts or the leadership changed since the last check as leader. */
   #due = true
@@ -52,14 +52,14 @@ export class Reconciler {
   }
 
   /** Handles the facts that a peer sent. */
-  heard(facts: NodeFacts): void {
+  onNodeInfo(facts: NodeInfo): void {
     this.#known.set(facts.id, facts)
     this.#due = true
-    this.look()
+    this.reconcile()
   }
 
   /** Does what has become due. Runs at the end of every turn. */
-  look(): void {
+  reconcile(): void {
     const { meta, mapChanged } = this.#ports
     if (meta.takeChanged()) {
       if (meta.map.epoch !== this.#toldEpoch) mapChanged(meta.map)
@@ -90,7 +90,7 @@ export class Reconciler {
       if (
         listed === undefined ||
         listed.incarnation !== facts.incarnation ||
-        sameFacts(listed, facts)
+        isSameInfo(listed, facts)
       )
         continue
       this.#propose(
@@ -100,12 +100,12 @@ export class Reconciler {
     }
   }
 
-  #withLevels(facts: NodeFacts): NodeFacts {
+  #withLevels(facts: NodeInfo): NodeInfo {
     const levels = this.#ports.levelsOf(facts.id)
     return levels === null ? facts : { ...facts, levels }
   }
 
-  #bootstrap(nodes: readonly NodeFacts[]): Argv {
+  #bootstrap(nodes: readonly NodeInfo[]): Argv {
     const { random, shardCount, replicasPerShard, defaultRules, logger } = this.#ports
     const shards = place(nodes, shardCount, replicasPerShard)
     const clusterId = Buffer.from(random.bytes(CLUSTER_ID_BYTES)).toString('hex')
@@ -126,29 +126,29 @@ export class Reconciler {
     this.#ports.propose(command, () => {
       this.#proposing = false
       this.#due = true
-      this.look()
+      this.reconcile()
     })
   }
 }
 
-function sameFacts(listed: NodeFacts, told: NodeFacts): boolean {
+function isSameInfo(listed: NodeInfo, told: NodeInfo): boolean {
   if (
     told.levels !== undefined &&
     levelsText(told.levels) !== (listed.levels && levelsText(listed.levels))
   )
     return false
-  return encodeFacts(listed).equals(encodeFacts(told))
+  return encodeNodeInfo(listed).equals(encodeNodeInfo(told))
 }
 
 /** The facts as nodes send them to each other: a JSON array in a fixed order. */
-export function encodeFacts(facts: NodeFacts): Buffer {
+export function encodeNodeInfo(facts: NodeInfo): Buffer {
   const { id, name, incarnation, hostLabel, resp, grpc, peer, admin } = facts
   const addresses = [resp, grpc, peer, admin].map(({ host, port }) => ({ host, port }))
   return Buffer.from(JSON.stringify([id, name, incarnation, hostLabel, ...addresses]))
 }
 
 /** @returns null when the bytes are no valid facts */
-export function decodeFacts(bytes: Uint8Array): NodeFacts | null {
+export function decodeNodeInfo(bytes: Uint8Array): NodeInfo | null {
   if (bytes.length > FACTS_BYTES_MAX) return null
   let list: unknown
   try {

@@ -12,7 +12,7 @@ export type RepeatPorts = {
   readonly clock: Pick<Clock, 'after' | 'now'>
   readonly random: Random
   /** Hands a command to the leader of the meta shard. It may be lost. @returns false: no leader is known */
-  readonly tell: (command: Argv) => boolean
+  readonly sendToLeader: (command: Argv) => boolean
 }
 
 type Open<Note, Outcome> = {
@@ -89,7 +89,7 @@ export class RepeatedCommands<Note, Outcome> {
       return
     }
     open.attemptsLeft -= 1
-    if (this.#ports.tell(open.command)) open.wasSent = true
+    if (this.#ports.sendToLeader(open.command)) open.wasSent = true
     open.timer = this.#ports.clock.after(AGAIN_MS, () => this.#try(id, open))
   }
 }

@@ -5,8 +5,8 @@
 
 import { type Level, UNDO_LEVEL } from '../base/level.ts'
 import type { NodeId } from '../base/types.ts'
-import type { NodeFacts } from '../topology/slot-map.ts'
-import { encodeFacts } from './reconciler.ts'
+import type { NodeInfo } from '../topology/slot-map.ts'
+import { encodeNodeInfo } from './reconciler.ts'
 
 /** Facts are a JSON array, so they never end like this themselves. */
 const MARK = / sentinel=(\d{1,5})$/
@@ -17,11 +17,11 @@ export class SentinelPorts {
   #untold: Buffer | null = null
 
   /** @param offset from this node's RESP port to its Sentinel port; 0: it has none */
-  constructor(self: NodeFacts, offset: number) {
+  constructor(self: NodeInfo, offset: number) {
     if (offset === 0) return
     const own = self.resp.port + offset
     this.#ports.set(self.id, own)
-    this.#untold = Buffer.concat([encodeFacts(self), Buffer.from(` sentinel=${own}`)])
+    this.#untold = Buffer.concat([encodeNodeInfo(self), Buffer.from(` sentinel=${own}`)])
   }
 
   /** Undefined: the node has none, or has not told it. */
@@ -30,7 +30,7 @@ export class SentinelPorts {
   }
 
   /** @returns once, as soon as `level` allows it, the facts to send from then on; otherwise null */
-  takeFacts(level: Level): Uint8Array | null {
+  takeNodeInfo(level: Level): Uint8Array | null {
     if (level < UNDO_LEVEL) return null
     const facts = this.#untold
     this.#untold = null
@@ -38,7 +38,7 @@ export class SentinelPorts {
   }
 
   /** Handles the facts that a peer sent. @returns them without the port */
-  heard(from: NodeId, bytes: Uint8Array): Uint8Array {
+  onNodeInfo(from: NodeId, bytes: Uint8Array): Uint8Array {
     const mark = MARK.exec(Buffer.from(bytes).toString('latin1'))
     if (mark === null) this.#ports.delete(from)
     else this.#ports.set(from, Number(mark[1]))

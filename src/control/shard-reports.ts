@@ -79,7 +79,7 @@ export class ShardReports implements Reports {
     return { inSync, learnersInSync, bytes, keys: keysOf(shard), load, copy: copyOf(shard) }
   }
 
-  heard(from: NodeId, lead: Lead): void {
+  onLead(from: NodeId, lead: Lead): void {
     const { clock, map } = this.#ports
     if (map().shard(lead.shard) === undefined) return
     if ((this.#heard.get(lead.shard)?.lead.term ?? 0) > lead.term) return
@@ -92,7 +92,7 @@ export class ShardReports implements Reports {
     return Math.ceil(Math.min(this.#ports.freeBytes(), FREE_BYTES_MAX))
   }
 
-  heardFreeBytes(from: NodeId, bytes: number): void {
+  onFreeBytes(from: NodeId, bytes: number): void {
     this.#freeBytes.set(from, bytes)
   }
 

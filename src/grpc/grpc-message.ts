@@ -21,7 +21,7 @@ export function prefixed(message: Uint8Array): Buffer {
 }
 
 /** Why a call ends. */
-export type Refusal = {
+export type GrpcFailure = {
   readonly code: status
   readonly details: string
   /** Further trailers. */
@@ -54,7 +54,7 @@ export function statusText(text: string): string {
 }
 
 /** The status of a call in its headers or trailers. A trailer for which there is no room is left out. */
-export function statusHeaders({ code, details, trailers }: Refusal): Record<string, string> {
+export function statusHeaders({ code, details, trailers }: GrpcFailure): Record<string, string> {
   const all = {
     'grpc-status': String(code),
     'grpc-message': encodeURI(statusText(details)),
@@ -92,7 +92,7 @@ export class MessageReader {
   #partial: Buffer | null = null
   #filled = 0
   /** Why the stream must end, or null. No memory is reserved for a refused message. */
-  refusal: Refusal | null = null
+  refusal: GrpcFailure | null = null
 
   /**
    * @param encoding the header `grpc-encoding`
@@ -167,7 +167,7 @@ export class MessageReader {
     return isWhole ? partial : null
   }
 
-  #refusal(): Refusal | null {
+  #refusal(): GrpcFailure | null {
     if (this.#flag !== 0 && !(this.#flag === 1 && this.#inflates)) {
       const isDeclared = this.#flag === 1 && this.#encoding !== 'identity'
       return isDeclared

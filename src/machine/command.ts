@@ -97,7 +97,7 @@ export type Feed = {
 }
 
 /** Facts of a command for the table, COMMAND, the docs and the gate. */
-export type CommandFacts = {
+export type CommandInfo = {
   /** Full name in lower case; subcommands as `xgroup|create`. */
   readonly name: string
   /** Number of words, the name included; negative: at least that many. */
@@ -158,7 +158,7 @@ export const CATEGORIES = [
 ]
 
 /** Of the generic commands, those that read or write are in `keyspace`. */
-const GROUP_CATEGORIES: Readonly<Partial<Record<CommandFacts['group'], string>>> = {
+const GROUP_CATEGORIES: Readonly<Partial<Record<CommandInfo['group'], string>>> = {
   stream: 'stream',
   list: 'list',
   set: 'set',
@@ -179,7 +179,7 @@ const FLAG_CATEGORIES: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** The ACL categories of a command, in Redis' order. As in Redis, most follow from other facts. */
-export function categoriesOf(facts: CommandFacts): readonly string[] {
+export function categoriesOf(facts: CommandInfo): readonly string[] {
   const { flags, group, subcommands, categories = [] } = facts
   const all = new Set(categories)
   all.add(flags.includes('fast') ? 'fast' : 'slow')
@@ -255,7 +255,7 @@ export interface CommandFunctions<A> {
   query?(state: Keyspace, args: A, at: ApplyContext): Reply | Wait
 }
 
-export type CommandSpec<A = unknown> = CommandFacts & CommandFunctions<A>
+export type CommandSpec<A = unknown> = CommandInfo & CommandFunctions<A>
 
 export function isError(value: unknown): value is ErrorReply {
   return (

@@ -13,7 +13,7 @@ import {
   databaseOf,
   parseMarked,
 } from '../base/database.ts'
-import { vital } from '../base/faults.ts'
+import { fatal } from '../base/faults.ts'
 import { DELIVERY_LEVEL, FIRST_LEVEL, UNDO_LEVEL } from '../base/level.ts'
 import { readMoveStep } from '../base/move-steps.ts'
 import { parseNext } from '../base/multibulk.ts'
@@ -39,6 +39,7 @@ import { SLOW_WRITES } from './cost/work.ts'
 import { appliedLevel, FIRST_RELEASE_LEVEL } from './first-release.ts'
 import { NO_SLOT } from './keys/key-record.ts'
 import type { Keyspace } from './keys/keyspace.ts'
+import type { MachineEnv } from './machine-env.ts'
 import { slotAt } from './moves/command-slot.ts'
 import type { Ownership } from './moves/ownership.ts'
 import { applyStep } from './moves/steps.ts'
@@ -61,7 +62,6 @@ import { askedCommand, termsOf } from './scripts/script-run.ts'
 import { ScriptRunner } from './scripts/script-runner.ts'
 import { transactionSpent } from './scripts/shared-work.ts'
 import { type Election, isOutdated, NO_ELECTION } from './stream/delivery/election.ts'
-import type { Surroundings } from './surroundings.ts'
 import { TransactionRun, type TransactionSteps } from './transaction-run.ts'
 
 /** Words of a subcommand's name. */
@@ -87,7 +87,7 @@ export class EntryApplier implements TransactionSteps {
   /** Database 0. */
   readonly #keyspace: Keyspace
   readonly #queries: Queries
-  readonly #surroundings: Surroundings
+  readonly #env: MachineEnv
   readonly #ownership: Ownership
   /** Whether the slot of each command must be checked, because the stamp of the entry is not the shard's. */
   #checks = false
@@ -98,14 +98,14 @@ export class EntryApplier implements TransactionSteps {
   readonly #argv = new Argv()
   /** The observer, while an entry with clients on this node is applied. */
   #observer: Observer | null = null
-  /** The entry that is being applied, or that waits for `goOn`. */
+  /** The entry that is being applied, or that waits for `resume`. */
   #entry: Entry | null = null
   #transaction: TransactionRun | null = null
-  /** The script that the next `goOn` continues. Its command is in `#argv`. */
+  /** The script that the next `resume` continues. Its command is in `#argv`. */
   #script: PausedScript | null = null
   /** Its time so far, as the observer has measured it. */
   #scriptMs: Ms = 0
-  /** Whether this call of `goOn`, or the last one, has run a script or another command that may take as long. */
+  /** Whether this call of `resume`, or the last one, has run a script or another command that may take as long. */
   mustPause = false
   /** The command in `#argv`, if the next one may be parsed by comparing it with this one; null: it may not. */
   #spec: CommandSpec | null = null
@@ -141,13 +141,13 @@ export class EntryApplier implements TransactionSteps {
   /** The same for commands of producers. Their replies are kept, so they must be complete on every replica. */
   #keptAt: ApplyContext | null = null
 
-  constructor(ownership: Ownership, queries: Queries, surroundings: Surroundings) {
+  constructor(ownership: Ownership, queries: Queries, surroundings: MachineEnv) {
     this.#ownership = ownership
     this.#keyspace = ownership.keyspace
     this.runner = new CommandRunner(ownership, queries)
     this.scripts = new ScriptRunner(this.runner, surroundings)
     this.#queries = queries
-    this.#surroundings = surroundings
+    this.#env = surroundings
   }
 
   /** Time of the last entry; 0: none was applied. */
@@ -176,12 +176,12 @@ export class EntryApplier implements TransactionSteps {
     if (at.level >= DELIVERY_LEVEL && isOutdated(this.election, term, at.now))
       this.elected({ term, at: at.now })
     at.asked = outcomes !== null
-    at.counters = at.asked ? this.#surroundings.counters : null
+    at.counters = at.asked ? this.#env.counters : null
     this.#keptAt = null
     at.prng.seed(this.runner.digest ^ Math.imul(index, SPREAD))
     this.runner.digest = crc32c(payload, (this.runner.digest ^ Math.imul(index, SPREAD)) >>> 0)
     this.index = index
-    this.#observer = outcomes === null ? null : this.#surroundings.observer
+    this.#observer = outcomes === null ? null : this.#env.observer
     this.#observer?.entry()
     this.#position = 0
     this.mustPause = false
@@ -201,8 +201,8 @@ export class EntryApplier implements TransactionSteps {
     this.#queries.electedAt = election.at
   }
 
-  /** See `Machine.goOn`. */
-  goOn(most: number): boolean {
+  /** See `Machine.resume`. */
+  resume(most: number): boolean {
     const entry = this.#entry
     if (entry === null) return true
     const { payload, outcomes, count } = entry
@@ -213,7 +213,7 @@ export class EntryApplier implements TransactionSteps {
     // Others may have called `parse` since, which may use the same object for all its results.
     this.#spec = null
     this.mustPause = false
-    if (this.#script !== null && !this.#goOnScript(this.#script, most)) return this.#pause()
+    if (this.#script !== null && !this.#resumeScript(this.#script, most)) return this.#pause()
     for (let left = most; this.#position < count; this.#position += 1) {
       if (left <= 0 || this.mustPause) return this.#pause()
       const from = this.#end
@@ -254,10 +254,10 @@ export class EntryApplier implements TransactionSteps {
   }
 
   /** @returns whether it has ended */
-  #goOnScript(script: PausedScript, most: number): boolean {
+  #resumeScript(script: PausedScript, most: number): boolean {
     this.#observer?.begin(askedCommand(termsOf(this.#argv)), this.#position)
     this.mustPause = true
-    if (!script.goOn(most === Number.POSITIVE_INFINITY)) return false
+    if (!script.resume(most === Number.POSITIVE_INFINITY)) return false
     this.#script = null
     return true
   }
@@ -270,7 +270,7 @@ export class EntryApplier implements TransactionSteps {
 
   /** Applies the rest of the current entry. An exception is vital: callers that only read must not catch it. */
   finish(): void {
-    while (this.#entry !== null) this.#goOnVitally()
+    while (this.#entry !== null) this.#resumeOrDie()
   }
 
   /**
@@ -278,13 +278,13 @@ export class EntryApplier implements TransactionSteps {
    * commands is one that clients may see, and the other scripts of the entry could take minutes.
    */
   reachCommand(): void {
-    while (this.#entry !== null && (!this.mustPause || this.#isInStep)) this.#goOnVitally()
+    while (this.#entry !== null && (!this.mustPause || this.#isInStep)) this.#resumeOrDie()
   }
 
   /** The same for a reader of figures. It also stops within a script, and between those of a transaction. */
   reachPause(): void {
     while (this.#entry !== null && (!this.mustPause || this.#transaction?.scriptWork === null))
-      this.#goOnVitally()
+      this.#resumeOrDie()
   }
 
   /** Whether a script or a transaction has begun and not ended. */
@@ -292,11 +292,11 @@ export class EntryApplier implements TransactionSteps {
     return this.#script !== null || this.#transaction !== null
   }
 
-  #goOnVitally(): void {
+  #resumeOrDie(): void {
     try {
-      this.goOn(Number.POSITIVE_INFINITY)
+      this.resume(Number.POSITIVE_INFINITY)
     } catch (error) {
-      throw vital(error)
+      throw fatal(error)
     }
   }
 
@@ -393,11 +393,11 @@ export class EntryApplier implements TransactionSteps {
   }
 
   #tellsPops(at: ApplyContext): boolean {
-    return at.blocks && !at.kept && this.#surroundings.popListener !== null
+    return at.blocks && !at.kept && this.#env.popListener !== null
   }
 
   #tellPop(pop: Pop | null): void {
-    if (pop !== null) this.#surroundings.popListener?.popped(this.#position, pop)
+    if (pop !== null) this.#env.popListener?.popped(this.#position, pop)
   }
 
   /** Runs the command in `#argv` if it is one of those for scripts. */
@@ -449,7 +449,7 @@ export class EntryApplier implements TransactionSteps {
     this.#end = head.end
     if (this.hasChanged(head.watches, at.now)) return NULL_ARRAY
     // A reply that is kept must be equal on all replicas, whatever their own limits are.
-    this.#room.begin(at.kept ? REPLY_BYTES_MAX : this.#surroundings.replyBytesMax())
+    this.#room.begin(at.kept ? REPLY_BYTES_MAX : this.#env.replyBytesMax())
     this.#transaction = new TransactionRun(head, at)
     return null
   }
@@ -481,7 +481,7 @@ export class EntryApplier implements TransactionSteps {
     try {
       return this.runner.read(spec, this.#argv, at)
     } catch (error) {
-      const { faults } = this.#surroundings
+      const { faults } = this.#env
       if (faults === null) throw error
       faults.survive(error, spec.name)
       return internalError

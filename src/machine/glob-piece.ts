@@ -22,7 +22,7 @@ const SEARCHED = 1
 const WILD = 3
 
 /** Per character code: 1 if one place of a piece matches it. */
-export type Place = Uint8Array
+export type CharClass = Uint8Array
 
 /** Approximate nanoseconds that searches may still take; negative: one has given up. */
 export type MatchBudget = { matchLeft: number }
@@ -31,16 +31,16 @@ export const UNLIMITED: MatchBudget = { matchLeft: Number.POSITIVE_INFINITY }
 const NOT_FOUND = -1
 export const GAVE_UP = -2
 
-function fits(place: number | Place, code: number): boolean {
+function fits(place: number | CharClass, code: number): boolean {
   return typeof place === 'number' ? place === code : place[code] === 1
 }
 
 export class Piece {
-  readonly #places: readonly (number | Place)[]
+  readonly #places: readonly (number | CharClass)[]
   /** The piece as text if it has no wildcards; else null. */
   readonly #text: string | null
 
-  constructor(places: readonly (number | Place)[]) {
+  constructor(places: readonly (number | CharClass)[]) {
     this.#places = places
     const isPlain = places.every(place => typeof place === 'number')
     this.#text = isPlain ? Buffer.from(places as number[]).latin1Slice() : null
@@ -69,7 +69,7 @@ export class Piece {
   #misfit(text: string, from: number): number {
     const places = this.#places
     for (let i = 0; i < places.length; i += 1)
-      if (!fits(places[i] as number | Place, text.charCodeAt(from + i))) return i
+      if (!fits(places[i] as number | CharClass, text.charCodeAt(from + i))) return i
     return -1
   }
 
@@ -96,7 +96,7 @@ export class Piece {
     let at = from
     let found = NOT_FOUND
     for (const last = text.length - length; at <= last && at - from + more <= most; at += 1) {
-      if (!fits(places[failed] as number | Place, text.charCodeAt(at + failed))) continue
+      if (!fits(places[failed] as number | CharClass, text.charCodeAt(at + failed))) continue
       failed = this.#misfit(text, at)
       more += failed < 0 ? length : failed + 1
       if (failed < 0) found = at
@@ -146,7 +146,7 @@ function findPlain(text: string, from: number, piece: string): number {
 }
 
 /** By code, then by word: a bit per place that matches the code. */
-function masksOf(places: readonly (number | Place)[]): Int32Array {
+function masksOf(places: readonly (number | CharClass)[]): Int32Array {
   const words = Math.ceil(places.length / WORD_BITS)
   const masks = new Int32Array(CODES * words)
   for (const [i, place] of places.entries())

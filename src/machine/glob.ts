@@ -11,7 +11,7 @@
 // end of the pattern.
 
 import { limits } from '../base/limits.ts'
-import { CODES, GAVE_UP, type MatchBudget, Piece, type Place, UNLIMITED } from './glob-piece.ts'
+import { type CharClass, CODES, GAVE_UP, type MatchBudget, Piece, UNLIMITED } from './glob-piece.ts'
 import { type ErrorReply, failAtLimit } from './replies/reply.ts'
 
 export const patternTooLong = failAtLimit(
@@ -61,7 +61,7 @@ function fold(code: number): number {
   return code >= 0x41 && code <= 0x5a ? code + 0x20 : code
 }
 
-const ANY: Place = new Uint8Array(CODES).fill(1)
+const ANY: CharClass = new Uint8Array(CODES).fill(1)
 
 /** Parses a pattern place by place. */
 class Reader {
@@ -79,7 +79,7 @@ class Reader {
     return this.#ignoresCase ? fold(code) : code
   }
 
-  next(): number | Place {
+  next(): number | CharClass {
     const pattern = this.#pattern
     const code = pattern.charCodeAt(this.at)
     this.at += 1
@@ -89,7 +89,7 @@ class Reader {
     return this.#code(this.at - 1)
   }
 
-  #class(): Place {
+  #class(): CharClass {
     const pattern = this.#pattern
     const place = new Uint8Array(CODES)
     const negated = pattern.charCodeAt(this.at) === CARET
@@ -115,7 +115,7 @@ class Reader {
    * Redis compares signed bytes, and orders the ends before it folds their case: without case,
    * `[a-Z]` matches nothing.
    */
-  #range(place: Place): void {
+  #range(place: CharClass): void {
     const one = signed(this.#pattern.charCodeAt(this.at))
     const other = signed(this.#pattern.charCodeAt(this.at + 2))
     let low = Math.min(one, other)
@@ -170,7 +170,7 @@ export class Glob {
     this.#ignoresCase = ignoresCase
     this.#isEmpty = pattern.length === 0
     const pieces: Piece[] = []
-    let places: (number | Place)[] = []
+    let places: (number | CharClass)[] = []
     const reader = new Reader(pattern, ignoresCase)
     while (reader.at < pattern.length) {
       if (pattern.charCodeAt(reader.at) !== STAR) {

@@ -5,11 +5,11 @@
 
 import type { Argv } from '../base/argv.ts'
 import { optionAt } from '../base/read-options.ts'
-import type { CommandFacts, KeySpec } from './command.ts'
+import type { CommandInfo, KeySpec } from './command.ts'
 import { parseInteger } from './integers.ts'
 
 /** The position of the command's only key beside `moreKeys`, or 0 if it has several or no fixed position. */
-export function soleKey(spec: CommandFacts): number {
+export function soleKey(spec: CommandInfo): number {
   const keys = spec.keys[0]
   if (keys === undefined || spec.keys.length !== 1) return 0
   return keys.find !== 'counted' && keys.find.last === 0 && 'index' in keys.begin
@@ -66,7 +66,7 @@ const range = new KeyRange()
  *
  * @returns an empty list if the words do not tell where the keys are
  */
-export function keysOf(spec: CommandFacts, argv: Argv): readonly number[] {
+export function keysOf(spec: CommandInfo, argv: Argv): readonly number[] {
   const words: number[] = []
   for (const keys of spec.keys) {
     if (!range.find(keys, argv)) return NONE

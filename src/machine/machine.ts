@@ -3,7 +3,7 @@
 import type { Argv } from '../base/argv.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { type Database, qualifiedKey } from '../base/database.ts'
-import { type Faults, vital } from '../base/faults.ts'
+import { type Faults, fatal } from '../base/faults.ts'
 import type { Grants } from '../base/grant.ts'
 import { limits } from '../base/limits.ts'
 import { moveCommand } from '../base/move-steps.ts'
@@ -23,6 +23,7 @@ import { EntryApplier } from './entry-applier.ts'
 import { ActiveExpiry } from './keys/active-expiry.ts'
 import { isDeadAt } from './keys/key-record.ts'
 import { Keyspace } from './keys/keyspace.ts'
+import type { MachineEnv } from './machine-env.ts'
 import { Exporter } from './moves/exporter.ts'
 import { Ownership, slotHeld, slotMoved } from './moves/ownership.ts'
 import { estimate, type SlotSize, slotChecksum } from './moves/slot-measures.ts'
@@ -35,19 +36,18 @@ import type { ScriptPorts } from './scripts/ports.ts'
 import { ScriptRunner } from './scripts/script-runner.ts'
 import type { ScriptTable } from './scripts/script-table.ts'
 import { SnapshotBuilder, SnapshotCut } from './snapshot.ts'
-import { AlarmClock, type AlarmSurroundings } from './stream/delivery/alarm-clock.ts'
+import { AlarmClock, type AlarmEnv } from './stream/delivery/alarm-clock.ts'
 import type { DeliveryCounters } from './stream/delivery/counters.ts'
 import type { Election } from './stream/delivery/election.ts'
 import type { Calendar } from './stream/delivery/recurrence.ts'
-import type { Surroundings } from './surroundings.ts'
 
 const SWEEP = moveCommand({ kind: 'sweep' })
 
-export class Machine implements Surroundings, AlarmSurroundings {
+export class Machine implements MachineEnv, AlarmEnv {
   observer: Observer | null = null
   faults: Faults | null = null
   counters: DeliveryCounters | null = null
-  popListener: Surroundings['popListener'] = null
+  popListener: MachineEnv['popListener'] = null
   calendar: Calendar | null = null
   scriptPorts: ScriptPorts | null = null
   isFull: () => boolean = () => false
@@ -118,11 +118,11 @@ export class Machine implements Surroundings, AlarmSurroundings {
    */
   apply(payload: Buffer, index: Index, outcomes: (Reply | Wait)[] | null, term: Term = 1): void {
     this.begin(payload, index, outcomes, term)
-    while (!this.goOn(Number.POSITIVE_INFINITY));
+    while (!this.resume(Number.POSITIVE_INFINITY));
   }
 
   /**
-   * Begins to apply an entry, whose commands `goOn` runs. Every method that reads the state applies
+   * Begins to apply an entry, whose commands `resume` runs. Every method that reads the state applies
    * the rest of the entry first, or as far as its next script. So no reader sees half a transaction.
    */
   begin(payload: Buffer, index: Index, outcomes: (Reply | Wait)[] | null, term: Term = 1): void {
@@ -135,8 +135,8 @@ export class Machine implements Surroundings, AlarmSurroundings {
    *
    * @returns true if the entry is done, or if there is none
    */
-  goOn(most: number): boolean {
-    return this.#applier.goOn(most)
+  resume(most: number): boolean {
+    return this.#applier.resume(most)
   }
 
   /** The current entry will not be applied any further. */
@@ -314,7 +314,7 @@ export class Machine implements Surroundings, AlarmSurroundings {
       builder.finish()
       return this.checksum() === before
     } catch (error) {
-      throw vital(error)
+      throw fatal(error)
     }
   }
 

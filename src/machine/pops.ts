@@ -1,4 +1,5 @@
-// Describes pops for the replica, which puts them back if their reply may be lost (replica/redelivery/unanswered-pops.ts).
+// Describes pops for the replica, which puts them back if their reply may be lost
+// (replica/redelivery/unanswered-pops.ts).
 
 import type { Argv } from '../base/argv.ts'
 import type { Pop } from '../base/pop.ts'

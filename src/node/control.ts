@@ -33,7 +33,7 @@ export type ControlPorts = {
 }
 
 export class NodeControl {
-  readonly ask: AskMeta = (command, done) => this.#requests.ask(command, done)
+  readonly requestMeta: AskMeta = (command, done) => this.#requests.request(command, done)
   readonly levelsOf: LevelsOf = node =>
     node === this.#ports.self ? LEVELS : this.#ports.peerLevels(node)
   readonly #ports: ControlPorts
@@ -50,7 +50,14 @@ export class NodeControl {
     const tell = (command: Argv): boolean => replicas.tellMetaLeader(command)
     this.#ports = ports
     this.#logged = meta.map
-    this.#requests = new MetaRequests({ clock, random, self, meta, tell, levelsOf: this.levelsOf })
+    this.#requests = new MetaRequests({
+      clock,
+      random,
+      self,
+      meta,
+      sendToLeader: tell,
+      levelsOf: this.levelsOf,
+    })
     meta.requestObserver = this.#requests
     addMapGauges(metrics, () => meta.map)
     this.#steps = metrics.counter(
@@ -77,11 +84,11 @@ export class NodeControl {
 
   /** Raises the level to the highest that all nodes know, also if it is held. */
   raiseLevel(done: (outcome: MetaOutcome) => void): void {
-    this.ask(levelCommand(this.#ports.replicas.meta.map, this.levelsOf), done)
+    this.requestMeta(levelCommand(this.#ports.replicas.meta.map, this.levelsOf), done)
   }
 
   /** Runs at the end of every turn. */
-  look(): void {
+  reconcile(): void {
     const { logger, replicas } = this.#ports
     const { map } = replicas.meta
     if (map !== this.#logged) logMapChange(logger, this.#logged, map)
@@ -89,7 +96,7 @@ export class NodeControl {
     this.#requests.settle()
     if (replicas.leadsMeta && !this.#isStopped) {
       this.#controller ??= this.#makeController()
-      this.#controller.look()
+      this.#controller.reconcile()
     } else {
       this.#controller?.stop()
       this.#controller = null
@@ -103,7 +110,7 @@ export class NodeControl {
 
   #makeController(): Controller {
     const { clock, logger, view, replicas } = this.#ports
-    const { ask, levelsOf } = this
+    const { requestMeta: ask, levelsOf } = this
     return new Controller({
       clock,
       logger,

@@ -6,14 +6,14 @@ import type { MovePorts } from '../control/moves/ports.ts'
 import type { Leaders } from '../replica/leaders.ts'
 import type { Turn } from '../replica/loop/turn.ts'
 import type { ClusterView } from '../topology/cluster-view.ts'
-import type { NodeFacts, SlotMap } from '../topology/slot-map.ts'
+import type { NodeInfo, SlotMap } from '../topology/slot-map.ts'
 import type { NodeControl } from './control.ts'
 
 type NodeParts = {
   readonly turn: Turn
   readonly leaders: Leaders
-  readonly facts: NodeFacts
-  readonly control: Pick<NodeControl, 'ask'>
+  readonly facts: NodeInfo
+  readonly control: Pick<NodeControl, 'requestMeta'>
   map(): SlotMap
   view(): ClusterView
 }
@@ -34,7 +34,7 @@ export function joinMoves(
     self: node.facts.id,
     map: () => node.map(),
     isMemoryFull: shard => memory.isFull(shard),
-    askMeta: node.control.ask,
+    askMeta: node.control.requestMeta,
     leaderOf: shard => leaders.of(shard),
     isUp: peer => turn.isUp(peer),
     load: () => [...node.view().shards.values()].reduce((sum, { load }) => sum + load, 0),
@@ -45,7 +45,7 @@ export function joinMoves(
     schedule: () => turn.schedule(),
   })
   turn.onMoves = (from, messages) => moves.receive(from, messages)
-  turn.onFlush(() => moves.look())
+  turn.onFlush(() => moves.reconcile())
   leaders.onChange(() => moves.leadersChanged())
   return moves
 }

@@ -3,7 +3,7 @@
 // Everything that a node needs of the outside world comes in by ports, so the same
 // function starts a production process and a node of the simulator.
 
-import { vitalClock } from '../base/faults.ts'
+import { fatalClock } from '../base/faults.ts'
 import type { JoinAnswer, JoinRequest } from '../base/roster.ts'
 import { META_SHARD, type NodeId } from '../base/types.ts'
 import { firstUserRules } from '../broker/acl/first-user.ts'
@@ -21,7 +21,7 @@ import { LeaderLog } from '../control/leadership/leader-log.ts'
 import type { MapPorts } from '../control/map-leader.ts'
 import type { Moves } from '../control/moves/moves.ts'
 import { type Applicant, readmit } from '../control/readmission.ts'
-import { decodeFacts, encodeFacts, Reconciler } from '../control/reconciler.ts'
+import { decodeNodeInfo, encodeNodeInfo, Reconciler } from '../control/reconciler.ts'
 import { acknowledgeRecovery, noticeOf } from '../control/recovery-mark.ts'
 import { SentinelPorts } from '../control/sentinel-ports.ts'
 import { ClusterClock } from '../replica/cluster-clock.ts'
@@ -37,7 +37,7 @@ import { sha256 } from '../system/sha256.ts'
 import { stopRefusals } from '../topology/can-stop.ts'
 import type { ClusterView } from '../topology/cluster-view.ts'
 import { mayLead, stays } from '../topology/map-queries.ts'
-import type { NodeFacts, SlotMap } from '../topology/slot-map.ts'
+import type { NodeInfo, SlotMap } from '../topology/slot-map.ts'
 import { NodeControl } from './control.ts'
 import { deliveryMetrics } from './delivery-metrics.ts'
 import { branched, peerLinks } from './forwarding.ts'
@@ -64,7 +64,7 @@ export class Node {
   readonly turn: Turn
   readonly leaders: Leaders
   readonly leaderLog: LeaderLog
-  readonly facts: NodeFacts
+  readonly facts: NodeInfo
   readonly moves: Moves
   readonly control: NodeControl
   readonly #ports: NodePorts
@@ -93,7 +93,7 @@ export class Node {
       ports.metrics,
       () => this.#replicas.logTime,
     )
-    this.#ports = { ...ports, clock: vitalClock(this.#clock) }
+    this.#ports = { ...ports, clock: fatalClock(this.#clock) }
     this.#config = config
     const { node, cluster } = config
     const { clock, logger } = this.#ports
@@ -118,11 +118,11 @@ export class Node {
     this.#health = this.#makeHealth(applyLog)
     this.#members = this.#joinMembers()
     const settings = settingsOf(config, ports.process, level => ports.setLogLevel?.(level))
-    this.#memory = new NodeMemory(this.#ports, settings, encodeFacts(this.facts), {
+    this.#memory = new NodeMemory(this.#ports, settings, encodeNodeInfo(this.facts), {
       votersOf: shard => this.map().shards.get(shard)?.voters ?? [],
       isUp: peer => this.turn.isUp(peer),
       isTakingSnapshot: () => this.#members.snapshots.isTaking,
-      tell: facts => this.turn.exchangeFacts(facts, (from, bytes) => this.#heard(from, bytes)),
+      send: facts => this.turn.exchangeFacts(facts, (from, bytes) => this.#heard(from, bytes)),
     })
     this.broker = this.#makeBroker(settings)
     this.turn.usePubSub(trafficOf(this.broker.pubsub, this.broker.faults))
@@ -145,18 +145,18 @@ export class Node {
       mayLead: peer => mayLead(this.map(), peer),
       stays: (shard, peer) => stays(this.map(), shard, peer),
       conditions: this.#conditions,
-      patience: cluster.raft.electionTicks * cluster.raft.tickMs,
+      transferTimeoutMs: cluster.raft.electionTicks * cluster.raft.tickMs,
     })
     this.leaders.onChange(() => this.broker.topologyChanged())
     this.#followMap()
     this.moves = joinMoves(this, this.#ports, this.#replicas.shards, this.#memory)
     this.turn.onFlush(() => this.#sendReplies())
-    this.turn.onFlush(() => this.#memory.look(this.#replicas.shards))
+    this.turn.onFlush(() => this.#memory.check(this.#replicas.shards))
     this.turn.onFlush(() => applyLog.flush())
-    this.turn.onFlush(() => this.#handover.look())
-    this.turn.onFlush(() => this.#balancer.look())
-    this.#replicas.look()
-    this.#reconciler.look()
+    this.turn.onFlush(() => this.#handover.reconcile())
+    this.turn.onFlush(() => this.#balancer.reconcile())
+    this.#replicas.reconcile()
+    this.#reconciler.reconcile()
     this.broker.queues.start()
   }
 
@@ -211,8 +211,8 @@ export class Node {
   }
 
   /** Problems of a node that serves all the same, one sentence each. */
-  ailments(): readonly string[] {
-    return this.#health.ailments
+  warnings(): readonly string[] {
+    return this.#health.warnings
   }
 
   map(): SlotMap {
@@ -247,10 +247,10 @@ export class Node {
   #followMap(): void {
     const { roster } = this.#peers.runs
     const parts = [this.#replicas, this.#members.changes, this.#reconciler, roster, this.control]
-    for (const part of parts) this.turn.onFlush(() => part.look())
+    for (const part of parts) this.turn.onFlush(() => part.reconcile())
     this.turn.onFlush(() => {
-      const facts = this.#sentinelPorts.takeFacts(this.map().level)
-      if (facts !== null) this.#memory.replaceFacts(facts)
+      const facts = this.#sentinelPorts.takeNodeInfo(this.map().level)
+      if (facts !== null) this.#memory.replaceInfo(facts)
     })
   }
 
@@ -279,7 +279,7 @@ export class Node {
         replicas: this.#replicas,
         network: () => this.#network,
         isUp: peer => this.turn.isUp(peer),
-        ask: this.control.ask,
+        ask: this.control.requestMeta,
         end: dismissed,
       },
       identified,
@@ -404,7 +404,7 @@ export class Node {
     const announceMs = ANNOUNCE_TICKS * this.#config.cluster.raft.tickMs
     const ports = { clock, logger, storage, turn, leaders, announceMs, replicas: this.#replicas }
     const freeMemory = (): number => this.#memory.freeBytes
-    return joinMembers({ ...ports, freeMemory, ask: this.control.ask }, this.#config)
+    return joinMembers({ ...ports, freeMemory, ask: this.control.requestMeta }, this.#config)
   }
 
   #makeBroker(settings: RuntimeSettings): Broker {
@@ -484,7 +484,9 @@ export class Node {
   }
 
   #heard(from: NodeId, bytes: Uint8Array): void {
-    const facts = decodeFacts(this.#sentinelPorts.heard(from, this.#memory.heard(from, bytes)))
-    if (facts !== null && facts.id === from) this.#reconciler.heard(facts)
+    const facts = decodeNodeInfo(
+      this.#sentinelPorts.onNodeInfo(from, this.#memory.receive(from, bytes)),
+    )
+    if (facts !== null && facts.id === from) this.#reconciler.onNodeInfo(facts)
   }
 }

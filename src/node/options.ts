@@ -9,7 +9,7 @@ import { readKeyEvents } from '../broker/pubsub/keyspace-events.ts'
 import { type RedisLogLevel, RuntimeSettings } from '../broker/runtime-settings.ts'
 import type { LogLevel, NodeConfig } from '../config/config.ts'
 import type { ReplicaOptions } from '../replica/replica-options.ts'
-import type { NodeFacts } from '../topology/slot-map.ts'
+import type { NodeInfo } from '../topology/slot-map.ts'
 
 /** After the death of a leader's process, campaign within this time: half of it is the expected failover. */
 const CAMPAIGN_WITHIN_MS: Ms = 150
@@ -33,7 +33,7 @@ const LOG_LEVELS: Readonly<Record<RedisLogLevel, LogLevel>> = {
 }
 
 /** What other nodes and clients learn of this one. */
-export function factsOf({ node }: NodeConfig, incarnation: string): NodeFacts {
+export function factsOf({ node }: NodeConfig, incarnation: string): NodeInfo {
   const { id, name, hostLabel, resp, grpc, peer, admin } = node
   return {
     id,

@@ -45,7 +45,7 @@ export class NodePeers {
     )
     const own = { id: node.id, clusterName: cluster.name, fingerprint }
     this.runs = new PeerRuns(clock, own, storage, roster, doubt => {
-      for (const replica of replicas.all.values()) replica.doubt(doubt.damage)
+      for (const replica of replicas.all.values()) replica.onDamaged(doubt.damage)
     })
     this.admissions = new Admissions({
       now: () => clock.now(),

@@ -17,7 +17,7 @@ import type { ReplicaOptions } from '../replica/replica-options.ts'
 import type { DiskError } from '../storage/disk.ts'
 import type { Storage } from '../storage/storage.ts'
 import { MetaMachine, type MetaReply } from '../topology/meta-machine.ts'
-import type { Replicas, ShardRecord } from '../topology/slot-map.ts'
+import type { ReplicaSet, ShardRecord } from '../topology/slot-map.ts'
 import { META_VOTERS_MAX } from '../topology/slot-map.ts'
 
 export type HostedShard = { readonly replica: Replica<Reply>; readonly machine: Machine }
@@ -94,13 +94,13 @@ export class NodeReplicas {
     const founders = { voters, learners: members.slice(META_VOTERS_MAX) }
     this.#metaReplica = this.#load(META_SHARD, this.#ports.options.self, this.meta, founders)
     this.#metaAtStart = this.#metaReplica.raft.lastIndex
-    if (isEmptied) this.#metaReplica.doubt('lost')
+    if (isEmptied) this.#metaReplica.onDamaged('lost')
     else this.#seekLeader(this.#metaReplica, members[0])
   }
 
   /** Makes and drops replicas as the map says. Runs at the start, and at the end of every turn. */
-  look(): void {
-    this.#hosting.look()
+  reconcile(): void {
+    this.#hosting.reconcile()
   }
 
   #start(shard: ShardRecord, id: ReplicaId): void {
@@ -175,7 +175,7 @@ export class NodeReplicas {
     id: ShardId,
     self: ReplicaId,
     machine: StateMachine<R>,
-    { voters, learners }: Replicas,
+    { voters, learners }: ReplicaSet,
   ): Replica<R> {
     const { storage, turn, options } = this.#ports
     const log = storage.shard(id)

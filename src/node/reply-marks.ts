@@ -50,7 +50,7 @@ export class NodeReplyMarks {
     // In a copy of a running node's directory, the file may be newer than the log.
     const index = Math.min(found.index, replica.raft.lastIndex)
     const ended = Math.min(found.ended, index)
-    for (const term of [0, ...found.terms]) pops.hear({ index, ended, term, coversScripts: true })
+    for (const term of [0, ...found.terms]) pops.onMark({ index, ended, term, coversScripts: true })
   }
 
   /** `listener`, with a branch to the replica of the only shard. */
@@ -60,7 +60,7 @@ export class NodeReplyMarks {
       receive: (from, envelope) => {
         const { replyMark } = envelope
         if (replyMark) {
-          for (const { replica } of this.#shards.values()) replica.requests.pops?.hear(replyMark)
+          for (const { replica } of this.#shards.values()) replica.requests.pops?.onMark(replyMark)
           this.#store()
         }
         listener.receive(from, envelope)

@@ -5,7 +5,7 @@ import { type Address, EXIT_REMOVED, type JoinAnswer } from '../base/roster.ts'
 import type { NodeReport } from '../cli/dev/readiness.ts'
 import { probePort } from '../client/routes/port-probe.ts'
 import { formatAddress, type NodeConfig } from '../config/config.ts'
-import { MeetDoor } from '../server/resp/meet-door.ts'
+import { MeetServer } from '../server/resp/meet-server.ts'
 import { NodeDisk } from '../storage/node-disk.ts'
 import { EXIT_OPERATIONAL, exitWith } from '../system/exit.ts'
 import type { SystemLog } from '../system/log.ts'
@@ -64,7 +64,7 @@ export function onceJoined(config: NodeConfig, log: SystemLog, tls: NodeTls, sta
   // Scripts may send the password as it stands in its file. A reference to a variable could be guessed.
   const literal =
     passwordText?.dropped && !passwordText.literal.includes('${') ? [passwordText.literal] : []
-  const door = new MeetDoor({
+  const door = new MeetServer({
     ...resp,
     peerPort: peer.advertise.port,
     tls: tls.clients,

@@ -1,7 +1,7 @@
 // What a starting node tells its operator about its configuration: in the log, and in the terminal of `slotcast dev`.
 
 import type { Logger } from '../base/log.ts'
-import type { Access } from '../broker/acl/access.ts'
+import type { RequestAuth } from '../broker/acl/request-auth.ts'
 import type { NodeReport } from '../cli/dev/readiness.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { passwordWarning } from '../config/stored-password.ts'
@@ -14,7 +14,7 @@ export function warnAtStart(warnings: readonly string[], logger: Logger): void {
 }
 
 /** Call it once the node knows its users. */
-export function warnOfPassword({ node }: NodeConfig, access: Access, logger: Logger): void {
+export function warnOfPassword({ node }: NodeConfig, access: RequestAuth, logger: Logger): void {
   const { passwordText } = node.security
   const user = access.defaultUser
   if (passwordText === undefined || user === null || !user.isOn) return

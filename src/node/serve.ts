@@ -14,10 +14,10 @@ import { machineMemory } from '../config/memory-plan.ts'
 import { measureShards } from '../control/shard-metrics.ts'
 import { setKeySecret } from '../machine/keys/key-settings.ts'
 import { Descriptors } from '../server/descriptors.ts'
-import { GrpcDoor } from '../server/grpc/server.ts'
+import { GrpcServer } from '../server/grpc/server.ts'
 import { prometheusText } from '../server/http/prometheus.ts'
-import { HttpDoor } from '../server/http/server.ts'
-import { RESP_LIMITS, RespDoor } from '../server/resp/server.ts'
+import { HttpServer } from '../server/http/server.ts'
+import { RESP_LIMITS, RespServer } from '../server/resp/server.ts'
 import { NodeDisk } from '../storage/node-disk.ts'
 import { EXIT_OPERATIONAL, exitWith, handleUncaught } from '../system/exit.ts'
 import { makeLog, type SystemLog, silenceGrpc } from '../system/log.ts'
@@ -28,7 +28,7 @@ import { describeListener } from '../system/processes.ts'
 import { onceRunnerIsGone } from '../system/runner.ts'
 import { openTracer, type SystemTracer } from '../system/tracer.ts'
 import type { Address, SlotMap } from '../topology/slot-map.ts'
-import { PeerDoor } from '../transport/server.ts'
+import { PeerTransport } from '../transport/server.ts'
 import { type Node, startNode } from './node.ts'
 import { onceJoined } from './serve-join.ts'
 import { warnAtStart, warnOfPassword } from './serve-warnings.ts'
@@ -129,7 +129,7 @@ export function serveNode({ config, settings, warnings }: LoadedConfig): void {
 /** Starts the node, and opens its doors. */
 function runNode(config: NodeConfig, parts: ProcessParts, opened: (node: Node) => void): void {
   const { log, metrics, descriptors, tls, ownProcess } = parts
-  let peerDoor: PeerDoor | null = null
+  let peerDoor: PeerTransport | null = null
   // Until the node has started, there is nothing to stop in order.
   let dismissed = (code: number, reason: string): void => exitWith(log, code, reason)
   let stop: Stop = () => {}
@@ -149,7 +149,7 @@ function runNode(config: NodeConfig, parts: ProcessParts, opened: (node: Node) =
       exit: (code, reason) => exitWith(log, code, reason),
       dismissed: (code, reason) => dismissed(code, reason),
       network: (listener, identity) => {
-        peerDoor = new PeerDoor({
+        peerDoor = new PeerTransport({
           listener,
           identity,
           listen: config.node.peer.listen,
@@ -221,7 +221,7 @@ function reportUntilReady(
 function makeDoors(
   config: NodeConfig,
   node: Node,
-  peerDoor: PeerDoor,
+  peerDoor: PeerTransport,
   metrics: Metrics,
   log: SystemLog,
   descriptors: Descriptors,
@@ -230,14 +230,14 @@ function makeDoors(
   const { logger } = log
   const { resp, grpc, peer, admin, name } = config.node
   const broker: Broker = node.broker
-  const adminDoor = new HttpDoor({
+  const adminDoor = new HttpServer({
     listen: admin.listen,
     metrics,
     logger,
     ready: () => node.ready(),
     canStop: () => node.canStop(),
     leads: done => node.leads(done),
-    ailments: () => [...node.ailments(), ...tls.ailments()],
+    warnings: () => [...node.warnings(), ...tls.warnings()],
     topology: () => topologyOf(node.map(), broker),
     broker: broker,
     connectionsMax: descriptors.httpMax,
@@ -254,7 +254,7 @@ function makeDoors(
   })
   const { replicaPortOffset, sentinelPortOffset, limits } = config.cluster
   const { sessionOutputBytesMax } = limits
-  const respDoor = new RespDoor(broker, {
+  const respDoor = new RespServer(broker, {
     ...resp.listen,
     replicaPort: replicaPortOffset === 0 ? null : resp.listen.port + replicaPortOffset,
     sentinelPort: sentinelPortOffset === 0 ? null : resp.listen.port + sentinelPortOffset,
@@ -265,7 +265,7 @@ function makeDoors(
     descriptors,
     tls: tls.clients,
   })
-  const grpcDoor = new GrpcDoor(broker, {
+  const grpcDoor = new GrpcServer(broker, {
     ...grpc.listen,
     nodeName: name,
     logger,

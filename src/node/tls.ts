@@ -7,16 +7,16 @@ import type { Descriptors } from '../server/descriptors.ts'
 import type { CertificatePaths } from '../tls/certificate.ts'
 import { CertificateFiles, measureExpiry } from '../tls/certificate-files.ts'
 import { ClientTls } from '../tls/client-tls.ts'
-import type { Lock } from '../transport/lock.ts'
+import type { PeerAuth } from '../transport/lock.ts'
 import { type OpenedLock, openLock } from '../transport/open-lock.ts'
 
 export type NodeTls = {
   /** Null: clients connect without TLS. */
   readonly clients: ClientTls | null
   /** Null: other nodes need not prove anything. */
-  readonly peers: Lock | null
+  readonly peers: PeerAuth | null
   /** What operators should know, one sentence each. */
-  ailments(): readonly string[]
+  warnings(): readonly string[]
 }
 
 /** @throws OperationalError CONFIG when a secret or a file cannot be used */
@@ -50,6 +50,6 @@ export function openTls(
   return {
     clients,
     peers: peers?.lock ?? null,
-    ailments: () => [...opened.flatMap(files => files.ailments), ...(peers?.ailments() ?? [])],
+    warnings: () => [...opened.flatMap(files => files.warnings), ...(peers?.warnings() ?? [])],
   }
 }

@@ -14,7 +14,7 @@ export function userStoreOf(
   const changes = new UserChanges({
     ...ports,
     users: () => meta.users,
-    tell: command => replicas.tellMetaLeader(command),
+    sendToLeader: command => replicas.tellMetaLeader(command),
   })
   meta.observer = changes
   return {

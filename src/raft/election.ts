@@ -35,8 +35,9 @@ export function hup(core: Core, isTransfer: boolean): void {
 /** Advances the election timer of a follower or candidate by one tick. */
 export function tickElection(core: Core, isReluctant: boolean, stretch: number): void {
   core.electionElapsed += 1
-  const patience = core.electionTimeout * stretch + (isReluctant ? core.options.electionTicks : 0)
-  if (core.electionElapsed < patience || !core.promotable) return
+  const timeoutTicks =
+    core.electionTimeout * stretch + (isReluctant ? core.options.electionTicks : 0)
+  if (core.electionElapsed < timeoutTicks || !core.promotable) return
   core.electionElapsed = 0
   hup(core, false)
 }

@@ -176,7 +176,7 @@ export class Raft {
    * Handles a heartbeat without context, if this node follows `from` in `term` and has the entry at `commit`. The
    * answer to the leader is up to the host. @returns false: nothing was done, it must be stepped
    */
-  hearsOnly(from: NodeId, term: Term, commit: Index): boolean {
+  tryIdleHeartbeat(from: NodeId, term: Term, commit: Index): boolean {
     const core = this.#core
     const isKnown = core.role === 'follower' && core.leader === from && core.term === term
     if (!isKnown || commit > core.log.lastIndex) return false

@@ -13,7 +13,7 @@ import { readingProcesses } from '../system/ports.ts'
 import { readEntries } from './log-reader.ts'
 import { lossesOf, printSurvey } from './report.ts'
 import { openStopped, type StoppedDirectory } from './stopped-directory.ts'
-import { type SkippedEntry, type Survey, survey } from './survey.ts'
+import { type RecoverySurvey, type SkippedEntry, survey } from './survey.ts'
 import { bytesNeeded, writeDirectories } from './writer.ts'
 
 /** Exit code: the cluster needs a recovery. */
@@ -133,7 +133,10 @@ async function write(
 }
 
 /** Finds the entry that is to be skipped, and the commands in it. */
-async function dataOf({ shards }: Survey, { shard, index }: SkippedEntry): Promise<Uint8Array> {
+async function dataOf(
+  { shards }: RecoverySurvey,
+  { shard, index }: SkippedEntry,
+): Promise<Uint8Array> {
   const refuse = (text: string): never => {
     throw new OperationalError('CONFIG', `--skip ${shard}/${index}: ${text}`)
   }
@@ -151,7 +154,7 @@ async function dataOf({ shards }: Survey, { shard, index }: SkippedEntry): Promi
     : refuse('that entry has no commands')
 }
 
-function refuseShortage({ meta, shards }: Survey, directory: string): void {
+function refuseShortage({ meta, shards }: RecoverySurvey, directory: string): void {
   const needed = bytesNeeded(shards, meta.map.nodes.size)
   const free = disk.freeBytes(directory)
   if (needed <= free) return
@@ -163,7 +166,7 @@ function inMiB(bytes: number): string {
   return `${Math.ceil(bytes / 2 ** 20)} MiB`
 }
 
-function nextSteps({ meta }: Survey, out: string, losses: readonly string[]): string {
+function nextSteps({ meta }: RecoverySurvey, out: string, losses: readonly string[]): string {
   const { clusterId, nodes } = meta.map
   return [
     `The new cluster ${clusterId} is in ${out}.`,

@@ -1,10 +1,13 @@
 // The results of a survey as text: for the terminal, and for the notice of the new cluster.
 
 import { META_SHARD, type ShardId } from '../base/types.ts'
-import type { ShardCopy, ShardFinding, SkippedEntry, Survey } from './survey.ts'
+import type { RecoverySurvey, ShardCopy, ShardFinding, SkippedEntry } from './survey.ts'
 
 /** What a cluster that is restored from the best copies may lack, one sentence each. */
-export function lossesOf({ shards }: Survey, skipped: SkippedEntry | null): readonly string[] {
+export function lossesOf(
+  { shards }: RecoverySurvey,
+  skipped: SkippedEntry | null,
+): readonly string[] {
   const losses = shards
     .filter(({ isServed }) => !isServed)
     .map(finding => `${nameOf(finding.shard)}: ${lossOf(finding)}`)
@@ -21,7 +24,7 @@ function lossOf({ shard, copies, newest, lost }: ShardFinding): string {
   return `${since} may be missing${lost === 0 ? '' : `, ${lost} acknowledged entries are`}`
 }
 
-export function printSurvey({ meta, shards }: Survey): string {
+export function printSurvey({ meta, shards }: RecoverySurvey): string {
   const { clusterId, nodes } = meta.map
   const lines = [`cluster ${clusterId}, ${nodes.size} nodes, ${shards.length - 1} shards`]
   if (meta.users.rows.size > 0) lines.push(`users: ${[...meta.users.rows.keys()].join(', ')}`)

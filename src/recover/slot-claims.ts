@@ -15,7 +15,7 @@ import { luaPort } from '../system/lua.ts'
 import { systemRandom } from '../system/ports.ts'
 import type { SlotOwners } from '../topology/meta-machine.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
-import { replay, type SkippedEntry, type Survey } from './survey.ts'
+import { type RecoverySurvey, replay, type SkippedEntry } from './survey.ts'
 
 /**
  * Builds the state of one shard after the other in memory, and compares their claims.
@@ -24,7 +24,7 @@ import { replay, type SkippedEntry, type Survey } from './survey.ts'
  * @throws OperationalError CORRUPT when an entry cannot be applied
  */
 export async function slotOwnersOf(
-  { meta: { map }, shards }: Survey,
+  { meta: { map }, shards }: RecoverySurvey,
   skipped: SkippedEntry | null,
 ): Promise<SlotOwners | null> {
   if (map.level < ELASTIC_LEVEL || (map.lastMove === 0 && shards[0]?.isServed === true)) return null

@@ -26,7 +26,7 @@ import type { StateMachine } from '../replica/ports.ts'
 import type { ShardLog } from '../storage/shard-log.ts'
 import type { Damage } from '../storage/shard-state.ts'
 import { MetaMachine } from '../topology/meta-machine.ts'
-import type { Replicas, ShardRecord } from '../topology/slot-map.ts'
+import type { ReplicaSet, ShardRecord } from '../topology/slot-map.ts'
 import { entriesOf, readEntries, stateOf } from './log-reader.ts'
 import type { StoppedDirectory } from './stopped-directory.ts'
 
@@ -63,7 +63,7 @@ export type ShardFinding = {
   readonly lost: number
 }
 
-export type Survey = {
+export type RecoverySurvey = {
   /** Hash of the settings that all nodes agree on. */
   readonly cluster: string
   /** Of any directory, for what never changes in it. Null: none has one. */
@@ -84,7 +84,7 @@ export type SkippedEntry = { readonly shard: ShardId; readonly index: Index }
 export async function survey(
   directories: readonly StoppedDirectory[],
   skipped: SkippedEntry | null,
-): Promise<Survey> {
+): Promise<RecoverySurvey> {
   const cluster = clusterOf(directories)
   const copies = copiesOf(directories, META_SHARD)
   const machines = new Map<ShardCopy, MetaMachine>()
@@ -178,7 +178,7 @@ export async function replay<R>(
       if (skipped?.shard === shard && skipped.index === index) continue
       try {
         machine.begin(bufferOf(data), index, null, term)
-        for (let isDone = false; !isDone; ) isDone = machine.goOn(Number.MAX_SAFE_INTEGER)
+        for (let isDone = false; !isDone; ) isDone = machine.resume(Number.MAX_SAFE_INTEGER)
       } catch (error) {
         const name = shard === META_SHARD ? 'the meta shard' : `shard ${shard}`
         const text = `entry ${index} of ${name} cannot be applied: slotcast recover apply --skip ${shard}/${index}`
@@ -279,7 +279,7 @@ async function findingOf(
 /** The sets of voters that may have to agree: those of the committed configuration of `copy`, and of each later one. */
 async function voterSetsOf(
   { log, snapshot }: ShardCopy,
-  founders: Replicas,
+  founders: ReplicaSet,
 ): Promise<readonly (readonly ReplicaId[])[]> {
   let conf = snapshot?.conf ?? plainConf(founders.voters, founders.learners)
   let confs = [conf]

@@ -22,7 +22,7 @@ import type { MetaMachine, SlotOwners } from '../topology/meta-machine.ts'
 import type { Recovery } from '../topology/slot-map.ts'
 import { entriesOf, stateOf } from './log-reader.ts'
 import { slotOwnersOf } from './slot-claims.ts'
-import type { ShardFinding, SkippedEntry, Survey } from './survey.ts'
+import type { RecoverySurvey, ShardFinding, SkippedEntry } from './survey.ts'
 
 const SEGMENT_BYTES = 16 * 1024 * 1024
 const CHUNK_BYTES = 4 * 1024 * 1024
@@ -59,7 +59,7 @@ class TransferDisk extends NodeDisk {
  * @throws DiskError
  */
 export async function writeDirectories(
-  survey: Survey,
+  survey: RecoverySurvey,
   parent: string,
   recovery: Recovery,
   skipped: SkippedEntry | null,

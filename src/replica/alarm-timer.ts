@@ -6,7 +6,7 @@
 import type { Argv } from '../base/argv.ts'
 import type { Clock, Timer } from '../base/clock.ts'
 import type { Ms, Term } from '../base/types.ts'
-import type { AlarmClock, Requester } from './ports.ts'
+import type { MachineAlarms, Requester } from './ports.ts'
 
 /** The longest sleep: the cluster's time may jump meanwhile. */
 const SLEEP_MAX: Ms = 1_000
@@ -20,13 +20,13 @@ export interface AlarmHost<R> {
   /** Whether an entry is applied in part, or memory has no room for the garbage of moving entries. */
   mustWait(): boolean
   /** Proposes `commands`, which may be none, and tries the waiters that the ring has woken. */
-  rang(requester: Requester<R>, commands: readonly Argv[]): void
+  onFired(requester: Requester<R>, commands: readonly Argv[]): void
 }
 
 export class AlarmTimer<R> implements Requester<R> {
   readonly closed = false
   readonly #clock: Clock
-  readonly #alarms: AlarmClock
+  readonly #alarms: MachineAlarms
   readonly #host: AlarmHost<R>
   #timer: Timer | null = null
   /** The alarm for which `#timer` runs, Unix ms. */
@@ -34,14 +34,14 @@ export class AlarmTimer<R> implements Requester<R> {
   /** Commands without an answer. */
   #open = 0
 
-  constructor(clock: Clock, alarms: AlarmClock, host: AlarmHost<R>) {
+  constructor(clock: Clock, alarms: MachineAlarms, host: AlarmHost<R>) {
     this.#clock = clock
     this.#alarms = alarms
     this.#host = host
   }
 
   /** The alarms or the leadership may have changed. */
-  look(): void {
+  reschedule(): void {
     const { next } = this.#alarms
     if (next === Number.POSITIVE_INFINITY || this.#open > 0) return
     const term = this.#host.leadsIn()
@@ -51,24 +51,24 @@ export class AlarmTimer<R> implements Requester<R> {
     this.stop()
     this.#setFor = at
     const delay = Math.min(Math.max(PAUSE_MS, Math.ceil(at - now)), SLEEP_MAX)
-    this.#timer = this.#clock.after(delay, () => this.#ring())
+    this.#timer = this.#clock.after(delay, () => this.#fire())
   }
 
-  #ring(): void {
+  #fire(): void {
     this.#timer = null
     this.#setFor = Number.POSITIVE_INFINITY
     const term = this.#host.leadsIn()
     if (term !== 0 && !this.#host.mustWait()) {
-      const commands = this.#alarms.ring(this.#clock.now(), term)
+      const commands = this.#alarms.fireDue(this.#clock.now(), term)
       this.#open = commands.length
-      this.#host.rang(this, commands)
+      this.#host.onFired(this, commands)
     }
-    this.look()
+    this.reschedule()
   }
 
   answer(): void {
     this.#open -= 1
-    this.look()
+    this.reschedule()
   }
 
   fail(): void {

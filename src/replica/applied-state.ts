@@ -64,8 +64,8 @@ export class AppliedState<R> {
   }
 
   /** Whether entry `index` is applied in part only. */
-  get isAmid(): boolean {
-    return this.#applier.isAmid
+  get isApplying(): boolean {
+    return this.#applier.isApplying
   }
 
   /** Payload bytes applied since the state was last written as a snapshot. */

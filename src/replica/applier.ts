@@ -4,7 +4,7 @@
 // other shards and the sockets of this node do not wait: the rest of the entry is applied in later turns.
 
 import type { Clock } from '../base/clock.ts'
-import { vital } from '../base/faults.ts'
+import { fatal } from '../base/faults.ts'
 import type { Index, Ms, ShardId } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
 import type { Entry, Message } from '../raft/message.ts'
@@ -57,7 +57,7 @@ export class Applier<R> {
   }
 
   /** Whether an entry is applied in part: then the state is that of no index. */
-  get isAmid(): boolean {
+  get isApplying(): boolean {
     return this.#open !== null
   }
 
@@ -82,7 +82,7 @@ export class Applier<R> {
     this.#run(() => true)
   }
 
-  #run(mayGoOn: () => boolean): boolean {
+  #run(hasTime: () => boolean): boolean {
     for (let work = this.#work[0]; work !== undefined; work = this.#work[0]) {
       while (this.#nextEntry < work.entries.length) {
         const entry = work.entries[this.#nextEntry] as Entry
@@ -90,28 +90,28 @@ export class Applier<R> {
           this.#nextEntry += 1
           this.#host.applied(entry.index)
         }
-        if (this.#nextEntry < work.entries.length && !mayGoOn()) return false
+        if (this.#nextEntry < work.entries.length && !hasTime()) return false
       }
       this.#nextEntry = 0
       this.#work.shift()
       for (const response of work.responses) this.#host.respond(response)
-      if (this.#work.length > 0 && !mayGoOn()) return false
+      if (this.#work.length > 0 && !hasTime()) return false
     }
     return true
   }
 
-  /** `#goOn` with errors that name the entry, because it may end the node again at each start. */
+  /** `#resume` with errors that name the entry, because it may end the node again at each start. */
   #advance(entry: Entry): boolean {
     try {
-      return this.#goOn(entry)
+      return this.#resume(entry)
     } catch (error) {
       const name = `${this.#host.shard}/${entry.index}`
-      throw vital(error, `entry ${name} of the log cannot be applied (docs/recovery.md)`)
+      throw fatal(error, `entry ${name} of the log cannot be applied (docs/recovery.md)`)
     }
   }
 
   /** Applies the next commands of `entry`. @returns whether it is done */
-  #goOn(entry: Entry): boolean {
+  #resume(entry: Entry): boolean {
     if (this.#open === null) {
       const next = this.#host.begin(entry)
       if (next === null) return true
@@ -119,7 +119,7 @@ export class Applier<R> {
       this.#open = { batch, outcomes: batch === null ? null : [] }
       this.#machine.begin(payload, entry.index, this.#open.outcomes, entry.term)
     }
-    if (!this.#machine.goOn(Math.max(1, this.#msMax * COMMANDS_A_MS))) return false
+    if (!this.#machine.resume(Math.max(1, this.#msMax * COMMANDS_A_MS))) return false
     const { batch, outcomes } = this.#open
     this.#open = null
     if (batch !== null && outcomes !== null) this.#host.settle(batch, outcomes)

@@ -51,7 +51,7 @@ export function reached<R>({ requesters, tags }: SealedBatch<R>, stage: 'commit'
   for (let i = 0; i < tags.length; i += 1) requesters[i]?.reaches?.(tags[i] as number, stage)
 }
 
-export class Batch<R> {
+export class ProposalBatch<R> {
   #scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
   /** Bytes of the scratch buffer that are taken, the header's included. */
   #used = PAYLOAD_HEADER_BYTES

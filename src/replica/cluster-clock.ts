@@ -29,7 +29,7 @@ export interface PeerClocks {
   /** The wall clock of this machine, which peers are told. */
   wall(): Ms
   /** @param wall the wall clock of `peer` when it sent its message */
-  heard(peer: NodeId, wall: Ms): void
+  onPeerClock(peer: NodeId, wall: Ms): void
 }
 
 export class ClusterClock implements Clock, PeerClocks {
@@ -88,7 +88,7 @@ export class ClusterClock implements Clock, PeerClocks {
     return this.#clock.now()
   }
 
-  heard(peer: NodeId, wall: Ms): void {
+  onPeerClock(peer: NodeId, wall: Ms): void {
     const readings = this.#readings.get(peer) ?? []
     this.#readings.set(peer, readings)
     readings.push(wall - this.#clock.monotonic())

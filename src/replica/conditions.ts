@@ -70,7 +70,7 @@ export class Conditions {
   /** What peers told. */
   readonly #peers = new Map<NodeId, Condition>()
   #own: Condition = 'fit'
-  #told: Condition = 'fit'
+  #announced: Condition = 'fit'
   /** Number of the write that was in flight at the last tick; 0: none. */
   #write = 0
   /** Ticks in a row at which that write was in flight, but for the first. */
@@ -108,18 +108,18 @@ export class Conditions {
    * What peers are told: they hear `slow` earlier than this node acts on it. If all disks are equally slow, no node
    * then passes for a fitter one only because it notices a little later.
    */
-  get told(): Condition {
-    return this.#told
+  get announced(): Condition {
+    return this.#announced
   }
 
   /** The problems of this node, and since when it has them (Unix ms). */
-  get ailments(): readonly { readonly what: string; readonly since: Ms }[] {
+  get warnings(): readonly { readonly what: string; readonly since: Ms }[] {
     return [...this.#episodes]
       .filter(([, { isOver }]) => !isOver)
       .map(([problem, { since }]) => ({ what: WORDS[problem], since }))
   }
 
-  heard(peer: NodeId, condition: Condition): void {
+  onPeerCondition(peer: NodeId, condition: Condition): void {
     this.#peers.set(peer, condition)
   }
 
@@ -158,8 +158,8 @@ export class Conditions {
     this.#own = CONDITIONS.findLast(each => this.#has(each)) ?? 'fit'
     const half = this.#limitTicks / 2
     const told = this.#shut > half ? 'shut' : this.#lost > half ? 'slow' : this.#own
-    const isNews = told !== this.#told
-    this.#told = told
+    const isNews = told !== this.#announced
+    this.#announced = told
     return isNews
   }
 

@@ -11,7 +11,7 @@ import type { Reads } from './reads.ts'
 
 export class DeposedLeader<R> {
   readonly #clock: Clock
-  readonly #patience: Ms
+  readonly #leaderTimeoutMs: Ms
   readonly #buffer: ProposalBuffer<R>
   readonly #proposals: Proposals<R>
   readonly #reads: Reads<R>
@@ -20,19 +20,19 @@ export class DeposedLeader<R> {
   #timer: Timer | null = null
 
   /**
-   * @param patience how long the next leader may be unknown before clients are told
+   * @param leaderTimeoutMs how long the next leader may be unknown before clients are told
    * @param gaveUp   is called after that time
    */
   constructor(
     clock: Clock,
-    patience: Ms,
+    leaderTimeoutMs: Ms,
     buffer: ProposalBuffer<R>,
     proposals: Proposals<R>,
     reads: Reads<R>,
     gaveUp: () => void,
   ) {
     this.#clock = clock
-    this.#patience = patience
+    this.#leaderTimeoutMs = leaderTimeoutMs
     this.#buffer = buffer
     this.#proposals = proposals
     this.#reads = reads
@@ -43,7 +43,7 @@ export class DeposedLeader<R> {
   begin(term: Term): void {
     this.#buffer.orphan()
     this.#timer?.cancel()
-    this.#timer = this.#clock.after(this.#patience, () => {
+    this.#timer = this.#clock.after(this.#leaderTimeoutMs, () => {
       this.#timer = null
       this.leaderKnown(false)
       this.#gaveUp()

@@ -10,11 +10,11 @@ import type { Index, Ms } from '../base/types.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { Host } from './loop/host.ts'
 import type { FailureReason } from './ports.ts'
-import { contextOf, type Read } from './reads.ts'
+import { contextOf, type PendingRead } from './reads.ts'
 
 type Round<R> = {
   readonly id: number
-  readonly reads: readonly Read<R>[]
+  readonly reads: readonly PendingRead<R>[]
   /** How many of them have left. */
   taken: number
   /** When its first read came. Monotonic. */
@@ -34,7 +34,7 @@ const CHECK_EVERY = 0.1
 /** How long after the loss of a leader reads wait for the next one. A planned handover takes less. */
 const HANDOVER = 0.25
 /** How long reads wait for a follower that has a leader. */
-const PATIENCE = 3
+const READ_TIMEOUT = 3
 
 export class FollowerReads<R> {
   readonly #host: Pick<Host, 'clock' | 'random' | 'schedule'>
@@ -43,7 +43,7 @@ export class FollowerReads<R> {
   /** Oldest first. Only the last one may lack its index. */
   #rounds: Round<R>[] = []
   /** Reads without a round. */
-  #fresh: Read<R>[] = []
+  #fresh: PendingRead<R>[] = []
   /** When the first of them came. Monotonic. */
   #freshSince: Ms = 0
   /** Negative and falling, whereas the ids of a leader's own rounds (reads.ts) are positive. 0: there was none. */
@@ -83,7 +83,7 @@ export class FollowerReads<R> {
     return first !== undefined && first.index !== null && first.index <= applied ? first : null
   }
 
-  add(read: Read<R>): void {
+  add(read: PendingRead<R>): void {
     if (this.#fresh.length === 0) this.#freshSince = this.#host.clock.monotonic()
     this.#fresh.push(read)
     this.size += 1
@@ -111,7 +111,7 @@ export class FollowerReads<R> {
       for (const round of this.#rounds) round.index = AS_IT_IS
       return
     }
-    if (isCheckDue) this.#giveUp(now - PATIENCE * this.#electionMs)
+    if (isCheckDue) this.#giveUp(now - READ_TIMEOUT * this.#electionMs)
     const last = this.#rounds.at(-1)
     // All reads of a round came before its first request, so the answer to any of its requests will do.
     if (this.#mayBegin) this.#ask(this.#begin())
@@ -170,12 +170,12 @@ export class FollowerReads<R> {
   }
 
   /** Removes the next read. Call it only if `hasServable`. */
-  take(): Read<R> {
+  take(): PendingRead<R> {
     const first = this.#rounds[0] as Round<R>
     first.taken += 1
     if (first.taken === first.reads.length) this.#rounds.shift()
     this.size -= 1
-    return first.reads[first.taken - 1] as Read<R>
+    return first.reads[first.taken - 1] as PendingRead<R>
   }
 
   /** The replica stops, or cannot be trusted any more. */
@@ -186,7 +186,7 @@ export class FollowerReads<R> {
     this.#fail(open, 'moved')
   }
 
-  #fail(reads: readonly Read<R>[], why: FailureReason): void {
+  #fail(reads: readonly PendingRead<R>[], why: FailureReason): void {
     this.size -= reads.length
     for (const { requester, tag } of reads) requester.fail(tag, why)
   }

@@ -12,7 +12,7 @@ export class LeaderTasks<R> implements Requester<R> {
   /** A command is in flight. */
   #open = false
   /** The machine may have something due. */
-  #look = false
+  #mayBeDue = false
   /** A task was done, so the next one may be due. It does not wait for a tick. */
   hasMore = false
 
@@ -22,30 +22,30 @@ export class LeaderTasks<R> implements Requester<R> {
 
   /** Whether it is time to ask the machine. */
   get mayAsk(): boolean {
-    return this.#look && !this.#open
+    return this.#mayBeDue && !this.#open
   }
 
   tick(): void {
-    this.#look = true
+    this.#mayBeDue = true
   }
 
   /** Nothing is due before the next tick. */
   rest(): void {
-    this.#look = false
+    this.#mayBeDue = false
     this.hasMore = false
   }
 
   /** A command is proposed. @returns its requester */
   begin(): Requester<R> {
     this.#open = true
-    this.#look = false
+    this.#mayBeDue = false
     this.hasMore = false
     return this
   }
 
   answer(): void {
     this.#open = false
-    this.#look = true
+    this.#mayBeDue = true
     this.hasMore = true
     this.#host.schedule()
   }

@@ -30,7 +30,7 @@ export class Leaders {
     // A leader's announcement may come before its messages to the replica here.
     if (known !== undefined && known.term > term) return
     this.#change(shard, leader, term)
-    this.#tell()
+    this.#notify()
   }
 
   /** `leader` announces that it leads `shard` in `term`. */
@@ -42,7 +42,7 @@ export class Leaders {
     )
       return
     this.#change(shard, leader, term)
-    this.#tell()
+    this.#notify()
   }
 
   /** The process of `node` is gone. It leads nothing until it announces so again. */
@@ -53,7 +53,7 @@ export class Leaders {
       this.#change(shard, NO_NODE, term, true)
       changed = true
     }
-    if (changed) this.#tell()
+    if (changed) this.#notify()
   }
 
   /** @returns removes the listener */
@@ -67,7 +67,7 @@ export class Leaders {
     this.#each(shard, leader, term, isGone)
   }
 
-  #tell(): void {
+  #notify(): void {
     for (const listener of this.#listeners) listener()
   }
 }

@@ -72,7 +72,7 @@ export class Membership {
   }
 
   /** Makes the next step, if one is due. Call it between two turns, while the replica leads in `term`. */
-  look(wanted: Wanted): void {
+  reconcile(wanted: Wanted): void {
     const index = this.#settle()
     if (index === null) return
     const { conf } = this.raft

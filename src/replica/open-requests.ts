@@ -12,7 +12,7 @@
 import type { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
 import { bareKey } from '../base/database.ts'
-import { vital } from '../base/faults.ts'
+import { fatal } from '../base/faults.ts'
 import { fitsEntry } from '../base/multibulk.ts'
 import { payloadNow } from '../base/payload.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
@@ -31,10 +31,10 @@ import { DeposedLeader } from './deposed-leader.ts'
 import { LeaderTasks } from './leader-tasks.ts'
 import type { Leadership } from './leadership.ts'
 import type { Host } from './loop/host.ts'
-import type { MovedWait, Query, Refusal, Requester, StateMachine } from './ports.ts'
+import type { MovedWait, Query, ReplicaRefusal, Requester, StateMachine } from './ports.ts'
 import { ProposalBuffer } from './proposal-buffer.ts'
 import { Proposals } from './proposals.ts'
-import { type EarlierWrites, Queries } from './queries.ts'
+import { type EarlierWrites, ReplicaQueries } from './queries.ts'
 import type { Reads } from './reads.ts'
 import { PopWindows } from './redelivery/pop-windows.ts'
 import { UnansweredPops } from './redelivery/unanswered-pops.ts'
@@ -57,7 +57,7 @@ export class OpenRequests<R> {
   reads = 0
   /** The broker asks it before it proposes or reads. */
   readonly slots: SlotGate
-  readonly queries: Queries<R>
+  readonly queries: ReplicaQueries<R>
   /** Null: pops are not redelivered. */
   readonly pops: UnansweredPops | null = null
   readonly #host: Host
@@ -83,7 +83,7 @@ export class OpenRequests<R> {
     machine: StateMachine<R>,
     raft: Raft,
     leadership: Leadership,
-    isAmid: () => boolean = () => false,
+    isApplying: () => boolean = () => false,
   ) {
     const { clock } = host
     const blocking = machine.blocking ?? null
@@ -103,7 +103,7 @@ export class OpenRequests<R> {
     this.#retries = new Retries(this.#waiters, blocking, this.#buffer, key =>
       this.slots.servesKey(key),
     )
-    this.queries = new Queries(host, options, raft, this.#waiters, this.slots)
+    this.queries = new ReplicaQueries(host, options, raft, this.#waiters, this.slots)
     this.#reads = this.queries.rounds
     this.#putBacks = new PutBacks(blocking)
     if (options.redeliversPops && blocking !== null) {
@@ -118,8 +118,8 @@ export class OpenRequests<R> {
         ? null
         : new AlarmTimer(clock, machine.alarms, {
             leadsIn: () => (leadership.isOurs && !this.#isStopped ? leadership.term : 0),
-            mustWait: () => isAmid() || machine.grants?.isFlooded() === true,
-            rang: (requester, commands) => this.#rang(requester, commands),
+            mustWait: () => isApplying() || machine.grants?.isFlooded() === true,
+            onFired: (requester, commands) => this.#onAlarmsFired(requester, commands),
           })
     this.#deposed = new DeposedLeader(
       clock,
@@ -150,7 +150,7 @@ export class OpenRequests<R> {
     argv: Argv,
     producer: ProducerMark | null,
     grows: boolean,
-  ): Refusal | null {
+  ): ReplicaRefusal | null {
     if (!this.#leadership.isOurs || this.#isStopped) return 'not-leader'
     if (!fitsEntry(argv)) return 'too-large'
     if (grows && this.#host.diskFull) return 'disk-full'
@@ -162,7 +162,7 @@ export class OpenRequests<R> {
       this.#retries.follow(argv)
     } catch (error) {
       // Half a command may stand in the batch.
-      throw vital(error)
+      throw fatal(error)
     }
     this.#gathered()
     return null
@@ -207,7 +207,7 @@ export class OpenRequests<R> {
     tag: number,
     query: Query<R>,
     afterWrites: boolean,
-  ): Refusal | null {
+  ): ReplicaRefusal | null {
     if (!this.#leadership.isOurs || this.#isStopped) return 'not-leader'
     this.reads += 1
     this.#host.schedule()
@@ -215,7 +215,7 @@ export class OpenRequests<R> {
   }
 
   /** Takes a read of a follower's copy. It is stale only if there is no leader. */
-  readStale(requester: Requester<R>, tag: number, query: Query<R>): Refusal | null {
+  readStale(requester: Requester<R>, tag: number, query: Query<R>): ReplicaRefusal | null {
     return this.#isStopped ? 'not-leader' : this.queries.addAtFollower(requester, tag, query)
   }
 
@@ -264,7 +264,7 @@ export class OpenRequests<R> {
   // ── called for slot moves ───────────────────────────────────────────────────
 
   /** The commands that were taken become an entry without waiting for others. */
-  hurry(): void {
+  sealNow(): void {
     this.#buffer.seal()
     this.#linger.end()
     this.#host.schedule()
@@ -327,7 +327,7 @@ export class OpenRequests<R> {
     else this.#buffer.add(this.#leaderTasks.begin(), 0, argv, null)
   }
 
-  #rang(requester: Requester<R>, commands: readonly Argv[]): void {
+  #onAlarmsFired(requester: Requester<R>, commands: readonly Argv[]): void {
     for (const argv of commands) this.#buffer.add(requester, 0, argv, null)
     this.#retry()
   }
@@ -411,7 +411,7 @@ export class OpenRequests<R> {
   applied(): void {
     this.#putBack()
     this.#retry()
-    this.#alarms?.look()
+    this.#alarms?.reschedule()
   }
 
   /** Nothing was applied: tries the waiters that are left from the turn before. */
@@ -481,8 +481,8 @@ export class OpenRequests<R> {
     }
     const { clock } = this.#host
     const until = clock.monotonic() + this.#options.applyMsMax
-    const mayGoOn = (): boolean => clock.monotonic() < until
-    if (this.#retries.run(clock.now(), this.#leadership.isOurs, mayGoOn)) this.#host.schedule()
+    const hasTime = (): boolean => clock.monotonic() < until
+    if (this.#retries.run(clock.now(), this.#leadership.isOurs, hasTime)) this.#host.schedule()
     this.#gathered()
   }
 

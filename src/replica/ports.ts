@@ -34,15 +34,15 @@ export interface SnapshotWriter {
  */
 export interface StateMachine<R> {
   /**
-   * Begins to apply an entry. `goOn` runs its commands in order.
+   * Begins to apply an entry. `resume` runs its commands in order.
    *
    * @param payload   the entry's data (base/payload.ts); the machine copies what it keeps
    * @param outcomes  gets one outcome for each command; null where nobody waits for replies
    */
   begin(payload: Buffer, index: Index, outcomes: (R | Wait)[] | null, term: Term): void
   /** Runs about `most` commands of the entry. @returns whether it is done */
-  goOn(most: number): boolean
-  /** `goOn` will not be called any more. */
+  resume(most: number): boolean
+  /** `resume` will not be called any more. */
   abandon?(): void
   /** A running hash over everything applied: equal index, equal digest, on every node. */
   digest(): number
@@ -56,13 +56,13 @@ export interface StateMachine<R> {
   /** Whether a key has expired by `now`, and is not removed yet. Absent: keys do not expire. */
   hasExpired?(now: Ms): boolean
   /** Absent: nothing happens by time, except in `leaderTask`. */
-  readonly alarms?: AlarmClock
+  readonly alarms?: MachineAlarms
   /** Bytes that one reply may take on this node; absent: it sets no bound. */
   replyBytesMax?(): number
   /** Absent or null: the memory that an entry takes has no bound. */
   readonly grants?: Grants | null
   /** Absent: no command ever answers `Wait`. */
-  readonly blocking?: Blocking<R>
+  readonly blocking?: BlockingCommands<R>
   /** Set by a replica that keeps unanswered pops. */
   popListener?: PopListener | null
   /** Absent: the machine has no slots. */
@@ -89,13 +89,13 @@ export type ReplyMark = {
 }
 
 /** What a machine has to do at certain times, for the leader. */
-export interface AlarmClock {
+export interface MachineAlarms {
   /** Unix ms of the earliest alarm; Infinity: none is set. */
   readonly next: Ms
-  /** Whether the leader of `term` should call `ring` at once. */
+  /** Whether the leader of `term` should call `fireDue` at once. */
   awaitsEntryOf(term: Term): boolean
   /** Handles some of the alarms that are due, and may wake waiters. @returns the commands to propose, in one entry */
-  ring(now: Ms, term: Term): readonly Argv[]
+  fireDue(now: Ms, term: Term): readonly Argv[]
 }
 
 /**
@@ -104,7 +104,7 @@ export interface AlarmClock {
  * A write that waits stands in a queue on each of its keys. The machine names the queue (`Wait.queue`);
  * a replica compares names and knows nothing of what they mean. Keys are qualified (base/database.ts).
  */
-export interface Blocking<R> {
+export interface BlockingCommands<R> {
   /** Keys (latin1) that changed since the last call in a way that may end a wait; `all`: any key may have. */
   takeReadyKeys(): readonly string[] | 'all'
   /** How many commands had run when `key`, one of those taken last, changed. Compares with `Wait.seen`. */
@@ -180,7 +180,7 @@ export interface Query<R> {
 }
 
 /** Why a replica does not take a request. */
-export type Refusal = 'not-leader' | 'overloaded' | 'disk-full' | 'too-large'
+export type ReplicaRefusal = 'not-leader' | 'overloaded' | 'disk-full' | 'too-large'
 
 /** A part of the snapshot at (index, term). */
 export type SnapshotChunk = {
@@ -241,7 +241,7 @@ export type ShardReport = {
 }
 
 /** How far a replica's log reaches, as it tells its peers. */
-export type Standing = {
+export type ReplicaLogState = {
   readonly shard: ShardId
   /** The replica's current term. */
   readonly term: Term
@@ -276,7 +276,7 @@ export type Envelope = {
   /** Shards that the sender leads. Sent on each change, and a few times a second. */
   readonly leads: readonly Lead[]
   /** The sender's replicas. Sent when the link comes up, and for shards without a leader. */
-  readonly standings: readonly Standing[]
+  readonly standings: readonly ReplicaLogState[]
   /** The identity of the sender, as `control` encodes it. Sent when the link comes up, otherwise empty. */
   readonly facts: Uint8Array
   /** Publications and subscriptions, as the broker encodes them. Empty: none. */

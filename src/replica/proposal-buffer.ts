@@ -9,7 +9,7 @@ import type { Argv } from '../base/argv.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Grants } from '../base/grant.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
-import { Batch, type SealedBatch } from './batch.ts'
+import { ProposalBatch, type SealedBatch } from './batch.ts'
 import type { Requester } from './ports.ts'
 import { failBatch } from './proposals.ts'
 
@@ -21,7 +21,7 @@ const FIRST_LEVEL: Header = { level: () => 1, stamp: () => 0 }
 export class ProposalBuffer<R> {
   readonly #clock: Pick<Clock, 'now'>
   /** Gathers commands. */
-  readonly #batch = new Batch<R>()
+  readonly #batch = new ProposalBatch<R>()
   /** Batches to be proposed, in order. */
   #sealed: SealedBatch<R>[] = []
   /** Payload bytes of `#sealed`. */

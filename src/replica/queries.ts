@@ -8,8 +8,8 @@ import type { Raft } from '../raft/raft.ts'
 import type { Waiters } from './blocking/waiters.ts'
 import { FollowerReads } from './follower-reads.ts'
 import type { Host } from './loop/host.ts'
-import type { Query, Refusal, Requester } from './ports.ts'
-import { idIn, type Read, Reads } from './reads.ts'
+import type { Query, ReplicaRefusal, Requester } from './ports.ts'
+import { idIn, type PendingRead, Reads } from './reads.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import type { SlotGate } from './slot-gate.ts'
 
@@ -24,7 +24,7 @@ const SLICE_MS: Ms = 20
  */
 export type EarlierWrites = { readonly firstTime: Ms; readonly lastIndex: Index }
 
-export class Queries<R> {
+export class ReplicaQueries<R> {
   readonly rounds = new Reads<R>()
   readonly follower: FollowerReads<R>
   readonly #waiters: Waiters<R>
@@ -59,14 +59,19 @@ export class Queries<R> {
   }
 
   /** Takes a linearizable read for the next round. */
-  add(requester: Requester<R>, tag: number, query: Query<R>, afterWrites: boolean): Refusal | null {
+  add(
+    requester: Requester<R>,
+    tag: number,
+    query: Query<R>,
+    afterWrites: boolean,
+  ): ReplicaRefusal | null {
     if (this.#isCrowded) return 'overloaded'
     this.rounds.add({ requester, tag, query }, afterWrites)
     return null
   }
 
   /** Takes a read of a follower's copy. If it waits for data, it is served when a change is applied here. */
-  addAtFollower(requester: Requester<R>, tag: number, query: Query<R>): Refusal | null {
+  addAtFollower(requester: Requester<R>, tag: number, query: Query<R>): ReplicaRefusal | null {
     if (this.#isCrowded) return 'overloaded'
     this.follower.add({ requester, tag, query })
     return null
@@ -100,7 +105,7 @@ export class Queries<R> {
         this.#isSliceOver = true
         return false
       }
-      const { requester, tag, query, isPostponed } = reads[i] as Read<R>
+      const { requester, tag, query, isPostponed } = reads[i] as PendingRead<R>
       if (earlier !== null && !isPostponed) {
         this.rounds.postpone(reads.slice(i), earlier.lastIndex)
         return true

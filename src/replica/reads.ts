@@ -9,7 +9,7 @@ import { assert } from '../base/assert.ts'
 import type { Index } from '../base/types.ts'
 import type { FailureReason, Query, Requester } from './ports.ts'
 
-export type Read<R> = {
+export type PendingRead<R> = {
   readonly requester: Requester<R>
   readonly tag: number
   readonly query: Query<R>
@@ -20,7 +20,7 @@ export type Read<R> = {
 type Round<R> = {
   /** From 1 on, rising by one; 0: the rest of rounds that were served in part; -1: postponed reads. */
   readonly id: number
-  readonly reads: Read<R>[]
+  readonly reads: PendingRead<R>[]
   /** The reads are served when this entry is applied. It covers the writes of their sessions and the read index. */
   index: Index
   /** Raft confirmed that this replica led when the round began. */
@@ -44,9 +44,9 @@ export class Reads<R> {
   /** Rounds that are not served yet, by rising id. Those that are confirmed come first. */
   #rounds: Round<R>[] = []
   /** Reads without a round. */
-  #fresh: Read<R>[] = []
+  #fresh: PendingRead<R>[] = []
   /** Reads without a round whose sessions have writes in flight. */
-  #afterWrites: Read<R>[] = []
+  #afterWrites: PendingRead<R>[] = []
   /** Id of the last round; 0: there was none. */
   #lastId = 0
 
@@ -72,7 +72,7 @@ export class Reads<R> {
     return size
   }
 
-  add(read: Read<R>, afterWrites: boolean): void {
+  add(read: PendingRead<R>, afterWrites: boolean): void {
     const list = afterWrites ? this.#afterWrites : this.#fresh
     list.push(read)
   }
@@ -111,10 +111,10 @@ export class Reads<R> {
   }
 
   /** Removes the reads that may be served now that `applied` is applied, in the order in which they came. */
-  takeServable(applied: Index): readonly Read<R>[] | null {
+  takeServable(applied: Index): readonly PendingRead<R>[] | null {
     let first = this.#rounds[0]
     if (first === undefined || !first.confirmed || first.index > applied) return null
-    const servable: Read<R>[] = []
+    const servable: PendingRead<R>[] = []
     while (first?.confirmed && first.index <= applied) {
       for (const read of first.reads) servable.push(read)
       this.#rounds.shift()
@@ -124,12 +124,12 @@ export class Reads<R> {
   }
 
   /** Takes back servable reads that were not answered. They are the first ones next time. */
-  giveBack(reads: Read<R>[]): void {
+  giveBack(reads: PendingRead<R>[]): void {
     this.#rounds.unshift({ id: 0, reads, index: 0, confirmed: true })
   }
 
   /** Takes back servable reads until `index` is applied. */
-  postpone(reads: Read<R>[], index: Index): void {
+  postpone(reads: PendingRead<R>[], index: Index): void {
     for (const read of reads) read.isPostponed = true
     this.#rounds.unshift({ id: -1, reads, index, confirmed: true })
   }

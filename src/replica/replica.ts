@@ -83,7 +83,7 @@ export class Replica<R> {
       machine,
       this.raft,
       this.#leadership,
-      () => this.isAmid,
+      () => this.isApplying,
     )
     const { raft, requests } = this
     const ports = { shard, machine, raft, log, clock: host.clock, requests }
@@ -138,8 +138,8 @@ export class Replica<R> {
   }
 
   /** Whether entry `applied` is applied in part only. */
-  get isAmid(): boolean {
-    return this.#state.isAmid
+  get isApplying(): boolean {
+    return this.#state.isApplying
   }
 
   get commit(): Index {
@@ -178,7 +178,7 @@ export class Replica<R> {
 
   /** Work that a graceful stop waits for: writes and reads without an answer, and an entry that is applied in part. */
   get open(): number {
-    return this.requests.size + (this.isAmid ? 1 : 0)
+    return this.requests.size + (this.isApplying ? 1 : 0)
   }
 
   /** How many other voters have all entries up to `index`. For leaders. */
@@ -241,13 +241,13 @@ export class Replica<R> {
   }
 
   /** It turns out that this replica cannot be trusted. A forked one is kept as it is, for the operator. */
-  fall(damage: Damage, reason: string): void {
-    this.doubt(damage)
+  markDamaged(damage: Damage, reason: string): void {
+    this.onDamaged(damage)
     this.#host.damaged(this.shard, reason, damage)
   }
 
   /** The same, and the disk has a note of it already. */
-  doubt(damage: Damage): void {
+  onDamaged(damage: Damage): void {
     this.repairState.begin(damage)
     this.requests.queries.follower.failAll()
     this.#eagerElection.end()
@@ -276,14 +276,14 @@ export class Replica<R> {
     if (provesLoss(message, this.raft)) {
       const { lastIndex } = this.raft
       const reason = `its leader counts entry ${message.commit}, the log ends at ${lastIndex}`
-      this.fall('lost', reason)
+      this.markDamaged('lost', reason)
       return
     }
-    if (message.type === 'timeout-now') this.takeover.asked(message)
+    if (message.type === 'timeout-now') this.takeover.onTimeoutNow(message)
     const denied = this.raft.deniedBy(message)
     if (denied === null) this.raft.step(message)
     else
-      this.fall(
+      this.markDamaged(
         'forked',
         `n${nodeOf(message.from)} leads without entry ${denied}, which was committed here`,
       )
@@ -294,10 +294,10 @@ export class Replica<R> {
    *
    * @returns false: it says more, or this replica must be careful. It must be received as a message
    */
-  hearsOnly(from: ReplicaId, term: Term, commit: Index): boolean {
+  tryIdleHeartbeat(from: ReplicaId, term: Term, commit: Index): boolean {
     // An answer must wait for the disk if the term or the vote is not durable yet (raft.md 3.8).
     if (this.isDamaged || this.#persistence.holds) return false
-    return this.raft.hearsOnly(from, term, commit)
+    return this.raft.tryIdleHeartbeat(from, term, commit)
   }
 
   /** The process of `peer` is gone. If it led, this replica looks for a new leader now. */
@@ -371,18 +371,19 @@ export class Replica<R> {
     }
     const isDone = this.#state.run()
     if (!isDone) this.#host.schedule()
-    if (!this.isAmid) this.requests.applied()
+    if (!this.isApplying) this.requests.applied()
     return isDone
   }
 
   /** Answers the reads whose index is confirmed and applied. */
   serveReads(): void {
-    if (!this.isAmid && !this.requests.serveReads(this.applied)) this.#host.schedule()
+    if (!this.isApplying && !this.requests.serveReads(this.applied)) this.#host.schedule()
   }
 
   /** The same for reads after READONLY. */
   serveFollowerReads(): void {
-    if (!this.isAmid && !this.requests.queries.serveAtFollower(this.applied)) this.#host.schedule()
+    if (!this.isApplying && !this.requests.queries.serveAtFollower(this.applied))
+      this.#host.schedule()
   }
 
   /** Stops a replica that was removed from its shard. If it was cut off, it may still take itself for the leader. */

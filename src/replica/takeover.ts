@@ -40,7 +40,7 @@ export class Takeover {
   }
 
   /** A leader asks this replica to campaign. */
-  asked({ term, context }: Message): void {
+  onTimeoutNow({ term, context }: Message): void {
     const reason = HANDOVER_REASONS.find(
       each => context !== null && Buffer.from(each).equals(context),
     )

@@ -18,7 +18,7 @@ import type { ReplicaId } from '../base/replica-id.ts'
 import type { Index, Term } from '../base/types.ts'
 import { votersOf } from '../raft/membership.ts'
 import type { Raft } from '../raft/raft.ts'
-import type { Standing } from './ports.ts'
+import type { ReplicaLogState } from './ports.ts'
 
 /** The last committed entry that each voter has acknowledged, as the leader knows: replica and index alternate. */
 export function acknowledgedBy(leader: Raft): readonly number[] {
@@ -28,15 +28,15 @@ export function acknowledgedBy(leader: Raft): readonly number[] {
 
 export class VoterLogs {
   /** The newest of each peer. */
-  readonly #standings = new Map<ReplicaId, Standing>()
+  readonly #logStates = new Map<ReplicaId, ReplicaLogState>()
   /** The highest term that a peer was in when it first spoke. */
   #term: Term = 0
   /** The last committed entry that this replica has acknowledged, as far as a peer remembers. */
   #acknowledged: Index = 0
 
-  note(from: ReplicaId, standing: Standing): void {
-    if (!this.#standings.has(from)) this.#term = Math.max(this.#term, standing.term)
-    this.#standings.set(from, standing)
+  note(from: ReplicaId, standing: ReplicaLogState): void {
+    if (!this.#logStates.has(from)) this.#term = Math.max(this.#term, standing.term)
+    this.#logStates.set(from, standing)
     this.#acknowledged = Math.max(this.#acknowledged, standing.yours)
   }
 
@@ -49,12 +49,12 @@ export class VoterLogs {
     own: Pick<Raft, 'id' | 'conf' | 'lastTerm' | 'lastIndex'>,
     listed: readonly ReplicaId[],
   ): readonly ReplicaId[] {
-    let highest: Pick<Standing, 'lastTerm' | 'lastIndex' | 'voters'> = own
-    for (const other of this.#standings.values())
+    let highest: Pick<ReplicaLogState, 'lastTerm' | 'lastIndex' | 'voters'> = own
+    for (const other of this.#logStates.values())
       if ((other.lastTerm - highest.lastTerm || other.lastIndex - highest.lastIndex) > 0)
         highest = other
     const voters = new Set([...(highest.voters ?? votersOf(own.conf)), ...listed])
-    return [...voters].filter(id => id !== own.id && !this.#standings.has(id))
+    return [...voters].filter(id => id !== own.id && !this.#logStates.has(id))
   }
 
   /** Once no voter is missing: every forgotten vote was given in this term or an earlier one. */
@@ -65,7 +65,7 @@ export class VoterLogs {
   /** Whether a log that ends with (index, term) has all that the voters which spoke have, and remember. */
   isCoveredBy(index: Index, term: Term): boolean {
     if (index < this.#acknowledged) return false
-    for (const { lastTerm, lastIndex } of this.#standings.values())
+    for (const { lastTerm, lastIndex } of this.#logStates.values())
       if (lastTerm > term || (lastTerm === term && lastIndex > index)) return false
     return true
   }

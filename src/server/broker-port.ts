@@ -7,14 +7,14 @@ import type { Database } from '../base/database.ts'
 import type { Faults } from '../base/faults.ts'
 import type { Mode } from '../base/mode.ts'
 import type { Epoch, NodeId, ShardId, Slot } from '../base/types.ts'
-import type { Access } from '../broker/acl/access.ts'
 import type { Account } from '../broker/acl/account.ts'
+import type { RequestAuth } from '../broker/acl/request-auth.ts'
 import type { ForwarderPort } from '../broker/forwarding/port.ts'
 import type { ManagedGroup } from '../broker/managed-group.ts'
 import type { ProducerMark } from '../broker/ports.ts'
 import type { ByteBudget } from '../broker/sessions/byte-budget.ts'
 import type { OutputLimits } from '../broker/sessions/output-limits.ts'
-import type { Client } from '../broker/sessions/session-client.ts'
+import type { SessionClient } from '../broker/sessions/session-client.ts'
 import type { SessionOptions } from '../broker/sessions/session-options.ts'
 
 type Address = { readonly host: string; readonly port: number }
@@ -44,7 +44,7 @@ export type MapView = {
 }
 
 export type AccessPort = Pick<
-  Access,
+  RequestAuth,
   'isLoading' | 'identify' | 'exceeds' | 'refusal' | 'allows' | 'allowsSomeKey' | 'isConfined'
 >
 
@@ -62,7 +62,7 @@ export interface BrokerPort<S = unknown> {
   readonly access: AccessPort
   /** Runs commands on any node. */
   readonly forwarder: ForwarderPort
-  connect(client: Client, options: SessionOptions): S
+  connect(client: SessionClient, options: SessionOptions): S
   /** `session` acts for `account` from now on, whose client is at `address`. */
   assume(
     session: S,
@@ -76,7 +76,7 @@ export interface BrokerPort<S = unknown> {
   /** Its unanswered commands end without an answer. */
   disconnect(session: S): void
   /** How many bytes the session's client has not read yet. Beyond a limit it is cut off. */
-  leaves(session: S, bytes: number): void
+  setUnreadBytes(session: S, bytes: number): void
   /** Changes nothing, so it may be called within `answer`. @returns null: plain, missing, or not on this node */
   managedGroup(key: string, group: string, database: Database): ManagedGroup | null
   /** Calls `listener` at the end of each turn. */

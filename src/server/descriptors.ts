@@ -45,7 +45,7 @@ export class Descriptors {
   }
 
   /** A client that had room is gone. */
-  give(): void {
+  release(): void {
     this.#clients -= 1
   }
 }

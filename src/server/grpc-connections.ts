@@ -10,8 +10,8 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2'
 import type { Socket } from 'node:net'
-import { type Refusal, statusHeaders } from '../grpc/grpc-message.ts'
-import { AHEAD_MAX, Pulse } from './pulse.ts'
+import { type GrpcFailure, statusHeaders } from '../grpc/grpc-message.ts'
+import { AHEAD_MAX, ClientLiveness } from './client-liveness.ts'
 
 /** `C` is what the owner of the port knows of a client. */
 export type GrpcConnectionsOptions<C> = {
@@ -32,7 +32,11 @@ export type GrpcConnectionsOptions<C> = {
  * @param end closes it in this turn, with all of its calls and whatever waits for it
  * @param pulse paces the messages to the client. Null: the port sends no pings
  */
-export type AdmitClient<C> = (socket: Socket, end: () => void, pulse: Pulse | null) => C | null
+export type AdmitClient<C> = (
+  socket: Socket,
+  end: () => void,
+  pulse: ClientLiveness | null,
+) => C | null
 
 /** How often one looks for signs of life between the first ping and the end of a silent connection. */
 const LOOKS = 8
@@ -55,7 +59,7 @@ type Connection<C> = {
   readonly client: C
   readonly socket: Socket
   readonly session: ServerHttp2Session
-  readonly pulse: Pulse
+  readonly pulse: ClientLiveness
 }
 
 export class GrpcConnections<C> {
@@ -91,7 +95,7 @@ export class GrpcConnections<C> {
   add(socket: Socket, plain: Socket, admit: AdmitClient<C>): void {
     const { left, call, streamsMax, pingMs, silenceMs = 0 } = this.#options
     socket.on('error', () => {})
-    const pulse: Pulse = new Pulse(
+    const pulse: ClientLiveness = new ClientLiveness(
       plain,
       done => session.destroyed || session.ping(done),
       silenceMs / LOOKS,
@@ -145,7 +149,7 @@ export class GrpcConnections<C> {
     const { pingMs = Number.POSITIVE_INFINITY } = this.#options
     const now = performance.now()
     for (const { socket, pulse } of this.#connections) {
-      const silentMs = pulse.look(now)
+      const silentMs = pulse.sampleSilence(now)
       if (silentMs > silenceMs) socket.destroy()
       else if (silentMs >= pingMs) pulse.ping()
     }
@@ -157,7 +161,11 @@ export class GrpcConnections<C> {
  *
  * @param encodings in which messages may be compressed
  */
-export function refuse(stream: ServerHttp2Stream, refusal: Refusal, encodings = 'identity'): void {
+export function refuse(
+  stream: ServerHttp2Stream,
+  refusal: GrpcFailure,
+  encodings = 'identity',
+): void {
   if (stream.closed || stream.headersSent) return
   const answer = {
     ':status': 200,

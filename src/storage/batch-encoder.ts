@@ -5,7 +5,7 @@
 
 import { crc32c } from '../base/crc32c.ts'
 import type { Entry } from '../raft/message.ts'
-import { Cursor, padded } from './cursor.ts'
+import { ByteCursor, padded } from './cursor.ts'
 import type { Doubt } from './identity.ts'
 import {
   HAS_ENTRIES,
@@ -26,7 +26,7 @@ import {
   writeHeadBytes,
 } from './record.ts'
 import { putSegmentHeader, SEGMENT_HEADER_BYTES, type SegmentHeader } from './segment.ts'
-import { putState, putText, type ShardState, stateBytes } from './shard-state.ts'
+import { putState, putText, type StoredShardState, stateBytes } from './shard-state.ts'
 import type { StagedWrite } from './staged-write.ts'
 
 /** Below this size a copy costs less than one more buffer in the write. */
@@ -39,7 +39,7 @@ const SCRATCH_KEPT_BYTES_MAX = 4 * 1024 * 1024
 /** One record of a batch. Each kind has the same name in record.ts. */
 export type BatchItem =
   | StagedWrite
-  | { readonly kind: 'state'; readonly shard: number; readonly state: ShardState }
+  | { readonly kind: 'state'; readonly shard: number; readonly state: StoredShardState }
   | { readonly kind: 'drop'; readonly shard: number }
   | ({ readonly kind: 'node' } & Doubt)
   | {
@@ -71,7 +71,7 @@ export function itemBytes(item: BatchItem): number {
 
 export class BatchEncoder {
   /** The buffer for headers and small data, and where the next byte goes. */
-  #cursor = new Cursor(Buffer.allocUnsafe(SCRATCH_BYTES), 0)
+  #cursor = new ByteCursor(Buffer.allocUnsafe(SCRATCH_BYTES), 0)
   /** The bytes of the batch so far, in order. Some are in the buffer, some belong to entries. */
   #parts: Uint8Array[] = []
   /** Bytes of the buffer from here up to the cursor are in no part yet. */
@@ -115,7 +115,7 @@ export class BatchEncoder {
     const capacity = Math.max(SCRATCH_BYTES, bytes)
     const { buffer } = this.#cursor
     if (buffer.length < bytes || buffer.length > Math.max(bytes, SCRATCH_KEPT_BYTES_MAX)) {
-      this.#cursor = new Cursor(Buffer.allocUnsafe(capacity), 0)
+      this.#cursor = new ByteCursor(Buffer.allocUnsafe(capacity), 0)
     }
     this.#cursor.at = 0
     this.#parts = []

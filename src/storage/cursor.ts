@@ -9,7 +9,7 @@ import type { ConfState } from '../raft/message.ts'
 
 const TWO_32 = 0x1_0000_0000
 
-export class Cursor {
+export class ByteCursor {
   readonly buffer: Buffer
   /** Offset in `buffer` of the next field. */
   at: number
@@ -107,7 +107,7 @@ export function confBytes(conf: ConfState): number {
   return 10 + 4 * members
 }
 
-export function putConf(cursor: Cursor, conf: ConfState): void {
+export function putConf(cursor: ByteCursor, conf: ConfState): void {
   const lists = [conf.voters, conf.votersOutgoing, conf.learners, conf.learnersNext]
   cursor.putU8(conf.autoLeave ? 1 : 0)
   cursor.putU8(0)
@@ -115,7 +115,7 @@ export function putConf(cursor: Cursor, conf: ConfState): void {
   for (const list of lists) for (const node of list) cursor.putU32(node)
 }
 
-export function takeConf(cursor: Cursor): ConfState {
+export function takeConf(cursor: ByteCursor): ConfState {
   const autoLeave = cursor.takeU8() === 1
   cursor.takeU8()
   const counts = [cursor.takeU16(), cursor.takeU16(), cursor.takeU16(), cursor.takeU16()]

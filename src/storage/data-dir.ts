@@ -47,7 +47,7 @@ export interface Processes {
   lock(directory: string): DirectoryLock | null
 }
 
-export type DataDirFacts = {
+export type DataDirOptions = {
   readonly directory: string
   readonly nodeId: NodeId
   /** Fingerprint of the settings that all nodes must agree on. A directory with another one is refused. */
@@ -103,7 +103,7 @@ export function drawId(random: Random): string {
 }
 
 /** Reads the identity, or makes one for a new directory, and counts this start. Does not write it. */
-export function openDataDir(disk: Disk, facts: DataDirFacts, random: Random): DataDir {
+export function openDataDir(disk: Disk, facts: DataDirOptions, random: Random): DataDir {
   const { directory, nodeId, cluster } = facts
   const paths = {
     path: directory,
@@ -148,7 +148,7 @@ export function unusable({ path, nodeId }: Pick<DataDir, 'path' | 'nodeId'>, why
   return new OperationalError('CORRUPT', `${why}. ${advice}`)
 }
 
-function refuseOthers(identity: Identity, { directory, nodeId, cluster }: DataDirFacts): void {
+function refuseOthers(identity: Identity, { directory, nodeId, cluster }: DataDirOptions): void {
   if (!FORMATS.includes(identity.format)) {
     throw new OperationalError(
       'CONFIG',

@@ -2,7 +2,7 @@
 
 import { getOrMake } from '../base/get-or-make.ts'
 import type { ShardId } from '../base/types.ts'
-import { Cursor } from './cursor.ts'
+import { ByteCursor } from './cursor.ts'
 import type { Doubt } from './identity.ts'
 import {
   type CheckedRecord,
@@ -47,7 +47,7 @@ export class LogReplay {
         this.logs.delete(record.shard)
         return
       case RECORD_ACKNOWLEDGED: {
-        const cursor = new Cursor(bytes, record.bodyAt)
+        const cursor = new ByteCursor(bytes, record.bodyAt)
         const acknowledged = Array.from({ length: cursor.takeU32() }, () => cursor.takeU64())
         this.#log(record.shard).noteAcknowledged(acknowledged)
         return
@@ -55,7 +55,7 @@ export class LogReplay {
       case RECORD_NODE:
         this.doubt = {
           damage: record.flags === IS_OLD ? 'old' : 'lost',
-          reason: takeText(new Cursor(bytes, record.bodyAt)),
+          reason: takeText(new ByteCursor(bytes, record.bodyAt)),
         }
         return
       default:
@@ -92,7 +92,7 @@ export class LogReplay {
     if (entries === null) return
     let offset = entries.dataAt
     for (let i = 0; i < entries.count; i += 1) {
-      const cursor = new Cursor(bytes, entries.headsAt + i * ENTRY_HEAD_BYTES)
+      const cursor = new ByteCursor(bytes, entries.headsAt + i * ENTRY_HEAD_BYTES)
       const term = cursor.takeU64()
       const packed = cursor.takeU32()
       log.stored.place(entries.first + i, term, segment, offset, packed, cursor.takeU32())

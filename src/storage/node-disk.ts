@@ -11,7 +11,7 @@
 import * as fs from 'node:fs'
 import { open, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { vitally } from '../base/faults.ts'
+import { fatalOnError } from '../base/faults.ts'
 import { DirectWriter, type RawError } from './direct-writer.ts'
 import { type Disk, type DiskDone, DiskError, type DiskFile } from './disk.ts'
 
@@ -134,7 +134,7 @@ export class NodeDisk implements Disk {
   }
 
   syncDirectoryLater(path: string, onEnd: DiskDone): void {
-    const done = vitally(onEnd)
+    const done = fatalOnError(onEnd)
     fs.open(path, 'r', (error, descriptor) => {
       if (error !== null) {
         done(failure(`sync ${path}`, error))
@@ -207,7 +207,7 @@ class NodeFile implements DiskFile {
     length: number,
     onEnd: (error: DiskError | null, bytes: Buffer) => void,
   ): void {
-    const done = vitally(onEnd)
+    const done = fatalOnError(onEnd)
     const bytes = Buffer.allocUnsafeSlow(length)
     this.#inFlight += 1
     const go = (at: number): void => {
@@ -259,7 +259,7 @@ class NodeFile implements DiskFile {
   }
 
   syncLater(onEnd: DiskDone): void {
-    const done = vitally(onEnd)
+    const done = fatalOnError(onEnd)
     this.#inFlight += 1
     fs.fdatasync(this.#descriptor, error => {
       this.#land()
@@ -307,7 +307,7 @@ class NodeFile implements DiskFile {
     position: number,
     onEnd: DiskDone,
   ): void {
-    const done = vitally(onEnd)
+    const done = fatalOnError(onEnd)
     if (target === null) throw new DiskError(`${this.#path} is open for reading`, false)
     const { descriptor, direct } = target
     this.#inFlight += 1

@@ -33,7 +33,7 @@
 import { crc32c } from '../base/crc32c.ts'
 import type { Index, ShardId, Term } from '../base/types.ts'
 import type { EntryKind, HardState, SnapshotMeta } from '../raft/message.ts'
-import { Cursor, confBytes, padded, putConf, readU64, takeConf } from './cursor.ts'
+import { ByteCursor, confBytes, padded, putConf, readU64, takeConf } from './cursor.ts'
 
 export const RECORD_HEADER_BYTES = 40
 export const ENTRY_HEAD_BYTES = 16
@@ -171,7 +171,7 @@ function dataIsGood(buffer: Buffer, record: CheckedRecord, end: number): boolean
 }
 
 export function readWriteBody(buffer: Buffer, record: CheckedRecord): WriteBody {
-  const cursor = new Cursor(buffer, record.bodyAt)
+  const cursor = new ByteCursor(buffer, record.bodyAt)
   let hardState: HardState | null = null
   let snapshot: SnapshotNote | null = null
   let entries: EntriesPart | null = null
@@ -200,7 +200,7 @@ export function writeHeadBytes(
   return bytes
 }
 
-export function putHardState(cursor: Cursor, hardState: HardState): void {
+export function putHardState(cursor: ByteCursor, hardState: HardState): void {
   cursor.putU64(hardState.term)
   cursor.putU64(hardState.vote)
   cursor.putU64(hardState.commit)
@@ -210,14 +210,14 @@ export function snapshotBytes(note: SnapshotNote): number {
   return 17 + confBytes(note.meta.conf)
 }
 
-export function putSnapshot(cursor: Cursor, note: SnapshotNote): void {
+export function putSnapshot(cursor: ByteCursor, note: SnapshotNote): void {
   cursor.putU64(note.meta.index)
   cursor.putU64(note.meta.term)
   cursor.putU8(note.filed ? 1 : 0)
   putConf(cursor, note.meta.conf)
 }
 
-export function takeSnapshot(cursor: Cursor): SnapshotNote {
+export function takeSnapshot(cursor: ByteCursor): SnapshotNote {
   const index: Index = cursor.takeU64()
   const term: Term = cursor.takeU64()
   const filed = cursor.takeU8() === 1

@@ -21,7 +21,7 @@
 
 import { crc32c } from '../base/crc32c.ts'
 import type { NodeId } from '../base/types.ts'
-import { Cursor } from './cursor.ts'
+import { ByteCursor } from './cursor.ts'
 import type { DiskFile } from './disk.ts'
 
 export const WAL_VERSION = 1
@@ -70,7 +70,7 @@ export function segmentNumber(name: string): number | null {
 
 /** Writes the header to the first SEGMENT_HEADER_BYTES of `buffer`. @returns its checksum */
 export function putSegmentHeader(buffer: Buffer, header: SegmentHeader): number {
-  const cursor = new Cursor(buffer, 0)
+  const cursor = new ByteCursor(buffer, 0)
   cursor.putBytes(MAGIC)
   cursor.putU16(WAL_VERSION)
   cursor.putU16(SEGMENT_HEADER_BYTES)
@@ -95,7 +95,7 @@ export function readSegmentHeader(bytes: Buffer): ReadHeader | 'version' | null 
   if (bytes.length < SEGMENT_HEADER_BYTES || !bytes.subarray(0, 8).equals(MAGIC)) return null
   const checksum = bytes.readUInt32LE(SEGMENT_HEADER_BYTES - 4)
   if (crc32c(bytes.subarray(0, SEGMENT_HEADER_BYTES - 4)) !== checksum) return null
-  const cursor = new Cursor(bytes, 8)
+  const cursor = new ByteCursor(bytes, 8)
   if (cursor.takeU16() !== WAL_VERSION) return 'version'
   cursor.takeU16()
   const nodeId = cursor.takeU32()

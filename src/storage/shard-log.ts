@@ -17,7 +17,7 @@ import type {
 } from '../raft/message.ts'
 import type { DiskFile } from './disk.ts'
 import type { SnapshotNote } from './record.ts'
-import { type Damage, EMPTY_STATE, type ShardState, worse } from './shard-state.ts'
+import { type Damage, EMPTY_STATE, type StoredShardState, worse } from './shard-state.ts'
 import { StoredEntries } from './stored-entries.ts'
 
 /** What a shard's log needs of the write-ahead log that it is part of. */
@@ -42,7 +42,7 @@ export class ShardLog implements LogStorage {
    *
    * Invariant: start.index + 1 = stored.first; snapshot index >= start.index, unless damaged.
    */
-  #state: ShardState = EMPTY_STATE
+  #state: StoredShardState = EMPTY_STATE
 
   constructor(shard: ShardId, cacheBytes: number, host: ShardHost) {
     this.shard = shard
@@ -114,7 +114,7 @@ export class ShardLog implements LogStorage {
     this.#host.stateChanged(this.shard)
   }
 
-  get state(): ShardState {
+  get state(): StoredShardState {
     return { ...this.#state, last: this.stored.last }
   }
 
@@ -209,7 +209,7 @@ export class ShardLog implements LogStorage {
   // What only recovery does.
 
   /** Takes the shard's state from a state record. */
-  restore(state: ShardState): void {
+  restore(state: StoredShardState): void {
     const { index, term } = state.start
     const isInside = index === this.#state.start.index || this.stored.has(index)
     if (isInside) this.stored.dropUpTo(index)

@@ -10,7 +10,7 @@
 
 import type { Index, Term } from '../base/types.ts'
 import type { ConfState, HardState } from '../raft/message.ts'
-import { Cursor, confBytes, NO_CONF, putConf, takeConf } from './cursor.ts'
+import { ByteCursor, confBytes, NO_CONF, putConf, takeConf } from './cursor.ts'
 import {
   type CheckedRecord,
   putHardState,
@@ -43,7 +43,7 @@ export function worse(one: Damage | null, other: Damage): Damage {
   return one !== null && WEIGHTS[one] > WEIGHTS[other] ? one : other
 }
 
-export type ShardState = {
+export type StoredShardState = {
   /** Of the replica that this log belongs to (base/replica-id.ts). */
   readonly generation: number
   /** Raft's term, vote and commit index. The term never decreases. */
@@ -64,7 +64,7 @@ export type ShardState = {
   readonly damage: Damage | null
 }
 
-export const EMPTY_STATE: ShardState = {
+export const EMPTY_STATE: StoredShardState = {
   generation: 0,
   hardState: { term: 0, vote: 0, commit: 0 },
   start: { index: 0, term: 0 },
@@ -77,14 +77,14 @@ export const EMPTY_STATE: ShardState = {
 }
 
 /** Bytes of a state record, header included. */
-export function stateBytes(state: ShardState): number {
+export function stateBytes(state: StoredShardState): number {
   let bytes = RECORD_HEADER_BYTES + 56 + confBytes(state.conf) + 6
   if (state.snapshot !== null) bytes += snapshotBytes(state.snapshot)
   if (state.generation > 0) bytes += 4
   return bytes + Buffer.byteLength(state.damaged ?? '')
 }
 
-export function putState(cursor: Cursor, state: ShardState): void {
+export function putState(cursor: ByteCursor, state: StoredShardState): void {
   putHardState(cursor, state.hardState)
   cursor.putU64(state.start.index)
   cursor.putU64(state.start.term)
@@ -98,8 +98,8 @@ export function putState(cursor: Cursor, state: ShardState): void {
   if (state.generation > 0) cursor.putU32(state.generation)
 }
 
-export function readState(buffer: Buffer, record: CheckedRecord): ShardState {
-  const cursor = new Cursor(buffer, record.bodyAt)
+export function readState(buffer: Buffer, record: CheckedRecord): StoredShardState {
+  const cursor = new ByteCursor(buffer, record.bodyAt)
   const hardState = {
     term: cursor.takeU64(),
     vote: cursor.takeU64(),
@@ -117,12 +117,12 @@ export function readState(buffer: Buffer, record: CheckedRecord): ShardState {
   return { generation, hardState, start, last, conf, confIndex, snapshot, damaged, damage }
 }
 
-export function putText(cursor: Cursor, text: string): void {
+export function putText(cursor: ByteCursor, text: string): void {
   const bytes = Buffer.from(text)
   cursor.putU32(bytes.length)
   cursor.putBytes(bytes)
 }
 
-export function takeText(cursor: Cursor): string {
+export function takeText(cursor: ByteCursor): string {
   return cursor.takeBytes(cursor.takeU32()).toString()
 }

@@ -14,7 +14,7 @@ import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
 import type { Index, NodeId, ShardId, Term } from '../base/types.ts'
 import type { SnapshotMeta } from '../raft/message.ts'
-import { Cursor, confBytes, padded, putConf, takeConf } from './cursor.ts'
+import { ByteCursor, confBytes, padded, putConf, takeConf } from './cursor.ts'
 import type { Disk, DiskDone, DiskFile } from './disk.ts'
 import { asDiskError, DiskError, removeLeftover } from './disk.ts'
 
@@ -43,7 +43,7 @@ export function parseSnapshotName(name: string): SnapshotName | null {
 
 export function encodeSnapshotHeader(shard: ShardId, nodeId: NodeId, meta: SnapshotMeta): Buffer {
   const bytes = padded(FIXED_HEADER_BYTES + confBytes(meta.conf) + 4)
-  const cursor = new Cursor(Buffer.alloc(bytes), 0)
+  const cursor = new ByteCursor(Buffer.alloc(bytes), 0)
   cursor.putBytes(MAGIC)
   cursor.putU16(VERSION)
   cursor.putU16(0)
@@ -78,7 +78,7 @@ function readHeader(file: DiskFile): { content: SnapshotContent; bytes: number }
   if (bytes < FIXED_HEADER_BYTES || bytes > file.size()) return 'bad header'
   const header = file.read(0, bytes)
   if (crc32c(header.subarray(0, bytes - 4)) !== header.readUInt32LE(bytes - 4)) return 'bad header'
-  const cursor = new Cursor(header, 8)
+  const cursor = new ByteCursor(header, 8)
   const version = cursor.takeU16()
   if (version !== VERSION) return `format version ${version}`
   cursor.at = 16
@@ -113,7 +113,8 @@ export function checkSnapshotFile(file: DiskFile): SnapshotContent | string {
     if (head.length < FRAME_HEAD_BYTES) return `cut short at ${at}`
     const length = head.readUInt32LE(0)
     if (length === TRAILER_MARK) {
-      const isWhole = head.readUInt32LE(4) === checksum && new Cursor(head, 8).takeU64() === size
+      const isWhole =
+        head.readUInt32LE(4) === checksum && new ByteCursor(head, 8).takeU64() === size
       if (!isWhole) return 'the trailer does not fit'
       return { ...header.content, size, frames }
     }
@@ -181,7 +182,7 @@ export class SnapshotWriterFile {
   append(bytes: Uint8Array, done: DiskDone): void {
     const length = bytes.length
     const frame = this.#frame(FRAME_HEAD_BYTES + padded(length))
-    const cursor = new Cursor(frame, 0)
+    const cursor = new ByteCursor(frame, 0)
     cursor.putU32(length)
     cursor.putU32(crc32c(bytes))
     cursor.putU64(this.#size)
@@ -195,7 +196,7 @@ export class SnapshotWriterFile {
 
   /** Completes the file, syncs it and gives it its name. The caller then records it in the log (snapshot-store.ts). */
   commit(done: DiskDone): void {
-    const cursor = new Cursor(Buffer.alloc(FRAME_HEAD_BYTES), 0)
+    const cursor = new ByteCursor(Buffer.alloc(FRAME_HEAD_BYTES), 0)
     cursor.putU32(TRAILER_MARK)
     cursor.putU32(this.#checksum)
     cursor.putU64(this.#size)

@@ -2,7 +2,7 @@
 
 import { AssertionFailure } from '../base/assert.ts'
 import { OperationalError } from '../base/errors.ts'
-import { described, type Faults, VitalFailure } from '../base/faults.ts'
+import { described, FatalError, type Faults } from '../base/faults.ts'
 import type { SystemLog } from './log.ts'
 
 /** Exit codes: 1 for an operational error, 70 for a bug (EX_SOFTWARE of sysexits.h). */
@@ -23,7 +23,7 @@ export function exitWith(log: SystemLog, code: number, reason: string): never {
  */
 export function handleUncaught(log: SystemLog, faults: () => Faults | null): void {
   const end = (thrown: unknown): void => {
-    const isVital = thrown instanceof VitalFailure
+    const isVital = thrown instanceof FatalError
     const survivor = isVital ? null : faults()
     if (survivor !== null) {
       survivor.survive(thrown, 'a callback of a server')

@@ -28,7 +28,7 @@ export type CertificateFilesOptions = {
   readonly audience: string
   readonly logger: Logger
   /** Time between two looks at the files. */
-  readonly lookMs?: Ms
+  readonly pollMs?: Ms
 }
 
 const LOOK_MS = 5_000
@@ -92,8 +92,8 @@ export class CertificateFiles {
   /** Looks at the files from now on. Does not keep the process alive. */
   watch(): void {
     this.#warnOfExpiry()
-    const { lookMs = LOOK_MS } = this.#options
-    this.#timer = setInterval(() => void this.look(), lookMs).unref()
+    const { pollMs: lookMs = LOOK_MS } = this.#options
+    this.#timer = setInterval(() => void this.poll(), lookMs).unref()
   }
 
   close(): void {
@@ -101,7 +101,7 @@ export class CertificateFiles {
   }
 
   /** What operators should know, one sentence each: the certificate expires soon, or its files cannot be used. */
-  get ailments(): readonly string[] {
+  get warnings(): readonly string[] {
     const { audience } = this.#options
     const fault = this.#fault
     const isFault = fault !== null && fault.looks >= LOOKS_IN_VAIN_MAX
@@ -127,7 +127,7 @@ export class CertificateFiles {
   }
 
   /** Looks once whether the files have changed. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     // A file system that hangs must not collect reads.
     if (this.#isLooking) return
     this.#isLooking = true

@@ -11,7 +11,7 @@ import type { Ms } from '../base/types.ts'
 import { type Certificate, reasonOf } from './certificate.ts'
 import type { CertificateFiles } from './certificate-files.ts'
 import { certificateUserOf } from './certificate-user.ts'
-import { Handshakes, type Room } from './handshakes.ts'
+import { type ConnectionQuota, Handshakes } from './handshakes.ts'
 
 export type ClientTlsOptions = {
   readonly files: CertificateFiles
@@ -25,7 +25,7 @@ export type ClientTlsOptions = {
   /** Connections without TLS are served, too. */
   readonly acceptsPlain: boolean
   /** Room for connections. Null: there is no limit. */
-  readonly room: Room | null
+  readonly room: ConnectionQuota | null
   readonly logger: Logger
   readonly metrics: Metrics
   readonly handshakeMs?: Ms

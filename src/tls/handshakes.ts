@@ -8,10 +8,10 @@
 import type { Arrival } from './arrival.ts'
 
 /** Room for connections, shared with those whose handshake is finished. */
-export interface Room {
+export interface ConnectionQuota {
   /** @returns false: there is none */
   take(): boolean
-  give(): void
+  release(): void
 }
 
 /** More than the system hands over at once when all clients reconnect. */
@@ -21,7 +21,7 @@ const BEGUN_MAX = 512
 const BEGUN_AT_ONCE_MAX = 4
 
 export class Handshakes {
-  readonly #room: Room | null
+  readonly #room: ConnectionQuota | null
   /** The oldest first, as in `#begun`. */
   readonly #waiting = new Set<Arrival>()
   readonly #begun = new Set<Arrival>()
@@ -30,7 +30,7 @@ export class Handshakes {
   readonly #onImmediate = () => this.#beginSome()
 
   /** @param room null: the port has limits of its own */
-  constructor(room: Room | null) {
+  constructor(room: ConnectionQuota | null) {
     this.#room = room
   }
 
@@ -58,7 +58,7 @@ export class Handshakes {
 
   /** The handshake is finished or failed, or there is none. */
   leave(arrival: Arrival): void {
-    if (this.#waiting.delete(arrival) || this.#begun.delete(arrival)) this.#room?.give()
+    if (this.#waiting.delete(arrival) || this.#begun.delete(arrival)) this.#room?.release()
   }
 
   /** Ends the handshakes that have begun. Their clients can come back. */

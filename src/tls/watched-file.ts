@@ -16,7 +16,7 @@ export type WatchedFileOptions<T> = {
   readonly parse: (text: string, bytes: Buffer) => T
   readonly logger: Logger
   /** Time between two looks at the file. */
-  readonly lookMs?: Ms
+  readonly pollMs?: Ms
 }
 
 const LOOK_MS = 5_000
@@ -36,7 +36,7 @@ export class WatchedFile<T> {
   /** Looks at the file until `close`. @throws OperationalError CONFIG when it cannot be used */
   constructor(options: WatchedFileOptions<T>) {
     this.#options = options
-    const { path, parse, lookMs = LOOK_MS } = options
+    const { path, parse, pollMs: lookMs = LOOK_MS } = options
     try {
       this.#bytes = readFileSync(path)
       this.#seen = this.#bytes
@@ -44,7 +44,7 @@ export class WatchedFile<T> {
     } catch (error) {
       throw new OperationalError('CONFIG', `${path}: ${reasonOf(error)}`, error)
     }
-    this.#timer = setInterval(() => void this.look(), lookMs).unref()
+    this.#timer = setInterval(() => void this.poll(), lookMs).unref()
   }
 
   get current(): T {
@@ -52,7 +52,7 @@ export class WatchedFile<T> {
   }
 
   /** What operators should know, in a sentence; null: the file is in use. */
-  get ailment(): string | null {
+  get warning(): string | null {
     return this.#fault === '' ? null : `${this.#options.path} is not in use: ${this.#fault}`
   }
 
@@ -65,7 +65,7 @@ export class WatchedFile<T> {
   }
 
   /** Runs by itself, too. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     // A file system that hangs must not collect reads.
     if (this.#isLooking) return
     this.#isLooking = true

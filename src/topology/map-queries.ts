@@ -2,7 +2,7 @@
 
 import { nodeOf } from '../base/replica-id.ts'
 import { META_SHARD, NO_NODE, type NodeId, type ShardId } from '../base/types.ts'
-import type { Move, ShardFacts, ShardRecord, SlotMap, SlotRequest } from './slot-map.ts'
+import type { Move, ShardInfo, ShardRecord, SlotMap, SlotRequest } from './slot-map.ts'
 
 /** `shard 3`, or `the meta shard`. */
 export function shardName(id: ShardId): string {
@@ -14,7 +14,7 @@ export function noSuchNode(map: SlotMap, id: NodeId): string {
   return map.removed.has(id) ? `n${id} was removed` : `there is no node n${id}`
 }
 
-export function homeOf(shard: ShardFacts): NodeId {
+export function homeOf(shard: ShardInfo): NodeId {
   return shard.voters[0] ?? NO_NODE
 }
 

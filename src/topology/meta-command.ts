@@ -4,7 +4,7 @@
 
 import type { Level, LevelRange } from '../base/level.ts'
 import type { Ms, NodeId, ShardId } from '../base/types.ts'
-import type { ClusterSettings, Members, NodeFacts, NodeState, SlotRange } from './slot-map.ts'
+import type { ClusterSettings, Members, NodeInfo, NodeState, SlotRange } from './slot-map.ts'
 
 /** The fields of each command. */
 export type MetaCommands = {
@@ -20,7 +20,7 @@ export type MetaCommands = {
     /** NO_NODE: the lowest number that was never given. */
     wanted: NodeId
     levels: LevelRange
-    node: Pick<NodeFacts, 'incarnation' | 'hostLabel' | 'resp' | 'grpc' | 'peer' | 'admin'>
+    node: Pick<NodeInfo, 'incarnation' | 'hostLabel' | 'resp' | 'grpc' | 'peer' | 'admin'>
   }
   /** `removeWhenEmpty` goes with `draining` and `lost`. A lost node gets its former state back when it is up. */
   STATE: {

@@ -14,14 +14,14 @@ import { applyCommand } from './apply-command.ts'
 import { isMetaCommand } from './command-shapes.ts'
 import { withNode } from './map-edits.ts'
 import type { MetaCommand, MetaCommands, MetaOutcome } from './meta-command.ts'
-import { decodeMetaState, encodeMetaState, plainFacts } from './meta-snapshot.ts'
+import { decodeMetaState, encodeMetaState, plainInfo } from './meta-snapshot.ts'
 import { RequestOutcomes } from './request-outcomes.ts'
 import {
   byId,
-  type NodeFacts,
+  type NodeInfo,
   type NodeRecord,
   type Recovery,
-  type ShardFacts,
+  type ShardInfo,
   SlotMap,
 } from './slot-map.ts'
 import { NO_USERS, type UserChange, UserTable } from './user-table.ts'
@@ -31,8 +31,8 @@ export type MetaReply = { readonly refused: string | null }
 /** Creates the cluster: its id, its nodes, its shards with their slots and voters. Accepted once. */
 export type Bootstrap = {
   readonly clusterId: string
-  readonly nodes: readonly NodeFacts[]
-  readonly shards: readonly ShardFacts[]
+  readonly nodes: readonly NodeInfo[]
+  readonly shards: readonly ShardInfo[]
   /** Rules of the user `default`. Absent: it needs no password. */
   readonly defaultRules?: string
   /** The highest level that all founders know. Absent: 1. */
@@ -60,7 +60,7 @@ export type Recovered = {
 }
 
 export type SlotOwners = {
-  readonly ranges: ReadonlyMap<ShardId, ShardFacts['ranges']>
+  readonly ranges: ReadonlyMap<ShardId, ShardInfo['ranges']>
   /** The highest move that the map or any shard knows. */
   readonly lastMove: number
 }
@@ -73,7 +73,7 @@ export function bootstrapCommand(bootstrap: Bootstrap): Argv {
 }
 
 /** Updates the addresses of a member. */
-export function registerCommand(node: NodeFacts): Argv {
+export function registerCommand(node: NodeInfo): Argv {
   return Argv.of('REGISTER', JSON.stringify(node))
 }
 
@@ -160,7 +160,7 @@ export class MetaMachine {
   }
 
   /** Nothing was left by `begin`. */
-  goOn(): true {
+  resume(): true {
     return true
   }
 
@@ -220,7 +220,7 @@ export class MetaMachine {
       ...shard,
       ranges: slots?.ranges.get(shard.id) ?? shard.ranges,
     }))
-    const renewed = [...nodes.values()].map(plainFacts).map(({ returns: _, ...node }) => {
+    const renewed = [...nodes.values()].map(plainInfo).map(({ returns: _, ...node }) => {
       const incarnation = incarnations.get(node.id)
       assert(incarnation !== undefined, () => `n${node.id} has no new directory`)
       return { ...node, incarnation }
@@ -293,7 +293,7 @@ export class MetaMachine {
     return TAKEN
   }
 
-  #register(node: NodeFacts): MetaReply {
+  #register(node: NodeInfo): MetaReply {
     const known = this.#map.nodes.get(node.id)
     if (known === undefined) return { refused: `node ${node.id} is not a member` }
     if (known.incarnation !== node.incarnation) {
@@ -346,7 +346,7 @@ export class MetaMachine {
         new SlotMap(
           epoch,
           clusterId,
-          [...nodes.values()].map(plainFacts),
+          [...nodes.values()].map(plainInfo),
           [...shards.values()],
           recovery,
         ),

@@ -3,7 +3,7 @@
 import { assert } from '../base/assert.ts'
 import { ELASTIC_LEVEL } from '../base/level.ts'
 import { RequestOutcomes } from './request-outcomes.ts'
-import { byId, type NodeFacts, type NodeRecord, SlotMap } from './slot-map.ts'
+import { byId, type NodeInfo, type NodeRecord, SlotMap } from './slot-map.ts'
 import { NO_USERS, UserTable } from './user-table.ts'
 
 export type MetaState = {
@@ -20,7 +20,7 @@ const USERS_VERSION = 2
 const RECORDS_VERSION = 3
 
 /** The fields of a node that level 1 knows. */
-export function plainFacts(node: NodeRecord): NodeFacts {
+export function plainInfo(node: NodeRecord): NodeInfo {
   const { state: _s, reason: _r, since: _t, stateBefore: _b, removeWhenEmpty: _e, ...facts } = node
   return facts
 }
@@ -46,7 +46,7 @@ export function encodeMetaState({ digest, map, users: table, outcomes }: MetaSta
     digest,
     epoch: map.epoch,
     clusterId: map.clusterId,
-    nodes: [...map.nodes.values()].map(plainFacts),
+    nodes: [...map.nodes.values()].map(plainInfo),
     shards: [...map.shards.values()].map(({ id, voters, ranges }) => ({ id, voters, ranges })),
     recovery: map.recovery ?? undefined,
     users,

@@ -3,10 +3,10 @@
 import { assert } from '../base/assert.ts'
 import { SLOT_COUNT } from '../base/slot.ts'
 import type { NodeId } from '../base/types.ts'
-import type { ShardFacts, SlotRange } from './slot-map.ts'
+import type { ShardInfo, SlotRange } from './slot-map.ts'
 
 /** A node that can have replicas. */
-export type Place = { readonly id: NodeId; readonly hostLabel: string }
+export type NodePlace = { readonly id: NodeId; readonly hostLabel: string }
 
 /**
  * Distributes `shardCount` shards over `places`. Slots are divided into equal ranges, and homes are assigned
@@ -17,13 +17,13 @@ export type Place = { readonly id: NodeId; readonly hostLabel: string }
  * @returns shards 1..shardCount. The first voter of each is its home
  */
 export function place(
-  places: readonly Place[],
+  places: readonly NodePlace[],
   shardCount: number,
   replicas: number,
-): readonly ShardFacts[] {
+): readonly ShardInfo[] {
   assert(places.length > 0 && shardCount > 0, 'a cluster needs a node and a shard')
   const ring = alternate(places)
-  const shards: ShardFacts[] = []
+  const shards: ShardInfo[] = []
   for (let i = 0; i < shardCount; i += 1) {
     shards.push({
       id: i + 1,
@@ -38,7 +38,7 @@ export function place(
  * The first place of each host, then the second of each, and so on. If neighbours had the same label, the shards of a
  * host would all choose the same node of the next one.
  */
-function alternate(places: readonly Place[]): readonly Place[] {
+function alternate(places: readonly NodePlace[]): readonly NodePlace[] {
   const counts = new Map<string, number>()
   const ranked = places.map(each => {
     const rank = counts.get(each.hostLabel) ?? 0
@@ -56,9 +56,13 @@ function rangeOf(i: number, count: number): SlotRange {
 }
 
 /** The places from `first` on: those with unused labels first, then the others. */
-function votersOf(places: readonly Place[], first: number, replicas: number): readonly NodeId[] {
+function votersOf(
+  places: readonly NodePlace[],
+  first: number,
+  replicas: number,
+): readonly NodeId[] {
   const ring = [...places.slice(first), ...places.slice(0, first)]
-  const chosen: Place[] = []
+  const chosen: NodePlace[] = []
   const labels = new Set<string>()
   for (const each of ring) {
     if (chosen.length >= replicas || labels.has(each.hostLabel)) continue

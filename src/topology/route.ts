@@ -34,4 +34,4 @@ export function joinSlots(a: number, b: number): number {
 }
 
 /** Which of a node's doors a client came through: redirects name the same door elsewhere. */
-export type DoorName = 'resp' | 'grpc' | 'admin'
+export type ClientProtocol = 'resp' | 'grpc' | 'admin'

@@ -19,7 +19,7 @@ import {
 /** Host and port to connect to. */
 export type Address = { readonly host: string; readonly port: number }
 
-export type NodeFacts = {
+export type NodeInfo = {
   readonly id: NodeId
   /** `n1`. */
   readonly name: string
@@ -42,7 +42,7 @@ export type NodeFacts = {
 /** docs/internals/membership.md has the transitions. A removed node is in `SlotMap.removed` instead. */
 export type NodeState = 'joining' | 'active' | 'maintenance' | 'draining' | 'lost'
 
-export type NodeRecord = NodeFacts & {
+export type NodeRecord = NodeInfo & {
   readonly state: NodeState
   /** Why it is in this state. May be empty. */
   readonly reason: string
@@ -54,12 +54,12 @@ export type NodeRecord = NodeFacts & {
   readonly removeWhenEmpty?: boolean
 }
 
-export type RemovedNode = Pick<NodeFacts, 'id' | 'name' | 'incarnation'>
+export type RemovedNode = Pick<NodeInfo, 'id' | 'name' | 'incarnation'>
 
 /** Slots from `first` to `last`, inclusive. */
 export type SlotRange = { readonly first: Slot; readonly last: Slot }
 
-export type ShardFacts = {
+export type ShardInfo = {
   readonly id: ShardId
   /** The first is the shard's home: the node that should lead it. */
   readonly voters: readonly NodeId[]
@@ -67,13 +67,13 @@ export type ShardFacts = {
 }
 
 /** A configuration of Raft that is not joint. */
-export type Replicas = {
+export type ReplicaSet = {
   readonly voters: readonly ReplicaId[]
   readonly learners: readonly ReplicaId[]
 }
 
 /** A copy of the configuration in a shard's own log, as of `index`. 0: the founders. */
-export type Members = Replicas & { readonly index: Index }
+export type Members = ReplicaSet & { readonly index: Index }
 
 /**
  * A change of voters, which the shard's leader carries out. In the meta shard every node has a replica: there `add` is
@@ -89,9 +89,9 @@ export type MemberChange = {
   readonly reason: string
 }
 
-export type ShardRecord = ShardFacts & {
+export type ShardRecord = ShardInfo & {
   /** The configuration before the first entry of the log. It never changes. */
-  readonly founders: Replicas
+  readonly founders: ReplicaSet
   /** `voters` of the facts has the nodes of these voters. */
   readonly members: Members
   readonly change: MemberChange | null
@@ -230,8 +230,8 @@ export class SlotMap {
   constructor(
     epoch: Epoch,
     clusterId: string,
-    nodes: readonly NodeFacts[],
-    shards: readonly ShardFacts[],
+    nodes: readonly NodeInfo[],
+    shards: readonly ShardInfo[],
     recovery: Recovery | null = null,
   ) {
     this.recovery = recovery
@@ -277,13 +277,13 @@ export class SlotMap {
 }
 
 /** A node's id for RESP clients: 40 hex digits, as in Redis Cluster. */
-export function clusterNodeId(node: Pick<NodeFacts, 'incarnation'>): string {
+export function clusterNodeId(node: Pick<NodeInfo, 'incarnation'>): string {
   return node.incarnation.padEnd(40, '0').slice(0, 40)
 }
 
 /** The record of a shard whose voters are its founders. */
 export function foundedShard(
-  { id, voters, ranges }: ShardFacts,
+  { id, voters, ranges }: ShardInfo,
   learners: readonly NodeId[] = [],
 ): ShardRecord {
   const founders = { voters, learners }
@@ -306,7 +306,7 @@ export function byId<R extends { readonly id: number }>(records: readonly R[]): 
   return new Map(records.map(record => [record.id, record]))
 }
 
-function ownersOf(shards: readonly ShardFacts[]): Uint16Array {
+function ownersOf(shards: readonly ShardInfo[]): Uint16Array {
   if (shards.length === 0) return NO_OWNERS
   const owners = new Uint16Array(SLOT_COUNT)
   for (const shard of shards) {

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net'
 /** From a connection to the hello of a peer, which waits 2 s for the answer. */
 export const HELLO_MS = 3_000
 
-export class Caller {
+export class PeerCaller {
   /** That of TCP. With a lock, another one on top of it is read and written. */
   readonly socket: Socket
   readonly host: string

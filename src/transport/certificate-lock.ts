@@ -13,7 +13,7 @@ import {
   type TLSSocket,
 } from 'node:tls'
 import type { Certificate } from '../tls/certificate.ts'
-import { ALPN, ANY_NODE, type Lock, type PeerName } from './lock.ts'
+import { ALPN, ANY_NODE, type PeerAuth, type PeerName } from './lock.ts'
 
 const NODE_NAMES = /\bn[1-9]\d{0,3}\b/g
 
@@ -51,7 +51,7 @@ type Shown = {
   readonly ca: Buffer | undefined
 }
 
-export class CertificateLock implements Lock {
+export class CertificateLock implements PeerAuth {
   readonly isOptional: boolean
   readonly #own: OwnCertificate
   readonly #refused: RefusedCertificates | null

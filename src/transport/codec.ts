@@ -12,10 +12,10 @@ import type {
   CoalescedHeartbeats,
   Envelope,
   Lead,
+  ReplicaLogState,
   ReplyMark,
   SnapshotAck,
   SnapshotChunk,
-  Standing,
 } from '../replica/ports.ts'
 import {
   readAck,
@@ -210,7 +210,7 @@ function readEnvelope(reader: ProtobufReader): Envelope {
   const chunks: SnapshotChunk[] = []
   const acks: SnapshotAck[] = []
   const leads: Lead[] = []
-  const standings: Standing[] = []
+  const standings: ReplicaLogState[] = []
   let facts: Uint8Array = EMPTY
   let pubsub: Uint8Array = EMPTY
   let condition: Condition | null = null

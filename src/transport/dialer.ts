@@ -9,14 +9,14 @@ import { type Address, isSameAddress } from '../base/roster.ts'
 import type { Hello, Opening, Refusal } from '../gen/slotcast/peer/v1/peer.ts'
 import { reasonOf } from '../tls/certificate.ts'
 import type { PeerRequest } from './exchange.ts'
-import { decodeFrame, type Frame } from './frames.ts'
-import { Inlet } from './inlet.ts'
-import type { Lock, PeerName } from './lock.ts'
+import { decodeFrame, type PeerFrame } from './frames.ts'
+import { InboundStream } from './inbound-stream.ts'
+import type { PeerAuth, PeerName } from './lock.ts'
 
 export type DialerEvents = {
   /** The peer accepted this node. @returns why this node refuses the peer, or null */
   welcome(hello: Hello): string | null
-  frame(frame: Frame, bytes: number): void
+  frame(frame: PeerFrame, bytes: number): void
   /** An accepted stream ended. */
   closed(reason: string): void
   /** No process listens at the peer's address. */
@@ -28,14 +28,14 @@ export type DialerEvents = {
 }
 
 /** An address of the peer, and what its certificate must be valid for there. */
-export type Target = { readonly address: Address; readonly peer: PeerName }
+export type DialTarget = { readonly address: Address; readonly peer: PeerName }
 
 export type DialerOptions = {
   /** Where the peer may be, as of now: at least one. After a failed attempt, the next one is tried. */
-  readonly targets: () => readonly Target[]
+  readonly targets: () => readonly DialTarget[]
   /** What this node says first, as of now. */
   readonly opening: () => Opening
-  readonly lock: Lock | null
+  readonly lock: PeerAuth | null
 }
 
 const BACKOFF_MIN_MS = 50
@@ -52,7 +52,7 @@ const NO_ANSWER = new Error('no answer')
 export class Dialer {
   readonly #options: DialerOptions
   readonly #events: DialerEvents
-  #inlet: Inlet | null = null
+  #inlet: InboundStream | null = null
   #timer: NodeJS.Timeout | null = null
   #backoffMs = 0
   /** Position among the targets. */
@@ -76,7 +76,7 @@ export class Dialer {
   }
 
   /** The peer has just connected: makes a delayed attempt now. */
-  hurry(): void {
+  dialNow(): void {
     if (this.#stopped || this.#inlet !== null) return
     this.#backoffMs = 0
     this.start()
@@ -106,10 +106,10 @@ export class Dialer {
   }
 
   /** `isUsual`: the peer was there last. A failure at any other address does not show that it is gone. */
-  #takeTarget(): Target & { readonly isUsual: boolean } {
+  #takeTarget(): DialTarget & { readonly isUsual: boolean } {
     const targets = this.#options.targets()
     this.#target %= targets.length
-    const target = targets[this.#target] as Target
+    const target = targets[this.#target] as DialTarget
     this.#address = target.address
     const good = this.#lastGood
     return {
@@ -133,7 +133,7 @@ export class Dialer {
       clearTimeout(giveUp)
     }
     const request = (): PeerRequest => ({ method: 'receive', message: this.#options.opening() })
-    const inlet: Inlet = new Inlet(
+    const inlet: InboundStream = new InboundStream(
       { address, peer, lock, request },
       {
         connected: () => {
@@ -164,7 +164,7 @@ export class Dialer {
   }
 
   #receive(bytes: Buffer): void {
-    let frame: Frame
+    let frame: PeerFrame
     try {
       frame = decodeFrame(bytes)
     } catch (error) {

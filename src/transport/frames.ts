@@ -7,7 +7,7 @@ import { Frame as FrameMessage, type Hello, type Refusal } from '../gen/slotcast
 import type { Envelope } from '../replica/ports.ts'
 import { decodeEnvelopeFrame, isEnvelopeFrame } from './codec.ts'
 
-export type Frame =
+export type PeerFrame =
   | { readonly kind: 'welcome'; readonly hello: Hello }
   | { readonly kind: 'envelope'; readonly envelope: Envelope }
   | { readonly kind: 'goodbye' }
@@ -36,7 +36,7 @@ export interface FrameStream {
 }
 
 /** @throws ProtobufError when `bytes` are no frame */
-export function decodeFrame(bytes: Buffer): Frame {
+export function decodeFrame(bytes: Buffer): PeerFrame {
   if (isEnvelopeFrame(bytes)) return { kind: 'envelope', envelope: decodeEnvelopeFrame(bytes) }
   let message: FrameMessage
   try {

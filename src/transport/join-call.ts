@@ -6,9 +6,9 @@ import type { Socket } from 'node:net'
 import { type Address, isDialable, type JoinAnswer, type JoinRequest } from '../base/roster.ts'
 import { type JoinRequest as JoinMessage, JoinResponse } from '../gen/slotcast/peer/v1/peer.ts'
 import { reasonOf } from '../tls/certificate.ts'
-import { type Caller, HELLO_MS } from './caller.ts'
-import { Inlet } from './inlet.ts'
-import { ANY_NODE, type Lock, objectionTo } from './lock.ts'
+import { HELLO_MS, type PeerCaller } from './caller.ts'
+import { InboundStream } from './inbound-stream.ts'
+import { ANY_NODE, objectionTo, type PeerAuth } from './lock.ts'
 
 /** Decides on a request. @param from `host:port` of the caller, for the audit log */
 export type Admit = (request: JoinRequest, from: string, done: (answer: JoinAnswer) => void) => void
@@ -19,7 +19,7 @@ export const PORT_ADVICE =
 
 /** Asks the member at `address`. `done` is called once, within HELLO_MS. */
 export function askToJoin(
-  lock: Lock | null,
+  lock: PeerAuth | null,
   address: Address,
   join: JoinRequest,
   done: (answer: JoinAnswer) => void,
@@ -28,7 +28,7 @@ export function askToJoin(
   let isConnected = false
   const timer = setTimeout(() => inlet.close(new Error('no answer')), HELLO_MS)
   const peer = { name: ANY_NODE, host: address.host }
-  const inlet: Inlet = new Inlet(
+  const inlet: InboundStream = new InboundStream(
     { address, peer, lock, request: () => ({ method: 'join', message: join }) },
     {
       connected: () => {
@@ -59,11 +59,11 @@ function answerIn(bytes: Buffer): JoinAnswer | null {
 
 /** Answers `message`, which came on `socket`. @param respond gets the response, or what is wrong with `message` */
 export function answerJoin(
-  lock: Lock | null,
+  lock: PeerAuth | null,
   admit: Admit,
   message: JoinMessage,
   socket: Socket,
-  caller: Caller,
+  caller: PeerCaller,
   respond: (response: JoinResponse | string) => void,
 ): void {
   const { resp, grpc, peer, admin, node } = message

@@ -8,7 +8,7 @@ import type { Socket } from 'node:net'
 import { status } from '@grpc/grpc-js'
 import { Frame, JoinResponse, Opening } from '../gen/slotcast/peer/v1/peer.ts'
 import { MessageReader } from '../grpc/grpc-message.ts'
-import type { Caller } from './caller.ts'
+import type { PeerCaller } from './caller.ts'
 import { type Exchange, type ExchangeEvents, type PeerRequest, StatusError } from './exchange.ts'
 import { FRAME_BYTES_MAX, type FrameStream, GREETING_BYTES_MAX } from './frames.ts'
 import type { PeerHandlers } from './service.ts'
@@ -58,7 +58,7 @@ function joinResponseOf(frame: Buffer): Buffer {
 }
 
 /** Answers a connection that began with LEGACY_FIRST_BYTE. */
-export function serveLegacy(socket: Socket, caller: Caller, handlers: PeerHandlers): void {
+export function serveLegacy(socket: Socket, caller: PeerCaller, handlers: PeerHandlers): void {
   const stream = streamOn(socket)
   const reject = (): void => caller.reject('it begins with no hello')
   const silence = setTimeout(() => socket.destroy(), SILENCE_MS).unref()

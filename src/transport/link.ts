@@ -9,15 +9,15 @@ import type { NodeId } from '../base/types.ts'
 import type { Hello, Refusal } from '../gen/slotcast/peer/v1/peer.ts'
 import { EMPTY_ENVELOPE } from '../replica/loop/traffic.ts'
 import type { Envelope, NetworkListener } from '../replica/ports.ts'
-import { Dialer, type Target } from './dialer.ts'
-import type { Lock } from './lock.ts'
-import type { Outlet } from './outlet.ts'
+import { Dialer, type DialTarget } from './dialer.ts'
+import type { PeerAuth } from './lock.ts'
+import type { OutboundStream } from './outbound-stream.ts'
 
-export type LinkOptions = {
+export type PeerLinkOptions = {
   readonly peer: NodeId
   /** As for `follow`. */
   readonly addresses: readonly Address[]
-  readonly lock: Lock | null
+  readonly lock: PeerAuth | null
   /** The handshake of this node, as of now. */
   readonly hello: () => Hello
   readonly listener: NetworkListener
@@ -31,23 +31,23 @@ export type LinkOptions = {
 
 type LinkState = 'unknown' | 'up' | 'unreachable' | 'down'
 
-export class Link {
-  readonly #options: LinkOptions
+export class PeerLink {
+  readonly #options: PeerLinkOptions
   readonly #dialer: Dialer
   readonly #bulkDialer: Dialer
-  #outlet: Outlet | null = null
-  #bulkOutlet: Outlet | null = null
+  #outlet: OutboundStream | null = null
+  #bulkOutlet: OutboundStream | null = null
   #hears = false
   #bulkStarted = false
   #state: LinkState = 'unknown'
   #lastRefusal = ''
   /** The run of the peer that was accepted last. */
   #run = ''
-  #listed: readonly Target[] = []
+  #listed: readonly DialTarget[] = []
   /** Where the peer says that it is. The map has a new address only after the peer has had a link. */
-  #claimed: Target | null = null
+  #claimed: DialTarget | null = null
 
-  constructor(options: LinkOptions) {
+  constructor(options: PeerLinkOptions) {
     this.#options = options
     const { lock, hello, told, peer: to } = options
     this.follow(options.addresses)
@@ -96,11 +96,11 @@ export class Link {
   }
 
   /** Where the map and the seeds have the peer. */
-  get listed(): readonly Target[] {
+  get listed(): readonly DialTarget[] {
     return this.#listed
   }
 
-  get #targets(): readonly Target[] {
+  get #targets(): readonly DialTarget[] {
     const claimed = this.#claimed
     if (claimed === null) return this.#listed
     const isListed = this.#listed.some(({ address }) => isSameAddress(address, claimed.address))
@@ -114,13 +114,13 @@ export class Link {
   }
 
   /** The peer was accepted, and has said where it is. */
-  claim(target: Target): void {
+  claim(target: DialTarget): void {
     this.#claimed = target
   }
 
   /** host:port. */
   get address(): string {
-    const { host, port } = (this.#claimed ?? (this.#listed[0] as Target)).address
+    const { host, port } = (this.#claimed ?? (this.#listed[0] as DialTarget)).address
     return `${host}:${port}`
   }
 
@@ -143,23 +143,23 @@ export class Link {
   }
 
   /** The peer opened its stream. If there is an older one, the link broke: what was sent there may be lost. */
-  speak(outlet: Outlet): void {
+  speak(outlet: OutboundStream): void {
     const older = this.#outlet
     older?.end()
     if (older !== null) this.silence(older)
     this.#outlet = outlet
     this.#lastRefusal = ''
-    this.#dialer.hurry()
+    this.#dialer.dialNow()
     this.#look()
   }
 
-  speakBulk(outlet: Outlet): void {
+  speakBulk(outlet: OutboundStream): void {
     this.#bulkOutlet?.end()
     this.#bulkOutlet = outlet
   }
 
   /** The peer's stream ended. */
-  silence(outlet: Outlet): void {
+  silence(outlet: OutboundStream): void {
     if (this.#bulkOutlet === outlet) this.#bulkOutlet = null
     if (this.#outlet !== outlet) return
     this.#outlet = null

@@ -16,7 +16,7 @@ export type PeerName = {
 /** gRPC clients insist on negotiating HTTP/2. */
 export const ALPN = { ALPNProtocols: ['h2'] }
 
-export interface Lock {
+export interface PeerAuth {
   /** Connections without it are accepted, too, and are made to peers that have none. */
   readonly isOptional: boolean
   /** Connects. The event `secureConnect` tells that the other side has proved that it belongs to the cluster. */
@@ -41,7 +41,7 @@ export interface Lock {
 
 /** As `Lock.objection`, for a socket that was let in. It is not encrypted if there is no lock, or an optional one. */
 export function objectionTo(
-  lock: Lock | null,
+  lock: PeerAuth | null,
   socket: Socket,
   peer: PeerName | undefined,
 ): string | null {

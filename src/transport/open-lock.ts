@@ -7,7 +7,7 @@ import { type Certificate, reasonOf } from '../tls/certificate.ts'
 import type { CertificateFiles } from '../tls/certificate-files.ts'
 import { WatchedFile } from '../tls/watched-file.ts'
 import { CertificateLock, contextOf, fingerprintsIn } from './certificate-lock.ts'
-import type { Lock } from './lock.ts'
+import type { PeerAuth } from './lock.ts'
 import { keysIn, keysInFile, type PeerKeys, SecretLock } from './secret-lock.ts'
 
 export type LockOptions = {
@@ -23,9 +23,9 @@ export type LockOptions = {
 }
 
 export type OpenedLock = {
-  readonly lock: Lock
+  readonly lock: PeerAuth
   /** What operators should know, one sentence each. */
-  ailments(): readonly string[]
+  warnings(): readonly string[]
 }
 
 const OPTIONAL = 'node.peer.mode is optional: whoever reaches the port for peers is trusted'
@@ -39,17 +39,17 @@ export function openLock(options: LockOptions): OpenedLock {
     watched.push(file)
     return file
   }
-  const ailments = (): readonly string[] => [
+  const warnings = (): readonly string[] => [
     ...(isOptional ? [OPTIONAL] : []),
-    ...watched.flatMap(({ ailment }) => ailment ?? []),
+    ...watched.flatMap(({ warning }) => warning ?? []),
   ]
   if (certificates === null) {
     const keys = secretFile === null ? fixedKeys(options.secret) : watch(secretFile, keysInFile)
-    return { lock: new SecretLock(keys, isOptional), ailments }
+    return { lock: new SecretLock(keys, isOptional), warnings }
   }
   examine(certificates.current)
   const list = refused === null ? null : watch(refused, fingerprintsIn)
-  return { lock: new CertificateLock(certificates, list, isOptional), ailments }
+  return { lock: new CertificateLock(certificates, list, isOptional), warnings }
 }
 
 function examine(certificate: Certificate): void {

@@ -13,7 +13,7 @@ import {
   type TLSSocket,
 } from 'node:tls'
 import { encodingOf } from '../base/text-encoding.ts'
-import { ALPN, type Lock } from './lock.ts'
+import { ALPN, type PeerAuth } from './lock.ts'
 
 const TLS = {
   ...ALPN,
@@ -90,7 +90,7 @@ export interface PeerKeys {
   onChange(listener: () => void): void
 }
 
-export class SecretLock implements Lock {
+export class SecretLock implements PeerAuth {
   readonly isOptional: boolean
   readonly #keys: PeerKeys
   /** Names of the keys with which connections were made. */

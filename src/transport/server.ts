@@ -6,15 +6,14 @@
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { OperationalError } from '../base/errors.ts'
-import { type Faults, vitally } from '../base/faults.ts'
+import { type Faults, fatalOnError } from '../base/faults.ts'
 import type { Logger } from '../base/log.ts'
 import type { Counter, Metrics } from '../base/metrics.ts'
 import { type Address, isDialable } from '../base/roster.ts'
 import type { NodeId } from '../base/types.ts'
 import type { Hello, Opening, Refusal } from '../gen/slotcast/peer/v1/peer.ts'
 import type { Envelope, Network, NetworkListener } from '../replica/ports.ts'
-import type { Caller } from './caller.ts'
-import { Callers } from './callers.ts'
+import type { PeerCaller } from './caller.ts'
 import type { FrameStream } from './frames.ts'
 import {
   clusterDifference,
@@ -26,13 +25,14 @@ import {
 } from './hello.ts'
 import { type Admit, answerJoin } from './join-call.ts'
 import { LEGACY_FIRST_BYTE, serveLegacy } from './legacy-frames.ts'
-import { Link } from './link.ts'
-import { type Lock, objectionTo, type PeerName } from './lock.ts'
-import { Outlet } from './outlet.ts'
+import { PeerLink } from './link.ts'
+import { PeerListener } from './listener.ts'
+import { objectionTo, type PeerAuth, type PeerName } from './lock.ts'
+import { OutboundStream } from './outbound-stream.ts'
 import { Rejections } from './rejections.ts'
 import { type PeerHandlers, PeerServer } from './service.ts'
 
-export type PeerDoorOptions = {
+export type PeerTransportOptions = {
   readonly listener: NetworkListener
   readonly identity: PeerIdentity
   readonly listen: Address
@@ -42,7 +42,7 @@ export type PeerDoorOptions = {
   /** Most connections at the port of this node, including those of clients that connect by mistake. */
   readonly connectionsMax?: number
   /** How peers prove that they belong to the cluster. Absent or null: they need not. */
-  readonly lock?: Lock | null
+  readonly lock?: PeerAuth | null
   /** Named to clients that connect here by mistake. */
   readonly grpcPort?: number
   readonly faults: Pick<Faults, 'survive'>
@@ -57,10 +57,10 @@ const CONNECTIONS_MAX = 512
 /** How long a stopping node waits until its goodbyes are sent. */
 const GOODBYE_MS = 200
 
-export class PeerDoor implements Network {
-  readonly #options: PeerDoorOptions
-  readonly #links = new Map<NodeId, Link>()
-  readonly #callers: Callers
+export class PeerTransport implements Network {
+  readonly #options: PeerTransportOptions
+  readonly #links = new Map<NodeId, PeerLink>()
+  readonly #callers: PeerListener
   readonly #sentBytes: Counter
   readonly #receivedBytes: Counter
   readonly #dropped: Counter
@@ -69,7 +69,7 @@ export class PeerDoor implements Network {
   readonly #accepted = new Set<{ readonly socket: Socket; readonly name: PeerName }>()
   #isOpen = false
 
-  constructor(options: PeerDoorOptions) {
+  constructor(options: PeerTransportOptions) {
     this.#options = options
     const { metrics, logger } = options
     this.#sentBytes = metrics.counter(
@@ -105,7 +105,7 @@ export class PeerDoor implements Network {
         answerJoin(lock, admit, request, socket, caller, respond),
     }
     const server = new PeerServer({ handlers, lock, faults, grpcPort })
-    this.#callers = new Callers({
+    this.#callers = new PeerListener({
       ...options.listen,
       connectionsMax: options.connectionsMax ?? CONNECTIONS_MAX,
       lock,
@@ -176,12 +176,12 @@ export class PeerDoor implements Network {
 
   #addLink(peer: NodeId, addresses: readonly Address[]): void {
     const { identity, listener, logger, lock = null } = this.#options
-    const link = new Link({
+    const link = new PeerLink({
       peer,
       addresses,
       lock,
       hello: () => helloOf(identity, peer),
-      listener: vitalListener(listener),
+      listener: fatalListener(listener),
       logger,
       refusal: hello => this.#refusal(hello)?.reason ?? null,
       told: ({ reason, hello, duplicate }) => {
@@ -201,7 +201,12 @@ export class PeerDoor implements Network {
     this.#callers.close(GOODBYE_MS, done)
   }
 
-  #answer({ hello, bulk, to }: Opening, stream: FrameStream, socket: Socket, caller: Caller): void {
+  #answer(
+    { hello, bulk, to }: Opening,
+    stream: FrameStream,
+    socket: Socket,
+    caller: PeerCaller,
+  ): void {
     const { identity, lock = null } = this.#options
     const names = this.#namesOf(hello)
     const name = names.find(each => objectionTo(lock, socket, each) === null)
@@ -243,10 +248,12 @@ export class PeerDoor implements Network {
     this.#speak(link, stream, bulk)
   }
 
-  #speak(link: Link, stream: FrameStream, bulk: boolean): void {
+  #speak(link: PeerLink, stream: FrameStream, bulk: boolean): void {
     const bufferBytesMax = bulk ? BULK_BUFFER_BYTES_MAX : this.#options.bufferBytesMax
     const own = helloOf(this.#options.identity, link.peer)
-    const outlet: Outlet = new Outlet(stream, own, bufferBytesMax, () => link.silence(outlet))
+    const outlet: OutboundStream = new OutboundStream(stream, own, bufferBytesMax, () =>
+      link.silence(outlet),
+    )
     if (bulk) link.speakBulk(outlet)
     else link.speak(outlet)
   }
@@ -283,11 +290,11 @@ export class PeerDoor implements Network {
 }
 
 /** Messages of peers change replicated state, so exceptions here are vital (base/faults.ts). */
-function vitalListener(listener: NetworkListener): NetworkListener {
+function fatalListener(listener: NetworkListener): NetworkListener {
   return {
-    receive: vitally((from, envelope) => listener.receive(from, envelope)),
-    up: vitally(peer => listener.up(peer)),
-    down: vitally(peer => listener.down(peer)),
-    unreachable: vitally(peer => listener.unreachable(peer)),
+    receive: fatalOnError((from, envelope) => listener.receive(from, envelope)),
+    up: fatalOnError(peer => listener.up(peer)),
+    down: fatalOnError(peer => listener.down(peer)),
+    unreachable: fatalOnError(peer => listener.unreachable(peer)),
   }
 }

@@ -12,34 +12,34 @@ import {
   type Opening,
   PeerServiceService,
 } from '../gen/slotcast/peer/v1/peer.ts'
-import type { Refusal } from '../grpc/grpc-message.ts'
+import type { GrpcFailure } from '../grpc/grpc-message.ts'
 import {
-  Call,
   type CallClient,
   type Handler,
-  type Method,
   oneRequest,
+  ServerCall,
+  type ServerMethod,
 } from '../server/grpc/call.ts'
 import { addReflection } from '../server/grpc/reflection.ts'
 import { GrpcConnections, refuse } from '../server/grpc-connections.ts'
-import type { Caller } from './caller.ts'
+import type { PeerCaller } from './caller.ts'
 import { type FrameStream, GREETING_BYTES_MAX } from './frames.ts'
-import { type Lock, objectionTo } from './lock.ts'
+import { objectionTo, type PeerAuth } from './lock.ts'
 
 /** The methods of PeerService. `socket` is that of TLS, if the caller has passed a lock. */
 export type PeerHandlers = {
-  receive(opening: Opening, stream: FrameStream, socket: Socket, caller: Caller): void
+  receive(opening: Opening, stream: FrameStream, socket: Socket, caller: PeerCaller): void
   join(
     request: JoinRequest,
     respond: (response: JoinResponse | string) => void,
     socket: Socket,
-    caller: Caller,
+    caller: PeerCaller,
   ): void
 }
 
 export type PeerServerOptions = {
   readonly handlers: PeerHandlers
-  readonly lock: Lock | null
+  readonly lock: PeerAuth | null
   readonly faults: Pick<Faults, 'survive'>
   /** Named to clients that connect here by mistake. */
   readonly grpcPort: number | undefined
@@ -47,13 +47,13 @@ export type PeerServerOptions = {
 
 type Client = CallClient & {
   readonly socket: Socket
-  readonly caller: Caller
+  readonly caller: PeerCaller
   /** Its last call of `Standby`. */
   standby: ServerHttp2Stream | null
 }
 
 type Served = {
-  readonly method: Method<unknown, unknown>
+  readonly method: ServerMethod<unknown, unknown>
   handler(client: Client): Handler<never, never>
 }
 
@@ -99,7 +99,7 @@ export class PeerServer {
   }
 
   /** Answers the calls on `socket` until it closes. */
-  serve(socket: Socket, caller: Caller): void {
+  serve(socket: Socket, caller: PeerCaller): void {
     this.#connections.add(socket, caller.socket, (_, end) => ({
       socket,
       caller,
@@ -115,7 +115,7 @@ export class PeerServer {
     }))
   }
 
-  #add<Q, A>(method: Method<Q, A>, handler: (client: Client) => Handler<Q, A>): void {
+  #add<Q, A>(method: ServerMethod<Q, A>, handler: (client: Client) => Handler<Q, A>): void {
     this.#methods.set(method.path, { method, handler } as unknown as Served)
   }
 
@@ -124,7 +124,7 @@ export class PeerServer {
     for (const [name, method] of Object.entries(service)) {
       this.#add<unknown, unknown>(method, ({ socket, caller }) => call => {
         const objection = objectionTo(this.#options.lock, socket, undefined)
-        if (objection === null) handlers[name]?.(call as Call<never, never>)
+        if (objection === null) handlers[name]?.(call as ServerCall<never, never>)
         else caller.reject(objection)
       })
     }
@@ -138,8 +138,8 @@ export class PeerServer {
     }
     const served = this.#methods.get(path)
     if (served !== undefined) {
-      const call = new Call(stream, headers, served.method, client)
-      if (!call.isOver) served.handler(client)(call as Call<never, never>)
+      const call = new ServerCall(stream, headers, served.method, client)
+      if (!call.isOver) served.handler(client)(call as ServerCall<never, never>)
       return
     }
     if (!client.caller.isAccepted) client.caller.fault = 'it calls another service'
@@ -152,18 +152,18 @@ export class PeerServer {
   }
 }
 
-function invalid(details: string): Refusal {
+function invalid(details: string): GrpcFailure {
   return { code: status.INVALID_ARGUMENT, details }
 }
 
-function frameStreamOf(call: Call<Opening, Frame>, client: Client): FrameStream {
+function frameStreamOf(call: ServerCall<Opening, Frame>, client: Client): FrameStream {
   return {
     write: frame => call.write(frame),
     writePrefixed: (bytes, written) => call.writePrefixed(bytes, written),
     // Before it resets a stream, node:http2 writes all that waits on the connection. Nothing else makes it do so.
     flush: () => client.standby?.close(constants.NGHTTP2_CANCEL),
     end: details => call.end(details === undefined ? undefined : invalid(details)),
-    cut: () => call.cut(),
+    cut: () => call.closeConnection(),
     once: (event, listener) => call.once(event, listener),
   }
 }

@@ -7,8 +7,8 @@ import type {
   CoalescedHeartbeats,
   Envelope,
   Lead,
+  ReplicaLogState,
   ShardReport,
-  Standing,
 } from '../replica/ports.ts'
 import { exact, readPart, writePart } from './generated-parts.ts'
 
@@ -80,7 +80,7 @@ function reportOf(report: wire.ShardReport): ShardReport {
   }
 }
 
-export function writeStanding(writer: ProtobufWriter, standing: Standing): void {
+export function writeStanding(writer: ProtobufWriter, standing: ReplicaLogState): void {
   writePart(writer, 9, wire.Standing, {
     shard: standing.shard,
     term: BigInt(standing.term),
@@ -93,7 +93,7 @@ export function writeStanding(writer: ProtobufWriter, standing: Standing): void 
   })
 }
 
-export function readStanding(reader: ProtobufReader): Standing {
+export function readStanding(reader: ProtobufReader): ReplicaLogState {
   const { generation, yourGeneration, voters, ...standing } = readPart(reader, wire.Standing)
   return {
     shard: standing.shard,

@@ -10,7 +10,7 @@ import { connect as connectTls } from 'node:tls'
 import type { RunMark } from '../../src/base/run-mark.ts'
 import { loadConfig } from '../../src/config/config.ts'
 import { helloOf } from '../../src/transport/hello.ts'
-import type { Lock } from '../../src/transport/lock.ts'
+import type { PeerAuth } from '../../src/transport/lock.ts'
 import { legacyOpeningBytes, openingBytes } from '../support/peer-call.ts'
 import { append, End } from '../unit/transport/end.ts'
 import type { LocalCluster } from './cluster.ts'
@@ -30,7 +30,7 @@ function nextRunOf(dataDir: string): RunMark {
 export async function intrude(
   cluster: LocalCluster,
   id: number,
-  lock: Lock | null,
+  lock: PeerAuth | null,
   ms: number,
 ): Promise<readonly string[]> {
   const victim = cluster.node(id)

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { parseCertificate } from '../../src/tls/certificate.ts'
 import { CertificateLock } from '../../src/transport/certificate-lock.ts'
-import type { Lock } from '../../src/transport/lock.ts'
+import type { PeerAuth } from '../../src/transport/lock.ts'
 import { keysIn, SecretLock } from '../../src/transport/secret-lock.ts'
 import { Authority, type CertificateAndKey } from '../support/authority.ts'
 import { eventually } from '../support/until.ts'
@@ -21,7 +21,7 @@ const secret = (): string => randomBytes(32).toString('hex')
 const [SECRET, NEXT, OTHER] = [secret(), secret(), secret()]
 
 /** Runs intruders beside the usual load. No client and no link may notice them. */
-async function resist(cluster: LocalCluster, locks: readonly (Lock | null)[]): Promise<void> {
+async function resist(cluster: LocalCluster, locks: readonly (PeerAuth | null)[]): Promise<void> {
   const load = new Load(cluster, await cluster.keyOfEach('orders'))
   await load.start()
   for (const lock of locks) {
@@ -87,7 +87,7 @@ test('an expired, a foreign, and a removed certificate open nothing', {
   const peer = (node: number): Record<string, unknown> => ({
     tls: { ...own[node - 1], ca: authority.ca, refused },
   })
-  const lockOf = (made: CertificateAndKey): Lock => {
+  const lockOf = (made: CertificateAndKey): PeerAuth => {
     const texts = {
       certificate: readFileSync(made.certificate),
       key: readFileSync(made.key),

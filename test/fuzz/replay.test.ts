@@ -277,7 +277,7 @@ class Log {
     }
     if (next.kind !== 'entry') {
       if (next.kind === 'election') this.#term += 1
-      const all = this.leader.alarms.ring(this.now, this.#term)
+      const all = this.leader.alarms.fireDue(this.now, this.#term)
       return this.#apply(all.map(argv => markedBytes(argv)))
     }
     const played: Word[][] = []

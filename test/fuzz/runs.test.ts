@@ -79,7 +79,7 @@ function apply(
 ): unknown[] {
   const outcomes: (Reply | Wait)[] = []
   machine.begin(payload, index, outcomes)
-  while (!machine.goOn(between === null ? Number.POSITIVE_INFINITY : 1)) between?.()
+  while (!machine.resume(between === null ? Number.POSITIVE_INFINITY : 1)) between?.()
   return outcomes.map(plain)
 }
 

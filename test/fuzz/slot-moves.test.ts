@@ -67,7 +67,7 @@ class FollowedShard extends Shard {
   protected override applyPayload(payload: Buffer): (Reply | Wait)[] {
     this.#snapshot?.tail.push(payload)
     this.#follower.begin(payload, this.index, null)
-    while (!this.#follower.goOn(1));
+    while (!this.#follower.resume(1));
     return super.applyPayload(payload)
   }
 
@@ -260,7 +260,7 @@ class World {
   }
 
   #ring(shard: FollowedShard): void {
-    const commands = shard.machine.alarms.ring(shard.now, 1).map(argv => argv.buffer)
+    const commands = shard.machine.alarms.fireDue(shard.now, 1).map(argv => argv.buffer)
     if (commands.length === 0) return
     seen.add('alarm')
     shard.apply(commands, shard.machine.ownership.stamp)
@@ -274,7 +274,7 @@ class World {
   #catchUp(shard: FollowedShard): void {
     this.#passTime(2000)
     while (shard.machine.alarms.next <= shard.now) this.#ring(shard)
-    const missed = restored(snapshotBytes(this.#model.machine)).alarms.ring(shard.now, 1)
+    const missed = restored(snapshotBytes(this.#model.machine)).alarms.fireDue(shard.now, 1)
     // A consumer whose last lease has just ended is forgotten a second later.
     const keys = missed
       .filter(argv => argv.latin1(0) !== 'slotcast.forget')

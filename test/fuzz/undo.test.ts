@@ -80,7 +80,7 @@ class Log {
       ...others.flatMap(make => Array(draw.of([0, 1, 1, 4])).fill(make)),
     ])
     if (this.#random.chance(0.3)) this.#deck.push(...OF_DATABASES.map(line => () => line))
-    this.#here.keyspace.shared.listener = { classes: -1, heard: () => this.#events++ }
+    this.#here.keyspace.shared.listener = { classes: -1, onEvent: () => this.#events++ }
     this.#apply(Argv.from(blockEntriesWords(draw.of([2, 100]))).buffer)
   }
 
@@ -118,7 +118,7 @@ class Log {
     this.#index += 1
     const [own, other] = [[], []]
     this.#here.begin(payload, this.#index, own)
-    while (!this.#here.goOn(10)) if (this.#random.chance(0.1)) this.#readCut()
+    while (!this.#here.resume(10)) if (this.#random.chance(0.1)) this.#readCut()
     this.#there.apply(payload, this.#index, other)
     assert.deepEqual(plain(own[0]), plain(other[0]), this.#scenario)
     return plain(own[0])

@@ -16,12 +16,12 @@ import {
 import { service as healthService } from 'grpc-health-check'
 import { SessionRequest, SessionResponse } from '../../src/gen/slotcast/v1/command_service.ts'
 import { OK } from '../../src/machine/replies/reply.ts'
-import { GrpcDoor } from '../../src/server/grpc/server.ts'
+import { GrpcServer } from '../../src/server/grpc/server.ts'
 import { quiet } from '../support/logger.ts'
 import { FakeBroker } from '../unit/server/grpc/fake-broker.ts'
 
 const broker = new FakeBroker()
-const door = new GrpcDoor(broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })
+const door = new GrpcServer(broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })
 let address = ''
 const clients: Client[] = []
 
@@ -174,14 +174,19 @@ test('health follows the node, for the whole and for each service', async () => 
 
 test('a port that is taken is told as a fault of the world', async () => {
   const port = Number(address.split(':')[1])
-  const second = new GrpcDoor(broker, { host: '127.0.0.1', port, nodeName: 'n2', logger: quiet })
+  const second = new GrpcServer(broker, { host: '127.0.0.1', port, nodeName: 'n2', logger: quiet })
   const error = await new Promise(resolve => second.listen(resolve))
   assert.equal((error as { code?: string }).code, 'PORT')
   second.kill()
 })
 
 test('a door that stops ends sessions and watches, and then is closed', async () => {
-  const other = new GrpcDoor(broker, { host: '127.0.0.1', port: 0, nodeName: 'n3', logger: quiet })
+  const other = new GrpcServer(broker, {
+    host: '127.0.0.1',
+    port: 0,
+    nodeName: 'n3',
+    logger: quiet,
+  })
   const port = await new Promise<number>(resolve => other.listen((_error, bound) => resolve(bound)))
   const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure())
   clients.push(client)
@@ -205,7 +210,7 @@ test('a door that stops answers what is under way, and does not wait for ever', 
   const slow = new FakeBroker()
   slow.script = () => null
   const options = { host: '127.0.0.1', port: 0, nodeName: 'n4', logger: quiet, stopMs: 50 }
-  const other = new GrpcDoor(slow, options)
+  const other = new GrpcServer(slow, options)
   const port = await new Promise<number>(resolve => other.listen((_error, bound) => resolve(bound)))
   const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure())
   clients.push(client)

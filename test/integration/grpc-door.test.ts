@@ -26,12 +26,12 @@ import {
 } from '../../src/gen/slotcast/v1/stream_service.ts'
 import { StringServiceClient } from '../../src/gen/slotcast/v1/string_service.ts'
 import { array, bulk, fail, integer } from '../../src/machine/replies/reply.ts'
-import { GrpcDoor } from '../../src/server/grpc/server.ts'
+import { GrpcServer } from '../../src/server/grpc/server.ts'
 import { quiet } from '../support/logger.ts'
 import { FakeBroker } from '../unit/server/grpc/fake-broker.ts'
 
 const broker = new FakeBroker()
-const door = new GrpcDoor(broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })
+const door = new GrpcServer(broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })
 const clients: Client[] = []
 let address = ''
 

@@ -11,7 +11,7 @@ import {
   StringServiceSetRequest,
 } from '../../src/gen/slotcast/v1/string_service.ts'
 import { OK } from '../../src/machine/replies/reply.ts'
-import { GrpcDoor } from '../../src/server/grpc/server.ts'
+import { GrpcServer } from '../../src/server/grpc/server.ts'
 import { quiet } from '../support/logger.ts'
 import { FakeBroker } from '../unit/server/grpc/fake-broker.ts'
 
@@ -22,7 +22,7 @@ const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'
 const SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0])
 
 const broker = new FakeBroker()
-const door = new GrpcDoor(broker, {
+const door = new GrpcServer(broker, {
   host: '127.0.0.1',
   port: 0,
   nodeName: 'n1',

@@ -186,7 +186,7 @@ export class Cluster implements World {
   askMeta(id: NodeId, command: MetaCommand, done: (outcome: MetaOutcome) => void): void {
     const { process, node } = this.machine(id)
     process?.deliver(0, 'operator', () =>
-      node?.control.ask(command, outcome => {
+      node?.control.requestMeta(command, outcome => {
         this.scheduler.tell(id, `asked ${JSON.stringify(command)}: ${JSON.stringify(outcome)}`)
         done(outcome)
       }),

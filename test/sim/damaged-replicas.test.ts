@@ -52,7 +52,7 @@ for (const damage of ['old', 'lost', 'forked'] as const) {
     within(scenario, leader, () => {
       assert.equal(replica.requests.propose(requester, 1, args, null, true), null)
       cluster.invariants.damaged(leader)
-      replica.fall(damage, 'a test')
+      replica.markDamaged(damage, 'a test')
     })
     scenario.until('who asked has an answer', () => answers.length === 1, 10_000)
     assert.equal(replica.isLeader, false)

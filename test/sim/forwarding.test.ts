@@ -7,7 +7,7 @@ import type { NodeId } from '../../src/base/types.ts'
 import { Account } from '../../src/broker/acl/account.ts'
 import { decodeBatch } from '../../src/broker/forwarding/batch.ts'
 import { WINDOW_BYTES } from '../../src/broker/forwarding/flow.ts'
-import type { Target } from '../../src/broker/forwarding/port.ts'
+import type { ForwardTarget } from '../../src/broker/forwarding/port.ts'
 import { FIRST_LEVEL_ONLY } from './build.ts'
 import { Cluster } from './cluster.ts'
 import { DirectSession } from './direct-session.ts'
@@ -41,7 +41,7 @@ function login(scenario: Scenario, node: NodeId, name?: string, password = ''): 
 function forward(
   scenario: Scenario,
   from: NodeId,
-  target: Target,
+  target: ForwardTarget,
   args: readonly string[],
   account = login(scenario, from),
 ): Call {

@@ -333,7 +333,7 @@ export class Invariants {
   /** 5 and 14: equal states at equal indexes, from durable entries only. */
   #checkApplied(id: NodeId, view: View, ledger: Ledger): void {
     const { replica } = view
-    if (replica.applied === view.applied || replica.isAmid) return
+    if (replica.applied === view.applied || replica.isApplying) return
     if (replica.applied < view.applied)
       fail(id, replica.shard, `applied ${view.applied} went back to ${replica.applied}`)
     view.applied = replica.applied
@@ -370,7 +370,7 @@ export class Invariants {
     const { machine, shard } = view.replica
     const ledger = this.#ledger(shard)
     const begin = machine.begin.bind(machine)
-    const goOn = machine.goOn.bind(machine)
+    const resume = machine.resume.bind(machine)
     let last = view.replica.applied
     machine.begin = (payload, index, outcomes, term) => {
       // 14: in order, once.
@@ -382,8 +382,8 @@ export class Invariants {
         fail(id, shard, `level-kept: entry ${index} has level ${payloadLevel(payload)}`)
       begin(payload, index, outcomes, term)
     }
-    machine.goOn = most => {
-      const isDone = goOn(most)
+    machine.resume = most => {
+      const isDone = resume(most)
       if (isDone) this.#afterEntry(id, view.replica, last)
       return isDone
     }

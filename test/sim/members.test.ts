@@ -359,7 +359,7 @@ test('a forked replica that was replaced keeps its files, and its node gets no o
   s.cluster.invariants.damaged(3)
   s.cluster
     .machine(3)
-    .process?.deliver(0, 'fork', () => s.replica(3, SHARD)?.fall('forked', 'test'))
+    .process?.deliver(0, 'fork', () => s.replica(3, SHARD)?.markDamaged('forked', 'test'))
   s.replace(3, 4)
   s.pass(2_000)
   s.restart([3])

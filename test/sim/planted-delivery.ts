@@ -55,7 +55,7 @@ export const deliveryBugs: readonly Planted[] = [
     what: 'an entry is ready while an earlier one of its key is pending',
     edits: [
       {
-        file: 'src/machine/stream/delivery/sieve.ts',
+        file: 'src/machine/stream/delivery/delivery-filter.ts',
         from: "lanes.add(id, hash, 'held')",
         to: "lanes.add(id, hash, 'ready')",
       },

@@ -56,8 +56,8 @@ export const scriptBugs: readonly Planted[] = [
     what: 'EVAL is proposed without its text while an entry that removes it is under way (decisions/0026)',
     edits: [
       {
-        file: 'src/broker/scripts/certainty.ts',
-        from: 'return this.#certainIn === this.#replica.term',
+        file: 'src/broker/scripts/script-cache-guard.ts',
+        from: 'return this.#validIn === this.#replica.term',
         to: 'return true',
       },
     ],

@@ -340,8 +340,8 @@ const storage: readonly Planted[] = [
     edits: [
       {
         file: 'src/replica/voter-logs.ts',
-        from: '!this.#standings.has(id))',
-        to: 'this.#standings.size < 0)',
+        from: '!this.#logStates.has(id))',
+        to: 'this.#logStates.size < 0)',
       },
     ],
     caughtBy: { tests: 'test/sim/old-copies.test.ts' },

@@ -12,7 +12,7 @@ import { isJoint } from '../../src/raft/membership.ts'
 import { apply } from '../../src/recover/recover.ts'
 import { slotOwnersOf } from '../../src/recover/slot-claims.ts'
 import { openStopped } from '../../src/recover/stopped-directory.ts'
-import { replay, type Survey, survey } from '../../src/recover/survey.ts'
+import { type RecoverySurvey, replay, survey } from '../../src/recover/survey.ts'
 import { NodeDisk } from '../../src/storage/node-disk.ts'
 import { readBelonging } from '../../src/storage/roster-file.ts'
 import { DATA_DIR } from './cluster.ts'
@@ -37,7 +37,7 @@ function save({ cluster }: ElasticScenario, node: NodeId): string {
 
 async function surveyed<T>(
   paths: readonly string[],
-  work: (found: Survey) => Promise<T>,
+  work: (found: RecoverySurvey) => Promise<T>,
 ): Promise<T> {
   const directories = paths.map(openStopped)
   try {

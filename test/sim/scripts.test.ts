@@ -87,12 +87,12 @@ test('scripts that are stopped at random points change nothing, through crashes 
   const client = story.client()
   const more = { key: SCRIPT_KEY, expects: 'any' }
   const replicasOf = node => [...(story.cluster.machine(node).node?.replicas() ?? [])]
-  const isAmid = node => replicasOf(node).some(replica => replica.isAmid)
+  const isApplying = node => replicasOf(node).some(replica => replica.isApplying)
   /** The keys, values and expiries of each replica, once all are equal. */
   const checksums = () => {
     story.until('all have applied the same', () => {
       const digests = machinesOf(story).map(machine => machine.digest())
-      const isDone = !story.cluster.nodes.some(isAmid)
+      const isDone = !story.cluster.nodes.some(isApplying)
       return isDone && digests.length === 3 && new Set(digests).size === 1
     })
     return machinesOf(story).map(machine => machine.slotChecksum(ALL_SLOTS))
@@ -121,8 +121,8 @@ test('scripts that are stopped at random points change nothing, through crashes 
       replies.push(end),
     )
     const victim = random.pick(story.cluster.nodes)
-    story.until('the script is under way', () => isAmid(victim))
-    story.cluster.crash(victim, random.pick(['kill', 'power-cut']))
+    story.until('the script is under way', () => isApplying(victim))
+    story.cluster.crash(victim, random.pick(['kill', 'power']))
     story.cluster.start(victim)
     story.until('it is answered', () => replies.length > 0)
     story.ask(client, ['DEL', `${SCRIPT_KEY}none`])

@@ -4,12 +4,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../src/base/argv.ts'
 import { META_SHARD, type NodeId } from '../../src/base/types.ts'
-import type { Client } from '../../src/broker/sessions/session-client.ts'
+import type { SessionClient } from '../../src/broker/sessions/session-client.ts'
 import type { Reply } from '../../src/machine/replies/reply.ts'
 import { Scenario } from './scenario.ts'
 
 /** A connection to one node, without a network between. */
-class Guest implements Client {
+class Guest implements SessionClient {
   readonly #scenario: Scenario
   readonly #node: NodeId
   readonly #session
@@ -80,7 +80,7 @@ test('users-behind: a client that got in at a node that was cut off when the clu
   cluster.network.partition([cutOff], [leader, ...others])
   close(scenario, leader)
   scenario.pass(5_000)
-  assert.match(cluster.machine(cutOff).node?.ailments().join() ?? '', /users .* may be out of date/)
+  assert.match(cluster.machine(cutOff).node?.warnings().join() ?? '', /users .* may be out of date/)
   // It goes on with the users that it knows.
   const stranger = new Guest(scenario, cutOff)
   assert.equal(stranger.ask('PING'), 'PONG')

@@ -18,7 +18,7 @@ export function openTls(
 ): { readonly tls: ClientTls; readonly files: CertificateFiles } {
   const { logger = quiet, metrics = new Metrics() } = options
   const paths = { certificate, key, ca }
-  const files = new CertificateFiles({ paths, audience: 'clients', logger, lookMs: 5 })
+  const files = new CertificateFiles({ paths, audience: 'clients', logger, pollMs: 5 })
   files.watch()
   const tls = new ClientTls({
     ...{ files, logger, metrics },

@@ -3,7 +3,7 @@
 import { assert } from '../../base/assert.ts'
 import {
   CATEGORIES,
-  type CommandFacts,
+  type CommandInfo,
   type CommandSpec,
   categoriesOf,
   type KeySpec,
@@ -44,7 +44,7 @@ export type AclCommand = {
   readonly hasSubcommands: boolean
   readonly keys: readonly AclKeys[]
   /** Keys that options name. They need the right to write. */
-  readonly moreKeys: CommandFacts['moreKeys']
+  readonly moreKeys: CommandInfo['moreKeys']
   /** Patterns that name keys. They need the right to read all keys. */
   readonly keyPatterns: CommandSpec['keyPatterns']
   /** Null: it names none. Leaving a channel needs no right. */
@@ -74,7 +74,7 @@ function keysOf({ name, keys }: CommandSpec): readonly AclKeys[] {
 }
 
 export class AclCommands {
-  readonly #bySpec = new Map<CommandFacts, AclCommand>()
+  readonly #bySpec = new Map<CommandInfo, AclCommand>()
   readonly #byName = new Map<string, AclCommand>()
   /** By category: the names of its commands, and the ids that a rule on it changes. */
   readonly #categories = new Map<string, { readonly names: string[]; readonly ids: Set<number> }>()
@@ -114,7 +114,7 @@ export class AclCommands {
     }
   }
 
-  of(spec: CommandFacts): AclCommand {
+  of(spec: CommandInfo): AclCommand {
     const command = this.#bySpec.get(spec)
     assert(command !== undefined, () => `${spec.name} is among the commands`)
     return command

@@ -9,7 +9,7 @@ const GROUPED_MS: Ms = 60_000
 const NAME_MAX = 256
 
 /** What was refused, and to whom. */
-export type Denial = {
+export type AclLogEvent = {
   readonly reason: 'auth' | 'command' | 'key' | 'channel'
   /** Between MULTI and EXEC, in a script, or neither. */
   readonly context: 'toplevel' | 'multi' | 'lua'
@@ -18,7 +18,7 @@ export type Denial = {
   readonly username: string
 }
 
-export type DenialEntry = Denial & {
+export type AclLogEntry = AclLogEvent & {
   readonly id: number
   count: number
   /** Unix ms of the first and the last refusal. */
@@ -30,7 +30,7 @@ export type DenialEntry = Denial & {
 
 export class AclLog {
   /** Newest first. */
-  #entries: DenialEntry[] = []
+  #entries: AclLogEntry[] = []
   #nextId = 0
   #lengthMax: number
 
@@ -47,7 +47,7 @@ export class AclLog {
    * @param at     Unix ms
    * @param client describes the client. Not asked for each of the refusals that one transaction may bring
    */
-  add(denial: Denial, at: Ms, client: () => string): void {
+  add(denial: AclLogEvent, at: Ms, client: () => string): void {
     const object = cut(denial.object)
     const username = cut(denial.username)
     const { reason, context } = denial
@@ -72,7 +72,7 @@ export class AclLog {
     if (this.#entries.length > this.#lengthMax) this.#entries.length = this.#lengthMax
   }
 
-  newest(count: number): readonly DenialEntry[] {
+  newest(count: number): readonly AclLogEntry[] {
     return this.#entries.slice(0, count)
   }
 

@@ -6,12 +6,12 @@ import type { Clock, Timer } from '../../base/clock.ts'
 import type { Counter, Metrics } from '../../base/metrics.ts'
 import type { Ms } from '../../base/types.ts'
 import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
-import type { DoorName } from '../../topology/route.ts'
+import type { ClientProtocol } from '../../topology/route.ts'
 import type { Audit } from '../audit.ts'
 import { protectedMode } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Account } from './account.ts'
-import type { AclLog, Denial } from './acl-log.ts'
+import type { AclLog, AclLogEvent } from './acl-log.ts'
 import type { Users } from './users.ts'
 
 const DELAY_MS: Ms = 500
@@ -33,12 +33,12 @@ export type Credentials =
 export type LoginSource = {
   /** The command or the protocol. */
   readonly object: string
-  readonly context?: Denial['context']
+  readonly context?: AclLogEvent['context']
   /** The client, as in CLIENT LIST. */
   readonly client: string
   /** Its `host:port`. */
   readonly address: string
-  readonly door: DoorName
+  readonly door: ClientProtocol
 }
 
 export class Logins {
@@ -117,8 +117,8 @@ export class Logins {
   }
 
   /** For refusals that do not come late: the session takes no other command for as long. */
-  punish(session: Session, ms = DELAY_MS): void {
-    if (this.isPunished(session)) return
+  penalize(session: Session, ms = DELAY_MS): void {
+    if (this.isPenalized(session)) return
     session.waits.set(PENALTY, null)
     this.#clock.after(ms, () => {
       session.waits.delete(PENALTY)
@@ -126,7 +126,7 @@ export class Logins {
     })
   }
 
-  isPunished(session: Session): boolean {
+  isPenalized(session: Session): boolean {
     return session.waits.has(PENALTY)
   }
 }

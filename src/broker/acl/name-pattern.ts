@@ -5,7 +5,7 @@
 import type { Argv } from '../../base/argv.ts'
 import { limits } from '../../base/limits.ts'
 import { Glob } from '../../machine/glob.ts'
-import { effort } from './effort.ts'
+import { aclBudget } from './acl-budget.ts'
 
 /** What a pattern with wildcards before its end counts (`limits.userPatternsMax`), and the steps that it takes. */
 const WILD_WEIGHT = 16
@@ -52,6 +52,6 @@ export class NamePattern {
     // No name is so long. The command will be refused for it.
     if (length > limits.channelBytesMax) return false
     const steps = this.weight * (1 + length / BYTES_PER_STEP / WILD_WEIGHT)
-    return effort.spend(steps) && glob.matches(argv.key(i))
+    return aclBudget.spend(steps) && glob.matches(argv.key(i))
   }
 }

@@ -1,7 +1,7 @@
 // Which keys or channels a selector allows.
 
 import type { Argv } from '../../base/argv.ts'
-import { effort } from './effort.ts'
+import { aclBudget } from './acl-budget.ts'
 import { NamePattern } from './name-pattern.ts'
 
 /** `access`: what is allowed with the names, as bits. */
@@ -38,13 +38,15 @@ export class NameRights {
     return this.#list
   }
 
-  /** Whether `access` to the name in word `i` is allowed. False also if the command takes too much work (effort.ts). */
+  /**
+   * Whether `access` to the name in word `i` is allowed. False also if the command takes too much work (acl-budget.ts).
+   */
   allow(argv: Argv, i: number, access: number): boolean {
     if (this.#isAll) return true
     const entries = this.#list ?? this.list
     const recent = this.#recent
     if (recent < entries.length && allows(entries[recent] as Entry, argv, i, access)) return true
-    if (!effort.spend(entries.length)) return false
+    if (!aclBudget.spend(entries.length)) return false
     for (let k = 0; k < entries.length; k += 1) {
       if (!allows(entries[k] as Entry, argv, i, access)) continue
       this.#recent = k

@@ -8,8 +8,8 @@ import { lostRights, notInsideMulti, protectedMode } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Account } from './account.ts'
 import type { AclCommand } from './acl-commands.ts'
-import type { AclLog, Denial } from './acl-log.ts'
-import { type Refusal, refusal, refusalReply } from './refusal.ts'
+import type { AclLog, AclLogEvent } from './acl-log.ts'
+import { type AclDenial, aclDenial, denialReply } from './denial.ts'
 import type { User } from './user.ts'
 import type { Users } from './users.ts'
 
@@ -25,7 +25,7 @@ export class Rights {
   readonly #log: AclLog
   readonly #clock: Pick<Clock, 'now'>
   readonly #describe: (session: Session) => string
-  readonly #denied: Readonly<Record<Denial['reason'], Counter | null>>
+  readonly #denied: Readonly<Record<AclLogEvent['reason'], Counter | null>>
 
   /** @param describe the line of CLIENT LIST */
   constructor(
@@ -56,11 +56,11 @@ export class Rights {
     if (user === null && this.#users.isClosedTo(session.address)) return protectedMode
     if (user === null && !command.needsNoLogin) return this.#users.refusal
     if (command.noMulti && session.transaction !== null) return notInsideMulti
-    const denial = user === null ? null : refusal(user, command.acl, argv)
+    const denial = user === null ? null : aclDenial(user, command.acl, argv)
     if (user === null || denial === null) return null
     const context = session.transaction === null ? 'toplevel' : 'multi'
     this.#note(denial, context, user, () => this.#describe(session))
-    return refusalReply(user, denial)
+    return denialReply(user, denial)
   }
 
   /**
@@ -71,7 +71,7 @@ export class Rights {
   refuseQueued(session: Session, command: Asked, argv: Argv, isPart: boolean): ErrorReply | null {
     const { user } = session.account
     if (user === null) return this.#users.refusal
-    const denial = refusal(user, command.acl, argv, isPart)
+    const denial = aclDenial(user, command.acl, argv, isPart)
     if (denial === null) return null
     this.#note(denial, 'multi', user, () => this.#describe(session))
     return lostRights(denial.kind)
@@ -86,25 +86,25 @@ export class Rights {
   ): ErrorReply | null {
     const { user } = account
     if (user === null) return this.#users.refusal
-    const denial = refusal(user, command, argv)
+    const denial = aclDenial(user, command, argv)
     if (denial === null) return null
     this.#note(denial, 'toplevel', user, () => client)
-    return refusalReply(user, denial)
+    return denialReply(user, denial)
   }
 
   /** The same as a question: a no is neither counted nor noted. */
   allow({ user }: Account, command: AclCommand, argv: Argv): boolean {
-    return user !== null && refusal(user, command, argv) === null
+    return user !== null && aclDenial(user, command, argv) === null
   }
 
   /** Notes the refusal of a command that a script has called. Replicas do not know its client. */
-  noteOfScript(denial: Refusal, name: string): void {
+  noteOfScript(denial: AclDenial, name: string): void {
     this.#note(denial, 'lua', { name }, () => `user=${name} cmd=eval`)
   }
 
   #note(
-    { kind, object }: Refusal,
-    context: Denial['context'],
+    { kind, object }: AclDenial,
+    context: AclLogEvent['context'],
     { name: username }: Pick<User, 'name'>,
     client: () => string,
   ): void {

@@ -2,9 +2,9 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { KeyRange } from '../../machine/keys-of.ts'
+import { aclBudget } from './acl-budget.ts'
 import { type AclCommand, type AclKeys, READS, WRITES } from './acl-commands.ts'
 import { CommandRights } from './command-rights.ts'
-import { effort } from './effort.ts'
 import { NameRights } from './name-rights.ts'
 
 /** What `refusedWord` returns if nothing is refused. */
@@ -85,7 +85,7 @@ export class Selector {
 
   #refusedKey({ spec, access, readsIfAsked }: AclKeys, argv: Argv): number {
     // The keyword, or what asks for a value, is searched for among all words.
-    if (('keyword' in spec.begin || readsIfAsked) && !effort.spend(argv.count)) return 1
+    if (('keyword' in spec.begin || readsIfAsked) && !aclBudget.spend(argv.count)) return 1
     // Without keys the command is wrong, and is refused when it is parsed.
     if (!range.find(spec, argv)) return NOTHING
     const asked = readsIfAsked && !asksForValue(argv) ? access & ~READS : access

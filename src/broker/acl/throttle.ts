@@ -104,7 +104,7 @@ export class Throttle {
   }
 
   /** Counts a command of `bytes` that a door answers without a session, or refuses it. */
-  refuseVisit({ user, usage }: Account, bytes: number): ErrorReply | null {
+  refuseRequest({ user, usage }: Account, bytes: number): ErrorReply | null {
     if (user === null) return null
     const name = usage.exceeded(user.quotas, false, this.#ports.clock.monotonic())
     if (name !== null) return this.#refusal({ user, usage }, name)

@@ -25,7 +25,7 @@ type Waiting = {
 /** Changes that wait for earlier ones. */
 const WAITING_MAX = 1_000
 /** Clients give up sooner or later, and what they gave up must not take effect much later. */
-const PATIENCE_MS: Ms = 5_000
+const QUEUE_TIMEOUT_MS: Ms = 5_000
 
 export type UserEditorPorts = {
   readonly clock: Pick<Clock, 'monotonic'>
@@ -50,11 +50,11 @@ export class UserEditor {
       done(overloaded)
       return
     }
-    this.#waiting.push({ edit, done, until: this.#ports.clock.monotonic() + PATIENCE_MS })
-    this.#goOn()
+    this.#waiting.push({ edit, done, until: this.#ports.clock.monotonic() + QUEUE_TIMEOUT_MS })
+    this.#runNext()
   }
 
-  #goOn(): void {
+  #runNext(): void {
     while (!this.#isBusy) {
       const next = this.#waiting.shift()
       if (next === undefined) return
@@ -80,7 +80,7 @@ export class UserEditor {
       refresh()
       if (outcome.kind === 'outdated') this.#waiting.unshift(next)
       else next.done(outcome.kind === 'done' ? result.reply : failureOf(outcome))
-      this.#goOn()
+      this.#runNext()
     })
   }
 }

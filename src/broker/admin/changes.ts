@@ -6,7 +6,13 @@ import { usesNode } from '../../topology/map-queries.ts'
 import type { MetaCommand } from '../../topology/meta-command.ts'
 import type { ClusterSettings, NodeRecord } from '../../topology/slot-map.ts'
 import { record } from '../record.ts'
-import { numberAt, type Operate, type Operation, type Result, wordAt } from './operation.ts'
+import {
+  type AdminOperation,
+  type AdminResult,
+  numberAt,
+  type Operate,
+  wordAt,
+} from './operation.ts'
 
 const TOKEN_BYTES = 24
 const TOKEN_TTL_MS = 3_600_000
@@ -22,7 +28,7 @@ export const createToken: Operate = (operation, argv) => {
   const { random, sha256 } = operation.ports
   // The prefix keeps YAML from reading it as a number.
   const token = `join-${Buffer.from(random.bytes(TOKEN_BYTES)).toString('hex')}`
-  return operation.ask({ kind: 'TOKEN', hash: sha256(Buffer.from(token)), ...bounds }, () => {
+  return operation.request({ kind: 'TOKEN', hash: sha256(Buffer.from(token)), ...bounds }, () => {
     const { silent } = operation.cluster.view()
     const addresses = [...operation.map.nodes.values()]
       .filter(({ id }) => !silent.has(id))
@@ -36,12 +42,12 @@ export function setNodeState(state: 'active' | 'maintenance' | 'draining'): Oper
     operation.withNode(wordAt(argv, 2), node => {
       if (node.state === 'joining')
         return `${node.name} is still joining, and will become active automatically`
-      return operation.ask({ kind: 'STATE', node: node.id, state, reason })
+      return operation.request({ kind: 'STATE', node: node.id, state, reason })
     })
 }
 
 /** The command after which the controller moves the replicas of `node` away, and then removes it. */
-export function dismissal(operation: Operation, node: NodeRecord): MetaCommand {
+export function dismissal(operation: AdminOperation, node: NodeRecord): MetaCommand {
   const state = operation.isUp(node) ? 'draining' : 'lost'
   return { kind: 'STATE', node: node.id, state, reason, removeWhenEmpty: true }
 }
@@ -52,7 +58,7 @@ export const removeNode: Operate = (operation, argv) => {
   return operation.withNode(name, node => {
     const isUsed = operation.map.allShards().some(shard => usesNode(shard, node.id))
     const isReplaced = isUsed && (!operation.isUp(node) || node.removeWhenEmpty === true)
-    return operation.ask(
+    return operation.request(
       isReplaced ? dismissal(operation, node) : { kind: 'REMOVE', node: node.id },
     )
   })
@@ -66,25 +72,25 @@ export const transferLeader: Operate = (operation, argv) =>
 
 /** Makes `node` the home of `shard`, and so its leader. */
 export function pinHome(
-  operation: Operation,
+  operation: AdminOperation,
   shard: ShardId,
   node: NodeId,
-  then?: () => Result,
-): Result {
+  then?: () => AdminResult,
+): AdminResult {
   const home = { kind: 'HOME', shard, node } as const
-  const pin = (): Result => operation.ask({ ...home, isPinned: true }, then)
+  const pin = (): AdminResult => operation.request({ ...home, isPinned: true }, then)
   // Without slots a leader goes to its home only after a change of the map, and the node may be the home already.
   return operation.ports.options.clusterEnabled
     ? pin()
-    : operation.ask({ ...home, isPinned: false }, pin)
+    : operation.request({ ...home, isPinned: false }, pin)
 }
 
 export const setBalance: Operate = (operation, argv) => {
   const word = wordAt(argv, 2).toUpperCase()
-  if (argv.count === 3 && word === 'STOP') return operation.ask({ kind: 'END-REBALANCE' })
+  if (argv.count === 3 && word === 'STOP') return operation.request({ kind: 'END-REBALANCE' })
   if (argv.count !== (word === 'KEEPSLOTS' ? 3 : 2))
     return 'syntax error: SLOTCAST REBALANCE [KEEPSLOTS | STOP]'
-  return operation.ask({ kind: 'REBALANCE', movesSlots: argv.count === 2 })
+  return operation.request({ kind: 'REBALANCE', movesSlots: argv.count === 2 })
 }
 
 export const setSettings: Operate = (operation, argv) => {
@@ -100,7 +106,7 @@ export const setSettings: Operate = (operation, argv) => {
     else if (value === 'on' || value === 'off') settings.autoBalance = value === 'on'
     else return 'auto-balance must be on or off'
   }
-  return operation.ask({ kind: 'SET', settings })
+  return operation.request({ kind: 'SET', settings })
 }
 
 export const setUpgrade: Operate = (operation, argv) => {
@@ -109,5 +115,5 @@ export const setUpgrade: Operate = (operation, argv) => {
   const isHeld = argv.is(2, 'HOLD')
   if (!isHeld && !argv.is(2, 'RELEASE'))
     return 'syntax error: SLOTCAST UPGRADE HOLD | RELEASE | APPLY'
-  return operation.ask({ kind: 'HOLD', isHeld })
+  return operation.request({ kind: 'HOLD', isHeld })
 }

@@ -8,7 +8,7 @@ import { nodeNames } from '../../topology/steps/situation.ts'
 import { wantedVoters } from '../../topology/steps/voter-count.ts'
 import type { OperationsPort } from './port.ts'
 
-export type Problem = {
+export type ClusterProblem = {
   readonly text: string
   /** Absent: the cluster needs no help. */
   readonly advice?: string
@@ -22,7 +22,7 @@ export function diagnose(
   map: SlotMap,
   view: ClusterView,
   applicant: OperationsPort['applicant'],
-): readonly Problem[] {
+): readonly ClusterProblem[] {
   const shards = map.allShards()
   const problems = [...map.nodes.values()].flatMap(node =>
     view.silent.has(node.id)
@@ -55,7 +55,7 @@ export function diagnose(
 }
 
 /** The meta shard grows by one voter at a time. With two voters it needs both. */
-function lackOfMetaVoters(map: SlotMap): Problem[] {
+function lackOfMetaVoters(map: SlotMap): ClusterProblem[] {
   const [voters, wanted] = [map.meta.voters.length, wantedVoters(map, map.meta)]
   if (map.level < ELASTIC_LEVEL || voters >= wanted) return []
   return [{ text: `the meta shard has ${voters} of ${wanted} voters` }]
@@ -69,7 +69,7 @@ function hasMajority(view: ClusterView, { voters }: ShardRecord): boolean {
   return voters.filter(node => view.silent.has(node)).length * 2 < voters.length
 }
 
-function lagOf(map: SlotMap, view: ClusterView, { id, name, state }: NodeRecord): Problem[] {
+function lagOf(map: SlotMap, view: ClusterView, { id, name, state }: NodeRecord): ClusterProblem[] {
   if (state === 'joining')
     return [{ text: `${name} has not finished joining; if this persists, see its log` }]
   const behind = map
@@ -92,7 +92,7 @@ function downNode(
   view: ClusterView,
   node: NodeRecord,
   applicant: Applicant,
-): Problem {
+): ClusterProblem {
   const { id, name, state } = node
   const shards = map.allShards().filter(({ voters }) => voters.includes(id))
   const missing = shards.length === 0 ? '' : `, and is missing in ${named(shards)}`

@@ -4,8 +4,8 @@ import { LEVELS } from '../../base/level.ts'
 import { array, text } from '../../machine/replies/reply.ts'
 import type { SlotMap } from '../../topology/slot-map.ts'
 import { record } from '../record.ts'
-import { diagnose, type Problem } from './diagnosis.ts'
-import type { Operate, Operation } from './operation.ts'
+import { type ClusterProblem, diagnose } from './diagnosis.ts'
+import type { AdminOperation, Operate } from './operation.ts'
 import { duePlan, isMoving } from './work.ts'
 
 export const showHealth: Operate = operation => {
@@ -19,7 +19,7 @@ export const showHealth: Operate = operation => {
   })
 }
 
-function problemsOf(operation: Operation): readonly Problem[] {
+function problemsOf(operation: AdminOperation): readonly ClusterProblem[] {
   const { map, cluster, ports } = operation
   if (map.epoch === 0)
     return [{ text: ports.health() ?? 'this node has no map yet', advice: 'Ask another node' }]

@@ -10,7 +10,7 @@ import {
   UNASSIGNED,
 } from '../../topology/slot-map.ts'
 import { record } from '../record.ts'
-import { numberAt, type Operate, type Operation, type Result } from './operation.ts'
+import { type AdminOperation, type AdminResult, numberAt, type Operate } from './operation.ts'
 import { withShardAt } from './slot-requests.ts'
 
 const USAGE =
@@ -43,22 +43,26 @@ const importSlots: Operate = (operation, argv) => {
   if (typeof ranges === 'string') return ranges
   return operation.withNode(`n${operation.ports.self}`, node =>
     withShardAt(operation, node, ranges, to =>
-      operation.ask({ kind: 'REQUEST', ranges, to }, id => text(String(id))),
+      operation.request({ kind: 'REQUEST', ranges, to }, id => text(String(id))),
     ),
   )
 }
 
 /** Cancels the open ones, one after the other, and answers with their number. */
-function cancel(operation: Operation, requests: readonly SlotRequest[], count: number): Result {
+function cancel(
+  operation: AdminOperation,
+  requests: readonly SlotRequest[],
+  count: number,
+): AdminResult {
   const next = requests.find(({ id }) => operation.map.requests.get(id)?.state === 'open')
   if (next === undefined) return integer(count)
-  return operation.ask({ kind: 'CANCEL', request: next.id }, () =>
+  return operation.request({ kind: 'CANCEL', request: next.id }, () =>
     cancel(operation, requests, count + 1),
   )
 }
 
 /** The map does not store when a request ended, or how long writes waited. */
-function taskOf({ map, ports }: Operation, request: SlotRequest): Reply {
+function taskOf({ map, ports }: AdminOperation, request: SlotRequest): Reply {
   const home = (shard: ShardId): NodeRecord | undefined =>
     map.nodes.get(map.shards.get(shard)?.voters[0] ?? NO_NODE)
   const first = [...map.finishedMoves, ...map.moves.values()].find(

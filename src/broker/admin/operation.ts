@@ -6,7 +6,7 @@ import { fail, type Reply } from '../../machine/replies/reply.ts'
 import { shown } from '../../machine/stream/commands/group-lookup.ts'
 import type { MetaCommand, MetaOutcome } from '../../topology/meta-command.ts'
 import { clusterNodeId, type NodeRecord, type SlotMap } from '../../topology/slot-map.ts'
-import { LATER, type Run } from '../node-command.ts'
+import { LATER, type RunCommand } from '../node-command.ts'
 import type { BrokerPorts } from '../ports.ts'
 import { record } from '../record.ts'
 import { clusterDisabled, hasNoSlots } from '../refusals.ts'
@@ -23,23 +23,23 @@ const PAUSE_SHARE = 0.1
 const ERROR_WORDS = { refused: 'ERR', 'no-leader': 'CLUSTERDOWN', 'in-doubt': 'INDOUBT' } as const
 
 /** A text is a refusal, without `ERR`. */
-export type Result = Reply | string | typeof LATER
+export type AdminResult = Reply | string | typeof LATER
 
 /** `argv` is valid only until the function returns. */
-export type Operate = (operation: Operation, argv: Argv) => Result
+export type Operate = (operation: AdminOperation, argv: Argv) => AdminResult
 
 /** A command that standalone nodes answer too. */
-export function onAnyNode(operate: Operate): Run {
+export function onAnyNode(operate: Operate): RunCommand {
   return ({ ports }, session, argv, position) => {
     if (ports.operations === undefined) return clusterDisabled
-    const result = operate(new Operation(ports, ports.operations, session, position), argv)
+    const result = operate(new AdminOperation(ports, ports.operations, session, position), argv)
     if (result === LATER) session.markWait(position, null)
     return typeof result === 'string' ? fail(`ERR ${result}`) : result
   }
 }
 
 /** A command that changes the cluster. */
-export function onlyInCluster(operate: Operate): Run {
+export function onlyInCluster(operate: Operate): RunCommand {
   return onAnyNode((operation, argv) => {
     const { clusterEnabled, noSlots } = operation.ports.options
     return clusterEnabled || noSlots !== undefined ? operate(operation, argv) : clusterDisabled
@@ -47,7 +47,7 @@ export function onlyInCluster(operate: Operate): Run {
 }
 
 /** A command that moves slots or adds shards. Without slots there must be one shard, because commands span slots. */
-export function onlyWithSlots(operate: Operate): Run {
+export function onlyWithSlots(operate: Operate): RunCommand {
   return onlyInCluster((operation, argv) =>
     operation.ports.options.clusterEnabled ? operate(operation, argv) : hasNoSlots,
   )
@@ -65,7 +65,7 @@ export function numberAt(argv: Argv, i: number): number {
   return /^\d{1,15}$/.test(word) ? Number(word) : Number.NaN
 }
 
-export class Operation {
+export class AdminOperation {
   readonly ports: BrokerPorts
   readonly cluster: OperationsPort
   readonly #session: Session
@@ -83,7 +83,7 @@ export class Operation {
   }
 
   /** Goes on with the node that has this name, or this id in CLUSTER NODES. */
-  withNode(name: string, then: (node: NodeRecord) => Result): Result {
+  withNode(name: string, then: (node: NodeRecord) => AdminResult): AdminResult {
     const node = [...this.map.nodes.values()].find(
       each => each.name === name || clusterNodeId(each) === name,
     )
@@ -107,15 +107,15 @@ export class Operation {
   }
 
   /** Asks the meta shard. `then` gets the id of what the command made, once this node's map shows it. */
-  ask(command: MetaCommand, then?: (id: number) => Result): Result {
-    return this.after(done => this.cluster.control.ask(command, done), then)
+  request(command: MetaCommand, then?: (id: number) => AdminResult): AdminResult {
+    return this.after(done => this.cluster.control.requestMeta(command, done), then)
   }
 
   /** @param start must not call `done` before it returns */
   after(
     start: (done: (outcome: MetaOutcome) => void) => void,
-    then: (id: number) => Result = () => this.changed(),
-  ): Result {
+    then: (id: number) => AdminResult = () => this.changed(),
+  ): AdminResult {
     start(outcome =>
       this.#resume(() =>
         outcome.kind === 'done'
@@ -127,12 +127,12 @@ export class Operation {
   }
 
   /** Calls `look` until it returns a result or the client has left. It gets the time since its first call. */
-  until(look: (waited: Ms) => Result | null): Result {
+  until(poll: (waited: Ms) => AdminResult | null): AdminResult {
     const { clock } = this.ports
     const start = clock.monotonic()
-    const again = (): Result => {
+    const again = (): AdminResult => {
       const waited = clock.monotonic() - start
-      const result = look(waited)
+      const result = poll(waited)
       if (result !== null) return result
       clock.after(Math.min(PAUSE_MIN_MS + waited * PAUSE_SHARE, PAUSE_MAX_MS), () =>
         this.#resume(again),
@@ -142,10 +142,10 @@ export class Operation {
     return again()
   }
 
-  #resume(step: () => Result): void {
+  #resume(step: () => AdminResult): void {
     const session = this.#session
     if (session.closed) return
-    let result: Result
+    let result: AdminResult
     try {
       result = step()
     } catch (error) {

@@ -8,7 +8,7 @@ import type { Plan } from '../../topology/steps/plan.ts'
 
 export interface OperationsPort {
   readonly control: {
-    readonly ask: AskMeta
+    readonly requestMeta: AskMeta
     /** A dry run of a rebalance. Null: of what the cluster does anyway. */
     plan(rebalance: MetaCommands['REBALANCE'] | null): Plan
     raiseLevel(done: (outcome: MetaOutcome) => void): void

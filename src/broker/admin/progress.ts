@@ -7,10 +7,10 @@ import type { ShardView } from '../../topology/cluster-view.ts'
 import type { ShardRecord, SlotMap, SlotRange, SlotRequest } from '../../topology/slot-map.ts'
 import { countSlots, intersect } from '../../topology/slot-ranges.ts'
 import { record } from '../record.ts'
-import type { Operation } from './operation.ts'
+import type { AdminOperation } from './operation.ts'
 import { total } from './reports.ts'
 
-export type Progress = {
+export type CopyEstimate = {
   readonly bytesLeft: number
   /** Bytes per second. */
   readonly rate: number
@@ -18,7 +18,7 @@ export type Progress = {
   readonly planned?: number
 }
 
-export const NO_PROGRESS: Progress = { bytesLeft: 0, rate: 0 }
+export const NO_PROGRESS: CopyEstimate = { bytesLeft: 0, rate: 0 }
 
 const SECOND: Ms = 1000
 /** A rate counts as typical from this part of the highest allowed one on. */
@@ -29,7 +29,7 @@ const sampled = new WeakMap<readonly SlotRange[], number>()
 
 export function progressReply(
   { settings }: SlotMap,
-  { bytesLeft, rate, planned = 0 }: Progress,
+  { bytesLeft, rate, planned = 0 }: CopyEstimate,
 ): Reply {
   const limit = settings.copyBytesPerSecond
   // The rate of an almost empty copy says nothing about the next one.
@@ -44,7 +44,7 @@ export function progressReply(
 
 /** Samples the replicas on this node. The slots of other shards count as equally large. */
 export function sizeOf(
-  { map, ports, cluster }: Operation,
+  { map, ports, cluster }: AdminOperation,
   ranges: readonly SlotRange[],
 ): { keys: number; bytes: number } {
   const view = cluster.view()
@@ -59,7 +59,10 @@ export function sizeOf(
   return { keys: total(parts, part => part.keys), bytes: total(parts, part => part.bytes) }
 }
 
-export function requestProgress(operation: Operation, { id, state, left }: SlotRequest): Progress {
+export function requestProgress(
+  operation: AdminOperation,
+  { id, state, left }: SlotRequest,
+): CopyEstimate {
   if (state !== 'open' || left.length === 0) return NO_PROGRESS
   const { map, cluster, ports } = operation
   const bytes = sampled.get(left) ?? sizeOf(operation, left).bytes
@@ -75,7 +78,7 @@ export function requestProgress(operation: Operation, { id, state, left }: SlotR
   return { bytesLeft: bytes, rate: (SECOND * moved) / elapsed }
 }
 
-export function changeProgress({ change }: ShardRecord, view: ShardView | undefined): Progress {
+export function changeProgress({ change }: ShardRecord, view: ShardView | undefined): CopyEstimate {
   if (view === undefined || !change?.add || change.isCancelled) return NO_PROGRESS
   const { copy, bytes, inSync, learnersInSync } = view
   if (copy !== null)

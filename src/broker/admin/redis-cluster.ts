@@ -8,15 +8,15 @@ import { OK, syntaxError } from '../../machine/replies/reply.ts'
 import { homeOf, usesNode } from '../../topology/map-queries.ts'
 import { shardsText } from '../../topology/shards-text.ts'
 import type { NodeRecord } from '../../topology/slot-map.ts'
-import type { Run } from '../node-command.ts'
+import type { RunCommand } from '../node-command.ts'
 import { dismissal } from './changes.ts'
 import { migration } from './migration.ts'
 import {
+  type AdminOperation,
+  type AdminResult,
   numberAt,
   type Operate,
-  type Operation,
   onlyInCluster,
-  type Result,
   wordAt,
 } from './operation.ts'
 import { withShardAt } from './slot-requests.ts'
@@ -27,7 +27,7 @@ const LAG_MS: Ms = 3_000
 /** Time for a leader to get to its home. */
 const HANDOVER_MS: Ms = 30_000
 
-function leads({ map, ports }: Operation, node: NodeRecord, slot: Slot): boolean {
+function leads({ map, ports }: AdminOperation, node: NodeRecord, slot: Slot): boolean {
   return ports.directory.leaderOf(map.ownerOf(slot)) === node.id
 }
 
@@ -53,9 +53,9 @@ const setSlot: Operate = (operation, argv) => {
   })
 }
 
-function moveSlot(operation: Operation, slot: Slot, node: NodeRecord): Result {
+function moveSlot(operation: AdminOperation, slot: Slot, node: NodeRecord): AdminResult {
   const ranges = [{ first: slot, last: slot }]
-  const awaitLeader = (): Result =>
+  const awaitLeader = (): AdminResult =>
     operation.until(waited => {
       if (leads(operation, node, slot)) return OK
       return waited < HANDOVER_MS
@@ -63,7 +63,7 @@ function moveSlot(operation: Operation, slot: Slot, node: NodeRecord): Result {
         : `slot ${slot} has moved, but ${node.name} does not lead its shard`
     })
   return withShardAt(operation, node, ranges, to =>
-    operation.ask({ kind: 'REQUEST', ranges, to }, id =>
+    operation.request({ kind: 'REQUEST', ranges, to }, id =>
       operation.until(() => {
         const request = operation.map.requests.get(id)
         if (request?.state === 'open') return null
@@ -88,7 +88,7 @@ const forget: Operate = (operation, argv) => {
     const others = [...map.nodes.values()].filter(each => each !== node && each.state === 'active')
     if (others.length < map.settings.replicas)
       return `${map.settings.replicas} replicas need as many active nodes besides ${node.name}: add a node first`
-    return operation.ask(dismissal(operation, node), () => OK)
+    return operation.request(dismissal(operation, node), () => OK)
   })
 }
 
@@ -126,7 +126,7 @@ const failover: Operate = (operation, argv) => {
   })
 }
 
-export const REDIS_CLUSTER_CHANGES: Readonly<Record<string, Run>> = {
+export const REDIS_CLUSTER_CHANGES: Readonly<Record<string, RunCommand>> = {
   setslot: onlyInCluster(setSlot),
   migration: onlyInCluster(migration),
   forget: onlyInCluster(forget),

@@ -14,7 +14,13 @@ import {
 } from '../../topology/slot-map.ts'
 import { countSlots, intersect, subtract } from '../../topology/slot-ranges.ts'
 import { record } from '../record.ts'
-import { numberAt, type Operate, type Operation, type Result, wordAt } from './operation.ts'
+import {
+  type AdminOperation,
+  type AdminResult,
+  numberAt,
+  type Operate,
+  wordAt,
+} from './operation.ts'
 import { progressReply, sizeOf } from './progress.ts'
 
 const RANGES_BYTES_MAX = RANGES_MAX * '16383-16383,'.length
@@ -30,23 +36,23 @@ function shardAt(map: SlotMap, node: NodeId, ranges: Ranges): ShardId | undefine
     ?.id
 }
 
-function unfit(operation: Operation, node: NodeRecord): string | null {
+function unfit(operation: AdminOperation, node: NodeRecord): string | null {
   if (node.state !== 'active') return `${node.name} is not active, but in state ${node.state}`
   return operation.isUp(node) ? null : `${node.name} is down`
 }
 
 /** Goes on with the shard of `node` that is to get `ranges`. A node that is home to none gets a new one. */
 export function withShardAt(
-  operation: Operation,
+  operation: AdminOperation,
   node: NodeRecord,
   ranges: Ranges,
-  then: (shard: ShardId) => Result,
-): Result {
+  then: (shard: ShardId) => AdminResult,
+): AdminResult {
   const refusal = unfit(operation, node)
   if (refusal !== null) return refusal
   const shard = shardAt(operation.map, node.id, ranges)
   if (shard !== undefined) return then(shard)
-  return operation.ask(
+  return operation.request(
     { kind: 'SHARD', home: node.id, avoid: [...operation.cluster.view().silent.keys()] },
     then,
   )
@@ -59,10 +65,10 @@ export const moveSlots: Operate = (operation, argv) => {
   if (argv.length(2) > RANGES_BYTES_MAX) return `a request may have at most ${RANGES_MAX} ranges`
   const ranges = parseRanges(argv.latin1(2))
   if (typeof ranges === 'string') return ranges
-  const toShard = (to: ShardId): Result => {
+  const toShard = (to: ShardId): AdminResult => {
     const command = { kind: 'REQUEST', ranges, to } as const
     const reply = replyFor(operation, ranges, to)
-    if (!isDry) return operation.ask(command, reply)
+    if (!isDry) return operation.request(command, reply)
     const tried = applyCommand(operation.map, command, operation.ports.clock.now())
     return typeof tried === 'string' ? tried : reply(0)
   }
@@ -75,7 +81,11 @@ export const moveSlots: Operate = (operation, argv) => {
 }
 
 /** Measures the slots before any of them has moved. */
-function replyFor(operation: Operation, ranges: Ranges, to: ShardId): (request: number) => Result {
+function replyFor(
+  operation: AdminOperation,
+  ranges: Ranges,
+  to: ShardId,
+): (request: number) => AdminResult {
   const moving = subtract(ranges, operation.map.shards.get(to)?.ranges ?? [])
   const { keys, bytes } = sizeOf(operation, moving)
   return request =>
@@ -90,4 +100,4 @@ function replyFor(operation: Operation, ranges: Ranges, to: ShardId): (request: 
 }
 
 export const cancelRequest: Operate = (operation, argv) =>
-  operation.ask({ kind: 'CANCEL', request: numberAt(argv, 2) })
+  operation.request({ kind: 'CANCEL', request: numberAt(argv, 2) })

@@ -10,9 +10,9 @@ import { countSlots } from '../../topology/slot-ranges.ts'
 import { type Plan, restOf } from '../../topology/steps/plan.ts'
 import type { Obstacle } from '../../topology/steps/situation.ts'
 import { record } from '../record.ts'
-import type { Operate, Operation } from './operation.ts'
+import type { AdminOperation, Operate } from './operation.ts'
 import type { OperationsPort } from './port.ts'
-import { changeProgress, type Progress, progressReply, requestProgress } from './progress.ts'
+import { type CopyEstimate, changeProgress, progressReply, requestProgress } from './progress.ts'
 import { nameOf, total } from './reports.ts'
 
 /** A dry run holds up the node's clients, so all watchers share one for this long. */
@@ -24,7 +24,7 @@ const PLAN_REST_MAX_MS: Ms = 30_000
 const plans = new WeakMap<OperationsPort, { plan: Plan; map: SlotMap; at: Ms; rest: Ms }>()
 
 /** What the cluster will do without further commands. While something moves, it may be the rest of an older plan. */
-export function duePlan({ map, cluster, ports }: Operation): Plan {
+export function duePlan({ map, cluster, ports }: AdminOperation): Plan {
   const at = ports.clock.monotonic()
   const kept = plans.get(cluster)
   if (kept !== undefined) {
@@ -49,8 +49,8 @@ export const listMoves: Operate = operation => {
   // The moves of open requests count with their requests.
   const steps = plan.steps.filter(({ command }) => command.kind !== 'MOVE')
   const planned = total(steps, step => step.bytes)
-  const parts: Progress[] = []
-  const counted = (progress: Progress): Reply => {
+  const parts: CopyEstimate[] = []
+  const counted = (progress: CopyEstimate): Reply => {
     parts.push(progress)
     return progressReply(map, progress)
   }

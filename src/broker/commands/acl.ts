@@ -16,15 +16,15 @@ import {
   text,
 } from '../../machine/replies/reply.ts'
 import { badSubcommand, nameReply, shown } from '../../machine/stream/commands/group-lookup.ts'
+import { aclDenial, dryRunText } from '../acl/denial.ts'
 import { changedQuotas } from '../acl/quotas.ts'
-import { dryRunText, refusal } from '../acl/refusal.ts'
 import { changed } from '../acl/rules.ts'
 import { newUser, User } from '../acl/user.ts'
 import type { Edit } from '../acl/user-editor.ts'
 import { describe, storedText, textOf } from '../acl/user-text.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { LATER, NO_POSITION, type Run } from '../node-command.ts'
+import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import type { Session } from '../sessions/session.ts'
 import { clientLine } from './client-line.ts'
@@ -49,7 +49,7 @@ const badBits = fail(
   `ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to ${PASSWORD_BITS_MAX}`,
 )
 
-const cat: Run = (context, _session, argv) => {
+const cat: RunCommand = (context, _session, argv) => {
   if (argv.count === 2) return array(CATEGORIES.map(text))
   if (argv.count > 3) return badSubcommand('ACL', argv.latin1(1))
   const names = context.aclCommands.namesIn(argv.latin1(2))
@@ -58,7 +58,7 @@ const cat: Run = (context, _session, argv) => {
     : array(names.map(text))
 }
 
-const getUser: Run = (context, _session, argv) => {
+const getUser: RunCommand = (context, _session, argv) => {
   const user = context.users.find(argv.latin1(2))
   return user === null ? NULL : describe(user)
 }
@@ -106,7 +106,7 @@ export function ruleEdit(context: BrokerContext, name: string, rules: readonly s
   }
 }
 
-const setUser: Run = (context, session, argv, position) => {
+const setUser: RunCommand = (context, session, argv, position) => {
   if (argv.length(2) > limits.userNameBytesMax) return nameTooLong
   const name = argv.latin1(2)
   if (BLANK.test(name)) return badName
@@ -116,7 +116,7 @@ const setUser: Run = (context, session, argv, position) => {
 }
 
 /** ACL QUOTA, which Redis does not have. Without a value it shows the use of this node. */
-const quota: Run = (context, session, argv, position) => {
+const quota: RunCommand = (context, session, argv, position) => {
   const { users, throttle, ports } = context
   const name = argv.count > 2 ? argv.latin1(2) : null
   const unknown = fail(`ERR User '${shown(name ?? '')}' not found`)
@@ -141,7 +141,7 @@ const quota: Run = (context, session, argv, position) => {
   })
 }
 
-const deleteUsers: Run = (context, session, argv, position) => {
+const deleteUsers: RunCommand = (context, session, argv, position) => {
   const names = new Set<string>()
   for (let i = 2; i < argv.count; i += 1) names.add(argv.latin1(i))
   if (names.has(DEFAULT_USER)) return defaultStays
@@ -152,7 +152,7 @@ const deleteUsers: Run = (context, session, argv, position) => {
   })
 }
 
-const generatePassword: Run = (context, _session, argv) => {
+const generatePassword: RunCommand = (context, _session, argv) => {
   let bits = PASSWORD_BITS
   if (argv.count > 3) return badSubcommand('ACL', argv.latin1(1))
   if (argv.count === 3) {
@@ -167,7 +167,7 @@ const generatePassword: Run = (context, _session, argv) => {
   return text(Buffer.from(bytes).toString('hex').slice(0, digits))
 }
 
-const log: Run = (context, _session, argv) => {
+const log: RunCommand = (context, _session, argv) => {
   if (argv.count > 3) return badSubcommand('ACL', argv.latin1(1))
   let count = LOG_COUNT
   if (argv.count === 3 && argv.is(2, 'RESET')) {
@@ -199,7 +199,7 @@ const log: Run = (context, _session, argv) => {
 }
 
 /** Whether a user might run a command. It does not run. */
-const dryRun: Run = (context, _session, argv) => {
+const dryRun: RunCommand = (context, _session, argv) => {
   const user = context.users.find(argv.latin1(2))
   if (user === null) return fail(`ERR User '${shown(argv.latin1(2))}' not found`)
   const words: Uint8Array[] = []
@@ -210,7 +210,7 @@ const dryRun: Run = (context, _session, argv) => {
     const isKnown = context.commands.named(inner.latin1(0)) !== null
     return isKnown ? command : fail(`ERR Command '${shown(inner.latin1(0))}' not found`)
   }
-  const denial = refusal(user, context.aclCommands.of(command), inner)
+  const denial = aclDenial(user, context.aclCommands.of(command), inner)
   return denial === null ? OK : nameReply(dryRunText(user, denial))
 }
 

@@ -5,7 +5,7 @@ import { parseInteger } from '../../machine/integers.ts'
 import { fail, integer, OK, type Reply, syntaxError } from '../../machine/replies/reply.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import type { Run } from '../node-command.ts'
+import type { RunCommand } from '../node-command.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD } from '../redis-words.ts'
 import type { Session } from '../sessions/session.ts'
 
@@ -51,7 +51,7 @@ function killFilter(context: BrokerContext, argv: Argv, i: number): Filter | Rep
   }
 }
 
-export const kill: Run = (context, session, argv) => {
+export const kill: RunCommand = (context, session, argv) => {
   if (argv.count === 3) {
     const address = argv.latin1(2)
     for (const other of context.sessions.values()) {

@@ -17,7 +17,7 @@ import {
 } from '../../machine/replies/reply.ts'
 import { badSubcommand } from '../../machine/stream/commands/group-lookup.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import type { Run } from '../node-command.ts'
+import type { RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import { unblockedByClient } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
@@ -35,7 +35,7 @@ function lines(context: BrokerContext, sessions: readonly Session[]): Reply {
   }
 }
 
-const list: Run = (context, _session, argv) => {
+const list: RunCommand = (context, _session, argv) => {
   const chosen = [...context.sessions.values()]
   if (argv.count === 2) return lines(context, chosen)
   if (argv.is(2, 'TYPE') && argv.count === 4) {
@@ -57,7 +57,7 @@ const list: Run = (context, _session, argv) => {
   return lines(context, [...asked])
 }
 
-const setInfo: Run = (_context, session, argv) => {
+const setInfo: RunCommand = (_context, session, argv) => {
   const isName = argv.is(2, 'LIB-NAME')
   if (!isName && !argv.is(2, 'LIB-VER')) return fail(`ERR Unrecognized option '${argv.latin1(2)}'`)
   if (!isPlain(argv, 3))
@@ -81,7 +81,7 @@ function endWaits(session: Session, withError: boolean): boolean {
   return ended
 }
 
-const unblock: Run = (context, _session, argv) => {
+const unblock: RunCommand = (context, _session, argv) => {
   if (argv.count > 4) return badSubcommand('CLIENT', argv.latin1(1))
   const withError = argv.count === 4 && argv.is(3, 'ERROR')
   if (argv.count === 4 && !withError && !argv.is(3, 'TIMEOUT'))
@@ -92,7 +92,7 @@ const unblock: Run = (context, _session, argv) => {
   return session !== undefined && endWaits(session, withError) ? ONE : ZERO
 }
 
-const reply: Run = (_context, session, argv) => {
+const reply: RunCommand = (_context, session, argv) => {
   if (argv.is(2, 'ON')) {
     session.silence = 'none'
     return OK
@@ -104,7 +104,7 @@ const reply: Run = (_context, session, argv) => {
 }
 
 /** An ON/OFF option of the session. */
-function toggle(set: (session: Session, on: boolean) => void): Run {
+function toggle(set: (session: Session, on: boolean) => void): RunCommand {
   return (_context, session, argv) => {
     if (!argv.is(2, 'ON') && !argv.is(2, 'OFF')) return syntaxError
     set(session, argv.is(2, 'ON'))
@@ -121,7 +121,7 @@ const notTracking = fail(
 const TRACKING_WORDS = ['BCAST', 'OPTIN', 'OPTOUT', 'NOLOOP']
 
 /** ON is refused, because the node sends no invalidation messages. */
-const tracking: Run = (_context, _session, argv) => {
+const tracking: RunCommand = (_context, _session, argv) => {
   const on = argv.is(2, 'ON')
   if (!on && !argv.is(2, 'OFF')) return syntaxError
   for (let i = 3; i < argv.count; i += 1) {
@@ -132,7 +132,7 @@ const tracking: Run = (_context, _session, argv) => {
   return on ? noTracking : OK
 }
 
-const pause: Run = (context, _session, argv) => {
+const pause: RunCommand = (context, _session, argv) => {
   const all = argv.count === 3 || argv.is(3, 'ALL')
   if (argv.count > 4) return badSubcommand('CLIENT', argv.latin1(1))
   if (!all && !argv.is(3, 'WRITE')) return fail('ERR CLIENT PAUSE mode must be WRITE or ALL')

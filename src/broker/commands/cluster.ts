@@ -23,15 +23,15 @@ import {
 } from '../../machine/replies/reply.ts'
 import {
   clusterNodeId,
-  type NodeFacts,
-  type ShardFacts,
+  type NodeInfo,
+  type ShardInfo,
   type SlotMap,
   type SlotRange,
   UNASSIGNED,
 } from '../../topology/slot-map.ts'
 import { REDIS_CLUSTER_CHANGES } from '../admin/redis-cluster.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { LATER, NO_POSITION, type Run } from '../node-command.ts'
+import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, REPLICAS_OLD_WORD } from '../redis-words.ts'
 import { clusterDisabled, overloaded } from '../refusals.ts'
@@ -60,14 +60,14 @@ function map(items: readonly Reply[]): Reply {
 }
 
 /** The leader of `shard`. If it has none, its preferred leader. */
-function leaderOf(context: BrokerContext, shard: ShardFacts): NodeId {
+function leaderOf(context: BrokerContext, shard: ShardInfo): NodeId {
   const { directory } = context.ports
   const leader = directory.leaderOf(shard.id)
   return directory.map().nodes.has(leader) ? leader : (shard.voters[0] ?? NO_NODE)
 }
 
 /** Leader first. */
-function membersOf(context: BrokerContext, slots: SlotMap, shard: ShardFacts): NodeFacts[] {
+function membersOf(context: BrokerContext, slots: SlotMap, shard: ShardInfo): NodeInfo[] {
   const leader = leaderOf(context, shard)
   const ids = [leader, ...shard.voters.filter(id => id !== leader)]
   return ids.map(id => slots.nodes.get(id)).filter(node => node !== undefined)
@@ -77,10 +77,10 @@ function byStart(a: { readonly first: number }, b: { readonly first: number }): 
   return a.first - b.first
 }
 
-type ListedRange = SlotRange & { readonly members: readonly NodeFacts[] }
+type ListedRange = SlotRange & { readonly members: readonly NodeInfo[] }
 
 /** The id of `node` as a replica of `leader`, or its own id if both are the same. */
-function idOf(node: NodeFacts, leader: NodeFacts): string {
+function idOf(node: NodeInfo, leader: NodeInfo): string {
   const id = clusterNodeId(node)
   return node === leader
     ? id
@@ -88,7 +88,7 @@ function idOf(node: NodeFacts, leader: NodeFacts): string {
 }
 
 /** The port of `node` as a replica of `leader`, or its own port if both are the same. */
-function portOf(context: BrokerContext, node: NodeFacts, leader: NodeFacts): number {
+function portOf(context: BrokerContext, node: NodeInfo, leader: NodeInfo): number {
   return node.resp.port + (node === leader ? 0 : context.ports.options.replicaPortOffset)
 }
 
@@ -125,7 +125,7 @@ function clearRoles(
   })
 }
 
-const slotsReply: Run = context => {
+const slotsReply: RunCommand = context => {
   const slots = context.ports.directory.map()
   const ranges = [...slots.shards.values()].flatMap(shard =>
     shard.ranges.map(range => ({ ...range, members: membersOf(context, slots, shard) })),
@@ -149,9 +149,9 @@ const slotsReply: Run = context => {
 }
 
 /** What SHARDS calls a shard: all that one node leads. */
-type JoinedShard = { offset: number; readonly members: Set<NodeFacts> }
+type JoinedShard = { offset: number; readonly members: Set<NodeInfo> }
 
-const shardsReply: Run = context => {
+const shardsReply: RunCommand = context => {
   const { directory } = context.ports
   const slots = directory.map()
   const led = ledRanges(context, slots)
@@ -232,7 +232,7 @@ function nodesText(context: BrokerContext): string {
 }
 
 /** A line for each node that is up and follows a shard of `leader`. */
-function replicaLines(context: BrokerContext, slots: SlotMap, leader: NodeFacts): string[] {
+function replicaLines(context: BrokerContext, slots: SlotMap, leader: NodeInfo): string[] {
   const followers = new Set<NodeId>()
   for (const shard of slots.shards.values()) {
     if (shard.ranges.length === 0 || leaderOf(context, shard) !== leader.id) continue
@@ -281,7 +281,7 @@ function infoText(context: BrokerContext): string {
   return fields.map(([name, value]) => `${name}:${value}\r\n`).join('')
 }
 
-const myId: Run = context => {
+const myId: RunCommand = context => {
   const node = context.ports.directory.map().nodes.get(context.ports.self)
   return text(node === undefined ? ''.padEnd(40, '0') : clusterNodeId(node))
 }
@@ -292,7 +292,7 @@ function shardIdText(slots: SlotMap, shard: ShardId): string {
 }
 
 /** The first shard that this node leads, else the first with a replica here. */
-const myShardId: Run = context => {
+const myShardId: RunCommand = context => {
   const mine = context.ledShards()[0] ?? context.shards()[0]
   return text(shardIdText(context.ports.directory.map(), mine?.replica.shard ?? UNASSIGNED))
 }
@@ -325,7 +325,7 @@ function showSlot(
   return shard.replica.requests.readStale(session, position, { run }) === null ? LATER : overloaded
 }
 
-const countKeysInSlot: Run = (context, session, argv, position) => {
+const countKeysInSlot: RunCommand = (context, session, argv, position) => {
   const slot = slotAt(argv, 2)
   if (slot === null) return notInteger
   if (slot < 0 || slot >= SLOT_COUNT) return fail('ERR Invalid slot')
@@ -334,7 +334,7 @@ const countKeysInSlot: Run = (context, session, argv, position) => {
   )
 }
 
-const getKeysInSlot: Run = (context, session, argv, position) => {
+const getKeysInSlot: RunCommand = (context, session, argv, position) => {
   const slot = slotAt(argv, 2)
   const count = slotAt(argv, 3)
   if (slot === null || count === null) return notInteger
@@ -345,7 +345,7 @@ const getKeysInSlot: Run = (context, session, argv, position) => {
   })
 }
 
-const replicas: Run = (context, _session, argv) => {
+const replicas: RunCommand = (context, _session, argv) => {
   const wanted = argv.latin1(2)
   const slots = context.ports.directory.map()
   for (const node of slots.nodes.values())
@@ -355,7 +355,7 @@ const replicas: Run = (context, _session, argv) => {
 }
 
 /** CLUSTER READMIT, which Redis does not have: takes back a node that lost its data directory. */
-const readmitNode: Run = (context, session, argv, position) => {
+const readmitNode: RunCommand = (context, session, argv, position) => {
   const { readmit } = context.ports
   const isStandalone = !context.ports.options.clusterEnabled && context.noSlots === null
   if (readmit === undefined || isStandalone) return clusterDisabled
@@ -366,7 +366,7 @@ const readmitNode: Run = (context, session, argv, position) => {
  * CLUSTER RECOVERY, which Redis does not have: shows which data `slotcast recover` may have lost, until an operator
  * acknowledges it. Standalone nodes have it too, because their disks can be damaged as well.
  */
-const recovery: Run = (context, session, argv, position) => {
+const recovery: RunCommand = (context, session, argv, position) => {
   const port = context.ports.recovery
   if (argv.count === 2) {
     const notice = port?.notice() ?? null
@@ -378,7 +378,7 @@ const recovery: Run = (context, session, argv, position) => {
   return answerLater(session, position, done => port.acknowledge(done))
 }
 
-const ANSWERED: Readonly<Record<string, Run>> = {
+const ANSWERED: Readonly<Record<string, RunCommand>> = {
   info: context => ({ kind: 'verbatim', text: infoText(context) }),
   nodes: context => ({ kind: 'verbatim', text: nodesText(context) }),
   slots: slotsReply,
@@ -395,12 +395,12 @@ const ANSWERED: Readonly<Record<string, Run>> = {
 }
 
 /** Without slots all subcommands are refused but HELP, READMIT and RECOVERY. */
-function inCluster(run: Run): Run {
+function inCluster(run: RunCommand): RunCommand {
   return (context, session, argv, position) =>
     context.ports.options.clusterEnabled ? run(context, session, argv, position) : clusterDisabled
 }
 
-function refused(word: string): Run {
+function refused(word: string): RunCommand {
   const why = `ERR CLUSTER ${word.toUpperCase()} is not supported: the cluster manages nodes and slots itself`
   return () => fail(why)
 }

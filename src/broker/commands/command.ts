@@ -2,7 +2,7 @@
 
 import { Argv } from '../../base/argv.ts'
 import { limits } from '../../base/limits.ts'
-import { type CommandFacts, categoriesOf, type KeySpec } from '../../machine/command.ts'
+import { type CommandInfo, categoriesOf, type KeySpec } from '../../machine/command.ts'
 import { Glob, patternTooLong } from '../../machine/glob.ts'
 import { keysOf } from '../../machine/keys-of.ts'
 import {
@@ -16,7 +16,7 @@ import {
   text,
 } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import type { Run } from '../node-command.ts'
+import type { RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import { container } from './define.ts'
 
@@ -38,7 +38,7 @@ function map(items: readonly Reply[]): Reply {
 }
 
 /** First key, last key and step, for clients that do not know key specs. */
-function legacyKeys(facts: CommandFacts): readonly [number, number, number] {
+function legacyKeys(facts: CommandInfo): readonly [number, number, number] {
   let keys: readonly [number, number, number] = [0, 0, 0]
   for (const { begin, find } of facts.keys) {
     if (!('index' in begin) || find === 'counted' || find.limit > 1) continue
@@ -71,7 +71,7 @@ function keySpec({ flags, begin, find }: KeySpec): Reply {
 }
 
 /** The ten items of COMMAND INFO. */
-function infoOf(facts: CommandFacts): Reply {
+function infoOf(facts: CommandInfo): Reply {
   const [first, last, step] = legacyKeys(facts)
   return array([
     text(facts.name),
@@ -87,11 +87,11 @@ function infoOf(facts: CommandFacts): Reply {
   ])
 }
 
-function all(context: BrokerContext): readonly CommandFacts[] {
+function all(context: BrokerContext): readonly CommandInfo[] {
   return [...context.commands.specs.values()]
 }
 
-const info: Run = (context, _session, argv) => {
+const info: RunCommand = (context, _session, argv) => {
   if (argv.count === 2) return array(all(context).map(infoOf))
   const replies: Reply[] = []
   for (let i = 2; i < argv.count; i += 1) {
@@ -101,14 +101,14 @@ const info: Run = (context, _session, argv) => {
   return array(replies)
 }
 
-function docsOf({ summary, since, group, complexity, subcommands }: CommandFacts): Reply {
+function docsOf({ summary, since, group, complexity, subcommands }: CommandInfo): Reply {
   const own = { summary, since, group, complexity }
   if (subcommands === undefined) return record(own)
   const items = [...subcommands.values()].flatMap(sub => [text(sub.name), docsOf(sub)])
   return record({ ...own, subcommands: map(items) })
 }
 
-const docs: Run = (context, _session, argv) => {
+const docs: RunCommand = (context, _session, argv) => {
   const chosen = argv.count === 2 ? [...all(context)] : []
   for (let i = 2; i < argv.count; i += 1) {
     const facts = context.commands.named(argv.latin1(i))
@@ -117,7 +117,7 @@ const docs: Run = (context, _session, argv) => {
   return map(chosen.flatMap(facts => [text(facts.name), docsOf(facts)]))
 }
 
-const list: Run = (context, _session, argv) => {
+const list: RunCommand = (context, _session, argv) => {
   const names = all(context).flatMap(facts => [facts, ...(facts.subcommands?.values() ?? [])])
   if (argv.count === 2) return array(names.map(facts => text(facts.name)))
   if (argv.count !== 5 || !argv.is(2, 'FILTERBY')) return syntaxError
@@ -137,7 +137,7 @@ const list: Run = (context, _session, argv) => {
   return syntaxError
 }
 
-type Asked = { readonly facts: CommandFacts; readonly argv: Argv }
+type Asked = { readonly facts: CommandInfo; readonly argv: Argv }
 
 /** The command that GETKEYS asks about. It begins at the third argument. */
 function asked(context: BrokerContext, argv: Argv): Asked | Reply {
@@ -164,7 +164,7 @@ function withoutKeys({ facts }: Asked): Reply {
   return facts.flags.includes('no_mandatory_keys') ? array([]) : invalidArguments
 }
 
-const getKeys: Run = (context, _session, argv) => {
+const getKeys: RunCommand = (context, _session, argv) => {
   const found = asked(context, argv)
   if ('kind' in found) return found
   const args = keysOf(found.facts, found.argv)
@@ -179,7 +179,7 @@ function flagsFor(spec: KeySpec, argv: Argv): readonly string[] {
   return ['OW', 'UPDATE']
 }
 
-const getKeysAndFlags: Run = (context, _session, argv) => {
+const getKeysAndFlags: RunCommand = (context, _session, argv) => {
   const found = asked(context, argv)
   if ('kind' in found) return found
   const items: Reply[] = []

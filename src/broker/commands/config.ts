@@ -7,9 +7,9 @@ import { Glob, patternTooLong } from '../../machine/glob.ts'
 import { fail, OK, type Reply, syntaxError, text } from '../../machine/replies/reply.ts'
 import type { Requester } from '../../replica/ports.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
-import { type BrokerContext, newTally } from '../broker-context.ts'
+import { type BrokerContext, newServerStats } from '../broker-context.ts'
 import { FanOutReply, merge } from '../dispatch/fan-out-reply.ts'
-import { LATER, NO_POSITION, type Run } from '../node-command.ts'
+import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
 import { overloaded, readOnlyReplica } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
 import { editUsers, ruleEdit } from './acl.ts'
@@ -18,7 +18,7 @@ import { container } from './define.ts'
 
 const WILDCARDS = /[*?[]/
 
-const get: Run = (context, _session, argv) => {
+const get: RunCommand = (context, _session, argv) => {
   const items: Reply[] = []
   const patterns: { readonly asked: string; readonly glob: Glob }[] = []
   for (let i = 2; i < argv.count; i += 1) {
@@ -50,7 +50,7 @@ function allButParameters(args: readonly string[]): (word: number) => boolean {
 }
 
 /** Changes all parameters or none: all values are read first. */
-const set: Run = (context, session, argv, position) => {
+const set: RunCommand = (context, session, argv, position) => {
   if (argv.count % 2 !== 0) return syntaxError
   const { settings } = context
   const changes: Changes = {}
@@ -126,9 +126,9 @@ function order(
 /** Within a transaction, the reply is sent before the shards have applied the commands. */
 const NOBODY: Requester<Reply> = { closed: false, answer: () => {}, fail: () => {} }
 
-const resetStat: Run = context => {
+const resetStat: RunCommand = context => {
   const { tally, meter, errorCounts } = context
-  Object.assign(tally, newTally())
+  Object.assign(tally, newServerStats())
   // INFO adds the bytes of open connections. Those before the reset do not count.
   for (const { bytesIn, bytesOut } of context.sessions.values()) {
     tally.bytesIn -= bytesIn

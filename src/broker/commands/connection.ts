@@ -23,7 +23,7 @@ import { NO_PASSWORD } from '../acl/user.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
 import { shownLeader } from '../no-slots/replica-port.ts'
 import { withLeader } from '../no-slots/role.ts'
-import type { Run } from '../node-command.ts'
+import type { RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import { LEADER_WORD } from '../redis-words.ts'
 import { clusterDisabled } from '../refusals.ts'
@@ -73,7 +73,7 @@ export function setName(session: Session, argv: Argv, i: number): ErrorReply | n
   return fault
 }
 
-const ping: Run = (_context, session, argv) => {
+const ping: RunCommand = (_context, session, argv) => {
   if (argv.count > 2) return tooManyArguments
   // A RESP2 client with subscriptions expects the shape of a message.
   if (session.protocol === 2 && session.subscribed)
@@ -88,7 +88,7 @@ function afterAuth(args: readonly string[]): (word: number) => boolean {
 }
 
 /** Reads all arguments of HELLO before it changes the session, so that an error changes nothing. */
-const hello: Run = (context, session, argv, position) => {
+const hello: RunCommand = (context, session, argv, position) => {
   let protocol: 2 | 3 = session.protocol
   if (argv.count > 1) {
     const asked = parseInteger(argv, 1)
@@ -139,7 +139,7 @@ const hello: Run = (context, session, argv, position) => {
     : withLeader(noSlots.view, session, position, greeting)
 }
 
-const auth: Run = (context, session, argv, position) => {
+const auth: RunCommand = (context, session, argv, position) => {
   if (argv.count > 3) return syntaxError
   const isOpen = context.users.find(DEFAULT_USER)?.isOpen && !context.sentinelLogin?.hasPassword
   if (argv.count === 2 && isOpen) return noPassword
@@ -150,7 +150,7 @@ const auth: Run = (context, session, argv, position) => {
   return context.throttle.enter(session, found) ?? OK
 }
 
-const select: Run = (context, session, argv) => {
+const select: RunCommand = (context, session, argv) => {
   const database = parseSelect(argv, context.ports.options.clusterEnabled)
   if (isError(database)) return database
   // Other doors run the commands of a client in several sessions.
@@ -160,7 +160,7 @@ const select: Run = (context, session, argv) => {
   return OK
 }
 
-const reset: Run = (context, session) => {
+const reset: RunCommand = (context, session) => {
   if (session.subscriptions !== null) context.pubsub.subscriptions.leave(session.subscriptions)
   context.monitors.remove(session)
   session.protocol = 2
@@ -179,7 +179,7 @@ const reset: Run = (context, session) => {
 }
 
 /** Standalone nodes refuse it. */
-function inCluster(change: (session: Session) => void): Run {
+function inCluster(change: (session: Session) => void): RunCommand {
   return (context, session) => {
     if (!context.ports.options.clusterEnabled && context.noSlots === null) return clusterDisabled
     change(session)

@@ -8,7 +8,7 @@ import { memoryUsage } from '../../machine/keys/commands/memory.ts'
 import { fail, noSuchKey, OK, type Reply } from '../../machine/replies/reply.ts'
 import { badSubcommand, helpReply } from '../../machine/stream/commands/group-lookup.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import type { NodeCommand, Run } from '../node-command.ts'
+import type { NodeCommand, RunCommand } from '../node-command.ts'
 import type { Session } from '../sessions/session.ts'
 
 const notAllowed = fail(
@@ -110,7 +110,7 @@ function object(context: BrokerContext, argv: Argv): Reply {
   }
 }
 
-const debug: Run = (context, session, argv) => {
+const debug: RunCommand = (context, session, argv) => {
   if (!isAllowed(context, session)) return notAllowed
   const word = argv.upper(1)
   switch (`${word} ${argv.count}`) {

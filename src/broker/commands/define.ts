@@ -3,22 +3,22 @@
 import { assert } from '../../base/assert.ts'
 import { fail, OK } from '../../machine/replies/reply.ts'
 import { helpReply } from '../../machine/stream/commands/group-lookup.ts'
-import { LATER, type NodeCommand, type Run } from '../node-command.ts'
+import { LATER, type NodeCommand, type RunCommand } from '../node-command.ts'
 import type { Session } from '../sessions/session.ts'
-import { FACTS } from './facts.ts'
+import { COMMAND_INFO } from './command-info.ts'
 
-/** What commands do, by name: a function, or also properties that are not in the table of facts.ts. */
-export type Behaviours = Readonly<Record<string, Run | Partial<NodeCommand>>>
+/** What commands do, by name: a function, or also properties that are not in the table of command-info.ts. */
+export type Behaviours = Readonly<Record<string, RunCommand | Partial<NodeCommand>>>
 
 /** The commands that `behaviours` names, with their facts. */
 export function commandsOf(behaviours: Behaviours, prefix = ''): readonly NodeCommand[] {
   return Object.entries(behaviours).map(([word, own]) => {
     const name = prefix + word
     const rest = typeof own === 'function' ? { run: own } : own
-    const facts = FACTS.get(name)
+    const facts = COMMAND_INFO.get(name)
     // Without a row it is a command of the state machine. Its statistics belong to this very object.
     const command = (facts === undefined ? rest : { ...facts, ...rest }) as NodeCommand
-    assert(command.name === name, () => `facts.ts has no row for ${name}`)
+    assert(command.name === name, () => `command-info.ts has no row for ${name}`)
     return command
   })
 }

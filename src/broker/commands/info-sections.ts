@@ -11,7 +11,7 @@ import { RECEIVED_CUTS, UNREAD_CUTS } from '../sessions/byte-budget.ts'
 import { clientBytes, isBlocked } from './client-line.ts'
 import { REDIS_VERSION } from './connection.ts'
 
-export type Fields = readonly (readonly [string, string | number])[]
+export type InfoFields = readonly (readonly [string, string | number])[]
 
 const KiB = 1024
 const PERCENT = 100
@@ -35,7 +35,7 @@ function seconds(ms: Ms): number {
   return Math.floor(ms / 1000)
 }
 
-export function server(context: BrokerContext): Fields {
+export function server(context: BrokerContext): InfoFields {
   const { clock, directory, options, process, self } = context.ports
   const node = directory.map().nodes.get(self)
   const uptime = seconds(clock.monotonic() - context.startedAt)
@@ -61,7 +61,7 @@ export function server(context: BrokerContext): Fields {
   ]
 }
 
-export function clients(context: BrokerContext): Fields {
+export function clients(context: BrokerContext): InfoFields {
   const all = [...context.sessions.values()]
   let input = 0
   let output = 0
@@ -102,7 +102,7 @@ function mostScripts({ scripts }: BrokerContext, figure: 'size' | 'evicted'): nu
   return scripts.texts.tables.reduce((most, table) => Math.max(most, table[figure]), 0)
 }
 
-export function memory(context: BrokerContext): Fields {
+export function memory(context: BrokerContext): InfoFields {
   const { process } = context.ports
   const { resident, heap, heapReserved, buffers } = process.memory()
   const used = heap + buffers
@@ -138,7 +138,7 @@ export function memory(context: BrokerContext): Fields {
 }
 
 /** A standalone node is loading until it leads its shard. A cluster node answers CLUSTERDOWN instead. */
-export function persistence(context: BrokerContext): Fields {
+export function persistence(context: BrokerContext): InfoFields {
   const { options, snapshots } = context.ports
   const ready = options.clusterEnabled || context.noSlots !== null || context.ledShards().length > 0
   return [
@@ -169,7 +169,7 @@ function expired(context: BrokerContext): number {
   return context.ledShards().reduce((sum, { machine }) => sum + machine.keyspace.shared.expired, 0)
 }
 
-export function stats(context: BrokerContext): Fields {
+export function stats(context: BrokerContext): InfoFields {
   const { tally } = context
   let input = tally.bytesIn
   let output = tally.bytesOut
@@ -215,7 +215,7 @@ export function stats(context: BrokerContext): Fields {
   ]
 }
 
-export function cpu(context: BrokerContext): Fields {
+export function cpu(context: BrokerContext): InfoFields {
   const { user, system } = context.ports.process.cpu()
   return [
     ['used_cpu_sys', system.toFixed(6)],
@@ -225,7 +225,7 @@ export function cpu(context: BrokerContext): Fields {
   ]
 }
 
-export function commandStats(context: BrokerContext): Fields {
+export function commandStats(context: BrokerContext): InfoFields {
   return context.meter.stats.all().map(stats => {
     const { name, calls, rejected, failed } = stats
     const micros = Math.round(stats.micros)
@@ -237,11 +237,11 @@ export function commandStats(context: BrokerContext): Fields {
   })
 }
 
-export function errorStats(context: BrokerContext): Fields {
+export function errorStats(context: BrokerContext): InfoFields {
   return context.errorCounts.all().map(([word, count]) => [`errorstat_${word}`, `count=${count}`])
 }
 
-export function latencyStats(context: BrokerContext): Fields {
+export function latencyStats(context: BrokerContext): InfoFields {
   const { percentiles } = context.settings
   return context.meter.stats.all().flatMap(({ name, latency }) => {
     if (latency === null) return []

@@ -6,7 +6,7 @@ import type { Reply } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { followedShards, shownLeader } from '../no-slots/replica-port.ts'
 import { followerFields, offsetOf, withLeader } from '../no-slots/role.ts'
-import type { Run } from '../node-command.ts'
+import type { RunCommand } from '../node-command.ts'
 import {
   CONNECTED_REPLICAS_FIELD,
   FAILOVER_STATE_FIELD,
@@ -20,7 +20,7 @@ import {
   commandStats,
   cpu,
   errorStats,
-  type Fields,
+  type InfoFields,
   latencyStats,
   memory,
   persistence,
@@ -31,7 +31,7 @@ import {
 type Section = {
   readonly title: string
   /** @param leader this node, unless it follows in a cluster without slots or is asked at its replica port */
-  readonly fields: (context: BrokerContext, leader: NodeId) => Fields
+  readonly fields: (context: BrokerContext, leader: NodeId) => InfoFields
   /** Only with ALL, EVERYTHING or its own name. */
   readonly onRequest?: true
 }
@@ -63,7 +63,7 @@ function followers(context: BrokerContext): ReadonlySet<NodeId> {
   return found
 }
 
-function replication(context: BrokerContext, leader: NodeId): Fields {
+function replication(context: BrokerContext, leader: NodeId): InfoFields {
   const { directory, self } = context.ports
   const map = directory.map()
   const offset = offsetOf(context)
@@ -92,7 +92,7 @@ function replication(context: BrokerContext, leader: NodeId): Fields {
 }
 
 /** A section that Redis does not have: the role and the progress of each replica. */
-function shards(context: BrokerContext): Fields {
+function shards(context: BrokerContext): InfoFields {
   return context.shards().map(({ replica, machine }) => {
     const role = replica.isLeader ? 'leader' : 'follower'
     const { leader, commit, applied } = replica
@@ -103,11 +103,11 @@ function shards(context: BrokerContext): Fields {
   })
 }
 
-function cluster(context: BrokerContext): Fields {
+function cluster(context: BrokerContext): InfoFields {
   return [['cluster_enabled', context.ports.options.clusterEnabled ? 1 : 0]]
 }
 
-function keyspace(context: BrokerContext, leader: NodeId): Fields {
+function keyspace(context: BrokerContext, leader: NodeId): InfoFields {
   const inRole = leader === context.ports.self ? context.ledShards() : followedShards(context)
   const shown = context.noSlots === null ? inRole : context.shards()
   const all = shown.flatMap(({ machine }) => machine.keyspace.databases)
@@ -122,7 +122,7 @@ function keyspace(context: BrokerContext, leader: NodeId): Fields {
   return lines
 }
 
-export const info: Run = (context, session, argv, position) => {
+export const info: RunCommand = (context, session, argv, position) => {
   const wanted = new Set<string>()
   for (let i = 1; i < argv.count; i += 1) wanted.add(argv.upper(i))
   const all = wanted.has('ALL') || wanted.has('EVERYTHING')

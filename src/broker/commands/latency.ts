@@ -1,7 +1,7 @@
 // LATENCY: slow events, and histograms of how long commands took.
 
 import { array, fail, integer, type Reply, text } from '../../machine/replies/reply.ts'
-import type { Run } from '../node-command.ts'
+import type { RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import type { CommandStats } from '../stats/command-stats.ts'
 import type { LatencySeries } from '../stats/latency-monitor.ts'
@@ -15,7 +15,7 @@ const disabled =
 const healthy =
   'Dave, no latency spike was observed during the lifetime of this Redis instance, not in the slightest bit. I honestly think you ought to sit down calmly, take a stress pill, and think things over.\n'
 
-const latest: Run = context => {
+const latest: RunCommand = context => {
   return array(
     [...context.meter.monitor.series].map(([event, { samples, worst }]) => {
       const last = samples.at(-1)
@@ -29,14 +29,14 @@ const latest: Run = context => {
   )
 }
 
-const history: Run = (context, _session, argv) => {
+const history: RunCommand = (context, _session, argv) => {
   const series = context.meter.monitor.series.get(argv.latin1(2))
   return array(
     (series?.samples ?? []).map(({ at, latency }) => array([integer(at), integer(latency)])),
   )
 }
 
-const reset: Run = (context, _session, argv) => {
+const reset: RunCommand = (context, _session, argv) => {
   const events: string[] = []
   for (let i = 2; i < argv.count; i += 1) events.push(argv.latin1(i))
   return integer(context.meter.monitor.reset(events))
@@ -50,7 +50,7 @@ function analysed({ samples }: LatencySeries, now: number) {
   return { mean, deviation: spread / samples.length, period: span / samples.length }
 }
 
-const doctor: Run = context => {
+const doctor: RunCommand = context => {
   const { meter, settings, ports } = context
   const now = ports.clock.now()
   const spikes = [...meter.monitor.series].map(([event, series], i) => {
@@ -77,7 +77,7 @@ function ago(seconds: number): string {
 }
 
 /** An ASCII chart: one column for each sample, with its age below from top to bottom. */
-const graph: Run = (context, _session, argv) => {
+const graph: RunCommand = (context, _session, argv) => {
   const event = argv.latin1(2)
   const series = context.meter.monitor.series.get(event)
   if (series === undefined) return fail(`ERR No samples available for event '${event}'`)
@@ -118,7 +118,7 @@ function histogramOf(stats: CommandStats): readonly Reply[] {
 }
 
 /** The name of a container selects all its subcommands. */
-const histogram: Run = (context, _session, argv) => {
+const histogram: RunCommand = (context, _session, argv) => {
   const all = context.meter.stats.all()
   if (argv.count === 2) return { kind: 'map', items: all.flatMap(histogramOf) }
   const names = new Set<string>()

@@ -24,7 +24,7 @@ export function checkLogin(
   const { logins } = context
   const inTransaction = position === NO_POSITION
   // EXEC may have a million guesses, and answers at once. Only the first one is tried.
-  if (inTransaction && logins.isPunished(session)) return wrongPassword
+  if (inTransaction && logins.isPenalized(session)) return wrongPassword
   const found = logins.check(
     { name, password },
     {
@@ -38,7 +38,7 @@ export function checkLogin(
   )
   if (found !== wrongPassword) return found
   if (inTransaction) {
-    logins.punish(session)
+    logins.penalize(session)
     return wrongPassword
   }
   session.markWait(position, null)

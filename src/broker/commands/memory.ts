@@ -3,7 +3,7 @@
 import { memoryUsage } from '../../machine/keys/commands/memory.ts'
 import { OK, type Reply, text } from '../../machine/replies/reply.ts'
 import { usedBytes } from '../memory/memory-limit.ts'
-import type { NodeCommand, Run } from '../node-command.ts'
+import type { NodeCommand, RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import { CLIENTS_OF_FOLLOWERS_STAT } from '../redis-words.ts'
 import { clientBytes } from './client-line.ts'
@@ -19,7 +19,7 @@ function ratio(value: number): Reply {
   return text(Number.isFinite(value) ? String(value) : '0')
 }
 
-const stats: Run = context => {
+const stats: RunCommand = context => {
   const { process } = context.ports
   const { resident, heap, heapReserved, buffers } = process.memory()
   const used = heap + buffers
@@ -45,7 +45,7 @@ const stats: Run = context => {
   })
 }
 
-const doctor: Run = context => {
+const doctor: RunCommand = context => {
   const { resident } = context.ports.process.memory()
   const used = usedBytes(context.ports.process)
   if (used < SMALL_BYTES)

@@ -4,7 +4,7 @@
 // start.
 
 import { fail, integer, OK, type Reply, syntaxError } from '../../machine/replies/reply.ts'
-import { LATER, type Run } from '../node-command.ts'
+import { LATER, type RunCommand } from '../node-command.ts'
 import type { Behaviours } from './define.ts'
 
 const busy = fail('ERR Background save already in progress')
@@ -16,7 +16,7 @@ const rewriting: Reply = {
   text: 'Background append only file rewriting started',
 }
 
-const save: Run = (context, session, _argv, position) => {
+const save: RunCommand = (context, session, _argv, position) => {
   const { snapshots } = context.ports
   if (snapshots === undefined) return OK
   if (snapshots.running) return busy
@@ -32,13 +32,13 @@ const save: Run = (context, session, _argv, position) => {
   return LATER
 }
 
-const saveInBackground: Run = (context, _session, argv) => {
+const saveInBackground: RunCommand = (context, _session, argv) => {
   if (argv.count > 2 || (argv.count === 2 && !argv.is(1, 'SCHEDULE'))) return syntaxError
   return context.ports.snapshots?.take(() => {}) === false && argv.count === 1 ? busy : begun
 }
 
 /** Snapshots take the place of Redis' AOF rewrites. */
-const rewriteLog: Run = context => {
+const rewriteLog: RunCommand = context => {
   return context.ports.snapshots?.take(() => {}) === false ? rewrites : rewriting
 }
 

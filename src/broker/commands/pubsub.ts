@@ -22,9 +22,9 @@ import {
   ZERO,
 } from '../../machine/replies/reply.ts'
 import { badSubcommand } from '../../machine/stream/commands/group-lookup.ts'
-import { NO_POSITION, type Run } from '../node-command.ts'
+import { NO_POSITION, type RunCommand } from '../node-command.ts'
 import type { PubSub } from '../pubsub/pubsub.ts'
-import { bytesOf, type Channel, Subscriptions } from '../pubsub/subscriber.ts'
+import { bytesOf, type PubSubChannel, Subscriptions } from '../pubsub/subscriber.ts'
 import type { NameKind } from '../pubsub/subscription-table.ts'
 import type { Session } from '../sessions/session.ts'
 import { type Behaviours, container } from './define.ts'
@@ -50,7 +50,7 @@ function countOf(kind: NameKind, client: Subscriptions): Reply {
   return integer(kind === 'shardChannels' ? client.shardChannels.size : client.count)
 }
 
-function subscribe(kind: NameKind): Run {
+function subscribe(kind: NameKind): RunCommand {
   const word = text(WORDS[kind])
   return ({ pubsub: { subscriptions } }, session, argv) => {
     if (session.client.deliver === undefined) return needsPush
@@ -73,7 +73,7 @@ function subscribe(kind: NameKind): Run {
   }
 }
 
-function unsubscribe(kind: NameKind): Run {
+function unsubscribe(kind: NameKind): RunCommand {
   const word = text(WORDS[kind].replace('sub', 'unsub'))
   return ({ pubsub: { subscriptions } }, session, argv) => {
     if (session.client.deliver === undefined) return needsPush
@@ -93,7 +93,7 @@ function unsubscribe(kind: NameKind): Run {
 }
 
 /** SSUBSCRIBE is refused in a transaction, as in Redis. */
-function ssubscribe(): Run {
+function ssubscribe(): RunCommand {
   const run = subscribe('shardChannels')
   const refused = fail("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
   return (context, session, argv, position) =>
@@ -105,20 +105,20 @@ function countReply(count: number): Reply {
   return count === 1 ? ONE : integer(count)
 }
 
-function publish(send: (pubsub: PubSub, argv: Argv) => number): Run {
+function publish(send: (pubsub: PubSub, argv: Argv) => number): RunCommand {
   return ({ keyspaceEvents, pubsub, scripts }, session, argv) => {
     if (argv.length(1) > limits.channelBytesMax) return channelTooLong
     // If the client is subscribed itself, its message comes after the reply.
     if (session.subscriptions !== null) session.holdMessages()
     // Events and messages of earlier commands, perhaps of the same transaction, are published first.
     keyspaceEvents.flush()
-    scripts.audience.flush()
+    scripts.observer.flush()
     return countReply(send(pubsub, argv))
   }
 }
 
 /** PUBSUB CHANNELS and SHARDCHANNELS. */
-function channels(of: (pubsub: PubSub) => ReadonlyMap<string, Channel>): Run {
+function channels(of: (pubsub: PubSub) => ReadonlyMap<string, PubSubChannel>): RunCommand {
   return ({ pubsub }, _session, argv) => {
     if (argv.count > 3) return badSubcommand('PUBSUB', argv.latin1(1))
     const pattern = argv.count === 3 ? readGlob(argv.latin1(2)) : null
@@ -134,7 +134,7 @@ function channels(of: (pubsub: PubSub) => ReadonlyMap<string, Channel>): Run {
 }
 
 /** PUBSUB NUMSUB and SHARDNUMSUB. */
-function counts(of: (pubsub: PubSub) => ReadonlyMap<string, Channel>): Run {
+function counts(of: (pubsub: PubSub) => ReadonlyMap<string, PubSubChannel>): RunCommand {
   return ({ pubsub }, _session, argv) => {
     const items: Reply[] = []
     for (let i = 2; i < argv.count; i += 1) {

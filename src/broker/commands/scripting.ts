@@ -18,7 +18,7 @@ import { notUpgraded } from '../../machine/stream/commands/delivery-options.ts'
 import { afterProposed } from '../../replica/after-proposed.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { FanOutReply } from '../dispatch/fan-out-reply.ts'
-import { LATER, NO_POSITION, type Run } from '../node-command.ts'
+import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
 import { overloaded } from '../refusals.ts'
 import { shaAt, tooLongHere } from '../scripts/scripts.ts'
 import type { Session } from '../sessions/session.ts'
@@ -66,7 +66,7 @@ function toAll(
   const lenient = { closed: false, answer: all.answer.bind(all), fail: () => all.answer(0, reply) }
   const isLenient = waits && context.ports.options.clusterEnabled
   for (const shard of shards) {
-    if (command === FLUSH) context.scripts.texts.certaintyOf(shard).doubt()
+    if (command === FLUSH) context.scripts.texts.cacheGuardOf(shard).invalidate()
     const refusal = shard.replica.requests.propose(
       isLenient ? lenient : requester,
       0,
@@ -79,11 +79,11 @@ function toAll(
   return waits ? LATER : reply
 }
 
-const load: Run = (context, session, argv, position) => {
+const load: RunCommand = (context, session, argv, position) => {
   const { scripts } = context
   if (!hasScripts(context)) return notUpgraded
   if (argv.length(2) > TEXT_BYTES_MAX) return scriptTooLong
-  if (position === NO_POSITION && scripts.pace.isExceeded) return tooLongHere
+  if (position === NO_POSITION && scripts.timeBudget.isExceeded) return tooLongHere
   const script = scripts.scriptAt(argv, 2)
   const wrong = scripts.compile(script)
   if (wrong !== null) return wrong
@@ -92,7 +92,7 @@ const load: Run = (context, session, argv, position) => {
   return toAll(context, session, position, command, text(script.sha))
 }
 
-const flush: Run = (context, session, argv, position) => {
+const flush: RunCommand = (context, session, argv, position) => {
   const wrong = wrongFlush(argv, 'SCRIPT FLUSH only support')
   if (wrong !== null || !hasScripts(context)) return wrong ?? OK
   context.scripts.texts.cache.clear()
@@ -114,7 +114,7 @@ function whenApplied(
   return LATER
 }
 
-const exists: Run = (context, session, argv, position) => {
+const exists: RunCommand = (context, session, argv, position) => {
   const shas = Array.from({ length: argv.count - 2 }, (_, i) => shaAt(argv, i + 2))
   return whenApplied(context, session, position, () => {
     const { tables } = context.scripts.texts
@@ -122,7 +122,7 @@ const exists: Run = (context, session, argv, position) => {
   })
 }
 
-const show: Run = (context, session, argv, position) => {
+const show: RunCommand = (context, session, argv, position) => {
   const sha = shaAt(argv, 2)
   return whenApplied(context, session, position, () => {
     const script = context.scripts.texts.find(sha)

@@ -17,7 +17,7 @@ import {
   quorumOf,
   sentinelRecords,
 } from '../no-slots/sentinel-records.ts'
-import type { Run } from '../node-command.ts'
+import type { RunCommand } from '../node-command.ts'
 import {
   LEADER_ADDRESS_WORD,
   LEADER_WORD,
@@ -45,19 +45,19 @@ function nameOf({ sentinelName }: NoSlots, argv: Argv): string {
 }
 
 /** A command whose reply depends on the leader. It waits for the end of an election. */
-function aboutLeader(make: (question: Question, leader: NodeId) => Reply): Run {
+function aboutLeader(make: (question: Question, leader: NodeId) => Reply): RunCommand {
   return (context, session, argv, position) => {
     const { noSlots } = context
     if (noSlots === null) return noSentinel
     if (argv.count > 2 && argv.length(2) > NAME_BYTES_MAX) return nameTooLong
     const { view, events } = noSlots
     const name = nameOf(noSlots, argv)
-    events.asked(name)
+    events.rememberName(name)
     return withLeader(view, session, position, id => make({ context, view, name }, id), true)
   }
 }
 
-function atOnce(make: (context: BrokerContext, view: LeaderView) => Reply): Run {
+function atOnce(make: (context: BrokerContext, view: LeaderView) => Reply): RunCommand {
   return context => (context.noSlots === null ? noSentinel : make(context, context.noSlots.view))
 }
 
@@ -85,7 +85,7 @@ const myId = atOnce(({ ports: { directory, self } }) => {
 })
 
 /** Makes a follower the home of the shard. As in Sentinel, the reply comes before the leader has changed. */
-const failover: Run = (context, session, argv, position) => {
+const failover: RunCommand = (context, session, argv, position) => {
   if (context.noSlots === null) return noSentinel
   const { view } = context.noSlots
   const { leader, shard } = view

@@ -15,14 +15,14 @@ import {
 import { microsAfter, timeReply } from '../../machine/replies/time-reply.ts'
 import { shownLeader } from '../no-slots/replica-port.ts'
 import { roleReply, withLeader } from '../no-slots/role.ts'
-import { LATER, NO_POSITION, type Run } from '../node-command.ts'
+import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, REPLICAOF_OLD_WORD } from '../redis-words.ts'
 import { MONITORS_MAX } from '../stats/monitors.ts'
 import type { Behaviours } from './define.ts'
 
 const SHUTDOWN_WORDS = ['NOSAVE', 'SAVE', 'NOW', 'FORCE', 'ABORT']
 
-const time: Run = context => {
+const time: RunCommand = context => {
   const { lastTime, ports } = context
   lastTime.micros = microsAfter(lastTime.micros, ports.clock.now())
   return timeReply(lastTime.micros)
@@ -32,7 +32,7 @@ const time: Run = context => {
  * A node that leads any shard is a leader to Redis clients, except at its replica port. Otherwise it follows the leader
  * of its first shard.
  */
-const role: Run = (context, session, _argv, position) => {
+const role: RunCommand = (context, session, _argv, position) => {
   const view = context.noSlots?.view
   if (view !== undefined)
     return withLeader(view, session, position, leader => roleReply(context, view, leader))
@@ -67,7 +67,7 @@ function shutdownWords(argv: Argv): ReadonlySet<string> | null {
 }
 
 /** Stops the node in order. The client gets no reply; its connection is closed, as all others are. */
-const shutdown: Run = (context, _session, argv) => {
+const shutdown: RunCommand = (context, _session, argv) => {
   const args = shutdownWords(argv)
   if (args === null) return syntaxError
   if (args.has('ABORT')) return fail('ERR No shutdown in progress.')
@@ -79,7 +79,7 @@ const shutdown: Run = (context, _session, argv) => {
 }
 
 /** Always refused: the cluster moves leaders itself, and operators use `slotcast ctl`. */
-const failover: Run = (context, _session, argv) => {
+const failover: RunCommand = (context, _session, argv) => {
   if (context.ports.options.clusterEnabled) return fail('ERR FAILOVER not allowed in cluster mode.')
   if (context.noSlots !== null) return fail('ERR FAILOVER is not supported: use SENTINEL FAILOVER')
   if (argv.count === 2 && argv.is(1, 'ABORT')) return fail('ERR No failover in progress.')
@@ -95,7 +95,7 @@ const failover: Run = (context, _session, argv) => {
   return fail('ERR FAILOVER requires connected replicas.')
 }
 
-const replicaOf: Run = (context, _session, argv) => {
+const replicaOf: RunCommand = (context, _session, argv) => {
   if (context.ports.options.clusterEnabled)
     return fail('ERR REPLICAOF not allowed in cluster mode.')
   if (context.noSlots === null && argv.is(1, 'NO') && argv.is(2, 'ONE')) return OK
@@ -107,7 +107,7 @@ const noReplication = fail(
   'ERR Slotcast has no RDB files and no replication stream. For a backup, stop all nodes and copy their data directories. To copy single keys, use DUMP and RESTORE. To follow changes, use XREAD or MONITOR.',
 )
 
-const monitor: Run = (context, session, _argv, position) => {
+const monitor: RunCommand = (context, session, _argv, position) => {
   if (position === NO_POSITION) return fail("ERR MONITOR isn't allowed for DENY BLOCKING client")
   if (session.options.door !== 'resp') return fail('ERR MONITOR needs a RESP connection')
   // Redis does not answer a second one.

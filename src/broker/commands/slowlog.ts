@@ -3,7 +3,7 @@
 import { parseInteger } from '../../machine/integers.ts'
 import { array, fail, integer, OK, type Reply, text } from '../../machine/replies/reply.ts'
 import { badSubcommand, nameReply } from '../../machine/stream/commands/group-lookup.ts'
-import type { Run } from '../node-command.ts'
+import type { RunCommand } from '../node-command.ts'
 import type { SlowEntry } from '../stats/slow-log.ts'
 import { container } from './define.ts'
 
@@ -21,7 +21,7 @@ function entryReply({ id, at, micros, args, client, clientName }: SlowEntry): Re
   ])
 }
 
-const get: Run = (context, _session, argv) => {
+const get: RunCommand = (context, _session, argv) => {
   const { slowLog } = context.meter
   let count = COUNT_DEFAULT
   if (argv.count > 3) return badSubcommand('SLOWLOG', argv.latin1(1))

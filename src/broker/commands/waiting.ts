@@ -15,12 +15,12 @@ import {
   ZERO,
 } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { LATER, NO_POSITION, type Run } from '../node-command.ts'
+import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
 import type { ReplicaPort } from '../ports.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Behaviours } from './define.ts'
 
-const LOOK_EVERY_MS: Ms = 10
+const POLL_EVERY_MS: Ms = 10
 const MANY = Number.MAX_SAFE_INTEGER
 
 type Mark = { readonly replica: ReplicaPort; readonly index: Index }
@@ -63,11 +63,11 @@ function waitFor(
     isOver = true
     session.answer(position, error ?? reply(countAt(context, marks)))
   }
-  const lookLater = (): void => {
-    clock.after(LOOK_EVERY_MS, () => {
+  const pollLater = (): void => {
+    clock.after(POLL_EVERY_MS, () => {
       if (isOver || session.closed) return
       if (countAt(context, marks) >= wanted || clock.monotonic() >= deadline) end()
-      else lookLater()
+      else pollLater()
     })
   }
   session.markWait(position, {
@@ -81,11 +81,11 @@ function waitFor(
     },
   })
   session.blocks(position)
-  lookLater()
+  pollLater()
   return LATER
 }
 
-const wait: Run = (context, session, argv, position) => {
+const wait: RunCommand = (context, session, argv, position) => {
   const wanted = parseInteger(argv, 1)
   if (wanted === null) return notInteger
   const timeout = parseTimeoutMs(argv, 2)
@@ -97,7 +97,7 @@ const localRange = fail('ERR value is out of range, value must between 0 and 1')
 const positive = fail('ERR value is out of range, must be positive')
 
 /** This node's own disk counts as `local`: no write is answered before it is synced here. */
-const waitAof: Run = (context, session, argv, position) => {
+const waitAof: RunCommand = (context, session, argv, position) => {
   const local = parseInteger(argv, 1)
   if (local === null || local < 0 || local > 1) return localRange
   const wanted = parseInteger(argv, 2)

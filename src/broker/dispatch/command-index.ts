@@ -6,7 +6,7 @@ import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import { limits } from '../../base/limits.ts'
 import { optionAt } from '../../base/read-options.ts'
-import { type CommandFacts, type CommandSpec, isError } from '../../machine/command.ts'
+import { type CommandInfo, type CommandSpec, isError } from '../../machine/command.ts'
 import { CommandTable } from '../../machine/commands/table.ts'
 import { COPYING } from '../../machine/cost/work.ts'
 import { soleKey } from '../../machine/keys-of.ts'
@@ -88,7 +88,7 @@ export type Command = {
   readonly acl: AclCommand
 }
 
-function blocksOf(facts: CommandFacts): Command['blocks'] {
+function blocksOf(facts: CommandInfo): Command['blocks'] {
   if (!facts.flags.includes('blocking')) return 'never'
   return facts.group === 'stream' ? 'option' : 'always'
 }

@@ -8,7 +8,7 @@
 import type { Argv } from '../../base/argv.ts'
 import type { Counter } from '../../base/metrics.ts'
 import { Wait } from '../../base/wait.ts'
-import { type CommandFacts, isError } from '../../machine/command.ts'
+import { type CommandInfo, isError } from '../../machine/command.ts'
 import { wrongArity } from '../../machine/commands/table.ts'
 import { copiedBytes } from '../../machine/cost/work.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
@@ -62,7 +62,7 @@ export class Dispatcher {
   /** Answers the commands without keys. */
   #emptyMachine: Machine | null = null
   /** The command that is being dispatched. Null once it runs and counts as a call. */
-  #found: CommandFacts | null = null
+  #found: CommandInfo | null = null
 
   constructor(
     context: BrokerContext,
@@ -342,7 +342,7 @@ export class Dispatcher {
     const full = this.#gate.memory(grows, shard.replica.shard)
     if (full !== null) return full
     if (this.#gate.isPaused(request)) return null
-    if (command.isScript && this.#context.scripts.pace.holds(request)) return null
+    if (command.isScript && this.#context.scripts.timeBudget.holds(request)) return null
     if (command.copies || command.spec.expands !== undefined) {
       const bytes =
         command.spec.expands?.(argv) ?? copiedBytes(keyspaceOf(shard, argv), command.spec, argv)
@@ -372,7 +372,7 @@ export class Dispatcher {
   /** A script without keys, which runs outside the log. */
   #scriptHere(request: Request): Reply | null {
     const { session, argv, command } = request
-    if (this.#gate.isPaused(request) || this.#context.scripts.pace.holds(request)) return null
+    if (this.#gate.isPaused(request) || this.#context.scripts.timeBudget.holds(request)) return null
     // It may publish, and subscribers can read what was written before.
     if (session.ordered && session.unanswered > 1) {
       request.hold()

@@ -35,7 +35,7 @@ export class Pause {
     else if (this.#scope === 'none') this.#scope = 'write'
     this.#timer?.cancel()
     const left = this.#until - this.#clock.monotonic()
-    this.#timer = this.#clock.after(Math.min(left, TIMER_MS_MAX), () => this.#look())
+    this.#timer = this.#clock.after(Math.min(left, TIMER_MS_MAX), () => this.#endIfDue())
   }
 
   end(): void {
@@ -61,7 +61,7 @@ export class Pause {
     this.#sessions.delete(session)
   }
 
-  #look(): void {
+  #endIfDue(): void {
     if (this.#clock.monotonic() >= this.#until) this.end()
     else this.begin(0, false)
   }

@@ -16,7 +16,7 @@ import type { ArgumentRing } from '../stats/argument-ring.ts'
 import type { Sender, WorkMeter } from '../stats/work-meter.ts'
 
 /** The session that reads. */
-export type Reader = Sender & {
+export type ReadSession = Sender & {
   /** CLIENT NO-TOUCH: reads do not update the key's last-access time. */
   readonly noTouch: boolean
   /** The read threw `error`. @returns the reply */
@@ -32,7 +32,7 @@ export class ReadQuery implements Query<Reply> {
   #machine: MachinePort
   readonly #args: unknown
   readonly #watch: ReadWatch | null
-  readonly #sender: Reader
+  readonly #sender: ReadSession
   /** Place of the arguments in the ring; -1: they are not kept. */
   readonly #argsAt: number
   readonly #database: Database
@@ -50,7 +50,7 @@ export class ReadQuery implements Query<Reply> {
     machine: MachinePort,
     args: unknown,
     watch: ReadWatch | null,
-    sender: Reader,
+    sender: ReadSession,
     argv: Argv,
     room: ReplyRoom | null = null,
   ) {

@@ -8,9 +8,15 @@ import { NO_NODE, type ShardId, type Slot } from '../../base/types.ts'
 import { keysOf } from '../../machine/keys-of.ts'
 import { commandTooLarge, diskFull, keyTooLong } from '../../machine/replies/refusals.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
-import type { Refusal } from '../../replica/ports.ts'
+import type { ReplicaRefusal } from '../../replica/ports.ts'
 import type { SlotGate } from '../../replica/slot-gate.ts'
-import { CROSS_SLOT, commonSlot, type DoorName, NO_KEYS, slotOfWord } from '../../topology/route.ts'
+import {
+  type ClientProtocol,
+  CROSS_SLOT,
+  commonSlot,
+  NO_KEYS,
+  slotOfWord,
+} from '../../topology/route.ts'
 import { type SlotMap, UNASSIGNED } from '../../topology/slot-map.ts'
 import type { BrokerPorts, Shard } from '../ports.ts'
 import * as refusals from '../refusals.ts'
@@ -22,7 +28,7 @@ import type { Request } from './request.ts'
 const KEY_TOO_LONG = -3
 
 /** Where a command goes. The object is valid until the next call of `route`. */
-export type Route =
+export type ShardRoute =
   /** This node leads the shard. */
   | { readonly kind: 'leader'; readonly shard: Shard }
   /** This node's follower serves a read (READONLY). It is stale if there is no leader. */
@@ -34,8 +40,8 @@ export type Route =
   /** Another node leads the shard, or no shard owns the keys. */
   | { readonly kind: 'refused'; readonly reply: ErrorReply }
 
-const WAIT: Route = { kind: 'wait' }
-const MOVING: Route = { kind: 'moving' }
+const WAIT: ShardRoute = { kind: 'wait' }
+const MOVING: ShardRoute = { kind: 'moving' }
 
 export class Router {
   readonly #ports: BrokerPorts
@@ -80,14 +86,14 @@ export class Router {
    * @param slot     from `slotOf`
    * @param mayLag   the command only reads: after READONLY a follower's copy may serve it
    */
-  route(slot: number, session: Session, mayLag: boolean): Route {
+  route(slot: number, session: Session, mayLag: boolean): ShardRoute {
     const misplaced = this.misplaced(slot)
     if (misplaced !== null) return refused(misplaced)
     return this.routeHere(slot, session, mayLag) ?? this.#elsewhere(slot, session.options.door)
   }
 
   /** The same for a slot that is not misplaced. @returns null: no replica on this node serves it */
-  routeHere(slot: number, session: Session, mayLag: boolean): Route | null {
+  routeHere(slot: number, session: Session, mayLag: boolean): ShardRoute | null {
     const shard = this.replicaOf(slot)
     if (shard?.replica.isLeader === true) {
       if (slot >= 0 && shard.replica.requests.slots?.serves(slot) === false) return MOVING
@@ -137,14 +143,14 @@ export class Router {
   }
 
   /** The reply for a command whose slot has left its shard. It never redirects to this node. */
-  afterMove(slot: number, door: DoorName): ErrorReply {
+  afterMove(slot: number, door: ClientProtocol): ErrorReply {
     const { directory, self } = this.#ports
     const isHere = directory.leaderOf(directory.map().ownerOf(slot)) === self
     return isHere ? refusals.slotIsMoving : this.redirect(slot, door)
   }
 
   /** The reply for a read that a follower has given up, because it lags. Clients that know MOVED go to the leader. */
-  pastFollower(slot: number, door: DoorName): ErrorReply {
+  pastFollower(slot: number, door: ClientProtocol): ErrorReply {
     const knowsMoved = this.#clusterEnabled || door !== 'resp'
     return knowsMoved ? this.redirect(slot, door) : refusals.followerLags
   }
@@ -155,7 +161,7 @@ export class Router {
    *
    * @returns null: this node serves them
    */
-  routeChannel(slot: number, door: DoorName): Route | null {
+  routeChannel(slot: number, door: ClientProtocol): ShardRoute | null {
     const misplaced = this.misplaced(slot)
     if (misplaced !== null) return refused(misplaced)
     return slot === NO_KEYS || this.leads(slot) ? null : this.#elsewhere(slot, door)
@@ -177,7 +183,7 @@ export class Router {
   }
 
   /** This node does not serve `slot`. */
-  #elsewhere(slot: number, door: DoorName): Route {
+  #elsewhere(slot: number, door: ClientProtocol): ShardRoute {
     if (this.#isStandalone) return refused(refusals.loading)
     if (this.#clusterEnabled && this.isMoving(slot)) return MOVING
     const { directory, self } = this.#ports
@@ -195,7 +201,7 @@ export class Router {
    * @param slot NO_KEYS: unknown
    * @param door the door that the client came through: MOVED names the same one at the leader
    */
-  redirect(slot: number, door: DoorName): ErrorReply {
+  redirect(slot: number, door: ClientProtocol): ErrorReply {
     if (this.#isStandalone) return refusals.loading
     if (!this.#clusterEnabled && door === 'resp') return refusals.leaderChanged
     if (this.#clusterEnabled && slot === NO_KEYS) return refusals.clusterDown
@@ -210,7 +216,7 @@ export class Router {
   }
 
   /** The reply for a command that its replica did not take. */
-  replicaRefusal({ session, position }: Request, refusal: Refusal): ErrorReply {
+  replicaRefusal({ session, position }: Request, refusal: ReplicaRefusal): ErrorReply {
     if (refusal === 'not-leader')
       return this.redirect(session.replies.slot(position), session.options.door)
     if (refusal === 'too-large') return commandTooLarge
@@ -235,7 +241,7 @@ export class Router {
   }
 }
 
-function refused(reply: ErrorReply): Route {
+function refused(reply: ErrorReply): ShardRoute {
   return { kind: 'refused', reply }
 }
 

@@ -1,13 +1,13 @@
 // A request or a reply while its parts arrive.
 
-import type { Part } from './batch.ts'
+import type { ForwardPart } from './batch.ts'
 
 export class Assembly {
   readonly body: Buffer
   #filled = 0
 
   /** @param first its size is checked already */
-  constructor({ size, bytes }: Part) {
+  constructor({ size, bytes }: ForwardPart) {
     this.body = bytes.length === size ? bytes : Buffer.allocUnsafeSlow(size)
   }
 
@@ -16,7 +16,7 @@ export class Assembly {
   }
 
   /** Takes the next part, and the first one too. @returns false: a part was lost */
-  add({ size, offset, bytes }: Part): boolean {
+  add({ size, offset, bytes }: ForwardPart): boolean {
     const { body } = this
     if (size !== body.length || offset !== this.#filled || offset + bytes.length > size)
       return false

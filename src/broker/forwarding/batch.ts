@@ -5,11 +5,11 @@ import { ProtobufWriter } from '../../base/protobuf-writer.ts'
 
 /** By number in peer.proto, from 1 on. Only `request` and `reply` have a body. */
 const KINDS = ['request', 'reply', 'cancel', 'probe', 'open', 'unknown', 'busy'] as const
-export type Kind = (typeof KINDS)[number]
+export type PartKind = (typeof KINDS)[number]
 
 /** A message about one command, or a part of its body. */
-export type Part = {
-  readonly kind: Kind
+export type ForwardPart = {
+  readonly kind: PartKind
   /** The asking node's number for the command. */
   readonly id: number
   /** Bytes of the whole body. */
@@ -19,21 +19,21 @@ export type Part = {
   readonly bytes: Buffer
 }
 
-export type Batch = {
+export type ForwardBatch = {
   /** A random number of the sender's process. */
   readonly run: number
   /** The sender's position after this batch (flow.ts). */
   readonly sent: number
   /** The last `sent` that the sender has got from the receiver. */
   readonly received: number
-  readonly parts: readonly Part[]
+  readonly parts: readonly ForwardPart[]
 }
 
 /** More than a part takes without its bytes, and more than a batch takes without its parts. */
 export const PART_BYTES = 40
 export const NO_BYTES = Buffer.alloc(0)
 
-export function encodeBatch({ run, sent, received, parts }: Batch): Buffer {
+export function encodeBatch({ run, sent, received, parts }: ForwardBatch): Buffer {
   const size = parts.reduce((sum, { bytes }) => sum + PART_BYTES + bytes.length, PART_BYTES)
   const writer = new ProtobufWriter(Buffer.allocUnsafeSlow(size))
   writer.uint(1, run)
@@ -52,9 +52,9 @@ export function encodeBatch({ run, sent, received, parts }: Batch): Buffer {
 }
 
 /** The parts are views of `bytes`. Those of unknown kinds are left out. @throws ProtobufError */
-export function decodeBatch(bytes: Buffer): Batch {
+export function decodeBatch(bytes: Buffer): ForwardBatch {
   const reader = new ProtobufReader(bytes)
-  const batch = { run: 0, sent: 0, received: 0, parts: [] as Part[] }
+  const batch = { run: 0, sent: 0, received: 0, parts: [] as ForwardPart[] }
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === ((1 << 3) | VARINT)) batch.run = reader.uint()
     else if (tag === ((2 << 3) | VARINT)) batch.sent = reader.uint()
@@ -65,9 +65,9 @@ export function decodeBatch(bytes: Buffer): Batch {
   return batch
 }
 
-function readPart(reader: ProtobufReader, parts: Part[]): void {
+function readPart(reader: ProtobufReader, parts: ForwardPart[]): void {
   const outer = reader.open()
-  let kind: Kind | undefined
+  let kind: PartKind | undefined
   const rest = { id: 0, size: 0, offset: 0, bytes: NO_BYTES as Buffer }
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === ((1 << 3) | VARINT)) kind = KINDS[reader.uint() - 1]

@@ -3,7 +3,13 @@
 // They share the link with Raft. So bodies leave in parts, and at most a window of bytes is on its way: a message of
 // Raft waits behind no more. Bodies take turns, so a small one does not wait for a large one. Nothing is sent twice.
 
-import { type Batch, type Kind, NO_BYTES, PART_BYTES, type Part } from './batch.ts'
+import {
+  type ForwardBatch,
+  type ForwardPart,
+  NO_BYTES,
+  PART_BYTES,
+  type PartKind,
+} from './batch.ts'
 
 /** Bytes that the peer has not acknowledged. A link of 1 Gbit/s carries them in 4 ms. */
 export const WINDOW_BYTES = 512 * 1024
@@ -22,19 +28,19 @@ export type Outgoing = {
   readonly left?: () => void
 }
 
-export class Flow {
+export class PeerFlow {
   readonly #run: number
   readonly #wake: () => void
   /** The next one to send is the first. */
   readonly #bodies = new Set<Outgoing>()
-  #signals: Part[] = []
+  #signals: ForwardPart[] = []
   /** Positions. Each part that was sent counts with its bytes and PART_BYTES. */
   #sent = 0
   #acknowledged = 0
   #peerRun = 0
   #received = 0
   /** The last `#received` that was sent. */
-  #told = 0
+  #receivedReported = 0
   /** The window was full at the last `look`, and nothing was acknowledged since. */
   #isStalled = false
 
@@ -58,13 +64,13 @@ export class Flow {
   }
 
   /** Sends a message without a body. It does not wait for the window. */
-  signal(kind: Exclude<Kind, Outgoing['kind']>, id: number): void {
+  signal(kind: Exclude<PartKind, Outgoing['kind']>, id: number): void {
     this.#signals.push({ kind, id, size: 0, offset: 0, bytes: NO_BYTES })
     this.#wake()
   }
 
   /** What may leave now, or null. */
-  take(): Batch | null {
+  take(): ForwardBatch | null {
     const parts = this.#signals
     this.#signals = []
     this.#sent += parts.length * PART_BYTES
@@ -80,27 +86,28 @@ export class Flow {
       if (outgoing.offset < body.length) this.#bodies.add(outgoing)
       else outgoing.left?.()
     }
-    if (parts.length === 0 && this.#received - this.#told < ACKNOWLEDGE_BYTES) return null
-    this.#told = this.#received
+    if (parts.length === 0 && this.#received - this.#receivedReported < ACKNOWLEDGE_BYTES)
+      return null
+    this.#receivedReported = this.#received
     return { run: this.#run, sent: this.#sent, received: this.#received, parts }
   }
 
   /** @returns the parts of `batch`; none if it came before, or after a later one on a new connection */
-  receive({ run, sent, received, parts }: Batch): readonly Part[] {
+  receive({ run, sent, received, parts }: ForwardBatch): readonly ForwardPart[] {
     if (run !== this.#peerRun) {
       this.#peerRun = run
       this.#received = 0
-      this.#told = 0
+      this.#receivedReported = 0
     }
     if (received > this.#acknowledged && received <= this.#sent) this.#open(received)
     if (sent <= this.#received) return []
     this.#received = sent
-    if (sent - this.#told >= ACKNOWLEDGE_BYTES) this.#wake()
+    if (sent - this.#receivedReported >= ACKNOWLEDGE_BYTES) this.#wake()
     return parts
   }
 
   /** Call it at intervals. It opens a window that lost envelopes have left full. */
-  look(): void {
+  reopenIfStalled(): void {
     if (this.#isStalled) this.forgetSent()
     else this.#isStalled = this.#sent - this.#acknowledged >= WINDOW_BYTES
   }

@@ -20,7 +20,7 @@ import { BYTES_MAX, COMMANDS_MAX } from './bounds.ts'
 import { ForwardingPeers } from './peers.ts'
 import type { Pipeline, PipelinePort } from './pipeline.ts'
 import { PipelineRun } from './pipeline-run.ts'
-import type { Caller, Cancel, ForwarderPort, Target } from './port.ts'
+import type { Cancel, ForwardCaller, ForwarderPort, ForwardTarget } from './port.ts'
 import {
   loginEnded,
   noLeader,
@@ -49,8 +49,8 @@ export type ForwarderPorts = Pick<
 
 /** A command from `execute` until its reply. */
 type Forwarded = {
-  readonly caller: Required<Caller>
-  readonly target: Target
+  readonly caller: Required<ForwardCaller>
+  readonly target: ForwardTarget
   readonly argv: Argv
   readonly done: (reply: Reply) => void
   /** Ends the current attempt. */
@@ -77,7 +77,12 @@ export class Forwarder implements ForwarderPort, PipelinePort {
     })
   }
 
-  execute(client: Caller, target: Target, given: Argv, done: Forwarded['done']): Cancel {
+  execute(
+    client: ForwardCaller,
+    target: ForwardTarget,
+    given: Argv,
+    done: Forwarded['done'],
+  ): Cancel {
     const refusal = this.#excess(given)
     const argv = refusal === null ? given.copy() : new Argv()
     // A session may serve another client later.
@@ -105,7 +110,7 @@ export class Forwarder implements ForwarderPort, PipelinePort {
   }
 
   pipeline(
-    caller: Caller,
+    caller: ForwardCaller,
     node: NodeId,
     pipeline: Pipeline,
     onlyReads: boolean,
@@ -121,10 +126,15 @@ export class Forwarder implements ForwarderPort, PipelinePort {
     if (node === self) return this.#runPipeline(caller, self, pipeline, done)
     const login = { name: account.user.name, proof: account.proof, version: users.version }
     const body = encodeRequest({ login, address, traceparent: '', argv: new Argv(), pipeline })
-    return this.peers.ask({ peer: node, body, onlyReads, done })
+    return this.peers.request({ peer: node, body, onlyReads, done })
   }
 
-  #runPipeline(caller: Caller, via: NodeId, pipeline: Pipeline, done: Forwarded['done']): Cancel {
+  #runPipeline(
+    caller: ForwardCaller,
+    via: NodeId,
+    pipeline: Pipeline,
+    done: Forwarded['done'],
+  ): Cancel {
     const run = new PipelineRun(this.#ports, caller, via, pipeline, done)
     run.resume()
     return () => run.cancel()
@@ -183,7 +193,7 @@ export class Forwarder implements ForwarderPort, PipelinePort {
     if (unreachable !== null) return unreachable
     const login = { name: user.name, proof: caller.account.proof, version: users.version }
     const body = encodeRequest({ ...caller, login, argv })
-    forwarded.cancel = this.peers.ask({ peer: node, body, onlyReads: onlyReads(command), done })
+    forwarded.cancel = this.peers.request({ peer: node, body, onlyReads: onlyReads(command), done })
     return null
   }
 

@@ -11,13 +11,13 @@ import type { Counter, Metrics } from '../../base/metrics.ts'
 import type { Random } from '../../base/random.ts'
 import type { NodeId } from '../../base/types.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
-import { Asked, type Question } from './asked.ts'
 import { decodeBatch, encodeBatch } from './batch.ts'
 import { PROBE_MS } from './bounds.ts'
-import { Flow } from './flow.ts'
+import { PeerFlow } from './flow.ts'
+import { IncomingCalls, type RunForwarded } from './incoming-calls.ts'
+import { OutgoingCalls, type OutgoingRequest } from './outgoing-calls.ts'
 import type { Cancel } from './port.ts'
 import { notDone, olderBuild } from './refusals.ts'
-import { type Run, Served } from './served.ts'
 
 /** The links to other nodes. */
 export interface PeerLinks {
@@ -32,7 +32,7 @@ export type ForwardingPeersPorts = {
   readonly random: Random
   readonly metrics: Metrics
   readonly faults: Faults
-  readonly run: Run
+  readonly run: RunForwarded
 }
 
 /** Of the random number of a process. */
@@ -43,11 +43,15 @@ export class ForwardingPeers {
   /** The node sets it. */
   links = NO_LINKS
   readonly #ports: ForwardingPeersPorts
-  readonly #flows = new Map<NodeId, Flow>()
+  readonly #flows = new Map<NodeId, PeerFlow>()
   readonly #sent: Counter
   readonly #failures: Counter
   /** Made with the first command. */
-  #sides: { readonly run: number; readonly asked: Asked; readonly served: Served } | null = null
+  #sides: {
+    readonly run: number
+    readonly asked: OutgoingCalls
+    readonly served: IncomingCalls
+  } | null = null
   #timer: Timer | null = null
   #isFlushDue = false
 
@@ -73,9 +77,9 @@ export class ForwardingPeers {
     return levels.max < FORWARDING_LEVEL ? olderBuild(`n${peer}`) : null
   }
 
-  ask(question: Question): Cancel {
+  request(question: OutgoingRequest): Cancel {
     this.#sent.add()
-    const cancel = this.#made().asked.ask(question)
+    const cancel = this.#made().asked.request(question)
     this.#watch()
     return cancel
   }
@@ -106,17 +110,21 @@ export class ForwardingPeers {
     })
   }
 
-  #made(): { readonly run: number; readonly asked: Asked; readonly served: Served } {
+  #made(): { readonly run: number; readonly asked: OutgoingCalls; readonly served: IncomingCalls } {
     if (this.#sides !== null) return this.#sides
     const run = Buffer.from(this.#ports.random.bytes(RUN_BYTES)).readUIntLE(0, RUN_BYTES)
-    const flowTo = (peer: NodeId): Flow => this.#flowTo(peer)
-    const asked = new Asked(flowTo, run, this.#failures)
-    this.#sides = { run, asked, served: new Served(flowTo, this.#ports.run) }
+    const flowTo = (peer: NodeId): PeerFlow => this.#flowTo(peer)
+    const asked = new OutgoingCalls(flowTo, run, this.#failures)
+    this.#sides = { run, asked, served: new IncomingCalls(flowTo, this.#ports.run) }
     return this.#sides
   }
 
-  #flowTo(peer: NodeId): Flow {
-    return getOrMake(this.#flows, peer, () => new Flow(this.#made().run, () => this.#flushSoon()))
+  #flowTo(peer: NodeId): PeerFlow {
+    return getOrMake(
+      this.#flows,
+      peer,
+      () => new PeerFlow(this.#made().run, () => this.#flushSoon()),
+    )
   }
 
   #flushSoon(): void {
@@ -141,7 +149,7 @@ export class ForwardingPeers {
       this.#attempt(() => {
         this.#sides?.asked.probe()
         this.#sides?.served.expire()
-        for (const flow of this.#flows.values()) flow.look()
+        for (const flow of this.#flows.values()) flow.reopenIfStalled()
       })
     })
   }

@@ -15,11 +15,11 @@ import type { CommandIndex } from '../dispatch/command-index.ts'
 import type { Router } from '../dispatch/router.ts'
 import { clusterDown, inDoubt, leaderChanged, unblocked } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
-import type { Client } from '../sessions/session-client.ts'
+import type { SessionClient } from '../sessions/session-client.ts'
 import { Transaction } from '../transactions/transaction.ts'
 import { Watch } from '../transactions/watch.ts'
 import { outcomeReply, type Pipeline } from './pipeline.ts'
-import type { Caller } from './port.ts'
+import type { ForwardCaller } from './port.ts'
 import { notInPipeline, replyTooLarge } from './refusals.ts'
 import type { SessionPort } from './runner.ts'
 
@@ -37,7 +37,7 @@ const SLICE = 1024
 /** Bytes of all replies. The rest of a forwarded reply is for the watched keys. */
 const REPLIES_BYTES_MAX = limits.forwardedBytesMax - limits.watchedBytesMax
 
-export class PipelineRun implements Client {
+export class PipelineRun implements SessionClient {
   readonly #ports: PipelinePorts
   readonly #pipeline: Pipeline
   readonly #done: (reply: Reply) => void
@@ -59,7 +59,7 @@ export class PipelineRun implements Client {
    */
   constructor(
     ports: PipelinePorts,
-    { account, address }: Caller,
+    { account, address }: ForwardCaller,
     via: NodeId,
     pipeline: Pipeline,
     done: (reply: Reply) => void,
@@ -81,7 +81,7 @@ export class PipelineRun implements Client {
 
   #watch(watches: readonly Watched[]): void {
     const watch = new Watch()
-    watch.ask(0, this.#ports.router.ownerOf(NO_KEYS))
+    watch.expect(0, this.#ports.router.ownerOf(NO_KEYS))
     watch.note(watches)
     this.#session.watch = watch
   }

@@ -8,7 +8,7 @@ import { readTransaction, type Watched, writeTransaction } from '../../base/tran
 import type { NodeId } from '../../base/types.ts'
 import { array, bulk, integer, type Reply } from '../../machine/replies/reply.ts'
 import { NO_BYTES } from './batch.ts'
-import type { Caller, Cancel } from './port.ts'
+import type { Cancel, ForwardCaller } from './port.ts'
 
 export type Pipeline = {
   /** Watched keys and commands, in the format of base/transaction.ts. */
@@ -19,7 +19,7 @@ export type Pipeline = {
   readonly protocol: 2 | 3
 }
 
-export type Outcome = {
+export type PipelineOutcome = {
   /** To the first commands. */
   readonly replies: readonly Reply[]
   /** False: the other commands have had no effect, and may be sent again. */
@@ -37,7 +37,7 @@ export interface PipelinePort {
    * @param done gets an error as for a command (port.ts), or the outcome. It may be called within this call
    */
   pipeline(
-    caller: Caller,
+    caller: ForwardCaller,
     node: NodeId,
     pipeline: Pipeline,
     onlyReads: boolean,
@@ -45,13 +45,13 @@ export interface PipelinePort {
   ): Cancel
 }
 
-export function outcomeReply({ replies, isInDoubt, database, watched }: Outcome): Reply {
+export function outcomeReply({ replies, isInDoubt, database, watched }: PipelineOutcome): Reply {
   const watches = bulk(writeTransaction(watched, 0, NO_BYTES))
   return array([integer(Number(isInDoubt)), integer(database), watches, array(replies)])
 }
 
 /** @throws ProtobufError */
-export function outcomeOf(reply: Reply): Outcome {
+export function outcomeOf(reply: Reply): PipelineOutcome {
   const [doubt, database, watches, replies] = reply.kind === 'array' ? reply.items : []
   if (
     doubt?.kind !== 'integer' ||

@@ -6,7 +6,7 @@ import type { Reply } from '../../machine/replies/reply.ts'
 import type { Account } from '../acl/account.ts'
 
 /** The client for which a command runs. A `Session` is one. */
-export type Caller = {
+export type ForwardCaller = {
   readonly account: Account
   /** Remote `host:port`. */
   readonly address: string
@@ -15,7 +15,7 @@ export type Caller = {
 }
 
 /** `leader`: the node that serves the keys of the command; this node if it has none. */
-export type Target = { readonly node: NodeId } | 'leader'
+export type ForwardTarget = { readonly node: NodeId } | 'leader'
 
 /** Ends a command that has no reply yet. A wait ends on the other node too. A write may take effect all the same. */
 export type Cancel = () => void
@@ -28,5 +28,10 @@ export interface ForwarderPort {
    * @param done is called once, never within this call, and not after a cancel. A failure is an error reply: TRYAGAIN
    *             or CLUSTERDOWN if the command has had no effect, INDOUBT if it may have had one
    */
-  execute(caller: Caller, target: Target, argv: Argv, done: (reply: Reply) => void): Cancel
+  execute(
+    caller: ForwardCaller,
+    target: ForwardTarget,
+    argv: Argv,
+    done: (reply: Reply) => void,
+  ): Cancel
 }

@@ -9,8 +9,8 @@ import {
   type Bulks,
   type ErrorReply,
   type Reply,
+  type ReplyShape,
   SHAPES,
-  type Shape,
 } from '../../machine/replies/reply.ts'
 import { formatId, half } from '../../machine/stream/stream-id.ts'
 import { NO_BYTES } from './batch.ts'
@@ -84,7 +84,7 @@ class Fields {
   value: number | bigint = 0
   readonly items: Reply[] = []
   readonly lengths: number[] = []
-  shape: Shape | undefined
+  shape: ReplyShape | undefined
   readonly redirect: number[] = []
   retryMs = 0
 }

@@ -5,14 +5,14 @@ import type { Argv } from '../../base/argv.ts'
 import type { NodeId } from '../../base/types.ts'
 import { internalError, type Reply } from '../../machine/replies/reply.ts'
 import type { Session } from '../sessions/session.ts'
-import type { Client } from '../sessions/session-client.ts'
+import type { SessionClient } from '../sessions/session-client.ts'
 import type { SessionOptions } from '../sessions/session-options.ts'
-import type { Caller, Cancel } from './port.ts'
+import type { Cancel, ForwardCaller } from './port.ts'
 import { unanswered } from './refusals.ts'
 
 /** The part of the broker that a door uses. */
 export type SessionPort = {
-  connect(client: Client, options: SessionOptions): Session
+  connect(client: SessionClient, options: SessionOptions): Session
   execute(session: Session, argv: Argv, tag: number, producer: null): boolean
   disconnect(session: Session): void
 }
@@ -23,7 +23,7 @@ export type SessionPort = {
  */
 export function runForwarded(
   broker: SessionPort,
-  { account, address, traceparent }: Caller,
+  { account, address, traceparent }: ForwardCaller,
   via: NodeId,
   argv: Argv,
   done: (reply: Reply) => void,
@@ -33,7 +33,7 @@ export function runForwarded(
     broker.disconnect(session)
     done(reply)
   }
-  const client: Client = {
+  const client: SessionClient = {
     answer: (_tag, reply) => end(reply),
     broken: () => end(internalError),
     close: reason => end(unanswered(`its session ended, because ${reason}`, false)),

@@ -17,12 +17,15 @@ const GROWTH_SHARE_MIN = 1 / 8
 const EVERY_MS: Ms = 5_000
 
 type Ports = { readonly clock: Clock; readonly process: ProcessPort }
-export type Replicas = ReadonlyMap<unknown, { readonly replica: { readonly commands: number } }>
+export type ShardReplicas = ReadonlyMap<
+  unknown,
+  { readonly replica: { readonly commands: number } }
+>
 
 export class IdleCollection {
   readonly #ports: Ports
   /** Monotonic. */
-  #lookAt: Ms = 0
+  #checkAt: Ms = 0
   /** The sum of the replicas' commands at the last look. */
   #commands = 0
   /** The least bytes that were seen in use since the last collection. */
@@ -34,11 +37,11 @@ export class IdleCollection {
   }
 
   /** Runs at the end of every turn, so that it wakes no process at rest. */
-  look(shards: Replicas): void {
+  collectIfIdle(shards: ShardReplicas): void {
     const { clock, process } = this.#ports
     const now = clock.monotonic()
-    if (now < this.#lookAt) return
-    this.#lookAt = now + REST_MS
+    if (now < this.#checkAt) return
+    this.#checkAt = now + REST_MS
     const before = this.#commands
     this.#commands = 0
     for (const { replica } of shards.values()) this.#commands += replica.commands
@@ -47,10 +50,10 @@ export class IdleCollection {
     const least = Math.min(this.#leastBytes, used)
     this.#leastBytes = least
     if (used - least < Math.max(GROWTH_BYTES_MIN, least * GROWTH_SHARE_MIN)) return
-    this.#lookAt = Number.POSITIVE_INFINITY
+    this.#checkAt = Number.POSITIVE_INFINITY
     process.collectSoon(() => {
       this.#leastBytes = usedBytes(process)
-      this.#lookAt = clock.monotonic() + EVERY_MS
+      this.#checkAt = clock.monotonic() + EVERY_MS
     })
   }
 }

@@ -1,7 +1,7 @@
 // Lets the machines of a node pack keys that are not used any more, and tells them whether memory is short.
 //
-// A key that is used often takes about 200 bytes more (machine/keys/busy-keys.ts). Reads are never refused, so they must not
-// fill the memory: keys stay open only while at most half of it is in use.
+// A key that is used often takes about 200 bytes more (machine/keys/busy-keys.ts). Reads are never refused, so they
+// must not fill the memory: keys stay open only while at most half of it is in use.
 
 import type { Clock } from '../../base/clock.ts'
 import type { ProcessPort } from '../../base/process.ts'
@@ -16,13 +16,13 @@ const STEP_KEYS = 8192
 const ROOMY_SHARE_MAX = 1 / 2
 
 type Ports = { readonly clock: Clock; readonly process: ProcessPort }
-export type Shards = ReadonlyMap<unknown, { readonly machine: Pick<Machine, 'reviewKeys'> }>
+export type ShardMachines = ReadonlyMap<unknown, { readonly machine: Pick<Machine, 'reviewKeys'> }>
 
 /** @returns the function that runs at the end of every turn, so that it wakes no process at rest */
 export function keyReview(
   { clock, process }: Ports,
   settings: Pick<RuntimeSettings, 'memoryBytesMax'>,
-): (shards: Shards) => void {
+): (shards: ShardMachines) => void {
   let stepAt: Ms = 0
   return shards => {
     const now = clock.monotonic()

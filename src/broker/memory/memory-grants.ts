@@ -12,7 +12,7 @@ import type { Grants, OpenGrant } from '../../base/grant.ts'
 import type { Logger } from '../../base/log.ts'
 import type { ProcessPort } from '../../base/process.ts'
 import type { Ms, ShardId } from '../../base/types.ts'
-import { newTally } from '../../machine/stream/delivery/growth.ts'
+import { newGrowthTally } from '../../machine/stream/delivery/growth.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
 import { usedBytes } from './memory-limit.ts'
 
@@ -42,7 +42,7 @@ function copies(argv: Argv): boolean {
 
 export class MemoryGrants {
   /** The machines of this node count here. Its bytes are those that are taken from the reserve. */
-  readonly tally = newTally()
+  readonly tally = newGrowthTally()
   readonly #ports: Ports
   readonly #settings: Pick<RuntimeSettings, 'memoryBytesMax'>
   readonly #nodes: GrantNodes
@@ -104,7 +104,7 @@ export class MemoryGrants {
   }
 
   /** Runs at the end of every turn. After a refusal it tells the operator, and collects the garbage for the retry. */
-  look(): void {
+  handleRefusals(): void {
     if (this.tally.refusals === 0) return
     this.tally.refusals = 0
     const { clock, process, logger } = this.#ports

@@ -13,8 +13,8 @@ import type { ProcessPort } from '../../base/process.ts'
 import type { Ms } from '../../base/types.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
 
-const LOOK_EVERY_MS: Ms = 100
-const NEAR_LOOK_EVERY_MS: Ms = 10
+const CHECK_EVERY_MS: Ms = 100
+const NEAR_CHECK_EVERY_MS: Ms = 10
 /** Part of `maxmemory` from which memory is near the limit. */
 const NEAR_SHARE = 3 / 4
 const COLLECT_EVERY_MS: Ms = 1_000
@@ -58,7 +58,7 @@ export class MemoryLimit {
   spareBytes = Number.POSITIVE_INFINITY
   #full = false
   /** When it is checked next. */
-  #lookAt: Ms = 0
+  #checkAt: Ms = 0
   /** `maxmemory` as of the last check. */
   #bound = 0
   #collectNotBefore: Ms = 0
@@ -112,8 +112,8 @@ export class MemoryLimit {
   }
 
   /** Checks the memory if it is time. Runs at the end of every turn, so that it wakes no process at rest. */
-  look(): void {
-    if (this.#bound > 0 && this.#clock.monotonic() >= this.#lookAt) this.#check()
+  checkIfDue(): void {
+    if (this.#bound > 0 && this.#clock.monotonic() >= this.#checkAt) this.#check()
   }
 
   /** Checks the memory now, because `bytes` are about to be taken. If they need the room for garbage, it is cleared. */
@@ -131,8 +131,8 @@ export class MemoryLimit {
     const isBound = this.#bound > 0
     const used = isBound ? usedBytes(this.#process) : 0
     this.spareBytes = isBound ? this.#bound * NEAR_SHARE - used : Number.POSITIVE_INFINITY
-    this.#lookAt =
-      this.#clock.monotonic() + (this.spareBytes <= 0 ? NEAR_LOOK_EVERY_MS : LOOK_EVERY_MS)
+    this.#checkAt =
+      this.#clock.monotonic() + (this.spareBytes <= 0 ? NEAR_CHECK_EVERY_MS : CHECK_EVERY_MS)
     this.#process.growFreely(isBound && used <= this.#bound * FREE_GROWTH_SHARE_MAX)
     this.#become(isBound && this.#isOver())
   }

@@ -10,8 +10,8 @@ import type { ProcessPort } from '../../base/process.ts'
 import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Machine } from '../../machine/machine.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
-import { IdleCollection, type Replicas } from './idle-collection.ts'
-import { keyReview, type Shards } from './key-review.ts'
+import { IdleCollection, type ShardReplicas } from './idle-collection.ts'
+import { keyReview, type ShardMachines } from './key-review.ts'
 import { MemoryGrants } from './memory-grants.ts'
 import { MemoryLimit } from './memory-limit.ts'
 
@@ -36,7 +36,7 @@ export type MemoryPeers = {
   /** Whether this node writes a snapshot. Until it ends, entries that move take memory twice. */
   isTakingSnapshot?(): boolean
   /** Sends `facts` to all peers, now and whenever a link comes up. */
-  tell(facts: Uint8Array): void
+  send(facts: Uint8Array): void
 }
 
 export class NodeMemory {
@@ -44,7 +44,7 @@ export class NodeMemory {
   #facts: Uint8Array
   readonly #cluster: MemoryPeers
   readonly #limit: MemoryLimit
-  readonly #reviewKeys: (shards: Shards) => void
+  readonly #reviewKeys: (shards: ShardMachines) => void
   readonly #idleCollection: IdleCollection
   /** Peers whose memory is full. */
   readonly #fullPeers = new Set<NodeId>()
@@ -74,9 +74,9 @@ export class NodeMemory {
         quietUntil = clock.monotonic() + QUIET_MS
         logger.warn({}, 'memory is full: commands that add data are refused')
       }
-      this.#tell(full)
+      this.#send(full)
     })
-    this.#tell(this.#limit.full)
+    this.#send(this.#limit.full)
   }
 
   /** See `MemoryLimit.freeBytes`. */
@@ -98,12 +98,12 @@ export class NodeMemory {
   }
 
   /** Runs at the end of every turn. */
-  look(shards: Shards & Replicas): void {
-    this.#idleCollection.look(shards)
+  check(shards: ShardMachines & ShardReplicas): void {
+    this.#idleCollection.collectIfIdle(shards)
     this.#reviewKeys(shards)
-    this.#limit.look()
+    this.#limit.checkIfDue()
     this.#grants.tally.spareBytes = this.#limit.spareBytes
-    this.#grants.look()
+    this.#grants.handleRefusals()
   }
 
   /** Whether a node that holds `shard` is full. Null: only this node is checked. */
@@ -114,7 +114,7 @@ export class NodeMemory {
   }
 
   /** Handles the facts that a peer sent. @returns them without the mark of a full memory */
-  heard(from: NodeId, bytes: Uint8Array): Uint8Array {
+  receive(from: NodeId, bytes: Uint8Array): Uint8Array {
     const facts = bytes.subarray(0, Math.max(0, bytes.length - FULL_WORD.length))
     if (!FULL_WORD.equals(bytes.subarray(facts.length))) {
       this.#fullPeers.delete(from)
@@ -125,12 +125,12 @@ export class NodeMemory {
   }
 
   /** Sends `facts` from now on. */
-  replaceFacts(facts: Uint8Array): void {
+  replaceInfo(facts: Uint8Array): void {
     this.#facts = facts
-    this.#tell(this.#limit.full)
+    this.#send(this.#limit.full)
   }
 
-  #tell(full: boolean): void {
-    this.#cluster.tell(full ? markFull(this.#facts) : this.#facts)
+  #send(full: boolean): void {
+    this.#cluster.send(full ? markFull(this.#facts) : this.#facts)
   }
 }

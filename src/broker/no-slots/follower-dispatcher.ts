@@ -12,7 +12,7 @@ import { type Command, mayWait } from '../dispatch/command-index.ts'
 import type { Gate } from '../dispatch/gate.ts'
 import type { Request } from '../dispatch/request.ts'
 import type { Router } from '../dispatch/router.ts'
-import type { Outcome } from '../forwarding/pipeline.ts'
+import type { PipelineOutcome } from '../forwarding/pipeline.ts'
 import { notInPipeline } from '../forwarding/refusals.ts'
 import * as refusals from '../refusals.ts'
 import type { Scripts } from '../scripts/scripts.ts'
@@ -183,12 +183,12 @@ export class FollowerDispatcher {
   }
 
   /** What WATCH has found holds on every replica, so EXEC may meet another leader. */
-  #watched(session: Session, { watched }: Outcome): void {
+  #watched(session: Session, { watched }: PipelineOutcome): void {
     const shard = this.#router.ownerOf(NO_KEYS)
     session.watch ??= new Watch()
-    session.watch.ask(0, shard)
+    session.watch.expect(0, shard)
     // With too many keys EXEC fails, as after a WATCH that was lost.
-    if (!session.watch.note(watched)) session.watch.ask(0, shard)
+    if (!session.watch.note(watched)) session.watch.expect(0, shard)
     session.recount()
   }
 

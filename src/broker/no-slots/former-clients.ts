@@ -6,9 +6,9 @@ import type { Clock, Timer } from '../../base/clock.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Session } from '../sessions/session.ts'
 
-const LOOK_MS: Ms = 10
+const CHECK_MS: Ms = 10
 /** How long a connection may wait for its replies. A write is in doubt sooner. */
-const PATIENCE_MS: Ms = 3_000
+const REPLY_TIMEOUT_MS: Ms = 3_000
 const REASON = 'this node is no longer the leader'
 
 export class FormerClients {
@@ -29,12 +29,12 @@ export class FormerClients {
   }
 
   add(sessions: Iterable<Session>): void {
-    const until = this.#clock.monotonic() + PATIENCE_MS
+    const until = this.#clock.monotonic() + REPLY_TIMEOUT_MS
     for (const session of sessions) if (!this.has(session)) this.#sessions.set(session, until)
-    this.#look()
+    this.#closeAnswered()
   }
 
-  #look(): void {
+  #closeAnswered(): void {
     const now = this.#clock.monotonic()
     for (const [session, until] of this.#sessions) {
       if (!session.closed && session.unanswered > 0 && now < until) continue
@@ -42,9 +42,9 @@ export class FormerClients {
       if (!session.closed) this.#kill(session, REASON)
     }
     if (this.#sessions.size === 0) return
-    this.#timer ??= this.#clock.after(LOOK_MS, () => {
+    this.#timer ??= this.#clock.after(CHECK_MS, () => {
       this.#timer = null
-      this.#look()
+      this.#closeAnswered()
     })
   }
 }

@@ -70,7 +70,7 @@ export class LeaderView {
   }
 
   /** Runs at the end of every turn. @returns whether the leader has changed */
-  look(): boolean {
+  refresh(): boolean {
     const { leader } = this
     if (leader === this.#seen) return false
     this.#seen = leader

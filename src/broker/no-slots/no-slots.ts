@@ -54,9 +54,9 @@ export class NoSlots {
   }
 
   /** Runs at the end of every turn, before sessions go on. */
-  look(): void {
-    this.events.look()
-    if (!this.view.look()) return
+  followLeader(): void {
+    this.events.publishNodeChanges()
+    if (!this.view.refresh()) return
     const led = this.leads
     this.leads = this.view.leader === this.context.ports.self
     if (led) this.#deposed()

@@ -8,7 +8,7 @@ import { writeTransaction } from '../../base/transaction.ts'
 import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
 import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
 import type { Account } from '../acl/account.ts'
-import { type Outcome, outcomeOf, type PipelinePort } from '../forwarding/pipeline.ts'
+import { outcomeOf, type PipelineOutcome, type PipelinePort } from '../forwarding/pipeline.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { unanswered } from '../forwarding/refusals.ts'
 import { inDoubt, leaderDown } from '../refusals.ts'
@@ -33,7 +33,7 @@ export type QueuedCommand = {
   /** `alone`: no other command shares its pipeline, because it may wait, or because its outcome changes the session. */
   readonly kind: 'plain' | 'alone' | 'transaction'
   /** Called before the reply is given, unless that is an error. */
-  readonly succeeded?: (outcome: Outcome) => void
+  readonly succeeded?: (outcome: PipelineOutcome) => void
 }
 
 export type QueuePorts = {
@@ -153,7 +153,7 @@ export class PipelineQueue {
     })
   }
 
-  #settle(outcome: Outcome): void {
+  #settle(outcome: PipelineOutcome): void {
     const { replies, isInDoubt } = outcome
     for (const [i, { position, succeeded }] of this.#commands.splice(0, replies.length).entries()) {
       const reply = replies[i] as Reply

@@ -42,7 +42,7 @@ export class SentinelEvents {
   }
 
   /** A client has asked for the leader of `name`. */
-  asked(name: string): void {
+  rememberName(name: string): void {
     if (name === this.#name || !NAME.test(name)) return
     this.#asked.delete(name)
     this.#asked.add(name)
@@ -69,13 +69,14 @@ export class SentinelEvents {
         this.#publish(SWITCH_CHANNEL, `${name} ${words(before)} ${words(now)}`, told)
     })
     for (const node of this.#view.followersOf(leader))
-      this.#tell(FOLLOWER_CHANNEL, asFollower(node))
+      this.#publishInstance(FOLLOWER_CHANNEL, asFollower(node))
     // It was reported as the leader, and is a follower from now on.
-    if (former !== undefined && this.#down.has(former.id)) this.#tellOfData(DOWN_CHANNEL, former)
+    if (former !== undefined && this.#down.has(former.id))
+      this.#publishDataNode(DOWN_CHANNEL, former)
   }
 
   /** Runs at the end of every turn, and tells of nodes that went down or came back. */
-  look(): void {
+  publishNodeChanges(): void {
     const { directory } = this.#ports
     for (const node of directory.map().nodes.values()) {
       const isDown = directory.isDown?.(node.id) === true
@@ -83,9 +84,9 @@ export class SentinelEvents {
       if (isDown) this.#down.add(node.id)
       else this.#down.delete(node.id)
       const channel = isDown ? DOWN_CHANNEL : UP_CHANNEL
-      this.#tellOfData(channel, node)
+      this.#publishDataNode(channel, node)
       const address = words(this.#view.sentinelAddressOf(node))
-      this.#tell(channel, `sentinel ${clusterNodeId(node)} ${address}`)
+      this.#publishInstance(channel, `sentinel ${clusterNodeId(node)} ${address}`)
     }
   }
 
@@ -94,15 +95,16 @@ export class SentinelEvents {
   }
 
   /** Tells of a node as the leader or as a follower. A node without a vote is neither. */
-  #tellOfData(channel: string, node: NodeRecord): void {
+  #publishDataNode(channel: string, node: NodeRecord): void {
     if (node.id === this.#announced) {
       for (const name of this.#names)
         this.#publish(channel, `${LEADER_WORD} ${name} ${words(node.resp)}`)
-    } else if (this.#view.shard?.voters.includes(node.id)) this.#tell(channel, asFollower(node))
+    } else if (this.#view.shard?.voters.includes(node.id))
+      this.#publishInstance(channel, asFollower(node))
   }
 
   /** Tells of a follower or a Sentinel, which Sentinel names together with its leader. */
-  #tell(channel: string, subject: string): void {
+  #publishInstance(channel: string, subject: string): void {
     const leader = this.#ports.directory.map().nodes.get(this.#announced)?.resp
     if (leader === undefined) return
     for (const name of this.#names) this.#publish(channel, `${subject} @ ${name} ${words(leader)}`)

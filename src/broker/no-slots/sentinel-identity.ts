@@ -3,8 +3,8 @@
 import { NO_NODE, type NodeId } from '../../base/types.ts'
 import { array, type Reply, text } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { clients, cpu, type Fields, server, stats } from '../commands/info-sections.ts'
-import type { Run } from '../node-command.ts'
+import { clients, cpu, type InfoFields, server, stats } from '../commands/info-sections.ts'
+import type { RunCommand } from '../node-command.ts'
 import { LEADER_WORD, LEADERS_WORD, REPLICAS_OLD_WORD } from '../redis-words.ts'
 import type { NoSlots } from './no-slots.ts'
 import { withLeader } from './role.ts'
@@ -15,7 +15,7 @@ export function sentinelRole({ sentinelName }: NoSlots): Reply {
   return array([text(MODE), array([text(sentinelName)])])
 }
 
-function serverFields(context: BrokerContext): Fields {
+function serverFields(context: BrokerContext): InfoFields {
   const { directory, self } = context.ports
   const own: Record<string, string | number | undefined> = {
     redis_mode: MODE,
@@ -24,7 +24,7 @@ function serverFields(context: BrokerContext): Fields {
   return server(context).map(([field, value]) => [field, own[field] ?? value])
 }
 
-function sentinelFields({ context, view, sentinelName }: NoSlots, leader: NodeId): Fields {
+function sentinelFields({ context, view, sentinelName }: NoSlots, leader: NodeId): InfoFields {
   const { nodes } = context.ports.directory.map()
   const { host = '?', port = 0 } = nodes.get(leader)?.resp ?? {}
   const watched = [
@@ -45,8 +45,8 @@ function sentinelFields({ context, view, sentinelName }: NoSlots, leader: NodeId
   ]
 }
 
-export function sentinelInfo(noSlots: NoSlots): Run {
-  const sections: [string, (context: BrokerContext, leader: NodeId) => Fields][] = [
+export function sentinelInfo(noSlots: NoSlots): RunCommand {
+  const sections: [string, (context: BrokerContext, leader: NodeId) => InfoFields][] = [
     ['Server', serverFields],
     ['Clients', clients],
     ['Stats', stats],

@@ -13,7 +13,7 @@ import type { BrokerContext } from '../broker-context.ts'
 import { summaries } from '../commands/define.ts'
 import type { Command, CommandIndex } from '../dispatch/command-index.ts'
 import type { Request } from '../dispatch/request.ts'
-import type { Run } from '../node-command.ts'
+import type { RunCommand } from '../node-command.ts'
 import { tooManyArguments } from '../refusals.ts'
 import type { NoSlots } from './no-slots.ts'
 import { sentinelInfo, sentinelRole } from './sentinel-identity.ts'
@@ -45,7 +45,7 @@ function tableOf(all: CommandTable): CommandTable {
 }
 
 /** HELP of a command, with only these subcommands. */
-function helpOf(name: string, subcommands: readonly string[]): [string, Run] {
+function helpOf(name: string, subcommands: readonly string[]): [string, RunCommand] {
   const behaviours = Object.fromEntries(subcommands.map(word => [word, {}]))
   return [`${name}|help`, () => helpReply(name.toUpperCase(), summaries(name, behaviours))]
 }
@@ -55,7 +55,7 @@ export class SentinelPort {
   readonly #index: CommandIndex
   readonly #context: BrokerContext
   /** The commands that answer differently here, by name. */
-  readonly #own: ReadonlyMap<string, Run>
+  readonly #own: ReadonlyMap<string, RunCommand>
 
   constructor(context: BrokerContext, noSlots: NoSlots, index: CommandIndex) {
     this.login = new SentinelLogin(context, noSlots.sentinelAccess)
@@ -69,7 +69,7 @@ export class SentinelPort {
         return new Map([...context.sessions].filter(([, { options }]) => options.isSentinel))
       },
     }
-    this.#own = new Map<string, Run>([
+    this.#own = new Map<string, RunCommand>([
       ['role', () => sentinelRole(noSlots)],
       ['info', sentinelInfo(noSlots)],
       ['publish', () => noPublishing],
@@ -84,7 +84,7 @@ export class SentinelPort {
   }
 
   /** Runs a command that `find` has returned. */
-  run({ session, argv, position, command }: Request): ReturnType<Run> {
+  run({ session, argv, position, command }: Request): ReturnType<RunCommand> {
     const { spec, nodeCommand, argsMax } = command
     if (argv.count > argsMax) return tooManyArguments(spec.name, argsMax)
     const run = this.#own.get(spec.name) ?? nodeCommand?.run

@@ -18,7 +18,7 @@ import {
 import type { Shard } from '../ports.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
 import type { PubSub } from './pubsub.ts'
-import type { Channel } from './subscriber.ts'
+import type { PubSubChannel } from './subscriber.ts'
 
 const KEYSPACE = 1 << 0
 const KEYEVENT = 1 << 1
@@ -85,7 +85,7 @@ export class KeyspaceEvents {
   #gathered: KeyEvent[] = []
   #keysBytes = 0
   /** The channels and patterns of events that were not kept. */
-  #missed = new Set<Channel>()
+  #missed = new Set<PubSubChannel>()
 
   constructor(pubsub: PubSub, settings: RuntimeSettings, atFollowers = false) {
     this.#atFollowers = atFollowers
@@ -112,20 +112,20 @@ export class KeyspaceEvents {
       (channels.size > 0 || patterns.size > 0) && (this.#atFollowers || shard.replica.isLeader)
     return {
       classes: this.flags,
-      heard: (event, key, database) => {
+      onEvent: (event, key, database) => {
         if (isHeard()) this.#gather({ event, key, database })
       },
       isWanted: (event, key, database) =>
-        isHeard() && this.#audienceOf({ event, key, database }).length > 0,
+        isHeard() && this.#channelsOf({ event, key, database }).length > 0,
       missed: (event, key, database) => {
-        for (const channel of this.#audienceOf({ event, key, database })) this.#missed.add(channel)
+        for (const channel of this.#channelsOf({ event, key, database })) this.#missed.add(channel)
       },
     }
   }
 
   #gather(event: KeyEvent): void {
     const { length } = this.#gathered
-    const audience = length < UNASKED_EVENTS_MAX ? null : this.#audienceOf(event)
+    const audience = length < UNASKED_EVENTS_MAX ? null : this.#channelsOf(event)
     if (audience?.length === 0) return
     if (audience === null || (length < EVENTS_MAX && this.#keysBytes < EVENT_KEYS_BYTES_MAX)) {
       this.#gathered.push(event)
@@ -133,11 +133,11 @@ export class KeyspaceEvents {
     } else for (const channel of audience) this.#missed.add(channel)
   }
 
-  #audienceOf(event: KeyEvent): Channel[] {
+  #channelsOf(event: KeyEvent): PubSubChannel[] {
     const pubsub = this.#pubsub
-    const ofKey = (this.flags & KEYSPACE) === 0 ? [] : pubsub.audienceOf(keyspaceChannel(event))
+    const ofKey = (this.flags & KEYSPACE) === 0 ? [] : pubsub.channelsOf(keyspaceChannel(event))
     if ((this.flags & KEYEVENT) === 0) return ofKey
-    return ofKey.concat(pubsub.audienceOf(keyeventChannel(event)))
+    return ofKey.concat(pubsub.channelsOf(keyeventChannel(event)))
   }
 
   /** Publishes the collected events. */

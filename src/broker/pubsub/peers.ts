@@ -20,7 +20,7 @@ import type { SharedKind, SubscriptionTable } from './subscription-table.ts'
 export const PUBSUB_BATCH_BYTES_MAX = 8 * 1024 * 1024
 
 /** How often the count of changes is sent to peers while nothing changes. */
-const TELL_EVERY_MS: Ms = 1_000
+const SEND_VERSION_EVERY_MS: Ms = 1_000
 
 /** What pub/sub knows of a peer. */
 export class Peer {
@@ -57,7 +57,7 @@ export class Peers {
   /** Counts the changes of the subscriptions here. */
   #version: number
   /** When the version was last sent to all peers. */
-  #toldAt: Ms
+  #versionSentAt: Ms
   readonly #sentMessages: Counter
   readonly #sentBytes: Counter
   readonly #subscriptionUpdateBytes: Counter
@@ -67,7 +67,7 @@ export class Peers {
   constructor(subscriptions: SubscriptionTable, metrics: Metrics, version: number, now: Ms) {
     this.#subscriptions = subscriptions
     this.#version = version
-    this.#toldAt = now
+    this.#versionSentAt = now
     this.#sentMessages = metrics.counter(
       'pubsub_peer_sent_messages_total',
       'Pub/sub messages sent to peers that have subscribers.',
@@ -175,7 +175,7 @@ export class Peers {
       this.#sentMessages.add(pubSubBatch.publications)
       this.#sentBytes.add(pubSubBatch.length)
       const before = pubSubBatch.length
-      if (mustAsk) pubSubBatch.ask()
+      if (mustAsk) pubSubBatch.requestSubscriptions()
       if (needsUpdate) pubSubBatch.subscriptionUpdate(this.#everything())
       else if (change !== null) pubSubBatch.subscriptionUpdate(change)
       peer.mustAsk = false
@@ -196,8 +196,8 @@ export class Peers {
   #takeChange(now: Ms): SubscriptionUpdate | null {
     const base = this.#version
     if (this.#changedChannels.size > 0 || this.#changedPatterns.size > 0) this.#version += 1
-    else if (now - this.#toldAt < TELL_EVERY_MS) return null
-    this.#toldAt = now
+    else if (now - this.#versionSentAt < SEND_VERSION_EVERY_MS) return null
+    this.#versionSentAt = now
     const change = {
       anew: false,
       channels: namesOf(this.#changedChannels, true),

@@ -77,7 +77,7 @@ export class PubSubBatch {
   }
 
   /** Asks the peer for all of its subscriptions. */
-  ask(): void {
+  requestSubscriptions(): void {
     this.#writer.reserve(OVERHEAD_BYTES)
     this.#writer.flag(3, true)
   }
@@ -123,7 +123,7 @@ export interface PubSubBatchReader {
   publication(message: Publication): void
   subscriptionUpdate(subscriptionUpdate: SubscriptionUpdate): void
   /** The sender asks for all subscriptions of this node. */
-  asked(): void
+  subscriptionsRequested(): void
 }
 
 /**
@@ -143,7 +143,7 @@ export function readPubSubBatch(
         readPublication(fields, message)
         reader.publication(message)
       } else if (tag !== ((3 << 3) | VARINT)) fields.skip(tag)
-      else if (fields.flag()) reader.asked()
+      else if (fields.flag()) reader.subscriptionsRequested()
     }
   } catch (error) {
     if (error instanceof ProtobufError) return false

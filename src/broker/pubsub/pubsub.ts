@@ -18,7 +18,7 @@ import { MatchTime } from './match-time.ts'
 import { type Peer, Peers } from './peers.ts'
 import { Publication } from './publication.ts'
 import { type PubSubBatchReader, readPubSubBatch, type SubscriptionUpdate } from './pubsub-batch.ts'
-import type { Channel, Subscriber } from './subscriber.ts'
+import type { PubSubChannel, Subscriber } from './subscriber.ts'
 import { SubscriptionTable } from './subscription-table.ts'
 
 export type PubSubPorts = {
@@ -35,8 +35,8 @@ export type PubSubPorts = {
 type Route = {
   /** The version of all subscriptions that this route was computed for. */
   version: number
-  channel: Channel | null
-  patterns: readonly Channel[]
+  channel: PubSubChannel | null
+  patterns: readonly PubSubChannel[]
   peers: readonly Peer[]
   /** Messages published on this node since the route was made. */
   sequence: number
@@ -155,7 +155,7 @@ export class PubSub implements PubSubBatchReader {
   }
 
   /** The channel and the patterns of this node that get a message on `name`, or may get it. */
-  audienceOf(name: string): Channel[] {
+  channelsOf(name: string): PubSubChannel[] {
     const { channels, patterns } = this.subscriptions
     const channel = channels.get(name)
     const all = channel === undefined ? [] : [channel]
@@ -163,7 +163,7 @@ export class PubSub implements PubSubBatchReader {
   }
 
   /** Closes the subscribers of `channels`, which miss a message. */
-  cutOff(channels: Iterable<Channel>, reason: string): void {
+  cutOff(channels: Iterable<PubSubChannel>, reason: string): void {
     for (const { subscribers } of channels)
       for (const client of [...subscribers]) {
         this.#ports.logger.warn({ reason }, 'a subscriber misses a message, and is closed')
@@ -251,7 +251,7 @@ export class PubSub implements PubSubBatchReader {
   }
 
   /** From a batch: another node asks for all subscriptions of this one. */
-  asked(): void {
+  subscriptionsRequested(): void {
     if (this.#from === null) return
     this.#from.needsUpdate = true
     this.#ports.schedule()
@@ -277,7 +277,7 @@ export class PubSub implements PubSubBatchReader {
   #compute(name: string, route: Route): void {
     route.version = this.#version
     route.channel = this.subscriptions.channels.get(name) ?? null
-    const unknown: Channel[] = []
+    const unknown: PubSubChannel[] = []
     route.patterns = this.subscriptions.patterns.matching(name, this.#matchTime, unknown)
     this.cutOff(unknown, 'its pattern takes too long to match')
     let peers: Peer[] | null = null
@@ -306,7 +306,7 @@ export class PubSub implements PubSubBatchReader {
   }
 
   #deliverTo(
-    { subscribers }: Channel,
+    { subscribers }: PubSubChannel,
     publication: Publication,
     only?: ReadonlySet<Subscriber>,
   ): number {

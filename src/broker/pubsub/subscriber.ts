@@ -36,7 +36,7 @@ export function bytesOf(name: string, isPattern: boolean): number {
 }
 
 /** A channel or pattern with subscribers on this node. */
-export class Channel {
+export class PubSubChannel {
   /** As latin1 text. */
   readonly name: string
   readonly bytes: Buffer
@@ -53,9 +53,9 @@ export class Channel {
 /** All subscriptions of one subscriber. Only the subscription table changes the sets. */
 export class Subscriptions {
   readonly subscriber: Subscriber
-  readonly channels = new Set<Channel>()
-  readonly patterns = new Set<Channel>()
-  readonly shardChannels = new Set<Channel>()
+  readonly channels = new Set<PubSubChannel>()
+  readonly patterns = new Set<PubSubChannel>()
+  readonly shardChannels = new Set<PubSubChannel>()
   /** About how much memory its subscriptions take. */
   memoryBytes = 0
 

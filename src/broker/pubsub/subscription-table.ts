@@ -10,7 +10,7 @@ import { patternTooLong } from '../../machine/glob.ts'
 import { channelTooLong } from '../../machine/replies/refusals.ts'
 import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
 import { PatternIndex } from './pattern-index.ts'
-import { bytesOf, Channel, type Subscriptions } from './subscriber.ts'
+import { bytesOf, PubSubChannel, type Subscriptions } from './subscriber.ts'
 
 /** The three kinds of names that clients subscribe to. */
 export type NameKind = SharedKind | 'shardChannels'
@@ -24,10 +24,10 @@ const tooMany = fail(
 )
 
 export class SubscriptionTable {
-  readonly channels = new Map<string, Channel>()
-  readonly patterns = new PatternIndex<Channel>()
-  readonly shardChannels = new Map<string, Channel>()
-  readonly #slots = new Map<Slot, Set<Channel>>()
+  readonly channels = new Map<string, PubSubChannel>()
+  readonly patterns = new PatternIndex<PubSubChannel>()
+  readonly shardChannels = new Map<string, PubSubChannel>()
+  readonly #slots = new Map<Slot, Set<PubSubChannel>>()
   readonly #onChange: (kind: SharedKind, name: string, here: boolean) => void
   /** Subscribers with any subscription. */
   subscribers = 0
@@ -60,7 +60,7 @@ export class SubscriptionTable {
   subscribe(kind: NameKind, client: Subscriptions, name: string): void {
     let channel = this[kind].get(name)
     if (channel === undefined) {
-      channel = new Channel(name)
+      channel = new PubSubChannel(name)
       this[kind].set(name, channel)
       this.#changed(kind, channel, true)
     }
@@ -111,7 +111,7 @@ export class SubscriptionTable {
   }
 
   /** `channel` got its first subscriber here, or lost the last one. */
-  #changed(kind: NameKind, channel: Channel, here: boolean): void {
+  #changed(kind: NameKind, channel: PubSubChannel, here: boolean): void {
     if (kind !== 'shardChannels') {
       this.#onChange(kind, channel.name, here)
       return

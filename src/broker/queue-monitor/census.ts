@@ -2,12 +2,12 @@
 
 import { type KeyRecord, NOWHERE } from '../../machine/keys/key-record.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
-import type { Values } from '../../machine/keys/value-types.ts'
-import type { Pace, Sliced } from './slices.ts'
+import type { ValueByType } from '../../machine/keys/value-types.ts'
+import type { ReportSlicer, Sliced } from './slices.ts'
 
 export type Counts = { streams: number; lists: number }
 
-export type QueueValue = Values['stream' | 'list']
+export type QueueValue = ValueByType['stream' | 'list']
 export type QueueRecord = KeyRecord & { readonly value: QueueValue }
 
 /** Whether it is a stream or a list that no move hides. */
@@ -29,7 +29,7 @@ export function queueAt(keyspace: Keyspace, key: string): QueueValue | null {
  */
 export function* eachQueue(
   keyspace: Keyspace,
-  pace: Pace,
+  pace: ReportSlicer,
   visit: (record: QueueRecord) => number,
   passed: (number: number) => void = () => {},
 ): Sliced {
@@ -84,7 +84,7 @@ export class Census implements Counts {
   }
 
   /** Counts anew. @param visit as for `eachQueue` */
-  *walk(pace: Pace, visit: (record: QueueRecord) => number): Sliced {
+  *walk(pace: ReportSlicer, visit: (record: QueueRecord) => number): Sliced {
     const keyspace = this.#keyspace
     this.#slots = keyspace.states.visible
     this.#passed = 0

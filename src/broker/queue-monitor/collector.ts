@@ -13,12 +13,12 @@ import { globBytes } from '../../machine/glob.ts'
 import { fail, type Reply, syntaxError } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import type { Cancel } from '../forwarding/port.ts'
-import { LATER, type Run } from '../node-command.ts'
+import { LATER, type RunCommand } from '../node-command.ts'
 import type { Session } from '../sessions/session.ts'
+import { visibilityOf } from './key-visibility.ts'
 import { Options } from './options.ts'
-import type { Question, Report, Viewer } from './report.ts'
+import type { Report, ReportQuery, Viewer } from './report.ts'
 import { FLAG, recordOf } from './shape.ts'
-import { sightOf } from './sight.ts'
 import type { Sliced } from './slices.ts'
 
 /** After each round the nodes that are silent are left out. One that is heard may be walking many keys. */
@@ -39,7 +39,7 @@ type Request<P> = {
   readonly session: Session
   readonly position: number
   readonly report: Report<P>
-  readonly question: Question<P>
+  readonly question: ReportQuery<P>
   readonly viewer: Viewer
   /** Gives its room back. */
   readonly leave: () => void
@@ -204,14 +204,14 @@ class Collector<P> {
 }
 
 /** The command that answers `report`. */
-export function collected<P>(report: Report<P>): Run {
+export function collected<P>(report: Report<P>): RunCommand {
   return (context, session, argv, position) => {
     const { aclCommands, rights, queues } = context
     const { account } = session
     if (!queues.room.has(account)) return busy
     const viewer = {
       database: argv.database,
-      sight: sightOf(account.user, aclCommands.called(`slotcast|${report.name}`), argv),
+      sight: visibilityOf(account.user, aclCommands.called(`slotcast|${report.name}`), argv),
       seesNodes: rights.allow(account, aclCommands.called('info'), INFO),
     }
     const options = new Options(argv, report.first, [...report.optionNames, 'LOCAL'])

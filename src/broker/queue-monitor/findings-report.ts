@@ -1,11 +1,11 @@
 // SLOTCAST FINDINGS: what is wrong with the groups of the cluster, worst first.
 
-import { NameRoom, type Report, type Scene, sumOf } from './report.ts'
+import type { GroupProblem } from './group-problems.ts'
+import { NameRoom, type PartContext, type Report, sumOf } from './report.ts'
 import { CAUSES, FINDINGS, type Finding, type Findings } from './reports.ts'
 import type { Sliced } from './slices.ts'
 import { byName, Top } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
-import type { Trouble } from './trouble.ts'
 import { findingOf } from './wording.ts'
 
 const COUNT_DEFAULT = 100
@@ -14,7 +14,7 @@ const FINDING_UNITS = 40
 
 type Case = {
   readonly row: Pick<TrackedGroup, 'key' | 'name'>
-  readonly trouble: Pick<Trouble, 'rank' | 'count'>
+  readonly trouble: Pick<GroupProblem, 'rank' | 'count'>
 }
 
 function worstFirst(a: Case, b: Case): number {
@@ -30,8 +30,8 @@ function caseOf({ key, group, cause, count }: Finding): Case {
   return { row: { key, name: group }, trouble: { rank: CAUSES.indexOf(cause), count } }
 }
 
-function* partOf(count: number, { trackers, sight, pace, now }: Scene): Sliced<Findings> {
-  const top = new Top<{ row: TrackedGroup; trouble: Trouble }>(count, worstFirst)
+function* partOf(count: number, { trackers, sight, pace, now }: PartContext): Sliced<Findings> {
+  const top = new Top<{ row: TrackedGroup; trouble: GroupProblem }>(count, worstFirst)
   const groups = { stuck: 0, warnings: 0 }
   for (const tracker of trackers)
     for (const { key, troubled } of tracker.troubled.values()) {

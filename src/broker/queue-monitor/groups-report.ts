@@ -4,14 +4,14 @@ import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { fail, noSuchKey, wrongType } from '../../machine/replies/reply.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
-import { NameRoom, type Report, type Scene } from './report.ts'
+import type { GroupProblem } from './group-problems.ts'
+import { NameRoom, type PartContext, type Report } from './report.ts'
 import { GROUP_STATES, GROUPS, type GroupSummary } from './reports.ts'
-import type { ValueOf } from './shape.ts'
+import type { ShapeValue } from './shape.ts'
 import type { Sliced } from './slices.ts'
 import { NEVER } from './survey.ts'
 import { byName, Top } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
-import type { Trouble } from './trouble.ts'
 import { findingOf } from './wording.ts'
 
 const COUNT_DEFAULT = 1_000
@@ -24,7 +24,7 @@ const FLOWING = GROUP_STATES.indexOf('flowing')
 
 const noLeader = fail('TRYAGAIN the leader of the stream did not answer')
 
-type Groups = ValueOf<typeof GROUPS>
+type Groups = ShapeValue<typeof GROUPS>
 type Ranked = { readonly row: TrackedGroup; readonly rank: number }
 
 function summaryOf(row: TrackedGroup, now: Ms): GroupSummary {
@@ -44,7 +44,12 @@ function summaryOf(row: TrackedGroup, now: Ms): GroupSummary {
   }
 }
 
-function* partOf(key: string, name: string | null, count: number, scene: Scene): Sliced<Groups> {
+function* partOf(
+  key: string,
+  name: string | null,
+  count: number,
+  scene: PartContext,
+): Sliced<Groups> {
   const {
     trackers: [tracker],
     pace,
@@ -66,7 +71,7 @@ function* partOf(key: string, name: string | null, count: number, scene: Scene):
   const groups: GroupSummary[] = []
   const room = new NameRoom()
   for (const { row } of top.first()) {
-    const fits = ({ consumer }: Trouble): boolean => room.take(key, row.name, consumer)
+    const fits = ({ consumer }: GroupProblem): boolean => room.take(key, row.name, consumer)
     const isFirst = groups.length === 0
     if (!(room.take(key, row.name) && row.troubles.every(fits)) && !isFirst) break
     groups.push(summaryOf(row, now))

@@ -5,8 +5,8 @@
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { fail } from '../../machine/replies/reply.ts'
-import { type Source, seriesOf } from './recorder.ts'
-import { largest, type Report, type Scene, sumOf } from './report.ts'
+import { type SeriesSource, seriesOf } from './recorder.ts'
+import { largest, type PartContext, type Report, sumOf } from './report.ts'
 import { HISTORY, type History, type SeriesName } from './reports.ts'
 import type { Sliced } from './slices.ts'
 import { STEP_MS, STEPS } from './timeline.ts'
@@ -29,8 +29,8 @@ function stepsOf(since: Ms, now: Ms): number[] {
   return Array.from({ length: Math.max(0, last - first + 1) }, (_, i) => first + i)
 }
 
-function* partOf(source: Source | null, since: Ms, scene: Scene): Sliced<History> {
-  const timeline = scene.context.queues.recorder.ask(source, scene)
+function* partOf(source: SeriesSource | null, since: Ms, scene: PartContext): Sliced<History> {
+  const timeline = scene.context.queues.recorder.timelineOf(source, scene)
   const steps = stepsOf(since, scene.now).filter(step => timeline.has(step))
   const series = timeline.names.map(name => {
     const isSeen = scene.seesNodes || !LATENCIES.includes(name)
@@ -41,7 +41,7 @@ function* partOf(source: Source | null, since: Ms, scene: Scene): Sliced<History
   return { stepMs: STEP_MS, times, series: Object.fromEntries(series), missing: [] }
 }
 
-function merge(source: Source | null, since: Ms, parts: readonly History[], now: Ms) {
+function merge(source: SeriesSource | null, since: Ms, parts: readonly History[], now: Ms) {
   const first = parts.reduce((least, { times }) => Math.min(least, times[0] ?? now), now)
   const times = stepsOf(Math.max(since, first - 1), now - SHOWN_AFTER_MS).map(
     step => step * STEP_MS,

@@ -12,7 +12,7 @@ export type MeterPorts = {
   readonly writeTimes: { readonly histogram: Histogram }
 }
 
-export type Reading = {
+export type MeterReading = {
   /** Monotonic. */
   readonly at: Ms
   readonly cpuSeconds: number
@@ -47,8 +47,8 @@ export class NodeMeter {
   readonly #context: MeterPorts
   readonly #writes: Histogram
   /** Two readings that are at least a second apart. */
-  #older: Reading
-  #newer: Reading
+  #older: MeterReading
+  #newer: MeterReading
 
   constructor(context: MeterPorts) {
     this.#context = context
@@ -57,7 +57,7 @@ export class NodeMeter {
     this.#older = this.#newer
   }
 
-  #take(): Reading {
+  #take(): MeterReading {
     const { ports, tally } = this.#context
     const { user, system } = ports.process.cpu()
     return {
@@ -68,7 +68,7 @@ export class NodeMeter {
     }
   }
 
-  read(): Reading {
+  read(): MeterReading {
     const reading = this.#take()
     if (reading.at - this.#newer.at >= SECOND_MS) {
       this.#older = this.#newer
@@ -83,7 +83,7 @@ export class NodeMeter {
     return this.between(this.#older, reading)
   }
 
-  between(from: Reading, to: Reading): Load {
+  between(from: MeterReading, to: MeterReading): Load {
     const seconds = Math.max(1, (to.at - from.at) / SECOND_MS)
     const counts = to.writes.map((count, i) => count - (from.writes[i] ?? 0))
     return {

@@ -6,7 +6,7 @@ import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import type { QueueChanges } from '../../machine/queue-monitor/queue-changes.ts'
 import { queueAt } from './census.ts'
 import { CAUSES } from './reports.ts'
-import type { Pace, Sliced } from './slices.ts'
+import type { ReportSlicer, Sliced } from './slices.ts'
 import { byName, Top } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
 import type { TrackedStream } from './tracked-stream.ts'
@@ -15,7 +15,7 @@ import type { TrackedStream } from './tracked-stream.ts'
 export const CHOSEN_EACH = 100
 const KEY_UNITS = 6
 
-export type Ranked = {
+export type RankedKey = {
   readonly database: Database
   readonly key: string
   readonly rate: number
@@ -23,14 +23,14 @@ export type Ranked = {
 }
 
 /** The most written first, then the longest. */
-export function byActivity(a: Ranked, b: Ranked): number {
+export function byActivity(a: RankedKey, b: RankedKey): number {
   return b.rate - a.rate || b.length - a.length || byName(a.key, b.key)
 }
 
 /** The notable streams and lists of one shard. A key competes when a walk finds it and when it is written to. */
 export class Notable {
   /** As of the last choice, best first. */
-  chosen: readonly Ranked[] = []
+  chosen: readonly RankedKey[] = []
   readonly #keyspace: Keyspace
   readonly #changes: QueueChanges
 
@@ -39,7 +39,7 @@ export class Notable {
     this.#changes = changes
   }
 
-  *choose(count: number, now: Ms, pace: Pace): Sliced {
+  *choose(count: number, now: Ms, pace: ReportSlicer): Sliced {
     const top = new Top(Math.max(count, CHOSEN_EACH), byActivity)
     const { writesByKey } = this.#changes
     const database = this.#keyspace.number
@@ -72,7 +72,7 @@ export function* notableGroups(
   shards: readonly { readonly streams: ReadonlyMap<string, TrackedStream> }[],
   count: number,
   now: Ms,
-  pace: Pace,
+  pace: ReportSlicer,
 ): Sliced<readonly TrackedGroup[]> {
   const top = new Top(count, byNeed)
   for (const { streams } of shards)

@@ -1,14 +1,14 @@
 // SLOTCAST OVERVIEW: the totals of the cluster, and the load of each node.
 
 import { usedBytes } from '../memory/memory-limit.ts'
+import { ALL_KEYS } from './key-visibility.ts'
 import type { Load } from './node-meter.ts'
-import { largest, type Report, type Scene, sumOf } from './report.ts'
+import { largest, type PartContext, type Report, sumOf } from './report.ts'
 import { type NodeLoad, OVERVIEW, type Overview, type Totals } from './reports.ts'
-import { ALL_KEYS } from './sight.ts'
 import type { Sliced } from './slices.ts'
 import { countQueues, sumGroups, sumRates } from './sums.ts'
 
-function* loadOf({ cpu, commandRate }: Load, scene: Scene): Sliced<NodeLoad> {
+function* loadOf({ cpu, commandRate }: Load, scene: PartContext): Sliced<NodeLoad> {
   const { context, trackers, pace, now, node } = scene
   const { ports, settings, sessions, startedAt } = context
   return {
@@ -24,7 +24,7 @@ function* loadOf({ cpu, commandRate }: Load, scene: Scene): Sliced<NodeLoad> {
   }
 }
 
-function* partOf(scene: Scene): Sliced<Overview> {
+function* partOf(scene: PartContext): Sliced<Overview> {
   const { trackers, sight, pace, now } = scene
   const load = scene.seesNodes ? scene.context.queues.meter.recent() : null
   const counts = { streams: 0, lists: 0 }

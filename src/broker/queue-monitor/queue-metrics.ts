@@ -8,9 +8,9 @@ import type { Ms } from '../../base/types.ts'
 import { figuresOf, type GroupFigures } from '../../machine/stream/delivery/figures.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { type QueueValue, queueAt } from './census.ts'
-import { byActivity, notableGroups, type Ranked } from './notable.ts'
+import { ALL_KEYS } from './key-visibility.ts'
+import { byActivity, notableGroups, type RankedKey } from './notable.ts'
 import type { ShardTracker } from './shard-tracker.ts'
-import { ALL_KEYS } from './sight.ts'
 import type { Sliced } from './slices.ts'
 import { sumGroups } from './sums.ts'
 import { Top } from './top.ts'
@@ -172,7 +172,7 @@ class Scraper {
     const { pace } = queues
     const { seriesMax } = settings
     const now = ports.clock.now()
-    const top = new Top<Ranked>(seriesMax, byActivity)
+    const top = new Top<RankedKey>(seriesMax, byActivity)
     for (const tracker of trackers) {
       yield* tracker.settle()
       yield* tracker.notable.choose(seriesMax, now, pace)

@@ -8,12 +8,12 @@ import { type Glob, readGlob } from '../../machine/glob.ts'
 import { usedBytesOf } from '../../machine/keys/commands/memory.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
 import { eachQueue, isQueue, type QueueRecord } from './census.ts'
+import { matchCost } from './key-visibility.ts'
 import type { Options } from './options.ts'
-import { NameRoom, type Report, type Scene, sumOf } from './report.ts'
+import { NameRoom, type PartContext, type Report, sumOf } from './report.ts'
 import { GROUP_STATES, QUEUE_PAGE, type Queue, type QueuePage } from './reports.ts'
 import { rounded } from './shape.ts'
 import type { ShardTracker } from './shard-tracker.ts'
-import { matchCost } from './sight.ts'
 import type { Sliced } from './slices.ts'
 import { byName, Top } from './top.ts'
 import { timeOfId } from './tracked-group.ts'
@@ -85,7 +85,7 @@ function measureCost({ key, value }: QueueRecord, tracker: ShardTracker): number
   return ROW_UNITS + sumOf(groups, ({ group }) => ROW_UNITS + group.consumerCount)
 }
 
-function rowOf(candidate: Candidate, sort: Sort, { now, node }: Scene): Queue {
+function rowOf(candidate: Candidate, sort: Sort, { now, node }: PartContext): Queue {
   const { key, record, tracker } = candidate
   const { value } = record
   const stream = value.type === 'stream' && value.length > 0 ? value : null
@@ -116,7 +116,7 @@ function rowOf(candidate: Candidate, sort: Sort, { now, node }: Scene): Queue {
 function* eachNamed(
   { keyspace }: ShardTracker,
   keys: readonly string[],
-  { pace }: Scene,
+  { pace }: PartContext,
   visit: (record: QueueRecord) => number,
 ): Sliced {
   for (const key of keys) {
@@ -125,7 +125,7 @@ function* eachNamed(
   }
 }
 
-function* partOf(query: Query, scene: Scene): Sliced<QueuePage> {
+function* partOf(query: Query, scene: PartContext): Sliced<QueuePage> {
   const { glob, type, sort, after, keys } = query
   const { sight, pace, now } = scene
   // One more tells whether there is another page.

@@ -6,9 +6,9 @@ import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import type { Shard } from '../ports.ts'
 import { type MeterPorts, NodeMeter } from './node-meter.ts'
 import { Recorder } from './recorder.ts'
-import { ReportRoom } from './report-room.ts'
+import { ReportLimiter } from './report-limiter.ts'
 import { ShardTracker, type TrackerPorts } from './shard-tracker.ts'
-import { Pace, type Sliced, Slices } from './slices.ts'
+import { ReportSlicer, type Sliced, Slices } from './slices.ts'
 import { STEP_MS } from './timeline.ts'
 
 export type QueuesPorts = MeterPorts & {
@@ -21,8 +21,8 @@ export class Queues {
   readonly slices: Slices
   /** For reports that walk all keys. The others do not wait behind them. */
   readonly walks: Slices
-  readonly pace = new Pace()
-  readonly room = new ReportRoom()
+  readonly pace = new ReportSlicer()
+  readonly room = new ReportLimiter()
   readonly meter: NodeMeter
   readonly recorder: Recorder
   readonly #context: QueuesPorts

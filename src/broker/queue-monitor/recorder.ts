@@ -4,14 +4,14 @@ import { type Database, qualifiedKey } from '../../base/database.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
 import { queueAt } from './census.ts'
-import type { NodeMeter, Reading } from './node-meter.ts'
-import { byActivity, CHOSEN_EACH, notableGroups, type Ranked } from './notable.ts'
+import { ALL_KEYS, type KeyVisibility } from './key-visibility.ts'
+import type { MeterReading, NodeMeter } from './node-meter.ts'
+import { byActivity, CHOSEN_EACH, notableGroups, type RankedKey } from './notable.ts'
 import type { SeriesName } from './reports.ts'
 import type { ShardTracker, TrackerPorts } from './shard-tracker.ts'
-import { ALL_KEYS, type Sight } from './sight.ts'
 import type { Sliced } from './slices.ts'
 import { sumGroups, sumRates } from './sums.ts'
-import { type Sample, Timeline, Timelines } from './timeline.ts'
+import { Timeline, type TimelineSample, Timelines } from './timeline.ts'
 import { Top } from './top.ts'
 
 // A timeline takes 9 to 23 KiB, so all of them take at most 5 MiB.
@@ -31,29 +31,29 @@ const OF_CLUSTER: readonly SeriesName[] = [
 ]
 
 /** A stream or a list, or one of the groups of a stream. Names are latin1 text. */
-export type Source = {
+export type SeriesSource = {
   readonly database: Database
   readonly key: string
   readonly group: string | null
 }
 
 /** The keys that totals are made of. */
-type Scope = { readonly database: Database; readonly sight: Sight }
+type Scope = { readonly database: Database; readonly sight: KeyVisibility }
 
 const MAIN_SCOPE: Scope = { database: 0, sight: ALL_KEYS }
 
-function idOf({ database, key, group }: Source): string {
+function idOf({ database, key, group }: SeriesSource): string {
   return qualifiedKey(database, group === null ? `- ${key}` : `${key.length} ${key}${group}`)
 }
 
 /** @param source null: the cluster */
-export function seriesOf(source: Source | null): readonly SeriesName[] {
+export function seriesOf(source: SeriesSource | null): readonly SeriesName[] {
   if (source === null) return OF_CLUSTER
   return source.group === null ? OF_KEY : OF_GROUP
 }
 
 /** @returns null: the group does not exist */
-function sampleOf({ key, group }: Source, tracker: ShardTracker): Sample | null {
+function sampleOf({ key, group }: SeriesSource, tracker: ShardTracker): TimelineSample | null {
   if (group === null) {
     // A list does not exist while it is empty.
     const length = queueAt(tracker.keyspace, key)?.length ?? 0
@@ -75,9 +75,9 @@ export class Recorder {
   readonly #cluster = new Timeline(OF_CLUSTER)
   /** The totals of users who see only some keys, and of other databases than 0, from their first request on. */
   readonly #sights = new Timelines<Scope>(SIGHTS_MAX)
-  readonly #chosen = new Timelines<Source>(CHOSEN_MAX)
-  readonly #asked = new Timelines<Source>(ASKED_MAX)
-  #reading: Reading
+  readonly #chosen = new Timelines<SeriesSource>(CHOSEN_MAX)
+  readonly #asked = new Timelines<SeriesSource>(ASKED_MAX)
+  #reading: MeterReading
 
   constructor(ports: TrackerPorts, meter: NodeMeter, ownerOf: (slot: number) => number) {
     this.#ports = ports
@@ -87,7 +87,7 @@ export class Recorder {
   }
 
   /** The timeline that a client asks for. It is recorded from now on, if it was not. @param source null: the totals */
-  ask(source: Source | null, { database, sight }: Scope): Timeline {
+  timelineOf(source: SeriesSource | null, { database, sight }: Scope): Timeline {
     const make = (): Timeline => new Timeline(seriesOf(source))
     if (source === null && database === 0 && sight === ALL_KEYS) return this.#cluster
     if (source === null)
@@ -133,7 +133,7 @@ export class Recorder {
 
   *#choose(trackers: readonly ShardTracker[], now: Ms): Sliced {
     const { pace } = this.#ports
-    const keys = new Top<Ranked>(CHOSEN_EACH, byActivity)
+    const keys = new Top<RankedKey>(CHOSEN_EACH, byActivity)
     for (const { notable } of trackers)
       for (const ranked of notable.chosen) if (keys.offer(ranked, pace)) yield
     const groups = yield* notableGroups(trackers, CHOSEN_EACH, now, pace)
@@ -142,7 +142,7 @@ export class Recorder {
       ...groups.map(({ database, key, name }) => ({ database, key, group: name })),
     ]
     // Those that have a timeline come first, so that the others do not push them out.
-    const isKnown = (source: Source): number =>
+    const isKnown = (source: SeriesSource): number =>
       Number(this.#chosen.find(idOf(source)) !== undefined)
     for (const source of sources.sort((a, b) => isKnown(b) - isKnown(a))) {
       const id = idOf(source)

@@ -5,11 +5,11 @@ import type { Database } from '../../base/database.ts'
 import type { Ms } from '../../base/types.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
+import type { KeyVisibility } from './key-visibility.ts'
 import type { Options } from './options.ts'
-import type { Shape } from './shape.ts'
+import type { ReplySchema } from './shape.ts'
 import type { ShardTracker } from './shard-tracker.ts'
-import type { Sight } from './sight.ts'
-import type { Pace, Sliced } from './slices.ts'
+import type { ReportSlicer, Sliced } from './slices.ts'
 
 const NAME_BYTES_MAX = 4 * 1024 * 1024
 
@@ -17,17 +17,17 @@ const NAME_BYTES_MAX = 4 * 1024 * 1024
 export type Viewer = {
   /** The selected database. A report covers no other. */
   readonly database: Database
-  readonly sight: Sight
+  readonly sight: KeyVisibility
   /** Whether it has the right to INFO. */
   readonly seesNodes: boolean
 }
 
 /** What the part of one node is made of. */
-export type Scene = Viewer & {
+export type PartContext = Viewer & {
   readonly context: BrokerContext
   /** The shards of the part, up to date. */
   readonly trackers: readonly ShardTracker[]
-  readonly pace: Pace
+  readonly pace: ReportSlicer
   /** Unix ms. */
   readonly now: Ms
   /** The name of this node. */
@@ -35,14 +35,14 @@ export type Scene = Viewer & {
 }
 
 /** One request. */
-export type Question<P> = {
+export type ReportQuery<P> = {
   /** Only the leaders of these keys have a part. Absent: all nodes. */
   readonly keys?: readonly string[] | undefined
   /** Its parts do not need the present state of the groups. */
   readonly isPast?: boolean
   /** Its parts walk all keys. */
   readonly isWalk?: boolean
-  part(scene: Scene): Sliced<P>
+  part(scene: PartContext): Sliced<P>
   /** @param missing the names of the nodes whose part is missing */
   merge(parts: readonly P[], missing: readonly string[], now: Ms): P | ErrorReply
 }
@@ -54,9 +54,9 @@ export type Report<P> = {
   readonly first: number
   readonly optionNames: readonly string[]
   /** Of the reply, and of each part. */
-  readonly shape: Shape<P>
+  readonly shape: ReplySchema<P>
   /** Mistakes are noted in `options`. `argv` is valid only until this returns. */
-  parse(options: Options, viewer: Viewer, argv: Argv): Question<P>
+  parse(options: Options, viewer: Viewer, argv: Argv): ReportQuery<P>
 }
 
 export function sumOf<T>(items: readonly T[], of: (item: T) => number): number {

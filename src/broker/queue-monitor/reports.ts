@@ -8,10 +8,10 @@ import {
   listOf,
   NAME,
   orNull,
+  type ReplySchema,
   recordOf,
-  type Shape,
+  type ShapeValue,
   TEXT,
-  type ValueOf,
   WHOLE,
   word,
 } from './shape.ts'
@@ -47,7 +47,7 @@ const FINDING = recordOf({
   entryId: orNull(TEXT),
   count: WHOLE,
 })
-export type Finding = ValueOf<typeof FINDING>
+export type Finding = ShapeValue<typeof FINDING>
 
 export const FINDINGS = recordOf({
   findings: listOf(FINDING),
@@ -56,7 +56,7 @@ export const FINDINGS = recordOf({
   warnings: WHOLE,
   missing,
 })
-export type Findings = ValueOf<typeof FINDINGS>
+export type Findings = ShapeValue<typeof FINDINGS>
 
 const QUEUE = recordOf({
   key: NAME,
@@ -76,7 +76,7 @@ const QUEUE = recordOf({
   shard: WHOLE,
   node: TEXT,
 })
-export type Queue = ValueOf<typeof QUEUE>
+export type Queue = ShapeValue<typeof QUEUE>
 
 export const QUEUE_PAGE = recordOf({
   queues: listOf(QUEUE),
@@ -84,7 +84,7 @@ export const QUEUE_PAGE = recordOf({
   next: orNull(TEXT),
   missing,
 })
-export type QueuePage = ValueOf<typeof QUEUE_PAGE>
+export type QueuePage = ShapeValue<typeof QUEUE_PAGE>
 
 export const GROUP_SUMMARY = recordOf({
   key: NAME,
@@ -101,7 +101,7 @@ export const GROUP_SUMMARY = recordOf({
   deadLetters: WHOLE,
   findings: listOf(FINDING),
 })
-export type GroupSummary = ValueOf<typeof GROUP_SUMMARY>
+export type GroupSummary = ShapeValue<typeof GROUP_SUMMARY>
 
 export const GROUPS = recordOf({ groups: listOf(GROUP_SUMMARY), total: WHOLE })
 
@@ -119,7 +119,7 @@ const TOTALS = recordOf({
   deadLetters: WHOLE,
   oldestPendingMs: orNull(WHOLE),
 })
-export type Totals = ValueOf<typeof TOTALS>
+export type Totals = ShapeValue<typeof TOTALS>
 
 const NODE_LOAD = recordOf({
   node: TEXT,
@@ -135,15 +135,15 @@ const NODE_LOAD = recordOf({
   writeRate: DECIMAL,
   deliveryRate: DECIMAL,
 })
-export type NodeLoad = ValueOf<typeof NODE_LOAD>
+export type NodeLoad = ShapeValue<typeof NODE_LOAD>
 
 /** `nodes` is empty for a user without the right to INFO. */
 export const OVERVIEW = recordOf({ totals: TOTALS, nodes: listOf(NODE_LOAD), missing })
-export type Overview = ValueOf<typeof OVERVIEW>
+export type Overview = ShapeValue<typeof OVERVIEW>
 
 /** One value for each of `times`; null: it is not known. */
 export type Samples = readonly (number | null)[]
-const SAMPLES: Shape<Samples> = listOf(orNull(DECIMAL))
+const SAMPLES: ReplySchema<Samples> = listOf(orNull(DECIMAL))
 const EVERY_SERIES = recordOf({
   writeRate: SAMPLES,
   deliveryRate: SAMPLES,
@@ -154,12 +154,12 @@ const EVERY_SERIES = recordOf({
   writeP50Ms: SAMPLES,
   writeP99Ms: SAMPLES,
 })
-export type SeriesName = keyof ValueOf<typeof EVERY_SERIES>
+export type SeriesName = keyof ShapeValue<typeof EVERY_SERIES>
 
 export const HISTORY = recordOf({
   stepMs: WHOLE,
   times: listOf(WHOLE),
-  series: EVERY_SERIES as Shape<{ readonly [N in SeriesName]?: Samples }>,
+  series: EVERY_SERIES as ReplySchema<{ readonly [N in SeriesName]?: Samples }>,
   missing,
 })
-export type History = ValueOf<typeof HISTORY>
+export type History = ShapeValue<typeof HISTORY>

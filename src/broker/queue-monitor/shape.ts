@@ -4,13 +4,13 @@ import { assert } from '../../base/assert.ts'
 import { array, integer, NULL, type Reply, text } from '../../machine/replies/reply.ts'
 import { nameReply } from '../../machine/stream/commands/group-lookup.ts'
 
-export interface Shape<T> {
+export interface ReplySchema<T> {
   write(value: T): Reply
   /** Throws if the reply has another shape. */
   read(reply: Reply): T
 }
 
-export type ValueOf<S> = S extends Shape<infer T> ? T : never
+export type ShapeValue<S> = S extends ReplySchema<infer T> ? T : never
 
 const DECIMALS = 1000
 
@@ -31,7 +31,7 @@ function itemsOf(reply: Reply): readonly Reply[] {
   return reply.items
 }
 
-export const WHOLE: Shape<number> = {
+export const WHOLE: ReplySchema<number> = {
   write: value => integer(Math.round(Math.min(value, Number.MAX_SAFE_INTEGER))),
   read(reply) {
     assert(reply.kind === 'integer', () => `expected a number in a reply, got ${reply.kind}`)
@@ -40,35 +40,38 @@ export const WHOLE: Shape<number> = {
 }
 
 /** A string with at most three decimals, because RESP2 has no fractions. */
-export const DECIMAL: Shape<number> = {
+export const DECIMAL: ReplySchema<number> = {
   write: value => text(String(rounded(value))),
   read: reply => Number(textOf(reply, 'latin1')),
 }
 
 /** 0 or 1. */
-export const FLAG: Shape<boolean> = {
+export const FLAG: ReplySchema<boolean> = {
   write: value => integer(Number(value)),
   read: reply => WHOLE.read(reply) !== 0,
 }
 
-export const TEXT: Shape<string> = { write: text, read: reply => textOf(reply, 'utf8') }
+export const TEXT: ReplySchema<string> = { write: text, read: reply => textOf(reply, 'utf8') }
 
 /** Any bytes, as latin1 text: a key, or the name of a group or a consumer. */
-export const NAME: Shape<string> = { write: nameReply, read: reply => textOf(reply, 'latin1') }
-
-/** A text that is one of the words `W`. */
-export function word<W extends string>(): Shape<W> {
-  return TEXT as Shape<W>
+export const NAME: ReplySchema<string> = {
+  write: nameReply,
+  read: reply => textOf(reply, 'latin1'),
 }
 
-export function orNull<T>(shape: Shape<T>): Shape<T | null> {
+/** A text that is one of the words `W`. */
+export function word<W extends string>(): ReplySchema<W> {
+  return TEXT as ReplySchema<W>
+}
+
+export function orNull<T>(shape: ReplySchema<T>): ReplySchema<T | null> {
   return {
     write: value => (value === null ? NULL : shape.write(value)),
     read: reply => (reply.kind === 'null' ? null : shape.read(reply)),
   }
 }
 
-export function listOf<T>(shape: Shape<T>): Shape<readonly T[]> {
+export function listOf<T>(shape: ReplySchema<T>): ReplySchema<readonly T[]> {
   return {
     write: values => array(values.map(value => shape.write(value))),
     read: reply => itemsOf(reply).map(item => shape.read(item)),
@@ -80,9 +83,9 @@ function snakeCase(name: string): string {
 }
 
 /** A map whose fields are in snake_case. Unknown fields are skipped, and undefined ones are left out. */
-export function recordOf<F extends Record<string, Shape<unknown>>>(
+export function recordOf<F extends Record<string, ReplySchema<unknown>>>(
   shapes: F,
-): Shape<{ readonly [N in keyof F]: ValueOf<F[N]> }> {
+): ReplySchema<{ readonly [N in keyof F]: ShapeValue<F[N]> }> {
   const fields = new Map(
     Object.entries(shapes).map(([name, shape]) => [snakeCase(name), { name, shape }]),
   )
@@ -100,7 +103,7 @@ export function recordOf<F extends Record<string, Shape<unknown>>>(
         const field = fields.get(TEXT.read(items[i] as Reply))
         if (field !== undefined) value[field.name] = field.shape.read(items[i + 1] as Reply)
       }
-      return value as { readonly [N in keyof F]: ValueOf<F[N]> }
+      return value as { readonly [N in keyof F]: ShapeValue<F[N]> }
     },
   }
 }

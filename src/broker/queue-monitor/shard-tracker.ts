@@ -11,20 +11,20 @@ import { type KeyCounter, QueueChanges } from '../../machine/queue-monitor/queue
 import type { Shard } from '../ports.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
 import { Census, isQueue, queueAt } from './census.ts'
+import { GROWTH_STEPS } from './group-problems.ts'
 import { byActivity, CHOSEN_EACH, Notable } from './notable.ts'
-import type { Pace, Sliced } from './slices.ts'
+import type { ReportSlicer, Sliced } from './slices.ts'
 import { NEVER } from './survey.ts'
 import { Top } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
-import { type Look, streamLength, TrackedStream } from './tracked-stream.ts'
-import { GROWTH_STEPS } from './trouble.ts'
+import { type RefreshContext, streamLength, TrackedStream } from './tracked-stream.ts'
 
 const LOOKUP_UNITS = 3
 
 export type TrackerPorts = {
   readonly clock: { now(): Ms; monotonic(): Ms }
   readonly settings: Pick<RuntimeSettings, 'stuckAfter' | 'seriesMax'>
-  readonly pace: Pace
+  readonly pace: ReportSlicer
 }
 
 export class ShardTracker implements KeyCounter {
@@ -46,7 +46,7 @@ export class ShardTracker implements KeyCounter {
   /** No stream is due before. */
   #dueAt: Ms = NEVER
   #stuckAfter: Ms = 0
-  #lookedAt: Ms = 0
+  #refreshedAt: Ms = 0
   /** The pass that is under way. Each report that waits for it drives it. */
   #pass: Sliced | null = null
   /** The end of the last step, monotonic, and `revision` then; -1: groups have moved in that step. */
@@ -109,15 +109,18 @@ export class ShardTracker implements KeyCounter {
     while (!this.census.isValid) yield* this.#walk()
     const now = Math.floor(clock.now())
     const keys = this.changes.takeChanged()
-    yield* this.#addDue(keys, stuckAfter !== this.#stuckAfter || now < this.#lookedAt ? NEVER : now)
+    yield* this.#addDue(
+      keys,
+      stuckAfter !== this.#stuckAfter || now < this.#refreshedAt ? NEVER : now,
+    )
     this.#stuckAfter = stuckAfter
-    this.#lookedAt = now
+    this.#refreshedAt = now
     const { requests } = this.shard.replica
-    const blockedOn: Look['blockedOn'] = key =>
+    const blockedOn: RefreshContext['blockedOn'] = key =>
       requests.blockedOn?.(qualifiedKey(keyspace.number, key)) ?? []
     const look = { keyspace, pace, now, stuckAfter, blockedOn }
     for (const key of keys) {
-      yield* this.#lookAt(key, look)
+      yield* this.#refreshStream(key, look)
       if (pace.spend(LOOKUP_UNITS)) yield
     }
   }
@@ -155,7 +158,7 @@ export class ShardTracker implements KeyCounter {
     }
   }
 
-  *#lookAt(key: string, look: Look): Sliced {
+  *#refreshStream(key: string, look: RefreshContext): Sliced {
     const stream = queueAt(this.keyspace, key)
     this.revision += 1
     if (stream?.type !== 'stream' || stream.groups.size === 0) {
@@ -169,7 +172,7 @@ export class ShardTracker implements KeyCounter {
       tracked = new TrackedStream(key, stream)
       this.streams.set(key, tracked)
     }
-    yield* tracked.look(look)
+    yield* tracked.refresh(look)
     // Sums that were made meanwhile are outdated too.
     this.revision += 1
     this.#dueAt = Math.min(this.#dueAt, tracked.dueAt)

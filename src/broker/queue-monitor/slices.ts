@@ -11,7 +11,7 @@ const SLICE_UNITS = 20_000
 /** Tasks that have begun. Each may keep a page of results. */
 const RUNNING_MAX = 16
 
-export class Pace {
+export class ReportSlicer {
   /** Rises whenever a slice is used up. */
   slice = 0
   #left = SLICE_UNITS

@@ -2,11 +2,11 @@
 
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { Ms } from '../../base/types.ts'
-import type { Flow } from '../../machine/queue-monitor/flow.ts'
+import type { RateMeter } from '../../machine/queue-monitor/rate-meter.ts'
 import { type Counts, eachQueue } from './census.ts'
+import { ALL_KEYS, type KeyVisibility } from './key-visibility.ts'
 import type { ShardTracker } from './shard-tracker.ts'
-import { ALL_KEYS, type Sight } from './sight.ts'
-import type { Pace, Sliced } from './slices.ts'
+import type { ReportSlicer, Sliced } from './slices.ts'
 import { NEVER } from './survey.ts'
 
 /** Sights whose figures a shard keeps. */
@@ -47,13 +47,17 @@ type Kept = {
 
 const kept = new WeakMap<ShardTracker, Map<string, Kept>>()
 
-function keptFor(tracker: ShardTracker, { id }: Sight): Kept {
+function keptFor(tracker: ShardTracker, { id }: KeyVisibility): Kept {
   const bySight = getOrMake(kept, tracker, () => new Map<string, Kept>())
   if (bySight.size >= SIGHTS_MAX && !bySight.has(id)) bySight.clear()
   return getOrMake(bySight, id, () => ({}))
 }
 
-function* groupSumsOf(tracker: ShardTracker, sight: Sight, pace: Pace): Sliced<GroupSums> {
+function* groupSumsOf(
+  tracker: ShardTracker,
+  sight: KeyVisibility,
+  pace: ReportSlicer,
+): Sliced<GroupSums> {
   const own = keptFor(tracker, sight)
   const { revision } = tracker
   if (own.groups?.revision === revision) return own.groups.sums
@@ -80,8 +84,8 @@ function* groupSumsOf(tracker: ShardTracker, sight: Sight, pace: Pace): Sliced<G
 
 export function* sumGroups(
   trackers: readonly ShardTracker[],
-  sight: Sight,
-  pace: Pace,
+  sight: KeyVisibility,
+  pace: ReportSlicer,
 ): Sliced<GroupSums> {
   const sums = new GroupSums()
   for (const tracker of trackers) sums.add(yield* groupSumsOf(tracker, sight, pace))
@@ -90,9 +94,9 @@ export function* sumGroups(
 
 export function* countQueues(
   tracker: ShardTracker,
-  sight: Sight,
+  sight: KeyVisibility,
   now: Ms,
-  pace: Pace,
+  pace: ReportSlicer,
 ): Sliced<Counts> {
   if (!tracker.census.isWhole) yield* tracker.settle()
   if (sight === ALL_KEYS) return tracker.census
@@ -115,13 +119,13 @@ export function* countQueues(
 export type Rates = { writeRate: number; deliveryRate: number }
 
 /** Entries per second: now, or in the last step. */
-type RateOf = (flow: Flow) => number
+type RateOf = (flow: RateMeter) => number
 
 function* writesOf(
   { changes }: ShardTracker,
-  sight: Sight,
+  sight: KeyVisibility,
   rateOf: RateOf,
-  pace: Pace,
+  pace: ReportSlicer,
 ): Sliced<number> {
   if (sight === ALL_KEYS) return rateOf(changes.writes)
   let sum = 0
@@ -134,9 +138,9 @@ function* writesOf(
 
 function* deliveriesOf(
   tracker: ShardTracker,
-  sight: Sight,
+  sight: KeyVisibility,
   rateOf: RateOf,
-  pace: Pace,
+  pace: ReportSlicer,
 ): Sliced<number> {
   const all = rateOf(tracker.changes.deliveries)
   if (sight === ALL_KEYS || all === 0) return all
@@ -152,9 +156,9 @@ function* deliveriesOf(
 
 export function* sumRates(
   trackers: readonly ShardTracker[],
-  sight: Sight,
+  sight: KeyVisibility,
   rateOf: RateOf,
-  pace: Pace,
+  pace: ReportSlicer,
 ): Sliced<Rates> {
   const rates = { writeRate: 0, deliveryRate: 0 }
   for (const tracker of trackers) {

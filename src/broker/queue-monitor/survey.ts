@@ -7,7 +7,7 @@ import { ELECTION_GRACE_MS } from '../../machine/stream/delivery/leases.ts'
 import type { Consumer, Group } from '../../machine/stream/groups/group.ts'
 import { PENDING_COUNT, PENDING_TIME } from '../../machine/stream/groups/pending.ts'
 import type { StreamId } from '../../machine/stream/stream-id.ts'
-import type { Pace, Sliced } from './slices.ts'
+import type { ReportSlicer, Sliced } from './slices.ts'
 import { Top } from './top.ts'
 
 export const NEVER = Number.POSITIVE_INFINITY
@@ -28,7 +28,7 @@ export type Owner = {
 /** Entries with up to so many deliveries are no poison entries before `until`, Unix ms (bystanders.ts). */
 export type Bystanders = { readonly deliveriesMax: number; readonly until: Ms }
 
-export class Survey {
+export class GroupSurvey {
   /** The earliest last delivery of an entry that a consumer has. */
   oldestAt: Ms = NEVER
   /** When the next entry becomes overdue, or a poison entry. */
@@ -80,7 +80,7 @@ export function isPoison(deliveries: number, { management }: Group): boolean {
 }
 
 /** Notes the delivery count of the entry under the cursor. */
-function noteDeliveries(survey: Survey, group: Group, bystanders: Bystanders | null): void {
+function noteDeliveries(survey: GroupSurvey, group: Group, bystanders: Bystanders | null): void {
   const deliveries = Number(group.pending.wide(PENDING_COUNT))
   if (bystanders !== null && deliveries <= bystanders.deliveriesMax)
     survey.overdueAt = Math.min(survey.overdueAt, bystanders.until)
@@ -92,7 +92,7 @@ function noteDeliveries(survey: Survey, group: Group, bystanders: Bystanders | n
   survey.maxDeliveries = Math.max(survey.maxDeliveries, deliveries)
 }
 
-function noteReleased(survey: Survey, group: Group): void {
+function noteReleased(survey: GroupSurvey, group: Group): void {
   const place = Number(group.pending.wide(PENDING_TIME))
   if (place < (survey.released?.place ?? NEVER))
     survey.released = { id: group.pending.id(), place, retryAt: group.retryAtHere() }
@@ -111,7 +111,7 @@ function noteOverdue(owners: Map<Consumer, Owner>, consumer: Consumer, group: Gr
   owner.since = since
 }
 
-function* worstOf(owners: Map<Consumer, Owner>, pace: Pace): Sliced<readonly Owner[]> {
+function* worstOf(owners: Map<Consumer, Owner>, pace: ReportSlicer): Sliced<readonly Owner[]> {
   const top = new Top<Owner>(OWNERS_MAX, (a, b) => b.count - a.count || a.since - b.since)
   for (const owner of owners.values()) if (top.offer(owner, pace)) yield
   return top.first()
@@ -119,12 +119,12 @@ function* worstOf(owners: Map<Consumer, Owner>, pace: Pace): Sliced<readonly Own
 
 export function* surveyOf(
   group: Group,
-  { now, stuckAfter, pace }: { now: Ms; stuckAfter: Ms; pace: Pace },
+  { now, stuckAfter, pace }: { now: Ms; stuckAfter: Ms; pace: ReportSlicer },
   bystanders: Bystanders | null,
-): Sliced<Survey> {
-  const survey = new Survey()
+): Sliced<GroupSurvey> {
+  const survey = new GroupSurvey()
   const { pending } = group
-  const patience = overdueAfter(group, stuckAfter)
+  const overdueAfterMs = overdueAfter(group, stuckAfter)
   let owners: Map<Consumer, Owner> | null = null
   // Entries and consumers that are added meanwhile must not keep the pass from ending.
   pending.first()
@@ -135,7 +135,7 @@ export function* surveyOf(
     else {
       const time = group.timeHere()
       survey.oldestAt = Math.min(survey.oldestAt, time)
-      const overdueAt = waitsSince(time, consumer, stuckAfter) + patience
+      const overdueAt = waitsSince(time, consumer, stuckAfter) + overdueAfterMs
       if (overdueAt > now) survey.overdueAt = Math.min(survey.overdueAt, overdueAt)
       else {
         owners ??= new Map()

@@ -6,7 +6,7 @@ import type { SeriesName } from './reports.ts'
 export const STEP_MS: Ms = 10_000
 export const STEPS = 360
 
-export type Sample = { readonly [N in SeriesName]?: number | null }
+export type TimelineSample = { readonly [N in SeriesName]?: number | null }
 
 export class Timeline {
   readonly names: readonly SeriesName[]
@@ -22,7 +22,7 @@ export class Timeline {
     return (step % STEPS) * (this.names.length + 1)
   }
 
-  set(step: number, sample: Sample): void {
+  set(step: number, sample: TimelineSample): void {
     const values = this.names.map(name => sample[name] ?? Number.NaN)
     this.#rows.set([step, ...values], this.#placeOf(step))
   }

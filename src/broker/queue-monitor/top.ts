@@ -1,6 +1,6 @@
 // The first few of many items in some order, in bounded memory.
 
-import type { Pace } from './slices.ts'
+import type { ReportSlicer } from './slices.ts'
 
 /** The work of sorting, for each item. */
 const SORT_UNITS = 8
@@ -22,7 +22,7 @@ export class Top<T> {
   }
 
   /** @returns true: the slice of `pace` is used up */
-  offer(item: T, pace?: Pace): boolean {
+  offer(item: T, pace?: ReportSlicer): boolean {
     const isAmong = this.#last === undefined || this.#compare(item, this.#last) < 0
     if (isAmong && this.#items.push(item) > 2 * this.#count) this.#last = this.first().at(-1)
     return pace?.spend(isAmong ? SORT_UNITS : 1) === true

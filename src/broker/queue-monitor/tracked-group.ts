@@ -5,23 +5,28 @@ import type { Ms } from '../../base/types.ts'
 import type { Group } from '../../machine/stream/groups/group.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { equalIds, MIN_ID, type StreamId } from '../../machine/stream/stream-id.ts'
+import {
+  type GroupObservation,
+  type GroupProblem,
+  type GroupVerdict,
+  isStuck,
+} from './group-problems.ts'
 import type { GroupState } from './reports.ts'
-import { NEVER, Survey } from './survey.ts'
-import { isStuck, type Standing, type Trouble, type Verdict } from './trouble.ts'
+import { GroupSurvey, NEVER } from './survey.ts'
 
 /** IDs outside of the years 2001 to 2286 are a client's own numbers. */
 const TIME_MIN: Ms = 1e12
 const TIME_MAX: Ms = 1e13
 
-const NO_SURVEY = new Survey()
-const NO_TROUBLES: readonly Trouble[] = []
+const NO_SURVEY = new GroupSurvey()
+const NO_TROUBLES: readonly GroupProblem[] = []
 
 /** The Unix ms in an ID; null: it is not a time. */
 export function timeOfId({ ms }: StreamId): Ms | null {
   return ms >= TIME_MIN && ms < TIME_MAX ? Number(ms) : null
 }
 
-export class TrackedGroup implements Standing {
+export class TrackedGroup implements GroupObservation {
   /** Both as latin1 text. */
   readonly database: Database
   readonly key: string
@@ -79,14 +84,14 @@ export class TrackedGroup implements Standing {
     })
   }
 
-  noteSurvey(survey: Survey, now: Ms): void {
+  noteSurvey(survey: GroupSurvey, now: Ms): void {
     if (survey.released?.place !== this.survey.released?.place)
       this.releasedSince = survey.released === null ? NEVER : now
     this.survey = survey
     this.surveyedAt = now
   }
 
-  noteVerdict({ troubles, isBehind }: Verdict): void {
+  noteVerdict({ troubles, isBehind }: GroupVerdict): void {
     this.troubles = troubles.length === 0 ? NO_TROUBLES : troubles
     this.#isBehind = isBehind
   }

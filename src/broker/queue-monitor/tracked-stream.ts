@@ -11,10 +11,10 @@ import { type Lag, lagCounter } from '../../machine/stream/delivery/figures.ts'
 import type { Group } from '../../machine/stream/groups/group.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { bystandersOf } from './bystanders.ts'
-import type { Pace, Sliced } from './slices.ts'
+import { GroupVerdict } from './group-problems.ts'
+import type { ReportSlicer, Sliced } from './slices.ts'
 import { NEVER, surveyOf } from './survey.ts'
 import { TrackedGroup } from './tracked-group.ts'
-import { Verdict } from './trouble.ts'
 
 /** A group with more pending entries and consumers is not surveyed at every look. */
 const SURVEYED_ALWAYS_MAX = 10_000
@@ -23,9 +23,9 @@ const SURVEY_PAUSE_MS: Ms = 0.02
 const GROUP_UNITS = 30
 const READER_UNITS = 8
 
-export type Look = {
+export type RefreshContext = {
   readonly keyspace: Keyspace
-  readonly pace: Pace
+  readonly pace: ReportSlicer
   readonly now: Ms
   readonly stuckAfter: Ms
   /** The writes that are blocked on `key`. */
@@ -39,7 +39,7 @@ export function streamLength(keyspace: Keyspace, key: string | null): number {
 }
 
 /** The consumers that are blocked on `key`, by group. */
-function* readersOn(key: string, look: Look): Sliced<Map<string, Set<string>>> {
+function* readersOn(key: string, look: RefreshContext): Sliced<Map<string, Set<string>>> {
   const readers = new Map<string, Set<string>>()
   for (const argv of look.blockedOn(key)) {
     const reader = readerOf(argv)
@@ -81,7 +81,7 @@ export class TrackedStream {
     return groups[low]?.name === name ? groups[low] : undefined
   }
 
-  *look(look: Look): Sliced {
+  *refresh(look: RefreshContext): Sliced {
     const { pace, now, stuckAfter } = look
     const rows = this.#rows(look.keyspace.number)
     let readers: Map<string, Set<string>> | null = null
@@ -100,10 +100,10 @@ export class TrackedStream {
       }
       // As in Redis, a wrong count of the entries read can make the lag negative.
       this.#count(row, Math.max(0, Number(lagOf(name, group))), look)
-      let verdict = new Verdict(row, now, stuckAfter)
+      let verdict = new GroupVerdict(row, now, stuckAfter)
       if (verdict.needsReaders) {
         readers ??= yield* readersOn(this.key, look)
-        if (readers.has(name)) verdict = new Verdict(row, now, stuckAfter, readers.get(name))
+        if (readers.has(name)) verdict = new GroupVerdict(row, now, stuckAfter, readers.get(name))
       }
       row.noteVerdict(verdict)
       dueAt = Math.min(dueAt, verdict.holdsUntil)
@@ -131,7 +131,7 @@ export class TrackedStream {
     )
   }
 
-  #count(row: TrackedGroup, lag: number, { keyspace, now }: Look): void {
+  #count(row: TrackedGroup, lag: number, { keyspace, now }: RefreshContext): void {
     const { group, name } = row
     row.noteLag(this.stream, lag, now)
     const deadKey = deadLetterKeyOf(this.key, name, group)

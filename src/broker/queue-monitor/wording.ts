@@ -5,9 +5,9 @@ import type { Ms } from '../../base/types.ts'
 import { FOR_EVER } from '../../machine/stream/delivery/management.ts'
 import { DELIVERIES_MAX } from '../../machine/stream/groups/pending.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
+import { type GroupProblem, isStuck } from './group-problems.ts'
 import type { Cause, Finding } from './reports.ts'
 import type { TrackedGroup } from './tracked-group.ts'
-import { isStuck, type Trouble } from './trouble.ts'
 
 /** Characters of a name in a sentence. */
 const NAME_MAX = 48
@@ -106,7 +106,7 @@ const WORDS: Readonly<Record<Cause, (of: Case) => readonly [text: string, advice
   },
 }
 
-export function findingOf(row: TrackedGroup, trouble: Trouble, now: Ms): Finding {
+export function findingOf(row: TrackedGroup, trouble: GroupProblem, now: Ms): Finding {
   const { cause, count, consumer = null, since = now, seenAt = now } = trouble
   const entryId = trouble.id === undefined ? null : formatId(trouble.id)
   const [text, advice] = WORDS[cause]({

@@ -10,9 +10,9 @@ import type { CommandTable } from '../../machine/commands/table.ts'
 import { fail } from '../../machine/replies/reply.ts'
 import type { Denied, ScriptRights } from '../../machine/scripts/ports.ts'
 import { shown } from '../../machine/stream/commands/group-lookup.ts'
+import { aclBudget } from '../acl/acl-budget.ts'
 import type { AclCommands } from '../acl/acl-commands.ts'
-import { effort } from '../acl/effort.ts'
-import { dryRunText, refusal } from '../acl/refusal.ts'
+import { aclDenial, dryRunText } from '../acl/denial.ts'
 import { defaultUser, type User } from '../acl/user.ts'
 import { userOf } from '../acl/user-text.ts'
 
@@ -46,7 +46,7 @@ class CallerRights implements ScriptRights {
   }
 
   get steps(): number {
-    return this.#user.isUnrestricted ? 0 : effort.spent
+    return this.#user.isUnrestricted ? 0 : aclBudget.spent
   }
 
   /** Forgets which patterns matched last. They would change the steps, and other replicas do not know them. */
@@ -61,17 +61,17 @@ class CallerRights implements ScriptRights {
   denial(name: string, argv: Argv): Denied | null {
     const user = this.#user
     if (user.isUnrestricted) return null
-    const refused = refusal(user, this.#index.acl.called(name), argv)
+    const refused = aclDenial(user, this.#index.acl.called(name), argv)
     if (refused === null) return null
     const reply = fail(`ERR ACL failure in script: ${shown(dryRunText(user, refused))}`)
     return { ...refused, reply, username: user.name }
   }
 
   allows(argv: Argv): boolean | null {
-    effort.begin()
+    aclBudget.begin()
     const { table, acl } = this.#index
     const spec = table.find(argv)
-    return isError(spec) ? null : refusal(this.#user, acl.of(spec), argv) === null
+    return isError(spec) ? null : aclDenial(this.#user, acl.of(spec), argv) === null
   }
 }
 

@@ -23,9 +23,9 @@ import type { RuntimeSettings } from '../runtime-settings.ts'
 import type { Session } from '../sessions/session.ts'
 import { textsOf } from '../stats/slow-log.ts'
 import type { Transaction } from '../transactions/transaction.ts'
-import { Audience, type AudienceContext } from './audience.ts'
 import { type AllCommands, RulesReader, rulesOf } from './caller-rights.ts'
-import { Pace } from './pace.ts'
+import { ClientScriptObserver, type ScriptObserverContext } from './script-observer.ts'
+import { ScriptTimeBudget } from './script-time-budget.ts'
 import { Texts, type TextsContext } from './texts.ts'
 
 export const tooLongHere = fail('ERR the scripts of this transaction take too long')
@@ -47,29 +47,29 @@ export class Scripts {
   /** For the machines of this node. */
   readonly ports: ScriptPorts
   readonly texts: Texts
-  readonly pace: Pace
-  readonly audience: Audience
-  readonly #context: AudienceContext & TextsContext & WithSettings
+  readonly timeBudget: ScriptTimeBudget
+  readonly observer: ClientScriptObserver
+  readonly #context: ScriptObserverContext & TextsContext & WithSettings
   /** The long scripts without keys. */
   readonly #slices: Slices
 
   /** @param wake lets a session try its held command again */
   constructor(
-    context: AudienceContext & TextsContext & WithSettings,
+    context: ScriptObserverContext & TextsContext & WithSettings,
     index: AllCommands,
     wake: (session: Session) => void,
   ) {
     const rules = new RulesReader(index)
     this.#context = context
     this.texts = new Texts(context)
-    this.pace = new Pace(context.ports.clock, wake)
+    this.timeBudget = new ScriptTimeBudget(context.ports.clock, wake)
     this.#slices = new Slices(context.ports.clock)
-    this.audience = new Audience(context)
+    this.observer = new ClientScriptObserver(context)
     this.ports = {
       engine: new LuaEngine(context.ports.lua),
       longRuns: new LongRuns(),
       rightsOf: text => rules.rightsOf(text),
-      audience: this.audience,
+      audience: this.observer,
     }
   }
 
@@ -81,7 +81,7 @@ export class Scripts {
 
   /** The error of a text that is no valid script, or null. */
   compile(script: Script): ErrorReply | null {
-    return this.pace.timed(() => this.ports.engine.compile(script))
+    return this.timeBudget.timed(() => this.ports.engine.compile(script))
   }
 
   /** Whether the command cannot write, by its name or by the flag `no-writes`. */
@@ -134,7 +134,7 @@ export class Scripts {
     let terms = evalCommands.indexOf(spec)
     const own = (terms & TERMS.BY_SHA) === 0 ? this.scriptAt(argv, 1) : null
     const sha = own?.sha ?? shaAt(argv, 1)
-    const certainty = this.texts.certaintyOf(shard)
+    const cacheGuard = this.texts.cacheGuardOf(shard)
     let text: Buffer | null = null
     if (machine.scripts.find(sha) === null && given?.kept.has(sha) !== true) {
       // Without slots the shard has all scripts, or gets them from entries under way.
@@ -146,12 +146,12 @@ export class Scripts {
         text = other.text
         terms |= TERMS.KEEPS
         given?.kept.add(sha)
-        certainty.doubt()
+        cacheGuard.invalidate()
       }
-    } else if (own !== null && !certainty.isCertain) {
+    } else if (own !== null && !cacheGuard.isValid) {
       text = own.text
       // Other commands of the transaction may be among the doubts, and they are not proposed yet.
-      if (given === null || given.kept.size === 0) certainty.ask()
+      if (given === null || given.kept.size === 0) cacheGuard.revalidate()
     }
     if (memoryFull(replica.shard)) terms |= TERMS.MEMORY_FULL
     else if (machine.isFull()) terms |= TERMS.DISK_FULL
@@ -183,7 +183,7 @@ export class Scripts {
 
   /** Runs a script without keys in a transaction, unless this pass has no time left. @param machine an empty one */
   runHere(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
-    return this.pace.isExceeded ? tooLongHere : this.runOn(session, spec, argv, machine)
+    return this.timeBudget.isExceeded ? tooLongHere : this.runOn(session, spec, argv, machine)
   }
 
   /** Runs a script outside the log, and measures it. @param machine a follower's copy, or an empty one */
@@ -208,11 +208,11 @@ export class Scripts {
     outcome.onEnd(reply => {
       this.#measure(session, spec, argv, since, reply)
       session.answer(position, reply)
-      this.audience.flush()
+      this.observer.flush()
     })
     this.#slices.add(() => {
       try {
-        if (!session.closed) return !outcome.goOn(false)
+        if (!session.closed) return !outcome.resume(false)
       } catch (error) {
         session.answer(position, session.fault(error))
       }
@@ -243,6 +243,8 @@ export class Scripts {
     if (wrong !== null) return wrong
     const run = this.#run(session, argv, terms, script, true)
     if (isError(run)) return run
-    return this.pace.timed(() => machine.evaluate(run, this.#context.ports.clock.now(), mayPause))
+    return this.timeBudget.timed(() =>
+      machine.evaluate(run, this.#context.ports.clock.now(), mayPause),
+    )
   }
 }

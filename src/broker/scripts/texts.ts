@@ -8,7 +8,7 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import type { Script } from '../../machine/lua/engine.ts'
 import { ScriptTable } from '../../machine/scripts/script-table.ts'
 import type { BrokerPorts, ReplicaPort, Shard } from '../ports.ts'
-import { Certainty } from './certainty.ts'
+import { ScriptCacheGuard } from './script-cache-guard.ts'
 
 /** See `BrokerContext`. */
 export type TextsContext = {
@@ -22,7 +22,7 @@ export class Texts {
   readonly cache = new ScriptTable()
   readonly #context: TextsContext
   readonly #hasSlots: boolean
-  readonly #certainties = new WeakMap<ReplicaPort, Certainty>()
+  readonly #cacheGuards = new WeakMap<ReplicaPort, ScriptCacheGuard>()
 
   constructor(context: TextsContext) {
     this.#context = context
@@ -50,7 +50,7 @@ export class Texts {
     return null
   }
 
-  certaintyOf({ replica }: Shard): Certainty {
-    return getOrMake(this.#certainties, replica, () => new Certainty(replica))
+  cacheGuardOf({ replica }: Shard): ScriptCacheGuard {
+    return getOrMake(this.#cacheGuards, replica, () => new ScriptCacheGuard(replica))
   }
 }

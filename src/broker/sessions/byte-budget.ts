@@ -11,7 +11,7 @@ export const RECEIVED_CUTS = 'clients_received_cut_total'
 export const UNREAD_CUTS = 'clients_unread_cut_total'
 
 /** One client's part of a budget. */
-export class Share {
+export class BudgetShare {
   readonly #budget: ByteBudget
   readonly #cut: (reason: string) => void
   bytes = 0
@@ -55,7 +55,7 @@ export class ByteBudget {
   readonly #cuts: Counter | null
   /** Bytes of all clients together. */
   max: number
-  readonly #shares = new Set<Share>()
+  readonly #shares = new Set<BudgetShare>()
   /** Bytes of all shares. */
   bytes = 0
 
@@ -74,8 +74,8 @@ export class ByteBudget {
     return Math.max(0, this.max - this.bytes)
   }
 
-  open(cut: (reason: string) => void): Share {
-    const share = new Share(this, cut)
+  open(cut: (reason: string) => void): BudgetShare {
+    const share = new BudgetShare(this, cut)
     this.#shares.add(share)
     return share
   }
@@ -87,14 +87,14 @@ export class ByteBudget {
   }
 
   /** For shares: `share` is closed. */
-  leave(share: Share): void {
+  leave(share: BudgetShare): void {
     if (this.#shares.delete(share)) this.bytes -= share.bytes
     share.bytes = 0
   }
 
   #cutLargest(): void {
     while (this.bytes > this.max) {
-      let largest: Share | null = null
+      let largest: BudgetShare | null = null
       for (const share of this.#shares) if (share.bytes > (largest?.bytes ?? 0)) largest = share
       if (largest === null) return
       this.#cuts?.add()

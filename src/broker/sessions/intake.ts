@@ -31,7 +31,7 @@ type Ports = {
 /** Memory that is set aside for one command. */
 export type Permit = { readonly bytes: number; readonly until: Ms }
 
-type Wish = { readonly bytes: number; readonly until: Ms }
+type PermitRequest = { readonly bytes: number; readonly until: Ms }
 type Taker = (permit: Permit) => void
 
 export class Intake {
@@ -39,7 +39,7 @@ export class Intake {
   readonly #settings: Pick<RuntimeSettings, 'memoryBytesMax'>
   /** Both have the oldest first. */
   readonly #permits = new Set<Permit>()
-  readonly #waiting = new Map<Taker, Wish>()
+  readonly #waiting = new Map<Taker, PermitRequest>()
   #bytes = 0
   #timer: Timer | null = null
 
@@ -54,7 +54,7 @@ export class Intake {
    * @param before the permit that the command has outgrown. It keeps its turn
    * @returns null: `take` gets the permit later
    */
-  ask(bytes: number, before: Permit | null, take: Taker): Permit | null {
+  request(bytes: number, before: Permit | null, take: Taker): Permit | null {
     const hasTurn = (before !== null && this.release(before)) || this.#waiting.size === 0
     if (hasTurn && this.#fits(bytes)) return this.#permit(bytes)
     this.#waiting.set(take, { bytes, until: this.#ports.clock.monotonic() + COLLECTION_MS_MAX })

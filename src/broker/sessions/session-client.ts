@@ -8,11 +8,11 @@ import type { Moved } from '../pubsub/subscriber.ts'
  * The door's end of a session. Its methods may call the broker. Commands that they execute run at the end of the turn.
  * Sessions that they disconnect get no more replies and are cleaned up then.
  */
-export interface Client {
+export interface SessionClient {
   /** Called once for each `execute`, in ordered sessions in the order of the calls. */
   answer(tag: number, reply: Reply): void
   /** A command is done whose reply the client does not want (CLIENT REPLY). */
-  unheard?(): void
+  replySuppressed?(): void
   /** A bug prevented a reply: end the connection or the call at once. Absent: there is nothing to end. */
   broken?(): void
   /** The session takes commands again after `execute` returned false. It may execute at once. */

@@ -2,11 +2,11 @@
 
 import type { Database } from '../../base/database.ts'
 import type { NodeId } from '../../base/types.ts'
-import type { DoorName } from '../../topology/route.ts'
+import type { ClientProtocol } from '../../topology/route.ts'
 import type { Account } from '../acl/account.ts'
 
 export type SessionOptions = {
-  readonly door: DoorName
+  readonly door: ClientProtocol
   /** Replies come in the order of the commands. */
   readonly ordered: boolean
   /** Remote `host:port`. */

@@ -5,7 +5,7 @@
 
 import type { Database } from '../../base/database.ts'
 import type { Ms } from '../../base/types.ts'
-import type { CommandFacts } from '../../machine/command.ts'
+import type { CommandInfo } from '../../machine/command.ts'
 import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
 import { replyBytes } from '../../machine/replies/reply-room.ts'
 import type { FailureReason, MovedWait, Requester } from '../../replica/ports.ts'
@@ -20,7 +20,7 @@ import {
 } from '../pubsub/subscriber.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import type { Watch } from '../transactions/watch.ts'
-import type { ByteBudget, Share } from './byte-budget.ts'
+import type { BudgetShare, ByteBudget } from './byte-budget.ts'
 import {
   AUDITED,
   CHARGED,
@@ -32,7 +32,7 @@ import {
   TRACED,
   WAITS,
 } from './reply-queue.ts'
-import type { Client } from './session-client.ts'
+import type { SessionClient } from './session-client.ts'
 import type { SessionOptions } from './session-options.ts'
 
 /** A command that may not run yet. */
@@ -76,7 +76,7 @@ export interface SessionOwner {
 export class Session implements Requester<Reply>, Subscriber {
   /** Rises from 1 since the start of the process. */
   readonly id: number
-  readonly client: Client
+  readonly client: SessionClient
   readonly options: SessionOptions
   readonly ordered: boolean
   readonly connectedAt: Ms
@@ -84,9 +84,9 @@ export class Session implements Requester<Reply>, Subscriber {
   /** The replies that it waits for. */
   readonly replies: ReplyQueue
   /** The client's share of `SessionOwner.received`: incomplete, queued, waiting and running commands. */
-  readonly received: Share
+  readonly received: BudgetShare
   /** The client's share of `SessionOwner.unread`. The door counts it. */
-  readonly unread: Share
+  readonly unread: BudgetShare
   /** Part of `unread`: replies that came before their turn. */
   earlyBytes = 0
   /** Bytes of large unanswered commands, by position. */
@@ -147,7 +147,7 @@ export class Session implements Requester<Reply>, Subscriber {
    */
   readonly waits = new Map<number, WaitEnder | null>()
   /** The commands at these positions, if they are counted when their wait ends without a reply of a shard. */
-  readonly waiting = new Map<number, CommandFacts>()
+  readonly waiting = new Map<number, CommandInfo>()
   /** Of `waits`: commands that found no data and wait for it. */
   readonly blocked = new Set<number>()
   /** Its rights changed while commands were on their way. If one of them begins to wait, it is judged again. */
@@ -168,7 +168,7 @@ export class Session implements Requester<Reply>, Subscriber {
 
   constructor(
     id: number,
-    client: Client,
+    client: SessionClient,
     options: SessionOptions,
     account: Account,
     owner: SessionOwner,
@@ -235,7 +235,7 @@ export class Session implements Requester<Reply>, Subscriber {
   }
 
   /** @param command counted when its wait ends without a reply of a shard */
-  markWait(position: number, ender: WaitEnder | null, command: CommandFacts | null = null): void {
+  markWait(position: number, ender: WaitEnder | null, command: CommandInfo | null = null): void {
     this.replies.mark(position, WAITS)
     if (ender !== null) this.account.usage.waits += 1
     this.waits.set(position, ender)
@@ -334,9 +334,9 @@ export class Session implements Requester<Reply>, Subscriber {
     }
     this.unanswered -= 1
     if (this.replies.isNext(position)) {
-      this.#hand(position, reply)
+      this.#sendReply(position, reply)
       for (let next = this.replies.nextEarly(); next >= 0; next = this.replies.nextEarly())
-        this.#hand(next, this.#takeEarly(next))
+        this.#sendReply(next, this.#takeEarly(next))
     } else {
       this.#keepEarly(position, reply)
     }
@@ -399,7 +399,7 @@ export class Session implements Requester<Reply>, Subscriber {
     )
   }
 
-  #hand(position: number, reply: Reply): void {
+  #sendReply(position: number, reply: Reply): void {
     const tag = this.replies.tag(position)
     const silent = (this.replies.marks(position) & SILENT) !== 0
     this.replies.close(position)
@@ -407,7 +407,7 @@ export class Session implements Requester<Reply>, Subscriber {
     const { callbacks } = this.#owner
     callbacks.depth += 1
     try {
-      if (silent) this.client.unheard?.()
+      if (silent) this.client.replySuppressed?.()
       else this.client.answer(tag, reply)
     } catch (error) {
       this.fault(error)
@@ -431,14 +431,14 @@ export class Session implements Requester<Reply>, Subscriber {
   }
 
   moved(notice: Moved): void {
-    this.tell(client => {
+    this.withClient(client => {
       if (client.moved === undefined) client.push?.(sunsubscribed(notice))
       else client.moved(notice)
     })
   }
 
   /** Calls the door for anything but a reply or a message. */
-  tell(callback: (client: Client) => void): void {
+  withClient(callback: (client: SessionClient) => void): void {
     const { callbacks } = this.#owner
     callbacks.depth += 1
     try {
@@ -450,6 +450,6 @@ export class Session implements Requester<Reply>, Subscriber {
 
   /** Closes the client after its replies so far. */
   close(reason: string): void {
-    this.tell(client => client.close(reason))
+    this.withClient(client => client.close(reason))
   }
 }

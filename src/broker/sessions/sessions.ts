@@ -14,21 +14,21 @@ import {
   type Reply,
 } from '../../machine/replies/reply.ts'
 import type { FailureReason, MovedWait } from '../../replica/ports.ts'
-import type { Standing } from '../acl/standing.ts'
-import type { BrokerContext, Tally } from '../broker-context.ts'
+import type { AclRevoker } from '../acl/revoker.ts'
+import type { BrokerContext, ServerStats } from '../broker-context.ts'
 import type { Gate } from '../dispatch/gate.ts'
 import { ReadQuery } from '../dispatch/read-query.ts'
 import type { Router } from '../dispatch/router.ts'
 import { closedBefore, inDoubt, unblocked, unblockedByClient } from '../refusals.ts'
 import { ByteBudget, RECEIVED_CUTS, UNREAD_CUTS } from './byte-budget.ts'
 import { Session, type SessionOwner } from './session.ts'
-import type { Client } from './session-client.ts'
+import type { SessionClient } from './session-client.ts'
 import type { SessionOptions } from './session-options.ts'
 
 /** Expected bytes of the replies that a session waits for. Beyond, it is paused. */
 const OWED_BYTES_MAX = 4 * 1024 * 1024
 /** How often idle clients are looked for (`timeout`). */
-const IDLE_LOOK_MS: Ms = 1_000
+const IDLE_CHECK_MS: Ms = 1_000
 
 export class Sessions implements SessionOwner {
   readonly #context: BrokerContext
@@ -37,8 +37,8 @@ export class Sessions implements SessionOwner {
   readonly #gate: Gate
   readonly #router: Router
   readonly #faults: Faults
-  readonly #standing: Standing
-  readonly #tally: Tally
+  readonly #revoker: AclRevoker
+  readonly #tally: ServerStats
   readonly #inFlightMax: number
   readonly #inDoubt: Counter
   readonly callbacks = { depth: 0 }
@@ -68,7 +68,7 @@ export class Sessions implements SessionOwner {
     gate: Gate,
     router: Router,
     faults: Faults,
-    standing: Standing,
+    revoker: AclRevoker,
     flush: () => void,
   ) {
     this.#context = context
@@ -78,7 +78,7 @@ export class Sessions implements SessionOwner {
     this.adding = gate.adding
     this.#router = router
     this.#faults = faults
-    this.#standing = standing
+    this.#revoker = revoker
     this.#tally = context.tally
     this.#inFlightMax = context.ports.options.sessionInFlightMax
     this.#now = context.startedAt
@@ -112,7 +112,7 @@ export class Sessions implements SessionOwner {
     })
   }
 
-  open(client: Client, options: SessionOptions): Session {
+  open(client: SessionClient, options: SessionOptions): Session {
     this.#lastId += 1
     this.#now = this.#context.ports.clock.monotonic()
     const { address, certificateUser } = options
@@ -132,7 +132,7 @@ export class Sessions implements SessionOwner {
    *
    * @param all the users were unknown before; false: only certificates may let somebody in
    */
-  letIn(all: boolean): void {
+  reassignAnonymous(all: boolean): void {
     const { users, throttle } = this.#context
     for (const session of this.#byId.values()) {
       const { address, certificateUser = null } = session.options
@@ -268,7 +268,7 @@ export class Sessions implements SessionOwner {
   }
 
   waitsLate(session: Session): void {
-    this.#standing.waitsLate(session)
+    this.#revoker.waitsLate(session)
     this.wantFlush()
   }
 
@@ -276,7 +276,7 @@ export class Sessions implements SessionOwner {
     const { door } = session.options
     const { address } = session
     this.#context.ports.logger.warn({ address, door, reason }, 'client cut off')
-    session.tell(client => {
+    session.withClient(client => {
       if (client.cut !== undefined) {
         client.cut(reason)
         return
@@ -359,7 +359,7 @@ export class Sessions implements SessionOwner {
   /** Closes RESP clients that were silent for too long, except those that wait for something. */
   #watchIdle(): void {
     const { clock } = this.#context.ports
-    this.#idleTimer = clock.after(IDLE_LOOK_MS, () => {
+    this.#idleTimer = clock.after(IDLE_CHECK_MS, () => {
       this.#idleTimer = null
       const { idleSecondsMax } = this.#context.settings
       if (idleSecondsMax === 0) return

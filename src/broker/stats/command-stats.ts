@@ -1,6 +1,6 @@
 // Statistics of each command: calls, time of execution, errors.
 
-import type { CommandFacts } from '../../machine/command.ts'
+import type { CommandInfo } from '../../machine/command.ts'
 import { LatencyHistogram } from './latency-histogram.ts'
 
 export class CommandStats {
@@ -11,7 +11,7 @@ export class CommandStats {
   readonly brief: boolean
   /** Never in the slow log. */
   readonly unlogged: boolean
-  readonly hides: CommandFacts['hides']
+  readonly hides: CommandInfo['hides']
   calls = 0
   /** Sum for the `timed` calls. */
   nanoseconds = 0
@@ -22,7 +22,7 @@ export class CommandStats {
   failed = 0
   #latency: LatencyHistogram | null = null
 
-  constructor(facts: CommandFacts) {
+  constructor(facts: CommandInfo) {
     this.name = facts.name
     this.fast = facts.flags.includes('fast')
     this.brief = this.fast || facts.name === 'set'
@@ -52,11 +52,11 @@ export class CommandStats {
 
 /** The stats of all commands that were called since the start or CONFIG RESETSTAT. */
 export class StatsTable {
-  #stats = new Map<CommandFacts, CommandStats>()
-  #last: CommandFacts | null = null
+  #stats = new Map<CommandInfo, CommandStats>()
+  #last: CommandInfo | null = null
   #lastStats: CommandStats | null = null
 
-  of(facts: CommandFacts): CommandStats {
+  of(facts: CommandInfo): CommandStats {
     // Clients often repeat a command.
     if (this.#lastStats !== null && this.#last === facts) return this.#lastStats
     let stats = this.#stats.get(facts)

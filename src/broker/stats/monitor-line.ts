@@ -5,7 +5,7 @@
 import type { Argv } from '../../base/argv.ts'
 import type { Database } from '../../base/database.ts'
 import type { Ms } from '../../base/types.ts'
-import type { CommandFacts } from '../../machine/command.ts'
+import type { CommandInfo } from '../../machine/command.ts'
 import { HIDDEN } from './slow-log.ts'
 
 const WORD_BYTES_MAX = 4 * 1024
@@ -31,7 +31,7 @@ export function lineStart(now: Ms, database: Database, address: string): string 
 }
 
 /** The arguments in quotes, without secrets. The text is ASCII. */
-export function quotedWords({ hides }: CommandFacts, argv: Argv): string {
+export function quotedWords({ hides }: CommandInfo, argv: Argv): string {
   const words: string[] = []
   for (let left = LINE_BYTES_MAX; left > 0 && words.length < argv.count; ) {
     const from = argv.from(words.length)

@@ -3,7 +3,7 @@
 import type { Argv } from '../../base/argv.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Database } from '../../base/database.ts'
-import type { CommandFacts } from '../../machine/command.ts'
+import type { CommandInfo } from '../../machine/command.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import type { Account } from '../acl/account.ts'
 import type { User } from '../acl/user.ts'
@@ -56,7 +56,7 @@ export class Monitors {
   }
 
   /** Closes the monitors whose user has lost the right, or that have logged in as another user without it. */
-  judge(): void {
+  closeRevoked(): void {
     for (const [session, judged] of this.#sessions) {
       const { account } = session
       if (account.user === judged) continue
@@ -69,14 +69,14 @@ export class Monitors {
   }
 
   /** Shows a command of `client`. As in Redis, commands of operators are not shown. */
-  show(client: Session, command: CommandFacts, argv: Argv): void {
+  show(client: Session, command: CommandInfo, argv: Argv): void {
     // SELECT is shown with the database that it has selected.
     const { database } = command.name === 'select' ? client : argv
     if (isShown(command)) this.#send(client, database, quotedWords(command, argv))
   }
 
   /** Shows a command that a script has called. */
-  showOfScript(command: CommandFacts, argv: Argv): void {
+  showOfScript(command: CommandInfo, argv: Argv): void {
     this.#send(SCRIPT, argv.database, quotedWords(command, argv))
   }
 
@@ -98,14 +98,14 @@ export class Monitors {
   #send(client: Pick<Session, 'address'>, database: Database, words: string): number {
     const text = lineStart(this.#ports.clock.now(), database, client.address) + words
     const line: Reply = { kind: 'simple', text }
-    this.judge()
+    this.closeRevoked()
     for (const session of this.#sessions.keys())
-      if (session.closing === null) session.tell(door => door.push?.(line))
+      if (session.closing === null) session.withClient(door => door.push?.(line))
     this.#ports.flush()
     return text.length
   }
 }
 
-function isShown({ flags }: CommandFacts): boolean {
+function isShown({ flags }: CommandInfo): boolean {
   return !flags.includes('admin')
 }

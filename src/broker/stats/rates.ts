@@ -18,7 +18,7 @@ export class Rate {
   }
 
   /** Takes a sample every 100 ms. It may be called more often. */
-  look(now: Ms, total: number): void {
+  sample(now: Ms, total: number): void {
     const elapsed = now - this.#at
     if (elapsed < SAMPLE_EVERY_MS) return
     // The counter restarts with CONFIG RESETSTAT.

@@ -4,7 +4,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { Ms } from '../../base/types.ts'
-import type { CommandFacts } from '../../machine/command.ts'
+import type { CommandInfo } from '../../machine/command.ts'
 
 /** Arguments of one entry. The last one says how many are left out. */
 const WORDS_MAX = 32
@@ -46,7 +46,7 @@ export function textOf(argv: Argv, i: number): string {
  * @param count how many it has
  */
 export function loggedWords(
-  { hides }: { readonly hides: CommandFacts['hides'] },
+  { hides }: { readonly hides: CommandInfo['hides'] },
   first: readonly string[],
   count: number,
 ): readonly string[] {

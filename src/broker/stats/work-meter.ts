@@ -11,7 +11,7 @@ import type { Clock } from '../../base/clock.ts'
 import { parseMultibulk } from '../../base/multibulk.ts'
 import type { Ms } from '../../base/types.ts'
 import { Wait } from '../../base/wait.ts'
-import type { CommandFacts } from '../../machine/command.ts'
+import type { CommandInfo } from '../../machine/command.ts'
 import type { Observer } from '../../machine/observer.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import { askedWords } from '../../machine/scripts/script-run.ts'
@@ -74,7 +74,7 @@ export class WorkMeter implements Observer {
     this.#withoutClient = []
   }
 
-  begin(facts: CommandFacts, position: number): void {
+  begin(facts: CommandInfo, position: number): void {
     const stats = this.stats.of(facts)
     this.#current = stats
     this.#position = position
@@ -175,7 +175,7 @@ export class WorkMeter implements Observer {
   }
 
   /** Begins a call. @returns the time for `stop`; below 0: this call is not timed */
-  start(facts: CommandFacts): Ms {
+  start(facts: CommandInfo): Ms {
     const stats = this.stats.of(facts)
     if (!stats.fast || stats.calls % SAMPLE_EVERY === 0) return this.#clock.monotonic()
     const { slowerThanMicros: bound } = this.#settings
@@ -183,7 +183,7 @@ export class WorkMeter implements Observer {
   }
 
   /** Ends a call. @returns its time if that is too long and has to be noted, else -1 */
-  stop(facts: CommandFacts, since: Ms, outcome: Reply | null): Ms {
+  stop(facts: CommandInfo, since: Ms, outcome: Reply | null): Ms {
     const stats = this.stats.of(facts)
     stats.calls += 1
     if (outcome !== null && outcome.kind === 'error') stats.failed += 1
@@ -195,7 +195,7 @@ export class WorkMeter implements Observer {
 
   /** @param args the first arguments of the command, which has `count` in all */
   note(
-    facts: CommandFacts,
+    facts: CommandInfo,
     elapsed: Ms,
     args: readonly string[],
     count: number,
@@ -206,12 +206,12 @@ export class WorkMeter implements Observer {
   }
 
   /** A command was refused before it ran. */
-  rejected(facts: CommandFacts): void {
+  rejected(facts: CommandInfo): void {
     this.stats.of(facts).rejected += 1
   }
 
   /** The arguments of a command were wrong, so it did not run. */
-  badArguments(facts: CommandFacts): void {
+  badArguments(facts: CommandInfo): void {
     const stats = this.stats.of(facts)
     stats.calls += 1
     stats.failed += 1

@@ -14,7 +14,7 @@ import {
   QUEUED,
   type Reply,
 } from '../../machine/replies/reply.ts'
-import type { Query, Refusal } from '../../replica/ports.ts'
+import type { Query, ReplicaRefusal } from '../../replica/ports.ts'
 import { joinSlots, NO_KEYS } from '../../topology/route.ts'
 import { UNASSIGNED } from '../../topology/slot-map.ts'
 import type { User } from '../acl/user.ts'
@@ -245,7 +245,7 @@ export class TransactionDispatcher {
       slot: session.replies.slot(position),
     })
     const { requests } = replica
-    let refusal: Refusal | null
+    let refusal: ReplicaRefusal | null
     if (sealed !== null) refusal = requests.propose(requester, position, sealed, producer, grows)
     else if (atFollower) refusal = requests.readStale(requester, position, query())
     else refusal = requests.read(requester, position, query(), afterWrites)

@@ -9,17 +9,17 @@ import type { FailureReason, Requester } from '../../replica/ports.ts'
 import { nodeCursor } from '../dispatch/scan-cursor.ts'
 import { notRun } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
-import type { Step } from './transaction.ts'
+import type { TransactionStep } from './transaction.ts'
 
 /** Bytes of the replies that the node gives itself. The rest of its commands do not run. */
 const HERE_BYTES_MAX = 32 * 1024 * 1024
 
 export class TransactionReply implements Requester<Reply> {
   readonly #session: Session
-  readonly #steps: readonly Step[]
+  readonly #steps: readonly TransactionStep[]
   readonly #shard: ShardId
 
-  constructor(session: Session, steps: readonly Step[], shard: ShardId) {
+  constructor(session: Session, steps: readonly TransactionStep[], shard: ShardId) {
     this.#session = session
     this.#steps = steps
     this.#shard = shard

@@ -34,12 +34,12 @@ const ELEMENT_FACTOR = 3
 /** The rough estimate is enough if it takes at most one of so many parts of the free memory. */
 const ROUGH_SHARE = 4
 /** Number of commands after which the estimate is compared with the free memory again. */
-const LOOK_EVERY = 10_000
+const CHECK_EVERY = 10_000
 /** Memory for a queued command beside its bytes, roughly. */
 const STEP_BYTES = 48
 
 /** A command between MULTI and EXEC. */
-export type Step = {
+export type TransactionStep = {
   readonly spec: CommandSpec
   /** Answers it on this node. Null: it goes to the shard. */
   readonly runHere: (() => Reply) | null
@@ -57,7 +57,7 @@ type ShardCommand = {
 }
 
 export class Transaction {
-  readonly steps: Step[] = []
+  readonly steps: TransactionStep[] = []
   /** The database of the next command; null: that of the session, because no SELECT is queued. */
   database: Database | null = null
   /** Whose rights all commands had when they were queued; null: nobody's, or those of several. */
@@ -247,7 +247,7 @@ export class Transaction {
     this.forShard((spec, argv) => {
       estimate.add(spec, argv)
       count += 1
-      return count % LOOK_EVERY !== 0 || hasRoom(given + estimate.total)
+      return count % CHECK_EVERY !== 0 || hasRoom(given + estimate.total)
     })
     return given + estimate.total
   }

@@ -17,7 +17,7 @@ export function watchQuery(
 ): Query<Reply> {
   session.watch ??= new Watch()
   const { watch } = session
-  watch.ask(session.replies.slot(position), replica.shard)
+  watch.expect(session.replies.slot(position), replica.shard)
   const { database } = argv
   const keys = keysOf(command.spec, argv).map(arg => argv.latin1(arg))
   const run = (now: Ms): Reply => {

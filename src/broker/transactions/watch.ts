@@ -41,7 +41,7 @@ export class Watch {
   }
 
   /** A WATCH of keys in `slot` is sent to `shard`. `note` follows, unless the replica loses the command. */
-  ask(slot: number, shard: ShardId): void {
+  expect(slot: number, shard: ShardId): void {
     this.#shards.add(shard)
     this.#asked += 1
     this.slot = joinSlots(this.slot, slot)

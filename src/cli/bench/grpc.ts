@@ -83,13 +83,13 @@ class SessionWire implements BenchWire {
     fields.begin(bytes)
     for (let tag = fields.tag(); tag === FIELD_RESULTS; tag = fields.tag()) {
       const outer = fields.open()
-      this.#tell(bytes, fields.position, fields.end)
+      this.#report(bytes, fields.position, fields.end)
       fields.close(outer)
     }
     this.#listener.batch()
   }
 
-  #tell(bytes: Buffer, from: number, to: number): void {
+  #report(bytes: Buffer, from: number, to: number): void {
     const fields = this.#fields
     if (fields.tag() === FIELD_TAG) {
       const tag = fields.varint()
@@ -101,10 +101,10 @@ class SessionWire implements BenchWire {
         }
       }
     }
-    this.#tellRare(CallResult.decode(bytes.subarray(from, to)), bytes, from, to)
+    this.#reportRare(CallResult.decode(bytes.subarray(from, to)), bytes, from, to)
   }
 
-  #tellRare({ tag, outcome }: CallResult, bytes: Buffer, from: number, to: number): void {
+  #reportRare({ tag, outcome }: CallResult, bytes: Buffer, from: number, to: number): void {
     const number = Number(tag)
     switch (outcome?.$case) {
       case 'reply':

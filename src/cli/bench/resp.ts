@@ -74,7 +74,7 @@ class RespWire implements BenchWire {
     while (position < input.length && this.#isOpen) {
       const end = skipReply(input, position)
       if (end < 0) break
-      this.#tell(input, position, end)
+      this.#report(input, position, end)
       position = end
     }
     this.#rest = position === input.length ? NOTHING : input.subarray(position)
@@ -85,7 +85,7 @@ class RespWire implements BenchWire {
     this.#listener.batch()
   }
 
-  #tell(input: Buffer, from: number, end: number): void {
+  #report(input: Buffer, from: number, end: number): void {
     const tag = this.#tags[this.#answered]
     if (tag === undefined) return
     this.#answered += 1

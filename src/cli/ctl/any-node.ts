@@ -20,7 +20,7 @@ import { safeText } from './output/untrusted.ts'
 /** Longer than a node waits for the meta shard. */
 const ANSWER_MS = 8_000
 /** How long nodes are asked in turn. An election takes much less. */
-const PATIENCE_MS = 15_000
+const RETRY_TIMEOUT_MS = 15_000
 const RETRY_MS = 100
 
 /** After these a call may succeed later or elsewhere. All calls of operators can be repeated. */
@@ -35,7 +35,7 @@ const PASSING: ReadonlySet<number> = new Set([
 ])
 
 /** Whether a call that has failed with `error` may succeed later or elsewhere. */
-export function isPassing(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   const { message } = ((error as Error).cause ?? error) as Error
   if (error instanceof OperationalError && error.code === 'CONFIG') return false
   // During an election, nodes may redirect to each other.
@@ -74,12 +74,12 @@ export class AnyNode {
   }
 
   /** @throws OperationalError as `run` */
-  ask<Q, R>(method: Method<Q, R>, request: NoInfer<Q>): Promise<R> {
+  request<Q, R>(method: Method<Q, R>, request: NoInfer<Q>): Promise<R> {
     return this.run(address => call(address, method, request, ANSWER_MS))
   }
 
   /** The same for a call about a key, which its leader answers. A write needs a producer, since it may be repeated. */
-  askLeader<Q, R>(method: Method<Q, R>, request: NoInfer<Q>): Promise<R> {
+  requestLeader<Q, R>(method: Method<Q, R>, request: NoInfer<Q>): Promise<R> {
     return this.atLeader(address => call(address, method, request, ANSWER_MS))
   }
 
@@ -98,10 +98,10 @@ export class AnyNode {
    * Makes calls to one node.
    *
    * @param calls throws an Error that is no CallError to have another node asked
-   * @throws OperationalError with the refusal of a node, or if none answers for `patienceMs`
+   * @throws OperationalError with the refusal of a node, or if none answers for `timeoutMs`
    */
-  async run<R>(calls: (address: string) => Promise<R>, patienceMs = PATIENCE_MS): Promise<R> {
-    const end = performance.now() + patienceMs
+  async run<R>(calls: (address: string) => Promise<R>, timeoutMs = RETRY_TIMEOUT_MS): Promise<R> {
+    const end = performance.now() + timeoutMs
     const older = new Set<string>()
     let first: OperationalError | null = null
     for (;;) {
@@ -113,7 +113,7 @@ export class AnyNode {
         const { message } = error as Error
         if (message.startsWith('ERR '))
           throw new OperationalError('CONFIG', safeText(message.replace('ERR ', '')), error)
-        if (!isPassing(error)) throw asOperational(address, error)
+        if (!isTransient(error)) throw asOperational(address, error)
         if (codeOf(error) === STATUS.UNIMPLEMENTED) older.add(address)
         first ??= asOperational(
           address,

@@ -27,7 +27,7 @@ import { onceRunnerIsGone } from '../../system/runner.ts'
 import { type AccessFlags, accessOf } from '../access-flags.ts'
 import { AnyNode } from '../ctl/any-node.ts'
 import { asOperational, connectAs } from '../ctl/calls.ts'
-import { commonEnvironment, DOOR_NAMES, LOCAL_NODES_MAX } from './local-cluster.ts'
+import { commonEnvironment, LISTENER_NAMES, LOCAL_NODES_MAX } from './local-cluster.ts'
 import { LocalMember } from './local-member.ts'
 import { STOP_MS, say, startNodeProcess } from './node-process.ts'
 import { Readiness } from './readiness.ts'
@@ -156,7 +156,8 @@ async function createToken({ config }: LocalMember, flags: JoinFlags): Promise<s
   await connectAs(accessOf(cacert ? { cacert, ...flags } : flags), [flags.address])
   try {
     const cluster = await AnyNode.at(flags.address)
-    return (await cluster.ask(AdminServiceService.createToken, { uses: 1, ttl: undefined })).token
+    return (await cluster.request(AdminServiceService.createToken, { uses: 1, ttl: undefined }))
+      .token
   } catch (error) {
     const advice = 'SLOTCAST_PASSWORD logs in, and SLOTCAST_NODE_JOIN_TOKEN gives a token'
     throw new OperationalError(
@@ -169,7 +170,7 @@ async function createToken({ config }: LocalMember, flags: JoinFlags): Promise<s
 
 function run({ config, files, log, isMember }: Place, environment: Environment): Promise<void> {
   const { node, cluster } = config
-  const doors = DOOR_NAMES.map(
+  const doors = LISTENER_NAMES.map(
     door => `${door === 'admin' ? 'http' : door} ${formatAddress(node[door].advertise)}`,
   )
   const readiness = new Readiness([node.name], say, () => {
@@ -183,7 +184,7 @@ function run({ config, files, log, isMember }: Place, environment: Environment):
     let isStopping = false
     const child = startNodeProcess(
       { name: node.name, flags, files, log, environment },
-      waitsFor => readiness.told(node.name, waitsFor),
+      waitsFor => readiness.onReport(node.name, waitsFor),
       ({ code, how }) => {
         readiness.end()
         const isRemoved = code === EXIT_REMOVED && readiness.wasReached

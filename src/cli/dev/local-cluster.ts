@@ -34,12 +34,12 @@ export type LocalClusterOptions = {
 
 /** Offsets of a node's ports. The port is base + offset + number of the node. */
 const PORT_OFFSETS = { resp: 0, grpc: 100, peer: 200, admin: 300 } as const
-export type DoorName = keyof typeof PORT_OFFSETS
+export type ListenerName = keyof typeof PORT_OFFSETS
 /** Offset of the second port for Redis clients. The node is a replica there, or without slots a Sentinel. */
 const SECOND_PORT_OFFSET = 400
 /** The nodes are all on this machine, so they need no secret between them. */
 const LOOPBACK = '127.0.0.1'
-export const DOOR_NAMES = Object.keys(PORT_OFFSETS) as readonly DoorName[]
+export const LISTENER_NAMES = Object.keys(PORT_OFFSETS) as readonly ListenerName[]
 /** Further nodes would have the ports of other doors. */
 export const LOCAL_NODES_MAX = 99
 const PORT_MAX = 65_535
@@ -60,9 +60,9 @@ export type LocalNode = {
   readonly number: number
   readonly dataDir: string
   readonly log: string
-  readonly listen: Readonly<Record<DoorName, Address>>
+  readonly listen: Readonly<Record<ListenerName, Address>>
   /** `host:port` for other machines. */
-  readonly advertise: Readonly<Record<DoorName, string>>
+  readonly advertise: Readonly<Record<ListenerName, string>>
 }
 
 /** Options that differ between nodes, so they cannot come from the common environment. */
@@ -180,7 +180,7 @@ export class LocalCluster {
 
   #nodeText(node: LocalNode): string {
     const { enableDebugCommand, tls } = this.options
-    const door = (name: DoorName): object => ({
+    const door = (name: ListenerName): object => ({
       listen: formatAddress(node.listen[name]),
       advertise: node.advertise[name],
     })
@@ -206,11 +206,11 @@ export class LocalCluster {
 
 function makeNode({ dataDir, portBase, host }: LocalClusterOptions, number: number): LocalNode {
   const name = `n${number}`
-  const at = (door: DoorName, on: string): Address => ({
+  const at = (door: ListenerName, on: string): Address => ({
     host: on,
     port: portBase + PORT_OFFSETS[door] + number,
   })
-  const doors = <T>(make: (door: DoorName) => T): Readonly<Record<DoorName, T>> => ({
+  const doors = <T>(make: (door: ListenerName) => T): Readonly<Record<ListenerName, T>> => ({
     resp: make('resp'),
     grpc: make('grpc'),
     peer: make('peer'),

@@ -14,7 +14,7 @@ import { readYaml } from '../../config/yaml-source.ts'
 import { NodeDisk } from '../../storage/node-disk.ts'
 import { readBelonging } from '../../storage/roster-file.ts'
 import { commandOf, listenerOf } from '../../system/processes.ts'
-import { DOOR_NAMES } from './local-cluster.ts'
+import { LISTENER_NAMES } from './local-cluster.ts'
 import { holderOf } from './start-checks.ts'
 
 export class LocalMember {
@@ -79,7 +79,7 @@ export class LocalMember {
     document.setIn(['node', 'id'], `n${number}`)
     document.setIn(['node', 'data_dir'], escaped(resolve(dataDir)))
     document.setIn(['node', 'join'], formatAddress(node.peer.advertise))
-    for (const door of DOOR_NAMES) {
+    for (const door of LISTENER_NAMES) {
       for (const key of ['listen', 'advertise'] as const) {
         const { host, port } = node[door][key]
         document.setIn(['node', door, key], formatAddress({ host, port: port + number - node.id }))

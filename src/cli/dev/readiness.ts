@@ -1,7 +1,7 @@
 // Collects whether the nodes of a local cluster are ready, and tells the user what a slow start waits for.
 
 /** Time before the first line. Most clusters are ready sooner. */
-const PATIENCE_MS = 3000
+const FIRST_LINE_MS = 3000
 /** Time between two lines. */
 const PAUSE_MS = 2000
 
@@ -40,10 +40,10 @@ export class Readiness {
 
   begin(): void {
     this.#since = performance.now()
-    this.#timer = setTimeout(() => this.#tell(), PATIENCE_MS)
+    this.#timer = setTimeout(() => this.#printWaiting(), FIRST_LINE_MS)
   }
 
-  told(name: string, reason: string | null): void {
+  onReport(name: string, reason: string | null): void {
     this.#reasons.set(name, reason)
     if (this.#wasReached || [...this.#reasons.values()].some(each => each !== null)) return
     this.#wasReached = true
@@ -56,7 +56,7 @@ export class Readiness {
   }
 
   /** Prints the reasons, if they have changed. */
-  #tell(): void {
+  #printWaiting(): void {
     const nodes = new Map<string, string[]>()
     for (const [name, reason] of this.#reasons) {
       if (reason !== null) nodes.set(reason, [...(nodes.get(reason) ?? []), name])
@@ -64,7 +64,7 @@ export class Readiness {
     const reasons = [...nodes].map(([reason, names]) => `${names.join(', ')}: ${reason}`).join('; ')
     if (reasons !== this.#said) this.#say(`not ready after ${this.#seconds()} s: ${reasons}`)
     this.#said = reasons
-    this.#timer = setTimeout(() => this.#tell(), PAUSE_MS)
+    this.#timer = setTimeout(() => this.#printWaiting(), PAUSE_MS)
   }
 
   #seconds(): string {

@@ -24,7 +24,7 @@ import { lockDirectory } from '../../system/directory-lock.ts'
 import { describeListener, describeProcess, holdsFile } from '../../system/processes.ts'
 import type { Address } from '../../topology/slot-map.ts'
 import {
-  DOOR_NAMES,
+  LISTENER_NAMES,
   LOCAL_NODES_MAX,
   LocalCluster,
   type LocalClusterOptions,
@@ -143,7 +143,7 @@ async function checkFree(cluster: LocalCluster, environment: Environment): Promi
 
 /** Rejects when the node could not listen on one of its ports. */
 export async function checkPorts({ node, cluster }: NodeConfig): Promise<void> {
-  for (const door of DOOR_NAMES) await probe(node[door].listen)
+  for (const door of LISTENER_NAMES) await probe(node[door].listen)
   const { host, port } = node.resp.listen
   for (const offset of [cluster.replicaPortOffset, cluster.sentinelPortOffset])
     if (offset > 0) await probe({ host, port: port + offset })

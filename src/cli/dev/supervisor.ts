@@ -157,7 +157,7 @@ export class Supervisor {
       { name, flags, files, log, environment },
       waitsFor => {
         if (waitsFor === null) child.startsInVain = 0
-        this.#readiness.told(name, waitsFor)
+        this.#readiness.onReport(name, waitsFor)
       },
       end => this.#ended(child, end),
     )
@@ -176,10 +176,10 @@ export class Supervisor {
     if (code === EXIT_REMOVED) {
       say(`${child.name} was removed from the cluster; ${child.dataDir} can be deleted`)
       if (this.#isNoneLeft) this.#stop(null)
-      else this.#readiness.told(child.name, null)
+      else this.#readiness.onReport(child.name, null)
       return
     }
-    this.#readiness.told(child.name, 'not running')
+    this.#readiness.onReport(child.name, 'not running')
     const isInVain = child.startsInVain >= STARTS_IN_VAIN_MAX
     if (!this.#readiness.wasReached && (code !== null || isInVain)) {
       // Further restarts would only hide the reason.

@@ -30,7 +30,7 @@ export interface CallsHost {
   /** @param stream null: the call does not serve it any more, and its next call delivers the entries again */
   deliver(call: ConsumeCall, stream: Stream | null, entries: ConsumedEntries['entries']): void
   fail(error: Error): void
-  tell(event: ConsumeEvent): void
+  onEvent(event: ConsumeEvent): void
 }
 
 export class Calls implements ConsumeCallHost {
@@ -98,7 +98,7 @@ export class Calls implements ConsumeCallHost {
   #serve(stream: Stream): void {
     const address = this.#clusterMap.leaderOf(stream.slot)
     if (address === '') {
-      this.#heard('', this.#clusterMap.refusal())
+      this.#noteRefusal('', this.#clusterMap.refusal())
       this.#clusterMap.refresh()
       return
     }
@@ -108,7 +108,7 @@ export class Calls implements ConsumeCallHost {
     stream.renewAt = 0
     const resumed = stream.wasServed
     stream.wasServed = true
-    this.#host.tell({ type: 'served', stream: stream.name, node: address, resumed })
+    this.#host.onEvent({ type: 'served', stream: stream.name, node: address, resumed })
   }
 
   #callTo(address: string): ConsumeCall {
@@ -125,7 +125,8 @@ export class Calls implements ConsumeCallHost {
   gather(call: ConsumeCall): void {
     const now = performance.now()
     for (const stream of call.streams)
-      for (const { tag, batch } of this.#ledger.take(stream, now)) call.tell(tag, stream.key, batch)
+      for (const { tag, batch } of this.#ledger.take(stream, now))
+        call.sendBatch(tag, stream.key, batch)
     if (call.isLeaving || !this.#isReading) return
     const { credit, creditBytes } = this.#plan
     const part = call.streams.size / this.#streams.size
@@ -137,7 +138,7 @@ export class Calls implements ConsumeCallHost {
   }
 
   received(call: ConsumeCall, frame: ConsumeResponse): void {
-    if (frame.opened !== undefined) this.#heard(call.address, null)
+    if (frame.opened !== undefined) this.#noteRefusal(call.address, null)
     // An entry can follow its nack in one frame. It can only precede its ack.
     const others: ConsumeSettled[] = []
     for (const settled of frame.settled) {
@@ -158,13 +159,13 @@ export class Calls implements ConsumeCallHost {
   }
 
   broke(call: ConsumeCall, reason: Error): void {
-    this.#host.tell({ type: 'broken', node: call.address, reason: reason.message })
+    this.#host.onEvent({ type: 'broken', node: call.address, reason: reason.message })
     this.#leave(call)
     this.#leaving.delete(call)
     for (const tag of call.replies) this.#ledger.repeat(tag, 0)
     call.replies.clear()
     const refusal = refusalOf(reason)
-    this.#heard(call.address, refusal)
+    this.#noteRefusal(call.address, refusal)
     if (refusal === null) this.#clusterMap.suspect(call.address)
     this.#clusterMap.refresh()
   }
@@ -190,12 +191,12 @@ export class Calls implements ConsumeCallHost {
     refused.endReading()
     this.#lost(refused, 0)
     refused.dueAt = 0
-    this.#host.tell({ type: 'moved', stream: refused.name, from: call.address })
+    this.#host.onEvent({ type: 'moved', stream: refused.name, from: call.address })
   }
 
   /** @param refusal null: the node has let a call begin, or failed for another reason */
-  #heard(address: string, refusal: RefusedError | null): void {
-    const last = this.#refusals.heard(address, refusal)
+  #noteRefusal(address: string, refusal: RefusedError | null): void {
+    const last = this.#refusals.record(address, refusal)
     if (last === null) return
     this.#isOver = true
     this.#host.fail(last)
@@ -216,7 +217,7 @@ export class Calls implements ConsumeCallHost {
     if (stream === null) return
     if (reason?.$case === 'redirect') {
       const isNews = this.#clusterMap.redirect(reason.value.moved)
-      this.#host.tell({ type: 'moved', stream: stream.name, from: call.address })
+      this.#host.onEvent({ type: 'moved', stream: stream.name, from: call.address })
       this.#lost(stream, 0)
       if (isNews && stream.failures === 1) stream.dueAt = 0
       if (!isNews) this.#clusterMap.refresh()

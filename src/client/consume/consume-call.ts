@@ -9,7 +9,7 @@ import {
 } from '../../gen/slotcast/v1/consume.ts'
 import { GroupServiceService } from '../../gen/slotcast/v1/group_service.ts'
 import type { Credentials } from '../credentials.ts'
-import { BeatingCall } from '../session/beating-call.ts'
+import { HeartbeatCall } from '../session/heartbeat-call.ts'
 import { durationOf } from './duration.ts'
 import type { Batch } from './ledger.ts'
 import type { Stream, StreamCall } from './stream.ts'
@@ -35,7 +35,7 @@ export class ConsumeCall implements StreamCall {
   /** The node delivers no more entries. */
   isLeaving = false
   readonly #host: ConsumeCallHost
-  readonly #call: BeatingCall<ConsumeRequest, ConsumeResponse>
+  readonly #call: HeartbeatCall<ConsumeRequest, ConsumeResponse>
   #frame: ConsumeRequest
   #isDirty = true
   #isScheduled = false
@@ -49,7 +49,7 @@ export class ConsumeCall implements StreamCall {
   ) {
     this.address = address
     this.#host = host
-    this.#call = new BeatingCall(address, secrets, GroupServiceService.consume, heartbeatMs, {
+    this.#call = new HeartbeatCall(address, secrets, GroupServiceService.consume, heartbeatMs, {
       received: frame => host.received(this, frame),
       broke: reason => host.broke(this, reason),
     })
@@ -81,7 +81,7 @@ export class ConsumeCall implements StreamCall {
     this.#isDirty = true
   }
 
-  tell(tag: bigint, key: Buffer, { action, ids, failure }: Batch): void {
+  sendBatch(tag: bigint, key: Buffer, { action, ids, failure }: Batch): void {
     this.replies.add(tag)
     this.#isDirty = true
     if (action === 'ack') this.#frame.acks.push({ tag, key, ids })

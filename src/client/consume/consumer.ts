@@ -83,7 +83,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     this.#calls = new Calls(clusterMap, settings, this.#plan, streams, this.#ledger, {
       deliver: (call, stream, entries) => this.#deliver(call, stream, entries),
       fail: error => this.#fail(error),
-      tell: event => options.onEvent?.(event),
+      onEvent: event => options.onEvent?.(event),
     })
     this.#leases = new Leases(
       this.#ledger,

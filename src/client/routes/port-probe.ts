@@ -23,13 +23,13 @@ const SHOWN_MAX = 40
 /** The protocol whose port the error message suggests. */
 type Wanted = 'gRPC' | 'RESP'
 
-export type Finding = {
+export type ProbeResult = {
   readonly speaks: 'grpc' | 'resp' | 'tls' | 'other' | 'nothing'
   /** Describes what was found, for an error message. */
   readonly text: string
 }
 
-const TLS: Finding = { speaks: 'tls', text: 'this port speaks TLS' }
+const TLS: ProbeResult = { speaks: 'tls', text: 'this port speaks TLS' }
 /** Ports of nodes say this to clients without TLS. */
 const TLS_REQUIRED = 'TLS is required'
 
@@ -53,7 +53,7 @@ export async function probePort(
   address: string,
   limitMs: number,
   wanted: Wanted = 'gRPC',
-): Promise<Finding> {
+): Promise<ProbeResult> {
   const end = performance.now() + limitMs
   const found = await exchange(address, limitMs, wanted)
   if (found !== null) return found
@@ -64,12 +64,12 @@ export async function probePort(
 }
 
 /** @returns null: the server closed the connection, and may expect TLS */
-function exchange(address: string, limitMs: number, wanted: Wanted): Promise<Finding | null> {
+function exchange(address: string, limitMs: number, wanted: Wanted): Promise<ProbeResult | null> {
   return new Promise(resolve => {
     const socket = connect(placeOf(address))
     let answer = Buffer.alloc(0)
     let isConnected = false
-    const finish = (found: Finding | null): void => {
+    const finish = (found: ProbeResult | null): void => {
       clearTimeout(timer)
       socket.destroy()
       resolve(found)
@@ -101,7 +101,7 @@ function exchange(address: string, limitMs: number, wanted: Wanted): Promise<Fin
 }
 
 /** @returns null: a TLS alert */
-function judge(answer: Buffer, wanted: Wanted): Finding | null {
+function judge(answer: Buffer, wanted: Wanted): ProbeResult | null {
   const isWanted = isSettings(answer) === (wanted === 'gRPC')
   if (isWanted && answer.includes(TLS_REQUIRED)) return TLS
   if (isSettings(answer)) return { speaks: 'grpc', text: 'this port speaks gRPC' }
@@ -119,7 +119,7 @@ function isSettings(answer: Buffer): boolean {
   return answer.length >= FRAME_HEAD_BYTES && answer[0] === 0 && answer[3] === SETTINGS
 }
 
-function nothing(reason: string): Finding {
+function nothing(reason: string): ProbeResult {
   return { speaks: 'nothing', text: REASONS[reason] ?? reason }
 }
 

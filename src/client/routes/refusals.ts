@@ -19,7 +19,7 @@ export class Refusals {
    * @param refusal null: the call began, or failed for another reason
    * @returns the refusal once it has lasted for `limitMs`
    */
-  heard(address: string, refusal: RefusedError | null): RefusedError | null {
+  record(address: string, refusal: RefusedError | null): RefusedError | null {
     if (refusal === null) {
       this.#since.delete(address)
       return null

@@ -21,7 +21,7 @@ import type { SlotCache } from './slot-cache.ts'
 
 const WATCH_BASE_MS = 200
 const WATCH_CAP_MS = 5_000
-const PATIENCE_DOUBLINGS = 3
+const TIMEOUT_DOUBLINGS = 3
 /** Delay between two questions of one client. It grows with each. */
 const ASK_BASE_MS = 250
 const ASK_CAP_MS = 4_000
@@ -90,13 +90,13 @@ export class TopologyWatch {
     if (this.#isClosed || this.#isAsking || this.#askTimer !== null) return
     const now = performance.now()
     if (now - this.#askedAt > ASK_FORGET_MS) this.#asks = 0
-    const patience = this.#isPushed ? PUSHED_MS * (1 + this.#options.chance()) : 0
-    const wait = Math.max(this.#askNotBefore - now, patience)
-    if (wait <= 0) this.#ask()
+    const pushWaitMs = this.#isPushed ? PUSHED_MS * (1 + this.#options.chance()) : 0
+    const wait = Math.max(this.#askNotBefore - now, pushWaitMs)
+    if (wait <= 0) this.#requestMap()
     else
       this.#askTimer = setTimeout(() => {
         this.#askTimer = null
-        this.#ask()
+        this.#requestMap()
       }, wait)
   }
 
@@ -147,7 +147,7 @@ export class TopologyWatch {
     const first = setTimeout(
       () => lost(new Error(`${address} did not send the slot map`)),
       // A node may be overloaded, so each attempt has more time.
-      this.#options.silenceMs * 2 ** Math.min(this.#failures, PATIENCE_DOUBLINGS),
+      this.#options.silenceMs * 2 ** Math.min(this.#failures, TIMEOUT_DOUBLINGS),
     )
     this.#watched = source
     stream.on('data', ({ topology }: WatchTopologyResponse) => {
@@ -181,7 +181,7 @@ export class TopologyWatch {
     }, wait)
   }
 
-  #ask(): void {
+  #requestMap(): void {
     this.#counts.questions += 1
     this.#isAsking = true
     const client = this.#dial(this.#pick(this.address))

@@ -247,7 +247,7 @@ export class Dispatcher implements NodeHost {
     return call.isBulky ? this.#bulkyId : this.#settings.producerId
   }
 
-  heardEpoch(epoch: number): void {
+  onEpoch(epoch: number): void {
     if (epoch > this.cache.epoch) this.topology.refresh()
   }
 

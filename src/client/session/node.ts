@@ -7,15 +7,15 @@ import { type Chance, fullJitter } from '../routes/backoff.ts'
 import type { Call } from './call.ts'
 import { Connection } from './connection.ts'
 import {
-  type Patience,
   type SessionHost,
   type SessionLimits,
   SessionStream,
+  type SilenceBackoff,
 } from './session-stream.ts'
 
 /** Idle sessions that are kept for the next blocking calls. */
 const IDLE_LANES_MAX = 16
-const PATIENCE_DOUBLINGS = 3
+const TIMEOUT_DOUBLINGS = 3
 const DOWN_BASE_MS = 50
 const DOWN_CAP_MS = 2_000
 /** Gets the results of calls. */
@@ -32,7 +32,7 @@ export type NodeOptions = SessionLimits & {
   readonly chance: Chance
 }
 
-export class Node implements Patience {
+export class Node implements SilenceBackoff {
   readonly address: string
   readonly #host: NodeHost
   readonly #options: NodeOptions
@@ -65,11 +65,11 @@ export class Node implements Patience {
    * load.
    */
   get factor(): number {
-    return 2 ** Math.min(this.#failures, PATIENCE_DOUBLINGS)
+    return 2 ** Math.min(this.#failures, TIMEOUT_DOUBLINGS)
   }
 
   /** The node has answered, so it works. */
-  heard(): void {
+  onAnswer(): void {
     this.#failures = 0
   }
 

@@ -43,17 +43,17 @@ export interface SessionHost {
   redirected(call: Call, redirect: Redirect): void
   failed(call: Call, error: ErrorMessage): void
   /** The config epoch of the node's map. */
-  heardEpoch(epoch: number): void
+  onEpoch(epoch: number): void
 }
 
 export type SessionLimits = { readonly maxInFlight: number; readonly silenceMs: number }
 
 /** What a session needs to know of its node. */
-export interface Patience {
+export interface SilenceBackoff {
   /** Factor for `silenceMs`, for a node that may be overloaded. */
   readonly factor: number
   /** The node answered. */
-  heard(): void
+  onAnswer(): void
 }
 
 export class SessionStream implements AnswerListener, CallEvents<Buffer> {
@@ -61,7 +61,7 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
   readonly #limits: SessionLimits
   readonly #connection: Connection
   readonly #call: ClientDuplexStream<Buffer, Buffer>
-  readonly #patience: Patience
+  readonly #backoff: SilenceBackoff
   readonly #broke: (reason: Error) => void
   readonly #writer = new FrameWriter()
   readonly #reader = new FrameReader()
@@ -88,12 +88,12 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
     connection: Connection,
     host: SessionHost,
     limits: SessionLimits,
-    patience: Patience,
+    backoff: SilenceBackoff,
     broke: (reason: Error) => void,
   ) {
     this.#host = host
     this.#limits = limits
-    this.#patience = patience
+    this.#backoff = backoff
     this.#broke = broke
     this.#connection = connection
     this.#call = connection.open(SESSION, this)
@@ -199,10 +199,10 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
 
   received(frame: Buffer): void {
     if (this.#isOver) return
-    this.#patience.heard()
+    this.#backoff.onAnswer()
     try {
       const epoch = this.#reader.read(frame, this)
-      this.#host.heardEpoch(epoch)
+      this.#host.onEpoch(epoch)
     } catch (error) {
       this.broke(error as Error)
       return
@@ -256,7 +256,7 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
   #listen(): void {
     if (this.#isOver || (this.#inFlight === 0 && this.#isOpen)) return
     const silent = this.#silence
-    const limitMs = this.#limits.silenceMs * this.#patience.factor
+    const limitMs = this.#limits.silenceMs * this.#backoff.factor
     // The socket is full, so a PING would not be sent.
     const isAsked = this.#ping !== null || this.#isFull
     if (silent > limitMs && isAsked) {

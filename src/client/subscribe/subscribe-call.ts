@@ -9,7 +9,7 @@ import {
 } from '../../gen/slotcast/v1/pubsub.ts'
 import { PubSubServiceService } from '../../gen/slotcast/v1/pubsub_service.ts'
 import type { Credentials } from '../credentials.ts'
-import { BeatingCall } from '../session/beating-call.ts'
+import { HeartbeatCall } from '../session/heartbeat-call.ts'
 import type { ChannelKind } from './message.ts'
 
 /** About the most bytes of names in one frame. Nodes accept messages of some MiB. */
@@ -41,7 +41,7 @@ export class SubscribeCall<T extends SubscribedName> {
   readonly topics = new Set<T>()
   /** The first frame of the node has arrived. */
   isOpen = false
-  readonly #call: BeatingCall<SubscribeRequest, SubscribeResponse>
+  readonly #call: HeartbeatCall<SubscribeRequest, SubscribeResponse>
   /** By name: the number of missing answers. Only the last one counts. */
   readonly #replies = new Map<string, number>()
   #changes: SubscriptionChange[] = []
@@ -55,7 +55,7 @@ export class SubscribeCall<T extends SubscribedName> {
     secrets: Credentials,
   ) {
     this.address = address
-    this.#call = new BeatingCall(address, secrets, PubSubServiceService.subscribe, heartbeatMs, {
+    this.#call = new HeartbeatCall(address, secrets, PubSubServiceService.subscribe, heartbeatMs, {
       received: frame => {
         this.isOpen = true
         host.received(this, frame)

@@ -183,7 +183,7 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
     topic.isRemoved = true
     this.#topics.delete(topic.key)
     this.#idle.delete(topic)
-    topic.group?.stood()
+    topic.group?.settleOne()
     const { call } = topic
     if (call === null) return
     call.unsubscribe(topic)
@@ -215,7 +215,7 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
    * @param refusal null: the call began, or failed for another reason
    */
   #isRefused(address: string, refusal: RefusedError | null): boolean {
-    const last = this.#refusals.heard(address, refusal)
+    const last = this.#refusals.record(address, refusal)
     if (last !== null) this.#fail(last)
     return last !== null
   }
@@ -283,7 +283,7 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
   received(call: SubscribeCall<Topic>, frame: SubscribeResponse): void {
     if (frame.opened !== undefined) {
       this.#nodeBackoff.clear(call.address)
-      this.#refusals.heard(call.address, null)
+      this.#refusals.record(call.address, null)
     }
     for (const { event } of frame.events) {
       if (this.#isClosed) return
@@ -367,7 +367,7 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
       ...{ node: call.address, again: lostBy !== null },
     })
     if (lostBy !== null) this.#gap(topic, lostBy, null)
-    topic.group?.stood()
+    topic.group?.settleOne()
     topic.group = null
   }
 

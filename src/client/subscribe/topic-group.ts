@@ -18,7 +18,7 @@ export class TopicGroup {
   }
 
   /** One of them is subscribed to, or was removed. */
-  stood(): void {
+  settleOne(): void {
     this.#open -= 1
     if (this.#open === 0) this.#resolve()
   }

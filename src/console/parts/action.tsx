@@ -8,7 +8,7 @@ import { short } from '../text/bytes.ts'
 import { failureOf } from '../text/failure.ts'
 import { closeDialog, openDialog } from './dialog.tsx'
 import { Answers, Field } from './field.tsx'
-import { tell } from './notice.tsx'
+import { showNotice } from './notice.tsx'
 
 export type Action = {
   readonly title: string
@@ -43,7 +43,7 @@ type ButtonProps = {
   children: ComponentChildren
 }
 
-export function ask(action: Action): void {
+export function openAction(action: Action): void {
   openDialog(action.title, <ActionForm action={action} />)
 }
 
@@ -54,7 +54,7 @@ export function ActionButton({ may, action, look, isDisabled = false, children }
       type="button"
       class={look}
       disabled={isDisabled}
-      onClick={() => ask(action())}
+      onClick={() => openAction(action())}
       data-changes
     >
       {children}…
@@ -78,11 +78,11 @@ function ActionForm({ action }: { action: Action }) {
       if (result !== null) {
         // The user may have opened another dialog meanwhile.
         if (form.isConnected) closeDialog()
-        tell(result)
+        showNotice(result)
       }
     } catch (error) {
       if (form.isConnected) setFailure(failureOf(error, true))
-      else tell(failureOf(error, true))
+      else showNotice(failureOf(error, true))
     }
     setBusy(false)
     refreshAll()

@@ -7,7 +7,7 @@ const SHOWN_MS = 10_000
 const notice = new Store('')
 let timer = 0
 
-export function tell(text: string): void {
+export function showNotice(text: string): void {
   notice.set(text)
   clearTimeout(timer)
   timer = setTimeout(() => notice.set(''), SHOWN_MS)

@@ -54,7 +54,7 @@ async function follow(signal: AbortSignal): Promise<void> {
 async function poll(signal: AbortSignal): Promise<boolean> {
   try {
     const limited = { signal: AbortSignal.any([signal, AbortSignal.timeout(SILENCE_MS)]) }
-    hear(await call('getOverview', {}, limited))
+    onOverview(await call('getOverview', {}, limited))
     // Only a user who may see the map has been sent one.
     if (!mayStream.value && topology.value !== null)
       topology.set(await call('getTopology', {}, limited))
@@ -71,14 +71,14 @@ async function poll(signal: AbortSignal): Promise<boolean> {
 async function listen(signal: AbortSignal): Promise<void> {
   const pieces = piecesOf(addressOf('watchCluster', {}), signal, SILENCE_MS)
   for await (const event of eventsIn<Events<'watchCluster'>>(pieces)) {
-    if (event.name === 'overview') hear(event.data)
+    if (event.name === 'overview') onOverview(event.data)
     if (event.name !== 'topology') continue
     if (topology.value !== null) refreshAll()
     topology.set(event.data)
   }
 }
 
-function hear(data: Overview): void {
+function onOverview(data: Overview): void {
   heardAt = Date.now()
   overview.set({ data, error: null })
   if (lostAt.value !== null) refreshAll()

@@ -27,7 +27,7 @@ function release(): void {
   mayStream.set(false)
 }
 
-function look(): void {
+function updateVisibility(): void {
   isVisible.set(document.visibilityState === 'visible')
   if (isVisible.value) claim()
   else release()
@@ -37,7 +37,7 @@ channel.onmessage = ({ data }: MessageEvent<Message>) => {
   if (data === null) claim()
   else if (data > claimedAt) mayStream.set(false)
 }
-document.addEventListener('visibilitychange', look)
+document.addEventListener('visibilitychange', updateVisibility)
 addEventListener('focus', claim)
 addEventListener('pagehide', release)
-look()
+updateVisibility()

@@ -54,7 +54,7 @@ export class Balancer {
   }
 
   /** Runs at the end of every turn, because a peer may restart within a second. A timer would wake an idle node. */
-  look(): void {
+  reconcile(): void {
     for (const peer of this.#upSince.keys()) if (!this.#ports.isUp(peer)) this.#upSince.delete(peer)
     const now = this.#ports.clock.monotonic()
     if (this.#stopped || now < this.#dueAt) return

@@ -46,7 +46,7 @@ export type HandoverPorts = {
   readonly stays: (shard: ShardId, peer: NodeId) => boolean
   readonly conditions: Pick<Conditions, 'own' | 'ownRank' | 'rankOf'>
   /** After this time an attempt has failed, and another successor is tried. */
-  readonly patience: Ms
+  readonly transferTimeoutMs: Ms
 }
 
 /** Each failed attempt doubles the pause, up to `patience` times this, because a shard refuses writes meanwhile. */
@@ -71,8 +71,8 @@ export class Handover {
   }
 
   /** If this node is not fit, hands over the shards that fitter nodes can lead. Runs every turn. */
-  look(): void {
-    const { conditions, replicas, clock, logger, patience, stays } = this.#ports
+  reconcile(): void {
+    const { conditions, replicas, clock, logger, transferTimeoutMs: patience, stays } = this.#ports
     if (conditions.own === 'fit') {
       if (this.#tried.size > 0) this.#tried.clear()
       return
@@ -133,11 +133,11 @@ export class Handover {
    * @param done called when all is handed over and nothing is open, at the latest after STOP_MS
    */
   stop(isBusy: () => boolean, done: () => void): void {
-    const { clock, replicas, patience } = this.#ports
+    const { clock, replicas, transferTimeoutMs: patience } = this.#ports
     const since = clock.monotonic()
     const led = [...replicas()].filter(({ isLeader }) => isLeader)
     const look = (): void => {
-      this.all()
+      this.handOverAll()
       const waited = clock.monotonic() - since
       // Blocked commands and subscribers can be redirected only once the next leader is known.
       const isElecting = waited < patience && led.some(({ leader }) => leader === NO_NODE)
@@ -149,7 +149,7 @@ export class Handover {
   }
 
   /** Hands over every shard that another node can lead. Idempotent. */
-  all(): void {
+  handOverAll(): void {
     for (const replica of this.#ports.replicas()) {
       if (!replica.isLeader) continue
       // A second successor would compete with the first one.

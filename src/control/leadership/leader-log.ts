@@ -66,10 +66,10 @@ export class LeaderLog {
       return
     }
     this.#last.set(shard, { leader, term, loss: null })
-    if (leader === this.#ports.self && last?.term !== term) this.#tell(shard, term, last)
+    if (leader === this.#ports.self && last?.term !== term) this.#logChange(shard, term, last)
   }
 
-  #tell(shard: ShardId, term: Term, last: Last | undefined): void {
+  #logChange(shard: ShardId, term: Term, last: Last | undefined): void {
     const { clock, logger, self } = this.#ports
     const takeover = this.#ports.takeover(shard)
     if (takeover === undefined) return

@@ -4,9 +4,9 @@
 
 import type { SlotExport } from '../../base/slot-ownership.ts'
 import type { Ms, NodeId } from '../../base/types.ts'
+import type { CopyThrottle } from './copy-throttle.ts'
 import { isDecided } from './judge.ts'
 import type { MoveMessage } from './message.ts'
-import type { Pace } from './pace.ts'
 import type { MoveContext, MovingShard } from './ports.ts'
 
 type Fill = { readonly number: number; readonly bytes: Buffer; readonly at: Ms }
@@ -24,7 +24,7 @@ export class Donor {
   readonly id: { readonly move: number; readonly attempt: number }
   readonly #context: MoveContext
   readonly #shard: MovingShard
-  readonly #pace: Pace
+  readonly #throttle: CopyThrottle
   readonly #target: NodeId
   /** Null until the map has the move and the replica owns its slots. */
   #export: SlotExport | null = null
@@ -39,14 +39,14 @@ export class Donor {
   constructor(
     context: MoveContext,
     shard: MovingShard,
-    pace: Pace,
+    throttle: CopyThrottle,
     target: NodeId,
     { move, attempt }: MoveMessage,
   ) {
     this.id = { move, attempt }
     this.#context = context
     this.#shard = shard
-    this.#pace = pace
+    this.#throttle = throttle
     this.#target = target
   }
 
@@ -56,7 +56,7 @@ export class Donor {
     this.#owesStatus = true
     if (received > this.#sent) this.#failure = 'the donor has lost its copy'
     const last = this.#open.findLast(({ number }) => number <= applied)
-    if (last !== undefined && this.#yields) this.#pace.rest(now - last.at, now)
+    if (last !== undefined && this.#yields) this.#throttle.rest(now - last.at, now)
     this.#open = this.#open.filter(({ number }) => number > applied)
     if (again === 1) for (const fill of this.#open) if (fill.number > received) this.#send(fill)
   }
@@ -68,7 +68,7 @@ export class Donor {
     return !isHosted || isDecided(map(), this.id.move) || now - this.#pulledAt > SILENCE_MS
   }
 
-  look(now: Ms): void {
+  reconcile(now: Ms): void {
     if (this.#export === null && this.#failure === null) this.#begin()
     const copy = this.#export
     this.#failure ??= copy?.failure ?? null
@@ -92,7 +92,7 @@ export class Donor {
     const { machine, replica } = this.#shard
     const move = this.#context.map().moves.get(this.id.move)
     // The export would apply the rest of the entry at once, which may be a long script.
-    if (move?.from !== replica.shard || replica.isAmid) return
+    if (move?.from !== replica.shard || replica.isApplying) return
     if (machine.ownership.lastMove >= move.id)
       this.#failure = 'the source was fenced for an earlier attempt'
     else if (!replica.isLeader) this.#failure = 'the leader of the source changed'
@@ -102,10 +102,10 @@ export class Donor {
   #sendMore(copy: SlotExport, now: Ms): void {
     while (!copy.isDone && this.#hasRoom(copy)) {
       const { isCopied } = copy
-      if (!isCopied && !this.#pace.allows(now)) return
+      if (!isCopied && !this.#throttle.allows(now)) return
       const bytes = copy.next()
       if (bytes === null) return
-      if (!isCopied) this.#pace.sent(bytes.length, now)
+      if (!isCopied) this.#throttle.sent(bytes.length, now)
       this.#sent += 1
       this.#owesStatus = true
       const fill = { number: this.#sent, bytes, at: now }
@@ -124,7 +124,7 @@ export class Donor {
   /** Whether it sends one fill at a time and rests after each, so that clients keep their throughput. */
   get #yields(): boolean {
     const copy = this.#export
-    return copy !== null && !copy.isCopied && copy.backlog < URGENT_BYTES && this.#pace.isBusy
+    return copy !== null && !copy.isCopied && copy.backlog < URGENT_BYTES && this.#throttle.isBusy
   }
 
   #send({ number, bytes }: Fill): void {

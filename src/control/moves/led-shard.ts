@@ -6,9 +6,9 @@ import type { Move, SlotMap } from '../../topology/slot-map.ts'
 import { judge } from './judge.ts'
 import type { MoveMessage } from './message.ts'
 import type { MoveContext, MovingShard } from './ports.ts'
-import { Source } from './source.ts'
-import { hasApplied, Steps } from './steps.ts'
-import { Target } from './target.ts'
+import { MoveSource } from './source.ts'
+import { hasApplied, StepProposer } from './step-proposer.ts'
+import { MoveTarget } from './target.ts'
 
 export class LedShard {
   readonly #context: MoveContext
@@ -16,16 +16,16 @@ export class LedShard {
   readonly #term: Term
   /** The end of the log when the term began. */
   readonly #inherited: Index
-  readonly #steps: Steps
-  #source: Source | null = null
-  #target: Target | null = null
+  readonly #steps: StepProposer
+  #source: MoveSource | null = null
+  #target: MoveTarget | null = null
 
   constructor(context: MoveContext, shard: MovingShard) {
     this.#context = context
     this.#shard = shard
     this.#term = shard.replica.term
     this.#inherited = shard.replica.raft.lastIndex
-    this.#steps = new Steps(context.clock, shard)
+    this.#steps = new StepProposer(context.clock, shard)
   }
 
   get isOver(): boolean {
@@ -43,10 +43,10 @@ export class LedShard {
   receive(from: NodeId, message: MoveMessage): void {
     if (this.#target?.move.id === message.move) this.#target.receive(from, message)
     else if (this.#source?.move.id === message.move && message.kind === 'fence')
-      this.#source.askedToFence(message.patienceMs)
+      this.#source.onFenceRequest(message.patienceMs)
   }
 
-  look(map: SlotMap, now: Ms): void {
+  reconcile(map: SlotMap, now: Ms): void {
     const { shard } = this.#shard.replica
     const { ownership } = this.#shard.machine
     const move = [...map.moves.values()].find(({ from, to }) => from === shard || to === shard)
@@ -54,8 +54,8 @@ export class LedShard {
     if (step !== null && !(step.kind === 'drop' && this.#isTakenHereSoon(move)))
       this.#steps.propose(step)
     this.#follow(move?.state === 'copying' ? move : null, now)
-    this.#source?.look(now)
-    this.#target?.look(now)
+    this.#source?.reconcile(now)
+    this.#target?.reconcile(now)
     if (move !== undefined && move.state !== 'copying' && !move.done.includes(shard) && this.isIdle)
       this.#context.ask({ kind: 'DONE', move: move.id, shard })
   }
@@ -74,8 +74,8 @@ export class LedShard {
     }
     if (move === null) return
     if (move.to === shard.replica.shard)
-      this.#target ??= new Target(this.#context, shard, this.#steps, move)
-    else this.#source ??= new Source(this.#context, shard, this.#steps, move, this.#inherited)
+      this.#target ??= new MoveTarget(this.#context, shard, this.#steps, move)
+    else this.#source ??= new MoveSource(this.#context, shard, this.#steps, move, this.#inherited)
   }
 
   /** If this node leads the target too, the source drops last. Its waiters then go on at the target. */

@@ -12,7 +12,7 @@ const NUMBERS = {
   status: ['sent', 'backlog'],
   /** Donor to target: the attempt cannot go on. `bytes` are the reason. */
   failed: [],
-  /** Target to the source's leader. The target gives up after `patienceMs`. */
+  /** Target to the source's leader. The target gives up after `timeoutMs`. */
   fence: ['shard', 'patienceMs'],
   /** Target to all nodes. */
   progress: ['copied', 'perSecond'],

@@ -7,10 +7,10 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import { ELASTIC_LEVEL } from '../../base/level.ts'
 import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { SlotMap } from '../../topology/slot-map.ts'
+import { CopyThrottle } from './copy-throttle.ts'
 import { Donor } from './donor.ts'
 import { LedShard } from './led-shard.ts'
 import { decodeMessage, encodeMessage, type MoveMessage } from './message.ts'
-import { Pace } from './pace.ts'
 import type { MoveContext, MovePorts } from './ports.ts'
 
 export type MoveProgress = {
@@ -25,7 +25,7 @@ const TICK_MS: Ms = 25
 
 export class Moves {
   readonly #context: MoveContext
-  readonly #pace: Pace
+  readonly #throttle: CopyThrottle
   readonly #led = new Map<ShardId, LedShard>()
   /** By source. */
   readonly #donors = new Map<ShardId, Donor>()
@@ -41,7 +41,7 @@ export class Moves {
   #isTimed = false
 
   constructor(ports: MovePorts) {
-    this.#pace = new Pace(ports)
+    this.#throttle = new CopyThrottle(ports)
     this.#context = {
       ...ports,
       send: (to, message) => this.#send(to, message),
@@ -68,21 +68,21 @@ export class Moves {
     this.#idleWith = null
   }
 
-  look(): void {
+  reconcile(): void {
     const map = this.#context.map()
     if (map === this.#idleWith || map.level < ELASTIC_LEVEL) return
     const now = this.#context.clock.monotonic()
     this.#followLeaders(now)
     do {
       for (const { from, message } of this.#inbox.splice(0)) this.#deliver(from, message)
-      this.#lookAtDonors(now)
-      for (const led of this.#led.values()) led.look(map, now)
+      this.#reconcileDonors(now)
+      for (const led of this.#led.values()) led.reconcile(map, now)
     } while (this.#inbox.length > 0)
     for (const [peer, messages] of this.#outbox) this.#context.transmit(peer, messages)
     this.#outbox.clear()
     for (const move of this.#progress.keys()) if (!map.moves.has(move)) this.#progress.delete(move)
     this.#idleWith = this.#isIdle(map) ? map : null
-    if (this.#idleWith === null) this.#lookLater()
+    if (this.#idleWith === null) this.#scheduleTick()
   }
 
   #isIdle(map: SlotMap): boolean {
@@ -102,12 +102,12 @@ export class Moves {
         this.#led.set(id, new LedShard(this.#context, shard))
   }
 
-  #lookAtDonors(now: Ms): void {
+  #reconcileDonors(now: Ms): void {
     for (const [id, donor] of this.#donors) {
       if (donor.isOver(now)) {
         donor.close()
         this.#donors.delete(id)
-      } else donor.look(now)
+      } else donor.reconcile(now)
     }
   }
 
@@ -135,7 +135,7 @@ export class Moves {
       if (order <= 0) return order === 0 ? known : null
       known.close()
     }
-    const donor = new Donor(this.#context, shard, this.#pace, from, pull)
+    const donor = new Donor(this.#context, shard, this.#throttle, from, pull)
     this.#donors.set(pull.shard, donor)
     return donor
   }
@@ -156,7 +156,7 @@ export class Moves {
     askMeta(command, () => clock.after(TICK_MS, () => this.#asked.delete(key)))
   }
 
-  #lookLater(): void {
+  #scheduleTick(): void {
     if (this.#isTimed) return
     this.#isTimed = true
     this.#context.clock.after(TICK_MS, () => {

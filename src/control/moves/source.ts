@@ -6,29 +6,29 @@ import type { Index, Ms } from '../../base/types.ts'
 import { OK } from '../../machine/replies/reply.ts'
 import type { Move } from '../../topology/slot-map.ts'
 import type { MoveContext, MovingShard } from './ports.ts'
-import { hasApplied, requesterOf, type Steps } from './steps.ts'
+import { hasApplied, requesterOf, type StepProposer } from './step-proposer.ts'
 
 /** How long a fence may stand if no target has said otherwise. */
-const PATIENCE_MS: Ms = 1_000
+const FENCE_TIMEOUT_MS: Ms = 1_000
 
-export class Source {
+export class MoveSource {
   readonly move: Move
   readonly #context: MoveContext
   readonly #shard: MovingShard
-  readonly #steps: Steps
+  readonly #steps: StepProposer
   /** The last entry that an earlier leader may have proposed. It may be the fence. */
   readonly #inherited: Index
   /** `closed`: the slots are opened once the log is applied up to there. A fence then holds commands by itself. */
   #state: 'closed' | 'open' | 'draining' | 'drained' | 'fencing' = 'closed'
   #isAsked = false
-  #patience: Ms = PATIENCE_MS
+  #fenceTimeoutMs: Ms = FENCE_TIMEOUT_MS
   /** When this leader closed the slots for the fence, or found it. Monotonic; null: it has not. */
   #pausedAt: Ms | null = null
 
   constructor(
     context: MoveContext,
     shard: MovingShard,
-    steps: Steps,
+    steps: StepProposer,
     move: Move,
     inherited: Index,
   ) {
@@ -46,12 +46,12 @@ export class Source {
   }
 
   /** The target asks for the fence, and gives up after `patience`. */
-  askedToFence(patience: Ms): void {
+  onFenceRequest(targetTimeoutMs: Ms): void {
     this.#isAsked = true
-    this.#patience = Math.max(PATIENCE_MS, 2 * patience)
+    this.#fenceTimeoutMs = Math.max(FENCE_TIMEOUT_MS, 2 * targetTimeoutMs)
   }
 
-  look(now: Ms): void {
+  reconcile(now: Ms): void {
     const { id: move, ranges } = this.move
     const { replica, machine } = this.#shard
     const { fence, lastMove } = machine.ownership
@@ -66,7 +66,7 @@ export class Source {
     }
     if (fence?.move !== move) return
     this.#pausedAt ??= now
-    if (now - this.#pausedAt > this.#patience)
+    if (now - this.#pausedAt > this.#fenceTimeoutMs)
       this.#context.ask({ kind: 'ABORT', move, reason: 'the slots were fenced for too long' })
   }
 
@@ -91,7 +91,7 @@ export class Source {
     const requester = requesterOf(isOk => {
       this.#state = isOk ? 'drained' : 'closed'
     })
-    if (requests.read(requester, 0, { run: () => OK }, true) === null) requests.hurry()
+    if (requests.read(requester, 0, { run: () => OK }, true) === null) requests.sealNow()
     else {
       this.#isAsked = false
       this.#open()

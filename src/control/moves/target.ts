@@ -2,22 +2,22 @@
 
 import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
 import type { Move } from '../../topology/slot-map.ts'
-import { Attempt } from './attempt.ts'
+import { CopyAttempt } from './copy-attempt.ts'
 import type { MoveMessage } from './message.ts'
 import type { MoveContext, MovingShard } from './ports.ts'
-import type { Steps } from './steps.ts'
+import type { StepProposer } from './step-proposer.ts'
 
 const ATTEMPTS_MAX = 3
 
-export class Target {
+export class MoveTarget {
   readonly move: Move
   readonly #context: MoveContext
   readonly #shard: MovingShard
-  readonly #steps: Steps
+  readonly #steps: StepProposer
   /** Null: this leader has none. It never continues the attempt of another. */
-  #attempt: Attempt | null = null
+  #attempt: CopyAttempt | null = null
 
-  constructor(context: MoveContext, shard: MovingShard, steps: Steps, move: Move) {
+  constructor(context: MoveContext, shard: MovingShard, steps: StepProposer, move: Move) {
     this.move = move
     this.#context = context
     this.#shard = shard
@@ -28,7 +28,7 @@ export class Target {
     this.#attempt?.receive(from, message)
   }
 
-  look(now: Ms): void {
+  reconcile(now: Ms): void {
     const { id: move } = this.move
     const { importing } = this.#shard.machine.ownership
     if (importing !== null && importing.move !== move) return
@@ -37,7 +37,7 @@ export class Target {
       return
     }
     const attempt = this.#attempt
-    attempt?.look(now)
+    attempt?.reconcile(now)
     if (attempt?.failure === null) return
     const made = importing?.attempt ?? 0
     const reason = attempt?.failure ?? 'the leader of the target changed'
@@ -54,7 +54,7 @@ export class Target {
       if (!isTaken) return
       if (number > 1)
         context.logger.warn({ move, attempt: number, reason }, 'slots are copied again')
-      this.#attempt = new Attempt(context, this.#shard, this.move, number, now)
+      this.#attempt = new CopyAttempt(context, this.#shard, this.move, number, now)
     })
   }
 }

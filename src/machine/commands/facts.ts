@@ -4,9 +4,9 @@ import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import { SCRIPTING_LEVEL } from '../../base/level.ts'
 import type {
-  CommandFacts,
   CommandFlag,
   CommandFunctions,
+  CommandInfo,
   CommandSpec,
   KeySpec,
 } from '../command.ts'
@@ -43,7 +43,7 @@ export function keysFrom(index: number, ...flags: readonly string[]): readonly K
 }
 
 /** @param text the lines of one command */
-function readFacts(group: CommandFacts['group'], text: string): CommandFacts {
+function readFacts(group: CommandInfo['group'], text: string): CommandInfo {
   const [head = '', summary = '', complexity = 'O(1)'] = text.split('\n  ')
   const [own = '', ...more] = head.split(', ')
   const [name = '', arity, since = '', ...flags] = own.split(' ')
@@ -63,13 +63,13 @@ function readFacts(group: CommandFacts['group'], text: string): CommandFacts {
  * @returns the facts by full name, such as `xgroup|create`
  */
 export function readTable(
-  table: Readonly<Partial<Record<CommandFacts['group'], string>>>,
-): ReadonlyMap<string, CommandFacts> {
+  table: Readonly<Partial<Record<CommandInfo['group'], string>>>,
+): ReadonlyMap<string, CommandInfo> {
   const facts = Object.entries(table).flatMap(([group, text]) =>
     text
       .trim()
       .split(/\n(?! )/)
-      .map(lines => readFacts(group as CommandFacts['group'], lines)),
+      .map(lines => readFacts(group as CommandInfo['group'], lines)),
   )
   return new Map(facts.map(one => [one.name, one]))
 }

@@ -23,7 +23,7 @@ import { ENTRY_BYTES } from '../replies/reply-room.ts'
 import type { FieldArgs } from '../string/commands/bit-fields.ts'
 import { LCS_CELLS_MAX } from '../string/commands/lcs.ts'
 import { bytesBefore } from '../string/commands/string-parts.ts'
-import { DIGITS_MAX, hasVastNumber, isVastNumber } from './vast-numbers.ts'
+import { DIGITS_MAX, hasHugeNumber, isHugeNumber } from './huge-numbers.ts'
 import { type Amount, COMBINING, type Combination, combinationOf, STORES } from './zset-work.ts'
 
 // Approximate microseconds on one core of a cloud machine.
@@ -268,7 +268,7 @@ export function estimateOf(spec: CommandSpec): Estimate | null {
   return (state, argv, args) => {
     const hash = state.inspect(argv.key(1))
     if (hash?.type !== 'hash') return search?.(state, argv, args) ?? 0
-    const isVast = name === 'hincrbyfloat' && isVastNumber(counterText(hash, argv))
+    const isVast = name === 'hincrbyfloat' && isHugeNumber(counterText(hash, argv))
     return hash.packedBytes * PACKED_BYTE + (isVast ? VAST : (search?.(state, argv, args) ?? 0))
   }
 }
@@ -282,7 +282,7 @@ function searchOf(spec: CommandSpec): Estimate | null {
     if (option !== undefined && !hasOption(argv, option)) return 0
     let size = 0
     let bytes = 0
-    let isVast = isFloat && hasVastNumber(argv)
+    let isVast = isFloat && hasHugeNumber(argv)
     for (const word of keysOf(spec, argv)) {
       const value = state.inspect(argv.key(word))
       size += sizeOf(value)
@@ -420,7 +420,7 @@ export class WorkEstimate {
     for (const database of this.#state.databases) {
       const value = database.peek(key)
       known.isVast ||=
-        value?.type === 'string' && (value.length > DIGITS_MAX || isVastNumber(value.latin1()))
+        value?.type === 'string' && (value.length > DIGITS_MAX || isHugeNumber(value.latin1()))
       known.isHash ||= value?.type === 'hash'
       known.hasSettings ||= value?.type === 'stream' && !value.isPlain
       known.size = Math.max(known.size, sizeOf(value))
@@ -433,7 +433,7 @@ export class WorkEstimate {
   #hasVastField(argv: Argv): boolean {
     return this.#state.databases.some(database => {
       const value = database.peek(argv.latin1(1))
-      return value?.type === 'hash' && isVastNumber(counterText(value, argv))
+      return value?.type === 'hash' && isHugeNumber(counterText(value, argv))
     })
   }
 
@@ -450,7 +450,7 @@ export class WorkEstimate {
       (spec.name === 'hincrbyfloat' && this.#hasVastField(argv)) ||
       (keys.length > 1 && keys.some(each => each.isHash)) ||
       ((spec.group === 'string' || spec.group === 'hash' || keys.length > 1) &&
-        (keys.some(each => each.isVast) || hasVastNumber(argv)))
+        (keys.some(each => each.isVast) || hasHugeNumber(argv)))
     const work = isSearching(spec, argv) ? WORK[spec.name] : undefined
     if (work !== undefined) {
       const args = spec.parse?.(argv)

@@ -10,7 +10,7 @@
 // because random choices depend on positions.
 
 import { Page } from './member-page.ts'
-import { type Cut, cutOf, type Parts } from './part.ts'
+import { type Cut, cutOf, type SnapshotParts } from './part.ts'
 
 /** The hash key of a table, and one byte of its owner: for a set, the encoding. */
 export type TableFacts = { readonly key0: number; readonly key1: number; readonly tag: number }
@@ -22,7 +22,7 @@ function* itemsOf(pages: readonly Page[]): Generator<Page | Buffer> {
   }
 }
 
-function* partsOf({ key0, key1, tag }: TableFacts, pages: readonly Page[]): Parts {
+function* partsOf({ key0, key1, tag }: TableFacts, pages: readonly Page[]): SnapshotParts {
   const items = itemsOf(pages)
   let next = items.next()
   for (let isFirst = true; next.done !== true; isFirst = false) {

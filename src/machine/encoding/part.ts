@@ -27,14 +27,14 @@ export interface Cut {
  * Writes the parts of a cut. Each begins with a `yield`, which returns where it goes and its size. What is before the
  * first one runs at once, so it sees the state as of the cut.
  */
-export type Parts = Generator<
+export type SnapshotParts = Generator<
   undefined,
   void,
   { readonly writer: Writer; readonly bytesMax: number }
 >
 
 /** The cut whose parts `parts` writes. */
-export function cutOf(parts: Parts): Cut {
+export function cutOf(parts: SnapshotParts): Cut {
   parts.next()
   return { write: (writer, bytesMax) => parts.next({ writer, bytesMax }).done === true }
 }
@@ -73,7 +73,7 @@ export function* partsOfItems<T>(
   items: readonly T[],
   head: (writer: Writer) => void,
   write: (writer: Writer, item: T) => void,
-): Parts {
+): SnapshotParts {
   let next = 0
   do {
     const { writer, bytesMax } = yield

@@ -6,7 +6,7 @@
 import type { Reader, Writer } from '../../base/bytes.ts'
 import { type FixedRows, halfAt, ID_WORDS } from '../stream/rows.ts'
 import type { StreamId } from '../stream/stream-id.ts'
-import { type Parts, writeItems } from './part.ts'
+import { type SnapshotParts, writeItems } from './part.ts'
 
 const WORD_MAX = 0xffff_ffff
 
@@ -24,7 +24,7 @@ export function* partsOfList<T>(
   tag: number,
   items: readonly T[],
   write: (writer: Writer, item: T) => void,
-): Parts {
+): SnapshotParts {
   for (let next = 0; next < items.length; ) {
     const { writer, bytesMax } = yield
     const end = writer.length + bytesMax
@@ -42,7 +42,7 @@ export function readList(reader: Reader, read: () => string | null): string | nu
 }
 
 /** The parts do not depend on the chunks, which differ between replicas. */
-export function* partsOfRows(tag: number, { chunks, width, size }: FixedRows): Parts {
+export function* partsOfRows(tag: number, { chunks, width, size }: FixedRows): SnapshotParts {
   let chunk = 0
   let row = 0
   for (let left = size; left > 0; ) {

@@ -26,12 +26,12 @@ const HEAD_BYTES = 2
 const ADDED_BYTES_MAX = 4
 
 /** The two texts of a hash that others refer to. */
-export type Sample = { readonly fields: string; readonly values: string }
+export type HashSample = { readonly fields: string; readonly values: string }
 
 /** A hash as it is kept: its two texts, or a sample and its differences. */
-type Kept = { readonly fields: string | Sample; readonly values: string }
+type Kept = { readonly fields: string | HashSample; readonly values: string }
 
-type Kind = { readonly fields: string; count: number; sample: Sample | null }
+type Kind = { readonly fields: string; count: number; sample: HashSample | null }
 
 const kinds = new Map<string, Kind>()
 
@@ -47,23 +47,23 @@ function unpack(target: Buffer, text: string): number {
 }
 
 /** The sample whose values are in `sampled`. */
-let unpacked: Sample | null = null
+let unpacked: HashSample | null = null
 
-function unpackSample(sample: Sample): void {
+function unpackSample(sample: HashSample): void {
   if (sample !== unpacked) unpack(sampled, sample.values)
   unpacked = sample
 }
 
 /** The hash that was last taken apart or put together. A script uses the same one in many commands. */
-const last = { sample: null as Sample | null, differences: '', values: '' }
+const last = { sample: null as HashSample | null, differences: '', values: '' }
 
-function noteLast(sample: Sample, differences: string, values: string): void {
+function noteLast(sample: HashSample, differences: string, values: string): void {
   last.sample = sample
   last.differences = differences
   last.values = values
 }
 
-function differencesOf(sample: Sample, values: string): string {
+function differencesOf(sample: HashSample, values: string): string {
   unpackSample(sample)
   const used = unpack(plain, values)
   let end = differing.writeUInt16LE(used, 0)
@@ -96,14 +96,14 @@ function differencesOf(sample: Sample, values: string): string {
 }
 
 /** The text of values of a hash that is kept as `fields` and `values`. */
-export function valuesOf(fields: string | Sample, values: string): string {
+export function valuesOf(fields: string | HashSample, values: string): string {
   if (typeof fields === 'string') return values
   if (fields !== last.sample || values !== last.differences)
     noteLast(fields, values, restored(fields, values))
   return last.values
 }
 
-function restored(sample: Sample, differences: string): string {
+function restored(sample: HashSample, differences: string): string {
   unpackSample(sample)
   const used = unpack(differing, differences)
   let end = 0
@@ -131,18 +131,18 @@ function restored(sample: Sample, differences: string): string {
 }
 
 /** The length of `valuesOf`. */
-export function valuesLength(fields: string | Sample, values: string): number {
+export function valuesLength(fields: string | HashSample, values: string): number {
   return typeof fields === 'string'
     ? values.length
     : values.charCodeAt(0) | (values.charCodeAt(1) << 8)
 }
 
-export function fieldsOf(fields: string | Sample): string {
+export function fieldsOf(fields: string | HashSample): string {
   return typeof fields === 'string' ? fields : fields.fields
 }
 
 /** The same as `fields`, if other hashes probably refer to it too, or null. */
-export function sharedFields(fields: string | Sample): string | Sample | null {
+export function sharedFields(fields: string | HashSample): string | HashSample | null {
   if (typeof fields !== 'string') return fields
   const kind = kinds.get(fields)
   return kind !== undefined && kind.count > 1 ? kind.fields : null

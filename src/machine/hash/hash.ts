@@ -12,7 +12,7 @@ import { MemberTableBuilder } from '../encoding/member-table-builder.ts'
 import { type Builder, type Cut, flawAtEnd } from '../encoding/part.ts'
 import type { Value } from '../keys/value.ts'
 import type { Prng } from '../prng.ts'
-import { fieldsOf, keep, type Sample, valuesLength, valuesOf } from './alike-hashes.ts'
+import { fieldsOf, type HashSample, keep, valuesLength, valuesOf } from './alike-hashes.ts'
 import { arePacked, countOf, isListpack, LISTPACK_MAX, NO_FIELDS, packed } from './packed-fields.ts'
 
 const PACKED = 0
@@ -23,7 +23,7 @@ const HASH_BYTES = 72
 const SEARCHES_MAX = 256
 
 /** Lookups of fields. After a hit, `found` (member-page.ts) is the value. */
-export type Fields = Pick<MemberTable, 'get'>
+export type FieldLookup = Pick<MemberTable, 'get'>
 
 /** The unpacked fields as a table with a new hash key. */
 function tableOfPacked(prng: Prng): MemberTable {
@@ -52,10 +52,10 @@ function put(
 /** A visitor must not use another hash, because only one is unpacked at a time. */
 export class Hash implements Value {
   /** Not used with a table. */
-  #fields: string | Sample
+  #fields: string | HashSample
   #values: string | MemberTable
 
-  constructor(fields: string | Sample = NO_FIELDS, values: string | MemberTable = '') {
+  constructor(fields: string | HashSample = NO_FIELDS, values: string | MemberTable = '') {
     this.#fields = fields
     this.#values = values
   }
@@ -77,7 +77,7 @@ export class Hash implements Value {
   }
 
   /** With `keptValues`, what the constructor takes for a small hash. */
-  get keptFields(): string | Sample {
+  get keptFields(): string | HashSample {
     return this.#fields
   }
 
@@ -130,7 +130,7 @@ export class Hash implements Value {
   }
 
   /** The fastest way to look up `count` fields as they are now. @param prng source of a hash key */
-  fieldsFor(count: number, prng: Prng): Fields {
+  fieldsFor(count: number, prng: Prng): FieldLookup {
     return count <= SEARCHES_MAX ? this : (this.open() ?? tableOfPacked(prng))
   }
 

@@ -27,7 +27,7 @@ type KeyEvent = [event: string, key: string, database: Database]
 export interface KeyListener {
   /** The classes that it listens to, as a bit set. */
   readonly classes: number
-  heard(...event: KeyEvent): void
+  onEvent(...event: KeyEvent): void
   /** Whether anybody listens to it. Absent: somebody does. */
   isWanted?(...event: KeyEvent): boolean
   /** There is no room to keep it, and those who listen have to learn that. */
@@ -55,6 +55,6 @@ export class HeldEvents {
   }
 
   release(listener: KeyListener | null): void {
-    for (const [event, key, database] of this.#events) listener?.heard(event, key, database)
+    for (const [event, key, database] of this.#events) listener?.onEvent(event, key, database)
   }
 }

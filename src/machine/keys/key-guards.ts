@@ -1,20 +1,20 @@
 // The cuts of a keyspace that are under way. They are told before a record changes.
 
-import type { Guard, KeyRecord } from './key-record.ts'
+import type { KeyGuard, KeyRecord } from './key-record.ts'
 
 export class KeyGuards {
-  readonly #guards: Guard[] = []
+  readonly #guards: KeyGuard[] = []
 
   get isActive(): boolean {
     return this.#guards.length > 0
   }
 
   /** Begins a cut: until `remove`, `guard` is called before a command can change a record. */
-  add(guard: Guard): void {
+  add(guard: KeyGuard): void {
     this.#guards.push(guard)
   }
 
-  remove(guard: Guard): void {
+  remove(guard: KeyGuard): void {
     const i = this.#guards.indexOf(guard)
     if (i >= 0) this.#guards.splice(i, 1)
   }

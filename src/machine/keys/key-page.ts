@@ -11,7 +11,7 @@ import { readVarint, varintBytes, varintEnd, writeVarint } from '../../base/byte
 import type { Ms, Slot } from '../../base/types.ts'
 import { NO_PLACE } from '../heap.ts'
 import { type KeyFacts, type KeyRecord, type Location, NOWHERE } from './key-record.ts'
-import { packer, type Shared, typeOf, unpack, writeText } from './packed-value.ts'
+import { packer, type SharedFields, typeOf, unpack, writeText } from './packed-value.ts'
 import type { ValueType } from './value.ts'
 
 /** With a million keys, a rank is found in a thousand steps over pages and a thousand within one. */
@@ -28,7 +28,7 @@ export const BEFORE = 4
 export const AFTER = 5
 const OFFSET = 6
 const FACTS = 7
-export type Link = typeof BEFORE | typeof AFTER
+export type SlotLink = typeof BEFORE | typeof AFTER
 
 /** The facts, from the lowest bit: 14 bits of slot, 11 of packed bytes (0: none), 3 of form, and whether it is dead. */
 const SLOT_MASK = (1 << 14) - 1
@@ -73,7 +73,7 @@ export class KeyPage {
   #doubles: Float64Array
   #words: Int32Array
   /** By place: the record of an open key, or what a packed one shares. */
-  #held: (KeyRecord | Shared)[]
+  #held: (KeyRecord | SharedFields)[]
   /** By place: the expiry, and the place in the heap of expiries. Both are made for the first key that expires. */
   #expiries: Float64Array | null = null
   #heapPlaces: Int32Array | null = null
@@ -91,7 +91,7 @@ export class KeyPage {
     this.base = base
     this.#doubles = new Float64Array(places * DOUBLES)
     this.#words = new Int32Array(this.#doubles.buffer)
-    this.#held = new Array<KeyRecord | Shared>(places).fill(null)
+    this.#held = new Array<KeyRecord | SharedFields>(places).fill(null)
   }
 
   #facts(place: number): number {
@@ -119,11 +119,11 @@ export class KeyPage {
     return this.#facts(place) & SLOT_MASK
   }
 
-  link(place: number, link: Link): Location {
+  link(place: number, link: SlotLink): Location {
     return this.#words[place * WORDS + link] as Location
   }
 
-  setLink(place: number, link: Link, to: Location): void {
+  setLink(place: number, link: SlotLink, to: Location): void {
     this.#words[place * WORDS + link] = to
   }
 
@@ -195,7 +195,13 @@ export class KeyPage {
     const form = (facts >> FORM_SHIFT) & FORM_MASK
     return {
       key,
-      value: unpack(form, this.#held[place] as Shared, bytes, varintEnd, from + this.#size(place)),
+      value: unpack(
+        form,
+        this.#held[place] as SharedFields,
+        bytes,
+        varintEnd,
+        from + this.#size(place),
+      ),
       number: this.number(place),
       slot: facts & SLOT_MASK,
       expiry: this.expiry(place),
@@ -343,7 +349,7 @@ export class KeyPage {
     words.set(this.#words.subarray(0, length * WORDS))
     this.#words = words
     this.#doubles = new Float64Array(words.buffer)
-    const held = new Array<KeyRecord | Shared>(places).fill(null)
+    const held = new Array<KeyRecord | SharedFields>(places).fill(null)
     for (let place = 0; place < length; place += 1) held[place] = this.#held[place] ?? null
     this.#held = held
     const [expiries, heapPlaces] = [this.#expiries, this.#heapPlaces]

@@ -42,7 +42,7 @@ export function isDeadAt({ expiry }: KeyFacts, now: Ms): boolean {
 }
 
 /** Must see a key's value and expiry before they change: a cut. */
-export interface Guard {
+export interface KeyGuard {
   beforeChange(record: KeyRecord): void
   /** The record is still in the list of its slot. */
   beforeRemoval?(record: KeyRecord): void

@@ -87,7 +87,7 @@ export class KeyStore implements Expiring<Location> {
   }
 
   /** The same for a caller that changes nothing. After many lookups it opens no more keys, and returns copies. */
-  look(key: string): KeyRecord | null {
+  peek(key: string): KeyRecord | null {
     if (this.#recent.length < LOOKED_MAX) return this.get(key)
     const location = this.#index.find(this.#index.hashOf(key), key)
     return location === NOWHERE ? null : this.read(location)

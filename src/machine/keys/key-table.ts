@@ -8,7 +8,7 @@ import { Alarms } from '../stream/delivery/alarms.ts'
 import { Stream } from '../stream/stream.ts'
 import { KeyGuards } from './key-guards.ts'
 import { placeOf } from './key-order.ts'
-import type { Guard, KeyFacts, KeyRecord } from './key-record.ts'
+import type { KeyFacts, KeyGuard, KeyRecord } from './key-record.ts'
 import { KeyStore } from './key-store.ts'
 import type { Value } from './value.ts'
 
@@ -17,7 +17,7 @@ export class KeyTable {
   /** Not part of the state. */
   alarms = new Alarms()
   readonly guards = new KeyGuards()
-  savepoint: Required<Omit<Guard, 'afterReturn'>> | null = null
+  savepoint: Required<Omit<KeyGuard, 'afterReturn'>> | null = null
   /** The number of the next new key. */
   nextNumber = 1
 

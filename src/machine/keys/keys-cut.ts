@@ -9,7 +9,7 @@ import { type Cut, PART_BYTES } from '../encoding/part.ts'
 import { Heap } from '../heap.ts'
 import { EarlyKeys, type FramesAt } from './early-keys.ts'
 import type { KeyGuards } from './key-guards.ts'
-import { type Guard, type KeyCut, type KeyRecord, NOWHERE } from './key-record.ts'
+import { type KeyCut, type KeyGuard, type KeyRecord, NOWHERE } from './key-record.ts'
 import type { KeyStore } from './key-store.ts'
 import type { Keyspace } from './keyspace.ts'
 import { VALUE_TYPES } from './value.ts'
@@ -25,7 +25,7 @@ const BY_NUMBER = {
   setPlace: (): void => {},
 }
 
-export class KeysCut implements Frames, Guard {
+export class KeysCut implements Frames, KeyGuard {
   /** Number of keys that are written. */
   count = 0
   readonly #guards: KeyGuards

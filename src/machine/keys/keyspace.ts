@@ -39,7 +39,7 @@ import { KeyTable } from './key-table.ts'
 import { KeyspaceShared } from './keyspace-shared.ts'
 import { packer } from './packed-value.ts'
 import type { Value, ValueType } from './value.ts'
-import type { AnyValue, Values } from './value-types.ts'
+import type { AnyValue, ValueByType } from './value-types.ts'
 
 /** With more keys than this, practically every bucket in removals.ts has one. */
 const CLEARED_SINGLY_MAX = 1 << 16
@@ -118,7 +118,7 @@ export class Keyspace {
   notify(eventClass: number, event: string, key: string): void {
     const { listener, heldEvents } = this.shared
     if (listener === null || (listener.classes & eventClass) === 0) return
-    if (heldEvents === null) listener.heard(event, key, this.number)
+    if (heldEvents === null) listener.onEvent(event, key, this.number)
     else heldEvents.add(listener, event, key, this.number)
   }
 
@@ -186,10 +186,10 @@ export class Keyspace {
   }
 
   /** The value at `key`, null if there is no key, or WRONGTYPE. */
-  typed<T extends ValueType>(key: string, type: T): Values[T] | ErrorReply | null {
+  typed<T extends ValueType>(key: string, type: T): ValueByType[T] | ErrorReply | null {
     const record = this.#reach(key)
     if (record === null) return null
-    return record.value.type === type ? (record.value as Values[T]) : wrongType
+    return record.value.type === type ? (record.value as ValueByType[T]) : wrongType
   }
 
   /** The value at `key` (latin1), of whatever type, or null. */
@@ -204,30 +204,30 @@ export class Keyspace {
 
   /** The same, also if the key has expired. `peek` would remove such a key while an entry is applied. */
   inspect(key: string): AnyValue | null {
-    return (this.store.look(key)?.value ?? null) as AnyValue | null
+    return (this.store.peek(key)?.value ?? null) as AnyValue | null
   }
 
   /** The record of `key`, also if it has expired or is hidden. The caller must not change it. */
   recordOf(key: string): KeyRecord | null {
-    return this.store.look(key)
+    return this.store.peek(key)
   }
 
   /** The stream at `key`, null if there is no key, or WRONGTYPE. */
-  stream(key: string): Values['stream'] | ErrorReply | null {
+  stream(key: string): ValueByType['stream'] | ErrorReply | null {
     const stream = this.typed(key, 'stream')
     if (this.shared.applies && stream instanceof Stream) this.queues?.reach(key, stream)
     return stream
   }
 
-  list(key: string): Values['list'] | ErrorReply | null {
+  list(key: string): ValueByType['list'] | ErrorReply | null {
     return this.typed(key, 'list')
   }
 
-  set(key: string): Values['set'] | ErrorReply | null {
+  set(key: string): ValueByType['set'] | ErrorReply | null {
     return this.typed(key, 'set')
   }
 
-  text(key: string): Values['string'] | ErrorReply | null {
+  text(key: string): ValueByType['string'] | ErrorReply | null {
     return this.typed(key, 'string')
   }
 

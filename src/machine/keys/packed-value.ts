@@ -8,7 +8,7 @@
 //
 // A value that is unpacked is the same as before in all that a command can see.
 
-import { type Sample, sharedFields } from '../hash/alike-hashes.ts'
+import { type HashSample, sharedFields } from '../hash/alike-hashes.ts'
 import { Hash } from '../hash/hash.ts'
 import { Text } from '../string/text.ts'
 import { SortedSet } from '../zset/sorted-set.ts'
@@ -29,7 +29,7 @@ const HEAD_BYTES = 2
 const LOOP_BYTES = 24
 
 /** What a packed hash has in common with others. */
-export type Shared = string | Sample | null
+export type SharedFields = string | HashSample | null
 
 /** Writes `text` (latin1) at `at`. @returns the position after it */
 export function writeText(bytes: Buffer, at: number, text: string): number {
@@ -44,7 +44,7 @@ class Packer {
   form = TEXT
   /** Bytes that `write` writes. */
   size = 0
-  shared: Shared = null
+  shared: SharedFields = null
   #number = 0
   #fields = ''
   #text = ''
@@ -98,14 +98,15 @@ export const packer = new Packer()
 /** The value that `packer` wrote to the bytes [from, to), with its own memory. */
 export function unpack(
   form: number,
-  shared: Shared,
+  shared: SharedFields,
   bytes: Buffer,
   from: number,
   to: number,
 ): Value {
   if (form === TEXT) return new Text(bytes.latin1Slice(from, to))
   if (form === NUMBER) return new Text(bytes.readDoubleLE(from))
-  if (form === ALIKE_HASH) return new Hash(shared as string | Sample, bytes.latin1Slice(from, to))
+  if (form === ALIKE_HASH)
+    return new Hash(shared as string | HashSample, bytes.latin1Slice(from, to))
   const head = bytes.readUInt16LE(from)
   const body = from + HEAD_BYTES
   if (form === SORTED_SET) return new SortedSet(bytes.latin1Slice(body, to), head)

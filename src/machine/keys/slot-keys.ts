@@ -3,7 +3,7 @@
 import { SLOT_COUNT } from '../../base/slot.ts'
 import type { Slot } from '../../base/types.ts'
 import { type KeyOrder, placeOf } from './key-order.ts'
-import { AFTER, BEFORE, type Link } from './key-page.ts'
+import { AFTER, BEFORE, type SlotLink } from './key-page.ts'
 import { type Location, NOWHERE } from './key-record.ts'
 
 /** The heads of so many lists are made together, for the first key of one of them. */
@@ -33,7 +33,7 @@ export class SlotKeys {
     this.#heads[slot >> GROUP_BITS] = heads
   }
 
-  #link(location: Location, link: Link): Location {
+  #link(location: Location, link: SlotLink): Location {
     return this.#order.pageOf(location).link(placeOf(location), link)
   }
 

@@ -12,7 +12,7 @@ import type { SortedSet } from '../zset/sorted-set.ts'
 import { SortedSetBuilder } from '../zset/sorted-set-builder.ts'
 import { VALUE_TYPES, type Value, type ValueType } from './value.ts'
 
-export type Values = {
+export type ValueByType = {
   stream: Stream
   list: List
   set: MemberSet
@@ -22,9 +22,9 @@ export type Values = {
 }
 
 /** A value of any type, as a union discriminated by `type`. */
-export type AnyValue = Values[ValueType]
+export type AnyValue = ValueByType[ValueType]
 
-const BUILDERS: { readonly [T in ValueType]: () => Builder<Values[T]> } = {
+const BUILDERS: { readonly [T in ValueType]: () => Builder<ValueByType[T]> } = {
   stream: () => new StreamBuilder(),
   list: () => new ListBuilder(),
   set: () => new MemberSetBuilder(),

@@ -15,7 +15,7 @@ const SKIPPED_MAX = 7
 /** Most buffers of the smallest size that are kept for reuse: short queues are often created and deleted. */
 const SPARES_MAX = 64
 
-export class Block {
+export class ListBlock {
   bytes: Buffer
   start: number
   end: number
@@ -179,7 +179,7 @@ export class Block {
   }
 
   /** Moves the elements of `other` to the end of this block. Both Blocks must belong to the list alone. */
-  absorb(other: Block): void {
+  absorb(other: ListBlock): void {
     const size = this.size + other.size
     if (this.shared || this.end + other.size > this.bytes.length) {
       const spare = Math.min(size >> 2, Math.max(0, BLOCK_BYTES_MAX - size))

@@ -6,15 +6,19 @@
 // A part ends after the element that fills it. So lists of equal elements have equal bytes, whatever their
 // blocks are.
 
-import type { Parts } from '../encoding/part.ts'
+import type { SnapshotParts } from '../encoding/part.ts'
 import { endOf } from './element.ts'
-import type { Block } from './list-block.ts'
+import type { ListBlock } from './list-block.ts'
 
 export const PART_HEAD = 0
 export const PART_ELEMENTS = 1
 
 /** @param blocks must not change any more */
-export function* listParts(length: number, bytes: number, blocks: readonly Block[]): Parts {
+export function* listParts(
+  length: number,
+  bytes: number,
+  blocks: readonly ListBlock[],
+): SnapshotParts {
   let { writer } = yield
   writer.u8(PART_HEAD)
   writer.varint(length)

@@ -8,10 +8,10 @@
 import { assert } from '../../base/assert.ts'
 import { type Cut, cutOf } from '../encoding/part.ts'
 import type { Value } from '../keys/value.ts'
-import type { Flow } from '../queue-monitor/flow.ts'
+import type { RateMeter } from '../queue-monitor/rate-meter.ts'
 import type { BulksBuilder } from '../replies/bulks-builder.ts'
 import { beginOf, encoded, endOf, measure, put, wordAt, wordLength } from './element.ts'
-import { allocate, BLOCK_BYTES_MAX, Block, CAPACITY_MIN } from './list-block.ts'
+import { allocate, BLOCK_BYTES_MAX, CAPACITY_MIN, ListBlock } from './list-block.ts'
 import { listParts } from './list-cut.ts'
 
 /** Free places in the array on both sides of the first block. */
@@ -23,7 +23,7 @@ const JOINED_BYTES_MAX = BLOCK_BYTES_MAX / 2
 /** Approximate memory of a block and of the list, besides elements. */
 const BLOCK_OVERHEAD_BYTES = 224
 const LIST_OVERHEAD_BYTES = 128
-const NO_BLOCK = new Block(Buffer.alloc(0), 0, 0, 0, -1, true)
+const NO_BLOCK = new ListBlock(Buffer.alloc(0), 0, 0, 0, -1, true)
 
 /** Visits the element at `at` of `bytes`. @param index within the list @returns false: stop */
 export type VisitElement = (bytes: Buffer, at: number, index: number) => boolean
@@ -31,9 +31,9 @@ export type VisitElement = (bytes: Buffer, at: number, index: number) => boolean
 export class List implements Value {
   readonly type = 'list'
   /** Belongs to machine/queue-monitor/queue-changes.ts. Not part of the state. */
-  writes: Flow | null = null
+  writes: RateMeter | null = null
   /** Blocks are from `#head` to `#tail`. The other places are free. */
-  #blocks: Block[] = []
+  #blocks: ListBlock[] = []
   #head = 0
   #tail = 0
   #length = 0
@@ -74,19 +74,20 @@ export class List implements Value {
   #widen(): void {
     const count = this.#tail - this.#head
     const margin = MARGIN + (count >> 1)
-    const blocks = new Array<Block>(count + 2 * margin).fill(NO_BLOCK)
-    for (let i = 0; i < count; i += 1) blocks[margin + i] = this.#blocks[this.#head + i] as Block
+    const blocks = new Array<ListBlock>(count + 2 * margin).fill(NO_BLOCK)
+    for (let i = 0; i < count; i += 1)
+      blocks[margin + i] = this.#blocks[this.#head + i] as ListBlock
     this.#blocks = blocks
     this.#head = margin
     this.#tail = margin + count
   }
 
   /** Block i, after copying it if a cut shares it. */
-  #own(i: number): Block {
-    const block = this.#blocks[i] as Block
+  #own(i: number): ListBlock {
+    const block = this.#blocks[i] as ListBlock
     if (block.epoch === this.#epoch) return block
     const { bytes, start, end, count } = block
-    const own = new Block(bytes, start, end, count, this.#epoch, true)
+    const own = new ListBlock(bytes, start, end, count, this.#epoch, true)
     this.#blocks[i] = own
     return own
   }
@@ -113,11 +114,11 @@ export class List implements Value {
   }
 
   /** Adds an empty block at one end, with room for an element of `size`. */
-  #addBlock(atHead: boolean, size: number): Block {
+  #addBlock(atHead: boolean, size: number): ListBlock {
     if (atHead ? this.#head === 0 : this.#tail === this.#blocks.length) this.#widen()
     const bytes = allocate(this.#firstCapacity(size))
     const start = atHead ? bytes.length : 0
-    const block = new Block(bytes, start, start, 0, this.#epoch, false)
+    const block = new ListBlock(bytes, start, start, 0, this.#epoch, false)
     if (atHead) this.#head -= 1
     else this.#tail += 1
     this.#blocks[atHead ? this.#head : this.#tail - 1] = block
@@ -126,13 +127,13 @@ export class List implements Value {
 
   /** Bytes of the first or the last element. The list must not be empty. */
   endLength(atHead: boolean): number {
-    const { bytes, start, end } = this.#blocks[atHead ? this.#head : this.#tail - 1] as Block
+    const { bytes, start, end } = this.#blocks[atHead ? this.#head : this.#tail - 1] as ListBlock
     return wordLength(bytes, atHead ? start : beginOf(bytes, end))
   }
 
   /** The word at one end, in memory of its own. The list must not be empty. */
   endWord(atHead: boolean): Buffer {
-    const { bytes, start, end } = this.#blocks[atHead ? this.#head : this.#tail - 1] as Block
+    const { bytes, start, end } = this.#blocks[atHead ? this.#head : this.#tail - 1] as ListBlock
     return wordAt(bytes, atHead ? start : beginOf(bytes, end))
   }
 
@@ -167,7 +168,7 @@ export class List implements Value {
   }
 
   /** Gives up memory that the last remaining block of a shrinking list does not need. */
-  #shrink(block: Block): void {
+  #shrink(block: ListBlock): void {
     const capacity = block.bytes.length
     if (this.#tail - this.#head > 1 || capacity <= CAPACITY_MIN) return
     if (block.size * 4 < capacity)
@@ -176,7 +177,7 @@ export class List implements Value {
 
   /** Removes block i with its remaining elements. */
   #drop(i: number): void {
-    const block = this.#blocks[i] as Block
+    const block = this.#blocks[i] as ListBlock
     this.#length -= block.count
     this.#bytes -= block.size
     if (block.epoch === this.#epoch) block.release()
@@ -207,19 +208,19 @@ export class List implements Value {
     if (index < this.#length / 2) {
       i = this.#head
       within = index
-      while (within >= (this.#blocks[i] as Block).count) {
-        within -= (this.#blocks[i] as Block).count
+      while (within >= (this.#blocks[i] as ListBlock).count) {
+        within -= (this.#blocks[i] as ListBlock).count
         i += 1
       }
     } else {
       i = this.#tail - 1
-      within = index - this.#length + (this.#blocks[i] as Block).count
+      within = index - this.#length + (this.#blocks[i] as ListBlock).count
       while (within < 0) {
         i -= 1
-        within += (this.#blocks[i] as Block).count
+        within += (this.#blocks[i] as ListBlock).count
       }
     }
-    const block = this.#blocks[i] as Block
+    const block = this.#blocks[i] as ListBlock
     this.#at = block.placeOf(within)
     return i
   }
@@ -228,7 +229,7 @@ export class List implements Value {
   wordAt(index: number): Buffer | null {
     if (index < 0 || index >= this.#length) return null
     const i = this.#seek(index)
-    return wordAt((this.#blocks[i] as Block).bytes, this.#at)
+    return wordAt((this.#blocks[i] as ListBlock).bytes, this.#at)
   }
 
   /** Visits at most `count` elements from `index` on. `visit` must not change the list. */
@@ -238,13 +239,13 @@ export class List implements Value {
     let at = this.#at
     const limit = Math.min(index + count, this.#length)
     for (let k = index; k < limit; ) {
-      const { bytes, end } = this.#blocks[i] as Block
+      const { bytes, end } = this.#blocks[i] as ListBlock
       for (; at < end && k < limit; k += 1) {
         if (!visit(bytes, at, k)) return
         at = endOf(bytes, at)
       }
       i += 1
-      if (k < limit) at = (this.#blocks[i] as Block).start
+      if (k < limit) at = (this.#blocks[i] as ListBlock).start
     }
   }
 
@@ -262,7 +263,7 @@ export class List implements Value {
     let i = reverse ? this.#tail - 1 : this.#head
     let index = reverse ? this.#length - 1 : 0
     for (let left = looked; left > 0 && i >= this.#head && i < this.#tail; i += step) {
-      const block = this.#blocks[i] as Block
+      const block = this.#blocks[i] as ListBlock
       const first = index
       if (!block.eachOf(element, left, reverse, (_, passed) => visit(first + step * passed))) return
       index += step * block.count
@@ -291,7 +292,7 @@ export class List implements Value {
 
   /** Replaces the bytes from `at` to `end` of block i by a word. `#own(i)` must have been called. */
   #place(i: number, at: number, end: number, source: Buffer, from: number, to: number): void {
-    const block = this.#blocks[i] as Block
+    const block = this.#blocks[i] as ListBlock
     const size = measure(source, from, to)
     const more = size - (end - at)
     if (block.size + more > BLOCK_BYTES_MAX && block.count > 0) {
@@ -313,16 +314,16 @@ export class List implements Value {
     from: number,
     to: number,
   ): void {
-    const block = this.#blocks[i] as Block
+    const block = this.#blocks[i] as ListBlock
     const before = block.countBefore(at)
-    const parts: Block[] = []
+    const parts: ListBlock[] = []
     if (before > 0) parts.push(this.#copyOf(block, block.start, at, before))
-    const single = new Block(allocate(size), 0, 0, 0, this.#epoch, false)
+    const single = new ListBlock(allocate(size), 0, 0, 0, this.#epoch, false)
     single.splice(0, 0, size, source, from, to)
     parts.push(single)
     if (block.count > before) parts.push(this.#copyOf(block, end, block.end, block.count - before))
     block.release()
-    const joined = parts.reduce<Block[]>((out, part) => {
+    const joined = parts.reduce<ListBlock[]>((out, part) => {
       const last = out[out.length - 1]
       if (last !== undefined && last.size + part.size <= BLOCK_BYTES_MAX) last.absorb(part)
       else out.push(part)
@@ -331,13 +332,13 @@ export class List implements Value {
     this.#replace(i, joined)
   }
 
-  #copyOf(block: Block, from: number, to: number, count: number): Block {
+  #copyOf(block: ListBlock, from: number, to: number, count: number): ListBlock {
     const bytes = allocate(to - from)
     block.bytes.copy(bytes, 0, from, to)
-    return new Block(bytes, 0, to - from, count, this.#epoch, false)
+    return new ListBlock(bytes, 0, to - from, count, this.#epoch, false)
   }
 
-  #replace(i: number, blocks: readonly Block[]): void {
+  #replace(i: number, blocks: readonly ListBlock[]): void {
     const place = i - this.#head
     while (this.#blocks.length - this.#tail < blocks.length) this.#widen()
     const first = this.#head + place
@@ -358,7 +359,7 @@ export class List implements Value {
     let removed = 0
     let i = first
     for (; removed < max && i >= this.#head && i < this.#tail; i += reverse ? -1 : 1) {
-      const found = (this.#blocks[i] as Block).find(element, max - removed, reverse)
+      const found = (this.#blocks[i] as ListBlock).find(element, max - removed, reverse)
       if (found.length === 0) continue
       removed += found.length
       this.#squeeze(i, found, element.length)
@@ -389,8 +390,8 @@ export class List implements Value {
   #tidy(): void {
     let target = this.#head
     for (let i = this.#head; i < this.#tail; i += 1) {
-      const block = this.#blocks[i] as Block
-      const before = target > this.#head ? (this.#blocks[target - 1] as Block) : null
+      const block = this.#blocks[i] as ListBlock
+      const before = target > this.#head ? (this.#blocks[target - 1] as ListBlock) : null
       if (block.count === 0) {
         block.release()
       } else if (before !== null && before.size + block.size <= JOINED_BYTES_MAX) {
@@ -428,7 +429,7 @@ export class List implements Value {
   copy(): List {
     const list = new List()
     for (let i = this.#head; i < this.#tail; i += 1) {
-      const { bytes, start, end, count } = this.#blocks[i] as Block
+      const { bytes, start, end, count } = this.#blocks[i] as ListBlock
       list.#adoptBlock(bytes, start, end, count)
     }
     return list
@@ -454,10 +455,10 @@ export class List implements Value {
   }
 
   #adoptBlock(bytes: Buffer, from: number, to: number, count: number): void {
-    const last = this.#tail > this.#head ? (this.#blocks[this.#tail - 1] as Block) : null
+    const last = this.#tail > this.#head ? (this.#blocks[this.#tail - 1] as ListBlock) : null
     const own = allocate(to - from)
     bytes.copy(own, 0, from, to)
-    const block = new Block(own, 0, to - from, count, this.#epoch, false)
+    const block = new ListBlock(own, 0, to - from, count, this.#epoch, false)
     this.#length += count
     this.#bytes += to - from
     if (last !== null && last.size + block.size <= BLOCK_BYTES_MAX) {

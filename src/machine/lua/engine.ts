@@ -32,7 +32,7 @@ export type Script = {
   readonly text: Buffer
 }
 
-export type Outcome = {
+export type ScriptOutcome = {
   readonly reply: Reply
   /** Units of work, at most the bound. */
   readonly work: number
@@ -41,7 +41,7 @@ export type Outcome = {
 }
 
 /** Yields the bytes of Lua's memory at each pause. */
-export type PausingRun = Generator<number, Outcome, void>
+export type PausingRun = Generator<number, ScriptOutcome, void>
 
 /** The interpreters of one module. An idle one is kept, unless it has grown: its memory cannot shrink. */
 class Interpreters {
@@ -108,27 +108,32 @@ export class LuaEngine {
   }
 
   /** A run that does not pause. Only its work stops it, and its host may raise that bound. */
-  run(script: Script, input: ScriptInput, host: ScriptHost, workMax = RUN_WORK_MAX): Outcome {
+  run(script: Script, input: ScriptInput, host: ScriptHost, workMax = RUN_WORK_MAX): ScriptOutcome {
     const image = this.#imageOf(script)
     if ('kind' in image) return { reply: image, work: 0, isStopped: false }
     const interpreter = this.#fast.take()
     const { vm } = interpreter
     interpreter.prepare(image, script.sha, input, host)
     vm.begin(workMax)
-    const reply = interpreter.goOn() as Reply
+    const reply = interpreter.resume() as Reply
     this.#fast.giveBack(interpreter)
     return vm.left < 0 ? spent(vm) : { reply, work: vm.bound - vm.left, isStopped: false }
   }
 
   /** Does what `begin` does, faster, if the run is short. @returns null: it is not, and was broken off */
-  attempt(script: Script, input: ScriptInput, host: ScriptHost, limits: RunLimits): Outcome | null {
+  attempt(
+    script: Script,
+    input: ScriptInput,
+    host: ScriptHost,
+    limits: RunLimits,
+  ): ScriptOutcome | null {
     const image = this.#imageOf(script)
     if ('kind' in image) return { reply: image, work: 0, isStopped: false }
     const interpreter = this.#fast.take()
     const { vm } = interpreter
     interpreter.prepare(image, script.sha, input, host)
     vm.begin(limits.work, FIRST_TRY_WORK, MEMORY_BYTES_MAX)
-    const reply = interpreter.goOn() as Reply
+    const reply = interpreter.resume() as Reply
     this.#fast.giveBack(interpreter)
     return vm.counter < 0 ? null : outcomeOf(reply, vm, limits)
   }
@@ -141,8 +146,8 @@ export class LuaEngine {
     const { vm } = interpreter
     interpreter.prepare(image, script.sha, input, host)
     vm.begin(limits.work, SLICE_WORK, limits.memoryBytes)
-    let reply = interpreter.goOn()
-    for (; reply === null; reply = interpreter.goOn()) yield vm.bytes.length
+    let reply = interpreter.resume()
+    for (; reply === null; reply = interpreter.resume()) yield vm.bytes.length
     this.#pausing.giveBack(interpreter)
     return outcomeOf(reply, vm, limits)
   }
@@ -162,15 +167,15 @@ export class LuaEngine {
   }
 }
 
-function stopped(why: string, { bound }: Instance): Outcome {
+function stopped(why: string, { bound }: Instance): ScriptOutcome {
   return { reply: fail(`ERR script stopped ${why}`), work: bound, isStopped: true }
 }
 
-function spent(vm: Instance): Outcome {
+function spent(vm: Instance): ScriptOutcome {
   return stopped(`after ${vm.bound} units of work`, vm)
 }
 
-function outcomeOf(reply: Reply, vm: Instance, { memoryBytes }: RunLimits): Outcome {
+function outcomeOf(reply: Reply, vm: Instance, { memoryBytes }: RunLimits): ScriptOutcome {
   if (vm.isOutOfMemory) return stopped(`at ${memoryBytes} bytes of memory`, vm)
   if (vm.left < 0) return spent(vm)
   if (vm.pauses?.isOverstretched === true)

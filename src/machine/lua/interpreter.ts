@@ -8,7 +8,7 @@ import { pushCompiled } from './libraries/base.ts'
 import { RUN_WORK_MAX } from './limits.ts'
 import { SPENT } from './pauses.ts'
 import type { LuaPort, ScriptHost } from './port.ts'
-import { Run } from './run.ts'
+import { LuaRun } from './run.ts'
 import { openSandbox } from './sandbox.ts'
 import { GLOBALS, Stack, TYPE } from './stack.ts'
 import { lineAt, popReply } from './to-reply.ts'
@@ -29,7 +29,7 @@ export class Interpreter {
   readonly #state: number
   /** Before any script. */
   readonly #image: Image
-  #run: Run | null = null
+  #run: LuaRun | null = null
   #sha = ''
   #input: ScriptInput | null = null
   #reply: Reply | null = null
@@ -39,7 +39,7 @@ export class Interpreter {
     this.#lua = lua
     this.vm = lua.vm
     lua.vm.begin(RUN_WORK_MAX)
-    openSandbox(lua, () => this.#run as Run, port)
+    openSandbox(lua, () => this.#run as LuaRun, port)
     lua.pushFunction(() => this.#task())
     lua.c.lua_insert(lua.state, 1)
     this.#state = lua.state
@@ -73,16 +73,16 @@ export class Interpreter {
     this.#lua.state = this.#state
   }
 
-  /** Makes a run ready. The caller sets its bounds with `vm.begin`, and then calls `goOn`. */
+  /** Makes a run ready. The caller sets its bounds with `vm.begin`, and then calls `resume`. */
   prepare(image: Image, sha: string, input: ScriptInput, host: ScriptHost): void {
     this.#restore(image)
-    this.#run = new Run(host)
+    this.#run = new LuaRun(host)
     this.#sha = sha
     this.#input = input
   }
 
   /** @returns the reply, which means nothing if the run has met a bound; null: the run has paused */
-  goOn(): Reply | null {
+  resume(): Reply | null {
     const lua = this.#lua
     if (lua.isUnwinding) this.vm.pauses?.rewind()
     try {
@@ -103,7 +103,7 @@ export class Interpreter {
 
   #task(): number {
     const lua = this.#lua
-    const run = this.#run as Run
+    const run = this.#run as LuaRun
     if (!lua.isRewinding) {
       const { argv, from, keyCount } = this.#input as ScriptInput
       setArguments(lua, 'KEYS', argv, from, from + keyCount)

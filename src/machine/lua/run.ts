@@ -3,7 +3,7 @@
 import type { JsonSettings } from './libraries/json-settings.ts'
 import type { ScriptHost } from './port.ts'
 
-export class Run {
+export class LuaRun {
   readonly host: ScriptHost
   /** The protocol in which the script sees replies: `redis.setresp`. */
   protocol: 2 | 3 = 2
@@ -22,4 +22,4 @@ export class Run {
 }
 
 /** Gives the run that is under way. */
-export type CurrentRun = () => Run
+export type CurrentRun = () => LuaRun

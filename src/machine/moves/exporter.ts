@@ -39,7 +39,7 @@ export const BACKLOG_BYTES_MAX = 64 * MiB
 export const SILENT_PRODUCERS_MAX = 256
 
 /** What an export needs of its machine. */
-export interface Source {
+export interface ExportSource {
   readonly keyspace: Keyspace
   readonly fence: Fence | null
   /** The export that gets the changes. It sets this to null when it ends. */
@@ -52,7 +52,7 @@ export class Exporter implements SlotExport {
   readonly slots: ReadonlySet<Slot>
   isDone = false
   failure: string | null = null
-  readonly #source: Source
+  readonly #source: ExportSource
   readonly #firstChecksum: number
   #checksum: number
   /** null: all of it is written. */
@@ -67,7 +67,7 @@ export class Exporter implements SlotExport {
   #newestCount = 0
 
   /** @param index the last applied entry, and `now` its time */
-  constructor(source: Source, { move, ranges }: Fence, index: Index, now: Ms) {
+  constructor(source: ExportSource, { move, ranges }: Fence, index: Index, now: Ms) {
     this.#source = source
     this.move = move
     this.slots = new Set(slotsIn(ranges))

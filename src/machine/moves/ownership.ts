@@ -11,7 +11,7 @@ import type { Keyspace } from '../keys/keyspace.ts'
 import { ProducerSessions } from '../producers/sessions.ts'
 import { type ErrorReply, fail } from '../replies/reply.ts'
 import { EVERY_SLOT } from './command-slot.ts'
-import type { Exporter, Source } from './exporter.ts'
+import type { Exporter, ExportSource } from './exporter.ts'
 import type { Importer } from './importer.ts'
 import { Ledgers } from './ledgers.ts'
 
@@ -19,7 +19,7 @@ import { Ledgers } from './ledgers.ts'
 export const slotHeld = fail('TRYAGAIN the slot is moving to another shard')
 export const slotMoved = fail('TRYAGAIN the slot belongs to another shard')
 
-export class Ownership implements SlotOwnership, Source {
+export class Ownership implements SlotOwnership, ExportSource {
   readonly keyspace: Keyspace
   epoch = 0
   lastMove = 0

@@ -8,13 +8,13 @@ import type { Slot } from '../../base/types.ts'
 import { beginFrame, endFrame, type Frames } from '../encoding/frames.ts'
 import { type Cut, PART_BYTES } from '../encoding/part.ts'
 import { EarlyKeys, type FramesAt } from '../keys/early-keys.ts'
-import { type Guard, type KeyCut, type KeyRecord, NOWHERE } from '../keys/key-record.ts'
+import { type KeyCut, type KeyGuard, type KeyRecord, NOWHERE } from '../keys/key-record.ts'
 import type { KeyStore } from '../keys/key-store.ts'
 import type { Keyspace } from '../keys/keyspace.ts'
 import { VALUE_TYPES } from '../keys/value.ts'
 import { FRAME } from './fill-format.ts'
 
-export class SlotCut implements Frames, Guard {
+export class SlotCut implements Frames, KeyGuard {
   readonly #keyspace: Keyspace
   readonly #store: KeyStore
   /** Keys from this number on were created after the cut. */

@@ -9,7 +9,7 @@ import type { KeyRecord } from '../keys/key-record.ts'
 import type { AnyValue } from '../keys/value-types.ts'
 import type { Group } from '../stream/groups/group.ts'
 import type { Stream } from '../stream/stream.ts'
-import { Flow, Periods } from './flow.ts'
+import { Periods, RateMeter } from './rate-meter.ts'
 
 /** Keys with a rate of their own. Each takes about 150 bytes while it is written to. */
 const FLOWS_MAX = 50_000
@@ -25,7 +25,7 @@ export interface KeyCounter {
 type At = { readonly counters: object | null; readonly now: Ms }
 
 /** A value keeps the flow of its key, so that commands need no lookup. A list does not exist while it is empty. */
-type Written = { writes: Flow | null }
+type Written = { writes: RateMeter | null }
 
 let rounds = 0
 
@@ -37,10 +37,10 @@ function nextRound(): number {
 
 export class QueueChanges {
   readonly keys: KeyCounter
-  readonly writes: Flow
-  readonly deliveries: Flow
+  readonly writes: RateMeter
+  readonly deliveries: RateMeter
   /** By key (latin1), for the keys that were written to lately. */
-  readonly writesByKey = new Map<string, Flow>()
+  readonly writesByKey = new Map<string, RateMeter>()
   readonly #periods: Periods
   #changed = new Set<string>()
   /** Streams with this mark were reached since `takeChanged`, so that commands need no lookup. */
@@ -50,8 +50,8 @@ export class QueueChanges {
   constructor(keys: KeyCounter, since: Ms) {
     this.keys = keys
     this.#periods = new Periods(since)
-    this.writes = new Flow(this.#periods)
-    this.deliveries = new Flow(this.#periods)
+    this.writes = new RateMeter(this.#periods)
+    this.deliveries = new RateMeter(this.#periods)
   }
 
   /** `stream`, which is at `key`, may change. Its first group is reported with `change`. */
@@ -90,15 +90,15 @@ export class QueueChanges {
   delivered(group: Group, count: number, { counters, now }: At): void {
     if (counters === null || count === 0) return
     this.deliveries.add(count, now)
-    group.deliveries ??= new Flow(this.#periods)
+    group.deliveries ??= new RateMeter(this.#periods)
     group.deliveries.add(count, now)
   }
 
   /** The flow of `key`, which is begun if necessary. @returns null: there are too many */
-  follow(key: string): Flow | null {
+  follow(key: string): RateMeter | null {
     let flow = this.writesByKey.get(key)
     if (flow !== undefined || this.writesByKey.size >= FLOWS_MAX) return flow ?? null
-    flow = new Flow(this.#periods)
+    flow = new RateMeter(this.#periods)
     this.writesByKey.set(key, flow)
     return flow
   }

@@ -3,7 +3,7 @@
 // The RESP door copies the whole buffer at once.
 
 import { digitsOf, LOOP_BYTES_MAX, wordLength, writeDigits, writeWord } from '../list/element.ts'
-import type { Bulks, Shape } from './reply.ts'
+import type { Bulks, ReplyShape } from './reply.ts'
 
 const DOLLAR = 0x24
 const CR = 0x0d
@@ -33,7 +33,7 @@ export class BulksBuilder {
     return new BulksBuilder(Math.min(bytes, WORDS_BYTES_MAX))
   }
 
-  reply(shape?: Shape): Bulks {
+  reply(shape?: ReplyShape): Bulks {
     const { bytes, bounds, framedBytes } = this
     return { kind: 'bulks', bytes, bounds, framedBytes, shape }
   }

@@ -29,7 +29,7 @@ export type ErrorReply = {
  * the second. In RESP2 it stays flat. The order never changes, because snapshots and peers use the positions.
  */
 export const SHAPES = ['set', 'map', 'pairs', 'scored'] as const
-export type Shape = (typeof SHAPES)[number]
+export type ReplyShape = (typeof SHAPES)[number]
 
 /** An array of bulk strings. String i is in `bytes` from bounds[2i] to bounds[2i + 1]. */
 export type Bulks = {
@@ -42,7 +42,7 @@ export type Bulks = {
    */
   readonly framedBytes?: number
   /** Absent: an array in RESP3, too. */
-  readonly shape?: Shape | undefined
+  readonly shape?: ReplyShape | undefined
 }
 
 export type Reply =

@@ -6,7 +6,7 @@ import type { Keyspace } from '../keys/keyspace.ts'
 import type { AnyValue } from '../keys/value-types.ts'
 import { keysOf } from '../keys-of.ts'
 import type { Meter } from '../lua/port.ts'
-import type { Callee } from './callee.ts'
+import type { ResolvedCommand } from './resolved-command.ts'
 
 /** So many short writes count by their words alone. To look at their keys would slow down every short run. */
 const ROUGH_WRITES = 100
@@ -38,7 +38,12 @@ export class AddedMemory {
   }
 
   /** To be called before a write. @returns what `after` needs; null: it is counted already */
-  before(callee: Callee, argv: Argv, keyspace: Keyspace, meter: Meter): readonly Before[] | null {
+  before(
+    callee: ResolvedCommand,
+    argv: Argv,
+    keyspace: Keyspace,
+    meter: Meter,
+  ): readonly Before[] | null {
     const bytes = argv.end - argv.start
     this.#writes += 1
     const isRough = this.#writes <= ROUGH_WRITES && bytes <= ROUGH_BYTES_MAX && !callee.expands

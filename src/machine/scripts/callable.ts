@@ -3,13 +3,13 @@
 import type { Argv } from '../../base/argv.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { slotOf } from '../../base/slot.ts'
-import { type CommandFacts, type CommandSpec, isError } from '../command.ts'
+import { type CommandInfo, type CommandSpec, isError } from '../command.ts'
 import { readTable } from '../commands/facts.ts'
 import { COMMANDS, CommandTable, fitsArity, nameHash, wrongArity } from '../commands/table.ts'
 import { memoryInTransactions } from '../keys/commands/memory.ts'
 import { array, bulk, type ErrorReply, fail, integer, ONE, ZERO } from '../replies/reply.ts'
 import { timeReply } from '../replies/time-reply.ts'
-import { Callee } from './callee.ts'
+import { ResolvedCommand } from './resolved-command.ts'
 
 export const notInScript = fail('ERR This Redis command is not allowed from script')
 const unknown = fail('ERR Unknown Redis command called from script')
@@ -41,7 +41,7 @@ export const NODE_ONLY: ReadonlySet<string> = new Set(
 const NAME_BYTES_MAX = 32
 
 function ofNode(name: string, query?: CommandSpec<Argv>['query']): CommandSpec {
-  const facts = FACTS.get(name) as CommandFacts
+  const facts = FACTS.get(name) as CommandInfo
   return query === undefined ? facts : { ...facts, parse: argv => argv, query }
 }
 
@@ -78,18 +78,18 @@ const table = new CommandTable([
 ])
 
 /** The commands that were called, by the hash of their name. Subcommands are only in `callees`. */
-const byHash = new Map<number, Callee>()
-const callees = new Map<CommandSpec, Callee>()
+const byHash = new Map<number, ResolvedCommand>()
+const callees = new Map<CommandSpec, ResolvedCommand>()
 
 /** The command in `argv`, or why no script can call it. */
-export function findCallable(argv: Argv): Callee | ErrorReply {
+export function findCallable(argv: Argv): ResolvedCommand | ErrorReply {
   const hash = nameHash(argv, 0)
   const known = byHash.get(hash)
   if (known !== undefined && argv.is(0, known.upperName) && fitsArity(known.arity, argv))
     return known
   const spec = specOf(argv)
   if (isError(spec)) return spec
-  const callee = getOrMake(callees, spec, () => new Callee(spec))
+  const callee = getOrMake(callees, spec, () => new ResolvedCommand(spec))
   if (spec.subcommands === undefined && !spec.name.includes('|')) byHash.set(hash, callee)
   return callee
 }

@@ -2,15 +2,15 @@
 
 import type { Sliced } from '../../base/sliced.ts'
 import type { Reply } from '../replies/reply.ts'
-import type { Ended, UndoableRun } from './undoable-run.ts'
+import type { EndedRun, UndoableRun } from './undoable-run.ts'
 
 export class PausedScript {
   readonly #run: UndoableRun
-  readonly #slices: Sliced<Ended>
-  readonly #end: (ended: Ended) => Reply
+  readonly #slices: Sliced<EndedRun>
+  readonly #end: (ended: EndedRun) => Reply
   readonly #followers: ((reply: Reply) => void)[] = []
 
-  constructor(run: UndoableRun, end: (ended: Ended) => Reply) {
+  constructor(run: UndoableRun, end: (ended: EndedRun) => Reply) {
     this.#run = run
     this.#slices = run.rest()
     this.#end = end
@@ -28,7 +28,7 @@ export class PausedScript {
    * @param isUrgent it does not wait for memory that other scripts hold
    * @returns whether it has ended
    */
-  goOn(isUrgent: boolean): boolean {
+  resume(isUrgent: boolean): boolean {
     if (!isUrgent && this.#run.mustWait) return false
     const slice = this.#slices.next()
     if (slice.done !== true) return false
@@ -37,7 +37,7 @@ export class PausedScript {
     return true
   }
 
-  /** Nobody will call `goOn` any more, so other scripts must not wait for it. */
+  /** Nobody will call `resume` any more, so other scripts must not wait for it. */
   abandon(): void {
     this.#run.abandon()
   }

@@ -1,7 +1,7 @@
 // What a machine needs of its node to run scripts.
 
 import type { Argv } from '../../base/argv.ts'
-import type { CommandFacts } from '../command.ts'
+import type { CommandInfo } from '../command.ts'
 import type { LuaEngine } from '../lua/engine.ts'
 import type { ErrorReply, Reply } from '../replies/reply.ts'
 import type { LongRuns } from './long-runs.ts'
@@ -29,13 +29,13 @@ export interface ScriptRights {
 }
 
 /** Learns what a script does, on the node that its client asked. It must not throw, and cannot change the run. */
-export interface ScriptAudience {
+export interface ScriptObserver {
   /** A script has run. @param work in the units of lua/limits.ts */
   ran(work: number, isStopped: boolean): void
   /** @param argv valid during the call */
-  called(command: CommandFacts, argv: Argv, reply: Reply): void
+  called(command: CommandInfo, argv: Argv, reply: Reply): void
   /** The script's command was refused before it ran. */
-  refused(command: CommandFacts, denied: Denied | null): void
+  refused(command: CommandInfo, denied: Denied | null): void
   /** @param argv PUBLISH or SPUBLISH, valid during the call */
   published(argv: Argv, isSharded: boolean): void
   /** `redis.log`. @param level from 0 (debug) to 3 (warning) */
@@ -49,5 +49,5 @@ export interface ScriptPorts {
   /** Begins a run for a caller with these rules; '': one who may do everything. */
   rightsOf(rules: string): ScriptRights
   /** Null: there are no clients. */
-  readonly audience: ScriptAudience | null
+  readonly audience: ScriptObserver | null
 }

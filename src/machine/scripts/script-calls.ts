@@ -33,8 +33,8 @@ import { type Micros, microsAfter, timeReply } from '../replies/time-reply.ts'
 import { notUpgraded } from '../stream/commands/delivery-options.ts'
 import type { AddedMemory } from './added-memory.ts'
 import { findCallable, publish, select, spublish, time } from './callable.ts'
-import { Callee } from './callee.ts'
-import type { ScriptAudience, ScriptRights } from './ports.ts'
+import type { ScriptObserver, ScriptRights } from './ports.ts'
+import { ResolvedCommand } from './resolved-command.ts'
 import type { ScriptRemoval } from './script-removal.ts'
 import { LONG_REPLY_BYTES, WorkAllowance } from './work-allowance.ts'
 import type { WriteChecksum } from './write-checksum.ts'
@@ -101,7 +101,7 @@ function patternWork(argv: Argv): number {
 }
 
 /** What holds for all commands of a run. */
-export type Conditions = {
+export type RunConditions = {
   readonly hasSlots: boolean
   /** With slots: that of the script's keys, or NO_SLOT. */
   readonly slot: number
@@ -110,7 +110,7 @@ export type Conditions = {
   readonly full: ErrorReply | null
   readonly rights: ScriptRights
   /** Null: no client on this node has sent the script. */
-  readonly audience: ScriptAudience | null
+  readonly audience: ScriptObserver | null
   /** Null: nobody asks whether the run is a pop. */
   readonly removal: ScriptRemoval | null
 }
@@ -132,7 +132,7 @@ export class ScriptCalls implements ScriptHost {
   #time: Micros | null = null
   readonly #runner: CommandRunner
   readonly #at: ApplyContext
-  readonly #conditions: Conditions
+  readonly #conditions: RunConditions
   readonly #checksum: WriteChecksum
 
   /**
@@ -142,7 +142,7 @@ export class ScriptCalls implements ScriptHost {
   constructor(
     runner: CommandRunner,
     at: ApplyContext,
-    conditions: Conditions,
+    conditions: RunConditions,
     checksum: WriteChecksum,
     memory: AddedMemory | null = null,
   ) {
@@ -158,7 +158,7 @@ export class ScriptCalls implements ScriptHost {
 
   call(argv: Argv, meter: Meter): Reply {
     const callee = findCallable(argv)
-    if (!(callee instanceof Callee)) return callee
+    if (!(callee instanceof ResolvedCommand)) return callee
     const { rights, audience } = this.#conditions
     argv.database = this.#runner.keyspace.number
     // Other runs of the same caller may have asked during a pause.
@@ -197,7 +197,7 @@ export class ScriptCalls implements ScriptHost {
     this.#conditions.audience?.logged(level, text)
   }
 
-  #refusal(callee: Callee, argv: Argv): ErrorReply | null {
+  #refusal(callee: ResolvedCommand, argv: Argv): ErrorReply | null {
     const { spec } = callee
     const { isReadOnly, full, hasSlots } = this.#conditions
     if (isReadOnly && (callee.isWrite || spec === publish || spec === spublish)) return readOnly
@@ -210,7 +210,7 @@ export class ScriptCalls implements ScriptHost {
     return grows && spec.isThere?.(this.#runner.keyspace, argv) !== true ? full : null
   }
 
-  #misplaced({ spec, soleKey }: Callee, argv: Argv): ErrorReply | null {
+  #misplaced({ spec, soleKey }: ResolvedCommand, argv: Argv): ErrorReply | null {
     // Without slots only the length of a key can be wrong, and no key is longer than its command.
     if (!this.#conditions.hasSlots && argv.end - argv.start <= limits.keyBytesMax) return null
     if (soleKey > 0) return this.#wrongKey(argv, soleKey)
@@ -235,7 +235,7 @@ export class ScriptCalls implements ScriptHost {
     return slot === NO_SLOT ? withoutKeys : otherSlot
   }
 
-  #run(callee: Callee, argv: Argv, meter: Meter): Reply {
+  #run(callee: ResolvedCommand, argv: Argv, meter: Meter): Reply {
     const { spec } = callee
     const unseenWork = this.#memory === null ? callee.unseenWork : callee.closeWork
     if (spec === select) return this.#select(argv)
@@ -262,7 +262,7 @@ export class ScriptCalls implements ScriptHost {
   }
 
   /** Raises the bounds of a run that has written, or is about to. */
-  #allow(callee: Callee, argv: Argv, meter: Meter): void {
+  #allow(callee: ResolvedCommand, argv: Argv, meter: Meter): void {
     const allowance = this.#allowance
     if (allowance === null) return
     this.#commands += 1
@@ -273,7 +273,7 @@ export class ScriptCalls implements ScriptHost {
     meter.extendMemory()
   }
 
-  #meetKeys(allowance: WorkAllowance, callee: Callee, argv: Argv, meter: Meter): void {
+  #meetKeys(allowance: WorkAllowance, callee: ResolvedCommand, argv: Argv, meter: Meter): void {
     const words =
       callee.soleKey > 0 ? [callee.soleKey] : keysOf(callee.spec, argv).slice(0, MET_KEYS_MAX)
     for (const word of words) {
@@ -295,7 +295,7 @@ export class ScriptCalls implements ScriptHost {
     return timeReply(this.#time)
   }
 
-  #read(callee: Callee, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
+  #read(callee: ResolvedCommand, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
     const { room } = this.#at
     room.begin(this.#readBytes)
     const { shared } = this.#runner.keyspace
@@ -320,7 +320,7 @@ export class ScriptCalls implements ScriptHost {
     return outcome
   }
 
-  #write(callee: Callee, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
+  #write(callee: ResolvedCommand, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
     assert(this.#at.kept, 'only a script of the log writes')
     if (callee.prepared?.(args, argv, NO_CALENDAR, NO_CLOCK)) return needsLeader
     const more = callee.expands ? this.#expansion(callee.spec, argv) : 0
@@ -353,7 +353,7 @@ export class ScriptCalls implements ScriptHost {
 
   /** @param more bytes that it may add beyond its arguments */
   #writeUndoably(
-    callee: Callee,
+    callee: ResolvedCommand,
     args: unknown,
     argv: Argv,
     meter: Meter,

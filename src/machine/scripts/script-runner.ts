@@ -15,12 +15,12 @@ import { ReplyRoom, replyBytes } from '../replies/reply-room.ts'
 import { flushScripts, loadScript, noScript, tooManyScripts } from './commands/scripts.ts'
 import { PausedScript } from './paused-script.ts'
 import type { ScriptPorts } from './ports.ts'
-import { type Conditions, ScriptCalls } from './script-calls.ts'
+import { type RunConditions, ScriptCalls } from './script-calls.ts'
 import type { ScriptRemoval } from './script-removal.ts'
 import { inputOf, limitsOf, TERMS, termsOf, WORD } from './script-run.ts'
 import { ScriptTable } from './script-table.ts'
 import { type SharedWork, transactionSpent } from './shared-work.ts'
-import { type Call, type Ended, UndoableRun } from './undoable-run.ts'
+import { type EndedRun, type ScriptCall, UndoableRun } from './undoable-run.ts'
 import { WriteChecksum } from './write-checksum.ts'
 
 /**
@@ -153,17 +153,17 @@ export class ScriptRunner {
 
   /** @param done is called when the run has ended, or was refused */
   #run(
-    call: Call,
+    call: ScriptCall,
     watchers: Watchers,
     isUndoable: boolean,
-    done: (ended: Ended) => void,
+    done: (ended: EndedRun) => void,
   ): Reply | PausedScript {
     const conditions = this.#conditionsOf(call, watchers)
     if (isError(conditions)) {
       done({ reply: conditions, work: 0, isStopped: false, writes: 0, checksum: 0, addedBytes: 0 })
       return conditions
     }
-    const end = (ended: Ended): Reply => {
+    const end = (ended: EndedRun): Reply => {
       this.#noteEnd(call, conditions, ended)
       done(ended)
       return ended.reply
@@ -175,7 +175,10 @@ export class ScriptRunner {
   }
 
   /** @returns an error if the script must not begin */
-  #conditionsOf({ script, run }: Call, { isHeard, removal }: Watchers): Conditions | ErrorReply {
+  #conditionsOf(
+    { script, run }: ScriptCall,
+    { isHeard, removal }: Watchers,
+  ): RunConditions | ErrorReply {
     const terms = termsOf(run) | (this.#addedBytes > ENTRY_BYTES_MAX ? TERMS.MEMORY_FULL : 0)
     const shebang = parseShebang(script.text)
     if (isError(shebang)) return shebang
@@ -198,7 +201,7 @@ export class ScriptRunner {
   }
 
   /** A run that cannot pause. If it is stopped, its writes stay. */
-  #runAtOnce({ script, run, at }: Call, conditions: Conditions): Ended {
+  #runAtOnce({ script, run, at }: ScriptCall, conditions: RunConditions): EndedRun {
     written.begin()
     const calls = new ScriptCalls(this.#runner, at, conditions, written)
     const outcome = this.#ports.engine.run(script, inputOf(run), calls)
@@ -210,7 +213,7 @@ export class ScriptRunner {
     return { ...ended, reply: fail(`${reply.text}; ${rest}`) }
   }
 
-  #noteEnd({ script, run }: Call, { full, audience }: Conditions, ended: Ended): void {
+  #noteEnd({ script, run }: ScriptCall, { full, audience }: RunConditions, ended: EndedRun): void {
     const { reply, work, isStopped, writes } = ended
     this.#runner.select(run.database)
     this.#addedBytes += ended.addedBytes

@@ -8,23 +8,23 @@ import type { Sliced } from '../../base/sliced.ts'
 import { type ApplyContext, isError } from '../command.ts'
 import type { CommandRunner } from '../command-runner.ts'
 import { HeldEvents } from '../keys/key-events.ts'
-import type { Outcome, Script } from '../lua/engine.ts'
+import type { Script, ScriptOutcome } from '../lua/engine.ts'
 import type { ScriptInput } from '../lua/interpreter.ts'
 import { FIRST_TRY_WORK, type RunLimits } from '../lua/limits.ts'
 import { fail, type Reply } from '../replies/reply.ts'
 import type { Micros } from '../replies/time-reply.ts'
 import { Savepoint } from '../undo/savepoint.ts'
 import { AddedMemory } from './added-memory.ts'
-import { HeldAudience } from './held-audience.ts'
+import { BufferedObserver } from './buffered-observer.ts'
 import type { ScriptPorts } from './ports.ts'
-import { type Conditions, ScriptCalls } from './script-calls.ts'
+import { type RunConditions, ScriptCalls } from './script-calls.ts'
 import { inputOf, limitsOf } from './script-run.ts'
 import { WriteChecksum } from './write-checksum.ts'
 
 /** `run` is its command (script-run.ts). */
-export type Call = { readonly script: Script; readonly run: Argv; readonly at: ApplyContext }
+export type ScriptCall = { readonly script: Script; readonly run: Argv; readonly at: ApplyContext }
 
-export type Ended = Outcome & {
+export type EndedRun = ScriptOutcome & {
   readonly writes: number
   /** Of these. */
   readonly checksum: number
@@ -50,22 +50,22 @@ export class UndoableRun {
   readonly #input: ScriptInput
   readonly #limits: RunLimits
   readonly #at: ApplyContext
-  readonly #conditions: Conditions
-  readonly #audience: HeldAudience | null
+  readonly #conditions: RunConditions
+  readonly #audience: BufferedObserver | null
   readonly #marks: Marks
   /** Null: it cannot write. */
   #savepoint: Savepoint | null = null
   #checksum = sharedChecksum
   #memory: AddedMemory
   /** What `attempt` has left. Null: it was not called, or the run is long. */
-  #stop: Outcome | null = null
+  #stop: ScriptOutcome | null = null
   #isBegun = false
 
   constructor(
     runner: CommandRunner,
     ports: ScriptPorts,
-    { script, run, at }: Call,
-    conditions: Conditions,
+    { script, run, at }: ScriptCall,
+    conditions: RunConditions,
   ) {
     const { scriptTime, growth } = runner.keyspace.shared
     this.#runner = runner
@@ -74,7 +74,7 @@ export class UndoableRun {
     this.#input = inputOf(run)
     this.#limits = limitsOf(run)
     this.#at = at
-    this.#audience = conditions.audience === null ? null : new HeldAudience(conditions.audience)
+    this.#audience = conditions.audience === null ? null : new BufferedObserver(conditions.audience)
     this.#conditions = { ...conditions, audience: this.#audience }
     this.#marks = { digest: runner.digest, seed: at.prng.state, scriptTime, granted: growth.bytes }
     this.#memory = new AddedMemory(this.#limits.memoryBytes)
@@ -91,7 +91,7 @@ export class UndoableRun {
   }
 
   /** @returns null: `rest` has to follow */
-  attempt(): Ended | null {
+  attempt(): EndedRun | null {
     const { engine, longRuns } = this.#ports
     // An undo ends the copy of a moving slot.
     if (longRuns.isKnown(this.#script.sha) || this.#isMoving) return null
@@ -102,7 +102,7 @@ export class UndoableRun {
     return null
   }
 
-  *rest(): Sliced<Ended> {
+  *rest(): Sliced<EndedRun> {
     const { engine, longRuns } = this.#ports
     if (this.#isBegun) yield* this.#undo()
     if (this.#stop !== null) return stopped(this.#stop)
@@ -141,7 +141,7 @@ export class UndoableRun {
     return new ScriptCalls(runner, this.#at, this.#conditions, this.#checksum, this.#memory)
   }
 
-  #commit({ reply, work }: Outcome, { writes, addedBytes }: ScriptCalls): Ended {
+  #commit({ reply, work }: ScriptOutcome, { writes, addedBytes }: ScriptCalls): EndedRun {
     const { shared } = this.#runner.keyspace
     this.#savepoint?.commit()
     shared.heldEvents?.release(shared.listener)
@@ -171,7 +171,7 @@ export class UndoableRun {
   }
 }
 
-function stopped({ reply, work }: Outcome): Ended {
+function stopped({ reply, work }: ScriptOutcome): EndedRun {
   const text: Reply = isError(reply) ? fail(`${reply.text}; nothing was changed`) : reply
   return { reply: text, work, isStopped: true, writes: 0, checksum: 0, addedBytes: 0 }
 }

@@ -209,7 +209,7 @@ export function appendEntry(
 }
 
 /** Visits the entries of a block. A Cursor can be reused for other blocks. */
-export class Cursor {
+export class BlockCursor {
   /** ID of the current entry. */
   ms: Half = 0
   seq: Half = 0
@@ -351,7 +351,7 @@ export class Cursor {
 
 /** The block without its first `count` entries. It must have more. Shares the buffer. */
 export function withoutFirst(block: Block, count: number): Block {
-  const cursor = new Cursor()
+  const cursor = new BlockCursor()
   cursor.open(block)
   for (let i = 0; i <= count; i += 1) cursor.next()
   const { bytes, base, namesEnd, end, last } = block
@@ -408,7 +408,7 @@ export function moved(block: Block, capacity: number): Block {
 /** A Block of `bytes`. Reads all entries to find the first and last ID. */
 export function measured(bytes: Buffer, base: StreamId, namesEnd: number, count: number): Block {
   const block = new Block(bytes, base, namesEnd, namesEnd, bytes.length, count, base, base)
-  const cursor = new Cursor()
+  const cursor = new BlockCursor()
   cursor.open(block)
   cursor.next()
   const first = { ms: cursor.ms, seq: cursor.seq }

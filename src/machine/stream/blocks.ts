@@ -3,14 +3,14 @@
 // Cuts share the blocks. So the last one, which grows, is replaced by a copy of its object whenever
 // another block becomes the last.
 
-import { type Block, Cursor, isBefore } from './block.ts'
+import { type Block, BlockCursor, isBefore } from './block.ts'
 import { compareIds, type Half, type StreamId } from './stream-id.ts'
 
 /** Dropped blocks at the front before the array is compacted. */
 const DROPPED_MAX = 64
 
 /** Visits an entry. @returns false: stop */
-export type Visit = (id: StreamId, bytes: Uint8Array, bounds: readonly number[]) => unknown
+export type VisitEntry = (id: StreamId, bytes: Uint8Array, bounds: readonly number[]) => unknown
 
 function bytesOf({ namesEnd, start, end }: Block): number {
   return namesEnd + end - start
@@ -130,8 +130,8 @@ export class Blocks {
   }
 
   /** See `Stream.range`. */
-  forwards(from: StreamId, to: StreamId, count: number, visit: Visit): void {
-    const cursor = new Cursor()
+  forwards(from: StreamId, to: StreamId, count: number, visit: VisitEntry): void {
+    const cursor = new BlockCursor()
     let left = count
     for (let i = this.find(from.ms, from.seq); i < this.end; i += 1) {
       const block = this.at(i)
@@ -148,8 +148,8 @@ export class Blocks {
     }
   }
 
-  backwards(from: StreamId, to: StreamId, count: number, visit: Visit): void {
-    const cursor = new Cursor()
+  backwards(from: StreamId, to: StreamId, count: number, visit: VisitEntry): void {
+    const cursor = new BlockCursor()
     const starts: number[] = []
     let left = count
     for (let i = Math.min(this.find(to.ms, to.seq), this.end - 1); i >= this.head; i -= 1) {
@@ -210,7 +210,7 @@ export class Blocks {
 /** IDs of all entries of a block. */
 export function idsOf(block: Block): StreamId[] {
   const ids: StreamId[] = []
-  const cursor = new Cursor()
+  const cursor = new BlockCursor()
   cursor.open(block)
   while (cursor.next()) ids.push({ ms: cursor.ms, seq: cursor.seq })
   return ids

@@ -12,7 +12,7 @@
 // the same blocks as its leader.
 
 import type { Writer } from '../../base/bytes.ts'
-import { type Cut, cutOf, type Parts, writeItems } from '../encoding/part.ts'
+import { type Cut, cutOf, type SnapshotParts, writeItems } from '../encoding/part.ts'
 import { writeId } from '../encoding/tagged-parts.ts'
 import type { Block } from './block.ts'
 import type { GroupGuard, Groups } from './groups/groups.ts'
@@ -36,7 +36,7 @@ type Cuttable = {
 }
 
 /** Writes the parts of `cut`, each after the number `kind`. */
-function* partsOfCut(kind: number, cut: Cut): Parts {
+function* partsOfCut(kind: number, cut: Cut): SnapshotParts {
   for (let isLast = false; !isLast; ) {
     const { writer, bytesMax } = yield
     writer.u8(kind)
@@ -44,7 +44,7 @@ function* partsOfCut(kind: number, cut: Cut): Parts {
   }
 }
 
-function* partsOfBlocks(blocks: readonly Block[]): Parts {
+function* partsOfBlocks(blocks: readonly Block[]): SnapshotParts {
   for (let next = 0; next < blocks.length; ) {
     const { writer, bytesMax } = yield
     const end = writer.length + bytesMax
@@ -86,7 +86,7 @@ export class StreamCut implements Cut, GroupGuard {
     return isLast
   }
 
-  *#write(stream: Cuttable, blocks: readonly Block[]): Parts {
+  *#write(stream: Cuttable, blocks: readonly Block[]): SnapshotParts {
     const { lastId, maxDeletedId, entriesAdded } = stream
     const idempotence = stream.idempotence?.cut()
     const delivery = stream.delivery?.cut()

@@ -7,12 +7,12 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { Value } from '../keys/value.ts'
-import type { Flow } from '../queue-monitor/flow.ts'
+import type { RateMeter } from '../queue-monitor/rate-meter.ts'
 import type { Reply } from '../replies/reply.ts'
 import {
   appendEntry,
   Block,
-  Cursor,
+  BlockCursor,
   entryBytesMax,
   hasSameNames,
   isBefore,
@@ -23,7 +23,7 @@ import {
   withoutFirst,
   writeNames,
 } from './block.ts'
-import { Blocks, idsOf, type Visit } from './blocks.ts'
+import { Blocks, idsOf, type VisitEntry } from './blocks.ts'
 import type { StreamDelivery } from './delivery/stream-delivery.ts'
 import type { Group } from './groups/group.ts'
 import { Groups } from './groups/groups.ts'
@@ -75,12 +75,12 @@ export class Stream implements Value {
   /** Standing trim, ends and redrives; null: it has used none of them. */
   delivery: StreamDelivery | null = null
   /** Both belong to machine/queue-monitor/queue-changes.ts. Not part of the state. */
-  writes: Flow | null = null
+  writes: RateMeter | null = null
   notedIn = 0
   readonly groups = new Groups()
   #length = 0
   #blocks = new Blocks()
-  readonly #cursor = new Cursor()
+  readonly #cursor = new BlockCursor()
 
   /** Takes over `blocks` from a snapshot. */
   static of(
@@ -245,7 +245,7 @@ export class Stream implements Value {
    * Visits the entries from `from` to `to`, both included, at most `count` of them. With `reverse` it begins at
    * the highest ID. `visit` must not change the stream.
    */
-  range(from: StreamId, to: StreamId, count: number, reverse: boolean, visit: Visit): void {
+  range(from: StreamId, to: StreamId, count: number, reverse: boolean, visit: VisitEntry): void {
     if (this.#length === 0 || compareIds(from, to) > 0 || count <= 0) return
     if (reverse) this.#blocks.backwards(from, to, count, visit)
     else this.#blocks.forwards(from, to, count, visit)
@@ -255,7 +255,7 @@ export class Stream implements Value {
    * Visits the entries after `id` in order, until `visit` returns false. `visit` must neither change the stream nor
    * look up other entries. Consumers read the entries one after the other, so this goes on where it ended before.
    */
-  after(id: StreamId, visit: (entry: Cursor) => boolean): void {
+  after(id: StreamId, visit: (entry: BlockCursor) => boolean): void {
     const { ms, seq } = id
     const cursor = this.#cursor
     const blocks = this.#blocks

@@ -9,18 +9,18 @@ import { parseMarked } from '../../base/database.ts'
 import { PRODUCER_MARK } from '../../base/payload.ts'
 import { TRANSACTION_MARK } from '../../base/transaction.ts'
 import type { SealedBatch } from '../batch.ts'
-import type { Blocking, Requester } from '../ports.ts'
+import type { BlockingCommands, Requester } from '../ports.ts'
 
 export class PutBacks<R> implements Requester<R> {
   readonly closed = false
-  readonly #blocking: Blocking<R> | null
+  readonly #blocking: BlockingCommands<R> | null
   readonly #argv = new Argv()
   /** The commands for each pop, in the order of the pops. */
   #taken: (readonly Argv[])[] = []
   /** Commands that `take` has returned, and that are neither answered nor failed. */
   #proposed = 0
 
-  constructor(blocking: Blocking<R> | null) {
+  constructor(blocking: BlockingCommands<R> | null) {
     this.#blocking = blocking
   }
 

@@ -13,7 +13,7 @@
 import type { Argv } from '../../base/argv.ts'
 import type { Ms } from '../../base/types.ts'
 import { Wait } from '../../base/wait.ts'
-import type { Blocking, Feed } from '../ports.ts'
+import type { BlockingCommands, Feed } from '../ports.ts'
 import type { ProposalBuffer } from '../proposal-buffer.ts'
 import type { BlockedWrite } from './blocked-write.ts'
 import type { WaitQueue } from './wait-queue.ts'
@@ -25,7 +25,7 @@ const QUEUES_ASKED_MAX = 8
 export class Retries<R> {
   readonly #waiters: Waiters<R>
   /** Null: no command of this machine waits. */
-  readonly #blocking: Blocking<R> | null
+  readonly #blocking: BlockingCommands<R> | null
   readonly #buffer: ProposalBuffer<R>
   /** Since the last turn a waiter was proposed together with a command that feeds it. */
   #hasFollowed = false
@@ -37,7 +37,7 @@ export class Retries<R> {
   /** @param isServed whether writes to a key may be proposed now */
   constructor(
     waiters: Waiters<R>,
-    blocking: Blocking<R> | null,
+    blocking: BlockingCommands<R> | null,
     buffer: ProposalBuffer<R>,
     isServed: (key: string) => boolean = always,
   ) {
@@ -61,10 +61,10 @@ export class Retries<R> {
    * Entries were applied: tries the waiters that they may serve.
    *
    * @param leads    whether writes may be proposed
-   * @param mayGoOn  is asked after each waiter
+   * @param hasTime  is asked after each waiter
    * @returns whether waiters are left
    */
-  run(now: Ms, leads: boolean, mayGoOn: () => boolean = always): boolean {
+  run(now: Ms, leads: boolean, hasTime: () => boolean = always): boolean {
     if (this.#blocking === null) return false
     const keys = this.#blocking.takeReadyKeys()
     if (this.#waiters.count === 0) return false
@@ -81,7 +81,7 @@ export class Retries<R> {
           ? runNext(queue, now)
           : leads && this.#proposeNext(queue, this.#blocking.servable(queue.key, name, now))
       )
-        if (!mayGoOn()) return true
+        if (!hasTime()) return true
       queues.ready.delete(queue)
     }
     return false

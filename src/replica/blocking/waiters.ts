@@ -324,21 +324,21 @@ export class Waiters<R> {
 
   #report(waiter: Ended<R>['waiter'], why: FailureReason): void {
     this.#ended.push({ waiter, why })
-    if (this.#told < TOLD_AT_ONCE) this.#tell()
+    if (this.#told < TOLD_AT_ONCE) this.#notifyEnded()
   }
 
   /** Tells the requesters of ended waits, at most TOLD_AT_ONCE before the next pause. */
-  #tell(): void {
+  #notifyEnded(): void {
     const isFirst = this.#told === 0
     const ended = this.#ended.splice(0, TOLD_AT_ONCE - this.#told)
     this.#told += ended.length
     for (const { waiter, why } of ended) waiter.requester.fail(waiter.tag, why)
-    if (isFirst) this.#clock.soon(() => this.#goOn())
+    if (isFirst) this.#clock.soon(() => this.#resume())
   }
 
-  #goOn(): void {
+  #resume(): void {
     this.#told = 0
-    if (this.#ended.length > 0) this.#tell()
+    if (this.#ended.length > 0) this.#notifyEnded()
   }
 }
 

@@ -14,7 +14,7 @@ import type { Replica } from '../replica.ts'
 import type { Outbox } from './outbox.ts'
 import { IDLE_TICKS_MAX } from './tick-plan.ts'
 
-type Member = Pick<Replica<unknown>, 'receive' | 'hearsOnly' | 'raft'>
+type Member = Pick<Replica<unknown>, 'receive' | 'tryIdleHeartbeat' | 'raft'>
 
 const SHARD_SPAN = 2 ** 16
 const GENERATION_SPAN = 2 ** 18
@@ -69,7 +69,7 @@ export class Heartbeats {
    *
    * @returns false: nothing was sent
    */
-  tellCommit(shard: ShardId, message: Message): boolean {
+  sendCommit(shard: ShardId, message: Message): boolean {
     if (!this.#replicas.get(shard)?.raft.hasAll(message.to)) return false
     return this.#coalesce(shard, message)
   }
@@ -91,7 +91,8 @@ export class Heartbeats {
       const leader = leaderIn(pair, from)
       const to = followerIn(pair, this.#self)
       if (replica?.raft.id !== to) continue
-      if (answers !== undefined && replica.hearsOnly(leader, term, commit)) answers.set(pair, term)
+      if (answers !== undefined && replica.tryIdleHeartbeat(leader, term, commit))
+        answers.set(pair, term)
       else replica.receive(makeMessage('heartbeat', leader, to, { term, commit }))
     }
     for (let i = 0; i + 1 < answered.length; i += 2) {

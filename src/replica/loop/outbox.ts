@@ -10,7 +10,14 @@ import { nodeOf } from '../../base/replica-id.ts'
 import { META_SHARD, type Ms, type NodeId, type ShardId } from '../../base/types.ts'
 import type { Message } from '../../raft/message.ts'
 import type { Condition } from '../conditions.ts'
-import type { Envelope, Lead, Network, SnapshotAck, SnapshotChunk, Standing } from '../ports.ts'
+import type {
+  Envelope,
+  Lead,
+  Network,
+  ReplicaLogState,
+  SnapshotAck,
+  SnapshotChunk,
+} from '../ports.ts'
 
 /** An envelope that is being filled. */
 type Draft = {
@@ -18,7 +25,7 @@ type Draft = {
   chunks: SnapshotChunk[]
   acks: SnapshotAck[]
   leads: readonly Lead[]
-  standings: readonly Standing[]
+  standings: readonly ReplicaLogState[]
   facts: Uint8Array
   /** Set at most once between two calls of `flush`. */
   pubsub: Uint8Array

@@ -17,7 +17,7 @@ import type { Storage } from '../../storage/storage.ts'
 import type { PeerClocks } from '../cluster-clock.ts'
 import type { Conditions } from '../conditions.ts'
 import type { Leaders } from '../leaders.ts'
-import type { Envelope, Lead, ShardReport, Standing } from '../ports.ts'
+import type { Envelope, Lead, ReplicaLogState, ShardReport } from '../ports.ts'
 import type { Replica } from '../replica.ts'
 import { acknowledgedBy } from '../voter-logs.ts'
 import type { Outbox } from './outbox.ts'
@@ -28,10 +28,10 @@ const STALL_TICKS = 4
 /** Makes the reports of the shards that this node leads, and keeps what all leaders announce. */
 export interface Reports {
   make(shard: ShardId): ShardReport
-  heard(from: NodeId, lead: Lead): void
+  onLead(from: NodeId, lead: Lead): void
   /** See `Envelope.freeBytes`. */
   freeBytes(): number
-  heardFreeBytes(from: NodeId, bytes: number): void
+  onFreeBytes(from: NodeId, bytes: number): void
 }
 
 export type StatusPorts = {
@@ -54,7 +54,7 @@ export type Member = Pick<
   | 'applied'
   | 'term'
   | 'digestAt'
-  | 'fall'
+  | 'markDamaged'
   | 'repairState'
   | 'raft'
 >
@@ -129,8 +129,8 @@ export class StatusExchange {
   linked(peer: NodeId): void {
     this.#up.add(peer)
     if (this.#facts.length > 0) this.#outbox.to(peer).facts = this.#facts
-    this.#tellStandings(peer, [...this.#replicas.values()])
-    this.#outbox.to(peer).condition = this.#ports.conditions.told
+    this.#sendLogStates(peer, [...this.#replicas.values()])
+    this.#outbox.to(peer).condition = this.#ports.conditions.announced
     this.#isDue = true
   }
 
@@ -147,22 +147,22 @@ export class StatusExchange {
   receive(from: NodeId, { wall, facts, standings, condition, freeBytes }: Envelope, now: Ms): void {
     this.#heardAt.set(from, now)
     // After a stall, messages arrive that have waited for its end. Their clocks would seem to be behind.
-    if (wall > 0 && !this.#hasStalled) this.#ports.clocks.heard(from, wall)
+    if (wall > 0 && !this.#hasStalled) this.#ports.clocks.onPeerClock(from, wall)
     if (facts.length > 0) this.#onFacts(from, facts)
-    for (const standing of standings) this.#hear(from, standing)
-    if (condition !== null) this.#ports.conditions.heard(from, condition)
-    if (freeBytes !== undefined) this.#ports.reports?.().heardFreeBytes(from, freeBytes)
+    for (const standing of standings) this.#onLogState(from, standing)
+    if (condition !== null) this.#ports.conditions.onPeerCondition(from, condition)
+    if (freeBytes !== undefined) this.#ports.reports?.().onFreeBytes(from, freeBytes)
   }
 
-  #hear(peer: NodeId, told: Standing): void {
+  #onLogState(peer: NodeId, told: ReplicaLogState): void {
     const replica = this.#replicas.get(told.shard)
     if (replica === undefined) return
     const from = replicaId(peer, told.generation ?? 0)
     const isOfThis = (told.yourGeneration ?? 0) === generationOf(replica.raft.id)
     const standing = isOfThis ? told : { ...told, yours: 0 }
     const reason = replica.repairState.forgotten(peer, standing)
-    if (reason !== null) replica.fall('old', reason)
-    replica.repairState.hear(from, standing)
+    if (reason !== null) replica.markDamaged('old', reason)
+    replica.repairState.onLogState(from, standing)
   }
 
   /** Whether `from` is known to lead all of these shards. */
@@ -174,7 +174,7 @@ export class StatusExchange {
   receiveLeads(from: NodeId, leads: readonly Lead[]): void {
     for (const lead of leads) {
       this.#ports.leaders.announced(lead.shard, from, lead.term)
-      this.#ports.reports?.().heard(from, lead)
+      this.#ports.reports?.().onLead(from, lead)
       this.#compare(from, lead)
       if (this.#replicas.get(lead.shard)?.isDamaged === false)
         this.#ports.storage.noteAcknowledged(lead.shard, lead.acknowledged)
@@ -187,7 +187,7 @@ export class StatusExchange {
     const ours = replica?.digestAt(applied) ?? null
     if (replica === undefined || replica.isLeader || replica.isDamaged) return
     if (ours === null || ours === digest || digest === 0) return
-    replica.fall(
+    replica.markDamaged(
       'forked',
       `the state behind entry ${applied} differs from that of its leader, n${from}`,
     )
@@ -207,11 +207,11 @@ export class StatusExchange {
     const freeBytes = this.#ports.reports?.().freeBytes()
     for (const peer of this.#up) {
       const envelope = this.#outbox.to(peer)
-      envelope.condition = conditions.told
+      envelope.condition = conditions.announced
       envelope.wall = wall
       envelope.freeBytes = freeBytes
       envelope.leads = leads
-      this.#tellStandings(peer, orphans)
+      this.#sendLogStates(peer, orphans)
     }
   }
 
@@ -229,7 +229,7 @@ export class StatusExchange {
     return leads
   }
 
-  #tellStandings(peer: NodeId, replicas: readonly Member[]): void {
+  #sendLogStates(peer: NodeId, replicas: readonly Member[]): void {
     if (replicas.length === 0) return
     const { storage } = this.#ports
     this.#outbox.to(peer).standings = replicas.map(({ shard, damage, raft }) => {

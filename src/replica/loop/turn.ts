@@ -34,7 +34,7 @@ type Driven = Member &
     Replica<unknown>,
     | 'tick'
     | 'receive'
-    | 'hearsOnly'
+    | 'tryIdleHeartbeat'
     | 'isReady'
     | 'isSteady'
     | 'silence'
@@ -124,7 +124,7 @@ export class Turn implements Host, NetworkListener {
       ports.network(this),
       clock,
       (peer, envelope) => this.#undelivered(peer, envelope),
-      (shard, message) => this.#heartbeats.tellCommit(shard, message),
+      (shard, message) => this.#heartbeats.sendCommit(shard, message),
     )
     this.#room = to => this.outbox.room(to)
     this.#sendPubSub = (to, bytes) => {

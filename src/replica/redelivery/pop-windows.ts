@@ -8,7 +8,7 @@ import type { Argv } from '../../base/argv.ts'
 import type { Timer } from '../../base/clock.ts'
 import type { Pop } from '../../base/pop.ts'
 import type { Index, Ms } from '../../base/types.ts'
-import { afterProposed, type Reader } from '../after-proposed.ts'
+import { afterProposed, type LinearizableReader } from '../after-proposed.ts'
 import type { Host } from '../loop/host.ts'
 
 type Window = {
@@ -22,14 +22,14 @@ type Window = {
 
 export class PopWindows {
   readonly #host: Pick<Host, 'clock' | 'schedule'>
-  readonly #reader: Reader<unknown>
+  readonly #reader: LinearizableReader<unknown>
   readonly #ms: Ms
   /** In the order of the log. Invariant: the first one is open. */
   #windows: Window[] = []
   /** The newest window of each client. */
   readonly #byClient = new Map<object, Window>()
 
-  constructor(host: Pick<Host, 'clock' | 'schedule'>, reader: Reader<unknown>, ms: Ms) {
+  constructor(host: Pick<Host, 'clock' | 'schedule'>, reader: LinearizableReader<unknown>, ms: Ms) {
     this.#host = host
     this.#reader = reader
     this.#ms = ms
@@ -51,7 +51,7 @@ export class PopWindows {
   }
 
   /** `client` has sent the write `argv`. */
-  hear(client: object, argv: Argv): void {
+  onWrite(client: object, argv: Argv): void {
     if (this.#windows.length === 0) return
     const window = this.#byClient.get(client)
     if (window?.pop.isRepeatedBy(argv)) this.#end(window)

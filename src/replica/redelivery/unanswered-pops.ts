@@ -10,7 +10,7 @@
 import type { Argv } from '../../base/argv.ts'
 import type { Pop } from '../../base/pop.ts'
 import type { Index, Term } from '../../base/types.ts'
-import { afterProposed, type Reader } from '../after-proposed.ts'
+import { afterProposed, type LinearizableReader } from '../after-proposed.ts'
 import type { PutBacks } from '../blocking/put-backs.ts'
 import { Waiter } from '../blocking/waiters.ts'
 import type { Leadership } from '../leadership.ts'
@@ -21,8 +21,8 @@ import type { PopWindows } from './pop-windows.ts'
 type Parts = {
   readonly leadership: Pick<Leadership, 'isOurs' | 'isKnown' | 'term'>
   readonly putBacks: Pick<PutBacks<unknown>, 'add' | 'isOpen'>
-  readonly windows: Pick<PopWindows, 'open' | 'oldest' | 'hear' | 'abandon'>
-  readonly reader: Reader<unknown>
+  readonly windows: Pick<PopWindows, 'open' | 'oldest' | 'onWrite' | 'abandon'>
+  readonly reader: LinearizableReader<unknown>
 }
 
 type AppliedPop = Pop & { readonly index: Index; readonly term: Term }
@@ -162,11 +162,11 @@ export class UnansweredPops implements PopListener {
 
   /** `client` has sent the write `argv` to this leader. */
   proposing(client: object, argv: Argv): void {
-    this.#windows.hear(client, argv)
+    this.#windows.onWrite(client, argv)
   }
 
   /** Takes the mark of another replica, or of this one before its restart. */
-  hear({ index, ended, term, coversScripts }: ReplyMark): void {
+  onMark({ index, ended, term, coversScripts }: ReplyMark): void {
     if (term > 0) this.#markedTerms.set(term, { coversScripts })
     this.#plain.raise(index)
     this.#windowed.raise(ended)

@@ -17,7 +17,7 @@ import type { NodeId } from '../../base/types.ts'
 import type { Message } from '../../raft/message.ts'
 import type { Raft } from '../../raft/raft.ts'
 import { type Damage, worse } from '../../storage/shard-state.ts'
-import type { Standing } from '../ports.ts'
+import type { ReplicaLogState } from '../ports.ts'
 import { VoterLogs } from '../voter-logs.ts'
 
 export class RepairState {
@@ -99,14 +99,14 @@ export class RepairState {
   }
 
   /** What this replica has forgotten, by what `from` remembers of it, as a sentence; null: nothing. */
-  forgotten(from: NodeId, { yours }: Standing): string | null {
+  forgotten(from: NodeId, { yours }: ReplicaLogState): string | null {
     const { lastIndex } = this.#raft
     if (this.#hadLeader || this.#damage !== null || yours <= lastIndex) return null
     return `n${from} remembers that entry ${yours} was acknowledged here, the log ends at ${lastIndex}`
   }
 
   /** `from` tells how far its log reaches. */
-  hear(from: ReplicaId, standing: Standing): void {
+  onLogState(from: ReplicaId, standing: ReplicaLogState): void {
     this.#voterLogs.note(from, standing)
     this.#compareLogs()
   }

@@ -81,7 +81,7 @@ export class Repairs {
   }
 
   /** A damaged replica on `peer` asks this node for a snapshot, because it takes it for the leader. */
-  asked(peer: NodeId, shard: ShardId): void {
+  onRequest(peer: NodeId, shard: ShardId): void {
     const source = this.#replicas.get(shard)
     if (source === undefined || !source.isLeader || source.damage !== null) return
     if (this.#requests.some(each => each.shard === shard && each.peer === peer)) return

@@ -30,7 +30,7 @@ export type Subject = Pick<
   | 'machine'
   | 'raft'
   | 'applied'
-  | 'isAmid'
+  | 'isApplying'
   | 'bytesSinceSnapshot'
   | 'msSinceSnapshot'
   | 'installed'
@@ -169,7 +169,7 @@ export class SnapshotTaker {
 
   #due(subject: Subject): boolean {
     // The machine would apply the rest of the entry at once, which may take longer than an election timeout.
-    if (subject.isDamaged || subject.isAmid) return false
+    if (subject.isDamaged || subject.isApplying) return false
     if (this.#wanted.has(subject.shard)) return true
     if (subject.raft.needsSnapshot && !this.#confs.has(subject.raft.conf)) return true
     const last = this.#lastCosts.get(subject.shard) ?? NO_COST

@@ -69,7 +69,7 @@ export class Snapshots implements SnapshotTraffic {
   }
 
   receiveAck(from: NodeId, ack: SnapshotAck): void {
-    if (isRepairRequest(ack)) this.#repairs.asked(from, ack.shard)
+    if (isRepairRequest(ack)) this.#repairs.onRequest(from, ack.shard)
     else this.#sender.receiveAck(from, ack)
   }
 

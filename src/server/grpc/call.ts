@@ -1,7 +1,7 @@
 // One call of a gRPC client on its HTTP/2 stream: messages in both directions, and the status at the end.
 //
-// The call counts the memory of what its client has sent and its handler has not finished with (broker/sessions/byte-budget.ts).
-// Once the handler has ended the call, it also counts what the client has not read.
+// The call counts the memory of what its client has sent and its handler has not finished with
+// (broker/sessions/byte-budget.ts). Once the handler has ended the call, it also counts what the client has not read.
 
 import { EventEmitter } from 'node:events'
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
@@ -12,13 +12,18 @@ import type { Database } from '../../base/database.ts'
 import type { Faults } from '../../base/faults.ts'
 import { traceparentOf } from '../../base/tracing.ts'
 import type { Account } from '../../broker/acl/account.ts'
-import type { Share } from '../../broker/sessions/byte-budget.ts'
-import { MessageReader, prefixed, type Refusal, statusHeaders } from '../../grpc/grpc-message.ts'
+import type { BudgetShare } from '../../broker/sessions/byte-budget.ts'
+import {
+  type GrpcFailure,
+  MessageReader,
+  prefixed,
+  statusHeaders,
+} from '../../grpc/grpc-message.ts'
 import { internalError } from '../../machine/replies/reply.ts'
+import { type ClientLiveness, PING_BYTES } from '../client-liveness.ts'
 import { refuse } from '../grpc-connections.ts'
-import { PING_BYTES, type Pulse } from '../pulse.ts'
+import { TooManyParts } from './field-limit.ts'
 import { inflate } from './inflate.ts'
-import { TooManyParts } from './parts.ts'
 import { inPieces } from './pieces.ts'
 import { invalid, statusOf } from './status.ts'
 import { timeoutMs } from './timeout.ts'
@@ -48,7 +53,7 @@ const OK = { 'grpc-status': '0' }
 const TIMER_MS_MAX = 2 ** 31 - 1
 
 /** The part of a method in the generated code that a call needs. */
-export type Method<Q, A> = {
+export type ServerMethod<Q, A> = {
   readonly path: string
   requestDeserialize(bytes: Buffer): Q
   responseSerialize(answer: A): Buffer
@@ -59,11 +64,11 @@ export type CallClient = {
   readonly address: string
   /** For the options of the broker's sessions. */
   readonly certificateUser: string | null
-  readonly share: Pick<Share, 'take'>
+  readonly share: Pick<BudgetShare, 'take'>
   readonly messageBytesMax: number
   readonly faults: Pick<Faults, 'survive'>
   /** Paces large output. Null: it is written at once. */
-  readonly pulse: Pulse | null
+  readonly pulse: ClientLiveness | null
   /** Closes the connection at once, with all of its calls. */
   end(): void
 }
@@ -79,11 +84,11 @@ type Events<Q> = {
   close: []
 }
 
-export class Call<Q, A> extends EventEmitter<Events<Q>> {
+export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
   readonly #stream: ServerHttp2Stream
   /** The stream itself, until its output has to be paced. */
   #output: Writable
-  readonly #method: Method<Q, A>
+  readonly #method: ServerMethod<Q, A>
   readonly #client: CallClient
   #account: Account | null = null
   readonly #encoding: string | undefined
@@ -116,7 +121,7 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
   constructor(
     stream: ServerHttp2Stream,
     headers: IncomingHttpHeaders,
-    method: Method<Q, A>,
+    method: ServerMethod<Q, A>,
     client: CallClient,
   ) {
     super()
@@ -140,7 +145,7 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
       this.#isHalfClosed = true
       this.#read()
     })
-    stream.on('drain', () => this.isFull || this.#tell('drain'))
+    stream.on('drain', () => this.isFull || this.#emitSafely('drain'))
     // A stream that is paused would not close.
     stream.on('aborted', () => this.#close())
     stream.on('close', () => {
@@ -174,7 +179,7 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
   }
 
   /** Closes the client's connection at once, with all of its calls. */
-  cut(): void {
+  closeConnection(): void {
     this.#client.end()
   }
 
@@ -197,7 +202,7 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
     const { pulse } = this.#client
     if (pulse !== null && this.#output === stream) {
       if (pulse.isFull || stream.writableLength + bytes.length > PING_BYTES)
-        this.#output = inPieces(stream, pulse).on('drain', () => this.#tell('drain'))
+        this.#output = inPieces(stream, pulse).on('drain', () => this.#emitSafely('drain'))
       else pulse.sending(bytes.length)
     }
     return this.#output.write(bytes, written)
@@ -215,7 +220,7 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
    * @param refusal absent: the status is OK
    * @param isCounted the caller goes on to count what the client has not read
    */
-  end(refusal?: Refusal, isCounted = false): void {
+  end(refusal?: GrpcFailure, isCounted = false): void {
     if (this.#isEnded || this.isOver) return
     this.#isEnded = true
     clearTimeout(this.#deadline)
@@ -236,7 +241,7 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
   }
 
   /** Ends the call because of a bug. */
-  broke(error: unknown): void {
+  failOnBug(error: unknown): void {
     this.#client.faults.survive(error, this.#method.path)
     this.#giveUp(statusOf(internalError, null))
   }
@@ -285,7 +290,7 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
     this.#count()
     if (!this.#isHalfClosed || this.#isStill) return
     this.#isHalfClosed = false
-    this.#tell('end')
+    this.#emitSafely('end')
   }
 
   #receive(bytes: Buffer): void {
@@ -301,7 +306,7 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
     try {
       this.emit('data', message)
     } catch (error) {
-      this.broke(error)
+      this.failOnBug(error)
     }
   }
 
@@ -323,16 +328,16 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
     })
   }
 
-  #tell(event: 'end' | 'drain' | 'close'): void {
+  #emitSafely(event: 'end' | 'drain' | 'close'): void {
     try {
       this.emit(event as 'end')
     } catch (error) {
-      this.broke(error)
+      this.failOnBug(error)
     }
   }
 
   /** Ends the call before its handler does. */
-  #giveUp(refusal: Refusal): void {
+  #giveUp(refusal: GrpcFailure): void {
     this.end(refusal)
     this.#close()
   }
@@ -342,7 +347,7 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
     this.isOver = true
     clearTimeout(this.#deadline)
     this.#stream.resume()
-    this.#tell('close')
+    this.#emitSafely('close')
   }
 
   /** @param timeout the header `grpc-timeout` */
@@ -369,10 +374,12 @@ export class Call<Q, A> extends EventEmitter<Events<Q>> {
   }
 }
 
-export type Handler<Q, A> = (call: Call<Q, A>) => void
+export type Handler<Q, A> = (call: ServerCall<Q, A>) => void
 
 /** The handler of a call with one request. `handle` runs when the client has closed its side. */
-export function oneRequest<Q, A>(handle: (call: Call<Q, A>, request: Q) => void): Handler<Q, A> {
+export function oneRequest<Q, A>(
+  handle: (call: ServerCall<Q, A>, request: Q) => void,
+): Handler<Q, A> {
   return call => {
     let request: Q | undefined
     call.on('data', message => {

@@ -7,16 +7,16 @@ import { DATABASE_COUNT, DATABASE_METADATA, databaseOfText } from '../../base/da
 import type { Logger } from '../../base/log.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { Account } from '../../broker/acl/account.ts'
-import type { Share } from '../../broker/sessions/byte-budget.ts'
+import type { BudgetShare } from '../../broker/sessions/byte-budget.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 import type { ClientTls } from '../../tls/client-tls.ts'
 import { credentialsOf } from '../authorization.ts'
 import type { BrokerPort } from '../broker-port.ts'
+import type { ClientLiveness } from '../client-liveness.ts'
 import type { Descriptors } from '../descriptors.ts'
 import { refuse } from '../grpc-connections.ts'
 import { GrpcPort } from '../grpc-port.ts'
-import type { Pulse } from '../pulse.ts'
-import { Call, type CallClient, type Handler, type Method } from './call.ts'
+import { type CallClient, type Handler, ServerCall, type ServerMethod } from './call.ts'
 import { statusOf } from './status.ts'
 
 /** Memory of a connection without calls, as measured. */
@@ -47,17 +47,17 @@ export type ClientsOptions = {
 }
 
 /** A method and its handler. */
-export type Served = {
-  readonly method: Method<unknown, unknown>
+export type ServedMethod = {
+  readonly method: ServerMethod<unknown, unknown>
   readonly handle: Handler<unknown, unknown>
   /** It needs no login. */
   readonly isOpen: boolean
 }
 
-type AnyCall = Call<unknown, unknown>
+type AnyCall = ServerCall<unknown, unknown>
 
 type Client = CallClient & {
-  readonly share: Share
+  readonly share: BudgetShare
   /** Wrong logins that were not refused yet. */
   lateLogins: number
 }
@@ -67,7 +67,7 @@ export class Clients {
   readonly #options: ClientsOptions
   readonly #port: GrpcPort<Client>
   /** By the path of their calls. */
-  readonly #methods = new Map<string, Served>()
+  readonly #methods = new Map<string, ServedMethod>()
   #isStopping = false
 
   constructor(broker: BrokerPort, options: ClientsOptions) {
@@ -128,7 +128,7 @@ export class Clients {
   }
 
   /** @returns null: there is no room for the client */
-  #enter(socket: Socket, end: () => void, pulse: Pulse | null): Client | null {
+  #enter(socket: Socket, end: () => void, pulse: ClientLiveness | null): Client | null {
     const { logger, limits, tls } = this.#options
     const address = `${socket.remoteAddress}:${socket.remotePort}`
     const { received, faults } = this.#broker
@@ -149,7 +149,7 @@ export class Clients {
 
   #leave({ share }: Client): void {
     share.close()
-    this.#options.descriptors.give()
+    this.#options.descriptors.release()
   }
 
   #answer(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, client: Client): void {
@@ -165,7 +165,7 @@ export class Clients {
       const details = `${DATABASE_METADATA} must be 0 to ${DATABASE_COUNT - 1}, and 0 in a cluster with slots`
       refuse(stream, { code: codes.INVALID_ARGUMENT, details })
     } else {
-      const call = new Call(stream, headers, served.method, client)
+      const call = new ServerCall(stream, headers, served.method, client)
       call.database = database
       if (served.isOpen) handle(call, served)
       else this.#identify(call, served, client, headers.authorization)
@@ -173,7 +173,7 @@ export class Clients {
   }
 
   /** Handles the call once its client has logged in. */
-  #identify(call: AnyCall, served: Served, client: Client, authorization?: string): void {
+  #identify(call: AnyCall, served: ServedMethod, client: Client, authorization?: string): void {
     const { address, certificateUser } = client
     const credentials = credentialsOf(authorization)
     const source = { object: 'GRPC', client: `addr=${address}`, address, door: 'grpc' } as const
@@ -194,7 +194,7 @@ export class Clients {
   }
 }
 
-function welcome(call: AnyCall, served: Served, found: Account | ErrorReply): void {
+function welcome(call: AnyCall, served: ServedMethod, found: Account | ErrorReply): void {
   if ('kind' in found) {
     call.end(statusOf(found, null))
     return
@@ -203,10 +203,10 @@ function welcome(call: AnyCall, served: Served, found: Account | ErrorReply): vo
   handle(call, served)
 }
 
-function handle(call: AnyCall, served: Served): void {
+function handle(call: AnyCall, served: ServedMethod): void {
   try {
     if (!call.isOver) served.handle(call)
   } catch (error) {
-    call.broke(error)
+    call.failOnBug(error)
   }
 }

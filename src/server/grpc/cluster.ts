@@ -8,18 +8,18 @@ import type {
   WatchTopologyResponse,
 } from '../../gen/slotcast/v1/cluster_service.ts'
 import type { BrokerPort } from '../broker-port.ts'
-import { type Call, oneRequest } from './call.ts'
-import { MapPace } from './map-pace.ts'
+import { oneRequest, type ServerCall } from './call.ts'
+import { MapThrottle } from './map-throttle.ts'
 import { statusOf } from './status.ts'
 import { topology } from './topology.ts'
 
 /** The command that shows the same. Users who may run it may see the map. */
 const MAP_COMMAND = ['CLUSTER', 'SHARDS']
 
-export class Cluster {
+export class ClusterHandlers {
   readonly #broker: BrokerPort
   readonly #self: string
-  readonly #watching = new Set<Call<WatchTopologyRequest, WatchTopologyResponse>>()
+  readonly #watching = new Set<ServerCall<WatchTopologyRequest, WatchTopologyResponse>>()
 
   constructor(broker: BrokerPort, self: string) {
     this.#broker = broker
@@ -36,7 +36,7 @@ export class Cluster {
    * @param isFirst the call begins: it counts among the commands of the user
    */
   #mayAsk(
-    call: Pick<Call<unknown, unknown>, 'account' | 'address' | 'end'>,
+    call: Pick<ServerCall<unknown, unknown>, 'account' | 'address' | 'end'>,
     isFirst: boolean,
   ): boolean {
     const { account, address } = call
@@ -55,17 +55,17 @@ export class Cluster {
   readonly watchTopology = oneRequest<WatchTopologyRequest, WatchTopologyResponse>(call => {
     let full = false
     let stale = false
-    const tell = (): void => {
+    const sendMap = (): void => {
       stale = full
       if (full) return
       try {
         full = !call.write({ topology: topology(this.#broker, this.#self) })
       } catch (error) {
-        call.broke(error)
+        call.failOnBug(error)
       }
     }
     if (!this.#mayAsk(call, true)) return
-    const pace = new MapPace(() => this.#broker.map().epoch, tell)
+    const pace = new MapThrottle(() => this.#broker.map().epoch, sendMap)
     const unwatch = this.#broker.watchTopology(() => pace.changed())
     const unwatchUsers = this.#broker.watchUsers(() => {
       if (call.account.isGone) call.end(statusOf(noLogin, null))
@@ -74,7 +74,7 @@ export class Cluster {
     this.#watching.add(call)
     call.on('drain', () => {
       full = false
-      if (stale) tell()
+      if (stale) sendMap()
     })
     call.on('close', () => {
       unwatch()
@@ -82,7 +82,7 @@ export class Cluster {
       unwatchUsers()
       this.#watching.delete(call)
     })
-    tell()
+    sendMap()
   })
 
   /** Ends all watches, which would keep a closing door open. */

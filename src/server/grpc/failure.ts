@@ -8,7 +8,7 @@ import type { BrokerPort } from '../broker-port.ts'
 import { errorWord, retryDelay } from './status.ts'
 import { slotMoved } from './topology.ts'
 
-export type Failure =
+export type FailedOutcome =
   | { readonly $case: 'redirect'; readonly value: Redirect }
   | { readonly $case: 'error'; readonly value: ErrorMessage }
 
@@ -17,7 +17,7 @@ export function failureOf(
   broker: Pick<BrokerPort, 'map' | 'leaderOf'>,
   reply: ErrorReply,
   inDoubtDelay?: Duration,
-): Failure {
+): FailedOutcome {
   const { redirect, text } = reply
   if (redirect !== undefined)
     return { $case: 'redirect', value: { text, moved: slotMoved(broker, redirect) } }

@@ -8,13 +8,13 @@ import {
   type HealthListResponse,
   HealthCheckResponse_ServingStatus as Status,
 } from '../../gen/grpc/health/v1/health.ts'
-import { type Call, oneRequest } from './call.ts'
+import { oneRequest, type ServerCall } from './call.ts'
 
-export class Health {
+export class HealthHandlers {
   /** Full names of the services. The empty name is the node. */
   readonly #names: ReadonlySet<string>
   /** Watches of known names. */
-  readonly #watches = new Set<Call<HealthCheckRequest, HealthCheckResponse>>()
+  readonly #watches = new Set<ServerCall<HealthCheckRequest, HealthCheckResponse>>()
   #status: HealthCheckResponse['status'] = Status.NOT_SERVING
 
   constructor(names: readonly string[]) {

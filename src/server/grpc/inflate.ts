@@ -4,7 +4,7 @@
 
 import { createGunzip, createInflate } from 'node:zlib'
 import { status as codes } from '@grpc/grpc-js'
-import type { Refusal } from '../../grpc/grpc-message.ts'
+import type { GrpcFailure } from '../../grpc/grpc-message.ts'
 
 /**
  * @param isGzip otherwise it is `deflate`
@@ -17,7 +17,7 @@ export function inflate(
   isGzip: boolean,
   bytesMax: number,
   take: (bytes: number) => boolean,
-  done: (refusal: Refusal | null, inflated: Buffer) => void,
+  done: (refusal: GrpcFailure | null, inflated: Buffer) => void,
 ): void {
   const stream = isGzip ? createGunzip() : createInflate()
   const parts: Buffer[] = []

@@ -1,11 +1,12 @@
-// Hands the output of a call to its HTTP/2 stream in pieces, as the connection has room for them (server/pulse.ts).
+// Hands the output of a call to its HTTP/2 stream in pieces, as the connection has room for them
+// (server/client-liveness.ts).
 //
 // HTTP/2 sends a ping ahead of all output that it has. So a piece waits until the one before was written.
 
 import { Writable } from 'node:stream'
-import { PING_BYTES, type Pulse } from '../pulse.ts'
+import { type ClientLiveness, PING_BYTES } from '../client-liveness.ts'
 
-export function inPieces(stream: Writable, pulse: Pulse): Writable {
+export function inPieces(stream: Writable, pulse: ClientLiveness): Writable {
   /** What is being written, last first. */
   let rest: Buffer[] = []
   let done = (): void => {}

@@ -3,22 +3,22 @@
 import { createRequire } from 'node:module'
 import type { Server, ServiceDefinition } from '@grpc/grpc-js'
 import type * as Library from '@grpc/reflection'
-import type { Call, Handler } from './call.ts'
-import type { Served } from './clients.ts'
-import { brief } from './parts.ts'
+import type { Handler, ServerCall } from './call.ts'
+import type { ServedMethod } from './clients.ts'
+import { brief } from './field-limit.ts'
 
 type Package = ConstructorParameters<typeof Library.ReflectionService>[0]
 
 /** Serialized FileDescriptorProtos in base64, by file name. */
 type Descriptors = Readonly<Record<string, string>>
 
-type AnyCall = Call<unknown, unknown>
+type AnyCall = ServerCall<unknown, unknown>
 
 const VERSIONS = ['v1', 'v1alpha']
 const METHOD = 'ServerReflectionInfo'
 
 /** The library's method and its handler for each path. It parses all descriptors, comments included. */
-function makeMethods(descriptors: Descriptors): Map<string, Served> {
+function makeMethods(descriptors: Descriptors): Map<string, ServedMethod> {
   const { ReflectionService }: typeof Library = createRequire(import.meta.url)('@grpc/reflection')
   const files = Object.values(descriptors).map(text => Buffer.from(text, 'base64'))
   // The library only needs the files that the types of a package carry.
@@ -44,7 +44,7 @@ export function addReflection(
   serve: (service: ServiceDefinition, handlers: Record<string, Handler<never, never>>) => void,
   watch?: (call: AnyCall) => void,
 ): void {
-  let methods: Map<string, Served> | null = null
+  let methods: Map<string, ServedMethod> | null = null
   // Loaded and made at the first request, since most nodes never get one.
   const at = (path: string) => {
     methods ??= makeMethods(descriptors)

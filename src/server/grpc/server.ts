@@ -30,13 +30,14 @@ import type { ClientTls } from '../../tls/client-tls.ts'
 import type { BrokerPort } from '../broker-port.ts'
 import { Descriptors } from '../descriptors.ts'
 import { ArgvBuilder } from './argv-builder.ts'
-import type { Call, Handler } from './call.ts'
+import type { Handler, ServerCall } from './call.ts'
 import type { ClientStream, StreamTools } from './client-stream.ts'
 import { Clients, type GrpcLimits } from './clients.ts'
-import { Cluster } from './cluster.ts'
+import { ClusterHandlers } from './cluster.ts'
 import { ConsumeCall } from './consume/consume-call.ts'
 import { executeMapping } from './execute.ts'
-import { Health } from './health.ts'
+import { bounded, brief } from './field-limit.ts'
+import { HealthHandlers } from './health.ts'
 import { adminMappings } from './mapping/admin.ts'
 import { groupMappings } from './mapping/group.ts'
 import { hashMappings } from './mapping/hash.ts'
@@ -48,7 +49,6 @@ import { setMappings } from './mapping/set.ts'
 import { sortedSetMappings } from './mapping/sorted-set.ts'
 import { streamMappings } from './mapping/stream.ts'
 import { stringMappings } from './mapping/string.ts'
-import { bounded, brief } from './parts.ts'
 import { publishBatch } from './pubsub/publish-batch.ts'
 import { SubscribeCall } from './pubsub/subscribe-call.ts'
 import { addReflection } from './reflection.ts'
@@ -112,7 +112,7 @@ const LIMITS_DEFAULT: GrpcLimits = {
   messageBytesMax: limits.commandBytesMax + MESSAGE_SLACK_BYTES,
 }
 
-export type GrpcDoorOptions = {
+export type GrpcServerOptions = {
   /** Where to listen; port 0 takes a free one. */
   readonly host: string
   readonly port: number
@@ -129,23 +129,23 @@ export type GrpcDoorOptions = {
   readonly stopMs?: number
 }
 
-export class GrpcDoor {
+export class GrpcServer {
   readonly #broker: BrokerPort
-  readonly #options: GrpcDoorOptions
+  readonly #options: GrpcServerOptions
   readonly #clients: Clients
-  readonly #cluster: Cluster
+  readonly #cluster: ClusterHandlers
   readonly #streams = new Set<ClientStream>()
   readonly #slow: Counter
   /** Streams with something to send. */
   #gathered: ClientStream[] = []
-  readonly #health = new Health(SERVICES)
+  readonly #health = new HealthHandlers(SERVICES)
   #healthTimer: NodeJS.Timeout | null = null
   #stopping = false
 
-  constructor(broker: BrokerPort, options: GrpcDoorOptions) {
+  constructor(broker: BrokerPort, options: GrpcServerOptions) {
     this.#broker = broker
     this.#options = options
-    this.#cluster = new Cluster(broker, options.nodeName)
+    this.#cluster = new ClusterHandlers(broker, options.nodeName)
     const metrics = options.metrics ?? new Metrics()
     this.#slow = metrics.counter(
       'grpc_output_limit_total',
@@ -273,7 +273,7 @@ export class GrpcDoor {
   }
 
   /** The handler of a streaming call, for which `open` makes a stream. */
-  #handler<Q, A>(open: (call: Call<Q, A>) => ClientStream): Handler<Q, A> {
+  #handler<Q, A>(open: (call: ServerCall<Q, A>) => ClientStream): Handler<Q, A> {
     return call => {
       const stream = open(call)
       this.#streams.add(stream)

@@ -7,12 +7,12 @@
 import { status as codes } from '@grpc/grpc-js'
 import { ProtobufError } from '../../base/protobuf-reader.ts'
 import { ProtobufWriter } from '../../base/protobuf-writer.ts'
-import type { Client } from '../../broker/sessions/session-client.ts'
+import type { SessionClient } from '../../broker/sessions/session-client.ts'
 import { CallResult } from '../../gen/slotcast/v1/command_service.ts'
 import { type ErrorReply, fail, internalError, type Reply } from '../../machine/replies/reply.ts'
 import { replyTooLarge } from '../../machine/replies/reply-room.ts'
 import type { ArgvBuilder } from './argv-builder.ts'
-import type { Call } from './call.ts'
+import type { ServerCall } from './call.ts'
 import type { ClientStream, StreamTools } from './client-stream.ts'
 import { failureOf } from './failure.ts'
 import { lengthGuess, writeReply } from './reply-writer.ts'
@@ -33,8 +33,8 @@ const FRAME_BYTES_SOFT_MAX = 1024 * 1024
 
 export type SessionTools = Pick<StreamTools, 'broker' | 'args' | 'gathered'>
 
-export class SessionStream implements Client, ClientStream {
-  readonly #call: Call<Buffer, Buffer>
+export class SessionStream implements SessionClient, ClientStream {
+  readonly #call: ServerCall<Buffer, Buffer>
   readonly #tools: SessionTools
   readonly #session: unknown
   readonly #reader: SessionReader
@@ -57,7 +57,7 @@ export class SessionStream implements Client, ClientStream {
   #isBroken = false
   #ended = false
 
-  constructor(call: Call<Buffer, Buffer>, tools: SessionTools, localAddress: string) {
+  constructor(call: ServerCall<Buffer, Buffer>, tools: SessionTools, localAddress: string) {
     this.#call = call
     this.#tools = tools
     this.#reader = new SessionReader(tools.args)
@@ -98,7 +98,7 @@ export class SessionStream implements Client, ClientStream {
 
   cut(): void {
     this.#leave()
-    this.#call.cut()
+    this.#call.closeConnection()
   }
 
   /** Ends the session once all calls are answered. For a door that closes. */
@@ -223,7 +223,7 @@ export class SessionStream implements Client, ClientStream {
 
   #leaveUnread(bytes: number): void {
     this.#unsent += bytes
-    this.#tools.broker.leaves(this.#session, this.#unsent)
+    this.#tools.broker.setUnreadBytes(this.#session, this.#unsent)
   }
 
   #endIfDone(): void {

@@ -10,7 +10,7 @@ import type { Duration } from '../../gen/google/protobuf/duration.ts'
 import { ErrorInfo, RetryInfo } from '../../gen/google/rpc/error_details.ts'
 import { Status } from '../../gen/google/rpc/status.ts'
 import { SlotMoved } from '../../gen/slotcast/v1/topology.ts'
-import { CODE_TRAILER, type Refusal, statusText } from '../../grpc/grpc-message.ts'
+import { CODE_TRAILER, type GrpcFailure, statusText } from '../../grpc/grpc-message.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 
 const REDIRECT_TRAILER = 'slotcast-redirect'
@@ -46,7 +46,7 @@ function trailerText(text: string): string {
 }
 
 /** The status of a failed command. @param moved only with a redirect */
-export function statusOf(reply: ErrorReply, moved: SlotMoved | null): Refusal {
+export function statusOf(reply: ErrorReply, moved: SlotMoved | null): GrpcFailure {
   const text = statusText(reply.text)
   const { grpc, reason } = clientErrorOf(text)
   const code = codes[grpc]
@@ -71,6 +71,6 @@ export function statusOf(reply: ErrorReply, moved: SlotMoved | null): Refusal {
 }
 
 /** The status of an invalid request. */
-export function invalid(text: string): Refusal {
+export function invalid(text: string): GrpcFailure {
   return statusOf({ kind: 'error', text: `ERR ${text}` }, null)
 }

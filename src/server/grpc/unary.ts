@@ -7,15 +7,15 @@
 import type { Database } from '../../base/database.ts'
 import type { Account } from '../../broker/acl/account.ts'
 import type { ProducerMark } from '../../broker/ports.ts'
-import type { Client } from '../../broker/sessions/session-client.ts'
+import type { SessionClient } from '../../broker/sessions/session-client.ts'
 import type { SessionOptions } from '../../broker/sessions/session-options.ts'
 import type { Producer } from '../../gen/slotcast/v1/producer.ts'
 import { fail, type Reply } from '../../machine/replies/reply.ts'
 import { replyBytes } from '../../machine/replies/reply-room.ts'
 import type { BrokerPort } from '../broker-port.ts'
 import { ArgvBuilder } from './argv-builder.ts'
-import { type Call, type Handler, oneRequest } from './call.ts'
-import { type Part, writeCommand } from './mapping/writing.ts'
+import { type Handler, oneRequest, type ServerCall } from './call.ts'
+import { type CommandPart, writeCommand } from './mapping/writing.ts'
 import { producerFault, producerOf } from './producer.ts'
 import { invalid, statusOf } from './status.ts'
 import { slotMoved } from './topology.ts'
@@ -26,7 +26,7 @@ const IDLE_LANES_MAX = 256
 /** How one rpc becomes a command, and its reply a response. */
 export type Mapping<Q, A> = {
   /** The command's arguments. */
-  readonly command: readonly Part<Q>[]
+  readonly command: readonly CommandPart<Q>[]
   /** The response for a reply that is not an error. */
   answer(reply: Reply, request: Q): A
   /** The producer of the request whose arguments were written last. Default: its field `producer`. */
@@ -60,12 +60,12 @@ type Caller = {
   readonly traceparent: string
   readonly database: Database
   readonly isOver: boolean
-  cut(): void
+  closeConnection(): void
   on(event: 'close', listener: () => void): unknown
 }
 
 /** One session at the broker, which serves one call at a time. */
-class Lane implements Client {
+class Lane implements SessionClient {
   readonly session: unknown
   readonly #lanes: Lanes
   /** Gets the answer; null: the call was answered, or has ended. */
@@ -96,7 +96,7 @@ class Lane implements Client {
   cut(): void {
     // Its bytes are not counted any more.
     this.kept = false
-    this.caller?.cut()
+    this.caller?.closeConnection()
   }
 
   resume(): void {}
@@ -162,7 +162,7 @@ class Lanes {
       return
     }
     caller.on('close', () => this.#broker.disconnect(lane.session))
-    this.#broker.leaves(lane.session, bytes)
+    this.#broker.setUnreadBytes(lane.session, bytes)
   }
 
   /** The lane's call has ended. Its command is cancelled if it still waits. */
@@ -189,7 +189,7 @@ export class Unary {
 
   #begin<Q extends object, A>(
     mapping: Mapping<Q, A>,
-    call: Call<Q, A>,
+    call: ServerCall<Q, A>,
     request: Q & { producer?: Producer | undefined },
   ): void {
     const args = this.#args
@@ -215,7 +215,7 @@ export class Unary {
     if (!taken) lane.kept = false
   }
 
-  #settle<Q, A>(mapping: Mapping<Q, A>, reply: Reply, call: Call<Q, A>, request: Q): void {
+  #settle<Q, A>(mapping: Mapping<Q, A>, reply: Reply, call: ServerCall<Q, A>, request: Q): void {
     if (reply.kind === 'error') {
       const { redirect } = reply
       const moved = redirect === undefined ? null : slotMoved(this.#broker, redirect)
@@ -225,7 +225,7 @@ export class Unary {
     try {
       call.answer(mapping.answer(reply, request))
     } catch (error) {
-      call.broke(error)
+      call.failOnBug(error)
     }
   }
 }

@@ -6,9 +6,9 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
-import type { Feed, FeedEvent } from './feed.ts'
+import type { EventFeed, FeedEvent } from './feed.ts'
+import { httpErrorOf } from './http-error.ts'
 import type { CommandSession } from './http-session.ts'
-import { refusalOf } from './refusal.ts'
 import { beginEvents, namedEvent } from './server-events.ts'
 
 /** How often a feed is asked again if it had no command. */
@@ -18,7 +18,7 @@ const BUSY_GROUP = 'BUSYGROUP'
 export class EventStream {
   readonly #response: ServerResponse
   readonly #session: CommandSession
-  readonly #feed: Feed
+  readonly #feed: EventFeed
   readonly #request: IncomingMessage
   readonly #ended: () => void
   #beat: NodeJS.Timeout | null = null
@@ -30,7 +30,7 @@ export class EventStream {
   constructor(
     response: ServerResponse,
     session: CommandSession,
-    feed: Feed,
+    feed: EventFeed,
     request: IncomingMessage,
     ended: () => void,
   ) {
@@ -41,7 +41,7 @@ export class EventStream {
     this.#ended = ended
     response.on('close', () => this.end())
     response.on('error', () => this.end())
-    response.on('drain', () => this.#ask())
+    response.on('drain', () => this.#requestNext())
   }
 
   begin(): void {
@@ -51,7 +51,7 @@ export class EventStream {
   /** Entries of this group were acknowledged. */
   poke(): void {
     this.#feed.poke()
-    this.#ask()
+    this.#requestNext()
   }
 
   end(): void {
@@ -82,7 +82,7 @@ export class EventStream {
   }
 
   #refuse(reply: ErrorReply): void {
-    const { status, headers, error } = refusalOf(reply, this.#request)
+    const { status, headers, error } = httpErrorOf(reply, this.#request)
     this.#response.writeHead(status, { ...headers, 'content-type': 'application/json' })
     this.#response.write(`${JSON.stringify({ error })}\n`)
     this.end()
@@ -90,10 +90,10 @@ export class EventStream {
 
   #begin(): void {
     this.#beat = beginEvents(this.#response)
-    this.#ask()
+    this.#requestNext()
   }
 
-  #ask(): void {
+  #requestNext(): void {
     const mayAsk = this.#beat !== null && !this.#isAsking && !this.#isOver
     if (!mayAsk || this.#response.writableNeedDrain) return
     const args = this.#feed.next()
@@ -122,12 +122,12 @@ export class EventStream {
     }
     const events = this.#feed.take(reply)
     if (events.length > 0) this.#response.write(events.map(textOf).join(''))
-    this.#ask()
+    this.#requestNext()
   }
 
   /** Tries again later, or sends the last event: why the response ends. */
   #fail(reply: ErrorReply): void {
-    const { status, error } = refusalOf(reply, this.#request)
+    const { status, error } = httpErrorOf(reply, this.#request)
     if (status === 503 && this.#session.followsLeader) {
       this.#later()
       return

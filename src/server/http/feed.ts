@@ -11,7 +11,7 @@ export type FeedEvent = JsonEntry & {
   readonly redelivered?: true
 }
 
-export interface Feed {
+export interface EventFeed {
   /** Commands to run first, in order. Their errors become the status of the response. */
   readonly opening: readonly (readonly Arg[])[]
   /** The reply to the last of them. */
@@ -32,7 +32,7 @@ const NEW_ONES = '$'
 const LAST_ENTRY = '+'
 
 /** All entries after an ID, for every client. */
-export class StreamFeed implements Feed {
+export class StreamFeed implements EventFeed {
   readonly opening: readonly (readonly Arg[])[]
   readonly #key: Buffer
   #after: string
@@ -84,7 +84,7 @@ export type GroupOptions = {
 type Step = 'replay' | 'live' | 'count'
 
 /** The entries for one consumer of a group. */
-export class GroupFeed implements Feed {
+export class GroupFeed implements EventFeed {
   readonly opening: readonly (readonly Arg[])[]
   readonly #options: GroupOptions
   /** Which command the next reply belongs to. */

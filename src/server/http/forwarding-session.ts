@@ -3,7 +3,7 @@
 import type { ServerResponse } from 'node:http'
 import type { Arg } from '../../api/value.ts'
 import { Argv } from '../../base/argv.ts'
-import type { Caller, Cancel } from '../../broker/forwarding/port.ts'
+import type { Cancel, ForwardCaller } from '../../broker/forwarding/port.ts'
 import { commandTooLarge } from '../../machine/replies/refusals.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import type { BrokerPort } from '../broker-port.ts'
@@ -14,10 +14,10 @@ export class ForwardingSession implements CommandSession {
   readonly followsLeader = true
   readonly #broker: BrokerPort
   readonly #response: ServerResponse
-  readonly #caller: Caller
+  readonly #caller: ForwardCaller
   #cancel: Cancel | null = null
 
-  constructor(broker: BrokerPort, response: ServerResponse, caller: Caller) {
+  constructor(broker: BrokerPort, response: ServerResponse, caller: ForwardCaller) {
     this.#broker = broker
     this.#response = response
     this.#caller = caller

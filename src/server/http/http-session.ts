@@ -4,7 +4,7 @@ import type { ServerResponse } from 'node:http'
 import type { Arg } from '../../api/value.ts'
 import { Argv } from '../../base/argv.ts'
 import { limits } from '../../base/limits.ts'
-import type { Client } from '../../broker/sessions/session-client.ts'
+import type { SessionClient } from '../../broker/sessions/session-client.ts'
 import type { SessionOptions } from '../../broker/sessions/session-options.ts'
 import { commandTooLarge } from '../../machine/replies/refusals.ts'
 import { fail, type Reply } from '../../machine/replies/reply.ts'
@@ -24,7 +24,7 @@ export interface CommandSession {
 /** Most bytes that the wire format adds to a word, and to a command. */
 const FRAME_BYTES = 16
 
-export class HttpSession implements Client, CommandSession {
+export class HttpSession implements SessionClient, CommandSession {
   readonly followsLeader = false
   readonly #broker: BrokerPort
   readonly #response: ServerResponse
@@ -45,7 +45,7 @@ export class HttpSession implements Client, CommandSession {
   execute(args: readonly Arg[], then: (reply: Reply) => void): void {
     this.#then = then
     if (isTooLarge(args)) {
-      this.#tell(commandTooLarge)
+      this.#deliver(commandTooLarge)
       return
     }
     this.#broker.execute(this.#session, Argv.from(args), 0, null)
@@ -58,7 +58,7 @@ export class HttpSession implements Client, CommandSession {
   }
 
   answer(_tag: number, reply: Reply): void {
-    this.#tell(reply)
+    this.#deliver(reply)
   }
 
   resume(): void {}
@@ -67,10 +67,10 @@ export class HttpSession implements Client, CommandSession {
   close(reason: string): void {
     if (this.#isOver) return
     if (this.#then === null) this.#response.destroy()
-    else this.#tell(fail(`INDOUBT the session ended: ${reason}`))
+    else this.#deliver(fail(`INDOUBT the session ended: ${reason}`))
   }
 
-  #tell(reply: Reply): void {
+  #deliver(reply: Reply): void {
     const then = this.#then
     this.#then = null
     if (this.#isOver || then === null) return

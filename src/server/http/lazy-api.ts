@@ -1,9 +1,9 @@
 // Loads the JSON API at its first request, so that a node that nobody asks starts as fast and stays as small.
 
 import type { Api, ApiOptions } from './api/api.ts'
+import type { AuthenticatedRequest } from './authenticated-request.ts'
 import { guarded } from './guarded.ts'
 import type { Match } from './router.ts'
-import type { Visit } from './visit.ts'
 
 export class LazyApi {
   readonly #options: ApiOptions
@@ -13,7 +13,7 @@ export class LazyApi {
     this.#options = options
   }
 
-  serve(visit: Visit, match: Match): void {
+  serve(visit: AuthenticatedRequest, match: Match): void {
     const { response } = visit
     const { faults } = this.#options.broker
     this.#loaded ??= import('./api/api.ts').then(({ Api }) => new Api(this.#options))

@@ -14,7 +14,7 @@ export function decodeName(part: string): Buffer {
   return Buffer.from(text, 'latin1')
 }
 
-export class Query {
+export class QueryString {
   readonly #pairs: readonly (readonly [name: string, value: string])[]
 
   /** @param search what follows the `?` */

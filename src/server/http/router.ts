@@ -5,13 +5,13 @@
 
 import { segmentOf } from '../../api/address.ts'
 import { OPERATION_IDS, type OperationId, ROUTES } from '../../api/routes.ts'
-import { decodeName, Query } from './query.ts'
+import { decodeName, QueryString } from './query.ts'
 
 export type Match = {
   readonly id: OperationId
   /** The parts of the path, by their names in the route. */
   readonly params: ReadonlyMap<string, Buffer>
-  readonly query: Query
+  readonly query: QueryString
 }
 
 /** Why a request is refused. */
@@ -37,7 +37,7 @@ const SHORT_FORM = /^(\/v1\/streams\/[^/]*)\/(?:events|(?:events\/)?(ack))$/
  */
 export function route(method = 'GET', url = '/'): Match | RouteFault | null {
   const mark = url.indexOf('?')
-  const query = new Query(mark < 0 ? '' : url.slice(mark + 1))
+  const query = new QueryString(mark < 0 ? '' : url.slice(mark + 1))
   const path = fullPath(mark < 0 ? url : url.slice(0, mark), query)
   if (path === null) return bad('group is required')
   const parts = path.split('/')
@@ -60,7 +60,7 @@ export function route(method = 'GET', url = '/'): Match | RouteFault | null {
 }
 
 /** Turns `…/events?group=g` into `…/groups/g/events`, and likewise acks. Null: an ack lacks its group. */
-function fullPath(path: string, query: Query): string | null {
+function fullPath(path: string, query: QueryString): string | null {
   const [, stream, ack] = SHORT_FORM.exec(path) ?? []
   if (stream === undefined) return path
   const [group] = query.all('group')

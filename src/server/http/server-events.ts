@@ -1,7 +1,7 @@
 // What all responses of Server-Sent Events share (HTML, section 9.2): their beginning, their format and their limit.
 
 import type { ServerResponse } from 'node:http'
-import { refuse } from './refusal.ts'
+import { refuse } from './http-error.ts'
 
 const EVENT_STREAMS_MAX = 1_000
 /** How long a browser waits before it reconnects. */

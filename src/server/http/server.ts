@@ -25,24 +25,24 @@ import { Acceptor } from '../../tls/acceptor.ts'
 import type { ClientTls } from '../../tls/client-tls.ts'
 import { credentialsOf } from '../authorization.ts'
 import type { BrokerPort } from '../broker-port.ts'
+import type { AuthenticatedRequest } from './authenticated-request.ts'
 import { BROWSER_HEADERS } from './browser-headers.ts'
 import { Connections } from './connections.ts'
 import { ConsoleAssets } from './console-assets.ts'
 import { guarded } from './guarded.ts'
+import { httpErrorOf, refuse } from './http-error.ts'
 import { LazyApi } from './lazy-api.ts'
 import { Origins, type OriginsOptions } from './origins.ts'
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from './prometheus.ts'
 import { RedirectPass } from './redirect-pass.ts'
-import { refusalOf, refuse } from './refusal.ts'
 import { route } from './router.ts'
 import { EventStreamCount } from './server-events.ts'
-import { isStreamOperation, Streams } from './streams.ts'
-import type { Visit } from './visit.ts'
+import { isStreamOperation, StreamRoutes } from './streams.ts'
 
 /** An import would also load Node.js' HTTP client, which takes 14 MiB. */
 const { createServer, maxHeaderSize } = process.getBuiltinModule('node:http')
 
-export type HttpDoorOptions = {
+export type HttpServerOptions = {
   readonly listen: { readonly host: string; readonly port: number }
   readonly metrics: Metrics
   readonly logger: Logger
@@ -51,7 +51,7 @@ export type HttpDoorOptions = {
   /** Why this node must not stop now. Empty or absent: it can. */
   readonly canStop?: () => readonly string[]
   /** Problems of a node that serves nevertheless, one on each line. */
-  readonly ailments?: () => readonly string[]
+  readonly warnings?: () => readonly string[]
   /** The slot map and the leaders. The value is encoded as JSON. */
   /** Tells whether this node leads the only shard, once a majority has confirmed it. */
   readonly leads?: (done: (leads: boolean) => void) => void
@@ -100,7 +100,7 @@ type Page = {
   /** It shows the same. Users that may run it may see the page. */
   readonly command: readonly string[]
   readonly type: string
-  body(options: HttpDoorOptions, account: Account): string
+  body(options: HttpServerOptions, account: Account): string
 }
 
 /** By path: what only clients with a login and a right may see. */
@@ -124,20 +124,20 @@ export const PAGES: ReadonlyMap<string, Page> = new Map([
   ],
 ] satisfies [string, Page][])
 
-export class HttpDoor {
-  readonly #options: HttpDoorOptions
+export class HttpServer {
+  readonly #options: HttpServerOptions
   readonly #server: Server
   readonly #acceptor: Acceptor | null
   readonly #visitors: Connections
-  readonly #streams: Streams
+  readonly #streams: StreamRoutes
   readonly #api: LazyApi
   readonly #origins: Origins
   readonly #console: ConsoleAssets
 
-  constructor(options: HttpDoorOptions) {
+  constructor(options: HttpServerOptions) {
     this.#options = options
     const eventStreams = new EventStreamCount()
-    this.#streams = new Streams(options.broker, eventStreams)
+    this.#streams = new StreamRoutes(options.broker, eventStreams)
     this.#api = new LazyApi({ broker: options.broker, topology: options.topology, eventStreams })
     this.#console = new ConsoleAssets(options.broker.faults)
     this.#origins = new Origins({ ...options.origins, pass: new RedirectPass(options.secret) })
@@ -289,7 +289,7 @@ export class HttpDoor {
     }
   }
 
-  #route(visit: Visit): void {
+  #route(visit: AuthenticatedRequest): void {
     const { request, response, account } = visit
     const match = PAGES.has(pathOf(request)) ? null : route(request.method, request.url)
     if (match === null) this.#show(request, response, account)
@@ -355,12 +355,12 @@ export class HttpDoor {
   }
 
   #readiness(request: IncomingMessage, account: Account | null): Answer {
-    const { ready, ailments } = this.#options
+    const { ready, warnings } = this.#options
     const reason = ready()
     const status = reason === null ? 200 : 503
     const mayKnow = this.#mayKnow(request, account)
     const word = reason === null ? 'ready' : 'not ready'
-    const lines = !mayKnow ? [word] : reason === null ? [word, ...(ailments?.() ?? [])] : [reason]
+    const lines = !mayKnow ? [word] : reason === null ? [word, ...(warnings?.() ?? [])] : [reason]
     return { status, type: TEXT, body: `${lines.join('\n')}\n` }
   }
 
@@ -395,6 +395,6 @@ function pathOf({ url = '/' }: IncomingMessage): string {
 }
 
 function refuseWith(request: IncomingMessage, response: ServerResponse, reply: ErrorReply): void {
-  const { status, headers, error } = refusalOf(reply, request)
+  const { status, headers, error } = httpErrorOf(reply, request)
   refuse(response, status, error, headers)
 }

@@ -8,17 +8,17 @@ import type { Arg } from '../../api/value.ts'
 import { limits } from '../../base/limits.ts'
 import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
 import type { BrokerPort } from '../broker-port.ts'
+import { type AuthenticatedRequest, callerOf } from './authenticated-request.ts'
 import { textOf } from './entry-json.ts'
 import { EventStream } from './event-stream.ts'
 import { GroupFeed, StreamFeed } from './feed.ts'
 import { ForwardingSession } from './forwarding-session.ts'
 import { guarded } from './guarded.ts'
+import { httpErrorOf, refuse } from './http-error.ts'
 import { type CommandSession, HttpSession } from './http-session.ts'
-import { refusalOf, refuse } from './refusal.ts'
 import { fieldsOf, idsOf, readBody } from './request-body.ts'
 import type { Match } from './router.ts'
 import type { EventStreamCount } from './server-events.ts'
-import { callerOf, type Visit } from './visit.ts'
 
 const PREFETCH = 32
 const PREFETCH_MAX = 1_000
@@ -36,7 +36,7 @@ export function isStreamOperation(id: OperationId): id is StreamOperation {
   return OPERATIONS.includes(id as StreamOperation)
 }
 
-export class Streams {
+export class StreamRoutes {
   readonly #broker: BrokerPort
   readonly #count: EventStreamCount
   /** Open event streams: by key and group, to tell them of acknowledgements, and by key if they have no group. */
@@ -47,7 +47,7 @@ export class Streams {
     this.#count = count
   }
 
-  serve(visit: Visit, match: Match): void {
+  serve(visit: AuthenticatedRequest, match: Match): void {
     const { request, response } = visit
     if (match.id === 'tailStream' || match.id === 'consumeGroup') {
       request.resume()
@@ -68,7 +68,7 @@ export class Streams {
     for (const stream of [...this.#open.keys()]) stream.end()
   }
 
-  #append(visit: Visit, match: Match, body: unknown): void {
+  #append(visit: AuthenticatedRequest, match: Match, body: unknown): void {
     const { response } = visit
     const { query } = match
     const fields = fieldsOf(body)
@@ -86,7 +86,7 @@ export class Streams {
     this.#once(visit, match, args, reply => ({ status: 201, body: { id: textOf(reply) } }))
   }
 
-  #acknowledge(visit: Visit, match: Match, body: unknown): void {
+  #acknowledge(visit: AuthenticatedRequest, match: Match, body: unknown): void {
     const { response } = visit
     const key = nameIn(match, 'key')
     const group = nameIn(match, 'group')
@@ -105,7 +105,7 @@ export class Streams {
 
   /** Runs one command and answers with its reply. */
   #once(
-    visit: Visit,
+    visit: AuthenticatedRequest,
     match: Match,
     args: readonly Arg[],
     answer: (reply: Reply) => { readonly status: number; readonly body: unknown },
@@ -115,7 +115,7 @@ export class Streams {
     response.on('close', () => session.end())
     session.execute(args, reply => {
       if (reply.kind === 'error') {
-        const { status, headers, error } = refusalOf(reply, request)
+        const { status, headers, error } = httpErrorOf(reply, request)
         refuse(response, status, error, headers)
       } else {
         const { status, body } = answer(reply)
@@ -126,7 +126,7 @@ export class Streams {
     })
   }
 
-  #events(visit: Visit, match: Match): void {
+  #events(visit: AuthenticatedRequest, match: Match): void {
     const { request, response } = visit
     const key = nameIn(match, 'key')
     const group = match.params.get('group') ?? null
@@ -139,7 +139,7 @@ export class Streams {
     }
     const denial = group === null ? null : this.#refusalToConsume(visit, key)
     if (denial !== null) {
-      const { status, headers, error } = refusalOf(denial, request)
+      const { status, headers, error } = httpErrorOf(denial, request)
       refuse(response, status, error, headers)
       return
     }
@@ -153,13 +153,13 @@ export class Streams {
   }
 
   /** The first read of a worker comes when the status is sent already, so its right is asked before. */
-  #refusalToConsume(visit: Visit, key: Buffer): ErrorReply | null {
+  #refusalToConsume(visit: AuthenticatedRequest, key: Buffer): ErrorReply | null {
     const { account, address } = callerOf(visit)
     const args = ['XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', key, '>']
     return this.#broker.access.refusal(account, args, `addr=${address}`)
   }
 
-  #sessionOf(visit: Visit, { query }: Match): CommandSession {
+  #sessionOf(visit: AuthenticatedRequest, { query }: Match): CommandSession {
     const { request, response } = visit
     const caller = callerOf(visit)
     if (query.text('forward') === 'true')

@@ -11,7 +11,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { Publication } from '../../broker/pubsub/publication.ts'
 import { OutputGauge, type OutputLimit } from '../../broker/sessions/output-limits.ts'
 import type { Session } from '../../broker/sessions/session.ts'
-import type { Client } from '../../broker/sessions/session-client.ts'
+import type { SessionClient } from '../../broker/sessions/session-client.ts'
 import { fail, type Reply } from '../../machine/replies/reply.ts'
 import { COMMAND, Decoder, FAULT, HTTP2, MORE } from './decoder.ts'
 import { Encoder, SHARED_BYTES_MIN } from './encoder.ts'
@@ -34,7 +34,7 @@ export type ConnectionLimits = {
 }
 
 /** What a connection needs of its door. */
-export interface Door {
+export interface ConnectionHost {
   readonly broker: Broker
   readonly limits: ConnectionLimits
   /** Bytes that may wait for any client, whatever its class. */
@@ -48,10 +48,10 @@ export interface Door {
   /** Whether the client came to the Sentinel port. */
   isForSentinel(socket: Socket): boolean
   /** `connection` has replies to write at the end of the turn. */
-  dirty(connection: Connection): void
-  closed(connection: Connection, reason: string): void
+  dirty(connection: RespConnection): void
+  closed(connection: RespConnection, reason: string): void
   /** `connection` is cut because too much waits for its client. */
-  slow(connection: Connection, reason: string): void
+  slow(connection: RespConnection, reason: string): void
 }
 
 /** The expected size of a reply before the first one: a new client's pipeline begins slowly. */
@@ -65,10 +65,10 @@ const NOTHING = Buffer.alloc(0)
 
 const now = (): number => performance.now()
 
-export class Connection implements Client {
+export class RespConnection implements SessionClient {
   readonly #socket: Socket
   readonly #isEncrypted: boolean
-  readonly #door: Door
+  readonly #server: ConnectionHost
   readonly #session: Session
   readonly #decoder: Decoder
   readonly #permits: Permits
@@ -106,10 +106,10 @@ export class Connection implements Client {
   #closed = false
   #reason = 'the client closed the connection'
 
-  constructor(socket: Socket, door: Door) {
+  constructor(socket: Socket, door: ConnectionHost) {
     this.#socket = socket
     this.#isEncrypted = socket instanceof TLSSocket
-    this.#door = door
+    this.#server = door
     const written = (): void => this.#written()
     const partsWritten = (): void => this.#partsWritten()
     this.#onWritten = () => this.#try(written)
@@ -149,22 +149,22 @@ export class Connection implements Client {
   answer(tag: number, reply: Reply): void {
     if (this.#closed) return
     this.#permits.answered(tag)
-    if (reply.kind === 'error' && this.#door.broker.noSlots?.hangsUp(reply) === true) {
+    if (reply.kind === 'error' && this.#server.broker.noSlots?.hangsUp(reply) === true) {
       // No later reply may follow, or the client would take it for this one.
-      this.#door.broker.disconnect(this.#session)
+      this.#server.broker.disconnect(this.#session)
       this.close('the leader has changed')
       return
     }
     if (!this.#isWithinLimits()) return
     const before = this.#output.length
-    this.#output.max = this.#door.broker.unread.max
+    this.#output.max = this.#server.broker.unread.max
     this.#output.encode(reply, this.#session.protocol)
     if (!this.#countUnread(this.#output.length - before)) return
     if (tag === this.#lastTag) this.#ending = true
     this.#markDirty()
   }
 
-  unheard(): void {
+  replySuppressed(): void {
     this.#permits.answered(this.#tag - 1)
     if (this.#inputEnded) this.#markDirty()
   }
@@ -212,7 +212,7 @@ export class Connection implements Client {
     try {
       work()
     } catch (error) {
-      this.#door.broker.faults.survive(error, 'a RESP connection')
+      this.#server.broker.faults.survive(error, 'a RESP connection')
       this.broken()
     }
   }
@@ -313,22 +313,22 @@ export class Connection implements Client {
   /** Whether the client is within its limits. If not, it is cut. */
   #isWithinLimits(): boolean {
     const bytes = this.#waitingBytes
-    if (bytes <= this.#door.quietBytes) {
+    if (bytes <= this.#server.quietBytes) {
       this.#gauge.clear()
       return true
     }
-    const { normal, pubsub } = this.#door.broker.settings.outputLimits
+    const { normal, pubsub } = this.#server.broker.settings.outputLimits
     const subscribed = this.#session.subscribed || this.#session.isMonitor
     const reason = this.#excess(subscribed ? pubsub : normal, bytes)
     if (reason === null) return true
     const what = subscribed ? 'messages' : 'replies'
-    this.#door.slow(this, `${what} piled up: ${bytes} bytes wait, ${reason}`)
+    this.#server.slow(this, `${what} piled up: ${bytes} bytes wait, ${reason}`)
     return false
   }
 
   /** Why `bytes` are too many, or null. */
   #excess(limit: OutputLimit, bytes: number): string | null {
-    const { outputBytesMax } = this.#door.limits
+    const { outputBytesMax } = this.#server.limits
     if (bytes > outputBytesMax) return `more than any client may have (${outputBytesMax})`
     return this.#gauge.excess(limit, bytes, now)
   }
@@ -344,14 +344,14 @@ export class Connection implements Client {
     if (!this.#isWithinLimits()) return
     if (!this.#writing) this.#writingSince = 0
     else if (this.#writingSince === 0) this.#writingSince = now
-    else if (now - this.#writingSince > this.#door.limits.writeStallMs)
+    else if (now - this.#writingSince > this.#server.limits.writeStallMs)
       this.cut('a write took too long: the client does not read')
   }
 
   #markDirty(): void {
     if (this.#isDirty) return
     this.#isDirty = true
-    this.#door.dirty(this)
+    this.#server.dirty(this)
   }
 
   #written(): void {
@@ -377,9 +377,9 @@ export class Connection implements Client {
     if (!this.#decoder.feed(chunk)) return
     const { pending } = this.#decoder
     if (!this.#paused && !this.#isOutputFull) this.#drain()
-    else if (pending > this.#door.limits.inputPauseBytes) {
+    else if (pending > this.#server.limits.inputPauseBytes) {
       // A client may send all its commands before it reads a reply.
-      if (!this.#isOutputFull || pending > this.#door.broker.received.free) this.#limitInput()
+      if (!this.#isOutputFull || pending > this.#server.broker.received.free) this.#limitInput()
     }
   }
 
@@ -389,13 +389,13 @@ export class Connection implements Client {
    */
   #limitInput(): void {
     if (!this.#session.waitsForOthers) this.#socket.pause()
-    else if (this.#decoder.pending > this.#door.limits.inputWaitBytesMax)
+    else if (this.#decoder.pending > this.#server.limits.inputWaitBytesMax)
       this.cut('too much input came after a command that waits')
   }
 
   /** Passes commands to the broker until there are none, or until the session is paused. */
   #drain(): void {
-    const { broker, limits } = this.#door
+    const { broker, limits } = this.#server
     const decoder = this.#decoder
     while (!this.#ending && this.#lastTag < 0 && !this.#closed) {
       if (this.#output.length > limits.outputPauseBytes && this.#exceedsBudget()) {
@@ -422,7 +422,7 @@ export class Connection implements Client {
         return
       }
       if (found === FAULT) this.#refuse(fail(`ERR ${decoder.fault}`))
-      else if (found === HTTP2) this.#refuse(fail(`ERR ${this.#door.signpost}`))
+      else if (found === HTTP2) this.#refuse(fail(`ERR ${this.#server.signpost}`))
       else this.cut('possible cross-protocol attack')
     }
   }
@@ -432,7 +432,7 @@ export class Connection implements Client {
     this.#lastTag = this.#tag
     this.#tag += 1
     this.#reason = 'protocol error'
-    this.#door.broker.refuse(this.#session, this.#lastTag, reply)
+    this.#server.broker.refuse(this.#session, this.#lastTag, reply)
   }
 
   #onEnd(): void {
@@ -441,7 +441,7 @@ export class Connection implements Client {
     // wait.
     if (this.#session.waitsForOthers) {
       this.#ending = true
-      this.#door.broker.disconnect(this.#session)
+      this.#server.broker.disconnect(this.#session)
     }
     this.#markDirty()
   }
@@ -455,7 +455,7 @@ export class Connection implements Client {
   /** Everything is written: ends the socket, and destroys it if the other side does not end too. */
   #endSocket(): void {
     if (this.#lingering !== null) return
-    this.#door.broker.disconnect(this.#session)
+    this.#server.broker.disconnect(this.#session)
     this.#socket.end()
     // The socket's own timeout does not help: a client that goes on sending is never idle.
     this.#lingering = setTimeout(() => this.#socket.destroy(), LINGER_MS)
@@ -479,7 +479,7 @@ export class Connection implements Client {
 
   /** Whether the bytes that wait exceed what all clients together have left. So another client always finds room. */
   #exceedsBudget(): boolean {
-    const { limits, broker } = this.#door
+    const { limits, broker } = this.#server
     const bytes = this.#waitingBytes
     return bytes > limits.outputPauseBytes && bytes > broker.unread.free
   }
@@ -491,7 +491,7 @@ export class Connection implements Client {
     this.#parts = []
     this.#decoder.close()
     this.#permits.close()
-    this.#door.broker.disconnect(this.#session)
-    this.#door.closed(this, this.#reason)
+    this.#server.broker.disconnect(this.#session)
+    this.#server.closed(this, this.#reason)
   }
 }

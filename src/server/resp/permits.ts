@@ -1,4 +1,5 @@
-// The permits of one connection to read long commands (broker/sessions/intake.ts). Each lasts until its command is answered.
+// The permits of one connection to read long commands (broker/sessions/intake.ts). Each lasts until its command is
+// answered.
 
 import { type Intake, LONG_COMMAND_BYTES, type Permit } from '../../broker/sessions/intake.ts'
 
@@ -16,13 +17,13 @@ export class Permits {
   #ranBytes = 0
   readonly #take: (permit: Permit) => void
 
-  /** @param goOn called when a command that had to wait may be read */
-  constructor(intake: Intake, goOn: () => void) {
+  /** @param resume called when a command that had to wait may be read */
+  constructor(intake: Intake, resume: () => void) {
     this.#intake = intake
     this.#take = permit => {
       this.#hold(this.#asking, permit)
       this.#asking = -1
-      goOn()
+      resume()
     }
   }
 
@@ -38,18 +39,18 @@ export class Permits {
     const ranBytes = this.#ranBytes
     this.#ranBytes = 0
     if (this.#asking >= 0) return false
-    if (bytes >= LONG_COMMAND_BYTES) return this.#ask(tag, bytes)
-    return ranBytes < LONG_COMMAND_BYTES || this.#ask(tag - 1, ranBytes)
+    if (bytes >= LONG_COMMAND_BYTES) return this.#request(tag, bytes)
+    return ranBytes < LONG_COMMAND_BYTES || this.#request(tag - 1, ranBytes)
   }
 
-  #ask(tag: number, bytes: number): boolean {
+  #request(tag: number, bytes: number): boolean {
     const last = this.#held.at(-1)
     const before = last?.tag === tag ? last.permit : null
     if (before !== null && before.bytes >= bytes) return true
     if (before !== null) this.#held.pop()
     // The size of a command with many arguments shows only bit by bit.
     const wanted = Math.max(bytes, 2 * (before?.bytes ?? 0))
-    const permit = this.#intake.ask(wanted, before, this.#take)
+    const permit = this.#intake.request(wanted, before, this.#take)
     if (permit === null) this.#asking = tag
     else this.#hold(tag, permit)
     return permit !== null

@@ -9,7 +9,7 @@ import { unlimitedBytes } from '../../broker/sessions/output-limits.ts'
 import { Acceptor } from '../../tls/acceptor.ts'
 import type { ClientTls } from '../../tls/client-tls.ts'
 import type { Descriptors } from '../descriptors.ts'
-import { Connection, type ConnectionLimits, type Door } from './connection.ts'
+import { type ConnectionHost, type ConnectionLimits, RespConnection } from './connection.ts'
 
 const KiB = 1024
 const MiB = 1024 * KiB
@@ -22,7 +22,7 @@ export const RESP_LIMITS: ConnectionLimits = {
   writeStallMs: 60_000,
 }
 
-export type RespDoorOptions = {
+export type RespServerOptions = {
   readonly host: string
   /** 0: any free port. */
   readonly port: number
@@ -49,20 +49,20 @@ const FLUSHED_AT_ONCE_MAX = 1024
 /** How long `stop` waits for clients to read their replies. */
 const CLOSE_GRACE_MS = 1_000
 
-export class RespDoor implements Door {
+export class RespServer implements ConnectionHost {
   readonly broker: Broker
   readonly limits: ConnectionLimits
   readonly signpost: string
   quietBytes: number
-  readonly #options: RespDoorOptions
+  readonly #options: RespServerOptions
   readonly #logger: Logger
   readonly #server: Server
   readonly #secondServer: Server | null
   readonly #acceptor: Acceptor | null
-  readonly #connections = new Set<Connection>()
+  readonly #connections = new Set<RespConnection>()
   readonly #rejected: Counter
   readonly #slow: Counter
-  #dirty: Connection[] = []
+  #dirty: RespConnection[] = []
   #flushAsked = false
   readonly #onImmediate = () => {
     this.#flushAsked = false
@@ -70,7 +70,7 @@ export class RespDoor implements Door {
   }
   #stallTimer: NodeJS.Timeout | null = null
 
-  constructor(broker: Broker, options: RespDoorOptions) {
+  constructor(broker: Broker, options: RespServerOptions) {
     this.broker = broker
     this.limits = options.limits ?? RESP_LIMITS
     const { grpcPort } = options
@@ -172,7 +172,7 @@ export class RespDoor implements Door {
     return socket.localPort === (this.#options.sentinelPort ?? -1)
   }
 
-  dirty(connection: Connection): void {
+  dirty(connection: RespConnection): void {
     this.#dirty.push(connection)
     // Usually the broker's flush comes first. This one is for replies outside of turns.
     this.#askFlush()
@@ -184,12 +184,12 @@ export class RespDoor implements Door {
     setImmediate(this.#onImmediate)
   }
 
-  closed(connection: Connection, reason: string): void {
-    if (this.#connections.delete(connection)) this.#options.descriptors?.give()
+  closed(connection: RespConnection, reason: string): void {
+    if (this.#connections.delete(connection)) this.#options.descriptors?.release()
     this.#logger.debug({ reason }, 'RESP connection closed')
   }
 
-  slow(connection: Connection, reason: string): void {
+  slow(connection: RespConnection, reason: string): void {
     this.#slow.add()
     this.#logger.warn({ address: connection.address, reason }, 'slow client cut off')
     connection.cut(reason)
@@ -218,7 +218,7 @@ export class RespDoor implements Door {
       return
     }
     socket.setKeepAlive(true, KEEP_ALIVE_MS)
-    this.#connections.add(new Connection(socket, this))
+    this.#connections.add(new RespConnection(socket, this))
   }
 
   #flush(): void {

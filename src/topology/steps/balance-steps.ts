@@ -5,7 +5,7 @@ import { lowest } from '../lowest.ts'
 import { homeOf, sumByNode } from '../map-queries.ts'
 import type { ShardRecord } from '../slot-map.ts'
 import { nextShift, type Shift } from './even-counts.ts'
-import { firstStep, type Situation, type Step } from './situation.ts'
+import { firstStep, type PlacementStep, type Situation } from './situation.ts'
 import { changeStep, crowding, freeNodes } from './voter-steps.ts'
 
 /** Without a rebalance, a shard is left alone for so long after its last change. */
@@ -37,7 +37,7 @@ function surplus({ targets }: Situation, sumOn: (node: NodeId) => number, floor:
   return { gainMin, nodes: nodes.filter(node => sumOn(node) - (sums.at(-1) ?? 0) >= 2 * gainMin) }
 }
 
-export function replicaStep(situation: Situation): Step | null {
+export function replicaStep(situation: Situation): PlacementStep | null {
   const { targets, replicasOn, bytesOn } = situation
   const shards = movableShards(situation)
   const gainOf = ({ shard, from, to }: Shift): number =>
@@ -72,7 +72,7 @@ export function replicaStep(situation: Situation): Step | null {
   })
 }
 
-export function homeStep(situation: Situation): Step | null {
+export function homeStep(situation: Situation): PlacementStep | null {
   const { map, view, targets, homesOn } = situation
   const byHome = Map.groupBy(
     movableShards(situation).filter(shard => !shard.isPinned),
@@ -111,7 +111,7 @@ function transfer(
   { shard, from, to }: Shift,
   back: ShardRecord | null,
   reason: string,
-): Step | null {
+): PlacementStep | null {
   if (!situation.isInSync(shard, to)) return situation.waitFor(shard, [to])
   if (back !== null && !situation.isInSync(back, from)) return situation.waitFor(back, [from])
   const command = { kind: 'HOME', shard: shard.id, node: to, isPinned: false } as const

@@ -7,12 +7,12 @@ import { homeOf, openRequests } from '../map-queries.ts'
 import type { Rebalance, SlotMap } from '../slot-map.ts'
 import { homeStep, replicaStep } from './balance-steps.ts'
 import { lossStep, massFailure, nodeStep } from './node-steps.ts'
-import { firstStep, nodeNames, type Obstacle, Situation, type Step } from './situation.ts'
+import { firstStep, nodeNames, type Obstacle, type PlacementStep, Situation } from './situation.ts'
 import { evenSlotsStep, newShardStep, pieceStep, stuckMoveStep } from './slot-steps.ts'
 import { needsRepair, voterStep } from './voter-steps.ts'
 
 export type Decision = {
-  readonly step: Step | null
+  readonly step: PlacementStep | null
   /** Complete only if there is no step. */
   readonly obstacles: readonly Obstacle[]
   /** Steps that wait for a replica to catch up. */
@@ -35,7 +35,7 @@ export function nextStep(map: SlotMap, view: ClusterView, now: Ms): Decision {
   return { step, obstacles, delays, isWaiting }
 }
 
-function choose(situation: Situation): Step | null {
+function choose(situation: Situation): PlacementStep | null {
   const { map } = situation
   const first =
     firstStep(map.nodes.values(), node => nodeStep(situation, node)) ??
@@ -56,7 +56,7 @@ function choose(situation: Situation): Step | null {
   )
 }
 
-function automaticStep(situation: Situation): Step | null {
+function automaticStep(situation: Situation): PlacementStep | null {
   const { settings, nodes } = situation.map
   const isCalm = [...nodes.values()].every(
     ({ id, since }) =>
@@ -67,7 +67,7 @@ function automaticStep(situation: Situation): Step | null {
   return inTurn(situation, [replicaStep, homeStep])
 }
 
-function rebalanceStep(situation: Situation, { movesSlots }: Rebalance): Step | null {
+function rebalanceStep(situation: Situation, { movesSlots }: Rebalance): PlacementStep | null {
   const { map } = situation
   const nodes = [...map.nodes.values()]
   const down = nodes
@@ -98,8 +98,8 @@ function rebalanceStep(situation: Situation, { movesSlots }: Rebalance): Step | 
 /** Each phase begins when all before it is done. */
 function inTurn(
   situation: Situation,
-  phases: readonly ((situation: Situation) => Step | null)[],
-): Step | null {
+  phases: readonly ((situation: Situation) => PlacementStep | null)[],
+): PlacementStep | null {
   return firstStep(phases, phase => (situation.isWaiting ? null : phase(situation)))
 }
 
@@ -114,7 +114,7 @@ function awaitLeaders(situation: Situation): null {
     : null
 }
 
-function endStep(): Step {
+function endStep(): PlacementStep {
   return {
     command: { kind: 'END-REBALANCE' },
     text: 'end the rebalance: nothing more can be evened out',

@@ -4,7 +4,7 @@ import { META_SHARD, type Ms } from '../../base/types.ts'
 import { usesNode } from '../map-queries.ts'
 import type { MetaCommands } from '../meta-command.ts'
 import type { NodeRecord } from '../slot-map.ts'
-import { nodeNames, type Situation, type Step } from './situation.ts'
+import { nodeNames, type PlacementStep, type Situation } from './situation.ts'
 
 /** A joining node that is silent for so long is removed. */
 const JOIN_MS: Ms = 600_000
@@ -25,7 +25,7 @@ export function massFailure(situation: Situation): string | null {
 }
 
 /** A node has joined, has returned, or is ready to be removed. */
-export function nodeStep(situation: Situation, node: NodeRecord): Step | null {
+export function nodeStep(situation: Situation, node: NodeRecord): PlacementStep | null {
   const { id, state, stateBefore = 'active' } = node
   if (
     node.removeWhenEmpty === true &&
@@ -41,7 +41,7 @@ export function nodeStep(situation: Situation, node: NodeRecord): Step | null {
   return hasMap ? stateStep(node, 'active', 'it has joined') : situation.wait()
 }
 
-export function lossStep(situation: Situation, node: NodeRecord): Step | null {
+export function lossStep(situation: Situation, node: NodeRecord): PlacementStep | null {
   const { replaceAfterMs } = situation.map.settings
   if (
     node.state === 'lost' ||
@@ -56,7 +56,7 @@ function stateStep(
   { id, name }: NodeRecord,
   state: MetaCommands['STATE']['state'],
   reason: string,
-): Step {
+): PlacementStep {
   return {
     command: { kind: 'STATE', node: id, state, reason },
     text: `set ${name} to ${state}: ${reason}`,
@@ -64,6 +64,6 @@ function stateStep(
   }
 }
 
-function removal({ id, name }: NodeRecord, reason: string): Step {
+function removal({ id, name }: NodeRecord, reason: string): PlacementStep {
   return { command: { kind: 'REMOVE', node: id }, text: `remove ${name}: ${reason}`, bytes: 0 }
 }

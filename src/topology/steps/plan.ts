@@ -8,11 +8,11 @@ import type { MetaCommand } from '../meta-command.ts'
 import type { ShardRecord, SlotMap } from '../slot-map.ts'
 import { countSlots } from '../slot-ranges.ts'
 import { nextStep } from './next-step.ts'
-import type { Obstacle, Step } from './situation.ts'
+import type { Obstacle, PlacementStep } from './situation.ts'
 
 export type Plan = {
   /** Without the changes and moves that have begun. */
-  readonly steps: readonly Step[]
+  readonly steps: readonly PlacementStep[]
   /** What stays undone after the steps. */
   readonly obstacles: readonly Obstacle[]
   /** Estimate of the data to copy, and of the time for it at the cluster's copy rate. */
@@ -40,7 +40,7 @@ export function plan(
   first: MetaCommand | null = null,
 ): Plan {
   const run = new DryRun(map, view, now)
-  const steps: Step[] = []
+  const steps: PlacementStep[] = []
   const end = (obstacles: readonly Obstacle[], isCut = false): Plan => ({
     steps,
     obstacles,
@@ -83,7 +83,10 @@ export function restOf(made: Plan, before: SlotMap, map: SlotMap): Plan {
   return { ...made, steps, ...costOf(steps, map) }
 }
 
-function costOf(steps: readonly Step[], { settings }: SlotMap): Pick<Plan, 'bytes' | 'ms'> {
+function costOf(
+  steps: readonly PlacementStep[],
+  { settings }: SlotMap,
+): Pick<Plan, 'bytes' | 'ms'> {
   const bytes = steps.reduce((sum, step) => sum + step.bytes, 0)
   return { bytes, ms: Math.ceil((1000 * bytes) / settings.copyBytesPerSecond) }
 }

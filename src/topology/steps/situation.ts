@@ -7,7 +7,7 @@ import { homeOf, moveOf, plannedVoters, shardName, sumByNode } from '../map-quer
 import type { MetaCommand } from '../meta-command.ts'
 import type { ShardRecord, SlotMap } from '../slot-map.ts'
 
-export type Step = {
+export type PlacementStep = {
   readonly command: MetaCommand
   /** What it does and why, for operators. */
   readonly text: string
@@ -142,7 +142,10 @@ export class Situation {
 }
 
 /** The first step that `stepOf` finds. */
-export function firstStep<T>(items: Iterable<T>, stepOf: (item: T) => Step | null): Step | null {
+export function firstStep<T>(
+  items: Iterable<T>,
+  stepOf: (item: T) => PlacementStep | null,
+): PlacementStep | null {
   for (const item of items) {
     const step = stepOf(item)
     if (step !== null) return step

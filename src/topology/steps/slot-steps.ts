@@ -9,7 +9,7 @@ import { moveOf } from '../map-queries.ts'
 import { PAUSE_MAX_MS, PIECE_SLOTS_MAX } from '../move-rules.ts'
 import type { Move, ShardRecord, SlotRequest } from '../slot-map.ts'
 import { countSlots, firstSlots, intersect, rangesText, subtract } from '../slot-ranges.ts'
-import { firstStep, type Situation, type Step } from './situation.ts'
+import { firstStep, type PlacementStep, type Situation } from './situation.ts'
 
 /** Data of one move, if all slots of its source are equally large. */
 const PIECE_BYTES_MAX = 64 * 1024 * 1024
@@ -23,7 +23,7 @@ function bytesPerSlot(situation: Situation, shard: ShardRecord): number {
   return situation.bytesOf(shard) / Math.max(1, countSlots(shard.ranges))
 }
 
-export function abortStep({ id }: Move, reason: string): Step {
+export function abortStep({ id }: Move, reason: string): PlacementStep {
   return {
     command: { kind: 'ABORT', move: id, reason },
     text: `abort move ${id}: ${reason}`,
@@ -31,7 +31,7 @@ export function abortStep({ id }: Move, reason: string): Step {
   }
 }
 
-export function stuckMoveStep(situation: Situation, move: Move): Step | null {
+export function stuckMoveStep(situation: Situation, move: Move): PlacementStep | null {
   if (move.state !== 'copying') return null
   return firstStep([move.from, move.to], id => {
     const voters = situation.map.shards.get(id)?.voters ?? []
@@ -41,7 +41,7 @@ export function stuckMoveStep(situation: Situation, move: Move): Step | null {
 }
 
 /** The next move of `request`. Each abort in a row halves it. */
-export function pieceStep(situation: Situation, request: SlotRequest): Step | null {
+export function pieceStep(situation: Situation, request: SlotRequest): PlacementStep | null {
   const { map, view, now } = situation
   const isFree = (shard: ShardRecord | undefined): boolean =>
     shard?.change === null &&
@@ -66,7 +66,7 @@ export function pieceStep(situation: Situation, request: SlotRequest): Step | nu
 }
 
 /** A node can lead only if there are as many shards as nodes. */
-export function newShardStep({ map, view, targets, homesOn }: Situation): Step | null {
+export function newShardStep({ map, view, targets, homesOn }: Situation): PlacementStep | null {
   const home = targets.find(node => homesOn(node) === 0)
   if (home === undefined || map.shards.size >= Math.min(targets.length, limits.shardsMax))
     return null
@@ -76,7 +76,7 @@ export function newShardStep({ map, view, targets, homesOn }: Situation): Step |
 }
 
 /** Asks for the highest slots of the largest shard to go to the smallest one. */
-export function evenSlotsStep(situation: Situation): Step | null {
+export function evenSlotsStep(situation: Situation): PlacementStep | null {
   const { shards } = situation.map
   const source = lowest(shards.values(), shard => [-countSlots(shard.ranges)])
   const target = lowest(shards.values(), shard => [countSlots(shard.ranges)])

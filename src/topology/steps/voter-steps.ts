@@ -5,7 +5,7 @@ import { META_SHARD, type Ms, type NodeId } from '../../base/types.ts'
 import { lowest } from '../lowest.ts'
 import { countOnHost, homeOf, moveOf, shardName, usesNode } from '../map-queries.ts'
 import type { ShardRecord } from '../slot-map.ts'
-import { firstStep, nodeNames, type Situation, type Step } from './situation.ts'
+import { firstStep, nodeNames, type PlacementStep, type Situation } from './situation.ts'
 import { abortStep } from './slot-steps.ts'
 import { wantedVoters } from './voter-count.ts'
 
@@ -17,7 +17,7 @@ export function needsRepair(situation: Situation, shard: ShardRecord): boolean {
   return shard.voters.some(node => situation.isLeaving(node) && !situation.isUp(node))
 }
 
-export function voterStep(situation: Situation, shard: ShardRecord): Step | null {
+export function voterStep(situation: Situation, shard: ShardRecord): PlacementStep | null {
   const { map } = situation
   const { id, voters } = shard
   const down = voters.filter(node => !situation.isUp(node))
@@ -46,7 +46,7 @@ function replacement(
   shard: ShardRecord,
   leaving: readonly NodeId[],
   wanted: number,
-): Step | null {
+): PlacementStep | null {
   const remove = firstToGo(situation, shard, leaving)
   const add = bestTarget(situation, shard, remove)
   if (add !== null && remove !== null)
@@ -68,7 +68,7 @@ function replacement(
   return null
 }
 
-function spreadStep(situation: Situation, shard: ShardRecord): Step | null {
+function spreadStep(situation: Situation, shard: ShardRecord): PlacementStep | null {
   const { map } = situation
   const crowded = shard.voters.filter(node => countOnHost(map, shard.voters, node) > 1)
   if (crowded.length === 0 || !shard.voters.every(node => situation.isUp(node))) return null
@@ -157,7 +157,7 @@ export function changeStep(
   add: NodeId | null,
   remove: NodeId | null,
   reason: string,
-): Step | null {
+): PlacementStep | null {
   const name = shardName(shard.id)
   const behind = shard.voters.filter(node => !situation.isInSync(shard, node))
   const removesLive = remove !== null && !behind.includes(remove)
@@ -189,7 +189,7 @@ export function changeStep(
 }
 
 /** Cancels a change that cannot end, or that holds up a repair. */
-function cancelStep(situation: Situation, shard: ShardRecord): Step | null {
+function cancelStep(situation: Situation, shard: ShardRecord): PlacementStep | null {
   const { id, change, voters } = shard
   if (change === null || change.isCancelled) return situation.wait()
   const add = change.add && nodeOf(change.add)

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
-import { dryRunText, refusal } from '../../../src/broker/acl/refusal.ts'
+import { aclDenial, dryRunText } from '../../../src/broker/acl/denial.ts'
 import { changed } from '../../../src/broker/acl/rules.ts'
 import { newUser, type User } from '../../../src/broker/acl/user.ts'
 import { describe, textOf, userOf } from '../../../src/broker/acl/user-text.ts'
@@ -45,7 +45,7 @@ function answer(user: User, words: readonly string[]): string {
   const argv = Argv.from(words.map(word => Buffer.from(word, 'latin1')))
   const command = index.find(argv)
   assert.ok(!isError(command), words.join(' '))
-  const refused = refusal(user, command.acl, argv)
+  const refused = aclDenial(user, command.acl, argv)
   return refused === null ? 'OK' : dryRunText(user, refused)
 }
 

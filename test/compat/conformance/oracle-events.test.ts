@@ -31,7 +31,7 @@ function ours(commands: readonly ArgvBuilder[], refused: Set<ArgvBuilder>): Even
   let events: string[] = []
   target.machine.keyspace.shared.listener = {
     classes: -1,
-    heard: (event, key) => events.push(`${event} ${key}`),
+    onEvent: (event, key) => events.push(`${event} ${key}`),
   }
   return commands.map(args => {
     events = []

@@ -7,7 +7,7 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { after, before, suite, test } from 'node:test'
 import { Redis } from 'ioredis'
-import { RespDoor } from '../../../src/server/resp/server.ts'
+import { RespServer } from '../../../src/server/resp/server.ts'
 import { systemClock } from '../../../src/system/ports.ts'
 import { quiet } from '../../support/logger.ts'
 import { until } from '../../support/until.ts'
@@ -94,7 +94,7 @@ function redisCli(port: number, args: readonly string[]) {
 suite('MONITOR', { skip: RedisServer.missing }, () => {
   const rig = new Rig({ clusterEnabled: false, clock: systemClock })
   const { metrics } = rig
-  const door = new RespDoor(rig.broker, { host: '127.0.0.1', port: 0, logger: quiet, metrics })
+  const door = new RespServer(rig.broker, { host: '127.0.0.1', port: 0, logger: quiet, metrics })
 
   before(() => new Promise(resolve => door.listen(resolve)))
   after(() => new Promise<void>(resolve => door.stop(resolve)))

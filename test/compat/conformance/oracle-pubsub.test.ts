@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
 import fc from 'fast-check'
 import { Glob } from '../../../src/machine/glob.ts'
-import { RespDoor } from '../../../src/server/resp/server.ts'
+import { RespServer } from '../../../src/server/resp/server.ts'
 import { systemClock } from '../../../src/system/ports.ts'
 import { quiet } from '../../support/logger.ts'
 import { Rig } from '../../unit/broker/rig.ts'
@@ -129,12 +129,12 @@ suite('clients of pub/sub are sent what Redis 7.0 sends them', {
   skip: RedisServer.missing,
 }, () => {
   let server: RedisServer
-  let door: RespDoor
+  let door: RespServer
 
   before(async () => {
     server = await RedisServer.start()
     const rig = new Rig({ clusterEnabled: false, clock: systemClock })
-    door = new RespDoor(rig.broker, {
+    door = new RespServer(rig.broker, {
       host: '127.0.0.1',
       port: 0,
       logger: quiet,

@@ -12,7 +12,7 @@ import { writeTransaction } from '../../../src/base/transaction.ts'
 import type { Wait } from '../../../src/base/wait.ts'
 import { Machine } from '../../../src/machine/machine.ts'
 import type { Reply } from '../../../src/machine/replies/reply.ts'
-import { Batch } from '../../../src/replica/batch.ts'
+import { ProposalBatch } from '../../../src/replica/batch.ts'
 import { markedBytes, plain, Runner, restored, snapshotBytes } from '../../unit/machine/run.ts'
 
 const PATH = new URL('./databases.hex', import.meta.url)
@@ -24,7 +24,7 @@ function commandIn(database: number, line: string): Argv {
 
 /** The mark of a database alone, after the other marks, and in a transaction. */
 function sample(): Buffer {
-  const batch = new Batch<Reply>()
+  const batch = new ProposalBatch<Reply>()
   batch.add(nobody, 0, commandIn(0, 'SET k zero'), null)
   batch.add(nobody, 0, commandIn(15, 'RPUSH l a b'), null)
   batch.addAgain(nobody, 0, commandIn(15, 'BLPOP l 0'), { id: 'p', epoch: 1, sequence: 1 })

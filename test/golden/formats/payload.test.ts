@@ -11,7 +11,7 @@ import { writeTransaction } from '../../../src/base/transaction.ts'
 import { Wait } from '../../../src/base/wait.ts'
 import { Machine } from '../../../src/machine/machine.ts'
 import type { Reply } from '../../../src/machine/replies/reply.ts'
-import { Batch } from '../../../src/replica/batch.ts'
+import { ProposalBatch } from '../../../src/replica/batch.ts'
 import { plain } from '../../unit/machine/run.ts'
 
 const PATH = new URL('./payload.hex', import.meta.url)
@@ -21,7 +21,7 @@ const ASKER = { closed: false, answer() {}, fail() {} }
  * A command, one of a producer, a transaction of that producer, one whose watched key has changed, and one that waited.
  */
 function payload(): Buffer {
-  const batch = new Batch<Reply>()
+  const batch = new ProposalBatch<Reply>()
   const add = (argv: Argv, sequence: number | null) =>
     batch.add(ASKER, 0, argv, sequence === null ? null : { id: 'pro', epoch: 2, sequence })
   const whole = (commands: readonly (readonly string[])[], key: string) => {

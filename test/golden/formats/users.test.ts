@@ -10,7 +10,7 @@ import { NO_QUOTAS } from '../../../src/broker/acl/quotas.ts'
 import { User } from '../../../src/broker/acl/user.ts'
 import { storedText, userOf } from '../../../src/broker/acl/user-text.ts'
 import { isError } from '../../../src/machine/command.ts'
-import { Batch } from '../../../src/replica/batch.ts'
+import { ProposalBatch } from '../../../src/replica/batch.ts'
 import { sha256 } from '../../../src/system/sha256.ts'
 import {
   bootstrapCommand,
@@ -28,7 +28,7 @@ function snapshot(): string {
   const user = userWith(...SHOP.split(' '), '(~prices:* +get)')
   const shop = storedText(new User('shop', { ...user, quotas: { ...NO_QUOTAS, commands: 100 } }))
   const defaultRules = firstUserRules('first', sha256)
-  const batch = new Batch<MetaReply>()
+  const batch = new ProposalBatch<MetaReply>()
   const cluster = { clusterId: 'c'.repeat(32), nodes: [], shards: [], defaultRules }
   batch.add(REQUESTER, 0, bootstrapCommand(cluster), null)
   batch.add(REQUESTER, 0, usersCommand({ id: '1', base: 1, edits: [['shop', shop]] }), null)

@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { Command } from 'commander'
 import { OPTIONS } from '../../../src/config/table.ts'
 import { route } from '../../../src/server/http/router.ts'
-import { HttpDoor } from '../../../src/server/http/server.ts'
+import { HttpServer } from '../../../src/server/http/server.ts'
 import { systemClock } from '../../../src/system/ports.ts'
 import { quiet } from '../../support/logger.ts'
 import { Rig } from '../../unit/broker/rig.ts'
@@ -15,7 +15,7 @@ import { released } from './names.ts'
 
 test('each route of the API leads to an operation, and each page answers', async t => {
   const rig = new Rig({ clock: systemClock })
-  const door = new HttpDoor({
+  const door = new HttpServer({
     listen: { host: '127.0.0.1', port: 0 },
     metrics: rig.metrics,
     logger: quiet,

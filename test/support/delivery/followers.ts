@@ -34,7 +34,7 @@ export class Followers {
   follow(entry: LogEntry, outcomes: readonly (Reply | Wait)[]): void {
     const { payload, index, term } = entry
     this.#replaying.begin(payload, index, null, term)
-    while (!this.#replaying.goOn(1));
+    while (!this.#replaying.resume(1));
     const own: (Reply | Wait)[] = []
     this.#restored.apply(payload, index, own, term)
     assert.deepEqual(own.map(plain), outcomes.map(plain), 'the replies of a restored replica')

@@ -101,7 +101,7 @@ export class Leader {
   ringOnce(): string[] | null {
     const { alarms } = this.machine
     if (alarms.next > this.now) return null
-    const all = alarms.ring(this.now, this.term)
+    const all = alarms.fireDue(this.now, this.term)
     const keys = all.filter(argv => argv.latin1(0) === 'slotcast.due').map(argv => argv.latin1(1))
     if (all.length > 0) this.apply(all.map(({ buffer, start, end }) => buffer.subarray(start, end)))
     return keys

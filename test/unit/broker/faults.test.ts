@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Faults, VitalFailure } from '../../../src/base/faults.ts'
+import { FatalError, Faults } from '../../../src/base/faults.ts'
 import type { LogFields } from '../../../src/base/log.ts'
 import { Metrics } from '../../../src/base/metrics.ts'
 import { COMMANDS } from '../../../src/machine/commands/table.ts'
@@ -88,7 +88,7 @@ test('a bug in one read of a transaction is the reply to that read', () => {
 
 test('a bug in work on replicated state ends the process, wherever it is caught', () => {
   const { faults } = rigged()
-  assert.throws(() => faults.survive(new VitalFailure(new Error('half')), 'x'), VitalFailure)
+  assert.throws(() => faults.survive(new FatalError(new Error('half')), 'x'), FatalError)
   assert.equal(faults.count, 0)
 })
 

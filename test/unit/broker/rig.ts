@@ -22,16 +22,16 @@ import type {
   SnapshotsPort,
 } from '../../../src/broker/ports.ts'
 import type { Session } from '../../../src/broker/sessions/session.ts'
-import type { Client } from '../../../src/broker/sessions/session-client.ts'
+import type { SessionClient } from '../../../src/broker/sessions/session-client.ts'
 import { Machine } from '../../../src/machine/machine.ts'
 import type { Reply } from '../../../src/machine/replies/reply.ts'
-import { Batch } from '../../../src/replica/batch.ts'
+import { ProposalBatch } from '../../../src/replica/batch.ts'
 import type { WaitingCommand } from '../../../src/replica/open-requests.ts'
-import type { FailureReason, Query, Refusal, Requester } from '../../../src/replica/ports.ts'
+import type { FailureReason, Query, ReplicaRefusal, Requester } from '../../../src/replica/ports.ts'
 import { calendar } from '../../../src/system/calendar.ts'
 import { luaPort } from '../../../src/system/lua.ts'
 import { sha256 } from '../../../src/system/sha256.ts'
-import { type NodeFacts, type ShardFacts, SlotMap } from '../../../src/topology/slot-map.ts'
+import { type NodeInfo, type ShardInfo, SlotMap } from '../../../src/topology/slot-map.ts'
 import { FakeClock } from '../../support/clock.ts'
 import { idleProcess } from '../../support/idle-process.ts'
 import { quiet } from '../../support/logger.ts'
@@ -60,12 +60,12 @@ export class RigShard implements ReplicaPort {
   leader: NodeId = 1
   term = 1
   manual = false
-  refusal: Refusal | null = null
+  refusal: ReplicaRefusal | null = null
   applied = 0
   level = FIRST_LEVEL
   /** Commands that have not run yet. */
   queue: Work[] = []
-  readonly #batch = new Batch<Reply>()
+  readonly #batch = new ProposalBatch<Reply>()
   waiting: Work[] = []
   forgotten: Requester<Reply>[] = []
   /** Other voters that have all entries. */
@@ -112,7 +112,7 @@ export class RigShard implements ReplicaPort {
     argv: Argv,
     producer: ProducerMark | null,
     _grows: boolean,
-  ): Refusal | null {
+  ): ReplicaRefusal | null {
     if (this.refusal !== null) return this.refusal
     if (!fitsEntry(argv)) return 'too-large'
     this.#batch.add(requester, tag, argv, producer)
@@ -126,12 +126,12 @@ export class RigShard implements ReplicaPort {
     tag: number,
     query: Query<Reply>,
     afterWrites: boolean,
-  ): Refusal | null {
+  ): ReplicaRefusal | null {
     if (this.refusal !== null) return this.refusal
     return this.#take({ requester, tag, query, payload: null, start: 0, afterWrites })
   }
 
-  readStale(requester: Requester<Reply>, tag: number, query: Query<Reply>): Refusal | null {
+  readStale(requester: Requester<Reply>, tag: number, query: Query<Reply>): ReplicaRefusal | null {
     return this.read(requester, tag, query, false)
   }
 
@@ -222,7 +222,7 @@ export class RigSnapshots implements SnapshotsPort {
   }
 }
 
-export function nodeFacts(id: NodeId): NodeFacts {
+export function nodeFacts(id: NodeId): NodeInfo {
   const at = (port: number) => ({ host: '127.0.0.1', port: port + id })
   return {
     id,
@@ -239,7 +239,7 @@ export function nodeFacts(id: NodeId): NodeFacts {
 /** Three shards with a third of the slots each, on three nodes. Node i leads shard i. */
 export function threeShards(homes: readonly NodeId[] = [1, 2, 3]): SlotMap {
   const bounds = [0, 5461, 10_923, 16_384]
-  const shards: ShardFacts[] = [1, 2, 3].map(id => ({
+  const shards: ShardInfo[] = [1, 2, 3].map(id => ({
     id,
     voters: [homes[id - 1] ?? id, ...[1, 2, 3].filter(other => other !== (homes[id - 1] ?? id))],
     ranges: [{ first: bounds[id - 1] ?? 0, last: (bounds[id] ?? 0) - 1 }],
@@ -369,7 +369,7 @@ export class Rig {
   }
 }
 
-export class RigClient implements Client {
+export class RigClient implements SessionClient {
   readonly #broker: Broker
   readonly #clock: FakeClock
   readonly session: Session

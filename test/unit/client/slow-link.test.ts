@@ -8,7 +8,7 @@ import { DeadlineError, InDoubtError } from '../../../src/client/errors.ts'
 import { settingsOf } from '../../../src/client/options.ts'
 import { bulk, OK } from '../../../src/machine/replies/reply.ts'
 import type { GrpcLimits } from '../../../src/server/grpc/clients.ts'
-import { GrpcDoor } from '../../../src/server/grpc/server.ts'
+import { GrpcServer } from '../../../src/server/grpc/server.ts'
 import { quiet } from '../../support/logger.ts'
 import { until } from '../../support/until.ts'
 import { FakeBroker } from '../server/grpc/fake-broker.ts'
@@ -32,7 +32,7 @@ async function slowly(
   const broker = new FakeBroker()
   broker.script = ([name]) => (name === 'GET' ? bulk(LARGE) : OK)
   const options = { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet }
-  const door = new GrpcDoor(broker, limits === undefined ? options : { ...options, limits })
+  const door = new GrpcServer(broker, limits === undefined ? options : { ...options, limits })
   const port = await new Promise<number>(resolve => door.listen((_, bound) => resolve(bound)))
   const link = new SlowLink(port, bytesPerMs)
   const address = { host: '127.0.0.1', port: await link.listen() }

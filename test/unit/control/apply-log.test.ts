@@ -7,7 +7,7 @@ import { ApplyLog } from '../../../src/control/apply-log.ts'
 
 function rig() {
   let now = 0
-  const replica = { shard: 2, applied: 10, commit: 10, isAmid: false }
+  const replica = { shard: 2, applied: 10, commit: 10, isApplying: false }
   const lines: LogFields[] = []
   const logger = { info: (fields: LogFields) => lines.push(fields) }
   const log = new ApplyLog({ monotonic: () => now }, logger, new Map([[2, replica]]))
@@ -23,7 +23,7 @@ function rig() {
 
 test('an entry that takes long is logged repeatedly until it is applied', () => {
   const { replica, lines, log, pass } = rig()
-  Object.assign(replica, { applied: 11, commit: 14, isAmid: true })
+  Object.assign(replica, { applied: 11, commit: 14, isApplying: true })
   pass(4_000)
   assert.deepEqual([lines, log.sentences], [[], []])
   pass(8_000)
@@ -32,7 +32,7 @@ test('an entry that takes long is logged repeatedly until it is applied', () => 
     { shard: 2, entry: 11, of: 14, seconds: 10 },
   ])
   assert.deepEqual(log.sentences, ['shard 2 applies entry 11 of 14'])
-  Object.assign(replica, { applied: 14, isAmid: false })
+  Object.assign(replica, { applied: 14, isApplying: false })
   pass(2_000)
   assert.deepEqual([lines.length, log.sentences], [2, []])
 })

@@ -40,7 +40,7 @@ function healthOf(
     replicas: () => [meta, replica] as unknown as ReturnType<HealthPorts['replicas']>,
     map: () => new SlotMap(epoch, 'c', [], [SHARD]),
     leaderOf: () => leader,
-    conditions: { ailments: [{ what: 'the disk is slow', since: 0 }] },
+    conditions: { warnings: [{ what: 'the disk is slow', since: 0 }] },
     applyLog: { sentences: ['shard 1 applies entry 3 of 9'] },
     lacksUsers: () => facts.lacksUsers === true,
     openTo: () => facts.openTo ?? 'nobody',
@@ -70,14 +70,14 @@ test('the first reason why a node does not serve is given', () => {
 })
 
 test('problems of a serving node are listed with their time', () => {
-  assert.deepEqual(healthOf().ailments, [
+  assert.deepEqual(healthOf().warnings, [
     'the disk is slow, since 1970-01-01T00:00:00.000Z',
     'shard 1 applies entry 3 of 9',
   ])
-  const { refusal, ailments } = healthOf({ metaLeader: NO_NODE })
+  const { refusal, warnings } = healthOf({ metaLeader: NO_NODE })
   assert.equal(refusal, null)
   assert.match(
-    ailments[1] ?? '',
+    warnings[1] ?? '',
     /cannot reach the leader of the meta shard: its users .* may be out of date/,
   )
 })
@@ -100,7 +100,7 @@ test('a node that nobody else can reach serves its machine without a password', 
 
 test('a node says who gets in although nothing proves who they are', () => {
   const says = (openTo: ReturnType<HealthPorts['openTo']>, isOpenToNodes: boolean) =>
-    healthOf({ openTo, isOpenToNodes }).ailments.slice(2).join()
+    healthOf({ openTo, isOpenToNodes }).warnings.slice(2).join()
   assert.match(
     says('everybody', true),
     /^no password is set .*everybody who can reach this node can/,
@@ -110,7 +110,7 @@ test('a node says who gets in although nothing proves who they are', () => {
 })
 
 test('a shard without a leader does not count against a node that has no vote in it', () => {
-  const { refusal, awaited, ailments } = healthOf({ leader: NO_NODE, isVoter: false })
+  const { refusal, awaited, warnings } = healthOf({ leader: NO_NODE, isVoter: false })
   assert.deepEqual([refusal, awaited], [null, 'shard 1 has no leader'])
-  assert.ok(ailments.includes('shard 1 has no leader'))
+  assert.ok(warnings.includes('shard 1 has no leader'))
 })

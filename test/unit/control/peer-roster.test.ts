@@ -7,7 +7,7 @@ import { EXIT_REMOVED } from '../../../src/base/roster.ts'
 import type { PeerRosterPorts } from '../../../src/control/peer-roster.ts'
 import { PeerRuns } from '../../../src/control/peer-runs.ts'
 import type { Hello } from '../../../src/gen/slotcast/peer/v1/peer.ts'
-import { byId, type NodeFacts, SlotMap } from '../../../src/topology/slot-map.ts'
+import { byId, type NodeInfo, SlotMap } from '../../../src/topology/slot-map.ts'
 import { helloOf, listen, refusalOf } from '../../../src/transport/hello.ts'
 import { FakeClock } from '../../support/clock.ts'
 import { Rig } from '../storage/rig.ts'
@@ -15,7 +15,7 @@ import { rosterOn } from './roster-rig.ts'
 
 const INCARNATION = 'a'.repeat(32)
 
-function factsOf(id: number): NodeFacts {
+function factsOf(id: number): NodeInfo {
   const peer = { host: `host-${id}`, port: 1 }
   return {
     id,
@@ -139,7 +139,7 @@ test('an unknown node must know the map, cannot end this node, and goes when a m
   }
   assert.deepEqual(ends, [])
   for (leader of [0, 9, 2]) {
-    roster.look()
+    roster.reconcile()
     assert.equal(roster.peers.has(9), leader !== 2)
   }
 })

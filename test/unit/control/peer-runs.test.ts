@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LEVELS } from '../../../src/base/level.ts'
 import { PeerRuns } from '../../../src/control/peer-runs.ts'
-import { type NodeFacts, SlotMap } from '../../../src/topology/slot-map.ts'
+import { type NodeInfo, SlotMap } from '../../../src/topology/slot-map.ts'
 import { FakeClock } from '../../support/clock.ts'
 import { Rig } from '../storage/rig.ts'
 import { rosterOn } from './roster-rig.ts'
@@ -16,7 +16,7 @@ test('a peer whose directory was replaced in the map is reported once', () => {
   const address = { host: '127.0.0.1', port: 1 }
   const doors = { resp: address, grpc: address, peer: address, admin: address }
   const mapOf = (incarnation: string): SlotMap => {
-    const facts: NodeFacts = { id: 2, name: 'n2', incarnation, hostLabel: '', ...doors }
+    const facts: NodeInfo = { id: 2, name: 'n2', incarnation, hostLabel: '', ...doors }
     return new SlotMap(1, 'cluster', [facts], [])
   }
   const storage = new Rig().open()

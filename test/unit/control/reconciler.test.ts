@@ -4,13 +4,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Argv } from '../../../src/base/argv.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../src/base/payload.ts'
-import { decodeFacts, encodeFacts, Reconciler } from '../../../src/control/reconciler.ts'
+import { decodeNodeInfo, encodeNodeInfo, Reconciler } from '../../../src/control/reconciler.ts'
 import { MetaMachine, requestCommand } from '../../../src/topology/meta-machine.ts'
-import type { NodeFacts } from '../../../src/topology/slot-map.ts'
+import type { NodeInfo } from '../../../src/topology/slot-map.ts'
 import { quiet } from '../../support/logger.ts'
 import { applyEntry } from '../topology/rig.ts'
 
-const node = (id: number, port = 7000 + id): NodeFacts => {
+const node = (id: number, port = 7000 + id): NodeInfo => {
   const address = { host: '127.0.0.1', port }
   return {
     id,
@@ -54,10 +54,10 @@ function setUp(leads: boolean, highest = [2, 2, 2]) {
 
 test('the leader of the meta shard creates the cluster once every seed is known', () => {
   const { reconciler, meta } = setUp(true)
-  reconciler.look()
-  reconciler.heard(node(2))
+  reconciler.reconcile()
+  reconciler.onNodeInfo(node(2))
   assert.equal(meta.map.epoch, 0)
-  reconciler.heard(node(3))
+  reconciler.onNodeInfo(node(3))
   assert.equal(meta.map.epoch, 1)
   assert.deepEqual([...meta.map.shards.keys()], [1, 2, 3])
   assert.equal(meta.users.rows.get('default')?.rules, 'on #hash')
@@ -67,45 +67,45 @@ test('a cluster is founded at the highest level that all founders know', () => {
   for (const level of [1, 2]) {
     const highest = [2, level, 3]
     const { reconciler, meta } = setUp(true, highest)
-    reconciler.heard(node(2))
-    reconciler.heard(node(3))
+    reconciler.onNodeInfo(node(2))
+    reconciler.onNodeInfo(node(3))
     assert.equal(meta.map.level, level)
     highest[1] = 4
-    reconciler.heard(node(2))
+    reconciler.onNodeInfo(node(2))
     assert.equal(meta.map.nodes.get(2)?.levels?.max, level === 1 ? undefined : 4)
   }
 })
 
 test('a change of the map within one epoch wakes no client', () => {
   const { reconciler, meta, epochs } = setUp(true)
-  reconciler.heard(node(2))
-  reconciler.heard(node(3))
+  reconciler.onNodeInfo(node(2))
+  reconciler.onNodeInfo(node(3))
   assert.equal(applyEntry(meta, requestCommand('a', 0, { kind: 'HOLD', isHeld: true })), null)
-  reconciler.look()
+  reconciler.reconcile()
   assert.deepEqual(epochs, [0, 1])
 })
 
 test('a node that does not lead the meta shard proposes nothing', () => {
   const { reconciler, proposed } = setUp(false)
-  reconciler.heard(node(2))
-  reconciler.heard(node(3))
+  reconciler.onNodeInfo(node(2))
+  reconciler.onNodeInfo(node(3))
   assert.equal(proposed.length, 0)
 })
 
 test('changed addresses are written to the map once', () => {
   const { reconciler, meta, proposed } = setUp(true)
-  reconciler.heard(node(2))
-  reconciler.heard(node(3))
-  reconciler.heard(node(3, 9999))
-  reconciler.heard(node(3, 9999))
+  reconciler.onNodeInfo(node(2))
+  reconciler.onNodeInfo(node(3))
+  reconciler.onNodeInfo(node(3, 9999))
+  reconciler.onNodeInfo(node(3, 9999))
   assert.equal(meta.map.nodes.get(3)?.resp.port, 9999)
   assert.equal(proposed.length, 2)
 })
 
 test('encoded facts are decoded again, and other bytes are refused', () => {
-  assert.deepEqual(decodeFacts(encodeFacts(node(7))), node(7))
-  assert.equal(decodeFacts(Buffer.from('[1,2]')), null)
-  assert.equal(decodeFacts(Buffer.from([0xff, 0x00])), null)
+  assert.deepEqual(decodeNodeInfo(encodeNodeInfo(node(7))), node(7))
+  assert.equal(decodeNodeInfo(Buffer.from('[1,2]')), null)
+  assert.equal(decodeNodeInfo(Buffer.from([0xff, 0x00])), null)
   // They would be proposed for the map.
-  assert.equal(decodeFacts(encodeFacts({ ...node(7), name: 'n'.repeat(20_000) })), null)
+  assert.equal(decodeNodeInfo(encodeNodeInfo({ ...node(7), name: 'n'.repeat(20_000) })), null)
 })

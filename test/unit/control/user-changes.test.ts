@@ -37,7 +37,12 @@ beforeEach(() => {
     if (hasLeader) told.push(JSON.parse(command.bytes(1).toString()))
     return hasLeader
   }
-  changes = new UserChanges({ clock, random: { bytes } as never, users: () => users, tell })
+  changes = new UserChanges({
+    clock,
+    random: { bytes } as never,
+    users: () => users,
+    sendToLeader: tell,
+  })
 })
 
 /** The leader's log brings a change to this node. */

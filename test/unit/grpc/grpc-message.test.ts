@@ -4,10 +4,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { status } from '@grpc/grpc-js'
 import {
+  type GrpcFailure,
   MessageReader,
   PREFIX_BYTES,
   prefixed,
-  type Refusal,
   writePrefix,
 } from '../../../src/grpc/grpc-message.ts'
 
@@ -24,7 +24,7 @@ function read(reader: MessageReader, bytes: Buffer, size = bytes.length): Buffer
 }
 
 /** Why a stream that begins with `bytes` must end. */
-function refusal(bytes: Buffer, encoding?: string, inflates = false): Refusal | null {
+function refusal(bytes: Buffer, encoding?: string, inflates = false): GrpcFailure | null {
   const reader = new MessageReader(MAX, encoding, inflates)
   read(reader, bytes)
   return reader.refusal

@@ -327,17 +327,17 @@ test('an entry applied little by little has the same result as at once, and no r
     const outcomes: (Reply | Wait)[] = []
     machine.begin(payload, 1, outcomes)
     let slices = 1
-    for (; !machine.goOn(most); slices += 1) assert.ok(outcomes.length < 3)
+    for (; !machine.resume(most); slices += 1) assert.ok(outcomes.length < 3)
     assert.equal(slices, Math.ceil(22 / most))
     assert.deepEqual(outcomes, expected)
     assert.equal(machine.digest(), whole.digest())
     assert.equal(machine.checksum(), whole.checksum())
     const read = new Machine()
     read.begin(payload, 1, null)
-    assert.equal(read.goOn(most), most >= 22)
+    assert.equal(read.resume(most), most >= 22)
     const llen = machineTable.named('llen') as CommandSpec
     assert.deepEqual(read.query(llen, 'l', 1000), { kind: 'integer', value: 20 })
-    assert.equal(read.goOn(1), true)
+    assert.equal(read.resume(1), true)
     assert.equal(read.checksum(), whole.checksum())
   }
 })

@@ -43,13 +43,13 @@ function setUp(level: number, leadsMeta = false) {
     peerLevels: () => ({ min: 1, max: world.highest }),
   })
   const ask = (command: MetaCommand): void =>
-    control.ask(command, outcome => outcomes.push(outcome))
+    control.requestMeta(command, outcome => outcomes.push(outcome))
   /** Applies all that is told, for `ms`. */
   const pass = (ms = 0): void => {
     for (let left = ms; left >= 0; left -= 1_000) {
       do {
         for (const command of told.splice(0)) applyEntry(meta, command)
-        control.look()
+        control.reconcile()
       } while (told.length > 0)
       clock.advance(Math.min(left, 1_000))
     }
@@ -83,7 +83,7 @@ test('a request finds its outcome in a snapshot, and one without an answer is in
   ask(joining(5))
   applyEntry(leader, told[0] as Argv)
   restored(snapshotOf(leader), meta)
-  control.look()
+  control.reconcile()
   assert.deepEqual(outcomes, [{ kind: 'done', id: 4 }])
   for (let i = 0; i < 20; i += 1) clock.advance(300)
   assert.deepEqual(
@@ -151,7 +151,7 @@ test('a step that rests on an older map has no effect', () => {
   ask(joining(4))
   applyEntry(meta, told.pop() as Argv)
   ask({ ...state(4, 'draining'), removeWhenEmpty: true })
-  control.look()
+  control.reconcile()
   assert.match(told[1]?.latin1(1) ?? '', /it has joined/)
   pass()
   assert.ok(meta.map.removed.has(4))

@@ -16,7 +16,7 @@ test('a stored mark counts only as far as the log reaches, because later entries
   const ports = { disk: rig.disk.view(), clock: new FakeClock(), logger, metrics }
   new ReplyMarkFile(ports, storage.dataDir).note({ index: 907, ended: 903, terms: [4] })
   const heard: ReplyMark[] = []
-  const pops = { hear: (mark: ReplyMark) => heard.push(mark) }
+  const pops = { onMark: (mark: ReplyMark) => heard.push(mark) }
   const shard = { replica: { raft: { lastIndex: 900 }, requests: { pops } } }
   new NodeReplyMarks(ports, new Map(), storage).restore(shard as unknown as HostedShard)
   assert.deepEqual(heard.at(-1), { index: 900, ended: 900, term: 4, coversScripts: true })
@@ -28,7 +28,7 @@ test('a leader stores a mark only after the replies that it covers have left', (
   const { logger, metrics } = rig
   const ports = { disk: rig.disk.view(), clock: new FakeClock(), logger, metrics }
   const markAt = (index: number) => ({ index, ended: index, terms: [] })
-  const pops = { known: markAt(7), takeMark: () => ({ index: 7 }), hear: () => {} }
+  const pops = { known: markAt(7), takeMark: () => ({ index: 7 }), onMark: () => {} }
   const conf = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [] }
   const shard = { replica: { id: 1, raft: { conf }, requests: { pops } } } as unknown as HostedShard
   const marks = new NodeReplyMarks(ports, new Map([[1, shard]]), storage)

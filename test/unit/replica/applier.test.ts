@@ -21,7 +21,7 @@ function rig(sizes: readonly number[]) {
       left = sizes[index - 1] as number
       if (left === 0) throw new Error('no command')
     },
-    goOn: (most: number) => {
+    resume: (most: number) => {
       const some = Math.min(most, left, 1)
       now += some
       left -= some
@@ -54,11 +54,11 @@ test('one large entry is applied over several turns, and later entries wait for 
   const { applying, applied, responses, add } = rig([25, 1])
   add(1, 2)
   assert.equal(applying.run(), false)
-  assert.deepEqual([applying.isAmid, applied.length], [true, 0])
+  assert.deepEqual([applying.isApplying, applied.length], [true, 0])
   assert.equal(applying.run(), false)
   assert.equal(applying.run(), true)
   assert.deepEqual([applied, applying.spentMs], [[1, 2], 26])
-  assert.deepEqual([applying.isAmid, applying.hasWork, responses.length], [false, false, 1])
+  assert.deepEqual([applying.isApplying, applying.hasWork, responses.length], [false, false, 1])
 })
 
 test('many messages of one entry take no longer in a turn than one message of many', () => {
@@ -84,7 +84,7 @@ test('an entry that is applied in part is finished before a snapshot replaces th
   applying.run()
   applying.finish()
   assert.deepEqual(applied, [1, 2])
-  assert.equal(applying.isAmid, false)
+  assert.equal(applying.isApplying, false)
 })
 
 test('an error while an entry is applied names it as `slotcast recover` expects', () => {

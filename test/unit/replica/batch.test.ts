@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
-import { Batch } from '../../../src/replica/batch.ts'
+import { ProposalBatch } from '../../../src/replica/batch.ts'
 import { COMMAND, Decoder } from '../../../src/server/resp/decoder.ts'
 import { Client } from './client.ts'
 
@@ -22,7 +22,7 @@ test('commands that are copied together make the same entry as commands that are
       const input = Buffer.concat(values.map(value => Argv.of('SET', 'key', value).buffer))
       const decoder = new Decoder({ take: () => true })
       const client = new Client()
-      const [together, single] = [new Batch<string>(), new Batch<string>()]
+      const [together, single] = [new ProposalBatch<string>(), new ProposalBatch<string>()]
       for (let at = 0; at < input.length; ) {
         const size = cut.next().value
         decoder.feed(Buffer.from(input.subarray(at, at + size)))

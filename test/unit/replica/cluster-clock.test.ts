@@ -27,7 +27,7 @@ function setUp() {
   const metrics = new Metrics()
   const cluster = new ClusterClock(clock, logger, metrics, () => machine.logged)
   const hear = (peer: number, offset: number): void =>
-    cluster.heard(peer, T + machine.elapsed + offset)
+    cluster.onPeerClock(peer, T + machine.elapsed + offset)
   const off = (): number => cluster.now() - T - machine.elapsed
   return { machine, cluster, hear, off, lines, metrics }
 }

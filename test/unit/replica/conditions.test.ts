@@ -88,10 +88,10 @@ test("the worst problem is a node's condition, and peers hear of slowness earlie
   patient.signs.diskFull = true
   patient.write(15)
   assert.equal(patient.conditions.own, 'disk-full')
-  assert.equal(patient.conditions.told, 'slow')
+  assert.equal(patient.conditions.announced, 'slow')
   patient.ticks(10)
   assert.equal(patient.conditions.own, 'slow')
-  assert.equal(patient.conditions.ailments.length, 2)
+  assert.equal(patient.conditions.warnings.length, 2)
 })
 
 test('a node that refuses clients acts on it after its peers know, so that a change for all moves nothing', () => {
@@ -101,7 +101,7 @@ test('a node that refuses clients acts on it after its peers know, so that a cha
   const watch = (): void => {
     for (let i = 0; i < 2 * ELECTION_TICKS; i += 1) {
       patient.ticks(1)
-      const { own, told } = conditions
+      const { own, announced: told } = conditions
       const now = `${own}, told ${told}`
       if (seen.at(-1) !== now) seen.push(now)
     }
@@ -116,7 +116,7 @@ test('a node that refuses clients acts on it after its peers know, so that a cha
 
 test('a peer that refuses clients gets no shard back, unless this node refuses them too', () => {
   const patient = new Patient()
-  patient.conditions.heard(2, 'shut')
+  patient.conditions.onPeerCondition(2, 'shut')
   assert.ok(!patient.conditions.isWelcome(2))
   patient.signs.shut = true
   patient.ticks(ELECTION_TICKS)
@@ -126,8 +126,8 @@ test('a peer that refuses clients gets no shard back, unless this node refuses t
 test('a peer that told nothing is no successor, and a slow one gets no shard back', () => {
   const { conditions } = new Patient()
   assert.ok(conditions.rankOf(2) > conditions.ownRank)
-  conditions.heard(2, 'fit')
-  conditions.heard(3, 'slow')
+  conditions.onPeerCondition(2, 'fit')
+  conditions.onPeerCondition(3, 'slow')
   assert.ok(conditions.isWelcome(2))
   assert.ok(!conditions.isWelcome(3))
   conditions.forget(2)

@@ -51,7 +51,7 @@ test('waiting reads are redirected when the copy turns out to be damaged, or the
     const rig = follower()
     read(rig)
     read(rig)
-    if (isDamaged) rig.replica.doubt('lost')
+    if (isDamaged) rig.replica.onDamaged('lost')
     else rig.replica.stop()
     assert.deepEqual([rig.client.heard, rig.replica.open], [['1!moved', '2!moved'], 0])
   }

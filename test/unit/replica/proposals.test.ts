@@ -5,19 +5,19 @@ import { test } from 'node:test'
 import { Argv } from '../../../src/base/argv.ts'
 import { PAYLOAD_HEADER_BYTES, payloadCount, payloadNow } from '../../../src/base/payload.ts'
 import { Wait } from '../../../src/base/wait.ts'
-import { Batch } from '../../../src/replica/batch.ts'
+import { ProposalBatch } from '../../../src/replica/batch.ts'
 import { failBatch, Proposals } from '../../../src/replica/proposals.ts'
 import { Reads } from '../../../src/replica/reads.ts'
 import { Client } from './client.ts'
 
 function sealed(client: Client, tag: number) {
-  const batch = new Batch<string>()
+  const batch = new ProposalBatch<string>()
   batch.add(client, tag, Argv.of('XLEN', 'k'), null)
   return batch.seal(7)
 }
 
 test('a batch has the commands in order, with the time at which it was sealed', () => {
-  const batch = new Batch<string>()
+  const batch = new ProposalBatch<string>()
   const client = new Client()
   const big = 'v'.repeat(100_000)
   batch.add(client, 1, Argv.of('XADD', 'k', '*', 'f', 'v'), null)

@@ -10,7 +10,7 @@ import { Machine } from '../../../src/machine/machine.ts'
 import type { Reply } from '../../../src/machine/replies/reply.ts'
 import type { ConfState, Message } from '../../../src/raft/message.ts'
 import type { Host, PersistWork } from '../../../src/replica/loop/host.ts'
-import type { Query, Refusal } from '../../../src/replica/ports.ts'
+import type { Query, ReplicaRefusal } from '../../../src/replica/ports.ts'
 import { Replica } from '../../../src/replica/replica.ts'
 import type { ReplicaOptions } from '../../../src/replica/replica-options.ts'
 import type { Damage } from '../../../src/storage/shard-state.ts'
@@ -171,17 +171,17 @@ export class ReplicaRig implements Host {
 
   // ── as its broker ───────────────────────────────────────────────────────────
 
-  write(...words: readonly string[]): Refusal | null {
+  write(...words: readonly string[]): ReplicaRefusal | null {
     this.#tag += 1
     return this.replica.requests.propose(this.client, this.#tag, Argv.of(...words), null, true)
   }
 
-  read(...words: readonly string[]): Refusal | null {
+  read(...words: readonly string[]): ReplicaRefusal | null {
     this.#tag += 1
     return this.replica.requests.read(this.client, this.#tag, this.#query(words), true)
   }
 
-  readStale(...words: readonly string[]): Refusal | null {
+  readStale(...words: readonly string[]): ReplicaRefusal | null {
     this.#tag += 1
     return this.replica.requests.readStale(this.client, this.#tag, this.#query(words))
   }

@@ -8,9 +8,9 @@ import { connect } from 'node:tls'
 import { Client, credentials } from '@grpc/grpc-js'
 import { Metrics } from '../../../src/base/metrics.ts'
 import { CommandServiceService } from '../../../src/gen/slotcast/v1/command_service.ts'
-import { GrpcDoor } from '../../../src/server/grpc/server.ts'
-import { HttpDoor } from '../../../src/server/http/server.ts'
-import { RespDoor } from '../../../src/server/resp/server.ts'
+import { GrpcServer } from '../../../src/server/grpc/server.ts'
+import { HttpServer } from '../../../src/server/http/server.ts'
+import { RespServer } from '../../../src/server/resp/server.ts'
 import { makeCertificates, openTls } from '../../support/certificates.ts'
 import { quiet } from '../../support/logger.ts'
 import { Rig } from '../broker/rig.ts'
@@ -33,7 +33,7 @@ for (const certificateUser of ['name', 'off'] as const) {
   after(() => files.close())
 
   test(`RESP, certificate_user ${certificateUser}`, async t => {
-    const door = new RespDoor(broker, { ...address, ...common })
+    const door = new RespServer(broker, { ...address, ...common })
     await new Promise(resolve => door.listen(resolve))
     t.after(() => door.stop(() => {}))
     const ask = (certificate: object): Promise<string> =>
@@ -50,7 +50,7 @@ for (const certificateUser of ['name', 'off'] as const) {
   })
 
   test(`gRPC, certificate_user ${certificateUser}`, async t => {
-    const door = new GrpcDoor(broker, { ...address, ...common, nodeName: 'n1' })
+    const door = new GrpcServer(broker, { ...address, ...common, nodeName: 'n1' })
     const port = await new Promise<number>(resolve => door.listen((_, bound) => resolve(bound)))
     t.after(() => door.kill())
     const { path, requestSerialize, responseDeserialize } = CommandServiceService.execute
@@ -78,7 +78,7 @@ for (const certificateUser of ['name', 'off'] as const) {
   })
 
   test(`HTTP, certificate_user ${certificateUser}`, async t => {
-    const door = new HttpDoor({
+    const door = new HttpServer({
       ...{ listen: address, ...common, broker, ready: () => null, topology: () => ({}) },
       ...{ origins: { allowed: [], hosts: [] }, secret: () => '' },
     })

@@ -10,6 +10,6 @@ test('clients are limited by open files or by memory, whichever is less', () => 
   assert.equal(new Descriptors(10_000, clientsMax + 1).clientsMax, clientsMax)
   const few = new Descriptors(10_000, 2)
   assert.deepEqual([few.take(), few.take(), few.take()], [true, true, false])
-  few.give()
+  few.release()
   assert.equal(few.take(), true)
 })

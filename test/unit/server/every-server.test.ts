@@ -25,8 +25,8 @@ import { NODE_COMMANDS } from '../../../src/broker/commands/table.ts'
 import { CommandIndex } from '../../../src/broker/dispatch/command-index.ts'
 import { FILE_DESCRIPTORS } from '../../../src/gen/descriptors.ts'
 import { COMMANDS } from '../../../src/machine/commands/table.ts'
-import { GrpcDoor } from '../../../src/server/grpc/server.ts'
-import { HttpDoor, PAGES } from '../../../src/server/http/server.ts'
+import { GrpcServer } from '../../../src/server/grpc/server.ts'
+import { HttpServer, PAGES } from '../../../src/server/http/server.ts'
 import { quiet } from '../../support/logger.ts'
 import { outside } from '../../support/outside.ts'
 import { until } from '../../support/until.ts'
@@ -44,12 +44,17 @@ function setUser(name: string, ...rules: string[]): void {
 setUser('default', '+@all', '~*', '&*')
 setUser('none')
 
-const grpc = new GrpcDoor(rig.broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })
+const grpc = new GrpcServer(rig.broker, {
+  host: '127.0.0.1',
+  port: 0,
+  nodeName: 'n1',
+  logger: quiet,
+})
 const port = await new Promise<number>((resolve, reject) => {
   grpc.listen((error, bound) => (error === null ? resolve(bound) : reject(error)))
 })
 const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure())
-const http = new HttpDoor({
+const http = new HttpServer({
   listen: { host: '0.0.0.0', port: 0 },
   metrics: rig.metrics,
   logger: quiet,

@@ -9,8 +9,8 @@ import { after, test } from 'node:test'
 import { WatchTopologyResponse } from '../../../src/gen/slotcast/v1/cluster_service.ts'
 import { StringServiceGetRequest } from '../../../src/gen/slotcast/v1/string_service.ts'
 import { MessageReader, prefixed } from '../../../src/grpc/grpc-message.ts'
-import { GrpcDoor } from '../../../src/server/grpc/server.ts'
-import { HttpDoor } from '../../../src/server/http/server.ts'
+import { GrpcServer } from '../../../src/server/grpc/server.ts'
+import { HttpServer } from '../../../src/server/http/server.ts'
 import { quiet } from '../../support/logger.ts'
 import { until } from '../../support/until.ts'
 import { Rig } from '../broker/rig.ts'
@@ -37,9 +37,14 @@ function acl(...args: string[]): void {
 acl('SETUSER', 'u', 'on', '>right', '~*', '&*', '+@all')
 acl('SETUSER', 'default', 'off')
 
-const grpc = new GrpcDoor(rig.broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })
+const grpc = new GrpcServer(rig.broker, {
+  host: '127.0.0.1',
+  port: 0,
+  nodeName: 'n1',
+  logger: quiet,
+})
 const port = await new Promise<number>(resolve => grpc.listen((_, bound) => resolve(bound)))
-const http = new HttpDoor({
+const http = new HttpServer({
   listen: { host: '127.0.0.1', port: 0 },
   metrics: rig.metrics,
   logger: quiet,

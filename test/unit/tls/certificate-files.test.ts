@@ -44,7 +44,7 @@ function copy(): CertificatePaths {
 
 function open(paths: CertificatePaths): { files: CertificateFiles; log: LogLines } {
   const log = new LogLines()
-  const files = new CertificateFiles({ paths, audience: 'clients', logger: log, lookMs: LOOK_MS })
+  const files = new CertificateFiles({ paths, audience: 'clients', logger: log, pollMs: LOOK_MS })
   files.watch()
   return { files, log }
 }
@@ -86,13 +86,13 @@ test('a certificate and a key that change one after the other are used once they
   const seen: string[] = []
   files.onChange(({ cert }) => seen.push(cert.toString()))
   copyFileSync(second.certificate, paths.certificate)
-  await until(() => files.ailments.length > 0, 'the files do not fit')
-  assert.match(String(files.ailments), /not in use: .*tls.key is not the key of .*tls.crt$/)
+  await until(() => files.warnings.length > 0, 'the files do not fit')
+  assert.match(String(files.warnings), /not in use: .*tls.key is not the key of .*tls.crt$/)
   assert.deepEqual(files.current.cert, readFileSync(first.certificate), 'the old one stays')
   copyFileSync(second.key, paths.key)
   await until(() => seen.length > 0, 'the new certificate')
   assert.deepEqual(seen, [readFileSync(second.certificate, 'utf8')])
-  assert.deepEqual(files.ailments, [])
+  assert.deepEqual(files.warnings, [])
   assert.equal(log.lines.filter(line => /is not in use/.test(line)).length, 1)
 })
 
@@ -137,7 +137,7 @@ test('a file that is written in two steps is used when it is complete', async t 
   files.onChange(({ cert }) => seen.push(cert.toString()))
   const [leaf, chain] = [first, second].map(of => readFileSync(of.certificate, 'utf8'))
   writeFileSync(paths.certificate, `${leaf}\n`)
-  await files.look()
+  await files.poll()
   writeFileSync(paths.certificate, `${leaf}\n${chain}`)
   await until(() => {
     t.mock.timers.tick(LOOK_MS)
@@ -158,8 +158,8 @@ test('with an expired certificate, other authorities are used, and another expir
   await until(() => files.current.ca?.equals(readFileSync(second.ca)) === true, 'the authority')
   copyFileSync(second.certificate, paths.certificate)
   copyFileSync(second.key, paths.key)
-  await until(() => files.ailments.length > 1, 'the fault')
-  assert.match(String(files.ailments[1]), /not in use: .*tls.crt expired at/)
+  await until(() => files.warnings.length > 1, 'the fault')
+  assert.match(String(files.warnings[1]), /not in use: .*tls.crt expired at/)
 })
 
 test('the log and the health outputs warn of a certificate that expires within 14 days', t => {
@@ -167,12 +167,12 @@ test('the log and the health outputs warn of a certificate that expires within 1
   t.mock.timers.enable({ apis: ['Date'], now: expiresAt - 15 * DAY_MS })
   const { files, log } = open(copy())
   t.after(() => files.close())
-  assert.deepEqual([files.ailments, log.lines], [[], []])
+  assert.deepEqual([files.warnings, log.lines], [[], []])
   t.mock.timers.setTime(expiresAt - 13 * DAY_MS)
   const time = new Date(expiresAt).toISOString()
-  assert.deepEqual(files.ailments, [`the certificate for clients expires at ${time}`])
+  assert.deepEqual(files.warnings, [`the certificate for clients expires at ${time}`])
   t.mock.timers.setTime(expiresAt + 1)
-  assert.deepEqual(files.ailments, [`the certificate for clients expired at ${time}`])
+  assert.deepEqual(files.warnings, [`the certificate for clients expired at ${time}`])
   const late = open({ certificate: first.certificate, key: first.key, ca: null })
   t.after(() => late.files.close())
   assert.match(String(late.log.lines), /expired at/)
@@ -181,7 +181,7 @@ test('the log and the health outputs warn of a certificate that expires within 1
   const end = Date.parse(asking.current.authorities[0]?.validTo ?? '')
   t.mock.timers.setTime(end - DAY_MS)
   assert.equal(
-    asking.ailments[1],
+    asking.warnings[1],
     `the CA Slotcast trial CA of clients expires at ${new Date(end).toISOString()}`,
   )
 })

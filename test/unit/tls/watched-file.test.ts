@@ -22,7 +22,7 @@ function parse(text: string): number {
 
 test('a changed file is used, a bad or missing one is not, and each is told once', async () => {
   writeFileSync(path, '1')
-  const file = new WatchedFile({ path, parse, logger, lookMs: 5 })
+  const file = new WatchedFile({ path, parse, logger, pollMs: 5 })
   after(() => file.close())
   let changes = 0
   file.onChange(() => {
@@ -37,10 +37,10 @@ test('a changed file is used, a bad or missing one is not, and each is told once
   rmSync(path)
   await eventually(() => lines.length === 3)
   assert.equal(file.current, 2)
-  assert.equal(file.ailment, `${path} is not in use: cannot be read: ENOENT`)
+  assert.equal(file.warning, `${path} is not in use: cannot be read: ENOENT`)
   writeFileSync(path, '3')
   await eventually(() => file.current === 3)
-  assert.equal(file.ailment, null)
+  assert.equal(file.warning, null)
   assert.equal(changes, 2)
   assert.match(lines[1] ?? '', /not in use: .*has no number/)
   assert.match(lines[2] ?? '', /not in use: .*cannot be read: ENOENT/)
@@ -55,12 +55,12 @@ test('a file that cannot be used ends the start', () => {
 
 test('a file that is written in two steps is used when it is complete', async () => {
   writeFileSync(path, '1')
-  const file = new WatchedFile({ path, parse, logger, lookMs: 1_000_000 })
+  const file = new WatchedFile({ path, parse, logger, pollMs: 1_000_000 })
   after(() => file.close())
   const found: number[] = []
   for (const text of ['2', '23', '23']) {
     writeFileSync(path, text)
-    await file.look()
+    await file.poll()
     found.push(file.current)
   }
   assert.deepEqual(found, [1, 1, 23])

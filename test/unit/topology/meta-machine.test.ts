@@ -16,9 +16,9 @@ import {
   usersCommand,
 } from '../../../src/topology/meta-machine.ts'
 import { place } from '../../../src/topology/placement.ts'
-import type { NodeFacts } from '../../../src/topology/slot-map.ts'
+import type { NodeInfo } from '../../../src/topology/slot-map.ts'
 
-const node = (id: number, over: Partial<NodeFacts> = {}): NodeFacts => ({
+const node = (id: number, over: Partial<NodeInfo> = {}): NodeInfo => ({
   id,
   name: `n${id}`,
   incarnation: `${id}`.repeat(32),

@@ -13,13 +13,13 @@ import {
   type MetaReply,
 } from '../../../src/topology/meta-machine.ts'
 import { place } from '../../../src/topology/placement.ts'
-import { type NodeFacts, SlotMap } from '../../../src/topology/slot-map.ts'
+import { type NodeInfo, SlotMap } from '../../../src/topology/slot-map.ts'
 import { DryRun } from '../../../src/topology/steps/plan.ts'
 
 export const NOW = 1_700_000_000_000
 export const HASH = 'a'.repeat(64)
 
-export function factsOf(id: NodeId, hostLabel = `h${id}`): NodeFacts {
+export function factsOf(id: NodeId, hostLabel = `h${id}`): NodeInfo {
   const at = (port: number) => ({ host: '127.0.0.1', port: port + id })
   const incarnation = `${id}`.padStart(32, '0')
   return {

@@ -6,13 +6,13 @@ import { Metrics } from '../../../src/base/metrics.ts'
 import type { Message } from '../../../src/raft/message.ts'
 import type { Envelope } from '../../../src/replica/ports.ts'
 import type { PeerIdentity } from '../../../src/transport/hello.ts'
-import { PeerDoor, type PeerDoorOptions } from '../../../src/transport/server.ts'
+import { PeerTransport, type PeerTransportOptions } from '../../../src/transport/server.ts'
 import { fixedRoster } from '../../support/fixed-roster.ts'
 
 export type Heard = { readonly from: number; readonly envelope: Envelope }
 
 export class End {
-  readonly door: PeerDoor
+  readonly door: PeerTransport
   readonly identity: PeerIdentity
   readonly heard: Heard[] = []
   readonly events: string[] = []
@@ -23,8 +23,8 @@ export class End {
   constructor(
     id: number,
     ports: readonly number[],
-    options: Partial<PeerIdentity & PeerDoorOptions> = {},
-    Door = PeerDoor,
+    options: Partial<PeerIdentity & PeerTransportOptions> = {},
+    Door = PeerTransport,
   ) {
     const told = (event: string): void => {
       this.events.push(event)

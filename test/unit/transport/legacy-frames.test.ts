@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { JoinAnswer } from '../../../src/base/roster.ts'
 import { JoinRequest } from '../../../src/gen/slotcast/peer/v1/peer.ts'
 import { parseCertificate } from '../../../src/tls/certificate.ts'
-import type { Lock } from '../../../src/transport/lock.ts'
+import type { PeerAuth } from '../../../src/transport/lock.ts'
 import { Authority } from '../../support/authority.ts'
 import { earlierBuild, LAST_RELEASE, NO_EARLIER_BUILD } from '../../support/earlier-build.ts'
 import { freePorts } from '../../support/ports.ts'
@@ -30,7 +30,7 @@ const secretLock = (isOptional: boolean) => async (root: string) => {
   return new SecretLock({ current: keysIn(secret), onChange }, isOptional)
 }
 
-const LOCKS: Record<string, (root: string, node: number) => Promise<Lock | null>> = {
+const LOCKS: Record<string, (root: string, node: number) => Promise<PeerAuth | null>> = {
   'no lock': async () => null,
   'a secret': secretLock(false),
   'an optional secret on the new node': async (root, node) =>

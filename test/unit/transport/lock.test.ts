@@ -9,7 +9,7 @@ import { after, test } from 'node:test'
 import { connect, type TLSSocket } from 'node:tls'
 import { parseCertificate } from '../../../src/tls/certificate.ts'
 import { CertificateLock } from '../../../src/transport/certificate-lock.ts'
-import type { Lock } from '../../../src/transport/lock.ts'
+import type { PeerAuth } from '../../../src/transport/lock.ts'
 import { keysIn, SecretLock } from '../../../src/transport/secret-lock.ts'
 import { Authority } from '../../support/authority.ts'
 
@@ -28,7 +28,7 @@ const keys = keysIn(randomBytes(32).toString('hex'))
 const never = { onChange: () => {} }
 const psk = { psk: keys[0]?.bytes ?? Buffer.alloc(0), identity: keys[0]?.name ?? '' }
 
-const cases: readonly [string, Lock, object][] = [
+const cases: readonly [string, PeerAuth, object][] = [
   [
     'a secret',
     new SecretLock({ current: keys, ...never }, false),

@@ -23,9 +23,9 @@ const options: LockOptions = {
 }
 
 test('an optional lock is something that operators should know', () => {
-  assert.deepEqual(openLock(options).ailments(), [])
-  const [ailment = ''] = openLock({ ...options, isOptional: true }).ailments()
-  assert.match(ailment, /^node.peer.mode is optional: /)
+  assert.deepEqual(openLock(options).warnings(), [])
+  const [warning = ''] = openLock({ ...options, isOptional: true }).warnings()
+  assert.match(warning, /^node.peer.mode is optional: /)
 })
 
 test('a secret or a certificate that cannot be used ends the start', async () => {

@@ -6,7 +6,7 @@ import {
   StreamServiceAppendRequest,
   StreamServiceService as streams,
 } from '../../../gen/slotcast/v1/stream_service.ts'
-import { isPassing } from '../any-node.ts'
+import { isTransient } from '../any-node.ts'
 import { decodedInput, fieldsOfJson, fieldsOfWords, jsonTextsOf, linesOf } from '../entry-input.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { requireStream, withNames } from '../keyed.ts'
@@ -33,7 +33,7 @@ function add(flags: ControlFlags, [stream = '', ...words]: string[]): Promise<vo
         noCreate: !create,
         producer: nextMark(),
       }
-      const { id } = await cluster.askLeader(streams.append, request).catch(inDoubt)
+      const { id } = await cluster.requestLeader(streams.append, request).catch(inDoubt)
       if (id === '') await requireStream(cluster, flags, key)
       if (id === '') refuse('the stream did not exist')
       process.stdout.write(`${flags.json ? toJson({ id }, 0) : id}\n`)
@@ -67,6 +67,6 @@ async function eachLine(isJson: boolean, handle: (line: Buffer) => Promise<void>
 }
 
 function inDoubt(error: unknown): never {
-  if (!isPassing(error)) throw error
+  if (!isTransient(error)) throw error
   return refuse(`${(error as Error).message}; check with \`tail\` whether the entry was added`)
 }

@@ -40,7 +40,7 @@ async function set(flags: ControlFlags, [name, value = '']: string[]): Promise<v
   if (name === undefined) return showSettings(flags)
   const settings = { replaceAfter: undefined, ...parseSetting(name, value) }
   const cluster = await AnyNode.at(flags.address)
-  const response = await cluster.ask(admin.setCluster, { settings })
+  const response = await cluster.request(admin.setCluster, { settings })
   const done = `${name} is ${value}`
   if (name === 'replicas') await watch(cluster, flags, { response, left: workLeft, done })
   else show(flags, response, () => done)
@@ -48,7 +48,7 @@ async function set(flags: ControlFlags, [name, value = '']: string[]): Promise<v
 
 async function showSettings(flags: ControlFlags): Promise<void> {
   const cluster = await AnyNode.at(flags.address)
-  const { settings = ClusterSettings.create() } = await cluster.ask(admin.getCluster, {})
+  const { settings = ClusterSettings.create() } = await cluster.request(admin.getCluster, {})
   show(flags, settings, () =>
     [
       `replicas       ${settings.replicas}`,
@@ -63,9 +63,9 @@ async function upgrade(flags: ControlFlags): Promise<void> {
   const [action, other] = (['hold', 'release', 'apply'] as const).filter(name => flags[name])
   if (other !== undefined) refuse(`--${action} and --${other} cannot be combined`)
   const cluster = await AnyNode.at(flags.address)
-  if (action !== undefined) await cluster.ask(admin.setUpgrade, { action })
-  const state = await cluster.ask(admin.getUpgrade, {})
-  const { nodes } = await cluster.ask(admin.listNodes, {})
+  if (action !== undefined) await cluster.request(admin.setUpgrade, { action })
+  const state = await cluster.request(admin.getUpgrade, {})
+  const { nodes } = await cluster.request(admin.listNodes, {})
   const builds = nodes.map(
     ({ nodeId, minLevel: min, maxLevel: max }) =>
       `  ${nodeId}: ${max === 0 ? 'unknown' : versionsText({ min, max })}`,

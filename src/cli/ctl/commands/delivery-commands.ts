@@ -44,14 +44,14 @@ function ofGroup(
 }
 
 async function group(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
-  const facts = groupFacts(await cluster.askLeader(groups.describe, names))
+  const facts = groupFacts(await cluster.requestLeader(groups.describe, names))
   show(flags, facts, () => printGroup(facts))
 }
 
 async function pending(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
   const { after, minIdle, consumer = '' } = flags
   const count = parseCount('--count', flags.count ?? PENDING_LISTED, PENDING_MAX)
-  const found = await cluster.askLeader(groups.pendingEntries, {
+  const found = await cluster.requestLeader(groups.pendingEntries, {
     ...names,
     minIdle: minIdle === undefined ? undefined : parseDuration('--min-idle', minIdle, 'ms'),
     start: after === undefined ? '-' : `(${parseId(after)}`,
@@ -74,7 +74,7 @@ async function pending(flags: ControlFlags, cluster: AnyNode, names: Names): Pro
 
 function entry(flags: ControlFlags, [stream = '', id = '']: string[]): Promise<void> {
   return withNames(flags, [stream], async (cluster, { key }) => {
-    const facts = entryFacts(await cluster.askLeader(streams.entry, { key, id }))
+    const facts = entryFacts(await cluster.requestLeader(streams.entry, { key, id }))
     show(flags, facts, () => printEntry(facts))
   })
 }
@@ -82,7 +82,7 @@ function entry(flags: ControlFlags, [stream = '', id = '']: string[]): Promise<v
 async function deadLetters(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
   const count = flags.count === undefined ? LISTED : parseCount('--count', flags.count)
   if (count > LISTED_MAX) refuse(`--count is at most ${LISTED_MAX}; continue with --after`)
-  const { settings } = await cluster.askLeader(groups.describe, names)
+  const { settings } = await cluster.requestLeader(groups.describe, names)
   const key = settings?.deadLetterKey ?? refuse('this group has no dead-letter stream')
   const found: DeadLetter[] = []
   let bytes = 0
@@ -112,7 +112,7 @@ async function* lettersIn(cluster: AnyNode, key: Buffer, after: string): AsyncIt
   let pageToken = ''
   do {
     const request = { key, after, pageToken, pageSize: PAGE, filters: [] }
-    const page = await cluster.askLeader(streams.browse, request)
+    const page = await cluster.requestLeader(streams.browse, request)
     for (const entry of page.entries) {
       const letter = deadLetterOf(entry)
       if (letter !== null) yield letter
@@ -123,7 +123,7 @@ async function* lettersIn(cluster: AnyNode, key: Buffer, after: string): AsyncIt
 
 async function redrive(flags: ControlFlags, cluster: AnyNode, names: Names): Promise<void> {
   const count = flags.count === undefined ? Infinity : parseCount('--count', flags.count)
-  const dead = async () => Number((await cluster.askLeader(groups.describe, names)).dead)
+  const dead = async () => Number((await cluster.requestLeader(groups.describe, names)).dead)
   // Entries that fail again meanwhile must not keep it going.
   const before = await dead()
   const wanted = Math.min(count, before)
@@ -134,7 +134,7 @@ async function redrive(flags: ControlFlags, cluster: AnyNode, names: Names): Pro
     // With the mark, a call that is repeated after a change of leader moves nothing more.
     const producer = nextMark()
     const request = { ...names, count: Math.min(wanted - redriven, PAGE), producer }
-    const moved = Number((await cluster.askLeader(groups.redrive, request)).redriven)
+    const moved = Number((await cluster.requestLeader(groups.redrive, request)).redriven)
     if (moved === 0 && missesLeft === 0) break
     if (moved === 0) missesLeft -= 1
     redriven += moved

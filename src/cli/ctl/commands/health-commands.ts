@@ -20,7 +20,7 @@ export const HEALTH_COMMANDS: Readonly<Record<string, ControlCommand>> = { healt
 
 async function health(flags: ControlFlags): Promise<void> {
   const cluster = await AnyNode.at(flags.address)
-  const ask = () => cluster.ask(admin.getHealth, {})
+  const ask = () => cluster.request(admin.getHealth, {})
   // Scripts that wait for the cluster, as between two restarts, must not fail because of a worker.
   if (flags.cluster || flags.wait || flags.timeout !== undefined) {
     const answer = await askUntil(flags, ask, ({ healthy }) => healthy)

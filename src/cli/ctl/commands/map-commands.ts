@@ -94,7 +94,7 @@ async function shards(flags: ControlFlags): Promise<void> {
 async function slots(flags: ControlFlags, [key]: string[]): Promise<void> {
   if (key !== undefined) return keyslot(flags, [key])
   const cluster = await AnyNode.at(flags.address)
-  const { owners } = await cluster.ask(AdminServiceService.listSlots, {})
+  const { owners } = await cluster.request(AdminServiceService.listSlots, {})
   show(flags, owners, () => printSlots(owners))
 }
 

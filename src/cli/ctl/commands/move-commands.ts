@@ -22,7 +22,7 @@ async function transfer(flags: ControlFlags, [shard = '', nodeId = '']: string[]
   const shardId = parseCount('the shard', shard)
   const cluster = await AnyNode.at(flags.address)
   await watch(cluster, flags, {
-    response: await cluster.ask(admin.transferLeader, { shardId, nodeId }),
+    response: await cluster.request(admin.transferLeader, { shardId, nodeId }),
     left({ nodes }) {
       const node = nodes.find(each => each.nodeId === nodeId)
       if (node?.ledShardIds.includes(shardId)) return null
@@ -44,7 +44,11 @@ async function moveSlots(flags: ControlFlags, words: string[]): Promise<void> {
     : { nodeId: '', shardId: Number(to) }
   const cluster = await AnyNode.at(flags.address)
   cluster.preferOwnerOf(ranges[0]?.first ?? 0)
-  const response = await cluster.ask(admin.requestSlots, { ranges: [...ranges], ...target, dryRun })
+  const response = await cluster.request(admin.requestSlots, {
+    ranges: [...ranges],
+    ...target,
+    dryRun,
+  })
   const { progress, ...accepted } = response
   const { requestId, shardId, slots, keys } = accepted
   const count = slots === 1 ? '1 slot' : `${slots} slots`
@@ -79,7 +83,7 @@ async function moveSlots(flags: ControlFlags, words: string[]): Promise<void> {
 async function cancel(flags: ControlFlags, [request = '']: string[]): Promise<void> {
   const requestId = BigInt(parseCount('the request', request))
   const cluster = await AnyNode.at(flags.address)
-  const response = await cluster.ask(admin.cancelRequest, { requestId })
+  const response = await cluster.request(admin.cancelRequest, { requestId })
   show(
     flags,
     response,
@@ -93,18 +97,18 @@ async function rebalance(flags: ControlFlags): Promise<void> {
     refuse('rebalance needs one of --dry-run, --apply and --stop')
   const cluster = await AnyNode.at(flags.address)
   if (dryRun) {
-    const plan = await cluster.ask(admin.planBalance, { keepSlots })
+    const plan = await cluster.request(admin.planBalance, { keepSlots })
     show(flags, plan, () => printPlan(plan))
     return
   }
   if (stop) {
-    const response = await cluster.ask(admin.setBalance, { keepSlots: false, stop })
+    const response = await cluster.request(admin.setBalance, { keepSlots: false, stop })
     show(flags, response, () => 'the rebalance is stopped; steps in progress will finish')
     return
   }
-  const { requests } = await cluster.ask(admin.listMoves, {})
+  const { requests } = await cluster.request(admin.listMoves, {})
   await watch(cluster, flags, {
-    response: await cluster.ask(admin.setBalance, { keepSlots, stop }),
+    response: await cluster.request(admin.setBalance, { keepSlots, stop }),
     left: leftOrFailed(requests),
     done: 'the rebalance has ended',
     undo: 'rebalance --stop',
@@ -113,7 +117,7 @@ async function rebalance(flags: ControlFlags): Promise<void> {
 
 async function moves(flags: ControlFlags): Promise<void> {
   const cluster = await AnyNode.at(flags.address)
-  const response = await cluster.ask(admin.listMoves, {})
+  const response = await cluster.request(admin.listMoves, {})
   if (flags.watch)
     await watch(cluster, flags, {
       response,

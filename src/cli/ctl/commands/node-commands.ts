@@ -22,7 +22,7 @@ async function token(flags: ControlFlags): Promise<void> {
   const uses = parseCount('--uses', flags.uses ?? '1')
   const ttl = flags.ttl === undefined ? undefined : parseDuration('--ttl', flags.ttl)
   const cluster = await AnyNode.at(flags.address)
-  const response = await cluster.ask(admin.createToken, { uses, ttl })
+  const response = await cluster.request(admin.createToken, { uses, ttl })
   show(flags, response, () => response.token)
   if (process.stdout.isTTY && !flags.json)
     process.stderr.write(
@@ -32,7 +32,7 @@ async function token(flags: ControlFlags): Promise<void> {
 
 async function activate(flags: ControlFlags, [nodeId = '']: string[]): Promise<void> {
   const cluster = await AnyNode.at(flags.address)
-  const response = await cluster.ask(admin.setNodeState, { nodeId, state: 'active' })
+  const response = await cluster.request(admin.setNodeState, { nodeId, state: 'active' })
   show(flags, response, () => `${nodeId} is active`)
 }
 
@@ -44,7 +44,7 @@ async function vacate(
   const drains = state === 'draining'
   const cluster = await AnyNode.at(flags.address)
   await watch(cluster, flags, {
-    response: await cluster.ask(admin.setNodeState, { nodeId, state }),
+    response: await cluster.request(admin.setNodeState, { nodeId, state }),
     left({ nodes }) {
       const node = nodes.find(each => each.nodeId === nodeId)
       if (node === undefined) return null
@@ -69,7 +69,7 @@ async function remove(flags: ControlFlags, [nodeId = '']: string[]): Promise<voi
   // A node may never hear that its own removal was committed.
   cluster.avoid(nodeId)
   await watch(cluster, flags, {
-    response: await cluster.ask(admin.removeNode, { nodeId }),
+    response: await cluster.request(admin.removeNode, { nodeId }),
     left({ nodes }) {
       const node = nodes.find(each => each.nodeId === nodeId)
       if (node === undefined) return null
@@ -87,7 +87,7 @@ async function canStop(flags: ControlFlags, [nodeId = '']: string[]): Promise<vo
   const cluster = await AnyNode.at(flags.address)
   const answer = await askUntil(
     flags,
-    () => cluster.ask(admin.canStop, { nodeId }),
+    () => cluster.request(admin.canStop, { nodeId }),
     ({ canStop }) => canStop,
   )
   show(flags, answer, () =>

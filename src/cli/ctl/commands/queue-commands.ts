@@ -26,7 +26,7 @@ async function streams(flags: ControlFlags, [pattern]: string[]): Promise<void> 
   const count = parseCount('--count', flags.count ?? LISTED, PAGE_MAX)
   const cluster = await AnyNode.at(flags.address)
   const request = { match: parseName(pattern ?? ''), type, sort, count, after, keys: [] }
-  const { queues, total, next, missing } = await cluster.ask(admin.listQueues, request)
+  const { queues, total, next, missing } = await cluster.request(admin.listQueues, request)
   const none =
     pattern === undefined
       ? `There are no ${type === '' ? 'streams or lists' : `${type}s`}.`
@@ -45,7 +45,7 @@ async function streams(flags: ControlFlags, [pattern]: string[]): Promise<void> 
 async function troubledGroups(flags: ControlFlags): Promise<void> {
   const count = parseCount('--count', flags.count ?? LISTED, PAGE_MAX)
   const cluster = await AnyNode.at(flags.address)
-  const report = await cluster.ask(admin.listFindings, { count })
+  const report = await cluster.request(admin.listFindings, { count })
   const { findings, missing } = report
   show(
     flags,
@@ -65,7 +65,7 @@ async function troubledGroups(flags: ControlFlags): Promise<void> {
 async function groupsOf(flags: ControlFlags, args: string[]): Promise<void> {
   const count = parseCount('--count', flags.count ?? LISTED, GROUPS_MAX)
   await withNames(flags, args, async (cluster, names) => {
-    const { groups, total } = await cluster.ask(admin.listGroups, { ...names, count })
+    const { groups, total } = await cluster.request(admin.listGroups, { ...names, count })
     const findings = groups.flatMap(group => group.findings)
     show(flags, { groups: groups.map(each => summaryFacts(each, flags.invocation)), total }, () =>
       [

@@ -66,7 +66,7 @@ function apply(
       })
     const rounds = [await round()]
     if (owner !== undefined && rounds[0]?.done === 0) {
-      const { consumers } = await cluster.askLeader(groups.listConsumers, { key, group })
+      const { consumers } = await cluster.requestLeader(groups.listConsumers, { key, group })
       if (!consumers.some(({ name }) => name.equals(owner)))
         refuse(`${shownName(group)} has no consumer ${shownName(owner)}`)
     }
@@ -96,9 +96,9 @@ function ack(flags: ControlFlags, args: string[]): Promise<void> {
   const ids = [...new Set(args.slice(2).map(parseId))]
   return withNames(flags, args, async (cluster, names) => {
     const request = { ...names, ids, producer: nextMark() }
-    const done = Number((await cluster.askLeader(groups.ack, request)).acknowledged)
+    const done = Number((await cluster.requestLeader(groups.ack, request)).acknowledged)
     // An acknowledgement does not tell that the group is missing.
-    if (done === 0) await cluster.askLeader(groups.describe, names)
+    if (done === 0) await cluster.requestLeader(groups.describe, names)
     const text = done === 0 ? 'No such entry is pending.' : `Acknowledged ${done} of ${ids.length}.`
     report(flags, { done, remaining: 0, madeManaged: false, text })
   })
@@ -116,13 +116,13 @@ function configure(flags: ControlFlags, args: string[]): Promise<void> {
   if (Object.values(settings).every(value => value === undefined))
     refuse('configure needs one of --lease, --max-deliveries, --pause and --resume')
   return withNames(flags, args, async (cluster, names) => {
-    await cluster.askLeader(groups.configure, {
+    await cluster.requestLeader(groups.configure, {
       ...names,
       settings,
       reset: false,
       producer: nextMark(),
     })
-    const facts = groupFacts(await cluster.askLeader(groups.describe, names))
+    const facts = groupFacts(await cluster.requestLeader(groups.describe, names))
     show(flags, facts, () => printGroup(facts))
   })
 }
@@ -136,11 +136,11 @@ function seek(flags: ControlFlags, args: string[]): Promise<void> {
   const id = isWord(place, 'end') ? '$' : isId(place) ? place : idBefore('seek', place, Date.now())
   return withNames(flags, args, async (cluster, names) => {
     const position = async () => {
-      const all = await cluster.askLeader(groups.listGroups, names)
+      const all = await cluster.requestLeader(groups.listGroups, names)
       return all.groups.find(({ name }) => name.equals(names.group))?.lastDeliveredId
     }
     const before = await position()
-    await cluster.askLeader(groups.setId, { ...names, id, producer: nextMark() })
+    await cluster.requestLeader(groups.setId, { ...names, id, producer: nextMark() })
     const after = id === '$' ? await position() : parseId(id)
     const undo = `${flags.invocation} seek ${nameWord(names.key)} ${nameWord(names.group)} ${before}`
     show(

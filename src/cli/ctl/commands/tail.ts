@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import type { StreamEntry } from '../../../gen/slotcast/v1/stream.ts'
 import { StreamServiceService as streams } from '../../../gen/slotcast/v1/stream_service.ts'
-import { type AnyNode, isPassing } from '../any-node.ts'
+import { type AnyNode, isTransient } from '../any-node.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { requireStream, withNames } from '../keyed.ts'
 import { endWhenReaderLeaves } from '../output/closed-pipe.ts'
@@ -60,7 +60,7 @@ async function recentIds(
   for (let left = count + 1, end = '+'; ; ) {
     const step = Math.min(left, BACK_STEP)
     const request = { key, start: '-', end, count: BigInt(step) }
-    const { entries } = await cluster.askLeader(streams.reverseRange, request)
+    const { entries } = await cluster.requestLeader(streams.reverseRange, request)
     newest ??= entries[0]?.id ?? BEFORE_ALL
     const oldest = entries[step - 1]?.id
     left -= step
@@ -85,9 +85,9 @@ async function read(
   }
   for (let isTold = false; ; isTold = true) {
     try {
-      return (await cluster.askLeader(streams.read, request)).streams[0]?.entries ?? []
+      return (await cluster.requestLeader(streams.read, request)).streams[0]?.entries ?? []
     } catch (error) {
-      if (!follow || !isPassing(error)) throw error
+      if (!follow || !isTransient(error)) throw error
       if (!isTold) process.stderr.write(`slotcast: ${(error as Error).message}; still trying\n`)
     }
   }

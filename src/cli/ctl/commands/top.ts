@@ -2,7 +2,7 @@
 
 import { OperationalError } from '../../../base/errors.ts'
 import { AdminServiceService as admin } from '../../../gen/slotcast/v1/admin_service.ts'
-import { AnyNode, isPassing } from '../any-node.ts'
+import { AnyNode, isTransient } from '../any-node.ts'
 import { CALL_MS, call, isNotServed } from '../calls.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { refuse, show } from '../output/output.ts'
@@ -14,7 +14,7 @@ import { FINDINGS_SHOWN, type Frame, frameFacts, frameLines } from './top-frame.
 const INTERVAL_MIN_MS = 100
 const INTERVAL_MAX_MS = 3_600_000
 /** After so long without an answer, the screen says that its figures are old. */
-const PATIENCE_MS = 2_000
+const STALE_AFTER_MS = 2_000
 const QUEUES_MAX = 1_000
 const WITHOUT_TERMINAL: Size = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY }
 const QUEUES_WITHOUT_TERMINAL = 20
@@ -37,12 +37,12 @@ async function top(flags: ControlFlags, [pattern = '']: string[]): Promise<void>
   const match = parseName(pattern)
   const isLive = process.stdout.isTTY && !flags.json && process.env['TERM'] !== 'dumb'
   const cluster = await AnyNode.at(flags.address)
-  const ask = (sort: string, patienceMs?: number): Promise<Frame> => {
+  const ask = (sort: string, timeoutMs?: number): Promise<Frame> => {
     const count = isLive ? Math.min(Screen.size.rows, QUEUES_MAX) : QUEUES_WITHOUT_TERMINAL
-    return cluster.run(address => frameAt(address, match, sort, count), patienceMs)
+    return cluster.run(address => frameAt(address, match, sort, count), timeoutMs)
   }
   const first = await ask(flags.sort ?? 'rate')
-  if (isLive) await live(first, intervalMs, sort => ask(sort, PATIENCE_MS))
+  if (isLive) await live(first, intervalMs, sort => ask(sort, STALE_AFTER_MS))
   else
     show(flags, frameFacts(first, flags.invocation), () =>
       frameLines(first, WITHOUT_TERMINAL).join('\n'),
@@ -101,7 +101,7 @@ async function live(
       frame = await ask(sort)
       trouble = null
     } catch (error) {
-      if (!(error instanceof OperationalError && isPassing(error))) {
+      if (!(error instanceof OperationalError && isTransient(error))) {
         screen.leave()
         process.stdin.pause()
         throw error

@@ -2,7 +2,7 @@
 
 import type { OperationId } from '../../../api/routes.ts'
 import type { Cluster, Moves, ShardStatus } from '../../../api/schemas/cluster.ts'
-import { type Action, ActionButton, ask } from '../../parts/action.tsx'
+import { type Action, ActionButton, openAction } from '../../parts/action.tsx'
 import { Field } from '../../parts/field.tsx'
 import { Cause } from '../../parts/verdict.tsx'
 import { call } from '../../state/request.ts'
@@ -111,7 +111,7 @@ export function moveSlots({ shards, nodes }: Cluster): Action {
       }
       const plan = await call('moveSlots', {}, { body: { ...body, dryRun: true } })
       if (plan.slots === 0) return 'These slots are already there.'
-      ask({
+      openAction({
         title: `Move ${counted(plan.slots, 'slot')} to shard ${plan.shardId}`,
         says: `They hold about ${counted(plan.keys, 'key')} and ${size(plan.progress.bytesLeft)}, and copying takes ${estimate(plan.progress.timeLeftMs)}. Writes are slower in the meantime.`,
         verb: 'Move',
@@ -158,7 +158,7 @@ export function rebalance(): Action {
       )
       const reasons = obstacles.map(({ reason }) => sentence(reason)).join(' ')
       if (steps.length === 0) return reasons || 'The cluster is balanced. There is nothing to do.'
-      ask({
+      openAction({
         title: 'Rebalance the cluster',
         says: (
           <>

@@ -25,7 +25,7 @@ import { type ReplyRoom, replyTooLarge } from '../../replies/reply-room.ts'
 import { parseWeight } from '../../zset/score-text.ts'
 import { EVENT } from '../key-events.ts'
 import type { Keyspace } from '../keyspace.ts'
-import type { AnyValue, Values } from '../value-types.ts'
+import type { AnyValue, ValueByType } from '../value-types.ts'
 import { deleteKey } from './deletion.ts'
 import {
   foreignPattern,
@@ -36,7 +36,7 @@ import {
   storeWord,
 } from './sort-options.ts'
 
-type Source = Values['list' | 'set' | 'zset']
+type Source = ValueByType['list' | 'set' | 'zset']
 
 const notDoubles = fail("ERR One or more scores can't be converted into double")
 const tooMuch = failAtLimit(

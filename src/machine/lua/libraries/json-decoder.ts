@@ -1,7 +1,7 @@
 // `cjson.decode`. It reads the text in place, and a zero ends it.
 
 import { COST } from '../limits.ts'
-import type { Steps } from '../nested-steps.ts'
+import type { NestedSteps } from '../nested-steps.ts'
 import { Output } from '../output.ts'
 import type { Stack } from '../stack.ts'
 import type { JsonSettings } from './json-settings.ts'
@@ -48,7 +48,7 @@ const isInWord = (byte: number) =>
   byte === MINUS ||
   byte === 0x2e
 
-export function decode(lua: Stack, settings: Readonly<JsonSettings>): Steps {
+export function decode(lua: Stack, settings: Readonly<JsonSettings>): NestedSteps {
   const start = lua.checkString(1)
   if (lua.length(1) >= 2 && (lua.vm.bytes[start] === 0 || lua.vm.bytes[start + 1] === 0)) {
     lua.raise('JSON parser does not support UTF-16 or UTF-32')
@@ -72,7 +72,7 @@ class Decoder {
     this.#settings = settings
   }
 
-  *whole(): Steps {
+  *whole(): NestedSteps {
     const table = this.#value(this.#token(), 0)
     if (table !== null) yield table
     this.#expect(this.#token(), 'T_END', 'the end')
@@ -89,7 +89,7 @@ class Decoder {
   }
 
   /** @returns the steps that fill the value, if it is a table */
-  #value(token: string, depth: number): Steps | null {
+  #value(token: string, depth: number): NestedSteps | null {
     if (token === 'T_STRING' || token === 'T_NUMBER' || token === 'T_BOOLEAN' || token === 'T_NULL')
       return null
     if (token !== 'T_OBJ_BEGIN' && token !== 'T_ARR_BEGIN') this.#refuse(token, 'value')
@@ -103,7 +103,7 @@ class Decoder {
     return this.#fill(token === 'T_ARR_BEGIN', depth)
   }
 
-  *#fill(isArray: boolean, depth: number): Steps {
+  *#fill(isArray: boolean, depth: number): NestedSteps {
     const lua = this.#lua
     const end = isArray ? 'T_ARR_END' : 'T_OBJ_END'
     let next = this.#token()

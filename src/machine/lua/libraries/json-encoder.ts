@@ -1,7 +1,7 @@
 // `cjson.encode`.
 
 import { COST } from '../limits.ts'
-import type { Steps } from '../nested-steps.ts'
+import type { NestedSteps } from '../nested-steps.ts'
 import { Output } from '../output.ts'
 import { type Stack, TYPE } from '../stack.ts'
 import type { JsonSettings } from './json-settings.ts'
@@ -26,7 +26,7 @@ const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
 })
 const IS_ESCAPED = Uint8Array.from(ESCAPES, text => text.length)
 
-export function* encode(lua: Stack, settings: Readonly<JsonSettings>): Steps {
+export function* encode(lua: Stack, settings: Readonly<JsonSettings>): NestedSteps {
   const out = new Output(lua)
   const table = new Encoder(lua, out, settings).value(0)
   if (table !== null) yield table
@@ -45,7 +45,7 @@ class Encoder {
   }
 
   /** Writes the value on top. @returns the steps that do so, if it is a table */
-  value(depth: number): Steps | null {
+  value(depth: number): NestedSteps | null {
     const lua = this.#lua
     lua.vm.charge(COST.value)
     const type = lua.type(-1)
@@ -94,7 +94,7 @@ class Encoder {
     else this.#out.text(Number.isNaN(value) ? 'nan' : this.#lua.numberText(value, precision))
   }
 
-  *#table(depth: number): Steps {
+  *#table(depth: number): NestedSteps {
     const lua = this.#lua
     let count = 0
     let last = 0
@@ -121,7 +121,7 @@ class Encoder {
     return convertsSparse ? 0 : this.#refuse(-1, 'excessively sparse array')
   }
 
-  *#array(length: number, depth: number): Steps {
+  *#array(length: number, depth: number): NestedSteps {
     for (let i = 1; i <= length; i += 1) {
       this.#out.text(i === 1 ? '[' : ',')
       this.#lua.pushItem(-1, i)
@@ -133,7 +133,7 @@ class Encoder {
     this.#out.text(']')
   }
 
-  *#object(depth: number): Steps {
+  *#object(depth: number): NestedSteps {
     const lua = this.#lua
     const out = this.#out
     out.text('{')

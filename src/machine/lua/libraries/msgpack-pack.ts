@@ -1,7 +1,7 @@
 // `cmsgpack.pack`: values of Lua as MessagePack, with the choices that Redis makes.
 
 import { COST } from '../limits.ts'
-import { inSteps, type Steps } from '../nested-steps.ts'
+import { inSteps, type NestedSteps } from '../nested-steps.ts'
 import { Output } from '../output.ts'
 import { type Stack, TYPE } from '../stack.ts'
 
@@ -17,7 +17,7 @@ export function pack(lua: Stack): number {
   return inSteps(lua, () => packAll(lua))
 }
 
-function* packAll(lua: Stack): Steps {
+function* packAll(lua: Stack): NestedSteps {
   const count = lua.top
   if (count === 0) lua.raiseArgument(0, 'MessagePack pack needs input.')
   if (!lua.reserve(count)) lua.raiseArgument(0, 'Too many arguments for MessagePack pack.')
@@ -31,7 +31,7 @@ function* packAll(lua: Stack): Steps {
 }
 
 /** @returns the steps that do it, if the value is a table */
-function popValue(lua: Stack, out: Output, depth: number): Steps | null {
+function popValue(lua: Stack, out: Output, depth: number): NestedSteps | null {
   lua.vm.charge(COST.value)
   const type = lua.type(-1)
   if (type === TYPE.string) {
@@ -73,7 +73,7 @@ function writeNumber(lua: Stack, out: Output, value: number): void {
   }
 }
 
-function* popTable(lua: Stack, out: Output, depth: number): Steps {
+function* popTable(lua: Stack, out: Output, depth: number): NestedSteps {
   if (!lua.reserve(4)) lua.raise('stack overflow (in function mp_encode_lua_table)')
   let count = 0
   let last = 0

@@ -1,7 +1,7 @@
 // `cmsgpack.unpack` and its relatives. As in Redis, the types `bin` and `ext` are refused.
 
 import { COST } from '../limits.ts'
-import { inSteps, type Steps } from '../nested-steps.ts'
+import { inSteps, type NestedSteps } from '../nested-steps.ts'
 import type { HostFunction, Library, Stack } from '../stack.ts'
 
 export const UNPACKERS: Library = {
@@ -11,7 +11,7 @@ export const UNPACKERS: Library = {
 }
 
 /** The results are all values above the input. */
-function unpacker(begin: (lua: Stack) => Steps): HostFunction {
+function unpacker(begin: (lua: Stack) => NestedSteps): HostFunction {
   return lua =>
     inSteps(
       lua,
@@ -21,7 +21,7 @@ function unpacker(begin: (lua: Stack) => Steps): HostFunction {
 }
 
 /** With a limit or an offset, the first result is the next offset, or -1 at the end. */
-function* unpack(lua: Stack, limit: number, offset: number): Steps {
+function* unpack(lua: Stack, limit: number, offset: number): NestedSteps {
   const start = lua.checkString(1)
   const length = lua.length(1)
   if (offset < 0 || limit < 0)
@@ -56,7 +56,7 @@ class Decoder {
   }
 
   /** @returns the steps that do it, if the value is a table */
-  push(depth: number): Steps | null {
+  push(depth: number): NestedSteps | null {
     const lua = this.#lua
     lua.vm.charge(COST.value)
     if (depth === 0) this.#reserve(depth)
@@ -114,7 +114,7 @@ class Decoder {
     this.#lua.pushSlice(this.#take(length), length)
   }
 
-  *#array(count: number, depth: number): Steps {
+  *#array(count: number, depth: number): NestedSteps {
     this.#reserve(depth)
     this.#lua.pushTable()
     for (let i = 1; i <= count; i += 1) {
@@ -125,7 +125,7 @@ class Decoder {
     }
   }
 
-  *#map(count: number, depth: number): Steps {
+  *#map(count: number, depth: number): NestedSteps {
     this.#reserve(depth)
     this.#lua.pushTable()
     for (let i = 0; i < count; i += 1) {

@@ -5,7 +5,7 @@ import { CommandWriter } from '../command-writer.ts'
 import { pushReply, wrap } from '../from-reply.ts'
 import { COST } from '../limits.ts'
 import type { LuaPort } from '../port.ts'
-import type { CurrentRun, Run } from '../run.ts'
+import type { CurrentRun, LuaRun } from '../run.ts'
 import { type Stack, TYPE } from '../stack.ts'
 import { lineAt } from '../to-reply.ts'
 
@@ -119,7 +119,7 @@ function firstNumber(lua: Stack): number {
   return lua.c.lua_tonumber(lua.state, 1) | 0
 }
 
-function log(lua: Stack, { host }: Run): number {
+function log(lua: Stack, { host }: LuaRun): number {
   const count = lua.top
   if (count < 2) raise(lua, 'redis.log() requires two arguments or more.')
   if (!lua.c.lua_isnumber(lua.state, 1)) raise(lua, 'First argument must be a number (log level).')
@@ -133,7 +133,7 @@ function log(lua: Stack, { host }: Run): number {
   return 0
 }
 
-function setProtocol(lua: Stack, run: Run): number {
+function setProtocol(lua: Stack, run: LuaRun): number {
   if (lua.top !== 1) raise(lua, 'redis.setresp() requires one argument.')
   const protocol = firstNumber(lua)
   run.protocol =

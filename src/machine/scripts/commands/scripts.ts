@@ -6,7 +6,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { SCRIPTING_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
-import type { CommandFacts, CommandSpec } from '../../command.ts'
+import type { CommandInfo, CommandSpec } from '../../command.ts'
 import { command } from '../../commands/facts.ts'
 import { parseInteger } from '../../integers.ts'
 import { TEXT_BYTES_MAX } from '../../lua/limits.ts'
@@ -43,7 +43,7 @@ export const evalCommands: readonly CommandSpec[] = [
 ]
 
 /** Whether it is one of `evalCommands`. */
-export function isEval(facts: CommandFacts): boolean {
+export function isEval(facts: CommandInfo): boolean {
   return facts.group === 'scripting' && facts.name.startsWith('eval')
 }
 

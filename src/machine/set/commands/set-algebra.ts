@@ -9,7 +9,7 @@ import type { Keyspace } from '../../keys/keyspace.ts'
 import type { Prng } from '../../prng.ts'
 import { BulksBuilder } from '../../replies/bulks-builder.ts'
 import { type ErrorReply, fail, failAtLimit, integer, wrongType } from '../../replies/reply.ts'
-import { isTooLarge, type Operation, parseLimit } from '../../zset/commands/zset-algebra.ts'
+import { isTooLarge, parseLimit, type ZsetOperation } from '../../zset/commands/zset-algebra.ts'
 import { Gathered, tooMuch } from '../../zset/commands/zset-gathered.ts'
 import { store } from '../../zset/commands/zset-shared.ts'
 import { MemberSet } from '../member-set.ts'
@@ -30,7 +30,7 @@ function keysIn(argv: Argv, from: number, to = argv.count): readonly string[] | 
 function combine(
   state: Keyspace,
   keys: readonly string[],
-  operation: Operation,
+  operation: ZsetOperation,
 ): Gathered | ErrorReply {
   const sets: MemberSet[] = []
   for (const key of keys) {
@@ -57,7 +57,7 @@ function setOf(members: Gathered, prng: Prng): MemberSet {
   return set
 }
 
-function algebraCommands(operation: Operation): readonly CommandSpec[] {
+function algebraCommands(operation: ZsetOperation): readonly CommandSpec[] {
   const name = `s${operation}`
   return [
     command(name, {

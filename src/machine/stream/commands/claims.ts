@@ -22,9 +22,9 @@ import {
   syntaxError,
   text,
 } from '../../replies/reply.ts'
+import { groupsChanged, trimAndReschedule } from '../delivery/reschedule.ts'
 import { settle } from '../delivery/settle.ts'
 import { ROW_WORK, stepOn } from '../delivery/step.ts'
-import { groupsChanged, upkeep } from '../delivery/upkeep.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { parseId, parseRangeEnd, parseRangeStart } from '../id-text.ts'
@@ -313,7 +313,7 @@ function applyXclaim(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   if ('kind' in options) return options
   const { group, stream } = found
   const forced = options.force ? forcedBytes(found, ids) : 0
-  const refusal = state.shared.growth.ask(forced + consumerBytes(group, argv.latin1(3)))
+  const refusal = state.shared.growth.tryTake(forced + consumerBytes(group, argv.latin1(3)))
   if (refusal !== null) return refusal
   const step = stepOn(state, argv.latin1(1), stream, at)
   const advances = compareIds(options.lastId, group.lastId) > 0
@@ -346,7 +346,7 @@ function applyXclaim(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     state.wake(step.key)
   if (advances) groupsChanged(step)
   if (!options.justId) state.queues?.delivered(group, claim.items.length, at)
-  upkeep(step, group)
+  trimAndReschedule(step, group)
   return array(claim.items)
 }
 
@@ -386,7 +386,7 @@ const xautoclaim = command('xautoclaim', {
     const found = findGroup(state, args.key, args.group)
     if ('kind' in found) return found
     const { stream, group } = found
-    const refusal = state.shared.growth.ask(consumerBytes(group, args.consumer))
+    const refusal = state.shared.growth.tryTake(consumerBytes(group, args.consumer))
     if (refusal !== null) return refusal
     const { pending } = group
     const claim = new Claim(state, args.key, found, args.consumer, args.justId, at)
@@ -417,7 +417,7 @@ const xautoclaim = command('xautoclaim', {
     const next = pending.valid ? pending.id() : MIN_ID
     if (limitsConsumers(group)) state.wake(args.key)
     if (!args.justId) state.queues?.delivered(group, claim.items.length, at)
-    upkeep(step, group)
+    trimAndReschedule(step, group)
     return array([{ kind: 'id', id: next }, array(claim.items), array(dropped)])
   },
 })

@@ -19,8 +19,8 @@ import { UNPLANNED } from '../delivery/ends.ts'
 import { endLeases, type Managed, managedOf } from '../delivery/failing.ts'
 import { readNotes } from '../delivery/notes.ts'
 import { TIME_MAX } from '../delivery/recurrence.ts'
-import { type Step, stepOn, TaskBudget } from '../delivery/step.ts'
-import { alarmAt, upkeep } from '../delivery/upkeep.ts'
+import { alarmAt, trimAndReschedule } from '../delivery/reschedule.ts'
+import { type DeliveryStep, stepOn, TaskBudget } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import { Stream } from '../stream.ts'
@@ -45,7 +45,7 @@ export function forgetCommand(key: string, group: string, consumers: readonly st
 }
 
 /** A command on the stream in word 1. Afterwards the stream's readers run again, and its alarm is exact. */
-function alarmCommand(name: string, run: (step: Step, argv: Argv) => void): CommandSpec {
+function alarmCommand(name: string, run: (step: DeliveryStep, argv: Argv) => void): CommandSpec {
   return command(name, {
     parse: asIs,
     apply(state, argv, at) {
@@ -61,16 +61,16 @@ function alarmCommand(name: string, run: (step: Step, argv: Argv) => void): Comm
   })
 }
 
-function runDue(unbounded: Step, argv: Argv): void {
+function runDue(unbounded: DeliveryStep, argv: Argv): void {
   const step = { ...unbounded, budget: new TaskBudget(Number(parseInteger(argv, 2) ?? 0)) }
   const { groups } = step.stream
   for (const [name] of groups.managed)
     endLeases(step, managedOf(name, groups.get(name) as Group) as Managed, 'alarm')
   endEntries(step, argv.count > 3 ? 'no-growth' : 'all')
-  upkeep(step)
+  trimAndReschedule(step)
 }
 
-function runPlan(step: Step, argv: Argv): void {
+function runPlan(step: DeliveryStep, argv: Argv): void {
   const id = parseId(argv, 2)
   const ends = step.stream.delivery?.ends
   if (id === null || ends?.of(id)?.at !== UNPLANNED) return
@@ -81,7 +81,7 @@ function runPlan(step: Step, argv: Argv): void {
   else plan(step, id, noted, at)
 }
 
-function runForget({ state, key, stream, at }: Step, argv: Argv): void {
+function runForget({ state, key, stream, at }: DeliveryStep, argv: Argv): void {
   const group = stream.groups.get(argv.latin1(2))
   const ttl = group?.management?.settings.consumerTtl ?? 0
   if (group === undefined || ttl === 0) return

@@ -18,10 +18,10 @@ export function shown(name: string): string {
     .replace(/[\r\n]/g, ' ')
 }
 
-export type Found = { readonly stream: Stream; readonly group: Group }
+export type FoundGroup = { readonly stream: Stream; readonly group: Group }
 
 /** Finds a group. The errors are those of XPENDING, XCLAIM, XAUTOCLAIM and XNACK. */
-export function findGroup(state: Keyspace, key: string, name: string): Found | ErrorReply {
+export function findGroup(state: Keyspace, key: string, name: string): FoundGroup | ErrorReply {
   const stream = state.stream(key)
   state.noteReadInWrite(key)
   if (isError(stream)) return stream
@@ -36,7 +36,7 @@ export const keyRequired = fail(
 )
 
 /** The stream and group that words 2 and 3 of XGROUP name. */
-export function locatedGroup(state: Keyspace, argv: Argv): Found | ErrorReply {
+export function locatedGroup(state: Keyspace, argv: Argv): FoundGroup | ErrorReply {
   const key = argv.latin1(2)
   const stream = state.stream(key)
   if (stream === null || isError(stream)) return stream ?? keyRequired
@@ -50,7 +50,7 @@ export function consumerBytes(group: Group, name: string): number {
 }
 
 /** The most memory that FORCE takes to make `ids` pending. */
-export function forcedBytes({ stream, group }: Found, ids: readonly StreamId[]): number {
+export function forcedBytes({ stream, group }: FoundGroup, ids: readonly StreamId[]): number {
   const { pending } = group
   let count = 0
   for (const id of ids) if (!pending.seek(id) && stream.has(id)) count += 1

@@ -2,8 +2,8 @@
 
 import type { ApplyContext } from '../../command.ts'
 import { array, integer, NULL_ARRAY, type Reply } from '../../replies/reply.ts'
+import type { DeliveryFilter } from '../delivery/delivery-filter.ts'
 import { type Growth, indexBytes, PENDING_BYTES } from '../delivery/growth.ts'
-import type { Sieve } from '../delivery/sieve.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { entriesReadAt, hasTombstoneFrom, increment } from '../groups/lag.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
@@ -14,7 +14,7 @@ import type { ReadBudget } from './read-budget.ts'
 /** Approximate bytes of the two numbers after an entry. Constant, because the exact size depends on the time. */
 export const CLAIM_NUMBERS_BYTES = 16
 
-export type Reading = {
+export type GroupRead = {
   readonly stream: Stream
   readonly group: Group
   readonly consumer: Consumer
@@ -45,7 +45,7 @@ function passingOver(id: StreamId, stream: Stream): true | null {
  * Gives the consumer the pending entries that were idle for `minIdle` ms, oldest delivery first. Entries
  * that were deleted from the stream are skipped.
  */
-export function claimIdle(reading: Reading, minIdle: number): Reply[] {
+export function claimIdle(reading: GroupRead, minIdle: number): Reply[] {
   const { stream, group, consumer, count, budget, at } = reading
   const found: Claimable[] = []
   group.due(at.now - minIdle, stream.setBacks, id => {
@@ -72,7 +72,7 @@ export function claimIdle(reading: Reading, minIdle: number): Reply[] {
 
 /** When `claimIdle` will find an entry if nothing else changes; null: never. */
 export function nextDue(
-  { stream, group }: Pick<Reading, 'stream' | 'group'>,
+  { stream, group }: Pick<GroupRead, 'stream' | 'group'>,
   minIdle: number,
 ): number | null {
   let due: number | null = null
@@ -95,10 +95,10 @@ const SOME_ENTRIES: readonly Reply[] = [NULL_ARRAY]
  * @param sieve   decides for each entry; null: all are delivered
  */
 export function deliverNew(
-  reading: Reading,
+  reading: GroupRead,
   noAck: boolean,
   asClaim: boolean,
-  sieve: Sieve | null = null,
+  sieve: DeliveryFilter | null = null,
 ): readonly Reply[] {
   const { stream, group, consumer, count, budget, growth, at } = reading
   const entries: Reply[] = []
@@ -156,7 +156,7 @@ export function deliverNew(
  *
  * @param counts false: their delivery counts stay as they are
  */
-export function history(reading: Reading, after: StreamId, counts: boolean): Reply[] {
+export function history(reading: GroupRead, after: StreamId, counts: boolean): Reply[] {
   const { stream, group, consumer, count, budget, at } = reading
   const entries: Reply[] = []
   const ids = group.idsOf(consumer)

@@ -9,14 +9,14 @@ import type { Ms } from '../../../base/types.ts'
 import type { ApplyContext } from '../../command.ts'
 import { NULL_ARRAY, type Reply } from '../../replies/reply.ts'
 import { allowanceOf } from '../delivery/allowance.ts'
+import { DeliveryFilter } from '../delivery/delivery-filter.ts'
 import { afterDeliveries } from '../delivery/delivery-rate.ts'
 import { endEntries, hasExpired } from '../delivery/ending.ts'
 import { endLeases, type Managed, managedOf } from '../delivery/failing.ts'
 import { isLastAttempt, mustFinish } from '../delivery/last-attempt.ts'
+import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { settle } from '../delivery/settle.ts'
-import { Sieve } from '../delivery/sieve.ts'
-import type { Step } from '../delivery/step.ts'
-import { upkeep } from '../delivery/upkeep.ts'
+import type { DeliveryStep } from '../delivery/step.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { entryReply } from '../stream.ts'
@@ -26,7 +26,7 @@ import {
   claimIdle,
   claimReply,
   deliverNew,
-  type Reading,
+  type GroupRead,
 } from './group-reading.ts'
 
 type Options = { readonly group: string; readonly noAck: boolean; readonly minIdle: Ms | null }
@@ -37,13 +37,13 @@ export class ManagedRead {
   isCut = false
   /** It has delivered a last attempt, which nothing may follow. */
   isAlone = false
-  readonly #step: Step
-  readonly #reading: Reading
+  readonly #step: DeliveryStep
+  readonly #reading: GroupRead
   readonly #options: Options
   /** Entries that may still be delivered. */
   #left = 0
 
-  constructor(step: Step, reading: Reading, options: Options) {
+  constructor(step: DeliveryStep, reading: GroupRead, options: Options) {
     this.#step = step
     this.#reading = reading
     this.#options = options
@@ -63,7 +63,7 @@ export class ManagedRead {
     if (managed !== null) this.#deliverKnown(managed)
     else if (minIdle !== null) this.#add(claimIdle(reading, minIdle))
     const known = this.entries.length
-    const sieve = new Sieve(step, this.#options.group, group, noAck)
+    const sieve = new DeliveryFilter(step, this.#options.group, group, noAck)
     this.#add(deliverNew({ ...reading, count: this.#left }, noAck, minIdle !== null, sieve))
     sieve.end()
     if (managed !== null) {
@@ -76,7 +76,7 @@ export class ManagedRead {
       if (hasTaken || this.isAlone) step.state.wake(step.key)
     }
     const { length } = step.stream
-    upkeep(step, group)
+    trimAndReschedule(step, group)
     // Dead letters may have taken the room for the reply, and DELREF may have freed a key or a place in flight.
     this.isCut ||= sieve.isCut || at.taking.isSpent || step.stream.length < length
   }

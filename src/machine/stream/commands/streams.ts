@@ -14,8 +14,8 @@ import {
   syntaxError,
   ZERO,
 } from '../../replies/reply.ts'
+import { entriesRemoved } from '../delivery/reschedule.ts'
 import { stepOn } from '../delivery/step.ts'
-import { entriesRemoved } from '../delivery/upkeep.ts'
 import { parseId, parseIds } from '../id-text.ts'
 import { Stream } from '../stream.ts'
 import { compareIds, equalIds, type Half, MIN_ID } from '../stream-id.ts'

@@ -16,9 +16,9 @@ import {
   isValidInterval,
   TIME_MAX,
 } from '../delivery/recurrence.ts'
+import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { acknowledge } from '../delivery/settle.ts'
-import { type Step, stepOn } from '../delivery/step.ts'
-import { upkeep } from '../delivery/upkeep.ts'
+import { type DeliveryStep, stepOn } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import type { StreamId } from '../stream-id.ts'
@@ -42,7 +42,11 @@ const notPlain = fail('ERR syntax error, DELAY, AT and EVERY need the ID * and n
 
 type Ack = { readonly keyAt: number; readonly id: StreamId }
 /** A pending entry that the command acknowledges. */
-export type Input = { readonly step: Step; readonly group: Group; readonly id: StreamId }
+export type AckedEntry = {
+  readonly step: DeliveryStep
+  readonly group: Group
+  readonly id: StreamId
+}
 
 /** Words of each option, its name included. */
 const OPTIONS = [
@@ -143,8 +147,8 @@ export class XaddDelivery {
   }
 
   /** The entries that ACK names. @returns null: one of them is not pending */
-  inputs(state: Keyspace, argv: Argv, at: ApplyContext): readonly Input[] | ErrorReply | null {
-    const inputs: Input[] = []
+  inputs(state: Keyspace, argv: Argv, at: ApplyContext): readonly AckedEntry[] | ErrorReply | null {
+    const inputs: AckedEntry[] = []
     for (const { keyAt, id } of this.acks) {
       const key = argv.latin1(keyAt)
       const stream = state.stream(key)
@@ -157,9 +161,9 @@ export class XaddDelivery {
   }
 }
 
-export function acknowledgeAll(inputs: readonly Input[]): void {
+export function acknowledgeAll(inputs: readonly AckedEntry[]): void {
   for (const { step, group, id } of inputs) {
     acknowledge(step, group, id)
-    upkeep(step)
+    trimAndReschedule(step)
   }
 }

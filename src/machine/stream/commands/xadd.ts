@@ -14,9 +14,9 @@ import { type ErrorReply, fail, invalidStreamId, NULL, type Reply } from '../../
 import { laterKeyOf, noCompanion } from '../delivery/companions.ts'
 import { delay } from '../delivery/delaying.ts'
 import { setEnd } from '../delivery/ending.ts'
+import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { stepOn, TaskBudget } from '../delivery/step.ts'
 import { idsExhausted, targetOf } from '../delivery/target.ts'
-import { upkeep } from '../delivery/upkeep.ts'
 import { hashFields } from '../field-hash.ts'
 import { isStar, parseId, parseTimeWithStar } from '../id-text.ts'
 import { Idempotence } from '../idempotence.ts'
@@ -238,7 +238,7 @@ function append(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
     state.notify(EVENT.STREAM, 'xadd', key)
     if (trimmed > 0) state.notify(EVENT.STREAM, 'xtrim', key)
   }
-  if (stream.delivery !== null) upkeep(stepOn(state, key, stream, at))
+  if (stream.delivery !== null) trimAndReschedule(stepOn(state, key, stream, at))
   return { kind: 'id', id }
 }
 
@@ -255,7 +255,7 @@ function appendLater(
   const id = delay(later, delivery.delayed(args.argv as Argv, args.firstField, at.now))
   if (isError(id)) return id
   if (args.producer > 0) remember(later.stream, args, id, at.now)
-  upkeep(later)
+  trimAndReschedule(later)
   return { kind: 'id', id }
 }
 

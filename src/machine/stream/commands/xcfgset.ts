@@ -21,6 +21,7 @@ import {
 import { ownDeadLetter } from '../delivery/companions.ts'
 import { deliveryOf } from '../delivery/ending.ts'
 import { HOLDER_BYTES } from '../delivery/growth.ts'
+import { groupsChanged } from '../delivery/reschedule.ts'
 import { stepOn } from '../delivery/step.ts'
 import {
   NO_LIMIT,
@@ -28,7 +29,6 @@ import {
   RETAINED_MAX,
   type Retention,
 } from '../delivery/stream-delivery.ts'
-import { groupsChanged } from '../delivery/upkeep.ts'
 import { parseId } from '../id-text.ts'
 import { DURATION_MAX, Idempotence, MAXSIZE_MAX } from '../idempotence.ts'
 import { Stream } from '../stream.ts'
@@ -144,7 +144,7 @@ function applyXcfgset(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     const retention = retentionOf(stream, key, settings.retention, at.now)
     if (isError(retention)) return retention
     const own = stream.delivery === null ? HOLDER_BYTES : 0
-    const full = state.shared.growth.ask(own + (settings.retention.deadLetter?.length ?? 0))
+    const full = state.shared.growth.tryTake(own + (settings.retention.deadLetter?.length ?? 0))
     // A limit frees memory, so it may always be set.
     if (full !== null && settings.deadLetterAt !== 0) return full
     deliveryOf(stream).retention = retention

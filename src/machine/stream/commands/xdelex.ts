@@ -19,9 +19,9 @@ import {
   type Reply,
   syntaxError,
 } from '../../replies/reply.ts'
+import { entriesRemoved } from '../delivery/reschedule.ts'
 import { acknowledge } from '../delivery/settle.ts'
 import { stepOn } from '../delivery/step.ts'
-import { entriesRemoved } from '../delivery/upkeep.ts'
 import type { RefPolicy } from '../groups/references.ts'
 import { parseIds } from '../id-text.ts'
 import { Stream } from '../stream.ts'

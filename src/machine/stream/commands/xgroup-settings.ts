@@ -30,7 +30,7 @@ import { ROW_WORK, stepOn } from '../delivery/step.ts'
 import { type Group, INDEXED_MIN } from '../groups/group.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { isUpgraded, notUpgraded, parseBetween } from './delivery-options.ts'
-import { type Found, locatedGroup, shown } from './group-lookup.ts'
+import { type FoundGroup, locatedGroup, shown } from './group-lookup.ts'
 
 const FIRST_OPTION = 4
 const REDRIVE_COUNT_DEFAULT = 100
@@ -122,7 +122,7 @@ function parseChange(argv: Argv): Change | ErrorReply {
 
 /** Why the group cannot get `settings`, or null. @param settings null: it becomes plain */
 function refusalOf(
-  { stream, group }: Found,
+  { stream, group }: FoundGroup,
   key: string,
   name: string,
   settings: GroupSettings | null,
@@ -185,7 +185,7 @@ function applyChange(state: Keyspace, change: Change, at: ApplyContext): Reply {
   const refusal = refusalOf(found, key, name, settings)
   if (refusal !== null) return refusal
   if (settings === null && group.management === null) return OK
-  const full = state.shared.growth.ask(settings === null ? 0 : addedBytes(group, name, change))
+  const full = state.shared.growth.tryTake(settings === null ? 0 : addedBytes(group, name, change))
   if (full !== null) return full
   const management = settings === null ? null : managementWith(group, settings, at)
   const pause = change.pause ?? (resets ? 0 : null)

@@ -20,8 +20,8 @@ import {
   type Reply,
   ZERO,
 } from '../../replies/reply.ts'
+import { groupsChanged, trimAndReschedule } from '../delivery/reschedule.ts'
 import { ROW_WORK, stepOn } from '../delivery/step.ts'
-import { groupsChanged, upkeep } from '../delivery/upkeep.ts'
 import { Group } from '../groups/group.ts'
 import { parseId, parseOpenId } from '../id-text.ts'
 import { Stream } from '../stream.ts'
@@ -132,7 +132,7 @@ function applyCreateConsumer(state: Keyspace, argv: Argv, at: ApplyContext): Rep
   const name = argv.latin1(4)
   if (found.group.consumer(name) !== null) return ZERO
   found.group.createConsumer(name, at.now)
-  upkeep(stepOn(state, argv.latin1(2), found.stream, at), found.group)
+  trimAndReschedule(stepOn(state, argv.latin1(2), found.stream, at), found.group)
   state.notify(EVENT.STREAM, 'xgroup-createconsumer', argv.latin1(2))
   return ONE
 }

@@ -23,8 +23,8 @@ import { figuresOf } from '../delivery/figures.ts'
 import { DEFAULT_SETTINGS } from '../delivery/group-settings.ts'
 import { leaseEnd } from '../delivery/leases.ts'
 import { FOR_EVER } from '../delivery/management.ts'
+import { groupChangesAt } from '../delivery/reschedule.ts'
 import { NO_RETENTION } from '../delivery/stream-delivery.ts'
-import { groupChangesAt } from '../delivery/upkeep.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { parseId } from '../id-text.ts'
@@ -97,7 +97,7 @@ function groupSettings(
 }
 
 /** Where an entry stands in one group. Times are Unix ms, and FOR_EVER if there is none. */
-type Standing = {
+type DeliveryState = {
   readonly state: 'new' | 'held' | 'ready' | 'waiting' | 'leased' | 'done'
   readonly consumer?: string
   readonly deliveries?: Half
@@ -106,7 +106,11 @@ type Standing = {
 }
 
 /** The entry is under the cursor of the group's pending entries. */
-function pendingStanding(group: Group, id: StreamId, { now, electedAt }: ApplyContext): Standing {
+function pendingStateOf(
+  group: Group,
+  id: StreamId,
+  { now, electedAt }: ApplyContext,
+): DeliveryState {
   const { management } = group
   const owner = group.ownerHere()
   const deliveries = group.pending.wide(PENDING_COUNT)
@@ -122,14 +126,14 @@ function pendingStanding(group: Group, id: StreamId, { now, electedAt }: ApplyCo
     : { state: 'ready', deliveries, since }
 }
 
-function standingOf(
+function deliveryStateOf(
   stream: Stream,
   name: string,
   group: Group,
   id: StreamId,
   at: ApplyContext,
-): Standing {
-  if (group.pending.seek(id)) return pendingStanding(group, id, at)
+): DeliveryState {
+  if (group.pending.seek(id)) return pendingStateOf(group, id, at)
   const inLane = group.management?.lanes?.stateOf(id)
   if (inLane === 'held' || inLane === 'ready') return { state: inLane }
   if (compareIds(id, group.lastId) > 0) {
@@ -149,7 +153,7 @@ function entryInGroup(
   id: StreamId,
   at: ApplyContext,
 ): Reply {
-  const standing = standingOf(stream, name, group, id, at)
+  const standing = deliveryStateOf(stream, name, group, id, at)
   const attempts = group.management?.attempts
   const history = (standing.state === 'done' ? attempts?.finished : attempts?.failing)?.of(id) ?? []
   at.room.item(GROUP_BYTES + name.length + history.length * ATTEMPT_BYTES)

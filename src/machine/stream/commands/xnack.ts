@@ -32,9 +32,9 @@ import {
   managedOf,
 } from '../delivery/failing.ts'
 import { PENDING_BYTES } from '../delivery/growth.ts'
-import { type Step, stepOn } from '../delivery/step.ts'
+import { trimAndReschedule } from '../delivery/reschedule.ts'
+import { type DeliveryStep, stepOn } from '../delivery/step.ts'
 import { lacksMemory } from '../delivery/target.ts'
-import { upkeep } from '../delivery/upkeep.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { decrement } from '../groups/lag.ts'
 import { DELIVERIES_MAX, PENDING_COUNT } from '../groups/pending.ts'
@@ -141,7 +141,12 @@ function nackOf(group: Group, args: XnackArgs): Nack {
 }
 
 /** The deliveries that count for an entry of a managed group; null: the command does not apply to it. */
-function deliveriesOf({ stream }: Step, group: Group, args: Nack, id: StreamId): Half | null {
+function deliveriesOf(
+  { stream }: DeliveryStep,
+  group: Group,
+  args: Nack,
+  id: StreamId,
+): Half | null {
   if (!group.pending.seek(id))
     return args.force && args.owner === 'any' && stream.has(id) ? (args.retryCount ?? 0) : null
   const holder = group.ownerHere()
@@ -152,7 +157,7 @@ function deliveriesOf({ stream }: Step, group: Group, args: Nack, id: StreamId):
 
 /** Why an entry that must become a dead letter cannot, or null. It is asked before anything changes. */
 function refusalOf(
-  step: Step,
+  step: DeliveryStep,
   managed: Managed,
   args: Nack,
   cause: 'nack' | 'rejected',
@@ -177,7 +182,7 @@ function refusalOf(
 
 /** The most memory that the failures of the command take. */
 function failuresBytes(
-  step: Step,
+  step: DeliveryStep,
   managed: Managed,
   args: Nack,
   cause: 'nack' | 'rejected',
@@ -197,7 +202,7 @@ function failuresBytes(
   return bytes
 }
 
-function nackManaged(step: Step, managed: Managed, args: Nack): Reply {
+function nackManaged(step: DeliveryStep, managed: Managed, args: Nack): Reply {
   const { group } = managed
   const { now } = step.at
   const { delay, reason } = args.more
@@ -217,7 +222,7 @@ function nackManaged(step: Step, managed: Managed, args: Nack): Reply {
       continue
     count += 1
   }
-  upkeep(step, group)
+  trimAndReschedule(step, group)
   return integer(count)
 }
 

@@ -25,8 +25,8 @@ import {
   syntaxError,
 } from '../../replies/reply.ts'
 import { goesAlone } from '../delivery/last-attempt.ts'
+import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { ROW_WORK, stepOn, TaskBudget } from '../delivery/step.ts'
-import { upkeep } from '../delivery/upkeep.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import type { Stream } from '../stream.ts'
@@ -132,7 +132,7 @@ function read(
   if (after !== 'new') {
     const entries = history(reading, after, !args.resumes || group.management === null)
     // A lease from before an election ends earlier once it is renewed.
-    if (step !== null) upkeep(step, group)
+    if (step !== null) trimAndReschedule(step, group)
     return array(entries)
   }
   if (step !== null) {
@@ -210,7 +210,7 @@ function applyXreadgroup(state: Keyspace, args: XreadgroupArgs, at: ApplyContext
   if (!Array.isArray(sources)) return sources
   let bytes = 0
   for (const { group } of sources) bytes += consumerBytes(group, args.consumer)
-  if (state.shared.growth.ask(bytes) !== null) return withoutMemory(state, args, at)
+  if (state.shared.growth.tryTake(bytes) !== null) return withoutMemory(state, args, at)
   const items: Reply[] = []
   const budget = new ReadBudget(args, at.taking)
   const tasks = sources.some(hasSettings) ? new TaskBudget() : null

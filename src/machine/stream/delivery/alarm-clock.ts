@@ -15,7 +15,7 @@ import type { Election } from './election.ts'
 import type { Management } from './management.ts'
 import { numberOf, readNotes } from './notes.ts'
 import { type Calendar, TIME_MAX } from './recurrence.ts'
-import { alarmAt, taskAt } from './upkeep.ts'
+import { alarmAt, taskAt } from './reschedule.ts'
 
 /** Streams that one ring looks at. A managed group counts as one more. */
 const LOOKS_MAX = 500
@@ -36,7 +36,7 @@ const MOVING_MS: Ms = 100
 const FORGET_EVERY_MS: Ms = 100
 
 /** What the leader needs of its machine. */
-export interface AlarmSurroundings {
+export interface AlarmEnv {
   /** Database 0. */
   readonly keyspace: Keyspace
   readonly election: Election
@@ -60,9 +60,9 @@ type Ring = {
 }
 
 export class AlarmClock {
-  readonly #machine: AlarmSurroundings
+  readonly #machine: AlarmEnv
 
-  constructor(machine: AlarmSurroundings) {
+  constructor(machine: AlarmEnv) {
     this.#machine = machine
   }
 
@@ -71,14 +71,14 @@ export class AlarmClock {
     return this.#machine.nextAlarm
   }
 
-  /** Whether the leader of `term` should call `ring` at once: leases get more time from its first entry on. */
+  /** Whether the leader of `term` should call `fireDue` at once: leases get more time from its first entry on. */
   awaitsEntryOf(term: Term): boolean {
     const { election } = this.#machine
     return election.term !== 0 && election.term !== term && this.next !== Number.POSITIVE_INFINITY
   }
 
   /** @returns the commands that the leader of `term` proposes, in one entry. It rings again when they are applied */
-  ring(time: Ms, term: Term): readonly Argv[] {
+  fireDue(time: Ms, term: Term): readonly Argv[] {
     const { databases } = this.#machine.keyspace
     const first = earliest(databases)
     if (first.alarms.first !== null && this.awaitsEntryOf(term))
@@ -98,7 +98,7 @@ export class AlarmClock {
       const alarm = keyspace.alarms.first
       if (alarm === null || alarm.expiry > now) break
       ring.looks += 1
-      if (keyspace.states.of(alarm.slot) === 'owned') this.#look(keyspace, alarm.key, ring)
+      if (keyspace.states.of(alarm.slot) === 'owned') this.#fire(keyspace, alarm.key, ring)
       else keyspace.alarms.set(alarm.key, now + MOVING_MS)
     }
     // Ends that were added since the last ring count too, so that the steps grow with the producers' rate.
@@ -112,7 +112,7 @@ export class AlarmClock {
     return [...due, ...ring.commands]
   }
 
-  #look(keyspace: Keyspace, key: string, ring: Ring): void {
+  #fire(keyspace: Keyspace, key: string, ring: Ring): void {
     const { election } = this.#machine
     const { now, commands } = ring
     const stream = keyspace.peek(key)

@@ -18,12 +18,16 @@ const ATTEMPT_BYTES = 64
 const STORY_BYTES = 192
 
 /** The end of one delivery. Texts are latin1. */
-export type Attempt = { readonly consumer: string; readonly at: Ms; readonly reason: string }
+export type DeliveryAttempt = {
+  readonly consumer: string
+  readonly at: Ms
+  readonly reason: string
+}
 
 /** The attempts of one entry, oldest first. It never changes, so cuts share it. */
-export type Story = {
+export type AttemptHistory = {
   readonly id: StreamId
-  readonly attempts: readonly Attempt[]
+  readonly attempts: readonly DeliveryAttempt[]
   /** The deliveries that counted. */
   readonly deliveries: Half
 }
@@ -34,16 +38,16 @@ function shortened(text: string): string {
   return Buffer.from(text.slice(0, ATTEMPT_TEXT_MAX), 'latin1').latin1Slice()
 }
 
-export function attemptOf(consumer: string, at: Ms, reason: string): Attempt {
+export function attemptOf(consumer: string, at: Ms, reason: string): DeliveryAttempt {
   return { consumer: shortened(consumer), at, reason: shortened(reason) }
 }
 
 /** The most memory that recording `attempt` adds. */
-export function attemptBytes(attempt: Attempt): number {
+export function attemptBytes(attempt: DeliveryAttempt): number {
   return bytesOf({ attempts: [attempt] })
 }
 
-function bytesOf({ attempts }: Pick<Story, 'attempts'>): number {
+function bytesOf({ attempts }: Pick<AttemptHistory, 'attempts'>): number {
   let bytes = STORY_BYTES
   for (const { consumer, reason } of attempts)
     bytes += ATTEMPT_BYTES + consumer.length + reason.length
@@ -51,23 +55,23 @@ function bytesOf({ attempts }: Pick<Story, 'attempts'>): number {
 }
 
 /** Stories by ID, in the order of their last change. */
-export class Stories {
-  readonly #byId = new LinkedMap<string, Story>()
+export class AttemptHistories {
+  readonly #byId = new LinkedMap<string, AttemptHistory>()
   bytes = 0
 
   get size(): number {
     return this.#byId.size
   }
 
-  get(id: StreamId): Story | undefined {
+  get(id: StreamId): AttemptHistory | undefined {
     return this.size === 0 ? undefined : this.#byId.get(formatId(id))
   }
 
-  of(id: StreamId): readonly Attempt[] {
+  of(id: StreamId): readonly DeliveryAttempt[] {
     return this.get(id)?.attempts ?? NONE
   }
 
-  set(story: Story): void {
+  set(story: AttemptHistory): void {
     this.delete(story.id)
     this.#byId.setLast(formatId(story.id), story)
     this.bytes += bytesOf(story)
@@ -88,23 +92,28 @@ export class Stories {
     }
   }
 
-  all(): Story[] {
+  all(): AttemptHistory[] {
     return [...this.#byId.values()]
   }
 }
 
-const NONE: readonly Attempt[] = []
+const NONE: readonly DeliveryAttempt[] = []
 
 export class Attempts {
-  readonly failing = new Stories()
-  readonly finished = new Stories()
+  readonly failing = new AttemptHistories()
+  readonly finished = new AttemptHistories()
 
   get bytes(): number {
     return this.failing.bytes + this.finished.bytes
   }
 
   /** Records a failure, if there is room. @returns the last failures of the entry, with this one */
-  fail(id: StreamId, deliveries: Half, attempt: Attempt, hasRoom: boolean): readonly Attempt[] {
+  fail(
+    id: StreamId,
+    deliveries: Half,
+    attempt: DeliveryAttempt,
+    hasRoom: boolean,
+  ): readonly DeliveryAttempt[] {
     const before = this.failing.of(id)
     const attempts = [...before, attempt].slice(-FAILURES_MAX)
     if (hasRoom && this.failing.bytes < BYTES_MAX) this.failing.set({ id, attempts, deliveries })
@@ -112,7 +121,7 @@ export class Attempts {
   }
 
   /** Records how the entry left the group. @param kept how many finished entries are remembered */
-  finish(id: StreamId, deliveries: Half, attempt: Attempt, kept: number): void {
+  finish(id: StreamId, deliveries: Half, attempt: DeliveryAttempt, kept: number): void {
     // A client's dump may have one failure more.
     const attempts = [...this.failing.of(id).slice(-FAILURES_MAX), attempt]
     this.finished.set({ id, attempts, deliveries })
@@ -127,7 +136,7 @@ export class Attempts {
   }
 }
 
-export function writeStory(writer: Writer, { id, attempts, deliveries }: Story): void {
+export function writeHistory(writer: Writer, { id, attempts, deliveries }: AttemptHistory): void {
   writeId(writer, id)
   writer.varint(deliveries)
   writer.varint(attempts.length)
@@ -139,7 +148,7 @@ export function writeStory(writer: Writer, { id, attempts, deliveries }: Story):
 }
 
 /** Reads a story into `stories`. @returns what is wrong with it, or null */
-export function readStory(reader: Reader, stories: Stories): string | null {
+export function readHistory(reader: Reader, stories: AttemptHistories): string | null {
   const id = readId(reader)
   const deliveries = reader.varint()
   if (deliveries > DELIVERIES_MAX) return 'a delivery count is within its limit'

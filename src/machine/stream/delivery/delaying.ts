@@ -7,8 +7,8 @@ import type { Stream } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
 import { deliveryOf } from './ending.ts'
 import { UNPLANNED } from './ends.ts'
-import { areEqual, type Fields, readNotes, withNotes } from './notes.ts'
-import type { Step } from './step.ts'
+import { areEqual, type EntryFields, readNotes, withNotes } from './notes.ts'
+import type { DeliveryStep } from './step.ts'
 import { append, remove } from './target.ts'
 
 const tooManyRules = fail(
@@ -18,7 +18,7 @@ const tooManyRules = fail(
 export type Delayed = {
   /** The stream in which it will arrive. */
   readonly key: string
-  readonly fields: Fields
+  readonly fields: EntryFields
   /** Unix ms, or UNPLANNED. */
   readonly at: Ms
   /** Counts from its arrival; null: none. */
@@ -47,7 +47,7 @@ function namesake(later: Stream, delayed: Delayed): { id: StreamId; isSame: bool
 }
 
 /** @returns the entry's ID in `later`. After an error nothing has changed */
-export function delay(later: Step, delayed: Delayed): StreamId | ErrorReply {
+export function delay(later: DeliveryStep, delayed: Delayed): StreamId | ErrorReply {
   const { key, fields, at, ttl, every } = delayed
   const before = namesake(later.stream, delayed)
   if (before?.isSame === true) return before.id

@@ -6,29 +6,34 @@ import type { Ms } from '../../../base/types.ts'
 import type { GroupSettings } from './group-settings.ts'
 
 /** What is missing from a full bucket at the time `at`. */
-export type Debt = { readonly amount: number; readonly at: Ms }
+export type TokenDebt = { readonly amount: number; readonly at: Ms }
 
-export const NO_DEBT: Debt = { amount: 0, at: 0 }
+export const NO_DEBT: TokenDebt = { amount: 0, at: 0 }
 
-function amountAt({ amount, at }: Debt, { rateCount }: GroupSettings, now: Ms): number {
+function amountAt({ amount, at }: TokenDebt, { rateCount }: GroupSettings, now: Ms): number {
   return Math.max(0, amount - Math.max(0, now - at) * rateCount)
 }
 
 /** How many deliveries the rate allows at `now`. */
-export function tokensAt(debt: Debt, settings: GroupSettings, now: Ms): number {
+export function tokensAt(debt: TokenDebt, settings: GroupSettings, now: Ms): number {
   const { rateCount, rateMs } = settings
   if (rateCount === 0) return Number.POSITIVE_INFINITY
   return Math.max(0, rateCount - Math.ceil(amountAt(debt, settings, now) / rateMs))
 }
 
 /** When the rate allows one delivery. */
-export function nextTokenAt({ amount, at }: Debt, { rateCount, rateMs }: GroupSettings): Ms {
+export function nextTokenAt({ amount, at }: TokenDebt, { rateCount, rateMs }: GroupSettings): Ms {
   const excess = amount - (rateCount - 1) * rateMs
   return rateCount === 0 || excess <= 0 ? 0 : at + Math.ceil(excess / rateCount)
 }
 
 /** The debt after `count` deliveries. */
-export function afterDeliveries(debt: Debt, settings: GroupSettings, now: Ms, count: number): Debt {
+export function afterDeliveries(
+  debt: TokenDebt,
+  settings: GroupSettings,
+  now: Ms,
+  count: number,
+): TokenDebt {
   if (settings.rateCount === 0) return NO_DEBT
   const at = debt.at > now + limits.futureMsMax ? now : Math.max(debt.at, now)
   return { amount: amountAt(debt, settings, now) + count * settings.rateMs, at }

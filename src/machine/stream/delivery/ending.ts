@@ -13,10 +13,10 @@ import { REFUSED_RETRY_MS } from './failing.ts'
 import { PENDING_BYTES } from './growth.ts'
 import { asArgv, bytesOfWords, type Noted, numberOf, readNotes, withNotes } from './notes.ts'
 import { intervalOf, isValidInterval, nextByInterval, TIME_MAX } from './recurrence.ts'
-import type { Step } from './step.ts'
+import { trimAndReschedule } from './reschedule.ts'
+import type { DeliveryStep } from './step.ts'
 import { StreamDelivery } from './stream-delivery.ts'
 import { append, movedBytes, remove, targetBytes, targetOf } from './target.ts'
-import { upkeep } from './upkeep.ts'
 
 /** The longest wait of a delayed entry that its stream has refused. It waits as long as it is late. */
 const REFUSED_WAIT_MAX: Ms = 60_000
@@ -25,7 +25,7 @@ const REFUSED_WAIT_MAX: Ms = 60_000
 const NOTES_BYTES = 64
 
 /** Which ends a command handles. With `no-growth` recurring entries wait, because memory or disk is full. */
-export type Reach = 'expiries' | 'no-growth' | 'all'
+export type EndScope = 'expiries' | 'no-growth' | 'all'
 
 export function deliveryOf(stream: Stream): StreamDelivery {
   stream.delivery ??= new StreamDelivery()
@@ -43,7 +43,7 @@ export function hasExpired({ delivery }: Stream, id: StreamId, now: Ms): boolean
 }
 
 /** Handles the ends that have come, as far as the budget goes. */
-export function endEntries(step: Step, reach: Reach): void {
+export function endEntries(step: DeliveryStep, reach: EndScope): void {
   const { stream, at, budget } = step
   const { delivery } = stream
   if (delivery === null) return
@@ -62,11 +62,11 @@ export function endEntries(step: Step, reach: Reach): void {
 
 /** `targetOf`, if memory has room for `bytes`. @param mayWait whether it waits while memory is short */
 function fittingTarget(
-  step: Step,
+  step: DeliveryStep,
   key: string,
   bytes: number,
   mayWait: boolean,
-): Step | ErrorReply {
+): DeliveryStep | ErrorReply {
   const { growth } = step.state.shared
   const all = bytes + targetBytes(step, key)
   if (!(mayWait ? growth.spares(all) : growth.has(all))) return growth.refuse()
@@ -75,7 +75,7 @@ function fittingTarget(
   return target
 }
 
-function expire(step: Step, end: End, entry: StreamEntry, deadLetter: string): void {
+function expire(step: DeliveryStep, end: End, entry: StreamEntry, deadLetter: string): void {
   const { key, stream, at } = step
   if (deadLetter !== '') {
     // RENAME can give a stream the name of its dead-letter stream.
@@ -94,19 +94,19 @@ function expire(step: Step, end: End, entry: StreamEntry, deadLetter: string): v
       ['@reason', 'expired'],
     ])
     append(target, withNotes(entry, notes))
-    upkeep(target)
+    trimAndReschedule(target)
   }
   remove(step, end.id)
   count(step, end, deadLetter === '' ? 'deleted' : 'moved')
 }
 
-function count({ at }: Step, end: End, how: 'deleted' | 'moved' | 'recurred'): void {
+function count({ at }: DeliveryStep, end: End, how: 'deleted' | 'moved' | 'recurred'): void {
   if (at.counters === null) return
   at.counters.ends[how] += 1
   at.counters.late(at.now - end.at)
 }
 
-function arrive(step: Step, end: End, entry: StreamEntry): void {
+function arrive(step: DeliveryStep, end: End, entry: StreamEntry): void {
   const { key, stream, at } = step
   const { ends } = deliveryOf(stream)
   const noted = readNotes(entry)
@@ -129,20 +129,25 @@ function arrive(step: Step, end: End, entry: StreamEntry): void {
   const id = append(target, noted.own)
   const ttl = numberOf(noted.notes, '@ttl', limits.durationMsMax)
   if (ttl !== null) setEnd(target.stream, id, at.now + ttl, 'expires')
-  upkeep(target)
+  trimAndReschedule(target)
   if (recurs) recur(step, end.id, noted, dueAt)
   else remove(step, end.id)
   count(step, end, recurs ? 'recurred' : 'moved')
 }
 
-function recur(step: Step, id: StreamId, noted: Noted, last: Ms): void {
+function recur(step: DeliveryStep, id: StreamId, noted: Noted, last: Ms): void {
   const interval = intervalOf(noted.notes.get('@rule') ?? '')
   if (interval === null || !isValidInterval(interval)) setEnd(step.stream, id, UNPLANNED, 'arrives')
   else plan(step, id, noted, nextByInterval(last, interval, step.at.now))
 }
 
 /** Sets the next occurrence of a recurring entry, also in its note. */
-export function plan({ state, key, stream }: Step, id: StreamId, noted: Noted, at: Ms): void {
+export function plan(
+  { state, key, stream }: DeliveryStep,
+  id: StreamId,
+  noted: Noted,
+  at: Ms,
+): void {
   const notes = new Map(noted.notes).set('@at', String(at))
   stream.rewrite(id, asArgv(withNotes(noted.own, notes)))
   setEnd(stream, id, at, 'arrives')

@@ -10,7 +10,7 @@ import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import type { StreamEntry } from '../stream.ts'
 import { formatId, type Half, type StreamId } from '../stream-id.ts'
-import { type Attempt, attemptBytes, attemptOf } from './attempts.ts'
+import { attemptBytes, attemptOf, type DeliveryAttempt } from './attempts.ts'
 import { deadLetterKeyOf, noCompanion } from './companions.ts'
 import type { FailureCause } from './counters.ts'
 import { backoffAfter } from './group-settings.ts'
@@ -18,10 +18,10 @@ import { park } from './last-attempt.ts'
 import { firstLease, futureLease } from './leases.ts'
 import type { Management } from './management.ts'
 import { bytesOfWords, withNotes } from './notes.ts'
+import { trimAndReschedule } from './reschedule.ts'
 import { settle } from './settle.ts'
-import type { Step } from './step.ts'
+import type { DeliveryStep } from './step.ts'
 import { append, lacksMemory, targetBytes, targetOf } from './target.ts'
-import { upkeep } from './upkeep.ts'
 
 /** An entry that its target has refused is tried again after this time. */
 export const REFUSED_RETRY_MS: Ms = 1_000
@@ -41,7 +41,7 @@ export function managedOf(name: string, group: Group): Managed | null {
   return group.management === null ? null : { name, group, management: group.management }
 }
 
-export type Failure = {
+export type DeliveryFailure = {
   readonly cause: FailureCause
   /** Unix ms. The wait counts from here. */
   readonly at: Ms
@@ -60,7 +60,10 @@ export function isFinal({ settings }: Management, cause: FailureCause, deliverie
 }
 
 /** The group's dead-letter stream, or why it cannot take an entry. */
-export function deadLettersOf(step: Step, { name, group }: Managed): Step | ErrorReply {
+export function deadLettersOf(
+  step: DeliveryStep,
+  { name, group }: Managed,
+): DeliveryStep | ErrorReply {
   const key = deadLetterKeyOf(step.key, name, group)
   const target = key === null ? noCompanion : targetOf(step, key)
   if (isError(target) && step.at.counters !== null) step.at.counters.refused += 1
@@ -68,7 +71,7 @@ export function deadLettersOf(step: Step, { name, group }: Managed): Step | Erro
 }
 
 /** The memory that `deadLettersOf` takes. */
-export function deadLettersBytes(step: Step, { name, group }: Managed): number {
+export function deadLettersBytes(step: DeliveryStep, { name, group }: Managed): number {
   const key = deadLetterKeyOf(step.key, name, group)
   return key === null ? 0 : targetBytes(step, key)
 }
@@ -77,8 +80,8 @@ export function deadLettersBytes(step: Step, { name, group }: Managed): number {
 export function attemptAt(
   { group, management }: Managed,
   id: StreamId,
-  { cause, at, reason }: Pick<Failure, 'cause' | 'at' | 'reason'>,
-): Attempt {
+  { cause, at, reason }: Pick<DeliveryFailure, 'cause' | 'at' | 'reason'>,
+): DeliveryAttempt {
   const owner = group.pending.seek(id) ? group.ownerHere() : null
   const consumer = owner?.name ?? management.attempts.failing.of(id).at(-1)?.consumer
   return attemptOf(consumer ?? '', at, reason ?? cause)
@@ -86,10 +89,10 @@ export function attemptAt(
 
 /** The memory of the dead letter that `entry` becomes after `attempt`. */
 export function letterBytes(
-  step: Step,
+  step: DeliveryStep,
   { name, management }: Managed,
   entry: StreamEntry,
-  attempt: Attempt,
+  attempt: DeliveryAttempt,
 ): number {
   let bytes = NOTES_BYTES + step.key.length + name.length + bytesOfWords(entry)
   // The last attempt is in the history, and in notes of its own.
@@ -100,7 +103,7 @@ export function letterBytes(
 
 /** Lets a pending entry wait until `delay` after `from`. */
 export function giveBack(
-  { state, key }: Step,
+  { state, key }: DeliveryStep,
   group: Group,
   id: StreamId,
   deliveries: Half,
@@ -118,10 +121,10 @@ export function giveBack(
  * @returns an error if it must become a dead letter and cannot. Then nothing has changed
  */
 export function failEntry(
-  step: Step,
+  step: DeliveryStep,
   managed: Managed,
   id: StreamId,
-  failure: Failure,
+  failure: DeliveryFailure,
 ): ErrorReply | null {
   const { group, management } = managed
   const { cause, deliveries } = failure
@@ -164,13 +167,13 @@ export function failEntry(
   // The entry stays in its stream, so a transaction could copy it again and again.
   step.at.taking.entry(letter.bounds)
   append(target, letter)
-  upkeep(target)
+  trimAndReschedule(target)
   settle(step, group, id, 'dead-letter')
   if (counters !== null) counters.deadLetters += 1
   return null
 }
 
-function lineOf({ consumer, at, reason }: Attempt): string {
+function lineOf({ consumer, at, reason }: DeliveryAttempt): string {
   return `${consumer} ${at} ${reason}`.replace(/[\r\n]/g, ' ')
 }
 
@@ -186,7 +189,7 @@ function restamp(group: Group, id: StreamId, time: Ms): void {
  *
  * @param by a reader leaves a dead letter that does not fit to the alarm, which gets more memory
  */
-export function endLeases(step: Step, managed: Managed, by: 'reader' | 'alarm'): void {
+export function endLeases(step: DeliveryStep, managed: Managed, by: 'reader' | 'alarm'): void {
   const { at, budget } = step
   const { group, management } = managed
   for (; !budget.isSpent; budget.spend()) {

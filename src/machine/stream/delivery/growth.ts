@@ -24,7 +24,7 @@ export function indexBytes(before: number, after: number): number {
 }
 
 /** Shared by the machines of a node. No reply and no state may depend on it. */
-export type Tally = {
+export type GrowthTally = {
   /** What they have taken, less what acks have freed. */
   bytes: number
   /** How often something did not fit. */
@@ -33,7 +33,7 @@ export type Tally = {
   spareBytes: number
 }
 
-export function newTally(): Tally {
+export function newGrowthTally(): GrowthTally {
   return { bytes: 0, refusals: 0, spareBytes: Number.POSITIVE_INFINITY }
 }
 
@@ -42,7 +42,7 @@ export class Growth implements Grant {
   bytes = Number.POSITIVE_INFINITY
   isShort = false
   /** Not part of the state. */
-  tally = newTally()
+  tally = newGrowthTally()
 
   begin({ bytes, isShort }: Grant): void {
     this.bytes = bytes
@@ -66,7 +66,7 @@ export class Growth implements Grant {
   }
 
   /** Takes `bytes` if they fit. @returns the error if they do not, or null */
-  ask(bytes: number): ErrorReply | null {
+  tryTake(bytes: number): ErrorReply | null {
     if (!this.has(bytes)) return this.refuse()
     this.take(bytes)
     return null

@@ -2,7 +2,8 @@
 // So an entry whose lease has ended before makes its last attempt alone: it goes to a consumer that holds nothing else
 // of the group, and that consumer gets nothing else until the attempt is over.
 //
-// All of this follows from the history of failures (machine/stream/delivery/attempts.ts), and applies from UNDO_LEVEL on.
+// All of this follows from the history of failures (machine/stream/delivery/attempts.ts), and applies from UNDO_LEVEL
+// on.
 
 import { UNDO_LEVEL } from '../../../base/level.ts'
 import type { ApplyContext } from '../../command.ts'

@@ -7,7 +7,7 @@
 
 import type { Reader } from '../../../base/bytes.ts'
 import type { Ms } from '../../../base/types.ts'
-import { type Cut, cutOf, type Parts } from '../../encoding/part.ts'
+import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
 import {
   partsOfList,
   partsOfRows,
@@ -20,8 +20,8 @@ import { Glob } from '../../glob.ts'
 import type { MatchBudget } from '../../glob-piece.ts'
 import type { Rows } from '../rows.ts'
 import { MIN_ID, type StreamId } from '../stream-id.ts'
-import { Attempts, readStory, writeStory } from './attempts.ts'
-import { type Debt, NO_DEBT } from './delivery-rate.ts'
+import { Attempts, readHistory, writeHistory } from './attempts.ts'
+import { NO_DEBT, type TokenDebt } from './delivery-rate.ts'
 import { type GroupSettings, readSettings, writeSettings } from './group-settings.ts'
 import { LANE_WORDS, Lanes } from './lanes.ts'
 
@@ -38,7 +38,7 @@ export class Management {
   settings: GroupSettings
   /** Unix ms; 0: it never was paused. */
   pausedUntil: Ms = 0
-  debt: Debt = NO_DEBT
+  debt: TokenDebt = NO_DEBT
   /** Up to this ID the dead-letter stream has only letters of other groups. */
   searchedTo: StreamId = MIN_ID
   /** null without ORDERBY. */
@@ -93,7 +93,7 @@ export class Management {
     return cutOf(this.#parts())
   }
 
-  *#parts(): Parts {
+  *#parts(): SnapshotParts {
     const { settings, pausedUntil, debt, searchedTo, lanes } = this
     const rows = lanes?.cut()
     const failing = this.attempts.failing.all()
@@ -105,8 +105,8 @@ export class Management {
     writeId(writer, searchedTo)
     for (const word of lanes?.secret ?? []) writer.u32(word)
     if (rows !== undefined) yield* partsOfRows(LANES, rows)
-    yield* partsOfList(FAILING, failing, writeStory)
-    yield* partsOfList(FINISHED, finished, writeStory)
+    yield* partsOfList(FAILING, failing, writeHistory)
+    yield* partsOfList(FINISHED, finished, writeHistory)
   }
 }
 
@@ -144,5 +144,5 @@ export function readManagement(
   }
   if (tag !== FAILING && tag !== FINISHED) return `part ${tag} of a group is unknown here`
   const stories = tag === FAILING ? attempts.failing : attempts.finished
-  return readList(reader, () => readStory(reader, stories)) ?? before
+  return readList(reader, () => readHistory(reader, stories)) ?? before
 }

@@ -7,10 +7,10 @@ import { Argv } from '../../../base/argv.ts'
 import { integerOf } from '../../integers.ts'
 
 /** Words in `bytes`: word i is from bounds[2i] to bounds[2i + 1]. */
-export type Fields = { readonly bytes: Uint8Array; readonly bounds: readonly number[] }
+export type EntryFields = { readonly bytes: Uint8Array; readonly bounds: readonly number[] }
 /** By name with the `@`, in their order. Values are latin1 text. */
 export type Notes = ReadonlyMap<string, string>
-export type Noted = { readonly own: Fields; readonly notes: Notes }
+export type Noted = { readonly own: EntryFields; readonly notes: Notes }
 
 const COUNT = '@notes'
 const NOTES_MAX = 16
@@ -22,12 +22,12 @@ function bufferOf(bytes: Uint8Array): Buffer {
 }
 
 /** The words of `argv` from `first` on. */
-export function fieldsOf({ buffer, bounds, count }: Argv, first: number): Fields {
+export function fieldsOf({ buffer, bounds, count }: Argv, first: number): EntryFields {
   return { bytes: buffer, bounds: Array.from(bounds.subarray(first * 2, count * 2)) }
 }
 
 /** The position in `bounds` of the value of the first field called `name` (latin1), or -1. */
-export function findValue({ bytes, bounds }: Fields, name: string): number {
+export function findValue({ bytes, bounds }: EntryFields, name: string): number {
   for (let i = 0; i < bounds.length; i += PAIR) {
     const from = bounds[i] as number
     if ((bounds[i + 1] as number) - from !== name.length) continue
@@ -39,11 +39,11 @@ export function findValue({ bytes, bounds }: Fields, name: string): number {
 }
 
 /** The word whose bounds begin at `i`, as latin1 text. */
-export function wordAt({ bytes, bounds }: Fields, i: number): string {
+export function wordAt({ bytes, bounds }: EntryFields, i: number): string {
   return bufferOf(bytes).latin1Slice(bounds[i], bounds[i + 1])
 }
 
-export function areEqual(a: Fields, b: Fields): boolean {
+export function areEqual(a: EntryFields, b: EntryFields): boolean {
   if (a.bounds.length !== b.bounds.length) return false
   const bytes = bufferOf(a.bytes)
   for (let i = 0; i < a.bounds.length; i += 2)
@@ -56,7 +56,7 @@ export function areEqual(a: Fields, b: Fields): boolean {
 const argv = new Argv()
 
 /** The fields as `Stream.append` takes them, without a copy of their bytes. Valid until the next call. */
-export function asArgv({ bytes, bounds }: Fields): Argv {
+export function asArgv({ bytes, bounds }: EntryFields): Argv {
   argv.buffer = bufferOf(bytes)
   argv.reset(bounds.length / 2)
   for (let i = 0; i < bounds.length; i += 2) argv.push(bounds[i] as number, bounds[i + 1] as number)
@@ -64,7 +64,7 @@ export function asArgv({ bytes, bounds }: Fields): Argv {
 }
 
 /** Bytes of all words, or with `step` 2 of the names alone. */
-export function bytesOfWords({ bounds }: Fields, step: 1 | 2 = 1): number {
+export function bytesOfWords({ bounds }: EntryFields, step: 1 | 2 = 1): number {
   let bytes = 0
   for (let i = 0; i < bounds.length; i += 2 * step)
     bytes += 1 + (bounds[i + 1] as number) - (bounds[i] as number)
@@ -84,7 +84,7 @@ function bufferFor(size: number): Buffer {
 }
 
 /** Valid until the next call. */
-export function withNotes({ bytes, bounds }: Fields, notes: Notes): Fields {
+export function withNotes({ bytes, bounds }: EntryFields, notes: Notes): EntryFields {
   const words = [...notes, [COUNT, String(notes.size)]].flat()
   let size = words.reduce((sum, word) => sum + word.length, 0)
   for (let i = 0; i < bounds.length; i += 2)
@@ -103,7 +103,7 @@ export function withNotes({ bytes, bounds }: Fields, notes: Notes): Fields {
 }
 
 /** @returns null: the entry has no notes. Any client can write an entry that looks as if it had */
-export function readNotes(entry: Fields): Noted | null {
+export function readNotes(entry: EntryFields): Noted | null {
   const { bytes, bounds } = entry
   const last = bounds.length - PAIR
   if (wordAt(entry, last) !== COUNT) return null

@@ -9,10 +9,10 @@ import { compareIds, equalIds, idAt, MIN_ID, type StreamId } from '../stream-id.
 import { deadLetterKeyOf } from './companions.ts'
 import { deliveryOf } from './ending.ts'
 import { PENDING_BYTES } from './growth.ts'
-import { type Fields, readNotes } from './notes.ts'
-import { type Step, stepOn } from './step.ts'
+import { type EntryFields, readNotes } from './notes.ts'
+import { trimAndReschedule } from './reschedule.ts'
+import { type DeliveryStep, stepOn } from './step.ts'
 import { append, idsExhausted, movedBytes, remove } from './target.ts'
-import { upkeep } from './upkeep.ts'
 
 /** Dead letters that one command looks at. Several groups may share their stream. */
 const SEARCHED_MAX = 10_000
@@ -23,7 +23,7 @@ const tooManyRedrives = fail(
   `ERR a group of this stream has not read its last ${limits.redrivesMax} redrives yet`,
 )
 
-type Letter = { readonly id: StreamId; readonly own: Fields }
+type Letter = { readonly id: StreamId; readonly own: EntryFields }
 
 /** The oldest letters of the group `name`. A search that finds none goes on at the next call. */
 function findLetters(
@@ -79,7 +79,7 @@ function moveOthersOn(stream: Stream, name: string, top: StreamId): void {
 
 /** @returns how many entries were appended, at most `count` */
 export function redrive(
-  step: Step,
+  step: DeliveryStep,
   name: string,
   group: Group,
   count: number,
@@ -96,7 +96,7 @@ export function redrive(
   const top = stream.topId()
   let moved = 0
   // A run of redriven entries keeps the name of its group.
-  const refusal = state.shared.growth.ask(PENDING_BYTES + name.length)
+  const refusal = state.shared.growth.tryTake(PENDING_BYTES + name.length)
   if (refusal !== null) return refusal
   for (const { id, own } of findLetters(dead, key, name, group, count)) {
     state.shared.growth.take(movedBytes(own))
@@ -108,8 +108,8 @@ export function redrive(
   if (moved === 0) return 0
   deliveryOf(stream).redrives.add({ after, last: stream.lastId, group: name })
   moveOthersOn(stream, name, top)
-  upkeep(source)
-  upkeep(step)
+  trimAndReschedule(source)
+  trimAndReschedule(step)
   if (at.counters !== null) at.counters.redriven += moved
   return moved
 }

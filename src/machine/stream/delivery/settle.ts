@@ -3,7 +3,7 @@
 //
 // Settling frees the entry's key (ORDERBY) and its place in flight. In a work queue it may remove the entry.
 // DELREF, and XACK in a stream without settings, call `Group.settle` directly. DELCONSUMER in a plain group drops its
-// entries as Redis does, and a sweep follows (upkeep.ts).
+// entries as Redis does, and a sweep follows (reschedule.ts).
 
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
@@ -11,11 +11,11 @@ import type { StreamId } from '../stream-id.ts'
 import { attemptBytes, attemptOf } from './attempts.ts'
 import { PENDING_BYTES } from './growth.ts'
 import { removeIfSettled } from './standing-trim.ts'
-import type { Step } from './step.ts'
+import type { DeliveryStep } from './step.ts'
 
 /** @param outcome what HISTORY remembers of a pending entry; null: nothing */
 export function settle(
-  step: Step,
+  step: DeliveryStep,
   group: Group,
   id: StreamId,
   outcome: 'acknowledged' | 'dead-letter' | null = null,
@@ -39,7 +39,7 @@ export function settle(
 }
 
 /** @returns false: the entry is not pending, and nothing changes */
-export function acknowledge(step: Step, group: Group, id: StreamId): boolean {
+export function acknowledge(step: DeliveryStep, group: Group, id: StreamId): boolean {
   if (!group.pending.seek(id)) return false
   group.ownerHere()?.noteAck(group.timeHere(), step.at.now)
   settle(step, group, id, 'acknowledged')

@@ -8,7 +8,7 @@ import type { Ms } from '../../../base/types.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, HALF_MAX, MAX_ID, MIN_ID, type StreamId } from '../stream-id.ts'
-import type { Step } from './step.ts'
+import type { DeliveryStep } from './step.ts'
 import { NO_LIMIT, RETAINED_MAX, type StreamDelivery } from './stream-delivery.ts'
 
 /** Entries that one task removes when whole blocks can be dropped. */
@@ -61,7 +61,7 @@ export function trimsAt(stream: Stream, now: Ms): Ms {
 }
 
 /** Does what the limits ask for, as far as the budget goes. */
-export function trim(step: Step): void {
+export function trim(step: DeliveryStep): void {
   const { state, key, stream, budget } = step
   const { delivery } = stream
   if (delivery?.hasLimit !== true || budget.isSpent) return
@@ -74,7 +74,7 @@ export function trim(step: Step): void {
   state.notify(EVENT.STREAM, 'xtrim', key)
 }
 
-function removeExcess({ stream, at, budget }: Step, delivery: StreamDelivery): void {
+function removeExcess({ stream, at, budget }: DeliveryStep, delivery: StreamDelivery): void {
   const candidate = candidateOf(stream, delivery)
   if (candidate === null) return
   const hasGroups = stream.groups.size > 0
@@ -92,7 +92,7 @@ function removeExcess({ stream, at, budget }: Step, delivery: StreamDelivery): v
   else stream.trim(stream.length - count, null, false, 0)
 }
 
-function sweep({ stream, at, budget }: Step, delivery: StreamDelivery): void {
+function sweep({ stream, at, budget }: DeliveryStep, delivery: StreamDelivery): void {
   const candidate = candidateOf(stream, delivery)
   if (candidate === null) {
     // In a work queue every later entry is in excess, and is removed when it is settled.
@@ -111,7 +111,7 @@ function sweep({ stream, at, budget }: Step, delivery: StreamDelivery): void {
 }
 
 /** A group has settled `id`. Removes the entry if it only stayed for its references. */
-export function removeIfSettled({ state, key, stream }: Step, id: StreamId): void {
+export function removeIfSettled({ state, key, stream }: DeliveryStep, id: StreamId): void {
   const { delivery } = stream
   if (delivery?.retention.policy !== 'mind') return
   const isExcess = delivery.retention.maxLength === 0 || compareIds(id, delivery.sweptTo) <= 0

@@ -36,7 +36,7 @@ export class TaskBudget {
   }
 }
 
-export type Step = {
+export type DeliveryStep = {
   readonly state: Keyspace
   /** As latin1 text. */
   readonly key: string
@@ -52,7 +52,7 @@ export function stepOn(
   stream: Stream,
   at: ApplyContext,
   budget = new TaskBudget(),
-): Step {
+): DeliveryStep {
   stream.groups.memory = state.shared.growth.tally
   return { state, key, stream, at, budget }
 }

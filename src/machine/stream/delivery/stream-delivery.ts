@@ -8,7 +8,7 @@
 import type { Reader, Writer } from '../../../base/bytes.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
-import { type Cut, cutOf, type Parts } from '../../encoding/part.ts'
+import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
 import {
   partsOfList,
   partsOfRows,
@@ -93,7 +93,7 @@ export class StreamDelivery {
     return cutOf(this.#parts())
   }
 
-  *#parts(): Parts {
+  *#parts(): SnapshotParts {
     const { retention, sweptTo, trimmedUnread } = this
     const { rows, recurring } = this.ends.cut()
     const redrives = this.redrives.all()

@@ -7,8 +7,8 @@ import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { Stream } from '../stream.ts'
 import { idAt, type StreamId } from '../stream-id.ts'
 import { HOLDER_BYTES } from './growth.ts'
-import { asArgv, bytesOfWords, type Fields } from './notes.ts'
-import { type Step, stepOn } from './step.ts'
+import { asArgv, bytesOfWords, type EntryFields } from './notes.ts'
+import { type DeliveryStep, stepOn } from './step.ts'
 
 /** Names of fields up to this size do not count when their entry moves. */
 const NAMES_FREE_BYTES = 256
@@ -18,26 +18,26 @@ export const idsExhausted = fail(
 )
 
 /** The memory that `targetOf` takes. */
-export function targetBytes({ state }: Pick<Step, 'state'>, key: string): number {
+export function targetBytes({ state }: Pick<DeliveryStep, 'state'>, key: string): number {
   return state.peek(key) === null ? HOLDER_BYTES + key.length : 0
 }
 
 /** The memory that an entry may gain by a move: a block stores equal names once, and the target's may not. */
-export function movedBytes(fields: Fields): number {
+export function movedBytes(fields: EntryFields): number {
   return Math.max(0, bytesOfWords(fields, 2) - NAMES_FREE_BYTES)
 }
 
 /** Counts an entry that stays where it is for lack of memory. @returns the error for a client */
-export function lacksMemory({ state, at }: Step): ErrorReply {
+export function lacksMemory({ state, at }: DeliveryStep): ErrorReply {
   if (at.counters !== null) at.counters.refused += 1
   return state.shared.growth.refuse()
 }
 
 /** A step on the stream `key`, which is created if necessary and can take an entry. It shares the budget. */
 export function targetOf(
-  { state, at, budget }: Omit<Step, 'key' | 'stream'>,
+  { state, at, budget }: Omit<DeliveryStep, 'key' | 'stream'>,
   key: string,
-): Step | ErrorReply {
+): DeliveryStep | ErrorReply {
   let stream = state.stream(key)
   if (stream === null) {
     stream = new Stream()
@@ -49,8 +49,11 @@ export function targetOf(
     : stepOn(state, key, stream, at, budget)
 }
 
-/** Appends to a stream that `targetOf` has just returned. The caller calls `upkeep` afterwards. */
-export function append({ state, key, stream, at, budget }: Step, fields: Fields): StreamId {
+/** Appends to a stream that `targetOf` has just returned. The caller calls `trimAndReschedule` afterwards. */
+export function append(
+  { state, key, stream, at, budget }: DeliveryStep,
+  fields: EntryFields,
+): StreamId {
   const id = idAt(stream.lastId, at.now) as StreamId
   stream.append(id, asArgv(fields), 0, state.shared.blockEntries)
   state.queues?.wrote(key, stream, 1, at)
@@ -61,7 +64,7 @@ export function append({ state, key, stream, at, budget }: Step, fields: Fields)
 }
 
 /** Removes an entry from its source. */
-export function remove({ state, key, stream }: Step, id: StreamId): void {
+export function remove({ state, key, stream }: DeliveryStep, id: StreamId): void {
   stream.delete(id)
   state.noteChange(key)
   state.notify(EVENT.STREAM, 'xdel', key)

@@ -9,7 +9,7 @@
 import { assert } from '../../../base/assert.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Cut } from '../../encoding/part.ts'
-import type { Flow } from '../../queue-monitor/flow.ts'
+import type { RateMeter } from '../../queue-monitor/rate-meter.ts'
 import type { Management } from '../delivery/management.ts'
 import { ID_WORDS, Rows, rowsBytes, TIMED_WORDS } from '../rows.ts'
 import type { Half, StreamId } from '../stream-id.ts'
@@ -86,7 +86,7 @@ export class Group implements Referring {
    */
   isAwaited = false
   /** The entries that it has delivered while this node led; null: none. Not part of the state. */
-  deliveries: Flow | null = null
+  deliveries: RateMeter | null = null
   /** Its number in the stream's references (references.ts); 0: the stream keeps none. */
   number = 0
   references: References | null = null

@@ -11,7 +11,7 @@ import type { Cut } from '../../encoding/part.ts'
 import { isBefore } from '../block.ts'
 import { highWord, lowWord, Rows, TIMED_WORDS } from '../rows.ts'
 import type { StreamId } from '../stream-id.ts'
-import { type Advancing, Laggard } from './laggard.ts'
+import { type Advancing, SlowestGroupHeap } from './slowest-group-heap.ts'
 
 /** The policy for references to removed entries: KEEPREF, DELREF, ACKED. */
 export type RefPolicy = 'keep' | 'drop' | 'mind'
@@ -64,7 +64,7 @@ export class References {
   #alive = 0
   /** Number of rows of deleted groups. */
   #stale = 0
-  #laggard = new Laggard()
+  #laggard = new SlowestGroupHeap()
   /** Results of `#holdsEach` by block. */
   #holdings = new WeakMap<Span, Holding>()
   readonly #reach: (group: Referring) => void
@@ -123,7 +123,7 @@ export class References {
     this.#groups = [null]
     this.#alive = 0
     this.#stale = 0
-    this.#laggard = new Laggard()
+    this.#laggard = new SlowestGroupHeap()
     this.#holdings = new WeakMap()
     for (const group of groups) if (group !== null) this.join(group)
   }

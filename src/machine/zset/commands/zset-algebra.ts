@@ -23,7 +23,7 @@ import { SortedSet } from '../sorted-set.ts'
 import { Gathered, isTooMuch, tooMuch } from './zset-gathered.ts'
 import { ScoredReply, store } from './zset-shared.ts'
 
-export type Operation = 'union' | 'inter' | 'diff'
+export type ZsetOperation = 'union' | 'inter' | 'diff'
 /** What becomes of the result. The names are the endings of the commands. */
 type Use = '' | 'store' | 'card'
 type Aggregate = (a: number, b: number) => number
@@ -83,7 +83,7 @@ function parseOptions(
   argv: Argv,
   first: number,
   keys: number,
-  operation: Operation,
+  operation: ZsetOperation,
   use: Use,
 ): Options | ErrorReply {
   const options: Options = { weights: [], aggregate: sum, withScores: false, limit: 0 }
@@ -100,7 +100,7 @@ function parseOptions(
   return options
 }
 
-function parser(operation: Operation, use: Use): (argv: Argv) => AlgebraArgs | ErrorReply {
+function parser(operation: ZsetOperation, use: Use): (argv: Argv) => AlgebraArgs | ErrorReply {
   const noKeys = fail(`ERR at least 1 input key is needed for 'z${operation}${use}' command`)
   const first = use === 'store' ? 3 : 2
   return argv => {
@@ -164,7 +164,7 @@ function filter([first, ...others]: readonly Input[], aggregate: Aggregate | nul
 }
 
 /** A union visits all inputs. The others look for each member of the first input in every one. */
-export function isTooLarge(operation: Operation, inputs: readonly Input['set'][]): boolean {
+export function isTooLarge(operation: ZsetOperation, inputs: readonly Input['set'][]): boolean {
   let members = 0
   let bytes = 0
   for (const input of inputs) {
@@ -177,7 +177,7 @@ export function isTooLarge(operation: Operation, inputs: readonly Input['set'][]
 
 type Task = { readonly inputs: readonly Input[]; readonly options: Readonly<Options> }
 
-function taskOf(state: Keyspace, args: AlgebraArgs, operation: Operation): Task | ErrorReply {
+function taskOf(state: Keyspace, args: AlgebraArgs, operation: ZsetOperation): Task | ErrorReply {
   const sets: (SortedSet | MemberSet)[] = []
   for (const key of args.keys) {
     const value = state.value(key)
@@ -195,12 +195,16 @@ function taskOf(state: Keyspace, args: AlgebraArgs, operation: Operation): Task 
   return isTooLarge(operation, ordered) ? tooMuch : { inputs, options }
 }
 
-function resultOf({ inputs, options }: Task, operation: Operation, at: ApplyContext): SortedSet {
+function resultOf(
+  { inputs, options }: Task,
+  operation: ZsetOperation,
+  at: ApplyContext,
+): SortedSet {
   if (operation === 'union') return union(inputs, options.aggregate, at.prng)
   return filter(inputs, operation === 'inter' ? options.aggregate : null).toSet(at.prng)
 }
 
-function algebraCommands(operation: Operation): readonly CommandSpec[] {
+function algebraCommands(operation: ZsetOperation): readonly CommandSpec[] {
   const name = `z${operation}`
   return [
     scriptingLevelCommand(name, {

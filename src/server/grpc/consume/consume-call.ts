@@ -6,7 +6,7 @@
 
 import { status as codes } from '@grpc/grpc-js'
 import type { ManagedGroup } from '../../../broker/managed-group.ts'
-import type { Client } from '../../../broker/sessions/session-client.ts'
+import type { SessionClient } from '../../../broker/sessions/session-client.ts'
 import type { SessionOptions } from '../../../broker/sessions/session-options.ts'
 import type {
   ConsumedEntries,
@@ -16,7 +16,7 @@ import type {
   ConsumeStream,
 } from '../../../gen/slotcast/v1/consume.ts'
 import { type ErrorReply, internalError, type Reply } from '../../../machine/replies/reply.ts'
-import type { Call } from '../call.ts'
+import type { ServerCall } from '../call.ts'
 import type { ClientStream, StreamTools } from '../client-stream.ts'
 import { failureOf } from '../failure.ts'
 import * as read from '../mapping/reading.ts'
@@ -52,8 +52,8 @@ type Unsettled = {
   readonly renews: { readonly name: string; readonly ids: readonly string[] } | null
 }
 
-export class ConsumeCall implements Client, ClientStream, ReaderHost {
-  readonly #channel: Call<ConsumeRequest, ConsumeResponse>
+export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
+  readonly #channel: ServerCall<ConsumeRequest, ConsumeResponse>
   readonly #tools: ConsumeTools
   readonly #options: SessionOptions
   /** The session for acks, nacks and claims. Each reader has its own. */
@@ -85,7 +85,7 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
   #ended = false
 
   constructor(
-    channel: Call<ConsumeRequest, ConsumeResponse>,
+    channel: ServerCall<ConsumeRequest, ConsumeResponse>,
     tools: ConsumeTools,
     localAddress: string,
   ) {
@@ -99,7 +99,7 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
     channel.on('drain', () => {
       this.#full = false
       this.#unread = 0
-      this.#tools.broker.leaves(this.#session, 0)
+      this.#tools.broker.setUnreadBytes(this.#session, 0)
       this.#gather()
       this.flush()
     })
@@ -109,7 +109,7 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
 
   cut(): void {
     this.#leave()
-    this.#channel.cut()
+    this.#channel.closeConnection()
   }
 
   /** Delivers no more entries, and ends the call when all acks are settled. */
@@ -198,11 +198,11 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
 
   // Entries from the readers.
 
-  began(found: ConsumedEntries): void {
+  onToken(found: ConsumedEntries): void {
     this.#out.entries.push(found)
   }
 
-  brought(reader: StreamReader, found: ConsumedEntries, bytes: number): void {
+  onEntries(reader: StreamReader, found: ConsumedEntries, bytes: number): void {
     this.#credit.settle(reader.share, found.entries.length, bytes)
     reader.share = NO_SHARE
     this.#idle.push(reader)
@@ -327,14 +327,14 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
     if (this.#ended) return
     this.#send()
     this.#operate()
-    this.#ask()
+    this.#requestEntries()
     // Immediate answers need not wait for the end of the turn.
     this.#send()
     this.#pace()
     this.#endIfDone()
   }
 
-  #ask(): void {
+  #requestEntries(): void {
     if (this.#leaving !== null || this.#full) return
     const { args } = this.#tools
     const { floor } = this.#priorities
@@ -354,7 +354,7 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
       }
       const rest = passed.length + waiting.length - i - 1
       const waitMs = rest > this.#credit.entries ? ROTATE_MS : 0
-      reader.ask(args, share, this.#priorities.mayWait(reader) ? waitMs : null)
+      reader.requestEntries(args, share, this.#priorities.mayWait(reader) ? waitMs : null)
     }
     if (passed.length > 0) this.#idle = passed.concat(this.#idle)
   }
@@ -377,7 +377,7 @@ export class ConsumeCall implements Client, ClientStream, ReaderHost {
     if (this.#channel.write(frame)) return
     this.#full = true
     this.#unread += bytes
-    this.#tools.broker.leaves(this.#session, this.#unread)
+    this.#tools.broker.setUnreadBytes(this.#session, this.#unread)
   }
 
   #beat(): void {

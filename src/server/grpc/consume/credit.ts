@@ -5,9 +5,9 @@
 // least one entry.
 
 /** Entries and bytes that a reader may return. */
-export type Share = { readonly entries: number; readonly bytes: number }
+export type CreditShare = { readonly entries: number; readonly bytes: number }
 
-export const NO_SHARE: Share = { entries: 0, bytes: 0 }
+export const NO_SHARE: CreditShare = { entries: 0, bytes: 0 }
 
 /** Most entries of one answer. A larger one would delay other clients. */
 const SHARE_ENTRIES_MAX = 256
@@ -34,7 +34,7 @@ export class Credit {
   }
 
   /** The share of one of `readers` readers; null while there is no free credit. */
-  take(readers: number): Share | null {
+  take(readers: number): CreditShare | null {
     if (this.#entries === 0 || (this.#countsBytes && this.#bytes <= 0)) return null
     const entries = shareOf(this.#entries, readers, SHARE_ENTRIES_MAX)
     const bytes = this.#countsBytes
@@ -46,7 +46,7 @@ export class Credit {
   }
 
   /** Returns the unused part of `share`. */
-  settle(share: Share, entries: number, bytes: number): void {
+  settle(share: CreditShare, entries: number, bytes: number): void {
     this.#entries += share.entries - entries
     if (this.#countsBytes) this.#bytes += share.bytes - bytes
   }

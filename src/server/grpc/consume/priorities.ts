@@ -4,24 +4,24 @@
 // there is one. So such a stream is first read without waiting, until a read returns less than it was allowed to.
 
 /** A stream of a call. */
-export type Ranked = {
+export type PrioritizedStream = {
   readonly priority: number
   /** Its last read found all that there was. */
   isDrained: boolean
 }
 
 export class Priorities {
-  readonly #streams = new Set<Ranked>()
+  readonly #streams = new Set<PrioritizedStream>()
   #lowest = 0
   /** The streams whose priority is above the lowest. In most calls there are none. */
-  #higher: Ranked[] = []
+  #higher: PrioritizedStream[] = []
 
-  add(stream: Ranked): void {
+  add(stream: PrioritizedStream): void {
     this.#streams.add(stream)
     if (stream.priority !== this.#lowest || this.#streams.size === 1) this.#sort()
   }
 
-  delete(stream: Ranked): void {
+  delete(stream: PrioritizedStream): void {
     this.#streams.delete(stream)
     if (this.#higher.length > 0) this.#sort()
   }
@@ -35,7 +35,7 @@ export class Priorities {
   }
 
   /** Whether the next read of `stream` may wait for entries. Otherwise other streams need its result. */
-  mayWait({ priority, isDrained }: Ranked): boolean {
+  mayWait({ priority, isDrained }: PrioritizedStream): boolean {
     return isDrained || priority === this.#lowest
   }
 

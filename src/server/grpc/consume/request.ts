@@ -13,18 +13,18 @@ import type { ArgvBuilder } from '../argv-builder.ts'
 import { heartbeatOf } from '../heartbeat.ts'
 import * as read from '../mapping/reading.ts'
 import {
+  type CommandPart,
   keyFault,
   milliseconds,
   nameFault,
   option,
-  type Part,
   present,
   writeCommand,
 } from '../mapping/writing.ts'
-import type { Manner } from './stream-reader.ts'
+import type { ConsumeSettings } from './stream-reader.ts'
 
 const TOKEN = /^\d{1,20}-\d{1,20}$/
-const NACK_OPTIONS: readonly Part<ConsumeNack>[] = [
+const NACK_OPTIONS: readonly CommandPart<ConsumeNack>[] = [
   present('DELAY', 'delay'),
   option('REASON', 'reason'),
 ]
@@ -35,7 +35,7 @@ export type GroupCommand =
   | { readonly kind: 'nack'; readonly message: ConsumeNack }
   | { readonly kind: 'claim'; readonly message: ConsumeClaim }
 
-export type Opened = { readonly manner: Manner; readonly heartbeatMs: number }
+export type Opened = { readonly manner: ConsumeSettings; readonly heartbeatMs: number }
 
 /** The options in `open`, or what is wrong with them. */
 export function openedBy(open: ConsumeOpen): Opened | string {
@@ -88,7 +88,7 @@ export function groupCommandsOf(frame: ConsumeRequest): GroupCommand[] | string 
 export function writeGroupCommand(
   args: ArgvBuilder,
   { kind, message }: GroupCommand,
-  { group, consumer }: Manner,
+  { group, consumer }: ConsumeSettings,
   isManaged: boolean,
 ): string | null {
   args.begin()

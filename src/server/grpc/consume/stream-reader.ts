@@ -6,7 +6,7 @@
 
 import type { Database } from '../../../base/database.ts'
 import type { ManagedGroup } from '../../../broker/managed-group.ts'
-import type { Client } from '../../../broker/sessions/session-client.ts'
+import type { SessionClient } from '../../../broker/sessions/session-client.ts'
 import type { SessionOptions } from '../../../broker/sessions/session-options.ts'
 import type {
   ConsumedEntries,
@@ -19,11 +19,11 @@ import type { ArgvBuilder } from '../argv-builder.ts'
 import * as read from '../mapping/reading.ts'
 import { errorWord } from '../status.ts'
 import { consumedEntry } from './consumed-entry.ts'
-import { NO_SHARE, type Share } from './credit.ts'
-import type { Ranked } from './priorities.ts'
+import { type CreditShare, NO_SHARE } from './credit.ts'
+import type { PrioritizedStream } from './priorities.ts'
 
 /** How all streams of a call are consumed. */
-export type Manner = {
+export type ConsumeSettings = {
   readonly group: Uint8Array
   /** The same in latin1. */
   readonly groupName: string
@@ -38,9 +38,9 @@ export type Manner = {
 /** What a reader reports to its call. */
 export interface ReaderHost {
   /** The client needs the token in `found`, which has no entries. */
-  began(found: ConsumedEntries): void
+  onToken(found: ConsumedEntries): void
   /** A read is done, and the reader is idle until `ask`. `found` is empty if there was nothing. */
-  brought(reader: StreamReader, found: ConsumedEntries, bytes: number): void
+  onEntries(reader: StreamReader, found: ConsumedEntries, bytes: number): void
   failed(reader: StreamReader, reply: ErrorReply): void
   /** The broker ends the session. */
   closed(reason: string): void
@@ -60,18 +60,18 @@ const FIRST_TOKEN = '0-0'
 /** The highest ID after which a consumer's pending entries can be read. */
 const LAST_ID = '18446744073709551615-18446744073709551614'
 
-export class StreamReader implements Client, Ranked {
+export class StreamReader implements SessionClient, PrioritizedStream {
   readonly key: Buffer
   /** The key in latin1. */
   readonly name: string
   readonly priority: number
   isDrained = false
   /** Its share of the credit while it reads. */
-  share: Share = NO_SHARE
+  share: CreditShare = NO_SHARE
   readonly #host: ReaderHost
   readonly #database: Database
   readonly #broker: BrokerPort
-  readonly #manner: Manner
+  readonly #manner: ConsumeSettings
   readonly #session: unknown
   readonly #replays: boolean
   #step: Step
@@ -84,7 +84,7 @@ export class StreamReader implements Client, Ranked {
     host: ReaderHost,
     broker: BrokerPort,
     options: SessionOptions,
-    manner: Manner,
+    manner: ConsumeSettings,
     { key, onlyNew, priority }: ConsumeStream,
     token: string,
   ) {
@@ -131,7 +131,7 @@ export class StreamReader implements Client, Ranked {
     if (managed.leaseMs > 0) this.#step = 'live'
     // With a token the client gets the first entries again, if they are lost with the call.
     this.#token = FIRST_TOKEN
-    this.#host.began(this.#found([]))
+    this.#host.onToken(this.#found([]))
   }
 
   /**
@@ -139,7 +139,7 @@ export class StreamReader implements Client, Ranked {
    *
    * @param waitMs how long to wait for new entries; 0: without a limit; null: not at all
    */
-  ask(args: ArgvBuilder, share: Share, waitMs: number | null): void {
+  requestEntries(args: ArgvBuilder, share: CreditShare, waitMs: number | null): void {
     this.share = share
     args.begin()
     const { group, consumer, createFrom } = this.#manner
@@ -185,7 +185,7 @@ export class StreamReader implements Client, Ranked {
     }
     if (!this.needsCredit) {
       this.#begin()
-      this.#host.brought(this, this.#found([]), 0)
+      this.#host.onEntries(this, this.#found([]), 0)
       return
     }
     // The settings may have changed while the read waited.
@@ -202,7 +202,7 @@ export class StreamReader implements Client, Ranked {
       if (last === undefined) this.#step = 'live'
       else this.#token = this.#replayed = last
     }
-    this.#host.brought(this, this.#found(entries), bytes)
+    this.#host.onEntries(this, this.#found(entries), bytes)
   }
 
   /** Whether a read has stopped before it can have reached a limit of its share. */

@@ -6,18 +6,18 @@ import { laterKeyOf } from '../../../machine/stream/delivery/companions.ts'
 import type { Mapping } from '../unary.ts'
 import * as read from './reading.ts'
 import {
+  type ArgsWriter,
+  type CommandPart,
   flag,
   key,
   name,
   nonzero,
   option,
-  type Part,
   present,
   required,
   some,
   trim,
   value,
-  type Writer,
   within,
   word,
   write,
@@ -29,21 +29,21 @@ type Request = message.StreamServiceAppendRequest
 const EMPTY = Buffer.alloc(0)
 
 /** `IDMP producer-id idempotent-id` or `IDMPAUTO producer-id` */
-const IDEMPOTENCE: readonly Part<message.Idempotence>[] = [
+const IDEMPOTENCE: readonly CommandPart<message.Idempotence>[] = [
   ({ producerId }) => (producerId.length === 0 ? 'idempotence.producer_id is required' : null),
   word(({ idempotentId }) => (idempotentId.length === 0 ? 'IDMPAUTO' : 'IDMP')),
   value('producerId'),
   option('', 'idempotentId'),
 ]
 
-const EVERY: readonly Part<Recurrence>[] = [
+const EVERY: readonly CommandPart<Recurrence>[] = [
   'EVERY',
   name('name'),
   ({ rule }, args) =>
     rule === undefined ? 'interval or cron is required' : write(args, rule.$case, rule.value),
 ]
 
-const ACK: readonly Part<PendingReference>[] = [
+const ACK: readonly CommandPart<PendingReference>[] = [
   'ACK',
   key,
   name('group'),
@@ -52,7 +52,7 @@ const ACK: readonly Part<PendingReference>[] = [
 ]
 
 /** `DELAY ms`, `AT unix-ms` or `EVERY name rule` */
-const schedule: Writer<Request> = ({ schedule }, args) => {
+const schedule: ArgsWriter<Request> = ({ schedule }, args) => {
   if (schedule === undefined) return null
   if (schedule.$case === 'every') {
     const fault = writeCommand(EVERY, schedule.value, args)
@@ -62,7 +62,7 @@ const schedule: Writer<Request> = ({ schedule }, args) => {
   return write(args, schedule.$case, schedule.value)
 }
 
-const acks: Writer<Request> = ({ acks }, args) => {
+const acks: ArgsWriter<Request> = ({ acks }, args) => {
   for (const ack of acks) {
     const fault = writeCommand(ACK, ack, args)
     if (fault !== null) return `acks: ${fault}`

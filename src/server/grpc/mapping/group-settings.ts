@@ -11,16 +11,16 @@ import type {
 import type { GroupServiceDescribeResponse } from '../../../gen/slotcast/v1/group_service.ts'
 import type { Reply } from '../../../machine/replies/reply.ts'
 import * as read from './reading.ts'
-import { milliseconds, type Part, present, value, within, write } from './writing.ts'
+import { type CommandPart, milliseconds, present, value, within, write } from './writing.ts'
 
 /** The largest Duration that protobuf allows. */
 const ENDLESS: Duration = { seconds: 315_576_000_000n, nanos: 0 }
 
-const BACKOFF: readonly Part<Backoff>[] = ['BACKOFF', value('min'), value('max')]
-const FILTER: readonly Part<FieldFilter>[] = ['FILTER', value('field'), value('pattern')]
-const RATE: readonly Part<Rate>[] = ['RATE', value('count'), value('period')]
+const BACKOFF: readonly CommandPart<Backoff>[] = ['BACKOFF', value('min'), value('max')]
+const FILTER: readonly CommandPart<FieldFilter>[] = ['FILTER', value('field'), value('pattern')]
+const RATE: readonly CommandPart<Rate>[] = ['RATE', value('count'), value('period')]
 
-export const groupSettings: readonly Part<GroupSettings>[] = [
+export const groupSettings: readonly CommandPart<GroupSettings>[] = [
   present('LEASE', 'lease'),
   present('MAXDELIVERIES', 'maxDeliveries'),
   within('backoff', BACKOFF),

@@ -10,6 +10,7 @@ import {
 import type { Mappings } from '../unary.ts'
 import * as read from './reading.ts'
 import {
+  type CommandPart,
   choice,
   countedKeys,
   each,
@@ -19,7 +20,6 @@ import {
   name,
   nonzero,
   option,
-  type Part,
   required,
   some,
   timeout,
@@ -35,7 +35,7 @@ const { LIST_END_LEFT, LIST_END_RIGHT } = ListEnd
 const LAST = -1n
 
 /** `LEFT` or `RIGHT` */
-function end<F extends string>(field: F): Part<{ readonly [N in F]: ListEnd }> {
+function end<F extends string>(field: F): CommandPart<{ readonly [N in F]: ListEnd }> {
   return choice(field, { [LIST_END_LEFT]: 'LEFT', [LIST_END_RIGHT]: 'RIGHT' })
 }
 
@@ -45,12 +45,12 @@ const pushX = choice('end', { [LIST_END_LEFT]: 'LPUSHX', [LIST_END_RIGHT]: 'RPUS
 /** Zero elements mean one. */
 const count = nonzero('count', 1n)
 
-const POP: readonly Part<ListServicePopRequest>[] = [
+const POP: readonly CommandPart<ListServicePopRequest>[] = [
   choice('end', { [LIST_END_LEFT]: 'LPOP', [LIST_END_RIGHT]: 'RPOP' }),
   key,
   count,
 ]
-const WAITING_POP: readonly Part<ListServicePopRequest>[] = [
+const WAITING_POP: readonly CommandPart<ListServicePopRequest>[] = [
   'BLMPOP',
   timeout,
   '1',

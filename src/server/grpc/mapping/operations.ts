@@ -8,9 +8,9 @@ import type { Reply } from '../../../machine/replies/reply.ts'
 import type { Mapping, Mappings } from '../unary.ts'
 import * as read from './reading.ts'
 import {
+  type CommandPart,
   flag,
   option,
-  type Part,
   present,
   required,
   some,
@@ -26,7 +26,7 @@ const VERBS_BY_STATE: ReadonlyMap<string, string> = new Map([
   ['draining', 'DRAIN'],
 ])
 
-const SETTINGS: readonly Part<ClusterSettings>[] = [
+const SETTINGS: readonly CommandPart<ClusterSettings>[] = [
   present('replicas', 'replicas'),
   present('copy-rate', 'copyRate'),
   present('replace-after', 'replaceAfter'),
@@ -48,7 +48,7 @@ function plainOf(reply: Reply): unknown {
 
 function slotcast<Q, A>(
   response: { fromJSON(object: unknown): A },
-  ...parts: readonly Part<NoInfer<Q>>[]
+  ...parts: readonly CommandPart<NoInfer<Q>>[]
 ): Mapping<Q, A> {
   return {
     command: ['SLOTCAST', ...parts],

@@ -7,7 +7,7 @@ import {
 import { replyMessage } from '../execute.ts'
 import type { Mappings } from '../unary.ts'
 import * as read from './reading.ts'
-import { each, nameFault, some, value, type Writer, write } from './writing.ts'
+import { type ArgsWriter, each, nameFault, some, value, write } from './writing.ts'
 
 /** ScriptService. The response of Run has any reply, which is written by hand. */
 export const SCRIPT_SERVICE = {
@@ -20,13 +20,13 @@ export const SCRIPT_SERVICE = {
 }
 
 /** The name of the command, and the text or its SHA-1. */
-const script: Writer<ScriptServiceRunRequest> = ({ script, readOnly }, args) => {
+const script: ArgsWriter<ScriptServiceRunRequest> = ({ script, readOnly }, args) => {
   if (script === undefined) return 'text or sha is required'
   args.text(`${script.$case === 'sha' ? 'EVALSHA' : 'EVAL'}${readOnly ? '_RO' : ''}`)
   return write(args, 'script', script.value)
 }
 
-const keys: Writer<ScriptServiceRunRequest> = (request, args) => {
+const keys: ArgsWriter<ScriptServiceRunRequest> = (request, args) => {
   args.text(String(request.keys.length))
   for (const key of request.keys) {
     const fault = nameFault('keys', key) ?? write(args, 'keys', key)

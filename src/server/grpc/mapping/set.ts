@@ -3,9 +3,19 @@
 import type { SetServiceService } from '../../../gen/slotcast/v1/set_service.ts'
 import type { Mappings } from '../unary.ts'
 import * as read from './reading.ts'
-import { each, key, name, nonzero, type Part, page, randomCount, some, value } from './writing.ts'
+import {
+  type CommandPart,
+  each,
+  key,
+  name,
+  nonzero,
+  page,
+  randomCount,
+  some,
+  value,
+} from './writing.ts'
 
-const members: readonly Part<{ members: readonly Uint8Array[] }>[] = [
+const members: readonly CommandPart<{ members: readonly Uint8Array[] }>[] = [
   some('members'),
   each('members'),
 ]

@@ -19,6 +19,7 @@ import type { ArgvBuilder } from '../argv-builder.ts'
 import type { Mappings } from '../unary.ts'
 import * as read from './reading.ts'
 import {
+  type CommandPart,
   choice,
   countedKeys,
   each,
@@ -28,7 +29,6 @@ import {
   name,
   nonzero,
   option,
-  type Part,
   page,
   randomCount,
   some,
@@ -76,7 +76,7 @@ function ends(request: Ranged & { readonly reverse?: boolean }, args: ArgvBuilde
   return null
 }
 
-const selection: readonly Part<SortedSetServiceRangeRequest>[] = [
+const selection: readonly CommandPart<SortedSetServiceRangeRequest>[] = [
   key,
   ends,
   word(request => BY_WORDS[byOf(request).$case]),
@@ -103,7 +103,7 @@ const conditions = [
   }),
 ] as const
 
-function operation(ending: string): Part<SortedSetServiceCombineRequest> {
+function operation(ending: string): CommandPart<SortedSetServiceCombineRequest> {
   return choice('operation', {
     [SetOperation.SET_OPERATION_UNION]: `ZUNION${ending}`,
     [SetOperation.SET_OPERATION_INTERSECTION]: `ZINTER${ending}`,
@@ -111,7 +111,7 @@ function operation(ending: string): Part<SortedSetServiceCombineRequest> {
   })
 }
 
-const combination: readonly Part<SortedSetServiceCombineRequest>[] = [
+const combination: readonly CommandPart<SortedSetServiceCombineRequest>[] = [
   countedKeys,
   ({ keys, weights, aggregate, operation }, args) => {
     const isScored = weights.length > 0 || aggregate !== ScoreAggregate.SCORE_AGGREGATE_UNSPECIFIED

@@ -11,13 +11,13 @@ import { entryLife } from './entry-life.ts'
 import { groupOf } from './group.ts'
 import * as read from './reading.ts'
 import {
+  type CommandPart,
   countedIds,
   each,
   flag,
   key,
   nonzero,
   option,
-  type Part,
   present,
   reading,
   references,
@@ -33,7 +33,7 @@ import {
 } from './writing.ts'
 
 /** `-1` takes a limit away. */
-const RETENTION: readonly Part<Retention>[] = [
+const RETENTION: readonly CommandPart<Retention>[] = [
   'MAXLEN',
   value('maxLength', -1),
   'MAXAGE',

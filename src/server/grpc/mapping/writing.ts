@@ -16,10 +16,10 @@ import type { ArgvBuilder } from '../argv-builder.ts'
 export type Fault = string | null
 
 /** Writes arguments from the request. */
-export type Writer<Q> = (request: Q, args: ArgvBuilder) => Fault
+export type ArgsWriter<Q> = (request: Q, args: ArgvBuilder) => Fault
 
 /** A part of a command: a word, or what is written from the request. */
-export type Part<Q> = string | Writer<Q>
+export type CommandPart<Q> = string | ArgsWriter<Q>
 
 /** The value of a field. A Duration is written in milliseconds. */
 type Value = Uint8Array | string | number | bigint | Duration
@@ -33,7 +33,11 @@ const MS_PER_SECOND = 1000n
 const NANOS_PER_MS = 1_000_000
 
 /** Writes a command. @returns the first fault of its parts */
-export function writeCommand<Q>(parts: readonly Part<Q>[], request: Q, args: ArgvBuilder): Fault {
+export function writeCommand<Q>(
+  parts: readonly CommandPart<Q>[],
+  request: Q,
+  args: ArgvBuilder,
+): Fault {
   for (const part of parts) {
     if (typeof part === 'string') {
       args.text(part)
@@ -88,34 +92,34 @@ function isUnset(value: unknown): boolean {
 }
 
 /** Writes nothing, but refuses a request without the field. */
-export function required<F extends string>(field: F): Writer<Has<F, unknown>> {
+export function required<F extends string>(field: F): ArgsWriter<Has<F, unknown>> {
   return request => (isUnset(request[field]) ? `${protoName(field)} is required` : null)
 }
 
 /** Writes nothing, but refuses a request in which the repeated field is empty. */
-export function some<F extends string>(field: F): Writer<Has<F, readonly unknown[]>> {
+export function some<F extends string>(field: F): ArgsWriter<Has<F, readonly unknown[]>> {
   return request => (request[field].length === 0 ? `${field} is empty` : null)
 }
 
 /** A key or another name, which may not be empty. */
-export function name<F extends string>(field: F): Writer<Has<F, Uint8Array>> {
+export function name<F extends string>(field: F): ArgsWriter<Has<F, Uint8Array>> {
   return (request, args) => nameFault(field, request[field]) ?? write(args, field, request[field])
 }
 
 export const key = name('key')
 
 /** The value of a field. @param missing is written if the field is not present */
-export function value<F extends string>(field: F, missing: Value = 0n): Writer<May<F, Value>> {
+export function value<F extends string>(field: F, missing: Value = 0n): ArgsWriter<May<F, Value>> {
   return (request, args) => write(args, field, request[field] ?? missing)
 }
 
 /** The value of a field. @param instead is written if the value is zero or empty */
-export function nonzero<F extends string>(field: F, instead: Value): Writer<Has<F, Value>> {
+export function nonzero<F extends string>(field: F, instead: Value): ArgsWriter<Has<F, Value>> {
   return (request, args) => write(args, field, isUnset(request[field]) ? instead : request[field])
 }
 
 /** `word value`, unless the value is zero or empty. `''` is no word. */
-export function option<F extends string>(word: string, field: F): Writer<Has<F, Value>> {
+export function option<F extends string>(word: string, field: F): ArgsWriter<Has<F, Value>> {
   return (request, args) => {
     if (isUnset(request[field])) return null
     if (word !== '') args.text(word)
@@ -124,7 +128,7 @@ export function option<F extends string>(word: string, field: F): Writer<Has<F, 
 }
 
 /** `word value` if the field is present, also if the value is zero. */
-export function present<F extends string>(word: string, field: F): Writer<May<F, Value>> {
+export function present<F extends string>(word: string, field: F): ArgsWriter<May<F, Value>> {
   return (request, args) => {
     const value = request[field]
     if (value === undefined) return null
@@ -136,8 +140,8 @@ export function present<F extends string>(word: string, field: F): Writer<May<F,
 /** The parts for a message in `field`, if it is present. */
 export function within<F extends string, M>(
   field: F,
-  parts: readonly Part<M>[],
-): Writer<May<F, M>> {
+  parts: readonly CommandPart<M>[],
+): ArgsWriter<May<F, M>> {
   return (request, args) => {
     const message = request[field]
     return message === undefined ? null : writeCommand<M>(parts, message, args)
@@ -148,7 +152,7 @@ export function within<F extends string, M>(
 export function oneof<F extends string, C extends string>(
   field: F,
   words: Readonly<Record<C, string>>,
-): Writer<May<F, { readonly $case: C; readonly value: Value | boolean }>> {
+): ArgsWriter<May<F, { readonly $case: C; readonly value: Value | boolean }>> {
   return (request, args) => {
     const chosen = request[field]
     if (chosen === undefined || chosen.value === false) return null
@@ -158,7 +162,7 @@ export function oneof<F extends string, C extends string>(
 }
 
 /** The word for a request; none if it is `''`. */
-export function word<Q>(of: (request: Q) => string): Writer<Q> {
+export function word<Q>(of: (request: Q) => string): ArgsWriter<Q> {
   return (request, args) => {
     const chosen = of(request)
     if (chosen !== '') args.text(chosen)
@@ -171,7 +175,7 @@ export function flag<F extends string>(
   field: F,
   yes: string,
   otherwise = '',
-): Writer<Has<F, boolean>> {
+): ArgsWriter<Has<F, boolean>> {
   return word(request => (request[field] ? yes : otherwise))
 }
 
@@ -181,7 +185,7 @@ export function flag<F extends string>(
 export function choice<F extends string>(
   field: F,
   words: Readonly<Record<number, string>>,
-): Writer<Has<F, number>> {
+): ArgsWriter<Has<F, number>> {
   return (request, args) => {
     const word = words[request[field]]
     if (word === undefined) return `${protoName(field)} is ${0 in words ? 'unknown' : 'required'}`
@@ -191,7 +195,7 @@ export function choice<F extends string>(
 }
 
 /** All values of a repeated field. */
-export function each<F extends string>(field: F): Writer<Has<F, readonly Value[]>> {
+export function each<F extends string>(field: F): ArgsWriter<Has<F, readonly Value[]>> {
   return (request, args) => {
     for (const value of request[field]) write(args, field, value)
     return null
@@ -215,7 +219,7 @@ export function countedKeys(request: Has<'keys', readonly Uint8Array[]>, args: A
 }
 
 /** `word seconds` if the Duration is present, rounded up. */
-export function seconds<F extends string>(word: string, field: F): Writer<May<F, Duration>> {
+export function seconds<F extends string>(word: string, field: F): ArgsWriter<May<F, Duration>> {
   return (request, args) => {
     const duration = request[field]
     if (duration === undefined) return null
@@ -234,7 +238,7 @@ export const references = choice('references', {
 })
 
 /** `IDS n id ...` */
-export const countedIds: readonly Part<Has<'ids', readonly string[]>>[] = [
+export const countedIds: readonly CommandPart<Has<'ids', readonly string[]>>[] = [
   some('ids'),
   'IDS',
   ({ ids }, args) => write(args, 'ids', ids.length),
@@ -242,11 +246,11 @@ export const countedIds: readonly Part<Has<'ids', readonly string[]>>[] = [
 ]
 
 /** Writes nothing, but refuses an `amount` that is not finite. */
-export const finiteAmount: Writer<Has<'amount', number>> = ({ amount }) =>
+export const finiteAmount: ArgsWriter<Has<'amount', number>> = ({ amount }) =>
   Number.isFinite(amount) ? null : 'amount is not finite'
 
 /** The count of SRANDMEMBER and its kin, which is negative if members may repeat. */
-export const randomCount: Writer<Has<'count', bigint> & Has<'allowRepeats', boolean>> = (
+export const randomCount: ArgsWriter<Has<'count', bigint> & Has<'allowRepeats', boolean>> = (
   { count, allowRepeats },
   args,
 ) => {
@@ -261,7 +265,7 @@ const PAGE_TOKEN = /^[1-9]\d{0,19}$/
 type Page = { readonly pageToken: string; readonly pageSize: number; readonly match: Uint8Array }
 
 /** `cursor [MATCH pattern] [COUNT n]` */
-export const page: readonly Part<Page>[] = [
+export const page: readonly CommandPart<Page>[] = [
   ({ pageToken }) =>
     pageToken === '' || PAGE_TOKEN.test(pageToken) ? null : 'page_token is not one of ours',
   nonzero('pageToken', SCAN_END),
@@ -277,7 +281,7 @@ type Reading = {
 }
 
 /** What XREAD and XREADGROUP take: limits, and how long to wait. */
-export const reading: readonly Part<Reading>[] = [
+export const reading: readonly CommandPart<Reading>[] = [
   option('COUNT', 'count'),
   option('MAXCOUNT', 'maxCount'),
   option('MAXSIZE', 'maxBytes'),
@@ -285,7 +289,7 @@ export const reading: readonly Part<Reading>[] = [
 ]
 
 /** `STREAMS key ... id ...`. An empty position is `newest`. */
-export function streams(newest: '$' | '>'): Writer<Has<'streams', readonly StreamPosition[]>> {
+export function streams(newest: '$' | '>'): ArgsWriter<Has<'streams', readonly StreamPosition[]>> {
   return (request, args) => {
     if (request.streams.length === 0) return 'streams is empty'
     args.text('STREAMS')
@@ -299,7 +303,7 @@ export function streams(newest: '$' | '>'): Writer<Has<'streams', readonly Strea
   }
 }
 
-const TRIM: readonly Part<TrimPolicy>[] = [
+const TRIM: readonly CommandPart<TrimPolicy>[] = [
   ({ strategy }, args) => {
     if (strategy === undefined) return 'the trim policy has no strategy'
     args.text(strategy.$case === 'maxLength' ? 'MAXLEN' : 'MINID')
@@ -312,7 +316,7 @@ const TRIM: readonly Part<TrimPolicy>[] = [
 ]
 
 /** `MAXLEN | MINID ~ | = threshold [LIMIT n] [KEEPREF | DELREF | ACKED]` */
-export function trim<F extends string>(field: F): Writer<May<F, TrimPolicy>> {
+export function trim<F extends string>(field: F): ArgsWriter<May<F, TrimPolicy>> {
   return within(field, TRIM)
 }
 
@@ -324,7 +328,7 @@ export function waits(request: May<'block', Duration>): boolean {
 type Waiting = { readonly block: Duration | undefined }
 
 /** The command, or its form that waits. */
-export function waiting(command: string): Part<Waiting> {
+export function waiting(command: string): CommandPart<Waiting> {
   const blocking = `B${command}`
   return word(request => (waits(request) ? blocking : command))
 }

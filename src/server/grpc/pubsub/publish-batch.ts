@@ -3,7 +3,7 @@
 // It has its own session at the broker. So a call that is cancelled while a sharded channel has no leader leaves no
 // command behind.
 
-import type { Client } from '../../../broker/sessions/session-client.ts'
+import type { SessionClient } from '../../../broker/sessions/session-client.ts'
 import type {
   Publication,
   PublishBatchRequest,
@@ -13,7 +13,7 @@ import type {
 import { fail, type Reply } from '../../../machine/replies/reply.ts'
 import type { BrokerPort } from '../../broker-port.ts'
 import { ArgvBuilder } from '../argv-builder.ts'
-import { type Call, type Handler, oneRequest } from '../call.ts'
+import { type Handler, oneRequest, type ServerCall } from '../call.ts'
 import { failureOf } from '../failure.ts'
 import { writePublication } from '../mapping/pubsub.ts'
 import * as read from '../mapping/reading.ts'
@@ -23,9 +23,9 @@ const PUBLICATIONS_MAX = 10_000
 const IN_DOUBT = fail('INDOUBT the session ended before its answer')
 const NOT_DONE = fail('TRYAGAIN the session ended before this was published')
 
-type BatchCall = Call<PublishBatchRequest, PublishBatchResponse>
+type BatchCall = ServerCall<PublishBatchRequest, PublishBatchResponse>
 
-class Batch implements Client {
+class Batch implements SessionClient {
   readonly #broker: BrokerPort
   readonly #args: ArgvBuilder
   readonly #session: unknown

@@ -9,7 +9,7 @@ import type { NodeId, Slot } from '../../../base/types.ts'
 import type { Publication } from '../../../broker/pubsub/publication.ts'
 import type { Moved } from '../../../broker/pubsub/subscriber.ts'
 import { OutputGauge } from '../../../broker/sessions/output-limits.ts'
-import type { Client } from '../../../broker/sessions/session-client.ts'
+import type { SessionClient } from '../../../broker/sessions/session-client.ts'
 import {
   type SubscribeEvent,
   type SubscribeRequest,
@@ -18,26 +18,26 @@ import {
 } from '../../../gen/slotcast/v1/pubsub.ts'
 import type { SlotMoved } from '../../../gen/slotcast/v1/topology.ts'
 import { internalError, type Reply } from '../../../machine/replies/reply.ts'
-import type { Call } from '../call.ts'
+import type { ServerCall } from '../call.ts'
 import type { ClientStream, StreamTools } from '../client-stream.ts'
 import { failureOf } from '../failure.ts'
 import { heartbeatOf } from '../heartbeat.ts'
 import * as read from '../mapping/reading.ts'
 import { slotMoved } from '../topology.ts'
-import { Outlet } from './outlet.ts'
 import { encodePublication } from './publications.ts'
 import { type SubscribeCommand, subscribeCommandsOf, writeSubscribeCommand } from './request.ts'
+import { SubscriberQueue } from './subscriber-queue.ts'
 
 /** Largest queue if CONFIG sets no limit. */
 const WAITING_BYTES_MAX = 256 * 1024 * 1024
 /** How long sending a frame may take: as long as a write in RESP. */
 const WRITE_STALL_MS = 60_000
 
-export class SubscribeCall implements Client, ClientStream {
-  readonly #channel: Call<SubscribeRequest, Buffer>
+export class SubscribeCall implements SessionClient, ClientStream {
+  readonly #channel: ServerCall<SubscribeRequest, Buffer>
   readonly #tools: StreamTools
   readonly #session: unknown
-  readonly #outlet: Outlet
+  readonly #queue: SubscriberQueue
   readonly #gauge = new OutputGauge()
   #heartbeat: NodeJS.Timeout | null = null
   #opened = false
@@ -63,10 +63,14 @@ export class SubscribeCall implements Client, ClientStream {
   #unread = 0
   #ended = false
 
-  constructor(channel: Call<SubscribeRequest, Buffer>, tools: StreamTools, localAddress: string) {
+  constructor(
+    channel: ServerCall<SubscribeRequest, Buffer>,
+    tools: StreamTools,
+    localAddress: string,
+  ) {
     this.#channel = channel
     this.#tools = tools
-    this.#outlet = new Outlet(channel, () => this.flush())
+    this.#queue = new SubscriberQueue(channel, () => this.flush())
     const { address, account, certificateUser } = channel
     const client = { address, localAddress, account, certificateUser }
     this.#session = tools.broker.connect(this, { door: 'grpc', ordered: false, ...client })
@@ -156,7 +160,7 @@ export class SubscribeCall implements Client, ClientStream {
     if (command === undefined || this.#leaving || this.#ended) return
     const { kind, begins, name } = command
     if (reply.kind === 'error') {
-      this.#tell({
+      this.#sendEvent({
         $case: 'refused',
         value: { kind, name, reason: failureOf(this.#tools.broker, reply) },
       })
@@ -167,7 +171,7 @@ export class SubscribeCall implements Client, ClientStream {
     if (kind === SubscriptionKind.SUBSCRIPTION_KIND_SHARDED)
       this.#shardedNames = Number(subscriptions)
     else this.#names = Number(subscriptions)
-    this.#tell({ $case: begins ? 'started' : 'ended', value: { kind, name, subscriptions } })
+    this.#sendEvent({ $case: begins ? 'started' : 'ended', value: { kind, name, subscriptions } })
   }
 
   broken(): void {
@@ -188,7 +192,7 @@ export class SubscribeCall implements Client, ClientStream {
     if (this.#leaving || this.#ended) return
     if (publication.grpc.length === 0)
       publication.grpc = encodePublication(publication, this.#nameOf(publication.origin))
-    this.#outlet.push(publication.grpc)
+    this.#queue.push(publication.grpc)
     // All subscribers share the encoded bytes.
     this.#countUnread(Math.ceil(publication.grpc.length / publication.receivers))
     this.#gather()
@@ -199,7 +203,7 @@ export class SubscribeCall implements Client, ClientStream {
     if (this.#leaving || this.#ended) return
     this.#shardedNames = left
     const name = Buffer.from(channel, 'latin1')
-    this.#tell({ $case: 'moved', value: { channel: name, moved: this.#placeOf(slot) } })
+    this.#sendEvent({ $case: 'moved', value: { channel: name, moved: this.#placeOf(slot) } })
   }
 
   cut(reason: string): void {
@@ -208,14 +212,14 @@ export class SubscribeCall implements Client, ClientStream {
 
   /** Reports how much the client has not read. */
   #countUnread(more: number): void {
-    const bytes = Math.min(this.#unread + more, this.#outlet.bytes)
+    const bytes = Math.min(this.#unread + more, this.#queue.bytes)
     if (bytes === this.#unread) return
     this.#unread = bytes
-    this.#tools.broker.leaves(this.#session, bytes)
+    this.#tools.broker.setUnreadBytes(this.#session, bytes)
   }
 
   buffers(): { readonly input: number; readonly output: number } {
-    return { input: 0, output: this.#outlet.bytes }
+    return { input: 0, output: this.#queue.bytes }
   }
 
   #nameOf(node: NodeId): string {
@@ -240,14 +244,14 @@ export class SubscribeCall implements Client, ClientStream {
 
   // Frames to the client.
 
-  #tell(event: SubscribeEvent['event']): void {
+  #sendEvent(event: SubscribeEvent['event']): void {
     this.#push({ events: [{ event }], opened: undefined, goAway: undefined })
     this.#checkLimit()
   }
 
   #push(frame: SubscribeResponse): void {
     const bytes = SubscribeResponse.encode(frame).finish()
-    this.#outlet.push(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
+    this.#queue.push(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
     this.#gather()
   }
 
@@ -261,7 +265,7 @@ export class SubscribeCall implements Client, ClientStream {
   flush(): void {
     this.#isGathered = false
     if (this.#ended) return
-    if (this.#outlet.flush()) this.#sent = true
+    if (this.#queue.flush()) this.#sent = true
     this.#countUnread(0)
     this.#endIfDone()
   }
@@ -269,19 +273,19 @@ export class SubscribeCall implements Client, ClientStream {
   #beat(): void {
     if (!this.#checkLimit()) return
     const now = this.#tools.now()
-    if (!this.#outlet.isWriting) this.#stalledSince = 0
+    if (!this.#queue.isWriting) this.#stalledSince = 0
     else if (this.#sent || this.#stalledSince === 0) this.#stalledSince = now
     else if (now - this.#stalledSince > WRITE_STALL_MS) {
       this.#cut('a frame was under way for too long')
       return
     }
-    if (!this.#sent) this.#outlet.beat()
+    if (!this.#sent) this.#queue.sendHeartbeat()
     this.#sent = false
   }
 
   /** Whether the queue is within its limits. If not, the client is cut off. */
   #checkLimit(): boolean {
-    const { bytes } = this.#outlet
+    const { bytes } = this.#queue
     const reason =
       bytes > WAITING_BYTES_MAX
         ? `more than any client may have (${WAITING_BYTES_MAX})`
@@ -305,7 +309,7 @@ export class SubscribeCall implements Client, ClientStream {
     const isOwed = this.#replies.size > 0 || this.#commands.length > 0
     const isDeaf = this.#names + this.#shardedNames === 0
     if (this.#halfClosed && isDeaf && !isOwed) this.#leaving = true
-    if (!this.#leaving || !this.#outlet.isEmpty) return
+    if (!this.#leaving || !this.#queue.isEmpty) return
     this.#leave()
     this.#channel.end()
   }
@@ -314,7 +318,7 @@ export class SubscribeCall implements Client, ClientStream {
     if (this.#ended) return
     this.#ended = true
     if (this.#heartbeat !== null) clearInterval(this.#heartbeat)
-    this.#outlet.clear()
+    this.#queue.clear()
     this.#tools.broker.disconnect(this.#session)
   }
 }

@@ -7,17 +7,17 @@ import { openApi } from '../../../api/openapi.ts'
 import { OPERATIONS, type Operation } from '../../../api/operations.ts'
 import type { Account } from '../../../broker/acl/account.ts'
 import type { BrokerPort } from '../../broker-port.ts'
-import { refuse } from '../refusal.ts'
+import { type AuthenticatedRequest, callerOf } from '../authenticated-request.ts'
+import { refuse } from '../http-error.ts'
 import type { Match } from '../router.ts'
 import type { EventStreamCount } from '../server-events.ts'
-import { callerOf, type Visit } from '../visit.ts'
 import { channelHandlers } from './channels.ts'
 import { clientHandlers } from './clients.ts'
 import { clusterHandlers } from './cluster.ts'
 import { ClusterEvents } from './cluster-events.ts'
 import { Commands } from './commands.ts'
 import { entryHandlers } from './entries.ts'
-import { HttpFault, refusalFor } from './faults.ts'
+import { HttpFault, httpErrorFor } from './faults.ts'
 import { groupHandlers } from './groups.ts'
 import type { HandledId, Handlers } from './handler.ts'
 import { bodyOf, paramsOf, queryOf } from './input.ts'
@@ -63,14 +63,14 @@ export class Api {
   }
 
   /** Rejects only for a bug. */
-  async serve(visit: Visit, match: Match): Promise<void> {
+  async serve(visit: AuthenticatedRequest, match: Match): Promise<void> {
     const { request, response, account } = visit
     try {
       if (this.#count(account, 1) > REQUESTS_MAX)
         throw new HttpFault(503, `this user has over ${REQUESTS_MAX} requests in progress`)
       await this.#answer(visit, match)
     } catch (error) {
-      const { status, headers, error: text } = refusalFor(error, request)
+      const { status, headers, error: text } = httpErrorFor(error, request)
       request.resume()
       refuse(response, status, text, headers)
     } finally {
@@ -83,7 +83,7 @@ export class Api {
     this.#events.end()
   }
 
-  async #answer(visit: Visit, match: Match): Promise<void> {
+  async #answer(visit: AuthenticatedRequest, match: Match): Promise<void> {
     const { request, response } = visit
     const operation: Operation = OPERATIONS[match.id]
     const commands = new Commands(this.#broker, callerOf(visit))

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Channel } from '../../../api/schemas/nodes.ts'
 import { type Arg, bufferOf, listOf, numberOf } from '../../../api/value.ts'
 import { itemsOf } from '../entry-json.ts'
-import type { Commands, Node } from './commands.ts'
+import type { Commands, NamedNode } from './commands.ts'
 import type { Handlers } from './handler.ts'
 import { argOf, bytesOf, plainOf } from './replies.ts'
 
@@ -26,7 +26,7 @@ type Share = { readonly found: readonly Found[]; readonly end: string | null }
 
 async function shareOf(
   commands: Commands,
-  node: Node,
+  node: NamedNode,
   kind: (typeof KINDS)[number],
   pattern: readonly Arg[],
   count: number,

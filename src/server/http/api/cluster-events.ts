@@ -6,10 +6,10 @@
 import type { ServerResponse } from 'node:http'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Account } from '../../../broker/acl/account.ts'
-import type { Caller } from '../../../broker/forwarding/port.ts'
+import type { ForwardCaller } from '../../../broker/forwarding/port.ts'
 import type { BrokerPort } from '../../broker-port.ts'
+import { type AuthenticatedRequest, callerOf } from '../authenticated-request.ts'
 import { beginEvents, type EventStreamCount, namedEvent } from '../server-events.ts'
-import { callerOf, type Visit } from '../visit.ts'
 import { Commands } from './commands.ts'
 import { CommandFault } from './faults.ts'
 import { overviewOf } from './overview.ts'
@@ -23,13 +23,13 @@ type EventName = 'topology' | 'overview'
 
 /** One response. */
 class Viewer {
-  readonly caller: Caller
+  readonly caller: ForwardCaller
   readonly #response: ServerResponse
   readonly #beat: NodeJS.Timeout
   /** The newest event of each name that is not written yet. */
   readonly #due = new Map<EventName, string>()
 
-  constructor(visit: Visit) {
+  constructor(visit: AuthenticatedRequest) {
     // Its commands run for all viewers of the user, so they belong to no trace of one.
     this.caller = { ...callerOf(visit), traceparent: '' }
     this.#response = visit.response
@@ -58,7 +58,7 @@ class Viewer {
 }
 
 /** The viewers of one login, and the overview that they share. */
-class Audience {
+class ViewerGroup {
   readonly viewers = new Set<Viewer>()
   readonly #broker: BrokerPort
   /** The newest overview, as an event. */
@@ -117,7 +117,7 @@ export class ClusterEvents {
   readonly #broker: BrokerPort
   readonly #topology: () => unknown
   readonly #count: EventStreamCount
-  readonly #audiences = new Map<Account, Audience>()
+  readonly #viewerGroups = new Map<Account, ViewerGroup>()
   /** Each ends a listener at the broker. */
   #watches: (() => void)[] = []
   #gathering: NodeJS.Timeout | null = null
@@ -128,10 +128,10 @@ export class ClusterEvents {
     this.#count = count
   }
 
-  add(visit: Visit): void {
+  add(visit: AuthenticatedRequest): void {
     const { response, account } = visit
     if (response.closed || !this.#count.admit(response)) return
-    if (this.#audiences.size === 0)
+    if (this.#viewerGroups.size === 0)
       this.#watches = [
         this.#broker.watchTopology(() => this.#topologyChanged()),
         this.#broker.watchUsers(() => this.#usersChanged()),
@@ -140,7 +140,7 @@ export class ClusterEvents {
     response.once('close', () => this.#remove(viewer, null))
     if (this.#may(viewer, 'getTopology'))
       viewer.send('topology', namedEvent('topology', this.#topology()))
-    getOrMake(this.#audiences, account, () => new Audience(this.#broker)).add(viewer)
+    getOrMake(this.#viewerGroups, account, () => new ViewerGroup(this.#broker)).add(viewer)
   }
 
   /** Ends all responses. */
@@ -149,7 +149,7 @@ export class ClusterEvents {
   }
 
   #viewers(): Viewer[] {
-    return [...this.#audiences.values()].flatMap(({ viewers }) => [...viewers])
+    return [...this.#viewerGroups.values()].flatMap(({ viewers }) => [...viewers])
   }
 
   #may({ caller }: Viewer, id: 'getTopology' | 'watchCluster'): boolean {
@@ -158,13 +158,13 @@ export class ClusterEvents {
 
   #remove(viewer: Viewer, error: string | null): void {
     const { account } = viewer.caller
-    const audience = this.#audiences.get(account)
+    const audience = this.#viewerGroups.get(account)
     if (audience?.viewers.delete(viewer) !== true) return
     viewer.end(error)
     if (audience.viewers.size > 0) return
     audience.stop()
-    this.#audiences.delete(account)
-    if (this.#audiences.size === 0) for (const end of this.#watches.splice(0)) end()
+    this.#viewerGroups.delete(account)
+    if (this.#viewerGroups.size === 0) for (const end of this.#watches.splice(0)) end()
   }
 
   #topologyChanged(): void {
@@ -177,7 +177,7 @@ export class ClusterEvents {
   }
 
   #usersChanged(): void {
-    for (const audience of this.#audiences.values()) audience.forget()
+    for (const audience of this.#viewerGroups.values()) audience.forget()
     for (const viewer of this.#viewers()) {
       if (viewer.caller.account.isGone) this.#remove(viewer, 'NOAUTH The login is no longer valid')
       else if (!this.#may(viewer, 'watchCluster'))

@@ -3,7 +3,7 @@
 import type { Arg, Value } from '../../../api/value.ts'
 import { Argv } from '../../../base/argv.ts'
 import type { Ms, NodeId } from '../../../base/types.ts'
-import type { Caller, Target } from '../../../broker/forwarding/port.ts'
+import type { ForwardCaller, ForwardTarget } from '../../../broker/forwarding/port.ts'
 import { unanswered } from '../../../broker/forwarding/refusals.ts'
 import { commandTooLarge } from '../../../machine/replies/refusals.ts'
 import type { Reply } from '../../../machine/replies/reply.ts'
@@ -13,21 +13,21 @@ import { CommandFault, HttpFault, isUnavailable } from './faults.ts'
 import { plainOf } from './replies.ts'
 
 /** How long a command may take, and what is known of it afterwards. */
-type Patience = { readonly ms: Ms; readonly onlyReads: boolean }
+type CommandTimeout = { readonly ms: Ms; readonly onlyReads: boolean }
 
 /** An election usually fits into it. */
-const READ: Patience = { ms: 2_000, onlyReads: true }
+const READ: CommandTimeout = { ms: 2_000, onlyReads: true }
 /** The part of one node in a response about all nodes. */
-const PART: Patience = { ms: 1_500, onlyReads: true }
+const PART: CommandTimeout = { ms: 1_500, onlyReads: true }
 /** These commands ask other nodes themselves, and have their own time for that. */
-const REPORT: Patience = { ms: 10_000, onlyReads: true }
+const REPORT: CommandTimeout = { ms: 10_000, onlyReads: true }
 /** Longer than the search for a leader, so that a change that has found none is known to have had no effect. */
-const CHANGE: Patience = { ms: 10_000, onlyReads: false }
+const CHANGE: CommandTimeout = { ms: 10_000, onlyReads: false }
 
-export type Node = { readonly id: NodeId; readonly name: string }
+export type NamedNode = { readonly id: NodeId; readonly name: string }
 
 /** The answers of several nodes. `missing` names those that gave none. */
-export type Parts<T> = {
+export type NodeAnswers<T> = {
   readonly parts: readonly { readonly node: string; readonly value: T }[]
   readonly missing: string[]
 }
@@ -35,12 +35,12 @@ export type Parts<T> = {
 /** The methods that run a command reject with CommandFault. Without `node`, the leader of its key runs it. */
 export class Commands {
   readonly broker: BrokerPort
-  readonly caller: Caller
+  readonly caller: ForwardCaller
   /** Each ends a command that has no reply yet. */
   readonly #open = new Set<() => void>()
   #isCancelled = false
 
-  constructor(broker: BrokerPort, caller: Caller) {
+  constructor(broker: BrokerPort, caller: ForwardCaller) {
     this.broker = broker
     this.caller = caller
   }
@@ -50,12 +50,12 @@ export class Commands {
     return this.broker.access.allows(this.caller.account, args)
   }
 
-  async read(args: readonly Arg[], node?: Node): Promise<Value> {
+  async read(args: readonly Arg[], node?: NamedNode): Promise<Value> {
     return plainOf(await this.readReply(args, node))
   }
 
   /** For replies that are too large to convert as a whole. */
-  readReply(args: readonly Arg[], node?: Node): Promise<Reply> {
+  readReply(args: readonly Arg[], node?: NamedNode): Promise<Reply> {
     return this.#run(args, node, node === undefined ? READ : PART)
   }
 
@@ -64,24 +64,27 @@ export class Commands {
     return plainOf(await this.#run(['SLOTCAST', ...args], undefined, REPORT))
   }
 
-  async change(args: readonly Arg[], node?: Node): Promise<Value> {
+  async change(args: readonly Arg[], node?: NamedNode): Promise<Value> {
     return plainOf(await this.#run(args, node, CHANGE))
   }
 
   /** The nodes of the cluster. */
-  get nodes(): Node[] {
+  get nodes(): NamedNode[] {
     return [...this.broker.map().nodes.values()]
   }
 
   /** @throws HttpFault */
-  nodeNamed(name: string): Node {
+  nodeNamed(name: string): NamedNode {
     const node = this.nodes.find(each => each.name === name)
     if (node === undefined) throw new HttpFault(404, `there is no node ${name}`)
     return node
   }
 
   /** Asks all `nodes` at once. */
-  async onEach<T>(ask: (node: Node) => Promise<T>, nodes = this.nodes): Promise<Parts<T>> {
+  async onEach<T>(
+    ask: (node: NamedNode) => Promise<T>,
+    nodes = this.nodes,
+  ): Promise<NodeAnswers<T>> {
     const missing: string[] = []
     const answers = nodes.map(node =>
       ask(node).then(
@@ -102,10 +105,10 @@ export class Commands {
     for (const end of [...this.#open]) end()
   }
 
-  #run(args: readonly Arg[], node: Node | undefined, patience: Patience): Promise<Reply> {
-    const target: Target = node === undefined ? 'leader' : { node: node.id }
+  #run(args: readonly Arg[], node: NamedNode | undefined, timeout: CommandTimeout): Promise<Reply> {
+    const target: ForwardTarget = node === undefined ? 'leader' : { node: node.id }
     const silence = (): Reply =>
-      unanswered(`${node?.name ?? 'the leader'} has not answered in time`, patience.onlyReads)
+      unanswered(`${node?.name ?? 'the leader'} has not answered in time`, timeout.onlyReads)
     return new Promise((resolve, reject) => {
       const settle = (reply: Reply): void =>
         reply.kind === 'error' ? reject(new CommandFault(reply)) : resolve(reply)
@@ -123,7 +126,7 @@ export class Commands {
         cancel()
         finish(silence())
       }
-      const timer = setTimeout(end, patience.ms).unref()
+      const timer = setTimeout(end, timeout.ms).unref()
       this.#open.add(end)
     })
   }

@@ -13,7 +13,7 @@ import {
 } from '../../../api/value.ts'
 import { assert } from '../../../base/assert.ts'
 import { limits } from '../../../base/limits.ts'
-import { type Fields, type Notes, readNotes } from '../../../machine/stream/delivery/notes.ts'
+import { type EntryFields, type Notes, readNotes } from '../../../machine/stream/delivery/notes.ts'
 import { HALF_MAX } from '../../../machine/stream/stream-id.ts'
 import { itemsOf } from '../entry-json.ts'
 import { FETCHED_BYTES_MAX, inBatches, VALUE_BYTES_SHOWN } from './batches.ts'
@@ -39,7 +39,7 @@ const ENDS = { asc: `${HALF_MAX}-${HALF_MAX}`, desc: '0-0' }
 /** A line of the note `@history`. */
 const ATTEMPT = /^(.*?) (\d{12,}) (.*)$/
 
-type Row = { readonly id: string; readonly fields: Fields; readonly bytes: number }
+type Row = { readonly id: string; readonly fields: EntryFields; readonly bytes: number }
 
 /** @param args XRANGE or XREVRANGE */
 async function readRows(commands: Commands, args: readonly Arg[]): Promise<Row[]> {
@@ -68,14 +68,14 @@ function rowsFrom(
   })
 }
 
-function sizeOf({ bounds }: Fields): number {
+function sizeOf({ bounds }: EntryFields): number {
   let bytes = 0
   for (let i = 0; i < bounds.length; i += 2)
     bytes += (bounds[i + 1] as number) - (bounds[i] as number)
   return bytes
 }
 
-function entryOf(id: string, source: Fields, view: View): Entry {
+function entryOf(id: string, source: EntryFields, view: View): Entry {
   const { bounds } = source
   const count = bounds.length / 4
   const fields: Entry['fields'] = []
@@ -116,7 +116,7 @@ function wholeOf(value: Value | undefined): number {
   return Number.isFinite(number) ? number : 0
 }
 
-function letterOf(id: string, own: Fields, notes: Notes): DeadLetter {
+function letterOf(id: string, own: EntryFields, notes: Notes): DeadLetter {
   const bytes = (latin1 = ''): Buffer => Buffer.from(latin1.slice(0, VALUE_BYTES_SHOWN), 'latin1')
   const note = (name: string): Buffer => bytes(notes.get(name))
   const lines = (notes.get('@history') ?? '').slice(0, PREVIEW.bytes).split('\n')

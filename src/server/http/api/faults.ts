@@ -3,7 +3,7 @@
 import type { IncomingMessage } from 'node:http'
 import { RemedyRefused } from '../../../api/remedies.ts'
 import { type ErrorReply, internalError } from '../../../machine/replies/reply.ts'
-import { type Refusal, refusalOf } from '../refusal.ts'
+import { type HttpError, httpErrorOf } from '../http-error.ts'
 
 /** A command has answered an error. */
 export class CommandFault extends Error {
@@ -42,14 +42,14 @@ export function isUnavailable(error: unknown): boolean {
 }
 
 /** @throws `error` if it is a bug */
-export function refusalFor(error: unknown, request: IncomingMessage): Refusal {
+export function httpErrorFor(error: unknown, request: IncomingMessage): HttpError {
   if (error instanceof RemedyRefused) return { status: 409, headers: {}, error: error.message }
   if (error instanceof HttpFault) {
     const { status, message } = error
     return { status, headers: status === 503 ? { 'retry-after': '1' } : {}, error: message }
   }
   if (!(error instanceof CommandFault)) throw error
-  const refusal = refusalOf(error.reply, request)
+  const refusal = httpErrorOf(error.reply, request)
   if (error.message === internalError.text) return { ...refusal, status: 500 }
   return ABSENT.test(error.message) ? { ...refusal, status: 404 } : refusal
 }

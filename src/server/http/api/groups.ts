@@ -6,7 +6,7 @@ import type { Consumer, GroupSettings, PendingEntry } from '../../../api/schemas
 import { type Arg, fieldsOf, listOf, numberOf, textOf, type Value } from '../../../api/value.ts'
 import type { Commands } from './commands.ts'
 import { HttpFault, isTooLarge } from './faults.ts'
-import type { Call, Handlers } from './handler.ts'
+import type { ApiCall, Handlers } from './handler.ts'
 import { Groups } from './queues.ts'
 import { argOf, bytesOf, bytesOrNull, decode, numberOrNull, option } from './replies.ts'
 import { mayUnder } from './rights.ts'
@@ -73,7 +73,7 @@ async function settingsOf(commands: Commands, names: Names): Promise<GroupSettin
 }
 
 /** The options of XGROUP CFGSET. */
-function optionsOf(change: Call<'setGroupSettings'>['body']): Arg[] {
+function optionsOf(change: ApiCall<'setGroupSettings'>['body']): Arg[] {
   const { backoff, filter, rate, deadLetterKey, orderBy } = change
   return [
     change.reset === true ? ['RESET'] : [],

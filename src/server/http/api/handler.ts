@@ -13,7 +13,7 @@ type Checked<Id extends OperationId, Part extends string> =
   (typeof OPERATIONS)[Id] extends Record<Part, infer S> ? z.output<S> : undefined
 
 /** A request that fits its schemas, and whose user has the rights of rights.ts. */
-export type Call<Id extends OperationId> = {
+export type ApiCall<Id extends OperationId> = {
   readonly commands: Commands
   readonly params: Checked<Id, 'params'>
   readonly query: Checked<Id, 'query'>
@@ -21,4 +21,4 @@ export type Call<Id extends OperationId> = {
 }
 
 /** A handler rejects with one of the errors in faults.ts. */
-export type Handlers = { readonly [Id in HandledId]: (call: Call<Id>) => Promise<Result<Id>> }
+export type Handlers = { readonly [Id in HandledId]: (call: ApiCall<Id>) => Promise<Result<Id>> }

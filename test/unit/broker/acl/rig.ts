@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { Argv } from '../../../../src/base/argv.ts'
-import { dryRunText, refusal } from '../../../../src/broker/acl/refusal.ts'
+import { aclDenial, dryRunText } from '../../../../src/broker/acl/denial.ts'
 import { changed, type RuleContext } from '../../../../src/broker/acl/rules.ts'
 import { newUser, type User } from '../../../../src/broker/acl/user.ts'
 import { NODE_COMMANDS } from '../../../../src/broker/commands/table.ts'
@@ -38,6 +38,6 @@ export function dryRunOf(user: User, words: readonly string[]): string {
   const argv = Argv.from(words)
   const command = index.find(argv)
   assert.ok(!isError(command), words.slice(0, 9).join(' '))
-  const refused = refusal(user, command.acl, argv)
+  const refused = aclDenial(user, command.acl, argv)
   return refused === null ? 'OK' : dryRunText(user, refused)
 }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 import { limits } from '../../../../src/base/limits.ts'
-import { effort } from '../../../../src/broker/acl/effort.ts'
+import { aclBudget } from '../../../../src/broker/acl/acl-budget.ts'
 import type { Reply } from '../../../../src/machine/replies/reply.ts'
 import { Rig, type RigClient } from '../rig.ts'
 
@@ -399,7 +399,7 @@ test('a command that waits for EXEC is judged by its own work, not by that of an
   say(admin, 'ACL SETUSER ann &more')
   shard.manual = true
   ann.send('EXEC')
-  effort.spend(Number.MAX_SAFE_INTEGER)
+  aclBudget.spend(Number.MAX_SAFE_INTEGER)
   shard.run()
   const reply = ann.answers.at(-1)?.reply
   const kinds = reply !== undefined && 'items' in reply ? (reply.items as Reply[]) : []

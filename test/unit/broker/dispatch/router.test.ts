@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { slotOf } from '../../../../src/base/slot.ts'
-import { type Route, Router } from '../../../../src/broker/dispatch/router.ts'
-import { CROSS_SLOT, type DoorName } from '../../../../src/topology/route.ts'
+import { Router, type ShardRoute } from '../../../../src/broker/dispatch/router.ts'
+import { type ClientProtocol, CROSS_SLOT } from '../../../../src/topology/route.ts'
 import { SlotMap } from '../../../../src/topology/slot-map.ts'
 import { nodeFacts, Rig, threeShards } from '../rig.ts'
 
@@ -13,7 +13,7 @@ const LED = 'b'
 const FOLLOWED = 'c'
 const MOVED = `MOVED ${slotOf(Buffer.from(FOLLOWED))} 127.0.0.1:7002`
 
-function shown(route: Route): string {
+function shown(route: ShardRoute): string {
   if (route.kind === 'refused') return route.reply.text
   return 'shard' in route ? `${route.kind} ${route.shard.replica.shard}` : route.kind
 }
@@ -57,7 +57,7 @@ test('single commands, queued ones, EXEC and sharded channels get the same redir
 
 test('a redirect names the leader of the shard, with the address of the same door', () => {
   const { ports } = new Rig()
-  const redirect = (map: SlotMap, leader: number, slot: number, door: DoorName) =>
+  const redirect = (map: SlotMap, leader: number, slot: number, door: ClientProtocol) =>
     new Router({ ...ports, directory: { map: () => map, leaderOf: () => leader } }).redirect(
       slot,
       door,

@@ -1,16 +1,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Batch, decodeBatch, encodeBatch } from '../../../../src/broker/forwarding/batch.ts'
-import { Flow, WINDOW_BYTES } from '../../../../src/broker/forwarding/flow.ts'
+import {
+  decodeBatch,
+  encodeBatch,
+  type ForwardBatch,
+} from '../../../../src/broker/forwarding/batch.ts'
+import { PeerFlow, WINDOW_BYTES } from '../../../../src/broker/forwarding/flow.ts'
 import { Forwarding } from '../../../../src/gen/slotcast/peer/v1/peer.ts'
 
-function flow(run: number, bodyBytes = 0): Flow {
-  const made = new Flow(run, () => {})
+function flow(run: number, bodyBytes = 0): PeerFlow {
+  const made = new PeerFlow(run, () => {})
   if (bodyBytes > 0) made.send({ kind: 'reply', id: 7, body: Buffer.alloc(bodyBytes), offset: 0 })
   return made
 }
 
-function taken(from: Flow): Batch {
+function taken(from: PeerFlow): ForwardBatch {
   const batch = from.take()
   assert.ok(batch !== null)
   return batch
@@ -33,9 +37,9 @@ test('a full window holds bodies until the peer acknowledges, and lets signals p
 test('a window that was lost opens after one whole interval', () => {
   const sender = flow(1, 3 * WINDOW_BYTES)
   taken(sender)
-  sender.look()
+  sender.reopenIfStalled()
   assert.equal(sender.take(), null)
-  sender.look()
+  sender.reopenIfStalled()
   taken(sender)
 })
 

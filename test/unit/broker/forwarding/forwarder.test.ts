@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { Argv } from '../../../../src/base/argv.ts'
 import { LEVELS } from '../../../../src/base/level.ts'
 import { COMMANDS_MAX } from '../../../../src/broker/forwarding/bounds.ts'
-import type { Target } from '../../../../src/broker/forwarding/port.ts'
+import type { ForwardTarget } from '../../../../src/broker/forwarding/port.ts'
 import { LogLines } from '../../../support/logger.ts'
 import { Rig } from '../rig.ts'
 
@@ -26,7 +26,7 @@ class Pair {
   }
 
   /** @returns the text or the kind of each reply, when it comes */
-  send(target: Target, args: readonly (string | Buffer)[], from = this.asking): string[] {
+  send(target: ForwardTarget, args: readonly (string | Buffer)[], from = this.asking): string[] {
     const heard: string[] = []
     const client = from.client()
     client.close('only its account is needed')
@@ -37,7 +37,7 @@ class Pair {
     return heard
   }
 
-  ask(target: Target, line: string): string {
+  ask(target: ForwardTarget, line: string): string {
     const heard = this.send(target, line.split(' '))
     this.clock.advance(1)
     return heard.join()

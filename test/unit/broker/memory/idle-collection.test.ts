@@ -22,7 +22,7 @@ test('garbage is collected once when commands stop after memory has grown', () =
     replica.commands += commands
     memory.buffers += grownMiB * MiB
     clock.advance(ms)
-    collection.look(new Map([[1, { replica }]]))
+    collection.collectIfIdle(new Map([[1, { replica }]]))
     return ends.length
   }
   assert.deepEqual([pass(300, 1, 1), pass(300, 0, 0), pass(300, 1, 20)], [0, 0, 0])

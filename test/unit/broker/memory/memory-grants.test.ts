@@ -69,7 +69,7 @@ test('a refusal is logged and has the garbage collected, but not each one', () =
   const { node, grants } = made(0)
   for (const refusals of [0, 1, 1]) {
     grants.tally.refusals = refusals
-    grants.look()
+    grants.handleRefusals()
     assert.deepEqual([node.collections, node.logger.lines.length], [refusals, refusals])
   }
 })

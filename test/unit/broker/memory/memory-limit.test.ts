@@ -60,7 +60,7 @@ function made(memoryBytesMax: number, heapBytesMax = 1_000) {
   const limit = new MemoryLimit(clock, heap.process, settings)
   const pass = (ms: number): void => {
     clock.advance(ms)
-    limit.look()
+    limit.checkIfDue()
   }
   return { clock, pass, heap, settings, limit }
 }

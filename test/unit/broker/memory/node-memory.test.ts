@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { markFull, NodeMemory } from '../../../../src/broker/memory/node-memory.ts'
-import { decodeFacts, encodeFacts } from '../../../../src/control/reconciler.ts'
+import { decodeNodeInfo, encodeNodeInfo } from '../../../../src/control/reconciler.ts'
 import { FakeClock } from '../../../support/clock.ts'
 import { idleProcess } from '../../../support/idle-process.ts'
 import { quiet } from '../../../support/logger.ts'
@@ -21,11 +21,11 @@ test('a full follower makes the shards that it follows full, and no others', () 
     {
       votersOf: shard => (shard === 1 ? [1, 2] : [1, 3]),
       isUp: peer => up.has(peer),
-      tell: facts => sent.push(Buffer.from(facts).toString()),
+      send: facts => sent.push(Buffer.from(facts).toString()),
     },
   )
   assert.deepEqual(sent, ['facts'])
-  assert.deepEqual(Buffer.from(memory.heard(2, markFull(FACTS))), FACTS)
+  assert.deepEqual(Buffer.from(memory.receive(2, markFull(FACTS))), FACTS)
   assert.deepEqual(
     [1, 2, null].map(shard => memory.isFull(shard)),
     [true, false, false],
@@ -34,12 +34,12 @@ test('a full follower makes the shards that it follows full, and no others', () 
   assert.equal(memory.isFull(1), false)
   up.add(2)
   assert.equal(memory.isFull(1), true)
-  assert.deepEqual(Buffer.from(memory.heard(2, FACTS)), FACTS)
+  assert.deepEqual(Buffer.from(memory.receive(2, FACTS)), FACTS)
   assert.equal(memory.isFull(1), false, 'the peer reports that it has room')
 })
 
 test('a version that does not know the mark ignores the marked facts', () => {
-  const facts = encodeFacts(nodeFacts(2))
-  assert.equal(decodeFacts(facts)?.id, 2)
-  assert.equal(decodeFacts(markFull(facts)), null)
+  const facts = encodeNodeInfo(nodeFacts(2))
+  assert.equal(decodeNodeInfo(facts)?.id, 2)
+  assert.equal(decodeNodeInfo(markFull(facts)), null)
 })

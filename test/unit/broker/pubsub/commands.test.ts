@@ -5,13 +5,13 @@ import { test } from 'node:test'
 import { limits } from '../../../../src/base/limits.ts'
 import { slotOf } from '../../../../src/base/slot.ts'
 import type { Publication } from '../../../../src/broker/pubsub/publication.ts'
-import type { Client } from '../../../../src/broker/sessions/session-client.ts'
+import type { SessionClient } from '../../../../src/broker/sessions/session-client.ts'
 import type { Reply } from '../../../../src/machine/replies/reply.ts'
 import { Rig, RigClient } from '../rig.ts'
 import { Ear } from './subscribers.ts'
 
 /** A client that messages can be pushed to; all it is sent, in order. */
-class PushClient extends RigClient implements Client {
+class PushClient extends RigClient implements SessionClient {
   readonly sent: string[] = []
   #held: string[] | null = null
 

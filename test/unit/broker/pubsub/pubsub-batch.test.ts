@@ -27,7 +27,7 @@ function read(bytes: Buffer): { readonly said: Said[]; readonly whole: boolean }
       said.push({ channel, payload, sequence })
     },
     subscriptionUpdate: subscriptionUpdate => said.push({ subscriptionUpdate }),
-    asked: () => said.push({ asked: true }),
+    subscriptionsRequested: () => said.push({ asked: true }),
   }
   return { whole: readPubSubBatch(bytes, new Publication(), reader), said }
 }
@@ -69,7 +69,7 @@ test('a batch returns what was written to it, in order', () => {
       for (const { channel, payload, sequence } of messages)
         put(pubSubBatch, channel, payload, sequence)
       assert.equal(pubSubBatch.publications, messages.length)
-      pubSubBatch.ask()
+      pubSubBatch.requestSubscriptions()
       pubSubBatch.subscriptionUpdate(wanted)
       const { said, whole } = read(pubSubBatch.take())
       assert.ok(whole)
@@ -83,7 +83,7 @@ test('a batch returns what was written to it, in order', () => {
 test('the generated code reads the same from the bytes', () => {
   const pubSubBatch = new PubSubBatch()
   put(pubSubBatch, 'news', 'x'.repeat(200), 300)
-  pubSubBatch.ask()
+  pubSubBatch.requestSubscriptions()
   pubSubBatch.subscriptionUpdate({
     anew: true,
     channels: [1, 2 ** 52 - 1],

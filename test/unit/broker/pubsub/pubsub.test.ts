@@ -192,7 +192,7 @@ test('two channels with the same hash are subscribed to independently', () => {
       (_to, bytes) => {
         readPubSubBatch(bytes, new Publication(), {
           publication: () => {},
-          asked: () => {},
+          subscriptionsRequested: () => {},
           subscriptionUpdate: ({ channels, leftChannels }) =>
             told.push(`${channels.length} came, ${leftChannels.length} left`),
         })

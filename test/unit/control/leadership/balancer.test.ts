@@ -45,9 +45,9 @@ function setUp(upFor: number | null, lag: number | null, isWelcome = true, pinne
   /** Lets the balancer look twice, `upFor` apart: it knows only how long it has seen a link up. */
   const pass = (): void => {
     clock.advance(EVERY_MS)
-    balancer.look()
+    balancer.reconcile()
     clock.advance(Math.max(EVERY_MS, upFor ?? 0))
-    balancer.look()
+    balancer.reconcile()
   }
   return { balancer, transfers, reasons, pass }
 }

@@ -47,10 +47,10 @@ function ill(own: Condition = 'slow', leaving: NodeId = 0) {
     stays: (_shard, peer) => peer !== leaving,
     isUp: peer => peers.get(peer)?.up === true,
     conditions: { own, ownRank: CONDITIONS.indexOf(own), rankOf },
-    patience: PATIENCE,
+    transferTimeoutMs: PATIENCE,
   })
   /** Looks every 20 ms, as turns do. */
-  const run = (ms: number, look = (): void => handover.look()): void => {
+  const run = (ms: number, look = (): void => handover.reconcile()): void => {
     for (const end = clock.time + ms; clock.time < end; clock.advance(20)) {
       const last = attempts.at(-1)
       if (last !== undefined && clock.time - last.at >= PATIENCE) transferee = 0
@@ -143,15 +143,15 @@ test('a node that leads a shard again starts with a short pause', () => {
 
 test('a stopping node chooses no second successor during a transfer', () => {
   const { attempts, handover, peers, run } = ill()
-  run(100, () => handover.all())
+  run(100, () => handover.handOverAll())
   ;(peers.get(3) as Peer).match = 10
-  run(500, () => handover.all())
+  run(500, () => handover.handOverAll())
   assert.deepEqual(
     attempts.map(({ to }) => to),
     [2],
   )
   ;(peers.get(2) as Peer).up = false
-  run(100, () => handover.all())
+  run(100, () => handover.handOverAll())
   assert.deepEqual(
     attempts.map(({ to }) => to),
     [2, 3],

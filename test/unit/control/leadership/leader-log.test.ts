@@ -26,7 +26,7 @@ function setUp(isFirst = true) {
   })
   const ask = (term: number, context: string | null): void => {
     const fields = { term, context: context === null ? null : Buffer.from(context) }
-    takeover.asked(makeMessage('timeout-now', 2, 1, fields))
+    takeover.onTimeoutNow(makeMessage('timeout-now', 2, 1, fields))
   }
   return { clock, heard, lines, log, ask, reasons: () => lines.map(line => line['reason']) }
 }

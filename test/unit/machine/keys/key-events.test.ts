@@ -16,7 +16,7 @@ async function told(classes: number): Promise<{
   let events: string[] = []
   target.machine.keyspace.shared.listener = {
     classes,
-    heard: (event, key) => events.push(`${event} ${key}`),
+    onEvent: (event, key) => events.push(`${event} ${key}`),
   }
   const does = async (text: string): Promise<readonly string[]> => {
     events = []
@@ -76,7 +76,7 @@ test('RESTORE reports `new` and `restore`, or `del` if the expiry is in the past
   let events: string[] = []
   runner.machine.keyspace.shared.listener = {
     classes: -1,
-    heard: (event, key) => events.push(`${event} ${key}`),
+    onEvent: (event, key) => events.push(`${event} ${key}`),
   }
   const does = (...words: readonly (string | Uint8Array)[]): readonly string[] => {
     events = []

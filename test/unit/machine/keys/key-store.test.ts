@@ -166,7 +166,7 @@ class World {
       if (this.below(100) >= percent) continue
       this.#begin()
       assert.equal(this.keyspace.delete(key), this.#model.delete(key))
-      if (this.below(20) === 0) this.goOn()
+      if (this.below(20) === 0) this.resume()
     }
     this.#names = this.#names.filter(key => this.#model.has(key) || this.below(10) === 0)
   }
@@ -189,7 +189,7 @@ class World {
   }
 
   /** What a node does between commands. */
-  goOn(): void {
+  resume(): void {
     for (const reading of this.#readings) reading.sofar += read(reading.cut, this.below(6))
     const hasRoom = this.below(50) > 0
     this.keyspace.shared.hasRoom = hasRoom
@@ -250,7 +250,7 @@ test('keys stay as they are while they are packed, opened and moved, and cuts se
       for (let step = world.below(5000); step > 0; step -= 1) {
         if (world.below(100) < creating) world.create()
         else world.use(among)
-        if (world.below(20) === 0) world.goOn()
+        if (world.below(20) === 0) world.resume()
       }
       world.remove([5, 30, 60, 90, 100][world.below(5)] ?? 0)
       if (world.below(20) === 0) world.clear()

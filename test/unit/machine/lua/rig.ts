@@ -1,7 +1,7 @@
 // Runs scripts on an engine alone, against a host that a test chooses.
 
 import { Argv } from '../../../../src/base/argv.ts'
-import { LuaEngine, type Outcome } from '../../../../src/machine/lua/engine.ts'
+import { LuaEngine, type ScriptOutcome } from '../../../../src/machine/lua/engine.ts'
 import { REPLY_BYTES_MAX } from '../../../../src/machine/lua/limits.ts'
 import type { ScriptHost } from '../../../../src/machine/lua/port.ts'
 import { OK } from '../../../../src/machine/replies/reply.ts'
@@ -23,7 +23,7 @@ export function scriptOf(source: string) {
 }
 
 /** @param source one character for each byte */
-export function run(source: string, options: Options = {}): Outcome {
+export function run(source: string, options: Options = {}): ScriptOutcome {
   const { keys = [], args = [] } = options
   const host = {
     call: () => OK,

@@ -109,7 +109,10 @@ test('imported keys are not counted, do not expire and have no events', () => {
   const [source, target] = shards()
   const { keyspace } = target.machine
   const events: string[] = []
-  keyspace.shared.listener = { classes: -1, heard: (event, key) => events.push(`${event} ${key}`) }
+  keyspace.shared.listener = {
+    classes: -1,
+    onEvent: (event, key) => events.push(`${event} ${key}`),
+  }
   setKeys(source, 5000, 'PX', 10)
   const move = new Move(source, target, A)
   source.run('SET', 'a', 1)

@@ -51,7 +51,7 @@ test('a slice has one script at most, also in a transaction', () => {
   const machine = withScripts()
   machine.begin(entryOf(...sets('a', 'b'), transaction(sets('c', 'd', 'e'))), 1, null)
   let slices = 1
-  while (!machine.goOn(1_000)) slices += 1
+  while (!machine.resume(1_000)) slices += 1
   assert.equal(slices, 5)
 })
 
@@ -60,7 +60,7 @@ test('a reader waits for the end of a transaction, but not for the other scripts
   machine.begin(entryOf(...sets('a'), transaction(sets('b', 'c')), ...sets('d')), 1, null)
   const size = () => plain(machine.query(machineTable.named('dbsize'), undefined, NOW))
   assert.deepEqual([size(), size()], [1, 1])
-  machine.goOn(1)
+  machine.resume(1)
   // Figures do not wait, because the scripts of a transaction may take long.
   assert.equal(machine.size, 2)
   assert.equal(size(), 3)

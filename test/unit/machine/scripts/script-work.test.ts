@@ -191,6 +191,6 @@ test('a slice ends after a write that may take as long as a script', () => {
     null,
   )
   let slices = 1
-  while (!machine.goOn(1_000)) slices += 1
+  while (!machine.resume(1_000)) slices += 1
   assert.equal(slices, 5)
 })

@@ -28,7 +28,7 @@ function shard(level = UNDO_LEVEL) {
   }
   const { scriptPorts } = withScripts(runner.machine)
   runner.machine.scriptPorts = { ...scriptPorts, longRuns: new LongRuns(), audience }
-  runner.machine.keyspace.shared.listener = { classes: -1, heard: event => heard.push(event) }
+  runner.machine.keyspace.shared.listener = { classes: -1, onEvent: event => heard.push(event) }
   return Object.assign(runner, { heard })
 }
 
@@ -172,12 +172,12 @@ test('a long script pauses, other shards run scripts meanwhile, and a query find
   const text = `redis.call('SET', 'a', 1) pcall(table.sort, {2, 1}, function(a, b) ${SPIN} return a < b end) return redis.call('INCR', 'a')`
   const outcomes = begin(slow, wordsOf(text), ['SET', 'b', 1])
   for (let slice = 1; slice <= 10; slice += 1) {
-    assert.equal(slow.machine.goOn(1_000), false)
+    assert.equal(slow.machine.resume(1_000), false)
     assert.equal(other.run(...wordsOf("return redis.call('INCR', 'a')")), slice)
   }
   assert.deepEqual([slow.machine.size, outcomes.length], [1, 0])
   assert.equal(slow.run('GET', 'a'), '2')
-  assert.equal(slow.machine.goOn(1_000), true)
+  assert.equal(slow.machine.resume(1_000), true)
   assert.deepEqual(outcomes.map(plain), [2, '+OK'])
 })
 
@@ -202,11 +202,11 @@ test('while paused scripts hold much memory together, only the oldest goes on', 
     SMALL,
   )
   begin(first, words)
-  for (let slice = 0; slice < 40; slice += 1) assert.equal(first.machine.goOn(1), false)
+  for (let slice = 0; slice < 40; slice += 1) assert.equal(first.machine.resume(1), false)
   begin(second, words)
-  for (let slice = 0; slice < 1_000; slice += 1) assert.equal(second.machine.goOn(1), false)
+  for (let slice = 0; slice < 1_000; slice += 1) assert.equal(second.machine.resume(1), false)
   first.machine.abandon()
-  assert.ok(Array.from({ length: 1_000 }, () => second.machine.goOn(1)).includes(true))
+  assert.ok(Array.from({ length: 1_000 }, () => second.machine.resume(1)).includes(true))
 })
 
 test('runs that fail for their arguments do not keep the same script of their entry from running', () => {
@@ -215,6 +215,6 @@ test('runs that fail for their arguments do not keep the same script of their en
     wordsOf("return redis.call('SETRANGE', 'v', ARGV[1] + 0, 'x')", TEST_LIMITS, offset),
   )
   const outcomes = begin(r, ...runs)
-  while (!r.machine.goOn(1_000));
+  while (!r.machine.resume(1_000));
   assert.equal(plain(outcomes[3]), 1)
 })

@@ -6,7 +6,7 @@ import { Argv } from '../../../../src/base/argv.ts'
 import type { ProducerMark } from '../../../../src/base/producer-mark.ts'
 import { Wait } from '../../../../src/base/wait.ts'
 import type { Reply } from '../../../../src/machine/replies/reply.ts'
-import { Batch } from '../../../../src/replica/batch.ts'
+import { ProposalBatch } from '../../../../src/replica/batch.ts'
 import { PutBacks } from '../../../../src/replica/blocking/put-backs.ts'
 import type { Requester } from '../../../../src/replica/ports.ts'
 import { Runner } from '../../machine/run.ts'
@@ -20,7 +20,7 @@ class Rig {
 
   /** One entry, of which nobody hears. */
   apply(commands: readonly Argv[], producer: ProducerMark | null = null): void {
-    const batch = new Batch<Reply>()
+    const batch = new ProposalBatch<Reply>()
     for (const argv of commands) batch.add(gone, 0, argv, producer)
     const sealed = batch.seal(0)
     const outcomes: (Reply | Wait)[] = []

@@ -24,7 +24,7 @@ function putBack(applied: readonly Pop[], coversScripts: boolean): Argv[] {
   const back: Argv[] = []
   const putBacks = { isOpen: false, add: (commands: readonly Argv[]) => back.push(...commands) }
   const pops = new UnansweredPops({ leadership, putBacks, windows: makeWindows(), reader }, false)
-  pops.hear({ index: 1, ended: 1, term: 1, coversScripts })
+  pops.onMark({ index: 1, ended: 1, term: 1, coversScripts })
   for (const [i, pop] of applied.entries()) {
     pops.begin(i + 2, 1)
     pops.popped(0, pop)
@@ -55,7 +55,7 @@ test('late-without-a-window: the window of a late pop holds the mark back behind
   const clients = [5, 7, 4].map(index => ({ index }))
   for (const client of clients) windows.open(client.index, client, popOf(Argv.of('RPUSH')))
   const oldest = clients.map(client => {
-    windows.hear(client, Argv.of('BRPOP'))
+    windows.onWrite(client, Argv.of('BRPOP'))
     return windows.oldest
   })
   assert.deepEqual(oldest, [4, 4, Number.POSITIVE_INFINITY])

@@ -15,7 +15,7 @@ function rig(damage: Damage, terms: readonly number[] = [1, 4, 4]) {
   const sound: string[] = []
   const replica = new RepairState(lone.raft, damage, VOTE_TICKS, () => sound.push('sound'))
   const hear = (from: number, lastTerm: number, lastIndex: number, term = 5, yours = 0): void =>
-    replica.hear(from, { shard: 1, term, lastTerm, lastIndex, yours })
+    replica.onLogState(from, { shard: 1, term, lastTerm, lastIndex, yours })
   const vote = (term: number, logTerm: number, index: number): Message =>
     message('vote', 2, { term, logTerm, index })
   return { lone, replica, sound, hear, vote }

@@ -20,7 +20,7 @@ function rig({ bytes = 10, ms = 0 } = {}) {
     shard: SHARD,
     applied: 1,
     installed: 0,
-    isAmid: false,
+    isApplying: false,
     bytesSinceSnapshot: 0,
     msSinceSnapshot: 0,
     raft: { status: () => ({ conf: CONF }) },
@@ -67,6 +67,6 @@ test('slow-replay: a short log that took long to apply gets a snapshot, unless s
 test('snapshot-amid-an-entry: a snapshot waits for the end of an entry that is applied in part', () => {
   const { taker, takesAt } = rig()
   taker.want(SHARD)
-  assert.equal(takesAt({ isAmid: true, bytesSinceSnapshot: LOG_BYTES }), false)
-  assert.equal(takesAt({ isAmid: false }), true)
+  assert.equal(takesAt({ isApplying: true, bytesSinceSnapshot: LOG_BYTES }), false)
+  assert.equal(takesAt({ isApplying: false }), true)
 })

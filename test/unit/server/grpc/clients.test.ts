@@ -10,7 +10,7 @@ import { connect as connectTls } from 'node:tls'
 import { Metrics } from '../../../../src/base/metrics.ts'
 import { HealthService } from '../../../../src/gen/grpc/health/v1/health.ts'
 import { Descriptors } from '../../../../src/server/descriptors.ts'
-import type { Call } from '../../../../src/server/grpc/call.ts'
+import type { ServerCall } from '../../../../src/server/grpc/call.ts'
 import { Clients } from '../../../../src/server/grpc/clients.ts'
 import { makeCertificates, openTls } from '../../../support/certificates.ts'
 import { quiet } from '../../../support/logger.ts'
@@ -30,7 +30,7 @@ test('a client without a certificate stays so, although another one comes from t
     metrics: new Metrics(),
   })
   clients.serve(HealthService, {
-    check: (call: Call<unknown, unknown>) => {
+    check: (call: ServerCall<unknown, unknown>) => {
       users.push(call.certificateUser)
       call.end()
     },

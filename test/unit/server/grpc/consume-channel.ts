@@ -2,7 +2,7 @@
 
 import { EventEmitter } from 'node:events'
 import type { ConsumeResponse } from '../../../../src/gen/slotcast/v1/consume.ts'
-import type { Refusal } from '../../../../src/grpc/grpc-message.ts'
+import type { GrpcFailure } from '../../../../src/grpc/grpc-message.ts'
 
 export class FakeChannel extends EventEmitter {
   readonly address = 'c:1'
@@ -10,14 +10,14 @@ export class FakeChannel extends EventEmitter {
   room = true
   paused = false
   ended = false
-  failure: Refusal | null = null
+  failure: GrpcFailure | null = null
 
   write(frame: ConsumeResponse): boolean {
     this.frames.push(frame)
     return this.room
   }
 
-  end(refusal?: Refusal): void {
+  end(refusal?: GrpcFailure): void {
     if (refusal === undefined) this.ended = true
     else this.failure = refusal
   }

@@ -21,13 +21,18 @@ import {
   type StreamServiceBrowseRequest,
   StreamServiceService as streams,
 } from '../../../../src/gen/slotcast/v1/stream_service.ts'
-import { GrpcDoor } from '../../../../src/server/grpc/server.ts'
+import { GrpcServer } from '../../../../src/server/grpc/server.ts'
 import { quiet } from '../../../support/logger.ts'
 import { Rig } from '../../broker/rig.ts'
 
 const rig = new Rig({ clusterEnabled: false, level: DELIVERY_LEVEL })
 const admin = rig.client()
-const door = new GrpcDoor(rig.broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })
+const door = new GrpcServer(rig.broker, {
+  host: '127.0.0.1',
+  port: 0,
+  nodeName: 'n1',
+  logger: quiet,
+})
 const port = await new Promise<number>((resolve, reject) => {
   door.listen((error, bound) => (error === null ? resolve(bound) : reject(error)))
 })

@@ -5,7 +5,7 @@ import type { Argv } from '../../../../src/base/argv.ts'
 import type { ProducerMark } from '../../../../src/broker/ports.ts'
 import { ByteBudget } from '../../../../src/broker/sessions/byte-budget.ts'
 import { OUTPUT_LIMITS, type OutputLimits } from '../../../../src/broker/sessions/output-limits.ts'
-import type { Client } from '../../../../src/broker/sessions/session-client.ts'
+import type { SessionClient } from '../../../../src/broker/sessions/session-client.ts'
 import type { SessionOptions } from '../../../../src/broker/sessions/session-options.ts'
 import { NULL_ARRAY, type Reply } from '../../../../src/machine/replies/reply.ts'
 import type { BrokerPort, MapView } from '../../../../src/server/broker-port.ts'
@@ -13,7 +13,7 @@ import { openAccess } from '../../../support/open-access.ts'
 import { strictFaults } from '../../../support/strict-faults.ts'
 
 export type FakeSession = {
-  readonly client: Client
+  readonly client: SessionClient
   readonly options: SessionOptions
   ended: boolean
   /** Bytes that its client has not read. */
@@ -71,11 +71,11 @@ export class FakeBroker implements BrokerPort<FakeSession> {
     ]),
   }
 
-  leaves(session: FakeSession, bytes: number): void {
+  setUnreadBytes(session: FakeSession, bytes: number): void {
     session.left = bytes
   }
 
-  connect(client: Client, options: SessionOptions): FakeSession {
+  connect(client: SessionClient, options: SessionOptions): FakeSession {
     const session = { client, options, ended: false, left: 0 }
     this.sessions.push(session)
     return session

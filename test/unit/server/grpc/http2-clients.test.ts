@@ -15,7 +15,7 @@ import { SessionRequest, SessionResponse } from '../../../../src/gen/slotcast/v1
 import { StringServiceGetRequest } from '../../../../src/gen/slotcast/v1/string_service.ts'
 import { MessageReader, PREFIX_BYTES, prefixed } from '../../../../src/grpc/grpc-message.ts'
 import { bulk, fail, OK } from '../../../../src/machine/replies/reply.ts'
-import { GrpcDoor } from '../../../../src/server/grpc/server.ts'
+import { GrpcServer } from '../../../../src/server/grpc/server.ts'
 import { GrpcPort } from '../../../../src/server/grpc-port.ts'
 import { quiet } from '../../../support/logger.ts'
 import { until } from '../../../support/until.ts'
@@ -26,7 +26,7 @@ const SESSION = '/slotcast.v1.CommandService/Session'
 const MESSAGE_BYTES_MAX = 100_000
 const STREAMS_MAX = 100
 
-type Rig = { readonly door: GrpcDoor; readonly broker: FakeBroker; readonly port: number }
+type Rig = { readonly door: GrpcServer; readonly broker: FakeBroker; readonly port: number }
 
 async function open(keepaliveMs = 20_000, keepaliveTimeoutMs = 10_000): Promise<Rig> {
   const broker = new FakeBroker()
@@ -35,7 +35,7 @@ async function open(keepaliveMs = 20_000, keepaliveTimeoutMs = 10_000): Promise<
     ...{ streamsMax: STREAMS_MAX, messageBytesMax: MESSAGE_BYTES_MAX },
   }
   const options = { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet, limits }
-  const door = new GrpcDoor(broker, options)
+  const door = new GrpcServer(broker, options)
   const port = await new Promise<number>(resolve => door.listen((_, bound) => resolve(bound)))
   return { door, broker, port }
 }

@@ -9,8 +9,8 @@ import { describe, type TestContext, test } from 'node:test'
 import { SessionRequest } from '../../../../src/gen/slotcast/v1/command_service.ts'
 import { prefixed } from '../../../../src/grpc/grpc-message.ts'
 import { bulk } from '../../../../src/machine/replies/reply.ts'
-import { GrpcDoor } from '../../../../src/server/grpc/server.ts'
-import { Pulse } from '../../../../src/server/pulse.ts'
+import { ClientLiveness } from '../../../../src/server/client-liveness.ts'
+import { GrpcServer } from '../../../../src/server/grpc/server.ts'
 import { makeCertificates, openTls } from '../../../support/certificates.ts'
 import { quiet } from '../../../support/logger.ts'
 import { until } from '../../../support/until.ts'
@@ -39,7 +39,7 @@ async function slowClient(t: TestContext, hasTls: boolean, replyBytes: number) {
   broker.script = () => bulk(Buffer.alloc(replyBytes))
   const { tls = null, files } = hasTls ? openTls(paths) : {}
   const options = { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet, limits: LIMITS, tls }
-  const door = new GrpcDoor(broker, options)
+  const door = new GrpcServer(broker, options)
   const port = await new Promise<number>(resolve => door.listen((_, bound) => resolve(bound)))
   const link = new SlowLink(port, BYTES_PER_MS)
   const session = connect(`${hasTls ? 'https' : 'http'}://127.0.0.1:${await link.listen()}`, {
@@ -110,11 +110,11 @@ test('a write that goes on is a sign of life, but not one that the system takes 
     for (const end of [socket, reader as Socket]) end.destroy()
     server.close()
   })
-  const pulse = new Pulse(socket, () => {}, 0)
+  const pulse = new ClientLiveness(socket, () => {}, 0)
   let now = performance.now()
   const isAlive = (): boolean => {
     now += 1
-    return pulse.look(now) === 0
+    return pulse.sampleSilence(now) === 0
   }
   assert.equal(isAlive(), false)
   socket.write('ping')

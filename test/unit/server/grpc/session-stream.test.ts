@@ -6,7 +6,7 @@ import {
   SessionRequest,
   SessionResponse,
 } from '../../../../src/gen/slotcast/v1/command_service.ts'
-import type { Refusal } from '../../../../src/grpc/grpc-message.ts'
+import type { GrpcFailure } from '../../../../src/grpc/grpc-message.ts'
 import { array, bulk, fail, integer, OK } from '../../../../src/machine/replies/reply.ts'
 import { ArgvBuilder } from '../../../../src/server/grpc/argv-builder.ts'
 import type { ClientStream } from '../../../../src/server/grpc/client-stream.ts'
@@ -20,7 +20,7 @@ class FakeCall extends EventEmitter {
   room = true
   paused = false
   ended = false
-  failure: Refusal | null = null
+  failure: GrpcFailure | null = null
   isCut = false
 
   write(bytes: Buffer, written: () => void): boolean {
@@ -29,12 +29,12 @@ class FakeCall extends EventEmitter {
     return this.room
   }
 
-  end(refusal?: Refusal): void {
+  end(refusal?: GrpcFailure): void {
     if (refusal === undefined) this.ended = true
     else this.failure = refusal
   }
 
-  cut(): void {
+  closeConnection(): void {
     this.isCut = true
   }
 

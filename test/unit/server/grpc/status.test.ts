@@ -6,13 +6,13 @@ import { clientErrorOf, ERROR_TABLE } from '../../../../src/base/errors.ts'
 import { ErrorInfo, RetryInfo } from '../../../../src/gen/google/rpc/error_details.ts'
 import { Status } from '../../../../src/gen/google/rpc/status.ts'
 import { SlotMoved } from '../../../../src/gen/slotcast/v1/topology.ts'
-import { type Refusal, statusHeaders } from '../../../../src/grpc/grpc-message.ts'
+import { type GrpcFailure, statusHeaders } from '../../../../src/grpc/grpc-message.ts'
 import { noSuchKey, type Redirect } from '../../../../src/machine/replies/reply.ts'
 import { invalid, statusOf } from '../../../../src/server/grpc/status.ts'
 import { slotMoved } from '../../../../src/server/grpc/topology.ts'
 import { FakeBroker } from './fake-broker.ts'
 
-function details({ trailers = {} }: Refusal): { status: Status; byType: Map<string, Buffer> } {
+function details({ trailers = {} }: GrpcFailure): { status: Status; byType: Map<string, Buffer> } {
   const status = Status.decode(Buffer.from(trailers['grpc-status-details-bin'] ?? '', 'base64'))
   const byType = new Map(
     status.details.map(detail => [detail.typeUrl.split('/')[1] ?? '', detail.value]),

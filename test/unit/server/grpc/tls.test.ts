@@ -8,7 +8,7 @@ import { after, test } from 'node:test'
 import { StringServiceGetRequest } from '../../../../src/gen/slotcast/v1/string_service.ts'
 import { prefixed } from '../../../../src/grpc/grpc-message.ts'
 import { bulk } from '../../../../src/machine/replies/reply.ts'
-import { GrpcDoor } from '../../../../src/server/grpc/server.ts'
+import { GrpcServer } from '../../../../src/server/grpc/server.ts'
 import type { ClientTlsOptions } from '../../../../src/tls/client-tls.ts'
 import { makeCertificates, openTls } from '../../../support/certificates.ts'
 import { quiet } from '../../../support/logger.ts'
@@ -27,7 +27,7 @@ async function open(
   const limits = { keepaliveMs, keepaliveTimeoutMs, streamsMax: 10, messageBytesMax: 1_000 }
   const { tls, files } = openTls(paths, rules)
   const options = { host: '0.0.0.0', port: 0, nodeName: 'n1', logger: quiet, limits, tls }
-  const door = new GrpcDoor(broker, options)
+  const door = new GrpcServer(broker, options)
   after(() => {
     door.kill()
     files.close()

@@ -9,7 +9,7 @@ import type { ForwarderPort } from '../../../../src/broker/forwarding/port.ts'
 import { record } from '../../../../src/broker/record.ts'
 import { array, fail, NULL_ARRAY, type Reply, ZERO } from '../../../../src/machine/replies/reply.ts'
 import { entryReply } from '../../../../src/machine/stream/stream.ts'
-import { HttpDoor } from '../../../../src/server/http/server.ts'
+import { HttpServer } from '../../../../src/server/http/server.ts'
 import { quiet } from '../../../support/logger.ts'
 import { until } from '../../../support/until.ts'
 import { Rig } from '../../broker/rig.ts'
@@ -34,7 +34,7 @@ const execute: ForwarderPort['execute'] = (_caller, _target, argv: Argv, done) =
 }
 rig.broker.forwarder.execute = execute
 
-const door = new HttpDoor({
+const door = new HttpServer({
   listen: { host: '127.0.0.1', port: 0 },
   metrics: rig.metrics,
   logger: quiet,

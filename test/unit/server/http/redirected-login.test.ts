@@ -4,14 +4,14 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { slotOf } from '../../../../src/base/slot.ts'
-import { HttpDoor } from '../../../../src/server/http/server.ts'
+import { HttpServer } from '../../../../src/server/http/server.ts'
 import { systemClock } from '../../../../src/system/ports.ts'
 import { quiet } from '../../../support/logger.ts'
 import { Rig } from '../../broker/rig.ts'
 
 const BOARD = 'https://board.example.org'
 const rig = new Rig({ clock: systemClock })
-const door = new HttpDoor({
+const door = new HttpServer({
   listen: { host: '127.0.0.1', port: 0 },
   metrics: rig.metrics,
   logger: quiet,

@@ -5,7 +5,7 @@ import { connect } from 'node:net'
 import { after, before, test } from 'node:test'
 import type { OperationalError } from '../../../../src/base/errors.ts'
 import { Metrics } from '../../../../src/base/metrics.ts'
-import { HttpDoor } from '../../../../src/server/http/server.ts'
+import { HttpServer } from '../../../../src/server/http/server.ts'
 import { quiet } from '../../../support/logger.ts'
 import { Rig } from '../../broker/rig.ts'
 
@@ -15,8 +15,8 @@ const metrics = new Metrics()
 metrics.counter('turns_total', 'Rounds.').add(5)
 const door = make(0)
 
-function make(port: number): HttpDoor {
-  return new HttpDoor({
+function make(port: number): HttpServer {
+  return new HttpServer({
     listen: { host: '127.0.0.1', port },
     metrics,
     logger: quiet,
@@ -30,7 +30,7 @@ function make(port: number): HttpDoor {
   })
 }
 
-function open(which: HttpDoor): Promise<OperationalError | null> {
+function open(which: HttpServer): Promise<OperationalError | null> {
   return new Promise(resolve => which.open(resolve))
 }
 

@@ -9,7 +9,7 @@ import { Argv } from '../../../../src/base/argv.ts'
 import { limits } from '../../../../src/base/limits.ts'
 import { slotOf } from '../../../../src/base/slot.ts'
 import type { Reply } from '../../../../src/machine/replies/reply.ts'
-import { HttpDoor } from '../../../../src/server/http/server.ts'
+import { HttpServer } from '../../../../src/server/http/server.ts'
 import { systemClock } from '../../../../src/system/ports.ts'
 import { quiet } from '../../../support/logger.ts'
 import { until } from '../../../support/until.ts'
@@ -17,7 +17,7 @@ import { Rig } from '../../broker/rig.ts'
 
 const WAIT_MS = 5_000
 const rig = new Rig({ clock: systemClock })
-const door = new HttpDoor({
+const door = new HttpServer({
   listen: { host: '127.0.0.1', port: 0 },
   metrics: rig.metrics,
   logger: quiet,

@@ -7,7 +7,7 @@ import { request } from 'node:https'
 import { after, test } from 'node:test'
 import { slotOf } from '../../../../src/base/slot.ts'
 import { Descriptors } from '../../../../src/server/descriptors.ts'
-import { HttpDoor } from '../../../../src/server/http/server.ts'
+import { HttpServer } from '../../../../src/server/http/server.ts'
 import { makeCertificates, openTls } from '../../../support/certificates.ts'
 import { quiet } from '../../../support/logger.ts'
 import { Rig } from '../../broker/rig.ts'
@@ -16,7 +16,7 @@ const paths = await makeCertificates()
 const room = new Descriptors(200)
 const { tls, files } = openTls(paths, { room })
 const { broker, metrics } = new Rig()
-const door = new HttpDoor({
+const door = new HttpServer({
   ...{ listen: { host: '127.0.0.1', port: 0 }, metrics, logger: quiet, tls, broker },
   ...{ ready: () => null, topology: () => ({}), secret: () => '' },
   origins: { allowed: [], hosts: [] },

@@ -8,19 +8,19 @@ import { Argv } from '../../../../src/base/argv.ts'
 import { Publication } from '../../../../src/broker/pubsub/publication.ts'
 import { SHARED_BYTES_MIN } from '../../../../src/server/resp/encoder.ts'
 import { encodePublication } from '../../../../src/server/resp/publications.ts'
-import { RESP_LIMITS, RespDoor } from '../../../../src/server/resp/server.ts'
+import { RESP_LIMITS, RespServer } from '../../../../src/server/resp/server.ts'
 import { systemClock } from '../../../../src/system/ports.ts'
 import { quiet } from '../../../support/logger.ts'
 import { until } from '../../../support/until.ts'
 import { Rig } from '../../broker/rig.ts'
 
-type Open = { readonly rig: Rig; readonly door: RespDoor }
+type Open = { readonly rig: Rig; readonly door: RespServer }
 
 async function withDoor(use: (open: Open) => Promise<void>): Promise<void> {
   const rig = new Rig({ clusterEnabled: false, clock: systemClock })
   const { metrics } = rig
   const options = { host: '127.0.0.1', port: 0, logger: quiet, metrics, limits: RESP_LIMITS }
-  const door = new RespDoor(rig.broker, options)
+  const door = new RespServer(rig.broker, options)
   await new Promise<void>(resolve => door.listen(() => resolve()))
   try {
     await use({ rig, door })

@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { Redis } from 'ioredis'
 import type { ConnectionLimits } from '../../../../src/server/resp/connection.ts'
-import { RESP_LIMITS, RespDoor } from '../../../../src/server/resp/server.ts'
+import { RESP_LIMITS, RespServer } from '../../../../src/server/resp/server.ts'
 import { systemClock } from '../../../../src/system/ports.ts'
 import { quiet } from '../../../support/logger.ts'
 import { until } from '../../../support/until.ts'
@@ -15,7 +15,7 @@ import { Rig, type RigSettings } from '../../broker/rig.ts'
 
 const REDIS_CLI = '/usr/bin/redis-cli'
 
-type Open = { readonly rig: Rig; readonly door: RespDoor }
+type Open = { readonly rig: Rig; readonly door: RespServer }
 
 /** Opens a door, runs `use`, closes it. */
 async function withDoor(
@@ -24,7 +24,7 @@ async function withDoor(
   limits: Partial<ConnectionLimits> = {},
 ): Promise<void> {
   const rig = new Rig({ ...settings, clock: systemClock })
-  const door = new RespDoor(rig.broker, {
+  const door = new RespServer(rig.broker, {
     host: '127.0.0.1',
     port: 0,
     logger: quiet,
@@ -142,7 +142,7 @@ test('a client that never reads is paused at its limit, and others are not affec
 
 test('a port in use is an error with a reason', async () => {
   await withDoor(async ({ rig, door }) => {
-    const second = new RespDoor(rig.broker, {
+    const second = new RespServer(rig.broker, {
       host: '127.0.0.1',
       port: door.port,
       logger: quiet,

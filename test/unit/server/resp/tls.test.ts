@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, test } from 'node:test'
 import { connect, type SecureVersion } from 'node:tls'
-import { RespDoor } from '../../../../src/server/resp/server.ts'
+import { RespServer } from '../../../../src/server/resp/server.ts'
 import { makeCertificates, openTls } from '../../../support/certificates.ts'
 import { quiet } from '../../../support/logger.ts'
 import { Rig } from '../../broker/rig.ts'
@@ -15,7 +15,7 @@ test('a connection over the limit gets an error', async () => {
   const { tls, files } = openTls(paths)
   const { broker, metrics } = new Rig()
   broker.settings.clientsMax = 0
-  const door = new RespDoor(broker, { host: '127.0.0.1', port: 0, logger: quiet, metrics, tls })
+  const door = new RespServer(broker, { host: '127.0.0.1', port: 0, logger: quiet, metrics, tls })
   after(() => {
     files.close()
     door.stop(() => {})

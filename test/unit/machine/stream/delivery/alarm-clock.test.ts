@@ -11,7 +11,7 @@ test('a backlog goes in small steps, which grow by what producers add meanwhile'
   /** Applies what one ring proposes. @returns how many entries it has removed */
   const ring = (): number => {
     const before = Number(runner.run('XLEN', 'q'))
-    for (const argv of runner.machine.alarms.ring(runner.now, 1))
+    for (const argv of runner.machine.alarms.fireDue(runner.now, 1))
       runner.run(...Array.from({ length: argv.count }, (_, i) => argv.bytes(i)))
     return before - Number(runner.run('XLEN', 'q'))
   }

@@ -229,6 +229,6 @@ test('XAUTOCLAIM visits a bounded number of entries, and the entry pauses after 
   const claim = commandOf('XAUTOCLAIM q g b 1000 0 COUNT 9999999')
   const outcomes: (Reply | Wait)[] = []
   node.machine.begin(payloadOf(node.now, [claim, claim]), 4, outcomes)
-  assert.equal(node.machine.goOn(10), false)
+  assert.equal(node.machine.resume(10), false)
   assert.deepEqual(outcomes.map(shown), [['100001-0', [], []]])
 })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Group } from '../../../../../src/machine/stream/groups/group.ts'
 import { Groups } from '../../../../../src/machine/stream/groups/groups.ts'
-import { Laggard } from '../../../../../src/machine/stream/groups/laggard.ts'
+import { SlowestGroupHeap } from '../../../../../src/machine/stream/groups/slowest-group-heap.ts'
 import { MIN_ID } from '../../../../../src/machine/stream/stream-id.ts'
 
 const make = (): Group => new Group(MIN_ID, null)
@@ -25,7 +25,7 @@ test('groups are in the byte order of their names, whatever the order of their c
 
 test('whether all groups have read an entry is known without asking each of them', () => {
   let asked = 0
-  const laggard = new Laggard()
+  const laggard = new SlowestGroupHeap()
   for (let i = 1; i <= 10_000; i += 1) {
     const lastId = { ms: i, seq: 0 }
     const group = {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { EventEmitter } from 'node:events'
 import { test } from 'node:test'
 import type { PublishBatchResponse } from '../../../../../src/gen/slotcast/v1/pubsub_service.ts'
-import type { Refusal } from '../../../../../src/grpc/grpc-message.ts'
+import type { GrpcFailure } from '../../../../../src/grpc/grpc-message.ts'
 import { fail, integer } from '../../../../../src/machine/replies/reply.ts'
 import { publishBatch } from '../../../../../src/server/grpc/pubsub/publish-batch.ts'
 import { FakeBroker } from '../fake-broker.ts'
@@ -26,7 +26,7 @@ function begin() {
     const answer = (message: PublishBatchResponse): void => {
       called.answer = message
     }
-    const end = ({ details }: Refusal): void => {
+    const end = ({ details }: GrpcFailure): void => {
       called.failure = details
     }
     handler(Object.assign(fake, { address, answer, end }) as never)

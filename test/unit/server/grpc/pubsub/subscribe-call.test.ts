@@ -14,7 +14,7 @@ import {
   SubscribeResponse,
   type SubscriptionChange,
 } from '../../../../../src/gen/slotcast/v1/pubsub.ts'
-import type { Refusal } from '../../../../../src/grpc/grpc-message.ts'
+import type { GrpcFailure } from '../../../../../src/grpc/grpc-message.ts'
 import { bulk, fail, integer, type Reply, text } from '../../../../../src/machine/replies/reply.ts'
 import { ArgvBuilder } from '../../../../../src/server/grpc/argv-builder.ts'
 import type { ClientStream, StreamTools } from '../../../../../src/server/grpc/client-stream.ts'
@@ -31,7 +31,7 @@ class FakeChannel extends EventEmitter {
   reads = true
   paused = false
   ended = false
-  failure: Refusal | null = null
+  failure: GrpcFailure | null = null
   #taken: (() => void)[] = []
 
   write(frame: Buffer, written: () => void): void {
@@ -45,7 +45,7 @@ class FakeChannel extends EventEmitter {
     for (const written of this.#taken.splice(0)) written()
   }
 
-  end(refusal?: Refusal): void {
+  end(refusal?: GrpcFailure): void {
     if (refusal === undefined) this.ended = true
     else this.failure = refusal
   }

@@ -1,0 +1,141 @@
+// The rules that say what is wrong with a group (docs/stuck-groups.md). wording.ts puts their results into words.
+
+import type { Ms } from '../../base/types.ts'
+import { opensAt, readyCountOf } from '../../machine/stream/delivery/allowance.ts'
+import type { Group } from '../../machine/stream/groups/group.ts'
+import type { StreamId } from '../../machine/stream/stream-id.ts'
+import { CAUSES, type Cause } from './reports.ts'
+import { type GroupSurvey, lastSeen, NEVER } from './survey.ts'
+
+/** Steps of the history in a row in which the lag must have risen. */
+export const GROWTH_STEPS = 3
+
+export type GroupProblem = {
+  readonly cause: Cause
+  /** The place of `cause` among all causes. */
+  readonly rank: number
+  /** Entries concerned. */
+  readonly count: number
+  readonly consumer?: string | null
+  readonly id?: StreamId | undefined
+  /** Since when the entries wait, Unix ms. */
+  readonly since?: Ms
+  /** The last sign of life of the consumer, or of any consumer; -Infinity: none is known. */
+  readonly seenAt?: Ms
+}
+
+const FIRST_WARNING = CAUSES.indexOf('growing-lag')
+
+export function isStuck({ rank }: Pick<GroupProblem, 'rank'>): boolean {
+  return rank < FIRST_WARNING
+}
+
+/** What the rules know of a group. Times are Unix ms. */
+export type GroupObservation = {
+  readonly group: Group
+  readonly survey: GroupSurvey
+  readonly lag: number
+  readonly dead: number
+  /** Since when the next new entry waits; Infinity: there is none. */
+  readonly unreadSince: Ms
+  /** Since when `survey.released` is known to be first in line. */
+  readonly releasedSince: Ms
+  /** Steps in a row in which the lag has risen. */
+  readonly rises: number
+}
+
+/** The rules for one group at one time. */
+export class GroupVerdict {
+  /** Worst first. */
+  readonly troubles: GroupProblem[] = []
+  readonly isBehind: boolean
+  /** From when on time alone may change the verdict. */
+  holdsUntil: Ms
+  /** A blocked reader could change the verdict. */
+  needsReaders = false
+  readonly #standing: GroupObservation
+  readonly #now: Ms
+  readonly #stuckAfter: Ms
+  readonly #readers: ReadonlySet<string> | undefined
+
+  /** @param readers the consumers that are blocked in XREADGROUP */
+  constructor(standing: GroupObservation, now: Ms, stuckAfter: Ms, readers?: ReadonlySet<string>) {
+    this.#standing = standing
+    this.#now = now
+    this.#stuckAfter = stuckAfter
+    this.#readers = readers
+    const { group, survey, lag, dead, rises, unreadSince } = standing
+    const { management } = group
+    const opens = management === null ? NEVER : opensAt(group, management, now)
+    this.holdsUntil = Math.min(survey.overdueAt, opens)
+    this.isBehind = this.#isOld(unreadSince)
+    const isPaused = management !== null && management.pausedUntil > now
+    // Leases do not end during a pause.
+    if (!isPaused || management.settings.lease === 0) this.#owners()
+    if (survey.poison !== null) this.#add('poison-entry', survey.poisonCount, survey.poison)
+    if (isPaused) this.#add('paused', lag)
+    else if (!this.#noConsumer()) {
+      this.#givenBack()
+      // The lag of a stuck group is an effect, and more consumers would not help.
+      if (rises >= GROWTH_STEPS && this.isBehind && !this.troubles.some(isStuck))
+        this.#add('growing-lag', lag, { since: unreadSince })
+    }
+    if (dead > 0) this.#add('dead-letters', dead)
+    this.troubles.sort((a, b) => a.rank - b.rank || b.count - a.count)
+  }
+
+  #add(cause: Cause, count: number, details: Partial<GroupProblem> = {}): void {
+    this.troubles.push({ cause, rank: CAUSES.indexOf(cause), count, ...details })
+  }
+
+  /** Whether the threshold has passed since `time`. If not, the verdict ends when it has. */
+  #isOld(time: Ms): boolean {
+    const at = time + this.#stuckAfter
+    if (at > this.#now) this.holdsUntil = Math.min(this.holdsUntil, at)
+    return at <= this.#now
+  }
+
+  /** @param consumer null: any */
+  #isBlocked(consumer: string | null): boolean {
+    this.needsReaders = true
+    const readers = this.#readers
+    if (readers === undefined || (consumer !== null && !readers.has(consumer))) return false
+    // A reader that leaves changes no key.
+    this.holdsUntil = this.#now
+    return true
+  }
+
+  #owners(): void {
+    for (const { consumer, count, id, since } of this.#standing.survey.owners) {
+      const { name, pendingCount } = consumer
+      if (pendingCount === 0) continue
+      const seenAt = lastSeen(consumer, this.#stuckAfter)
+      const details = { consumer: name, id, since, seenAt }
+      if (this.#isOld(seenAt) && !this.#isBlocked(name))
+        this.#add('silent-consumer', pendingCount, details)
+      else this.#add('unacknowledged', Math.min(count, pendingCount), details)
+    }
+  }
+
+  /** @returns whether entries wait and nobody reads */
+  #noConsumer(): boolean {
+    const { group, survey, lag, unreadSince } = this.#standing
+    const { management } = group
+    const count = Math.max(0, lag - group.passedCount) + readyCountOf(group, this.#now)
+    // A consumer may be silent for as long as its lease lasts.
+    if (count === 0 || (group.leasedCount > 0 && (management?.settings.lease ?? 0) > 0))
+      return false
+    const inLanes = (management?.lanes?.readyCount ?? 0) > 0 ? 0 : NEVER
+    const since = Math.min(unreadSince, survey.released?.retryAt ?? NEVER, inLanes)
+    if (!this.#isOld(since) || !this.#isOld(survey.seenAt) || this.#isBlocked(null)) return false
+    this.#add('no-consumer', count, { seenAt: survey.seenAt })
+    return true
+  }
+
+  /** A plain group delivers a released entry only to a consumer that claims it. */
+  #givenBack(): void {
+    const { group, survey, releasedSince: since } = this.#standing
+    if (group.management === null && group.releasedCount > 0 && this.#isOld(since))
+      this.#add('given-back', group.releasedCount, { id: survey.released?.id, since })
+  }
+}

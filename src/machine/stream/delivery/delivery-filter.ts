@@ -1,0 +1,129 @@
+// Decides for each new entry whether a group receives it now: by FILTER, ORDERBY, TTL and redrives.
+
+import { UNDO_LEVEL } from '../../../base/level.ts'
+import { limits } from '../../../base/limits.ts'
+import { halfSip } from '../../encoding/half-sip.ts'
+import { UNLIMITED } from '../../glob-piece.ts'
+import type { BlockCursor } from '../block.ts'
+import type { Group } from '../groups/group.ts'
+import type { StreamId } from '../stream-id.ts'
+import { hasExpired } from './ending.ts'
+import type { Lanes } from './lanes.ts'
+import type { Management } from './management.ts'
+import { type EntryFields, findValue, wordAt } from './notes.ts'
+import { settle } from './settle.ts'
+import type { DeliveryStep } from './step.ts'
+
+/** `pass`: the group goes on behind the entry. `stop`: it stays before it. */
+export type FilterVerdict = 'deliver' | 'pass' | 'stop'
+
+export class DeliveryFilter {
+  /** Entries that were delivered. */
+  count = 0
+  /** The budget was spent before the end of the stream. The next read goes on. */
+  isCut = false
+  readonly #step: DeliveryStep
+  readonly #name: string
+  readonly #group: Group
+  readonly #noAck: boolean
+  /** Settling may change the stream, so it waits until the read is over. */
+  readonly #done: StreamId[] = []
+
+  constructor(step: DeliveryStep, name: string, group: Group, noAck: boolean) {
+    this.#step = step
+    this.#name = name
+    this.#group = group
+    this.#noAck = noAck
+  }
+
+  judge(id: StreamId, entry: BlockCursor): FilterVerdict {
+    const { stream, at } = this.#step
+    const { management } = this.#group
+    const looks = management !== null && (management.lanes !== null || hasFilter(management))
+    const fields = looks ? { bytes: entry.bytes, bounds: entry.bounds() } : null
+    const isUnwanted =
+      hasExpired(stream, id, at.now) ||
+      stream.delivery?.redrives.isForOther(id, this.#name) === true
+    const isWanted =
+      !isUnwanted && (!looks || this.#passesFilter(management, fields as EntryFields))
+    if (isWanted === null) {
+      this.isCut = true
+      return 'stop'
+    }
+    if (!isWanted) return this.#pass(fields, () => this.#noteDone(id))
+    if (!looks || management.lanes === null) return this.#deliver(id)
+    const hash = hashOf(management.lanes, fields as EntryFields, management.settings.orderBy)
+    return hash === null ? this.#deliver(id) : this.#inLane(id, fields, management.lanes, hash)
+  }
+
+  /**
+   * Each value has the whole time for matching, so the answer does not depend on what was read with it. One that needs
+   * more is delivered, because to skip it might lose it.
+   *
+   * @returns null: the command or transaction has had its time, and the next one goes on
+   */
+  #passesFilter(management: Management, fields: EntryFields): boolean | null {
+    if (!hasFilter(management)) return true
+    const position = findValue(fields, management.settings.filterField)
+    if (position < 0) return false
+    const { state, at } = this.#step
+    if (at.level < UNDO_LEVEL) return management.matches(wordAt(fields, position), UNLIMITED)
+    if (at.taking.matchLeft <= 0) return null
+    const own = { matchLeft: limits.matchWorkMax }
+    const passes = management.matches(wordAt(fields, position), own) ?? true
+    at.taking.matchLeft -= limits.matchWorkMax - own.matchLeft
+    state.shared.strain += limits.matchWorkMax - own.matchLeft
+    return passes
+  }
+
+  #inLane(id: StreamId, fields: EntryFields | null, lanes: Lanes, hash: number): FilterVerdict {
+    const group = this.#group
+    // After XGROUP SETID an entry may be pending already. As in Redis, it is delivered again.
+    const isPending = group.pending.seek(id)
+    if (isPending || lanes.headOf(hash) === null) {
+      if (!this.#noAck) lanes.add(id, hash, 'taken')
+      return this.#deliver(id)
+    }
+    if (lanes.passedCount >= limits.heldEntriesMax) return 'stop'
+    return this.#pass(fields, () => {
+      if (lanes.add(id, hash, 'held')) group.references?.note(id, group.number)
+    })
+  }
+
+  #deliver(id: StreamId): FilterVerdict {
+    this.count += 1
+    if (this.#noAck) this.#noteDone(id)
+    return 'deliver'
+  }
+
+  #noteDone(id: StreamId): void {
+    if (!this.#group.pending.seek(id)) this.#done.push(id)
+  }
+
+  #pass(fields: EntryFields | null, note: () => void): FilterVerdict {
+    const { budget } = this.#step
+    this.isCut = budget.isSpent
+    if (this.isCut) return 'stop'
+    budget.spend()
+    if (fields !== null) budget.spendOn(fields.bounds)
+    note()
+    return 'pass'
+  }
+
+  /** Settles the entries that the group is done with. */
+  end(): void {
+    for (const id of this.#done) settle(this.#step, this.#group, id)
+  }
+}
+
+function hasFilter({ settings }: Management): boolean {
+  return settings.filterField !== ''
+}
+
+/** @returns null: the entry has no such field, and so no order */
+function hashOf({ secret }: Lanes, fields: EntryFields, name: string): number | null {
+  const at = findValue(fields, name)
+  if (at < 0) return null
+  const { bytes, bounds } = fields
+  return halfSip(secret[0], secret[1], bytes, bounds[at] as number, bounds[at + 1] as number)
+}
