@@ -18,7 +18,6 @@ type NodeParts = {
   view(): ClusterView
 }
 
-/** Call it before the broker joins the turn, so that slots are closed before the broker lets commands go on. */
 export function joinMoves(
   node: NodeParts,
   { clock, logger, metrics }: Pick<MovePorts, 'clock' | 'logger' | 'metrics'>,
@@ -45,7 +44,6 @@ export function joinMoves(
     schedule: () => turn.schedule(),
   })
   turn.onMoves = (from, messages) => moves.receive(from, messages)
-  turn.onFlush(() => moves.reconcile())
   leaders.onChange(() => moves.leadersChanged())
   return moves
 }

@@ -38,6 +38,7 @@ import { stopRefusals } from '../topology/can-stop.ts'
 import type { ClusterView } from '../topology/cluster-view.ts'
 import { mayLead, stays } from '../topology/map-queries.ts'
 import type { NodeInfo, SlotMap } from '../topology/slot-map.ts'
+import { type AfterTurnParts, afterTurn } from './after-turn.ts'
 import { NodeControl } from './control.ts'
 import { deliveryMetrics } from './delivery-metrics.ts'
 import { branched, peerLinks } from './forwarding.ts'
@@ -83,6 +84,7 @@ export class Node {
   readonly #sentinelPorts: SentinelPorts
   readonly #health: Health
   readonly #marks: NodeReplyMarks
+  readonly #afterTurnParts: AfterTurnParts
   #stopping = false
 
   constructor(ports: NodePorts, given: NodeConfig) {
@@ -148,13 +150,23 @@ export class Node {
       transferTimeoutMs: cluster.raft.electionTicks * cluster.raft.tickMs,
     })
     this.leaders.onChange(() => this.broker.topologyChanged())
-    this.#followMap()
     this.moves = joinMoves(this, this.#ports, this.#replicas.shards, this.#memory)
-    this.turn.onFlush(() => this.#sendReplies())
-    this.turn.onFlush(() => this.#memory.check(this.#replicas.shards))
-    this.turn.onFlush(() => applyLog.flush())
-    this.turn.onFlush(() => this.#handover.reconcile())
-    this.turn.onFlush(() => this.#balancer.reconcile())
+    this.#afterTurnParts = {
+      replicas: this.#replicas,
+      memberChanges: this.#members.changes,
+      reconciler: this.#reconciler,
+      roster: this.#peers.runs.roster,
+      control: this.control,
+      sentinelPorts: this.#sentinelPorts,
+      moves: this.moves,
+      broker: this.broker,
+      replyMarks: cluster.enabled ? null : this.#marks,
+      network: this.#network,
+      memory: this.#memory,
+      applyLog,
+      handover: this.#handover,
+      balancer: this.#balancer,
+    }
     this.#replicas.reconcile()
     this.#reconciler.reconcile()
     this.broker.queues.start()
@@ -243,22 +255,6 @@ export class Node {
     })
   }
 
-  /** These parts run before the broker sends replies, so that redirects use the newest map. */
-  #followMap(): void {
-    const { roster } = this.#peers.runs
-    const parts = [this.#replicas, this.#members.changes, this.#reconciler, roster, this.control]
-    for (const part of parts) this.turn.onFlush(() => part.reconcile())
-    this.turn.onFlush(() => {
-      const facts = this.#sentinelPorts.takeNodeInfo(this.map().level)
-      if (facts !== null) this.#memory.replaceInfo(facts)
-    })
-  }
-
-  #sendReplies(): void {
-    this.broker.flush()
-    if (!this.#config.cluster.enabled) this.#marks.send(this.#network, this.broker.forwarder.peers)
-  }
-
   #makeControl(): NodeControl {
     return new NodeControl({
       ...this.#ports,
@@ -333,6 +329,7 @@ export class Node {
         leaders: this.leaders,
         conditions: this.#conditions,
         reports: () => this.#members.reports,
+        afterTurn: () => afterTurn(this.#afterTurnParts),
         network: listener => {
           const all = this.#marks.hearing(branched(listener, peers))
           this.#network = network(all, this.#peers.runs)

@@ -4,7 +4,7 @@
 // iteration the turn takes both, steps the replicas that have work, and writes what they produced with one append and
 // one sync:
 //
-//   inbox -> tick -> submit -> gather -> send -> persist -> apply -> flush
+//   inbox -> tick -> submit -> gather -> send -> persist -> apply -> afterTurn
 //
 // Only this file decides which of these stages overlap. At most one write is in flight. Appends to followers leave
 // beside the leader's own write; acknowledgements and votes leave after it.
@@ -54,6 +54,8 @@ export type TurnPorts = StatusPorts & {
   readonly logger: Logger
   readonly metrics: Metrics
   readonly network: (listener: NetworkListener) => Network
+  /** Runs at the end of each turn, and when the turn is stopped (node/after-turn.ts). */
+  readonly afterTurn: () => void
   /** Ends the process: the disk cannot be trusted any more. */
   readonly exit: (code: number, reason: string) => void
 }
@@ -82,7 +84,6 @@ export class Turn implements Host, NetworkListener {
   readonly #heartbeats: Heartbeats
   /** What peers sent since the last turn, in order. With `heardAt` it has waited, and its status is taken. */
   readonly #inbox: { from: NodeId; envelope: Envelope; heardAt: Ms | null }[] = []
-  readonly #flushListeners: (() => void)[] = []
   /** Null until `useSnapshots`. */
   #snapshots: SnapshotTraffic | null = null
   /** Null until `usePubSub`. */
@@ -192,11 +193,6 @@ export class Turn implements Host, NetworkListener {
     return this.#status.lastHeard(peer)
   }
 
-  /** Runs at the end of each turn: doors write what they gathered. */
-  onFlush(listener: () => void): void {
-    this.#flushListeners.push(listener)
-  }
-
   /** Sets what each peer is told of this node when a link comes up, and who takes what peers tell. */
   exchangeFacts(own: Uint8Array, heard: (from: NodeId, facts: Uint8Array) => void): void {
     this.#status.exchangeFacts(own, heard)
@@ -207,7 +203,7 @@ export class Turn implements Host, NetworkListener {
     this.#isStopped = true
     this.#commit.stop()
     for (const replica of this.#replicas.values()) replica.stop()
-    for (const listener of this.#flushListeners) listener()
+    this.#ports.afterTurn()
   }
 
   // ── called by the network ───────────────────────────────────────────────────
@@ -343,7 +339,7 @@ export class Turn implements Host, NetworkListener {
     this.#pubsub?.collect(this.#room, this.#sendPubSub)
     this.outbox.flush()
     this.#isRunning = false
-    for (const listener of this.#flushListeners) listener()
+    this.#ports.afterTurn()
     if (worked || this.#share.isOver) this.schedule()
   }
 

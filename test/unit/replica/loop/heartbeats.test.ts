@@ -16,9 +16,9 @@ class Pair extends TurnRig {
 
   constructor(electionTicks?: number) {
     super(electionTicks)
-    this.turn.onFlush(() => {
+    this.afterTurn = () => {
       this.turns += 1
-    })
+    }
     this.turn.up(2)
   }
 

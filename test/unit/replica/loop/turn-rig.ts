@@ -51,6 +51,8 @@ export class TurnRig implements Network {
   readonly sent: { readonly to: NodeId; readonly envelope: Envelope }[] = []
   /** Whether the links take envelopes. */
   isOpen = true
+  /** Runs at the end of each turn. */
+  afterTurn: () => void = () => {}
   #tag = 0
 
   constructor(electionTicks = OPTIONS.raft.electionTicks) {
@@ -81,6 +83,7 @@ export class TurnRig implements Network {
         conditions: this.conditions,
         clocks: this.clusterClock,
         network: () => this,
+        afterTurn: () => this.afterTurn(),
         exit: code => {
           this.trace.push(`exit ${code}`)
           clock.kill()

@@ -40,7 +40,7 @@ test('a turn takes all replicas through each stage before the next stage begins'
   const stages: string[] = []
   rig.turn.add(played(stages, 1))
   rig.turn.add(played(stages, 2))
-  rig.turn.onFlush(() => stages.push('flush'))
+  rig.afterTurn = () => stages.push('flush')
   const sent = { shard: 2, message: message('heartbeat', 2, {}) }
   rig.turn.receive(2, { ...EMPTY, messages: [sent] })
   assert.deepEqual(stages, [], 'peers only leave work')
@@ -75,7 +75,7 @@ test('a replica that always has work does not keep the turn from its end', () =>
   const rig = new TurnRig()
   const stages: string[] = []
   rig.turn.add(played(stages, 1, 9))
-  rig.turn.onFlush(() => stages.push('flush'))
+  rig.afterTurn = () => stages.push('flush')
   rig.pass(1)
   const ends = stages.flatMap((stage, i) => (stage === 'flush' ? [i] : []))
   assert.equal(stages.slice(0, ends[0]).filter(stage => stage === 'gather 1').length, 4)
@@ -121,9 +121,9 @@ test('a command that comes while the disk writes runs no turn: the end of the wr
   rig.pass(500)
   rig.disk.faults.latency = () => 3
   let turns = 0
-  rig.turn.onFlush(() => {
+  rig.afterTurn = () => {
     turns += 1
-  })
+  }
   rig.write(replica, 'INCR', 'n')
   rig.pass(1)
   assert.equal(rig.storage.busy, true)
@@ -171,9 +171,9 @@ test('an acknowledgement leaves when the disk is done, and one without news runs
   const rig = new TurnRig()
   const replica = rig.add(1, [1, 2, 3])
   let turns = 0
-  rig.turn.onFlush(() => {
+  rig.afterTurn = () => {
     turns += 1
-  })
+  }
   const hear = (type: 'append' | 'append-response', fields: Partial<Message>): void => {
     const messages = [{ shard: 1, message: message(type, 2, { term: 1, ...fields }) }]
     rig.turn.receive(2, { ...EMPTY, messages })
@@ -227,7 +227,7 @@ test('a waiter is held back for one turn, also if the disk was busy after anothe
   rig.pass(0.5)
   assert.equal(rig.storage.busy, true)
   const added: number[] = []
-  rig.turn.onFlush(() => added.push(fed.raft.lastIndex - lastIndex))
+  rig.afterTurn = () => added.push(fed.raft.lastIndex - lastIndex)
   rig.write(fed, 'RPUSH', 'b', '1')
   rig.pass(10)
   assert.deepEqual(added.slice(0, 2), [0, 1])
