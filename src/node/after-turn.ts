@@ -1,44 +1,12 @@
 // What a node does at the end of every turn, in order. Like `beforeSleep` in Redis.
 
-import type { Broker } from '../broker/broker.ts'
-import type { NodeMemory } from '../broker/memory/node-memory.ts'
-import type { ApplyLog } from '../control/apply-log.ts'
-import type { Balancer } from '../control/leadership/balancer.ts'
-import type { Handover } from '../control/leadership/handover.ts'
-import type { MemberChanges } from '../control/member-changes.ts'
-import type { Moves } from '../control/moves/moves.ts'
-import type { PeerRoster } from '../control/peer-roster.ts'
-import type { Reconciler } from '../control/reconciler.ts'
-import type { SentinelPorts } from '../control/sentinel-ports.ts'
-import type { Network } from '../replica/ports.ts'
-import type { NodeControl } from './control.ts'
-import type { NodeReplicas } from './replicas.ts'
-import type { NodeReplyMarks } from './reply-marks.ts'
-
-/** The parts of a node that work at the end of a turn. */
-export type AfterTurnParts = {
-  readonly replicas: NodeReplicas
-  readonly memberChanges: MemberChanges
-  readonly reconciler: Reconciler
-  readonly roster: PeerRoster
-  readonly control: NodeControl
-  readonly sentinelPorts: SentinelPorts
-  readonly moves: Moves
-  readonly broker: Broker
-  /** Null in a cluster with slots, which redelivers no pops. */
-  readonly replyMarks: NodeReplyMarks | null
-  readonly network: Network | null
-  readonly memory: NodeMemory
-  readonly applyLog: ApplyLog
-  readonly handover: Handover
-  readonly balancer: Balancer
-}
+import type { NodeParts } from './parts.ts'
 
 /**
  * Runs after a turn has applied its entries and sent its envelopes, and once more when the node stops.
  * Most turns serve one batch of commands, so each step must be cheap when it has nothing to do.
  */
-export function afterTurn(node: AfterTurnParts): void {
+export function afterTurn(node: NodeParts): void {
   // Before the replies, so that redirects use the newest map.
   followMap(node)
   // Closes the slots that move before the broker lets held commands go on.
@@ -54,7 +22,7 @@ export function afterTurn(node: AfterTurnParts): void {
 }
 
 /** Makes this node match the map, which the turn may have changed. */
-function followMap(node: AfterTurnParts): void {
+function followMap(node: NodeParts): void {
   // First, so that the other steps find the replicas that the map places here.
   node.replicas.reconcile()
   node.memberChanges.reconcile()

@@ -9,7 +9,7 @@ import type { ClusterView } from '../topology/cluster-view.ts'
 import type { NodeInfo, SlotMap } from '../topology/slot-map.ts'
 import type { NodeControl } from './control.ts'
 
-type NodeParts = {
+type MovesNode = {
   readonly turn: Turn
   readonly leaders: Leaders
   readonly facts: NodeInfo
@@ -19,7 +19,7 @@ type NodeParts = {
 }
 
 export function joinMoves(
-  node: NodeParts,
+  node: MovesNode,
   { clock, logger, metrics }: Pick<MovePorts, 'clock' | 'logger' | 'metrics'>,
   shards: MovePorts['shards'],
   memory: NodeMemory,
@@ -43,7 +43,6 @@ export function joinMoves(
     },
     schedule: () => turn.schedule(),
   })
-  turn.onMoves = (from, messages) => moves.receive(from, messages)
   leaders.onChange(() => moves.leadersChanged())
   return moves
 }

@@ -9,7 +9,6 @@ import { META_SHARD, type NodeId } from '../base/types.ts'
 import { firstUserRules } from '../broker/acl/first-user.ts'
 import { Broker } from '../broker/broker.ts'
 import { NodeMemory } from '../broker/memory/node-memory.ts'
-import { trafficOf } from '../broker/pubsub/traffic.ts'
 import type { RuntimeSettings } from '../broker/runtime-settings.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { exposedAddress, isOpenToNodes } from '../config/exposure.ts'
@@ -21,12 +20,13 @@ import { LeaderLog } from '../control/leadership/leader-log.ts'
 import type { MapPorts } from '../control/map-leader.ts'
 import type { Moves } from '../control/moves/moves.ts'
 import { type Applicant, readmit } from '../control/readmission.ts'
-import { decodeNodeInfo, encodeNodeInfo, Reconciler } from '../control/reconciler.ts'
+import { encodeNodeInfo, Reconciler } from '../control/reconciler.ts'
 import { acknowledgeRecovery, noticeOf } from '../control/recovery-mark.ts'
 import { SentinelPorts } from '../control/sentinel-ports.ts'
 import { ClusterClock } from '../replica/cluster-clock.ts'
 import { Conditions } from '../replica/conditions.ts'
 import { Leaders } from '../replica/leaders.ts'
+import { EMPTY_ENVELOPE } from '../replica/loop/envelope.ts'
 import { Turn } from '../replica/loop/turn.ts'
 import type { Network } from '../replica/ports.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -38,14 +38,15 @@ import { stopRefusals } from '../topology/can-stop.ts'
 import type { ClusterView } from '../topology/cluster-view.ts'
 import { mayLead, stays } from '../topology/map-queries.ts'
 import type { NodeInfo, SlotMap } from '../topology/slot-map.ts'
-import { type AfterTurnParts, afterTurn } from './after-turn.ts'
+import { afterTurn } from './after-turn.ts'
+import { peerChannels } from './channels.ts'
 import { NodeControl } from './control.ts'
 import { deliveryMetrics } from './delivery-metrics.ts'
-import { branched, peerLinks } from './forwarding.ts'
 import { type Identified, identify } from './identity.ts'
 import { joinMembers, type NodeMembers } from './members.ts'
 import { joinMoves } from './moves.ts'
 import { brokerOptionsOf, factsOf, replicaOptionsOf, settingsOf } from './options.ts'
+import type { NodeParts } from './parts.ts'
 import { NodePeers } from './peers.ts'
 import type { NodePorts } from './ports.ts'
 import { NodeReplicas } from './replicas.ts'
@@ -84,7 +85,7 @@ export class Node {
   readonly #sentinelPorts: SentinelPorts
   readonly #health: Health
   readonly #marks: NodeReplyMarks
-  readonly #afterTurnParts: AfterTurnParts
+  readonly #parts: NodeParts
   #stopping = false
 
   constructor(ports: NodePorts, given: NodeConfig) {
@@ -124,11 +125,13 @@ export class Node {
       votersOf: shard => this.map().shards.get(shard)?.voters ?? [],
       isUp: peer => this.turn.isUp(peer),
       isTakingSnapshot: () => this.#members.snapshots.isTaking,
-      send: facts => this.turn.exchangeFacts(facts, (from, bytes) => this.#heard(from, bytes)),
+      send: facts => this.turn.setFacts(facts),
     })
     this.broker = this.#makeBroker(settings)
-    this.turn.usePubSub(trafficOf(this.broker.pubsub, this.broker.faults))
-    this.broker.forwarder.peers.links = peerLinks(this.#network, this.control.levelsOf)
+    this.broker.forwarder.peers.links = {
+      levelsOf: this.control.levelsOf,
+      send: (peer, forwarding) => this.#network?.send(peer, { ...EMPTY_ENVELOPE, forwarding }),
+    }
     const members = roster.founders
     this.#replicas.hostMeta(members, this.#peers.runs.isEmptied)
     this.#reconciler = this.#makeReconciler(members)
@@ -151,22 +154,8 @@ export class Node {
     })
     this.leaders.onChange(() => this.broker.topologyChanged())
     this.moves = joinMoves(this, this.#ports, this.#replicas.shards, this.#memory)
-    this.#afterTurnParts = {
-      replicas: this.#replicas,
-      memberChanges: this.#members.changes,
-      reconciler: this.#reconciler,
-      roster: this.#peers.runs.roster,
-      control: this.control,
-      sentinelPorts: this.#sentinelPorts,
-      moves: this.moves,
-      broker: this.broker,
-      replyMarks: cluster.enabled ? null : this.#marks,
-      network: this.#network,
-      memory: this.#memory,
-      applyLog,
-      handover: this.#handover,
-      balancer: this.#balancer,
-    }
+    this.#parts = this.#listParts(applyLog)
+    this.turn.useChannels(peerChannels(this.#parts))
     this.#replicas.reconcile()
     this.#reconciler.reconcile()
     this.broker.queues.start()
@@ -316,7 +305,6 @@ export class Node {
   #makeTurn(): Turn {
     const { clock, random, logger, metrics, exit, network } = this.#ports
     const { node, cluster } = this.#config
-    const peers = () => this.broker.forwarder.peers
     return new Turn(
       {
         clock,
@@ -329,10 +317,9 @@ export class Node {
         leaders: this.leaders,
         conditions: this.#conditions,
         reports: () => this.#members.reports,
-        afterTurn: () => afterTurn(this.#afterTurnParts),
+        afterTurn: () => afterTurn(this.#parts),
         network: listener => {
-          const all = this.#marks.hearing(branched(listener, peers))
-          this.#network = network(all, this.#peers.runs)
+          this.#network = network(listener, this.#peers.runs)
           return this.#network
         },
       },
@@ -480,10 +467,22 @@ export class Node {
     this.broker.topologyChanged()
   }
 
-  #heard(from: NodeId, bytes: Uint8Array): void {
-    const facts = decodeNodeInfo(
-      this.#sentinelPorts.onNodeInfo(from, this.#memory.receive(from, bytes)),
-    )
-    if (facts !== null && facts.id === from) this.#reconciler.onNodeInfo(facts)
+  #listParts(applyLog: ApplyLog): NodeParts {
+    return {
+      replicas: this.#replicas,
+      memberChanges: this.#members.changes,
+      reconciler: this.#reconciler,
+      roster: this.#peers.runs.roster,
+      control: this.control,
+      sentinelPorts: this.#sentinelPorts,
+      moves: this.moves,
+      broker: this.broker,
+      replyMarks: this.#config.cluster.enabled ? null : this.#marks,
+      network: this.#network,
+      memory: this.#memory,
+      applyLog,
+      handover: this.#handover,
+      balancer: this.#balancer,
+    }
   }
 }

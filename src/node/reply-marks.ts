@@ -3,10 +3,12 @@
 
 import type { Metrics } from '../base/metrics.ts'
 import { nodeOf } from '../base/replica-id.ts'
+import type { NodeId } from '../base/types.ts'
 import type { ForwardingPeers } from '../broker/forwarding/peers.ts'
 import { membersOf } from '../raft/membership.ts'
-import { EMPTY_ENVELOPE } from '../replica/loop/traffic.ts'
-import type { Network, NetworkListener } from '../replica/ports.ts'
+import type { PeerChannel } from '../replica/loop/channels.ts'
+import { EMPTY_ENVELOPE } from '../replica/loop/envelope.ts'
+import type { Network, ReplyMark } from '../replica/ports.ts'
 import {
   ReplyMarkFile,
   type ReplyMarkFilePorts,
@@ -18,7 +20,7 @@ import type { HostedShard, NodeReplicas } from './replicas.ts'
 
 type Ports = ReplyMarkFilePorts & { readonly metrics: Metrics }
 
-export class NodeReplyMarks {
+export class NodeReplyMarks implements PeerChannel<ReplyMark> {
   readonly #shards: NodeReplicas['shards']
   readonly #ports: Ports
   readonly #storage: Storage
@@ -53,23 +55,15 @@ export class NodeReplyMarks {
     for (const term of [0, ...found.terms]) pops.onMark({ index, ended, term, coversScripts: true })
   }
 
-  /** `listener`, with a branch to the replica of the only shard. */
-  hearing(listener: NetworkListener): NetworkListener {
-    return {
-      ...listener,
-      receive: (from, envelope) => {
-        const { replyMark } = envelope
-        if (replyMark) {
-          for (const { replica } of this.#shards.values()) replica.requests.pops?.onMark(replyMark)
-          this.#store()
-        }
-        listener.receive(from, envelope)
-      },
-      up: peer => {
-        for (const { replica } of this.#shards.values()) replica.requests.pops?.repeat()
-        listener.up(peer)
-      },
-    }
+  /** Gives a peer's mark to the replica of the only shard. */
+  receive(_from: NodeId, mark: ReplyMark): void {
+    for (const { replica } of this.#shards.values()) replica.requests.pops?.onMark(mark)
+    this.#store()
+  }
+
+  /** A peer whose link was down may lack the mark. */
+  up(): void {
+    for (const { replica } of this.#shards.values()) replica.requests.pops?.repeat()
   }
 
   /** Sends the mark if it is due. The doors must have written the replies of the turn. */

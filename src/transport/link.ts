@@ -7,7 +7,7 @@ import type { Logger } from '../base/log.ts'
 import { type Address, isSameAddress } from '../base/roster.ts'
 import type { NodeId } from '../base/types.ts'
 import type { Hello, Refusal } from '../gen/slotcast/peer/v1/peer.ts'
-import { EMPTY_ENVELOPE } from '../replica/loop/traffic.ts'
+import { EMPTY_ENVELOPE, hasOnly, PART } from '../replica/loop/envelope.ts'
 import type { Envelope, NetworkListener } from '../replica/ports.ts'
 import { Dialer, type DialTarget } from './dialer.ts'
 import type { PeerAuth } from './lock.ts'
@@ -170,10 +170,7 @@ export class PeerLink {
   send(envelope: Envelope): number {
     if (envelope.chunks.length === 0) return this.#outlet?.send(envelope) ?? 0
     const chunks = this.#bulkOutlet?.send({ ...EMPTY_ENVELOPE, chunks: envelope.chunks }) ?? 0
-    const { messages, acks, leads, standings, facts, pubsub, condition, heartbeats } = envelope
-    const others = acks.length + leads.length + standings.length + facts.length + pubsub.length
-    if (messages.length + others === 0 && condition === null && !heartbeats && !envelope.moves)
-      return chunks
+    if (hasOnly(envelope, PART.chunks)) return chunks
     const rest = this.#outlet?.send({ ...envelope, chunks: [] }) ?? 0
     return chunks === 0 || rest === 0 ? 0 : chunks + rest
   }

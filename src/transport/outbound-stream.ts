@@ -5,7 +5,7 @@
 
 import type { Hello } from '../gen/slotcast/peer/v1/peer.ts'
 import { PREFIX_BYTES, writePrefix } from '../grpc/grpc-message.ts'
-import { EMPTY_ENVELOPE } from '../replica/loop/traffic.ts'
+import { EMPTY_ENVELOPE } from '../replica/loop/envelope.ts'
 import type { Envelope } from '../replica/ports.ts'
 import { envelopeBytesMax, messageBytesMax, writeEnvelopeFrame } from './codec.ts'
 import { FRAME_BYTES_SOFT_MAX, type FrameStream } from './frames.ts'

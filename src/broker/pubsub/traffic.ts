@@ -1,7 +1,7 @@
 // Pub/sub between nodes, as the turn calls it. An exception there loses messages, but does not end the node.
 
 import type { Faults } from '../../base/faults.ts'
-import type { PubSubTraffic } from '../../replica/loop/traffic.ts'
+import type { PubSubTraffic } from '../../replica/loop/channels.ts'
 import type { PubSub } from './pubsub.ts'
 
 export function trafficOf(pubsub: PubSub, faults: Faults): PubSubTraffic {

@@ -69,7 +69,6 @@ export class StatusExchange {
   readonly #heardAt = new Map<NodeId, Ms>()
   /** This node's, in the encoding of `control`. Empty: not known yet. */
   #facts: Uint8Array = new Uint8Array(0)
-  #onFacts: (from: NodeId, facts: Uint8Array) => void = () => {}
   /** Something changed that all peers should know in this turn. */
   #isDue = false
   /** The event loop had stalled until the last tick. */
@@ -100,11 +99,9 @@ export class StatusExchange {
     return this.#heardAt.get(peer) ?? null
   }
 
-  /** Sets what peers are told of this node, and who takes what they tell. */
-  exchangeFacts(own: Uint8Array, heard: (from: NodeId, facts: Uint8Array) => void): void {
-    this.#facts = own
-    this.#onFacts = heard
-    for (const peer of this.#up) this.#outbox.to(peer).facts = own
+  setFacts(facts: Uint8Array): void {
+    this.#facts = facts
+    for (const peer of this.#up) this.#outbox.to(peer).facts = facts
   }
 
   /** All peers are to be told in this turn. */
@@ -144,11 +141,10 @@ export class StatusExchange {
   }
 
   /** Takes what counts before Raft's messages of the same envelope. */
-  receive(from: NodeId, { wall, facts, standings, condition, freeBytes }: Envelope, now: Ms): void {
+  receive(from: NodeId, { wall, standings, condition, freeBytes }: Envelope, now: Ms): void {
     this.#heardAt.set(from, now)
     // After a stall, messages arrive that have waited for its end. Their clocks would seem to be behind.
     if (wall > 0 && !this.#hasStalled) this.#ports.clocks.onPeerClock(from, wall)
-    if (facts.length > 0) this.#onFacts(from, facts)
     for (const standing of standings) this.#onLogState(from, standing)
     if (condition !== null) this.#ports.conditions.onPeerCondition(from, condition)
     if (freeBytes !== undefined) this.#ports.reports?.().onFreeBytes(from, freeBytes)

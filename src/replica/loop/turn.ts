@@ -20,13 +20,14 @@ import type { Damage } from '../../storage/shard-state.ts'
 import type { Envelope, Network, NetworkListener } from '../ports.ts'
 import type { Replica } from '../replica.ts'
 import { ApplyShare } from './apply-share.ts'
+import type { PeerChannels, SnapshotTraffic } from './channels.ts'
+import { hasOnly, PART } from './envelope.ts'
 import { GroupCommit } from './group-commit.ts'
 import { Heartbeats } from './heartbeats.ts'
 import type { Host, PersistWork } from './host.ts'
 import { Outbox } from './outbox.ts'
 import { type Member, StatusExchange, type StatusPorts } from './status-exchange.ts'
 import { REST_TICKS, TickPlan } from './tick-plan.ts'
-import { hasOnlyMessages, isRoutine, type PubSubTraffic, type SnapshotTraffic } from './traffic.ts'
 
 /** The part of a replica that the turn uses. */
 type Driven = Member &
@@ -70,13 +71,15 @@ export type TurnOptions = {
 
 /** Rounds of gather and apply in one turn, before other input is looked at. */
 const ROUNDS_MAX = 4
+/** What idle nodes send all the time, and what needs no turn. It does not wake a node that sleeps. */
+const ROUTINE_PARTS = PART.heartbeats | PART.status | PART.bypass
+/** What concerns only Raft, and what needs no turn. Raft then tells whether there is work for the stages. */
+const RAFT_PARTS = PART.messages | PART.heartbeats | PART.bypass
 
 export class Turn implements Host, NetworkListener {
   readonly clock: Clock
   readonly random: Random
   readonly outbox: Outbox
-  /** Takes the messages of slot moves. */
-  onMoves: ((from: NodeId, messages: readonly Uint8Array[]) => void) | null = null
   readonly #ports: TurnPorts
   readonly #replicas = new Map<ShardId, Driven>()
   readonly #commit: GroupCommit
@@ -86,8 +89,8 @@ export class Turn implements Host, NetworkListener {
   readonly #inbox: { from: NodeId; envelope: Envelope; heardAt: Ms | null }[] = []
   /** Null until `useSnapshots`. */
   #snapshots: SnapshotTraffic | null = null
-  /** Null until `usePubSub`. */
-  #pubsub: PubSubTraffic | null = null
+  /** Empty until `useChannels`. */
+  #channels: PeerChannels = {}
   readonly #room: (to: NodeId) => number
   readonly #sendPubSub: (to: NodeId, bytes: Buffer) => void
   /** The next turn is waiting to run. */
@@ -166,10 +169,10 @@ export class Turn implements Host, NetworkListener {
     this.#snapshots = snapshots
   }
 
-  /** Joins the broker, which is made later, too. */
-  usePubSub(pubsub: PubSubTraffic): void {
-    this.#pubsub = pubsub
-    for (const peer of this.#status.up) pubsub.up(peer)
+  /** Joins the parts that take data from peers. They need the turn, too. Call it before any link is up. */
+  useChannels(channels: PeerChannels): void {
+    assert(this.#status.up.size === 0, 'channels hear of every link that comes up')
+    this.#channels = channels
   }
 
   add(replica: Driven): void {
@@ -193,9 +196,9 @@ export class Turn implements Host, NetworkListener {
     return this.#status.lastHeard(peer)
   }
 
-  /** Sets what each peer is told of this node when a link comes up, and who takes what peers tell. */
-  exchangeFacts(own: Uint8Array, heard: (from: NodeId, facts: Uint8Array) => void): void {
-    this.#status.exchangeFacts(own, heard)
+  /** Sets the encoded `NodeInfo` that each peer gets: now, and whenever its link comes up. */
+  setFacts(facts: Uint8Array): void {
+    this.#status.setFacts(facts)
     this.schedule()
   }
 
@@ -209,9 +212,12 @@ export class Turn implements Host, NetworkListener {
   // ── called by the network ───────────────────────────────────────────────────
 
   receive(from: NodeId, envelope: Envelope): void {
+    const { replyMark, forwarding } = envelope
+    if (replyMark) this.#channels.replyMark?.receive(from, replyMark)
+    if (forwarding) this.#channels.forwarding?.receive(from, forwarding)
     if (
       this.#plan.isAsleep &&
-      isRoutine(envelope) &&
+      hasOnly(envelope, ROUTINE_PARTS) &&
       this.#status.knowsLeads(from, envelope.leads)
     ) {
       // The rest waits for the next turn.
@@ -221,33 +227,35 @@ export class Turn implements Host, NetworkListener {
       return
     }
     this.#inbox.push({ from, envelope, heardAt: null })
-    if (hasOnlyMessages(envelope)) this.#runSoon()
+    if (hasOnly(envelope, RAFT_PARTS)) this.#runSoon()
     else this.schedule()
   }
 
   up(peer: NodeId): void {
     this.#status.linked(peer)
     this.#heartbeats.linked(peer)
-    this.#pubsub?.up(peer)
     this.schedule()
+    for (const channel of Object.values(this.#channels)) channel.up?.(peer)
   }
 
   down(peer: NodeId): void {
-    this.#status.unlinked(peer, true)
-    this.#heartbeats.unlinked(peer)
-    for (const replica of this.#replicas.values()) replica.peerDown(peer)
-    this.#snapshots?.peerLost(peer)
-    this.#pubsub?.down(peer, true)
-    this.schedule()
+    this.#unlink(peer, true)
   }
 
   unreachable(peer: NodeId): void {
-    this.#status.unlinked(peer, false)
+    this.#unlink(peer, false)
+  }
+
+  #unlink(peer: NodeId, isGone: boolean): void {
+    this.#status.unlinked(peer, isGone)
     this.#heartbeats.unlinked(peer)
-    for (const replica of this.#replicas.values()) replica.peerUnreachable(peer)
+    for (const replica of this.#replicas.values()) {
+      if (isGone) replica.peerDown(peer)
+      else replica.peerUnreachable(peer)
+    }
     this.#snapshots?.peerLost(peer)
-    this.#pubsub?.down(peer, false)
     this.schedule()
+    for (const channel of Object.values(this.#channels)) channel.down?.(peer, isGone)
   }
 
   // ── called by the replicas ──────────────────────────────────────────────────
@@ -336,7 +344,7 @@ export class Turn implements Host, NetworkListener {
     }
     this.#snapshots?.slice()
     this.#status.announce()
-    this.#pubsub?.collect(this.#room, this.#sendPubSub)
+    this.#channels.pubsub?.collect(this.#room, this.#sendPubSub)
     this.outbox.flush()
     this.#isRunning = false
     this.#ports.afterTurn()
@@ -363,15 +371,16 @@ export class Turn implements Host, NetworkListener {
     const { isAsleep } = this.#plan
     const now = this.#inbox.length > 0 || isAsleep ? this.clock.monotonic() : 0
     for (const { from, envelope, heardAt } of this.#inbox) {
-      const { messages, heartbeats, leads, pubsub, chunks, acks } = envelope
+      const { messages, heartbeats, leads, facts, pubsub, moves, chunks, acks } = envelope
       this.#messages.add(messages.length)
       if (isAsleep) this.#catchUp(heardAt ?? now)
+      if (facts.length > 0) this.#channels.facts?.receive(from, facts)
       if (heardAt === null) this.#status.receive(from, envelope, now)
       for (const { shard, message } of messages) this.#deliver(from, shard, message)
       if (heartbeats) this.#heartbeats.receive(from, heartbeats)
       this.#status.receiveLeads(from, leads)
-      if (pubsub.length > 0) this.#pubsub?.receive(from, bufferOf(pubsub))
-      if (envelope.moves) this.onMoves?.(from, envelope.moves)
+      if (pubsub.length > 0) this.#channels.pubsub?.receive(from, bufferOf(pubsub))
+      if (moves) this.#channels.moves?.receive(from, moves)
       for (const chunk of chunks) this.#snapshots?.receiveChunk(from, chunk)
       for (const ack of acks) this.#snapshots?.receiveAck(from, ack)
     }
@@ -470,7 +479,7 @@ export class Turn implements Host, NetworkListener {
     for (const { shard, message } of envelope.messages) {
       if (message.type === 'append') this.#replicas.get(shard)?.raft.reportUnreachable(message.to)
     }
-    if (envelope.pubsub.length > 0) this.#pubsub?.undelivered(peer)
+    if (envelope.pubsub.length > 0) this.#channels.pubsub?.undelivered(peer)
     // Facts are told once. The next envelope takes them, unless it has newer ones.
     if (envelope.facts.length === 0 || !this.isUp(peer)) return
     const next = this.outbox.to(peer)

@@ -3,7 +3,7 @@
 import { type Index, META_SHARD, type NodeId, type ShardId } from '../../base/types.ts'
 import { isMember } from '../../raft/membership.ts'
 import type { Message } from '../../raft/message.ts'
-import type { SnapshotTraffic } from '../loop/traffic.ts'
+import type { SnapshotTraffic } from '../loop/channels.ts'
 import type { SnapshotAck, SnapshotChunk } from '../ports.ts'
 import type { Replica } from '../replica.ts'
 import { isRepairRequest, type Repairs } from './repairs.ts'

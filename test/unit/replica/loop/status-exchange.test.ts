@@ -22,7 +22,8 @@ test('a peer hears facts, condition and standings when its link comes up', () =>
   const rig = new TurnRig()
   rig.add(1, [1, 2])
   const heard: string[] = []
-  rig.turn.exchangeFacts(Buffer.from('n1'), (from, facts) => heard.push(`${from} ${facts}`))
+  rig.turn.useChannels({ facts: { receive: (from, facts) => heard.push(`${from} ${facts}`) } })
+  rig.turn.setFacts(Buffer.from('n1'))
   assert.equal(rig.turn.isUp(2), false)
   rig.turn.up(2)
   rig.pass(1)

@@ -258,7 +258,7 @@ test('facts that a full link refused are sent again', () => {
   const rig = new TurnRig()
   const facts = Buffer.from('facts')
   rig.turn.up(2)
-  rig.turn.exchangeFacts(facts, () => {})
+  rig.turn.setFacts(facts)
   rig.isOpen = false
   rig.pass(TICK_MS)
   rig.isOpen = true
