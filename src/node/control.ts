@@ -26,7 +26,7 @@ export type ControlPorts = {
   readonly replicas: {
     readonly meta: MetaMachine
     readonly leadsMeta: boolean
-    tellMetaLeader(command: Argv): boolean
+    sendToMetaLeader(command: Argv): boolean
   }
   readonly view: () => ClusterView
   readonly peerLevels: LevelsOf
@@ -47,7 +47,6 @@ export class NodeControl {
   constructor(ports: ControlPorts) {
     const { clock, random, metrics, self, replicas } = ports
     const { meta } = replicas
-    const tell = (command: Argv): boolean => replicas.tellMetaLeader(command)
     this.#ports = ports
     this.#logged = meta.map
     this.#requests = new MetaRequests({
@@ -55,7 +54,7 @@ export class NodeControl {
       random,
       self,
       meta,
-      sendToLeader: tell,
+      sendToLeader: command => replicas.sendToMetaLeader(command),
       levelsOf: this.levelsOf,
     })
     meta.requestObserver = this.#requests
@@ -110,12 +109,12 @@ export class NodeControl {
 
   #makeController(): Controller {
     const { clock, logger, view, replicas } = this.#ports
-    const { requestMeta: ask, levelsOf } = this
+    const { requestMeta, levelsOf } = this
     return new Controller({
       clock,
       logger,
       view,
-      ask,
+      ask: requestMeta,
       levelsOf,
       steps: this.#steps,
       map: () => replicas.meta.map,

@@ -20,12 +20,16 @@ export type JoinPorts = {
   readonly logger: Logger
   readonly processes: Processes
   /** Sends `request` to the member at `address`. `done` may be called late or never, but not before this returns. */
-  readonly ask: (address: Address, request: JoinRequest, done: (answer: JoinAnswer) => void) => void
+  readonly requestJoin: (
+    address: Address,
+    request: JoinRequest,
+    done: (answer: JoinAnswer) => void,
+  ) => void
   /** Is told why an attempt has failed. @returns false: give up. Absent: the node asks until it gets a decision. */
   readonly failed?: (reason: string) => boolean
 }
 
-/** Null: the directory belongs to a cluster, and the node can start. The code REMOVED: its name is used up. */
+/** Ends a join. Without an error the node can start. The code REMOVED says that its name is used up. */
 type Done = (error: OperationalError | null) => void
 
 const ANSWER_MS: Ms = 4_000
@@ -60,7 +64,7 @@ class Joining {
       return
     }
     if (request === null) this.#end(null)
-    else this.#ask(request, 0)
+    else this.#attempt(request, 0)
   }
 
   /** @returns null: the node has joined before */
@@ -100,8 +104,8 @@ class Joining {
     }
   }
 
-  #ask(request: JoinRequest, position: number): void {
-    const { clock, ask, logger, failed } = this.#ports
+  #attempt(request: JoinRequest, position: number): void {
+    const { clock, requestJoin, logger, failed } = this.#ports
     const addresses = this.#config.node.join?.addresses ?? []
     const address = addresses[position] as Address
     let isAnswered = false
@@ -124,10 +128,10 @@ class Joining {
       }
       if (this.#logged[position] !== reason) logger.warn({ reason }, 'asking again')
       this.#logged[position] = reason
-      clock.after(PAUSE_MS, () => this.#ask(request, (position + 1) % addresses.length))
+      clock.after(PAUSE_MS, () => this.#attempt(request, (position + 1) % addresses.length))
     }
     const timer = clock.after(ANSWER_MS, () => take({ kind: 'later', reason: 'no answer' }))
-    ask(address, request, take)
+    requestJoin(address, request, take)
   }
 
   #keep({ incarnation }: JoinRequest, admission: Admission): OperationalError | null {

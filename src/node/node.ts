@@ -1,7 +1,8 @@
-// The composition root of a node: makes all its parts but the doors, and joins them.
+// The composition root of a node: makes all its parts but the servers (servers.ts), and joins them.
 //
-// Everything that a node needs of the outside world comes in by ports, so the same
-// function starts a production process and a node of the simulator.
+// Everything that a node needs of the outside world comes in by ports (ports.ts), so the same function starts a
+// production process (serve.ts) and a node of the simulator. Once it runs, the turn calls its parts in two places:
+// channels.ts hands them data from peers, and after-turn.ts lets them work at the end of each turn.
 
 import { fatalClock } from '../base/faults.ts'
 import type { JoinAnswer, JoinRequest } from '../base/roster.ts'
@@ -18,7 +19,7 @@ import { Balancer } from '../control/leadership/balancer.ts'
 import { Handover } from '../control/leadership/handover.ts'
 import { LeaderLog } from '../control/leadership/leader-log.ts'
 import type { MapPorts } from '../control/map-leader.ts'
-import type { Moves } from '../control/moves/moves.ts'
+import { Moves } from '../control/moves/moves.ts'
 import { type Applicant, readmit } from '../control/readmission.ts'
 import { encodeNodeInfo, Reconciler } from '../control/reconciler.ts'
 import { acknowledgeRecovery, noticeOf } from '../control/recovery-mark.ts'
@@ -44,8 +45,7 @@ import { NodeControl } from './control.ts'
 import { deliveryMetrics } from './delivery-metrics.ts'
 import { type Identified, identify } from './identity.ts'
 import { joinMembers, type NodeMembers } from './members.ts'
-import { joinMoves } from './moves.ts'
-import { brokerOptionsOf, factsOf, replicaOptionsOf, settingsOf } from './options.ts'
+import { brokerOptionsOf, nodeInfoOf, replicaOptionsOf, settingsOf } from './options.ts'
 import type { NodeParts } from './parts.ts'
 import { NodePeers } from './peers.ts'
 import type { NodePorts } from './ports.ts'
@@ -53,7 +53,7 @@ import { NodeReplicas } from './replicas.ts'
 import { NodeReplyMarks } from './reply-marks.ts'
 import { userStoreOf } from './users.ts'
 
-/** A leader tells its peers what it leads at least once in so many ticks. */
+/** Most ticks between two announcements of what this node leads. */
 const ANNOUNCE_TICKS = 10
 
 export function startNode(ports: NodePorts, config: NodeConfig): Node {
@@ -66,6 +66,7 @@ export class Node {
   readonly turn: Turn
   readonly leaders: Leaders
   readonly leaderLog: LeaderLog
+  /** What other nodes and clients learn of this node. */
   readonly facts: NodeInfo
   readonly moves: Moves
   readonly control: NodeControl
@@ -75,6 +76,7 @@ export class Node {
   readonly #config: NodeConfig
   readonly #replicas: NodeReplicas
   readonly #peers: NodePeers
+  /** Null until the turn is made, which asks for it. */
   #network: Network | null = null
   readonly #reconciler: Reconciler
   readonly #balancer: Balancer
@@ -88,6 +90,7 @@ export class Node {
   readonly #parts: NodeParts
   #stopping = false
 
+  /** Parts need each other in cycles. An earlier part gets a later one through a function, which it calls later. */
   constructor(ports: NodePorts, given: NodeConfig) {
     const { config, roster } = identify(ports.disk, given)
     this.#clock = new ClusterClock(
@@ -100,38 +103,35 @@ export class Node {
     this.#config = config
     const { node, cluster } = config
     const { clock, logger } = this.#ports
+
+    // What the node stores, and whom it knows.
     this.storage = this.#openStorage()
     this.#replicas = this.#makeReplicas()
     this.#marks = new NodeReplyMarks(this.#ports, this.#replicas.shards, this.storage)
-    this.facts = factsOf(config, this.storage.dataDir.incarnation)
+    this.facts = nodeInfoOf(config, this.storage.dataDir.incarnation)
     this.#sentinelPorts = new SentinelPorts(this.facts, cluster.sentinelPortOffset)
     this.control = this.#makeControl()
     this.#peers = this.#makePeers({ config, roster })
-    this.leaderLog = new LeaderLog({
-      clock,
-      logger,
-      self: node.id,
-      lastHeard: peer => this.turn.lastHeard(peer),
-      takeover: shard => this.#replicas.all.get(shard)?.takeover,
-    })
+
+    // The loop that drives the replicas, and what watches them.
+    this.leaderLog = this.#makeLeaderLog()
     this.leaders = new Leaders(this.leaderLog.changed.bind(this.leaderLog))
     this.#conditions = this.#makeConditions(ports)
     this.turn = this.#makeTurn()
     const applyLog = new ApplyLog(clock, logger, this.#replicas.all)
     this.#health = this.#makeHealth(applyLog)
     this.#members = this.#joinMembers()
+
+    // What serves clients.
     const settings = settingsOf(config, ports.process, level => ports.setLogLevel?.(level))
-    this.#memory = new NodeMemory(this.#ports, settings, encodeNodeInfo(this.facts), {
-      votersOf: shard => this.map().shards.get(shard)?.voters ?? [],
-      isUp: peer => this.turn.isUp(peer),
-      isTakingSnapshot: () => this.#members.snapshots.isTaking,
-      send: facts => this.turn.setFacts(facts),
-    })
+    this.#memory = this.#makeMemory(settings)
     this.broker = this.#makeBroker(settings)
     this.broker.forwarder.peers.links = {
       levelsOf: this.control.levelsOf,
       send: (peer, forwarding) => this.#network?.send(peer, { ...EMPTY_ENVELOPE, forwarding }),
     }
+
+    // The meta shard, and what makes the cluster match its map.
     const members = roster.founders
     this.#replicas.hostMeta(members, this.#peers.runs.isEmptied)
     this.#reconciler = this.#makeReconciler(members)
@@ -152,8 +152,11 @@ export class Node {
       conditions: this.#conditions,
       transferTimeoutMs: cluster.raft.electionTicks * cluster.raft.tickMs,
     })
+    this.moves = this.#makeMoves()
+
+    // Joins the parts with the turn, and starts the replicas that the stored map places here.
     this.leaders.onChange(() => this.broker.topologyChanged())
-    this.moves = joinMoves(this, this.#ports, this.#replicas.shards, this.#memory)
+    this.leaders.onChange(() => this.moves.leadersChanged())
     this.#parts = this.#listParts(applyLog)
     this.turn.useChannels(peerChannels(this.#parts))
     this.#replicas.reconcile()
@@ -244,6 +247,72 @@ export class Node {
     })
   }
 
+  #mapPorts(): MapPorts {
+    return {
+      map: () => this.map(),
+      leadsMeta: () => this.#replicas.leadsMeta,
+      metaLeader: () => this.leaders.of(META_SHARD),
+      propose: (command, done) => this.#replicas.proposeToMeta(command, done),
+    }
+  }
+
+  // ── the parts, in the order in which they are made ──────────────────────────
+
+  #openStorage(): Storage {
+    const { disk, clock, random, logger, metrics, processes } = this.#ports
+    const { node, cluster, fingerprint } = this.#config
+    return Storage.open(
+      disk,
+      {
+        directory: node.dataDir,
+        segmentBytes: cluster.storage.segmentBytes,
+        cacheBytesPerShard: cluster.storage.cacheBytes,
+        reserveBytes: cluster.storage.diskReserveBytes,
+        nodeId: node.id,
+        cluster: fingerprint,
+        processes,
+        random,
+        monotonic: () => clock.monotonic(),
+      },
+      logger,
+      metrics,
+    )
+  }
+
+  #makeReplicas(): NodeReplicas {
+    const { logger, exit, tracer } = this.#ports
+    const settling = (requesters: readonly unknown[]): void =>
+      this.broker.meter.settling(requesters)
+    const counters = deliveryMetrics(this.#ports.metrics)
+    return new NodeReplicas({
+      storage: this.storage,
+      turn: () => this.turn,
+      logger,
+      exit,
+      options: {
+        ...replicaOptionsOf(this.#config, settling),
+        level: () => this.map().level,
+        isTraced: Boolean(tracer),
+      },
+      prepare: (machine, shard) => {
+        machine.counters = counters
+        machine.calendar = calendar
+        machine.scriptPorts = this.broker.scriptPorts
+        this.#memory.bound(machine, shard, () => this.turn.diskFull)
+        machine.keyspace.shared.lookups = this.broker.lookups
+        machine.observer = this.broker.meter
+        machine.replyBytesMax = () => this.broker.replyBytesMax
+        machine.faults = this.broker.faults
+      },
+      hosted: shard => {
+        this.broker.keyspaceEvents.attach(shard)
+        this.#marks.restore(shard)
+      },
+      dropped: shard => this.broker.dropped(shard),
+      forget: shard => this.#members.snapshots.forget(shard),
+    })
+  }
+
   #makeControl(): NodeControl {
     return new NodeControl({
       ...this.#ports,
@@ -271,25 +340,15 @@ export class Node {
     )
   }
 
-  #openStorage(): Storage {
-    const { disk, clock, random, logger, metrics, processes } = this.#ports
-    const { node, cluster, fingerprint } = this.#config
-    return Storage.open(
-      disk,
-      {
-        directory: node.dataDir,
-        segmentBytes: cluster.storage.segmentBytes,
-        cacheBytesPerShard: cluster.storage.cacheBytes,
-        reserveBytes: cluster.storage.diskReserveBytes,
-        nodeId: node.id,
-        cluster: fingerprint,
-        processes,
-        random,
-        monotonic: () => clock.monotonic(),
-      },
+  #makeLeaderLog(): LeaderLog {
+    const { clock, logger } = this.#ports
+    return new LeaderLog({
+      clock,
       logger,
-      metrics,
-    )
+      self: this.facts.id,
+      lastHeard: peer => this.turn.lastHeard(peer),
+      takeover: shard => this.#replicas.all.get(shard)?.takeover,
+    })
   }
 
   #makeConditions(ports: NodePorts): Conditions {
@@ -332,40 +391,6 @@ export class Node {
     )
   }
 
-  #makeReplicas(): NodeReplicas {
-    const { logger, exit, tracer } = this.#ports
-    const settling = (requesters: readonly unknown[]): void =>
-      this.broker.meter.settling(requesters)
-    const counters = deliveryMetrics(this.#ports.metrics)
-    return new NodeReplicas({
-      storage: this.storage,
-      turn: () => this.turn,
-      logger,
-      exit,
-      options: {
-        ...replicaOptionsOf(this.#config, settling),
-        level: () => this.map().level,
-        isTraced: Boolean(tracer),
-      },
-      prepare: (machine, shard) => {
-        machine.counters = counters
-        machine.calendar = calendar
-        machine.scriptPorts = this.broker.scriptPorts
-        this.#memory.bound(machine, shard, () => this.turn.diskFull)
-        machine.keyspace.shared.lookups = this.broker.lookups
-        machine.observer = this.broker.meter
-        machine.replyBytesMax = () => this.broker.replyBytesMax
-        machine.faults = this.broker.faults
-      },
-      hosted: shard => {
-        this.broker.keyspaceEvents.attach(shard)
-        this.#marks.restore(shard)
-      },
-      dropped: shard => this.broker.dropped(shard),
-      forget: shard => this.#members.snapshots.forget(shard),
-    })
-  }
-
   #makeHealth(applyLog: ApplyLog): Health {
     return new Health({
       isStopping: () => this.#stopping,
@@ -389,6 +414,15 @@ export class Node {
     const ports = { clock, logger, storage, turn, leaders, announceMs, replicas: this.#replicas }
     const freeMemory = (): number => this.#memory.freeBytes
     return joinMembers({ ...ports, freeMemory, ask: this.control.requestMeta }, this.#config)
+  }
+
+  #makeMemory(settings: RuntimeSettings): NodeMemory {
+    return new NodeMemory(this.#ports, settings, encodeNodeInfo(this.facts), {
+      votersOf: shard => this.map().shards.get(shard)?.voters ?? [],
+      isUp: peer => this.turn.isUp(peer),
+      isTakingSnapshot: () => this.#members.snapshots.isTaking,
+      send: facts => this.turn.setFacts(facts),
+    })
   }
 
   #makeBroker(settings: RuntimeSettings): Broker {
@@ -433,15 +467,6 @@ export class Node {
     })
   }
 
-  #mapPorts(): MapPorts {
-    return {
-      map: () => this.map(),
-      leadsMeta: () => this.#replicas.leadsMeta,
-      metaLeader: () => this.leaders.of(META_SHARD),
-      propose: (command, done) => this.#replicas.proposeToMeta(command, done),
-    }
-  }
-
   #makeReconciler(members: readonly NodeId[]): Reconciler {
     const { random, logger } = this.#ports
     const { shards: shardCount, replicasPerShard } = this.#config.cluster
@@ -458,13 +483,34 @@ export class Node {
       defaultRules: password === null ? null : firstUserRules(password, sha256),
       leadsMeta: () => this.#replicas.leadsMeta,
       propose: (command, done) => this.#replicas.proposeToMeta(command, () => done()),
-      mapChanged: map => this.#mapChanged(map),
+      mapChanged: map => {
+        this.#peers.follow(map)
+        this.broker.topologyChanged()
+      },
     })
   }
 
-  #mapChanged(map: SlotMap): void {
-    this.#peers.follow(map)
-    this.broker.topologyChanged()
+  #makeMoves(): Moves {
+    const { clock, logger, metrics } = this.#ports
+    const { turn } = this
+    return new Moves({
+      clock,
+      logger,
+      metrics,
+      shards: this.#replicas.shards,
+      self: this.facts.id,
+      map: () => this.map(),
+      isMemoryFull: shard => this.#memory.isFull(shard),
+      askMeta: this.control.requestMeta,
+      leaderOf: shard => this.leaders.of(shard),
+      isUp: peer => turn.isUp(peer),
+      load: () => [...this.view().shards.values()].reduce((sum, { load }) => sum + load, 0),
+      transmit: (peer, messages) => {
+        turn.outbox.to(peer).moves = messages
+        turn.outbox.flush()
+      },
+      schedule: () => turn.schedule(),
+    })
   }
 
   #listParts(applyLog: ApplyLog): NodeParts {

@@ -33,7 +33,7 @@ const LOG_LEVELS: Readonly<Record<RedisLogLevel, LogLevel>> = {
 }
 
 /** What other nodes and clients learn of this one. */
-export function factsOf({ node }: NodeConfig, incarnation: string): NodeInfo {
+export function nodeInfoOf({ node }: NodeConfig, incarnation: string): NodeInfo {
   const { id, name, hostLabel, resp, grpc, peer, admin } = node
   return {
     id,

@@ -145,7 +145,7 @@ export class NodeReplicas {
   }
 
   /** Hands a command to the leader of the meta shard, as `Replica.forward` does. @returns false: none is known */
-  tellMetaLeader(command: Argv): boolean {
+  sendToMetaLeader(command: Argv): boolean {
     const replica = this.#metaReplica
     if (replica?.isLeader !== true) return replica?.forward(command) === true
     return replica.requests.propose(NOBODY, 0, command, null, false) === null

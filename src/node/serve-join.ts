@@ -33,7 +33,7 @@ export function onceJoined(config: NodeConfig, log: SystemLog, tls: NodeTls, sta
     disk,
     logger: log.logger,
     processes: systemProcesses,
-    ask: (address, request, done) =>
+    requestJoin: (address, request, done) =>
       askToJoin(tls.peers, address, request, answer => void explained(address, answer).then(done)),
     failed: waitsFor => {
       if (process.connected) process.send?.({ waitsFor } satisfies NodeReport)
@@ -64,7 +64,7 @@ export function onceJoined(config: NodeConfig, log: SystemLog, tls: NodeTls, sta
   // Scripts may send the password as it stands in its file. A reference to a variable could be guessed.
   const literal =
     passwordText?.dropped && !passwordText.literal.includes('${') ? [passwordText.literal] : []
-  const door = new MeetServer({
+  const server = new MeetServer({
     ...resp,
     peerPort: peer.advertise.port,
     tls: tls.clients,
@@ -82,12 +82,12 @@ export function onceJoined(config: NodeConfig, log: SystemLog, tls: NodeTls, sta
       const node = { ...config.node, join: { ...join, addresses: [address] } }
       joinCluster({ ...ports, failed }, { ...config, node }, error => {
         if (error !== null) return done(error.message)
-        door.close()
+        server.close()
         joined(() => done(null))
       })
     },
   })
-  door.listen(fail)
+  server.listen(fail)
   alive.ref()
   log.logger.info({}, 'waiting for CLUSTER MEET')
 }

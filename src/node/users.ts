@@ -14,7 +14,7 @@ export function userStoreOf(
   const changes = new UserChanges({
     ...ports,
     users: () => meta.users,
-    sendToLeader: command => replicas.tellMetaLeader(command),
+    sendToLeader: command => replicas.sendToMetaLeader(command),
   })
   meta.observer = changes
   return {

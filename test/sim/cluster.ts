@@ -219,7 +219,7 @@ export class Cluster implements World {
     const ports = this.#portsOf(machine, process)
     const config = configOf(this.knobs, id, DATA_DIR, joinsAt)
     process.run(() =>
-      joinCluster({ ...ports, ask: this.#joinRequests(process) }, config, error => {
+      joinCluster({ ...ports, requestJoin: this.#joinRequests(process) }, config, error => {
         if (error !== null) throw error
         machine.node = machine.build.startNode(ports, config)
         this.invariants.began(id, machine.node)
@@ -238,7 +238,7 @@ export class Cluster implements World {
   }
 
   /** Carries the requests of a joining node to a member, and the answers back. */
-  #joinRequests(joining: Process): JoinPorts['ask'] {
+  #joinRequests(joining: Process): JoinPorts['requestJoin'] {
     return ({ port }, request, done) => {
       const member = this.machine(port - PEER_PORTS)
       const answer: typeof done = reply =>

@@ -31,7 +31,7 @@ function setUp(level: number, leadsMeta = false) {
   const told: Argv[] = []
   const outcomes: MetaOutcome[] = []
   const world = { highest: 2, silent: {}, shards: {} }
-  const replicas = { meta, leadsMeta, tellMetaLeader: (command: Argv) => told.push(command) > 0 }
+  const replicas = { meta, leadsMeta, sendToMetaLeader: (command: Argv) => told.push(command) > 0 }
   const control = new NodeControl({
     clock,
     logger,
