@@ -16,7 +16,7 @@ import { type ConfigFile, keptDataDir, readConfigFile } from './files.ts'
 import { type ConfigFindings, PASSWORD, settleDoubts } from './findings.ts'
 import { type JoinConfig, joinConfigFrom, tokenFrom } from './join.ts'
 import { isNumber } from './option.ts'
-import { type PeerLockConfig, peerLockFrom } from './peer-lock.ts'
+import { type PeerAuthConfig, peerAuthFrom } from './peer-auth.ts'
 import { secretOf } from './secret.ts'
 import type { SecretText } from './secret-text.ts'
 import { type ReadContext, referredBy, type Settings, settingsFrom } from './settings.ts'
@@ -70,7 +70,7 @@ export type NodeConfig = {
     readonly memoryBytes: number | null
     readonly resp: PortAddresses
     readonly grpc: PortAddresses
-    readonly peer: PortAddresses & { readonly lock: PeerLockConfig | null }
+    readonly peer: PortAddresses & { readonly auth: PeerAuthConfig | null }
     readonly admin: PortAddresses & {
       readonly allowOrigins: readonly string[]
       readonly allowHosts: readonly string[]
@@ -251,7 +251,7 @@ function nodeConfigFrom(settings: Settings, reading: ReadContext): NodeConfig {
       memoryBytes: settings['node.memory_bytes'],
       resp,
       grpc: door(settings['node.grpc.listen'], settings['node.grpc.advertise']),
-      peer: { ...door(peerListen, peerAdvertise), lock: peerLockFrom(settings, faults) },
+      peer: { ...door(peerListen, peerAdvertise), auth: peerAuthFrom(settings, faults) },
       admin: {
         listen: admin.listen,
         advertise: { host: adminHost, port: admin.advertise.port },

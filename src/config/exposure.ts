@@ -16,7 +16,7 @@ export function exposedAddress({ node }: NodeConfig): string | null {
 
 /** Whether other machines can reach the port for nodes, and pass for one. */
 export function isOpenToNodes({ node }: NodeConfig): boolean {
-  return node.peer.lock === null && !isLoopback(node.peer.listen.host)
+  return node.peer.auth === null && !isLoopback(node.peer.listen.host)
 }
 
 /**

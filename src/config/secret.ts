@@ -16,7 +16,7 @@ import {
   variablesIn,
 } from './written.ts'
 
-/** As in transport/secret-lock.ts. */
+/** As in transport/secret-auth.ts. */
 const PEER_SECRET_LENGTH_MIN = 32
 /** What other tools would have replaced. */
 const PLACEHOLDER = /^(?:\$[A-Z_][A-Z\d_]*|\$\(.+\)|%\w+%|\{\{.+\}\}|SLOTCAST_\w+=.*)$/

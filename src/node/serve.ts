@@ -20,7 +20,7 @@ import { systemClock, systemProcesses, systemRandom } from '../system/ports.ts'
 import { makeProcessPort, openFilesMax, tuneMemory } from '../system/process.ts'
 import { onceRunnerIsGone } from '../system/runner.ts'
 import { openTracer, type SystemTracer } from '../system/tracer.ts'
-import { PeerTransport } from '../transport/server.ts'
+import { PeerTransport } from '../transport/transport.ts'
 import { type Node, startNode } from './node.ts'
 import { onceJoined } from './serve-join.ts'
 import { reportUntilReady, warnAtStart } from './serve-report.ts'
@@ -130,7 +130,7 @@ function runNode(config: NodeConfig, parts: ProcessParts, opened: (node: Node) =
           admit: (request, from, done) => node.admit(request, done, from),
           bufferBytesMax: config.cluster.peers.bufferBytesMax,
           connectionsMax: descriptors.peersMax,
-          lock: tls.peers,
+          auth: tls.peers,
           grpcPort: config.node.grpc.advertise.port,
           faults: { survive: (error, where) => node.broker.faults.survive(error, where) },
           logger: log.logger,

@@ -11,7 +11,7 @@ import { HttpServer } from '../server/http/server.ts'
 import { RESP_LIMITS, RespServer } from '../server/resp/server.ts'
 import { describeListener } from '../system/processes.ts'
 import type { Address, SlotMap } from '../topology/slot-map.ts'
-import type { PeerTransport } from '../transport/server.ts'
+import type { PeerTransport } from '../transport/transport.ts'
 import type { Node } from './node.ts'
 import type { NodeTls } from './tls.ts'
 

@@ -7,8 +7,8 @@ import type { Descriptors } from '../server/descriptors.ts'
 import type { CertificatePaths } from '../tls/certificate.ts'
 import { CertificateFiles, measureExpiry } from '../tls/certificate-files.ts'
 import { ClientTls } from '../tls/client-tls.ts'
-import type { PeerAuth } from '../transport/lock.ts'
-import { type OpenedLock, openLock } from '../transport/open-lock.ts'
+import type { PeerAuth } from '../transport/auth.ts'
+import { type OpenedAuth, openAuth } from '../transport/open-auth.ts'
 
 export type NodeTls = {
   /** Null: clients connect without TLS. */
@@ -40,16 +40,16 @@ export function openTls(
     const acceptsPlain = mode === 'optional'
     clients = new ClientTls({ ...rules, files, acceptsPlain, room, logger, metrics })
   }
-  let peers: OpenedLock | null = null
-  if (node.peer.lock !== null) {
-    const { certificates: given, ...rules } = node.peer.lock
+  let peers: OpenedAuth | null = null
+  if (node.peer.auth !== null) {
+    const { certificates: given, ...rules } = node.peer.auth
     const certificates = given === null ? null : open(given.paths, 'nodes')
-    peers = openLock({ ...rules, certificates, refused: given?.refused ?? null, logger })
+    peers = openAuth({ ...rules, certificates, refused: given?.refused ?? null, logger })
   }
   if (opened.length > 0) measureExpiry(metrics, opened)
   return {
     clients,
-    peers: peers?.lock ?? null,
+    peers: peers?.auth ?? null,
     warnings: () => [...opened.flatMap(files => files.warnings), ...(peers?.warnings() ?? [])],
   }
 }

@@ -6,13 +6,13 @@ import { addressOf } from '../tls/acceptor.ts'
 import { Arrival, HANDSHAKE } from '../tls/arrival.ts'
 import { reasonOf } from '../tls/certificate.ts'
 import { Handshakes } from '../tls/handshakes.ts'
+import type { PeerAuth } from './auth.ts'
 import { HELLO_MS, type PeerCaller } from './caller.ts'
-import type { PeerAuth } from './lock.ts'
 
 type Begun = { readonly caller: PeerCaller; readonly arrival: Arrival }
 
 export class PeerAcceptor {
-  readonly #lock: PeerAuth
+  readonly #auth: PeerAuth
   readonly #entered: (socket: Socket, caller: PeerCaller) => void
   readonly #server: Server
   /** The port limits its connections itself. */
@@ -20,11 +20,11 @@ export class PeerAcceptor {
   /** Callers whose handshake has begun, by both addresses: Node.js makes another socket for TLS. */
   readonly #begun = new Map<string, Begun>()
 
-  /** @param entered gets each caller who belongs to the cluster, or has no lock where it is optional */
-  constructor(lock: PeerAuth, entered: (socket: Socket, caller: PeerCaller) => void) {
-    this.#lock = lock
+  /** @param entered gets each caller who belongs to the cluster, or is plain where authentication is optional */
+  constructor(auth: PeerAuth, entered: (socket: Socket, caller: PeerCaller) => void) {
+    this.#auth = auth
     this.#entered = entered
-    this.#server = lock.serve()
+    this.#server = auth.serve()
     this.#server.on('secureConnection', (socket: TLSSocket) => this.#secured(socket))
     this.#server.on('tlsClientError', (error, socket) => {
       this.#begun.get(addressOf(socket))?.caller.reject(reasonOf(error))
@@ -36,7 +36,7 @@ export class PeerAcceptor {
     const { socket } = caller
     const arrival = new Arrival(socket, addressOf(socket), first => {
       if (first === HANDSHAKE) this.#handshakes.begin(arrival, () => this.#begin(caller, arrival))
-      else if (first !== null && this.#lock.isOptional) {
+      else if (first !== null && this.#auth.isOptional) {
         this.#leave(arrival)
         arrival.release()
         this.#entered(socket, caller)

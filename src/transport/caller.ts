@@ -6,15 +6,15 @@ import type { Socket } from 'node:net'
 export const HELLO_MS = 3_000
 
 export class PeerCaller {
-  /** That of TCP. With a lock, another one on top of it is read and written. */
+  /** The TCP socket. With authentication, a TLS socket on top of it is read and written. */
   readonly socket: Socket
   readonly host: string
-  /** With the port. */
+  /** The other end, as `host:port`. */
   readonly address: string
   #timer: NodeJS.Timeout
   /** Open streams of accepted peers. */
   #streams = 0
-  /** Why it is not that of a peer, for the log when it ends. Null: it is. */
+  /** Why the connection is not a peer's, for the log when it ends. Null: it is a peer's. */
   fault: string | null = 'it has not said who it is'
 
   constructor(socket: Socket) {

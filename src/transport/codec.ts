@@ -38,7 +38,7 @@ import {
 /** Version of the protocol between nodes. Nodes of different versions refuse each other. */
 export const PROTOCOL_VERSION = 1
 
-/** Field of `Frame`. */
+/** Number of the field of `Frame` that holds an envelope. */
 const FRAME_ENVELOPE = 2
 
 /** By number in peer.proto. Storage messages never leave a node. */

@@ -8,10 +8,10 @@
 import { type Address, isSameAddress } from '../base/roster.ts'
 import type { Hello, Opening, Refusal } from '../gen/slotcast/peer/v1/peer.ts'
 import { reasonOf } from '../tls/certificate.ts'
+import type { PeerAuth, PeerName } from './auth.ts'
 import type { PeerRequest } from './exchange.ts'
 import { decodeFrame, type PeerFrame } from './frames.ts'
 import { InboundStream } from './inbound-stream.ts'
-import type { PeerAuth, PeerName } from './lock.ts'
 
 export type DialerEvents = {
   /** The peer accepted this node. @returns why this node refuses the peer, or null */
@@ -24,7 +24,7 @@ export type DialerEvents = {
   /** The peer, or `welcome`, refused an attempt. */
   refused(reason: string): void
   /** What the peer sent with its refusal. */
-  told(refusal: Refusal): void
+  refusedByPeer(refusal: Refusal): void
 }
 
 /** An address of the peer, and what its certificate must be valid for there. */
@@ -35,7 +35,7 @@ export type DialerOptions = {
   readonly targets: () => readonly DialTarget[]
   /** What this node says first, as of now. */
   readonly opening: () => Opening
-  readonly lock: PeerAuth | null
+  readonly auth: PeerAuth | null
 }
 
 const BACKOFF_MIN_MS = 50
@@ -52,16 +52,17 @@ const NO_ANSWER = new Error('no answer')
 export class Dialer {
   readonly #options: DialerOptions
   readonly #events: DialerEvents
-  #inlet: InboundStream | null = null
+  #inbound: InboundStream | null = null
   #timer: NodeJS.Timeout | null = null
   #backoffMs = 0
   /** Position among the targets. */
   #target = 0
-  /** Of the current attempt, and of the last stream that was accepted. */
+  /** Address of the current attempt. */
   #address: Address | null = null
+  /** Address of the last stream that was accepted. */
   #lastGood: Address | null = null
   #welcomed = false
-  /** The lock is optional, and the peer seems to have none. */
+  /** Authentication is optional, and the peer seems to have none. */
   #isPlain = false
   #heardAt = Number.NEGATIVE_INFINITY
   #stopped = false
@@ -77,7 +78,7 @@ export class Dialer {
 
   /** The peer has just connected: makes a delayed attempt now. */
   dialNow(): void {
-    if (this.#stopped || this.#inlet !== null) return
+    if (this.#stopped || this.#inbound !== null) return
     this.#backoffMs = 0
     this.start()
   }
@@ -91,9 +92,9 @@ export class Dialer {
   #cancel(): void {
     if (this.#timer !== null) clearTimeout(this.#timer)
     this.#timer = null
-    const inlet = this.#inlet
-    this.#inlet = null
-    inlet?.close()
+    const inbound = this.#inbound
+    this.#inbound = null
+    inbound?.close()
   }
 
   #later(delayMs: number, callback: () => void): void {
@@ -121,45 +122,45 @@ export class Dialer {
   #attempt(): void {
     if (this.#stopped) return
     const { address, peer, isUsual } = this.#takeTarget()
-    const lock = this.#isPlain ? null : this.#options.lock
+    const auth = this.#isPlain ? null : this.#options.auth
     const closedByPeer = isUsual && performance.now() - this.#heardAt < HEARD_MS
     let isConnected = false
     const silence = setTimeout(() => {
       if (closedByPeer) this.#events.gone()
     }, SILENCE_MS)
-    const giveUp = setTimeout(() => inlet.close(NO_ANSWER), CONNECT_MS)
+    const giveUp = setTimeout(() => inbound.close(NO_ANSWER), CONNECT_MS)
     const settle = (): void => {
       clearTimeout(silence)
       clearTimeout(giveUp)
     }
     const request = (): PeerRequest => ({ method: 'receive', message: this.#options.opening() })
-    const inlet: InboundStream = new InboundStream(
-      { address, peer, lock, request },
+    const inbound: InboundStream = new InboundStream(
+      { address, peer, auth, request },
       {
         connected: () => {
           settle()
           isConnected = true
-          if (this.#inlet === inlet) this.#later(WELCOME_MS, () => inlet.close(NO_ANSWER))
+          if (this.#inbound === inbound) this.#later(WELCOME_MS, () => inbound.close(NO_ANSWER))
         },
         message: bytes => {
-          if (this.#inlet === inlet) this.#receive(bytes)
+          if (this.#inbound === inbound) this.#receive(bytes)
         },
         ended: error => {
           settle()
-          if (this.#inlet !== inlet) return
+          if (this.#inbound !== inbound) return
           const isRefused = isUsual && error.code === 'ECONNREFUSED'
           if (!isConnected && (isRefused || closedByPeer)) this.#events.gone()
           const reason = reasonOf(error)
           const isRejected = isConnected && !this.#welcomed
-          // A slow peer may have a lock.
-          this.#isPlain = isRejected && lock?.isOptional === true && error !== NO_ANSWER
+          // A peer that is only slow may still require authentication.
+          this.#isPlain = isRejected && auth?.isOptional === true && error !== NO_ANSWER
           if (isRejected && !this.#isPlain)
-            this.#events.refused(`no ${lock === null ? 'welcome' : 'encrypted link'}: ${reason}`)
+            this.#events.refused(`no ${auth === null ? 'welcome' : 'encrypted link'}: ${reason}`)
           this.#ended(reason)
         },
       },
     )
-    this.#inlet = inlet
+    this.#inbound = inbound
     this.#welcomed = false
   }
 
@@ -173,7 +174,7 @@ export class Dialer {
     }
     if (frame.kind === 'refusal') {
       this.refuse(frame.reason)
-      this.#events.told(frame)
+      this.#events.refusedByPeer(frame)
       return
     }
     this.#heardAt = performance.now()
@@ -188,7 +189,7 @@ export class Dialer {
     }
     if (this.#timer !== null) clearTimeout(this.#timer)
     this.#timer = null
-    this.#inlet?.accept()
+    this.#inbound?.accept()
     this.#welcomed = true
     this.#lastGood = this.#address
     this.#backoffMs = 0
@@ -196,7 +197,7 @@ export class Dialer {
 
   /** Ends the stream because this node or the peer refuses the other. The handshake is made again. */
   refuse(reason: string): void {
-    if (this.#inlet === null) return
+    if (this.#inbound === null) return
     const welcomed = this.#welcomed
     this.#cancel()
     if (welcomed) this.#events.closed(reason)
@@ -207,11 +208,11 @@ export class Dialer {
 
   /** Ends the stream if the peer has lost the right to it. */
   review(): void {
-    const objection = this.#inlet?.isOpen ? this.#inlet.objection : null
+    const objection = this.#inbound?.isOpen ? this.#inbound.objection : null
     if (objection === null) return
     // Not the peer closes it, so the next connection may take its time.
     this.#heardAt = Number.NEGATIVE_INFINITY
-    this.#inlet?.close(new Error(objection))
+    this.#inbound?.close(new Error(objection))
   }
 
   #ended(reason: string): void {

@@ -1,4 +1,4 @@
-// A call of PeerService from the caller's side, on a connection that has passed the lock.
+// A call of PeerService from the caller's side, on a connection that is authenticated where it must be.
 
 import { type ClientHttp2Stream, connect, constants, type IncomingHttpHeaders } from 'node:http2'
 import type { Socket } from 'node:net'

@@ -9,7 +9,7 @@ import { PROTOCOL_VERSION } from './codec.ts'
 
 /** What this node knows of its cluster (control/peer-roster.ts). */
 export interface RosterView {
-  /** These four are as in the hello. */
+  /** `clusterId`, `level`, `epoch` and `address` are sent in each hello. */
   readonly clusterId: string
   readonly level: number
   readonly epoch: number

@@ -4,33 +4,33 @@ import { connect, type Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { Address } from '../base/roster.ts'
 import { Arrivals } from '../grpc/arrivals.ts'
+import type { PeerAuth, PeerName } from './auth.ts'
 import { callPeer, type Exchange, type ExchangeEvents, type PeerRequest } from './exchange.ts'
 import { callLegacy, isLegacyRefusal } from './legacy-frames.ts'
-import type { PeerAuth, PeerName } from './lock.ts'
 
 /** A connection that brings no byte for this long is broken. An idle one brings the answers to pings. */
 const SILENT_CONNECTION_MS = 3000
 /** How often the connection is checked within that time. */
-const LOOKS = 6
+const CHECKS = 6
 /**
- * An idle connection is pinged after so long. One that brings messages is pinged once in LOOKS: the peer wants bytes,
+ * An idle connection is pinged after so long. One that brings messages is pinged once in CHECKS: the peer wants bytes,
  * too.
  */
 const PING_IDLE_MS = 1000
 
 /** The open connections. One timer checks all of them, so that they wake the process together. */
-const inlets = new Set<InboundStream>()
+const openStreams = new Set<InboundStream>()
 let watch: NodeJS.Timeout | undefined
 
-function lookAtAll(): void {
-  for (const inlet of inlets) inlet.look()
+function checkAll(): void {
+  for (const inbound of openStreams) inbound.closeIfSilent()
 }
 
 export type InboundStreamOptions = {
   readonly address: Address
   readonly peer: PeerName
   /** What the peer must prove before it is told anything; null: nothing. */
-  readonly lock: PeerAuth | null
+  readonly auth: PeerAuth | null
   /** What the peer is asked, as of now. */
   readonly request: () => PeerRequest
 }
@@ -38,7 +38,7 @@ export type InboundStreamOptions = {
 export type InboundStreamEvents = {
   /** The peer's address has accepted the connection. */
   connected(): void
-  /** As in `ExchangeEvents`. */
+  /** An encoded response: a view of a larger buffer. Nobody writes to it again. */
   message(bytes: Buffer): void
   /** The connection is closed, or could not be made. Runs once, also after `close`. */
   ended(reason: NodeJS.ErrnoException): void
@@ -49,11 +49,11 @@ export class InboundStream {
   readonly #events: InboundStreamEvents
   #socket: Socket
   #arrivals: Arrivals
-  /** Null until the peer has proved who it is, where it must. */
+  /** The call on the connection. Null until the peer has proved who it is, where it must. */
   #exchange: Exchange | null = null
   /** Why the connection ends; null: it goes on. */
   #reason: NodeJS.ErrnoException | null = null
-  #looks = 0
+  #checks = 0
   #isAccepted = false
   #isClosed = false
 
@@ -65,14 +65,14 @@ export class InboundStream {
   }
 
   #connect(isLegacy: boolean): Socket {
-    const { address, lock } = this.#options
-    const socket = lock === null ? connect(address) : lock.connect(address)
+    const { address, auth } = this.#options
+    const socket = auth === null ? connect(address) : auth.connect(address)
     socket.setNoDelay(true)
     socket.on('error', error => {
       this.#reason ??= error
     })
     socket.on('connect', () => this.#events.connected())
-    socket.on(lock === null ? 'connect' : 'secureConnect', () => this.#open(isLegacy))
+    socket.on(auth === null ? 'connect' : 'secureConnect', () => this.#open(isLegacy))
     socket.on('close', () => this.#closed())
     return socket
   }
@@ -95,9 +95,9 @@ export class InboundStream {
       ? callLegacy(socket, request(), events)
       : callPeer(socket, address, request(), events)
     if (this.#isAccepted) this.#exchange.accept()
-    inlets.add(this)
+    openStreams.add(this)
     // Bytes that came while this process itself was busy are read first.
-    watch ??= setInterval(() => setImmediate(lookAtAll), SILENT_CONNECTION_MS / LOOKS).unref()
+    watch ??= setInterval(() => setImmediate(checkAll), SILENT_CONNECTION_MS / CHECKS).unref()
   }
 
   /** The peer has proved who it is, where it must, and was sent the request. */
@@ -107,8 +107,8 @@ export class InboundStream {
 
   /** Why the other end may not speak for the peer, or may no longer; null: it may. */
   get objection(): string | null {
-    const { lock, peer } = this.#options
-    return lock?.objection(this.#socket as TLSSocket, peer) ?? null
+    const { auth, peer } = this.#options
+    return auth?.objection(this.#socket as TLSSocket, peer) ?? null
   }
 
   /** The peer was accepted. Until then its messages must be small. */
@@ -123,13 +123,13 @@ export class InboundStream {
     this.#end(reason)
   }
 
-  /** Closes a silent connection. Runs LOOKS times in SILENT_CONNECTION_MS. */
-  look(): void {
+  /** Closes a silent connection, and pings an idle one. Runs CHECKS times in SILENT_CONNECTION_MS. */
+  closeIfSilent(): void {
     if (this.#reason !== null) return
-    this.#looks += 1
+    this.#checks += 1
     const silentMs = performance.now() - this.#arrivals.at
     if (silentMs > SILENT_CONNECTION_MS) this.close(new Error('silent'))
-    else if (silentMs >= PING_IDLE_MS || this.#looks % LOOKS === 0) this.#exchange?.ping()
+    else if (silentMs >= PING_IDLE_MS || this.#checks % CHECKS === 0) this.#exchange?.ping()
   }
 
   #end(reason: Error): void {
@@ -154,8 +154,8 @@ export class InboundStream {
   }
 
   #forget(): void {
-    inlets.delete(this)
-    if (inlets.size > 0) return
+    openStreams.delete(this)
+    if (openStreams.size > 0) return
     clearInterval(watch)
     watch = undefined
   }

@@ -6,9 +6,9 @@ import type { Socket } from 'node:net'
 import { type Address, isDialable, type JoinAnswer, type JoinRequest } from '../base/roster.ts'
 import { type JoinRequest as JoinMessage, JoinResponse } from '../gen/slotcast/peer/v1/peer.ts'
 import { reasonOf } from '../tls/certificate.ts'
+import { ANY_NODE, objectionTo, type PeerAuth } from './auth.ts'
 import { HELLO_MS, type PeerCaller } from './caller.ts'
 import { InboundStream } from './inbound-stream.ts'
-import { ANY_NODE, objectionTo, type PeerAuth } from './lock.ts'
 
 /** Decides on a request. @param from `host:port` of the caller, for the audit log */
 export type Admit = (request: JoinRequest, from: string, done: (answer: JoinAnswer) => void) => void
@@ -19,24 +19,24 @@ export const PORT_ADVICE =
 
 /** Asks the member at `address`. `done` is called once, within HELLO_MS. */
 export function askToJoin(
-  lock: PeerAuth | null,
+  auth: PeerAuth | null,
   address: Address,
   join: JoinRequest,
   done: (answer: JoinAnswer) => void,
 ): void {
   let answer: JoinAnswer | null = null
   let isConnected = false
-  const timer = setTimeout(() => inlet.close(new Error('no answer')), HELLO_MS)
+  const timer = setTimeout(() => inbound.close(new Error('no answer')), HELLO_MS)
   const peer = { name: ANY_NODE, host: address.host }
-  const inlet: InboundStream = new InboundStream(
-    { address, peer, lock, request: () => ({ method: 'join', message: join }) },
+  const inbound: InboundStream = new InboundStream(
+    { address, peer, auth, request: () => ({ method: 'join', message: join }) },
     {
       connected: () => {
         isConnected = true
       },
       message: bytes => {
         answer = answerIn(bytes)
-        inlet.close()
+        inbound.close()
       },
       ended: error => {
         clearTimeout(timer)
@@ -46,7 +46,7 @@ export function askToJoin(
     },
   )
   // The roster of a large cluster is longer than a hello.
-  inlet.accept()
+  inbound.accept()
 }
 
 function answerIn(bytes: Buffer): JoinAnswer | null {
@@ -59,7 +59,7 @@ function answerIn(bytes: Buffer): JoinAnswer | null {
 
 /** Answers `message`, which came on `socket`. @param respond gets the response, or what is wrong with `message` */
 export function answerJoin(
-  lock: PeerAuth | null,
+  auth: PeerAuth | null,
   admit: Admit,
   message: JoinMessage,
   socket: Socket,
@@ -76,7 +76,7 @@ export function answerJoin(
     caller.fault = answer.kind === 'admitted' ? null : `it cannot join: ${answer.reason}`
     respond({ answer: JSON.stringify(answer) })
   }
-  const objection = objectionTo(lock, socket, { name: `n${node}`, host: peer.host })
+  const objection = objectionTo(auth, socket, { name: `n${node}`, host: peer.host })
   if (objection === null) admit({ ...message, resp, grpc, peer, admin }, caller.address, done)
   else {
     const advice = 'A certificate must name node.id, or no node and the host of node.peer.advertise'

@@ -27,7 +27,7 @@ export function isLegacyRefusal(reason: Error): boolean {
   return isUnknown && reason.message.startsWith('this port is for other nodes')
 }
 
-/** As `callPeer`. */
+/** Does what `callPeer` does, at a peer that has no PeerService. */
 export function callLegacy(socket: Socket, request: PeerRequest, events: ExchangeEvents): Exchange {
   const isJoin = request.method === 'join'
   const opening = isJoin ? Opening.create({ join: request.message }) : request.message

@@ -9,15 +9,15 @@ import type { NodeId } from '../base/types.ts'
 import type { Hello, Refusal } from '../gen/slotcast/peer/v1/peer.ts'
 import { EMPTY_ENVELOPE, hasOnly, PART } from '../replica/loop/envelope.ts'
 import type { Envelope, NetworkListener } from '../replica/ports.ts'
+import type { PeerAuth } from './auth.ts'
 import { Dialer, type DialTarget } from './dialer.ts'
-import type { PeerAuth } from './lock.ts'
 import type { OutboundStream } from './outbound-stream.ts'
 
 export type PeerLinkOptions = {
   readonly peer: NodeId
-  /** As for `follow`. */
+  /** Where the peer may be: at least one address. */
   readonly addresses: readonly Address[]
-  readonly lock: PeerAuth | null
+  readonly auth: PeerAuth | null
   /** The handshake of this node, as of now. */
   readonly hello: () => Hello
   readonly listener: NetworkListener
@@ -25,7 +25,7 @@ export type PeerLinkOptions = {
   /** Why this node refuses the sender of a hello; null if it does not. */
   readonly refusal: (hello: Hello) => string | null
   /** The peer refuses this node. */
-  readonly told: (refusal: Refusal) => void
+  readonly refusedByPeer: (refusal: Refusal) => void
   readonly received: (bytes: number) => void
 }
 
@@ -35,9 +35,9 @@ export class PeerLink {
   readonly #options: PeerLinkOptions
   readonly #dialer: Dialer
   readonly #bulkDialer: Dialer
-  #outlet: OutboundStream | null = null
-  #bulkOutlet: OutboundStream | null = null
-  #hears = false
+  #outbound: OutboundStream | null = null
+  #bulkOutbound: OutboundStream | null = null
+  #isReceiving = false
   #bulkStarted = false
   #state: LinkState = 'unknown'
   #lastRefusal = ''
@@ -49,9 +49,9 @@ export class PeerLink {
 
   constructor(options: PeerLinkOptions) {
     this.#options = options
-    const { lock, hello, told, peer: to } = options
+    const { auth, hello, refusedByPeer, peer: to } = options
     this.follow(options.addresses)
-    const dialing = { lock, targets: () => this.#targets }
+    const dialing = { auth, targets: () => this.#targets }
     const welcome = (said: Hello): string | null => {
       if (said.node !== options.peer)
         return `n${said.node} answers at the address of n${options.peer}`
@@ -63,17 +63,17 @@ export class PeerLink {
       {
         welcome: said => {
           const reason = welcome(said)
-          if (reason === null) this.#heard()
+          if (reason === null) this.#onWelcome()
           return reason
         },
         frame: (frame, bytes) => {
           if (frame.kind === 'envelope') this.#receive(frame.envelope, bytes)
           else if (frame.kind === 'goodbye') this.#gone('it said goodbye')
         },
-        closed: reason => this.#deaf(reason),
+        closed: reason => this.#onInboundClosed(reason),
         gone: () => this.#gone('its connection closed and a new one is refused'),
         refused,
-        told,
+        refusedByPeer,
       },
     )
     this.#bulkDialer = new Dialer(
@@ -86,7 +86,7 @@ export class PeerLink {
         closed: () => undefined,
         gone: () => undefined,
         refused,
-        told: () => undefined,
+        refusedByPeer: () => undefined,
       },
     )
   }
@@ -118,7 +118,7 @@ export class PeerLink {
     this.#claimed = target
   }
 
-  /** host:port. */
+  /** Where the peer is, as `host:port`. */
   get address(): string {
     const { host, port } = (this.#claimed ?? (this.#listed[0] as DialTarget)).address
     return `${host}:${port}`
@@ -130,7 +130,7 @@ export class PeerLink {
 
   /** Whether another process than the sender of `hello` is connected as this peer now. */
   isTaken({ run }: Hello): boolean {
-    return this.#hears && run !== '' && this.#run !== '' && run !== this.#run
+    return this.#isReceiving && run !== '' && this.#run !== '' && run !== this.#run
   }
 
   /** The peer was accepted. */
@@ -143,56 +143,56 @@ export class PeerLink {
   }
 
   /** The peer opened its stream. If there is an older one, the link broke: what was sent there may be lost. */
-  speak(outlet: OutboundStream): void {
-    const older = this.#outlet
+  attach(outbound: OutboundStream): void {
+    const older = this.#outbound
     older?.end()
-    if (older !== null) this.silence(older)
-    this.#outlet = outlet
+    if (older !== null) this.detach(older)
+    this.#outbound = outbound
     this.#lastRefusal = ''
     this.#dialer.dialNow()
-    this.#look()
+    this.#updateState()
   }
 
-  speakBulk(outlet: OutboundStream): void {
-    this.#bulkOutlet?.end()
-    this.#bulkOutlet = outlet
+  attachBulk(outbound: OutboundStream): void {
+    this.#bulkOutbound?.end()
+    this.#bulkOutbound = outbound
   }
 
   /** The peer's stream ended. */
-  silence(outlet: OutboundStream): void {
-    if (this.#bulkOutlet === outlet) this.#bulkOutlet = null
-    if (this.#outlet !== outlet) return
-    this.#outlet = null
-    this.#look()
+  detach(outbound: OutboundStream): void {
+    if (this.#bulkOutbound === outbound) this.#bulkOutbound = null
+    if (this.#outbound !== outbound) return
+    this.#outbound = null
+    this.#updateState()
   }
 
   /** @returns bytes taken; 0 when the envelope, or a part of it, is lost */
   send(envelope: Envelope): number {
-    if (envelope.chunks.length === 0) return this.#outlet?.send(envelope) ?? 0
-    const chunks = this.#bulkOutlet?.send({ ...EMPTY_ENVELOPE, chunks: envelope.chunks }) ?? 0
+    if (envelope.chunks.length === 0) return this.#outbound?.send(envelope) ?? 0
+    const chunks = this.#bulkOutbound?.send({ ...EMPTY_ENVELOPE, chunks: envelope.chunks }) ?? 0
     if (hasOnly(envelope, PART.chunks)) return chunks
-    const rest = this.#outlet?.send({ ...envelope, chunks: [] }) ?? 0
+    const rest = this.#outbound?.send({ ...envelope, chunks: [] }) ?? 0
     return chunks === 0 || rest === 0 ? 0 : chunks + rest
   }
 
   flush(): void {
-    this.#outlet?.flush()
+    this.#outbound?.flush()
   }
 
   /** Bytes that the link still takes for messages that may be lost (pub/sub). */
   get room(): number {
-    return this.#outlet?.room ?? 0
+    return this.#outbound?.room ?? 0
   }
 
   /** Closes both directions. The peer may connect again if the handshake accepts it. */
   part(reason: string): void {
-    this.#endOutlets()
+    this.#endOutbound()
     this.#bulkDialer.refuse(reason)
     this.#dialer.refuse(reason)
-    this.#look()
+    this.#updateState()
   }
 
-  /** Closes the streams of this node to which the lock objects now. Those that are good are opened again. */
+  /** Closes the inbound streams whose other end is no longer trusted. They are dialled again. */
   review(): void {
     this.#dialer.review()
     this.#bulkDialer.review()
@@ -202,8 +202,8 @@ export class PeerLink {
   stop(): void {
     this.#dialer.stop()
     this.#bulkDialer.stop()
-    this.#outlet?.goodbye()
-    this.#endOutlets()
+    this.#outbound?.goodbye()
+    this.#endOutbound()
   }
 
   /** Closes the link to a node that is no peer any more. */
@@ -225,26 +225,26 @@ export class PeerLink {
     this.#options.listener.receive(this.#options.peer, envelope)
   }
 
-  #heard(): void {
-    this.#hears = true
+  #onWelcome(): void {
+    this.#isReceiving = true
     this.#lastRefusal = ''
     if (!this.#bulkStarted) {
       this.#bulkStarted = true
       this.#bulkDialer.start()
     }
-    this.#look()
+    this.#updateState()
   }
 
-  #deaf(reason: string): void {
-    this.#hears = false
+  #onInboundClosed(reason: string): void {
+    this.#isReceiving = false
     this.#options.logger.debug({ peer: this.#options.peer, reason }, 'peer stream closed')
-    this.#look()
+    this.#updateState()
   }
 
   #gone(why: string): void {
-    this.#hears = false
+    this.#isReceiving = false
     // If the peer is alive after all, it sees its streams end and opens new ones.
-    this.#endOutlets()
+    this.#endOutbound()
     if (this.#state === 'down') return
     const known = this.#state !== 'unknown'
     this.#state = 'down'
@@ -253,16 +253,16 @@ export class PeerLink {
     listener.down(peer)
   }
 
-  #endOutlets(): void {
-    this.#outlet?.end()
-    this.#bulkOutlet?.end()
-    this.#outlet = null
-    this.#bulkOutlet = null
+  #endOutbound(): void {
+    this.#outbound?.end()
+    this.#bulkOutbound?.end()
+    this.#outbound = null
+    this.#bulkOutbound = null
   }
 
-  #look(): void {
+  #updateState(): void {
     const { peer, listener, logger } = this.#options
-    const works = this.#hears && this.#outlet !== null
+    const works = this.#isReceiving && this.#outbound !== null
     if (works && this.#state !== 'up') {
       this.#state = 'up'
       logger.info({ peer }, 'peer link is up')

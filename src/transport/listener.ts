@@ -1,21 +1,21 @@
-// The port at which peers open their streams: its connections, until they have passed the lock.
+// The port at which peers open their streams: its connections, until they are authenticated.
 //
 // A connection has a few seconds to identify its peer. When the port is full, one that has not done so is closed, so
 // that others take no place from peers.
 
 import { createServer, type Server, type Socket } from 'node:net'
 import { PeerAcceptor } from './acceptor.ts'
+import type { PeerAuth } from './auth.ts'
 import { PeerCaller } from './caller.ts'
-import type { PeerAuth } from './lock.ts'
 
 export type PeerListenerOptions = {
   readonly host: string
   readonly port: number
   /** Most connections at this port. */
   readonly connectionsMax: number
-  /** Null: everybody is let in. */
-  readonly lock: PeerAuth | null
-  /** `caller` has passed the lock and sent `first`. `socket` is paused, and is read from that byte on. */
+  /** How callers prove that they belong to the cluster. Null: everybody is let in. */
+  readonly auth: PeerAuth | null
+  /** `caller` is authenticated, where it must be, and has sent `first`. `socket` is paused, and is read from that byte on. */
   entered(socket: Socket, caller: PeerCaller, first: number): void
   /** A connection has ended that was not that of a peer. */
   rejected(address: string, reason: string): void
@@ -27,15 +27,15 @@ export class PeerListener {
   readonly #options: PeerListenerOptions
   readonly #listener: Server
   readonly #entrance: PeerAcceptor | null
-  /** The oldest first. */
+  /** All open connections, the oldest first. */
   readonly #callers = new Set<PeerCaller>()
   #onEmpty: (() => void) | null = null
 
   constructor(options: PeerListenerOptions) {
     this.#options = options
-    const { lock } = options
+    const { auth } = options
     const entered = (socket: Socket, caller: PeerCaller): void => this.#peek(socket, caller)
-    this.#entrance = lock === null ? null : new PeerAcceptor(lock, entered)
+    this.#entrance = auth === null ? null : new PeerAcceptor(auth, entered)
     this.#listener = createServer({ noDelay: true }, socket => this.#enter(socket))
   }
 
@@ -65,7 +65,7 @@ export class PeerListener {
       clearTimeout(timer)
       done()
     }
-    setImmediate(() => this.#lookIfEmpty())
+    setImmediate(() => this.#finishIfEmpty())
   }
 
   #enter(socket: Socket): void {
@@ -107,7 +107,7 @@ export class PeerListener {
     this.#callers.delete(caller)
     const { address, fault } = caller
     if (fault !== null && this.#onEmpty === null) this.#options.rejected(address, fault)
-    this.#lookIfEmpty()
+    this.#finishIfEmpty()
   }
 
   #peek(socket: Socket, caller: PeerCaller): void {
@@ -118,7 +118,7 @@ export class PeerListener {
     })
   }
 
-  #lookIfEmpty(): void {
+  #finishIfEmpty(): void {
     if (this.#callers.size > 0) return
     const done = this.#onEmpty
     this.#onEmpty = null

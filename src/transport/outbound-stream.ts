@@ -28,7 +28,7 @@ export class OutboundStream {
   #waitingBytes = 0
   /** The part of `#waitingBytes` that may be lost. It takes no room from Raft's messages. */
   #lossyBytes = 0
-  /** The parts of both that are being written. */
+  /** The parts of `#waitingBytes` and `#lossyBytes` that are being written. */
   #writtenBytes = 0
   #writtenLossyBytes = 0
   /** A write is in progress, or is due. */
@@ -157,7 +157,7 @@ export class OutboundStream {
     this.#write()
   }
 
-  /** The same messages in the same order, in frames that the receiver's limit allows. */
+  /** Splits an envelope into frames that the receiver's limit allows. Its messages keep their order. */
   #addInParts(envelope: Envelope): void {
     const rest: Envelope = { ...envelope, messages: [], chunks: [], pubsub: EMPTY_ENVELOPE.pubsub }
     for (const chunk of envelope.chunks) this.#add({ ...EMPTY_ENVELOPE, chunks: [chunk] })

@@ -3,7 +3,7 @@
 import type { Logger } from '../base/log.ts'
 import type { Counter, Metrics } from '../base/metrics.ts'
 
-/** They share a line of the log for this long. */
+/** Rejections share a line of the log for this long. */
 const LOG_MS = 10_000
 
 export class Rejections {

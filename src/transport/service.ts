@@ -22,11 +22,11 @@ import {
 } from '../server/grpc/call.ts'
 import { addReflection } from '../server/grpc/reflection.ts'
 import { GrpcConnections, refuse } from '../server/grpc-connections.ts'
+import { objectionTo, type PeerAuth } from './auth.ts'
 import type { PeerCaller } from './caller.ts'
 import { type FrameStream, GREETING_BYTES_MAX } from './frames.ts'
-import { objectionTo, type PeerAuth } from './lock.ts'
 
-/** The methods of PeerService. `socket` is that of TLS, if the caller has passed a lock. */
+/** The methods of PeerService. `socket` is the TLS socket if the caller is authenticated. */
 export type PeerHandlers = {
   receive(opening: Opening, stream: FrameStream, socket: Socket, caller: PeerCaller): void
   join(
@@ -39,7 +39,7 @@ export type PeerHandlers = {
 
 export type PeerServerOptions = {
   readonly handlers: PeerHandlers
-  readonly lock: PeerAuth | null
+  readonly auth: PeerAuth | null
   readonly faults: Pick<Faults, 'survive'>
   /** Named to clients that connect here by mistake. */
   readonly grpcPort: number | undefined
@@ -48,7 +48,7 @@ export type PeerServerOptions = {
 type Client = CallClient & {
   readonly socket: Socket
   readonly caller: PeerCaller
-  /** Its last call of `Standby`. */
+  /** The client's last call of `Standby`. */
   standby: ServerHttp2Stream | null
 }
 
@@ -67,7 +67,7 @@ const UNCOUNTED = { take: (): boolean => true }
 export class PeerServer {
   readonly #options: PeerServerOptions
   readonly #connections: GrpcConnections<Client>
-  /** By the path of their calls. */
+  /** The served methods, by the path of their calls. */
   readonly #methods = new Map<string, Served>()
 
   constructor(options: PeerServerOptions) {
@@ -123,7 +123,7 @@ export class PeerServer {
   #addOpen(service: ServiceDefinition, handlers: Record<string, Handler<never, never>>): void {
     for (const [name, method] of Object.entries(service)) {
       this.#add<unknown, unknown>(method, ({ socket, caller }) => call => {
-        const objection = objectionTo(this.#options.lock, socket, undefined)
+        const objection = objectionTo(this.#options.auth, socket, undefined)
         if (objection === null) handlers[name]?.(call as ServerCall<never, never>)
         else caller.reject(objection)
       })

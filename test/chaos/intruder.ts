@@ -9,8 +9,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
 import type { RunMark } from '../../src/base/run-mark.ts'
 import { loadConfig } from '../../src/config/config.ts'
+import type { PeerAuth } from '../../src/transport/auth.ts'
 import { helloOf } from '../../src/transport/hello.ts'
-import type { PeerAuth } from '../../src/transport/lock.ts'
 import { legacyOpeningBytes, openingBytes } from '../support/peer-call.ts'
 import { append, End } from '../unit/transport/end.ts'
 import type { LocalCluster } from './cluster.ts'
@@ -30,7 +30,7 @@ function nextRunOf(dataDir: string): RunMark {
 export async function intrude(
   cluster: LocalCluster,
   id: number,
-  lock: PeerAuth | null,
+  auth: PeerAuth | null,
   ms: number,
 ): Promise<readonly string[]> {
   const victim = cluster.node(id)
@@ -42,7 +42,7 @@ export async function intrude(
     holdsData: true,
     clusterName: settings.name,
     fingerprint,
-    lock,
+    auth,
   })
   await end.open()
   const until = performance.now() + ms
@@ -51,7 +51,7 @@ export async function intrude(
       const hello = helloOf(end.identity, number)
       for (const bytes of [openingBytes, legacyOpeningBytes])
         call(cluster.peerPort(number), bytes(hello, number))
-      end.door.send(number, append(1))
+      end.transport.send(number, append(1))
     }
     await sleep(PAUSE_MS)
   }

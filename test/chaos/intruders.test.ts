@@ -6,9 +6,9 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parseCertificate } from '../../src/tls/certificate.ts'
-import { CertificateLock } from '../../src/transport/certificate-lock.ts'
-import type { PeerAuth } from '../../src/transport/lock.ts'
-import { keysIn, SecretLock } from '../../src/transport/secret-lock.ts'
+import type { PeerAuth } from '../../src/transport/auth.ts'
+import { CertificateAuth } from '../../src/transport/certificate-auth.ts'
+import { keysIn, SecretAuth } from '../../src/transport/secret-auth.ts'
 import { Authority, type CertificateAndKey } from '../support/authority.ts'
 import { eventually } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
@@ -21,11 +21,11 @@ const secret = (): string => randomBytes(32).toString('hex')
 const [SECRET, NEXT, OTHER] = [secret(), secret(), secret()]
 
 /** Runs intruders beside the usual load. No client and no link may notice them. */
-async function resist(cluster: LocalCluster, locks: readonly (PeerAuth | null)[]): Promise<void> {
+async function resist(cluster: LocalCluster, auths: readonly (PeerAuth | null)[]): Promise<void> {
   const load = new Load(cluster, await cluster.keyOfEach('orders'))
   await load.start()
-  for (const lock of locks) {
-    const told = await intrude(cluster, 3, lock, INTRUSION_MS)
+  for (const auth of auths) {
+    const told = await intrude(cluster, 3, auth, INTRUSION_MS)
     assert.deepEqual(
       told.filter(text => /^up |n\d|chaos/.test(text)),
       [],
@@ -57,7 +57,7 @@ test('without the secret one reads nothing and costs nobody a write; a stolen no
   }
   await LocalCluster.run({ peer }, async cluster => {
     const other = { current: keysIn(OTHER), onChange: () => {} }
-    await resist(cluster, [null, new SecretLock(other, false)])
+    await resist(cluster, [null, new SecretAuth(other, false)])
     const { directory } = cluster
     const reads = (node: number): number =>
       cluster.node(node).log.split('a changed file is in use').length
@@ -87,20 +87,20 @@ test('an expired, a foreign, and a removed certificate open nothing', {
   const peer = (node: number): Record<string, unknown> => ({
     tls: { ...own[node - 1], ca: authority.ca, refused },
   })
-  const lockOf = (made: CertificateAndKey): PeerAuth => {
+  const authOf = (made: CertificateAndKey): PeerAuth => {
     const texts = {
       certificate: readFileSync(made.certificate),
       key: readFileSync(made.key),
       ca: readFileSync(authority.ca),
     }
     const current = parseCertificate({ ...made, ca: authority.ca }, texts)
-    return new CertificateLock({ current, onChange: () => {} }, null, false)
+    return new CertificateAuth({ current, onChange: () => {} }, null, false)
   }
   await LocalCluster.run({ peer }, async cluster => {
     await resist(cluster, [
-      lockOf(await authority.sign('n3', [], -1)),
-      lockOf(await foreign.sign('n3')),
-      lockOf(removed),
+      authOf(await authority.sign('n3', [], -1)),
+      authOf(await foreign.sign('n3')),
+      authOf(removed),
     ])
   })
 })

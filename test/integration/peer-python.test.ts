@@ -42,7 +42,7 @@ test('grpcio with generated stubs receives from a node, and asks to join', {
   })
   let last = ''
   for await (const line of createInterface(python.stdout)) {
-    if (line === 'welcomed') assert.ok(node.door.send(2, append(1, Buffer.alloc(20_000))))
+    if (line === 'welcomed') assert.ok(node.transport.send(2, append(1, Buffer.alloc(20_000))))
     if (line === 'answered') void node.close()
     last = line
   }

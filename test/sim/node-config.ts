@@ -8,6 +8,8 @@ import type { Knobs } from './knobs.ts'
 /** The peer port of a node is this plus its number. */
 export const PEER_PORTS = 7_200
 export const JOIN_TOKEN = 'the token of the simulator'
+/** Released builds read `auth` under this name. */
+const RELEASED_PEER = { lock: null }
 
 /** The first `knobs.nodes` nodes are founders. Each later one joins at any node with a lower number, or at `joinsAt`. */
 export function configOf(
@@ -19,7 +21,7 @@ export function configOf(
   const isFounder = id <= knobs.nodes && joinsAt === null
   const known = joinsAt ?? Array.from({ length: isFounder ? knobs.nodes : id - 1 }, (_, i) => i + 1)
   const mode = modeOf(!knobs.isStandalone && knobs.noSlots === undefined, knobs.isStandalone)
-  const door = (port: number) => {
+  const addressesAt = (port: number) => {
     const address = { host: '127.0.0.1', port: port + id }
     return { listen: address, advertise: address }
   }
@@ -36,10 +38,10 @@ export function configOf(
       hostLabel: `n${id}`,
       memoryBytes: null,
       dataDir,
-      resp: door(7_000),
-      grpc: door(7_100),
-      peer: { ...door(PEER_PORTS), lock: null },
-      admin: { ...door(7_300), allowOrigins: [], allowHosts: [] },
+      resp: addressesAt(7_000),
+      grpc: addressesAt(7_100),
+      peer: { ...addressesAt(PEER_PORTS), auth: null, ...RELEASED_PEER },
+      admin: { ...addressesAt(7_300), allowOrigins: [], allowHosts: [] },
       security: { password: null, open: true },
       sentinel: { password: null, isOpen: false },
       ...(isFounder ? { seeds } : { seeds: [], join: { addresses: seeds, token: JOIN_TOKEN } }),

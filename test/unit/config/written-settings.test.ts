@@ -278,14 +278,14 @@ test('tokens and the secret between nodes are never a reference that can be gues
   assert.equal(load(token, { SLOTCAST_JOIN_TOKEN: value }).config.cluster.joinToken, value)
   assert.match(fault(token), /SLOTCAST_JOIN_TOKEN, which is not set/)
   assert.equal(load(token, OF_MEMBER).config.cluster.joinToken, undefined)
-  assert.equal(load('node.peer.secret: ${S}', { S: value }).config.node.peer.lock?.secret, value)
+  assert.equal(load('node.peer.secret: ${S}', { S: value }).config.node.peer.auth?.secret, value)
   assert.match(fault('node.peer.secret: ${S}', { S: '\r', ...OF_MEMBER }), /secret is empty/)
   // Peers may use this text as their secret.
   const long = '${THE_SECRET_BETWEEN_ALL_OUR_NODES}'
   const set = { THE_SECRET_BETWEEN_ALL_OUR_NODES: value }
   assert.match(fault(`node.peer.secret: ${long}`, set), /node\.peer\.secret_file/)
   assert.equal(
-    load(`node.peer.secret: ${long}`, { ...set, ...OF_MEMBER }).config.node.peer.lock?.secret,
+    load(`node.peer.secret: ${long}`, { ...set, ...OF_MEMBER }).config.node.peer.auth?.secret,
     long,
   )
 })

@@ -1,4 +1,4 @@
-// One end of a link for tests: a peer door whose listener keeps what it is told, and waits for it.
+// One end of a link for tests: a peer transport whose listener keeps what it is told, and waits for it.
 
 import assert from 'node:assert/strict'
 import type { LogFields, Logger } from '../../../src/base/log.ts'
@@ -6,36 +6,36 @@ import { Metrics } from '../../../src/base/metrics.ts'
 import type { Message } from '../../../src/raft/message.ts'
 import type { Envelope } from '../../../src/replica/ports.ts'
 import type { PeerIdentity } from '../../../src/transport/hello.ts'
-import { PeerTransport, type PeerTransportOptions } from '../../../src/transport/server.ts'
+import { PeerTransport, type PeerTransportOptions } from '../../../src/transport/transport.ts'
 import { fixedRoster } from '../../support/fixed-roster.ts'
 
 export type Heard = { readonly from: number; readonly envelope: Envelope }
 
 export class End {
-  readonly door: PeerTransport
+  readonly transport: PeerTransport
   readonly identity: PeerIdentity
   readonly heard: Heard[] = []
   readonly events: string[] = []
   readonly warnings: string[] = []
   readonly #waits: { holds: () => boolean; resolve: () => void }[] = []
 
-  /** @param Door that of another build, if not of this one */
+  /** @param Transport the class of another build, if not of this one */
   constructor(
     id: number,
     ports: readonly number[],
     options: Partial<PeerIdentity & PeerTransportOptions> = {},
-    Door = PeerTransport,
+    Transport = PeerTransport,
   ) {
     const told = (event: string): void => {
       this.events.push(event)
-      this.#look()
+      this.#checkWaits()
     }
     const logger: Logger = {
       debug: () => undefined,
       info: () => undefined,
       warn: (fields: LogFields) => {
         this.warnings.push(String(Object.values(fields).at(-1)))
-        this.#look()
+        this.#checkWaits()
       },
       error: () => undefined,
       child: () => logger,
@@ -54,11 +54,11 @@ export class End {
       met: () => undefined,
       ...options,
     }
-    this.door = new Door({
+    this.transport = new Transport({
       listener: {
         receive: (from, envelope) => {
           this.heard.push({ from, envelope })
-          this.#look()
+          this.#checkWaits()
         },
         up: peer => told(`up ${peer}`),
         down: peer => told(`down ${peer}`),
@@ -77,23 +77,23 @@ export class End {
 
   open(): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.door.open(error => (error === null ? resolve() : reject(error)))
+      this.transport.open(error => (error === null ? resolve() : reject(error)))
     })
   }
 
   close(): Promise<void> {
-    return new Promise(resolve => this.door.close(resolve))
+    return new Promise(resolve => this.transport.close(resolve))
   }
 
   /** Resolves when `holds` does; it is asked after each event. */
   until(holds: () => boolean): Promise<void> {
     return new Promise(resolve => {
       this.#waits.push({ holds, resolve })
-      this.#look()
+      this.#checkWaits()
     })
   }
 
-  #look(): void {
+  #checkWaits(): void {
     for (const wait of this.#waits) if (wait.holds()) wait.resolve()
   }
 }

@@ -30,17 +30,17 @@ type Ended = { readonly error: NodeJS.ErrnoException; readonly got: string[] }
 function optionsFor(port: number): InboundStreamOptions {
   const address = { host: '127.0.0.1', port }
   const peer = { name: 'n2', host: address.host }
-  return { address, peer, lock: null, request: () => ({ method: 'receive', message: OPENING }) }
+  return { address, peer, auth: null, request: () => ({ method: 'receive', message: OPENING }) }
 }
 
-function receive(port = PORT, each: (inlet: InboundStream) => void = () => {}): Promise<Ended> {
+function receive(port = PORT, each: (inbound: InboundStream) => void = () => {}): Promise<Ended> {
   const got: string[] = []
   return new Promise(resolve => {
-    const inlet: InboundStream = new InboundStream(optionsFor(port), {
+    const inbound: InboundStream = new InboundStream(optionsFor(port), {
       connected: () => got.push('connected'),
       message: bytes => {
         got.push(String(bytes))
-        each(inlet)
+        each(inbound)
       },
       ended: error => resolve({ error, got }),
     })
@@ -86,14 +86,14 @@ test('messages are small until the peer is accepted, and bounded after that', as
   const stranger = await receive()
   assert.deepEqual(stranger.got, ['connected', 'welcome'])
   assert.match(stranger.error.message, /larger than max \(3000000 vs/)
-  const peer = await receive(PORT, inlet => inlet.accept())
+  const peer = await receive(PORT, inbound => inbound.accept())
   assert.ok(peer.got.length === 3 && peer.got[2] === large)
   assert.match(peer.error.message, /larger than max \(2130706432 vs/)
 })
 
-test('nothing is handed on after the inlet is closed', async () => {
+test('nothing is handed on after the stream is closed', async () => {
   answer = stream => stream.write(Buffer.concat(Array(100_000).fill(message('next'))))
-  assert.deepEqual((await receive(PORT, inlet => inlet.close())).got, ['connected', 'next'])
+  assert.deepEqual((await receive(PORT, inbound => inbound.close())).got, ['connected', 'next'])
 })
 
 test('a connection that brings messages is seldom pinged', async () => {

@@ -10,36 +10,55 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { JoinAnswer } from '../../../src/base/roster.ts'
 import { JoinRequest } from '../../../src/gen/slotcast/peer/v1/peer.ts'
 import { parseCertificate } from '../../../src/tls/certificate.ts'
-import type { PeerAuth } from '../../../src/transport/lock.ts'
+import type { PeerAuth } from '../../../src/transport/auth.ts'
+import { CertificateAuth } from '../../../src/transport/certificate-auth.ts'
+import { askToJoin } from '../../../src/transport/join-call.ts'
+import { keysIn, SecretAuth } from '../../../src/transport/secret-auth.ts'
+import { PeerTransport, type PeerTransportOptions } from '../../../src/transport/transport.ts'
 import { Authority } from '../../support/authority.ts'
 import { earlierBuild, LAST_RELEASE, NO_EARLIER_BUILD } from '../../support/earlier-build.ts'
 import { freePorts } from '../../support/ports.ts'
 import { append, End } from './end.ts'
 
+const PRESENT = { PeerTransport, SecretAuth, keysIn, CertificateAuth, askToJoin }
+type Build = typeof PRESENT
+
 const release = earlierBuild(LAST_RELEASE)
-const roots = [join(import.meta.dirname, '../../..'), release ?? '']
-const load = (root: string, file: string) =>
-  createRequire(join(root, 'src/'))(`./${root === release ? 'doors/peer' : 'transport'}/${file}.ts`)
+
+/** What the test uses of the last release, under its names there. */
+function loadRelease(directory: string): Build {
+  const load = (file: string) => createRequire(join(directory, 'src/'))(`./doors/peer/${file}.ts`)
+  const { PeerDoor } = load('server')
+  return {
+    PeerTransport: class extends PeerDoor {
+      constructor(options: PeerTransportOptions) {
+        super({ ...options, lock: options.auth })
+      }
+    } as unknown as typeof PeerTransport,
+    SecretAuth: load('secret-lock').SecretLock,
+    keysIn: load('secret-lock').keysIn,
+    CertificateAuth: load('certificate-lock').CertificateLock,
+    askToJoin: load('join-call').askToJoin,
+  }
+}
 
 const secret = randomBytes(32).toString('hex')
 const authority = await Authority.make()
 const onChange = () => {}
 
-const secretLock = (isOptional: boolean) => async (root: string) => {
-  const { keysIn, SecretLock } = load(root, 'secret-lock')
-  return new SecretLock({ current: keysIn(secret), onChange }, isOptional)
-}
+const secretAuth = (isOptional: boolean) => async (build: Build) =>
+  new build.SecretAuth({ current: build.keysIn(secret), onChange }, isOptional)
 
-const LOCKS: Record<string, (root: string, node: number) => Promise<PeerAuth | null>> = {
-  'no lock': async () => null,
-  'a secret': secretLock(false),
-  'an optional secret on the new node': async (root, node) =>
-    node === 1 ? secretLock(true)(root) : null,
-  certificates: async (root, node) => {
+const AUTHS: Record<string, (build: Build, node: number) => Promise<PeerAuth | null>> = {
+  'no authentication': async () => null,
+  'a secret': secretAuth(false),
+  'an optional secret on the new node': async (build, node) =>
+    node === 1 ? secretAuth(true)(build) : null,
+  certificates: async (build, node) => {
     const paths = { ...(await authority.sign(`n${node}`)), ca: authority.ca }
     const texts = Object.entries(paths).map(([name, path]) => [name, readFileSync(path)])
     const current = parseCertificate(paths, Object.fromEntries(texts))
-    return new (load(root, 'certificate-lock').CertificateLock)({ current, onChange }, null, false)
+    return new build.CertificateAuth({ current, onChange }, null, false)
   },
 }
 
@@ -47,18 +66,19 @@ suite('a node of the last release', {
   skip: release === null && NO_EARLIER_BUILD,
   concurrency: true,
 }, () => {
-  for (const [name, lockOf] of Object.entries(LOCKS)) {
+  for (const [name, authOf] of Object.entries(AUTHS)) {
     test(`has a link to this build, and each can join at the other, with ${name}`, async () => {
+      const builds = [PRESENT, loadRelease(release ?? '')]
       const ports = await freePorts(2)
-      const locks = await Promise.all(roots.map((root, i) => lockOf(root, i + 1)))
-      const ends = roots.map((root, i) => {
+      const auths = await Promise.all(builds.map((build, i) => authOf(build, i + 1)))
+      const ends = builds.map((build, i) => {
         const admit = (
           { token }: { token: string },
           _: string,
           done: (answer: JoinAnswer) => void,
         ) => done({ kind: 'refused', reason: `n${i + 1} got ${token}` })
-        const options = { lock: locks[i] ?? null, admit, bufferBytesMax: 1 << 26 }
-        return new End(i + 1, ports, options, load(root, 'server').PeerDoor)
+        const options = { auth: auths[i] ?? null, admit, bufferBytesMax: 1 << 26 }
+        return new End(i + 1, ports, options, build.PeerTransport)
       })
       after(() => Promise.all(ends.map(end => end.close())))
       for (const end of ends) await end.open()
@@ -67,7 +87,7 @@ suite('a node of the last release', {
       const sizes = [0, 1, 70_000, 5_000_000, 300]
       for (const [i, end] of ends.entries())
         for (const size of sizes)
-          assert.ok(end.door.send(2 - i, append(size, Buffer.alloc(size, 7))))
+          assert.ok(end.transport.send(2 - i, append(size, Buffer.alloc(size, 7))))
       for (const end of ends) {
         await end.until(() => end.heard.length === sizes.length)
         const got = end.heard.map(({ envelope }) => envelope.messages[0]?.message.entries[0]?.data)
@@ -80,14 +100,12 @@ suite('a node of the last release', {
       await sleep(4_000)
       for (const [i, { events }] of ends.entries())
         assert.deepEqual(events.slice(events.indexOf(`up ${2 - i}`)), [`up ${2 - i}`])
-      for (const [i, root] of roots.entries()) {
+      for (const [i, build] of builds.entries()) {
         const at = { host: '127.0.0.1', port: ports[1 - i] ?? 0 }
         const addresses = { resp: at, grpc: at, peer: at, admin: at }
-        const request = JoinRequest.create({ token: 'a token', node: i + 1, ...addresses })
-        const lock = locks[1] === null ? null : locks[i]
-        const answer = await new Promise(resolve =>
-          load(root, 'join-call').askToJoin(lock, at, request, resolve),
-        )
+        const request = { ...JoinRequest.create({ token: 'a token', node: i + 1 }), ...addresses }
+        const auth = auths[1] === null ? null : (auths[i] ?? null)
+        const answer = await new Promise(resolve => build.askToJoin(auth, at, request, resolve))
         assert.deepEqual(answer, { kind: 'refused', reason: `n${2 - i} got a token` })
       }
       const [ours, theirs] = ends as [End, End]

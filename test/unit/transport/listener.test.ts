@@ -6,7 +6,7 @@ import { connect, createServer, type Socket } from 'node:net'
 import { after, test } from 'node:test'
 import { connect as connectTls } from 'node:tls'
 import { helloOf } from '../../../src/transport/hello.ts'
-import { keysIn, SecretLock } from '../../../src/transport/secret-lock.ts'
+import { keysIn, SecretAuth } from '../../../src/transport/secret-auth.ts'
 import {
   callBytes,
   legacyOpeningBytes,
@@ -104,7 +104,7 @@ test('when the port is full, the oldest connections of strangers are closed, and
 })
 
 const keys = keysIn('8k2Jq0vXw4TzLr7NcPbY1mDsHgF5aE3u')
-const key = (): SecretLock => new SecretLock({ current: keys, onChange: () => {} }, false)
+const key = (): SecretAuth => new SecretAuth({ current: keys, onChange: () => {} }, false)
 const PSK = {
   ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
   maxVersion: 'TLSv1.2',
@@ -125,7 +125,7 @@ test('a node with two addresses tells connections from the same port apart', asy
   const ports = await freePorts(4)
   const [own = 0, peer = 0, first = 0, second = 0] = ports
   const listen = { host: '0.0.0.0', port: own }
-  const node = new End(1, [own, peer], { lock: key(), listen })
+  const node = new End(1, [own, peer], { auth: key(), listen })
   await node.open()
   const silent = createServer(socket => socket.on('error', () => {})).listen(peer, '127.0.0.1')
   after(() => silent.close())
@@ -148,7 +148,7 @@ test('a node with two addresses tells connections from the same port apart', asy
 test('a flood from one host keeps no peer of another host from connecting', async () => {
   const [own = 0, peer = 0] = await freePorts(2)
   const listen = { host: '0.0.0.0', port: own }
-  const options = { lock: key(), listen, connectionsMax: CONNECTIONS_MAX }
+  const options = { auth: key(), listen, connectionsMax: CONNECTIONS_MAX }
   const node = new End(1, [own, peer], options)
   await node.open()
   after(() => node.close())

@@ -65,16 +65,20 @@ class Stuck extends EventEmitter {
   }
 }
 
-function stuckOutlet(): { readonly stuck: Stuck; readonly outlet: OutboundStream; closed: number } {
+function stuckOutbound(): {
+  readonly stuck: Stuck
+  readonly outbound: OutboundStream
+  closed: number
+} {
   const stuck = new Stuck()
   const mark = { incarnation: 'i', boot: 1, run: 'r', returns: 0 }
   const facts = { protocol: 1, cluster: 'c', fingerprint: 'f', node: 1, holdsData: false }
   const hello = Hello.fromPartial({ ...facts, ...mark })
   const made = { stuck, closed: 0 }
-  const outlet = new OutboundStream(stuck, hello, MAX, () => {
+  const outbound = new OutboundStream(stuck, hello, MAX, () => {
     made.closed += 1
   })
-  return Object.assign(made, { outlet })
+  return Object.assign(made, { outbound })
 }
 
 function pubsub(bytes: number): Envelope {
@@ -84,32 +88,32 @@ function pubsub(bytes: number): Envelope {
 const raft = append(1, Buffer.alloc(10 * KiB))
 
 test('waiting pub/sub messages take no room from Raft', () => {
-  const { outlet } = stuckOutlet()
-  for (let i = 0; i < 10; i += 1) assert.ok(outlet.send(pubsub(10 * KiB)) > 0)
+  const { outbound } = stuckOutbound()
+  for (let i = 0; i < 10; i += 1) assert.ok(outbound.send(pubsub(10 * KiB)) > 0)
   let sent = 0
-  while (outlet.send(raft) > 0) sent += 1
+  while (outbound.send(raft) > 0) sent += 1
   assert.ok(sent >= 5 && sent <= 6, String(sent))
 })
 
 test('waiting Raft messages take no room from pub/sub, and an empty link takes a message of any size', async () => {
-  const { outlet, stuck } = stuckOutlet()
-  assert.equal(outlet.room, Number.POSITIVE_INFINITY)
-  while (outlet.send(raft) > 0);
-  assert.ok(outlet.room > MAX && outlet.room < Number.POSITIVE_INFINITY)
-  outlet.send(pubsub(10 * KiB))
-  assert.equal(outlet.room, MAX / 2 - 10 * KiB)
-  outlet.send(pubsub(100 * KiB))
-  assert.equal(outlet.room, 0)
+  const { outbound, stuck } = stuckOutbound()
+  assert.equal(outbound.room, Number.POSITIVE_INFINITY)
+  while (outbound.send(raft) > 0);
+  assert.ok(outbound.room > MAX && outbound.room < Number.POSITIVE_INFINITY)
+  outbound.send(pubsub(10 * KiB))
+  assert.equal(outbound.room, MAX / 2 - 10 * KiB)
+  outbound.send(pubsub(100 * KiB))
+  assert.equal(outbound.room, 0)
   await turn()
-  assert.equal(outlet.room, 0)
+  assert.equal(outbound.room, 0)
   stuck.takeAll()
-  assert.equal(outlet.room, Number.POSITIVE_INFINITY)
+  assert.equal(outbound.room, Number.POSITIVE_INFINITY)
 })
 
 test('the pub/sub batch of a large envelope has a frame of its own, after the messages', async () => {
-  const { outlet, stuck } = stuckOutlet()
+  const { outbound, stuck } = stuckOutbound()
   const messages = [...append(1, Buffer.alloc(9 * KiB * KiB)).messages]
-  outlet.send({ ...append(1), messages, pubsub: Buffer.alloc(5) })
+  outbound.send({ ...append(1), messages, pubsub: Buffer.alloc(5) })
   await turn()
   stuck.takeAll()
   const sent = stuck.frames.flatMap(frame => (frame.kind === 'envelope' ? [frame.envelope] : []))
@@ -124,13 +128,13 @@ test('the pub/sub batch of a large envelope has a frame of its own, after the me
 })
 
 test('the envelopes of a turn, and those that wait for a write, are one write', async () => {
-  const { outlet, stuck } = stuckOutlet()
-  for (const index of [1, 2, 3]) outlet.send(append(index))
+  const { outbound, stuck } = stuckOutbound()
+  for (const index of [1, 2, 3]) outbound.send(append(index))
   assert.equal(stuck.writes, 1, 'the welcome')
   await turn()
   assert.equal(stuck.writes, 2)
   for (const index of [4, 5]) {
-    outlet.send(append(index))
+    outbound.send(append(index))
     await turn()
   }
   assert.deepEqual(stuck.indexes, [1, 2, 3])
@@ -140,14 +144,14 @@ test('the envelopes of a turn, and those that wait for a write, are one write', 
 })
 
 test('what was sent leaves at once if it is asked for, and the rest of the turn after it', async () => {
-  const { outlet, stuck } = stuckOutlet()
-  outlet.flush()
+  const { outbound, stuck } = stuckOutbound()
+  outbound.flush()
   assert.equal(stuck.writes, 1, 'the welcome')
-  for (const index of [1, 2]) outlet.send(append(index))
-  outlet.flush()
+  for (const index of [1, 2]) outbound.send(append(index))
+  outbound.flush()
   assert.deepEqual(stuck.indexes, [1, 2])
-  outlet.send(append(3))
-  outlet.flush()
+  outbound.send(append(3))
+  outbound.flush()
   await turn()
   assert.deepEqual([stuck.writes, stuck.flushes], [2, 1])
   stuck.takeAll()
@@ -155,12 +159,12 @@ test('what was sent leaves at once if it is asked for, and the rest of the turn 
 })
 
 test('the stream ends after everything that was taken, and the goodbye', async () => {
-  const { outlet, stuck } = stuckOutlet()
-  outlet.send(append(1))
+  const { outbound, stuck } = stuckOutbound()
+  outbound.send(append(1))
   await turn()
-  outlet.send(append(2))
-  outlet.goodbye()
-  assert.equal(outlet.send(append(3)), 0)
+  outbound.send(append(2))
+  outbound.goodbye()
+  assert.equal(outbound.send(append(3)), 0)
   assert.ok(!stuck.isEnded)
   stuck.takeAll()
   assert.ok(stuck.isEnded)
@@ -169,11 +173,11 @@ test('the stream ends after everything that was taken, and the goodbye', async (
 })
 
 test('the end of a stream is told once, and not when this node ended it', () => {
-  const first = stuckOutlet()
+  const first = stuckOutbound()
   first.stuck.emit('close')
   assert.equal(first.closed, 1)
-  const second = stuckOutlet()
-  second.outlet.end()
+  const second = stuckOutbound()
+  second.outbound.end()
   second.stuck.emit('close')
   assert.equal(second.closed, 0)
 })

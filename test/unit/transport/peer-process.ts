@@ -12,8 +12,8 @@ process.on('disconnect', () => process.exit(0))
 process.on('message', async ({ index, stops }: { index: number; stops?: boolean }) => {
   await end.until(() => end.events.includes('up 1'))
   await new Promise(resolve => setImmediate(resolve))
-  end.door.send(1, append(index))
+  end.transport.send(1, append(index))
   if (!stops) return
-  end.door.flush()
+  end.transport.flush()
   process.kill(process.pid, 'SIGSTOP')
 })

@@ -16,7 +16,7 @@ import {
   PeerServiceClient,
 } from '../../../src/gen/slotcast/peer/v1/peer.ts'
 import { parseCertificate } from '../../../src/tls/certificate.ts'
-import { CertificateLock } from '../../../src/transport/certificate-lock.ts'
+import { CertificateAuth } from '../../../src/transport/certificate-auth.ts'
 import { helloOf } from '../../../src/transport/hello.ts'
 import { Authority } from '../../support/authority.ts'
 import { freePorts } from '../../support/ports.ts'
@@ -108,7 +108,8 @@ test('a stock client gets the welcome, envelopes and the goodbye', async () => {
   const contents: Frame['content'][] = []
   for await (const { content } of client.receive({ hello, bulk: false, to: 1 })) {
     contents.push(content)
-    if (contents.length === 1) assert.ok(node.door.send(2, append(7, Buffer.alloc(300_000, 9))))
+    if (contents.length === 1)
+      assert.ok(node.transport.send(2, append(7, Buffer.alloc(300_000, 9))))
     if (contents.length === 2) void node.close()
   }
   const [welcome, envelope, goodbye] = contents
@@ -169,9 +170,9 @@ test('with certificates, a stock client needs one that counts, for reflection to
   const current = parseCertificate({ ...own.paths, ca: authority.ca }, { ...own, ca })
   const refused = new Set([new X509Certificate(stolen.certificate).fingerprint256])
   const onChange = () => {}
-  const lock = new CertificateLock({ current, onChange }, { current: refused, onChange }, false)
+  const auth = new CertificateAuth({ current, onChange }, { current: refused, onChange }, false)
   const callWith = async (secrets: ChannelCredentials) => {
-    const { client, hello } = await served({ lock }, secrets)
+    const { client, hello } = await served({ auth }, secrets)
     const call = client.receive({ hello, bulk: false, to: 1 }).on('error', () => {})
     const answers = await Promise.allSettled([once(call, 'data')])
     answers.push(

@@ -11,8 +11,8 @@ import {
   keysIn,
   keysInFile,
   type PeerKeys,
-  SecretLock,
-} from '../../../src/transport/secret-lock.ts'
+  SecretAuth,
+} from '../../../src/transport/secret-auth.ts'
 import { legacyOpeningBytes, openingBytes } from '../../support/peer-call.ts'
 import { freePorts } from '../../support/ports.ts'
 import { append, End } from './end.ts'
@@ -48,7 +48,7 @@ async function make(
   isOptional = false,
 ): Promise<End> {
   const end = new End(id, ports, {
-    lock: secrets && new SecretLock(secrets, isOptional),
+    auth: secrets && new SecretAuth(secrets, isOptional),
     bufferBytesMax: 1 << 26,
   })
   await end.open()
@@ -66,7 +66,7 @@ test('nodes with the same secret send each other messages of any size', async ()
   await two.until(() => two.events.includes('up 1'))
   const sizes = [0, 1, 70_000, 3_000_000, 2]
   for (const [i, size] of sizes.entries()) {
-    assert.ok(one.door.send(2, append(i, Buffer.alloc(size, i))))
+    assert.ok(one.transport.send(2, append(i, Buffer.alloc(size, i))))
   }
   await two.until(() => two.heard.length === sizes.length)
   for (const [i, { envelope }] of two.heard.entries()) {
@@ -98,7 +98,7 @@ test('a node without the secret, or with another one, gets nothing and ends no l
       assert.equal(await attempt(ports[0] ?? 0, bytes(helloOf(two.identity, 1), 1), options), '')
   for (const stranger of strangers) assert.equal(ups(stranger), 0)
   assert.deepEqual([one.events.filter(event => event.endsWith('2')), ups(two)], [['up 2'], 1])
-  assert.ok(one.door.send(2, append(1)))
+  assert.ok(one.transport.send(2, append(1)))
   await two.until(() => two.heard.length === 1)
 })
 
@@ -140,8 +140,8 @@ test('the secret is replaced while the nodes run, and whoever has only the old o
   await two.until(() => two.events.includes('unreachable 3'))
   await one.until(() => one.events.filter(event => event === 'up 2').length === 2)
   stolen.heard.length = 0
-  assert.ok(one.door.send(2, append(1)))
-  assert.equal(one.door.send(3, append(1)), false)
+  assert.ok(one.transport.send(2, append(1)))
+  assert.equal(one.transport.send(3, append(1)), false)
   await two.until(() => two.heard.length === 1)
   assert.equal(stolen.heard.length, 0)
 })

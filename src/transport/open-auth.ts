@@ -1,4 +1,4 @@
-// Makes the lock that the configuration asks for.
+// Sets up the authentication of peers that the configuration asks for.
 
 import { createSecureContext } from 'node:tls'
 import { OperationalError } from '../base/errors.ts'
@@ -6,11 +6,11 @@ import type { Logger } from '../base/log.ts'
 import { type Certificate, reasonOf } from '../tls/certificate.ts'
 import type { CertificateFiles } from '../tls/certificate-files.ts'
 import { WatchedFile } from '../tls/watched-file.ts'
-import { CertificateLock, contextOf, fingerprintsIn } from './certificate-lock.ts'
-import type { PeerAuth } from './lock.ts'
-import { keysIn, keysInFile, type PeerKeys, SecretLock } from './secret-lock.ts'
+import type { PeerAuth } from './auth.ts'
+import { CertificateAuth, contextOf, fingerprintsIn } from './certificate-auth.ts'
+import { keysIn, keysInFile, type PeerKeys, SecretAuth } from './secret-auth.ts'
 
-export type LockOptions = {
+export type AuthOptions = {
   readonly isOptional: boolean
   /** One or several secrets. Empty: see `secretFile`. */
   readonly secret: string
@@ -22,8 +22,8 @@ export type LockOptions = {
   readonly logger: Logger
 }
 
-export type OpenedLock = {
-  readonly lock: PeerAuth
+export type OpenedAuth = {
+  readonly auth: PeerAuth
   /** What operators should know, one sentence each. */
   warnings(): readonly string[]
 }
@@ -31,7 +31,7 @@ export type OpenedLock = {
 const OPTIONAL = 'node.peer.mode is optional: whoever reaches the port for peers is trusted'
 
 /** @throws OperationalError CONFIG when a secret or a file cannot be used */
-export function openLock(options: LockOptions): OpenedLock {
+export function openAuth(options: AuthOptions): OpenedAuth {
   const { certificates, refused, secretFile, isOptional, logger } = options
   const watched: WatchedFile<unknown>[] = []
   const watch = <T>(path: string, parse: (text: string, bytes: Buffer) => T): WatchedFile<T> => {
@@ -45,11 +45,11 @@ export function openLock(options: LockOptions): OpenedLock {
   ]
   if (certificates === null) {
     const keys = secretFile === null ? fixedKeys(options.secret) : watch(secretFile, keysInFile)
-    return { lock: new SecretLock(keys, isOptional), warnings }
+    return { auth: new SecretAuth(keys, isOptional), warnings }
   }
   examine(certificates.current)
   const list = refused === null ? null : watch(refused, fingerprintsIn)
-  return { lock: new CertificateLock(certificates, list, isOptional), warnings }
+  return { auth: new CertificateAuth(certificates, list, isOptional), warnings }
 }
 
 function examine(certificate: Certificate): void {

@@ -1,4 +1,4 @@
-// The door between nodes: the port at which peers open their streams, and a link for each peer.
+// The transport between nodes: the port at which peers open their streams, and a link for each peer.
 //
 // Envelopes that arrive are handed to the turn at once. An envelope to send is dropped when the link is down or its
 // buffer is full: Raft sends again what is still needed.
@@ -13,6 +13,7 @@ import { type Address, isDialable } from '../base/roster.ts'
 import type { NodeId } from '../base/types.ts'
 import type { Hello, Opening, Refusal } from '../gen/slotcast/peer/v1/peer.ts'
 import type { Envelope, Network, NetworkListener } from '../replica/ports.ts'
+import { objectionTo, type PeerAuth, type PeerName } from './auth.ts'
 import type { PeerCaller } from './caller.ts'
 import type { FrameStream } from './frames.ts'
 import {
@@ -27,7 +28,6 @@ import { type Admit, answerJoin } from './join-call.ts'
 import { LEGACY_FIRST_BYTE, serveLegacy } from './legacy-frames.ts'
 import { PeerLink } from './link.ts'
 import { PeerListener } from './listener.ts'
-import { objectionTo, type PeerAuth, type PeerName } from './lock.ts'
 import { OutboundStream } from './outbound-stream.ts'
 import { Rejections } from './rejections.ts'
 import { type PeerHandlers, PeerServer } from './service.ts'
@@ -42,7 +42,7 @@ export type PeerTransportOptions = {
   /** Most connections at the port of this node, including those of clients that connect by mistake. */
   readonly connectionsMax?: number
   /** How peers prove that they belong to the cluster. Absent or null: they need not. */
-  readonly lock?: PeerAuth | null
+  readonly auth?: PeerAuth | null
   /** Named to clients that connect here by mistake. */
   readonly grpcPort?: number
   readonly faults: Pick<Faults, 'survive'>
@@ -97,18 +97,18 @@ export class PeerTransport implements Network {
       label: 'peer',
       read: () => new Map([...this.#links].map(([id, link]) => [`n${id}`, link.isUp ? 1 : 0])),
     })
-    options.lock?.onChange(() => this.#review())
-    const { lock = null, admit, faults, grpcPort } = options
+    options.auth?.onChange(() => this.#review())
+    const { auth = null, admit, faults, grpcPort } = options
     const handlers: PeerHandlers = {
       receive: (opening, stream, socket, caller) => this.#answer(opening, stream, socket, caller),
       join: (request, respond, socket, caller) =>
-        answerJoin(lock, admit, request, socket, caller, respond),
+        answerJoin(auth, admit, request, socket, caller, respond),
     }
-    const server = new PeerServer({ handlers, lock, faults, grpcPort })
+    const server = new PeerServer({ handlers, auth, faults, grpcPort })
     this.#callers = new PeerListener({
       ...options.listen,
       connectionsMax: options.connectionsMax ?? CONNECTIONS_MAX,
-      lock,
+      auth,
       rejected: (address, reason) => this.#rejections.add(address, reason),
       entered: (socket, caller, first) => {
         if (first === LEGACY_FIRST_BYTE) serveLegacy(socket, caller, handlers)
@@ -175,16 +175,16 @@ export class PeerTransport implements Network {
   }
 
   #addLink(peer: NodeId, addresses: readonly Address[]): void {
-    const { identity, listener, logger, lock = null } = this.#options
+    const { identity, listener, logger, auth = null } = this.#options
     const link = new PeerLink({
       peer,
       addresses,
-      lock,
+      auth,
       hello: () => helloOf(identity, peer),
       listener: fatalListener(listener),
       logger,
       refusal: hello => this.#refusal(hello)?.reason ?? null,
-      told: ({ reason, hello, duplicate }) => {
+      refusedByPeer: ({ reason, hello, duplicate }) => {
         if (hello?.node === peer) listen(identity, hello)
         identity.refusedBy(peer, reason, duplicate)
       },
@@ -207,11 +207,11 @@ export class PeerTransport implements Network {
     socket: Socket,
     caller: PeerCaller,
   ): void {
-    const { identity, lock = null } = this.#options
+    const { identity, auth = null } = this.#options
     const names = this.#namesOf(hello)
-    const name = names.find(each => objectionTo(lock, socket, each) === null)
+    const name = names.find(each => objectionTo(auth, socket, each) === null)
     if (name === undefined || hello === undefined) {
-      const objection = objectionTo(lock, socket, names[0])
+      const objection = objectionTo(auth, socket, names[0])
       caller.fault = objection ?? 'it begins with no hello'
       if (objection === null) stream.end(caller.fault)
       else caller.reject(objection)
@@ -245,17 +245,17 @@ export class PeerTransport implements Network {
       this.#accepted.delete(accepted)
       caller.release()
     })
-    this.#speak(link, stream, bulk)
+    this.#attach(link, stream, bulk)
   }
 
-  #speak(link: PeerLink, stream: FrameStream, bulk: boolean): void {
+  #attach(link: PeerLink, stream: FrameStream, bulk: boolean): void {
     const bufferBytesMax = bulk ? BULK_BUFFER_BYTES_MAX : this.#options.bufferBytesMax
     const own = helloOf(this.#options.identity, link.peer)
-    const outlet: OutboundStream = new OutboundStream(stream, own, bufferBytesMax, () =>
-      link.silence(outlet),
+    const outbound: OutboundStream = new OutboundStream(stream, own, bufferBytesMax, () =>
+      link.detach(outbound),
     )
-    if (bulk) link.speakBulk(outlet)
-    else link.speak(outlet)
+    if (bulk) link.attachBulk(outbound)
+    else link.attach(outbound)
   }
 
   /** The sender's certificate must be valid for one of these. The host that a known node claims does not count. */
@@ -266,11 +266,11 @@ export class PeerTransport implements Network {
     return listed ?? [{ name, host: isDialable(hello.address) ? hello.address.host : name }]
   }
 
-  /** What the lock accepts has changed. */
+  /** The accepted secrets or certificates have changed: closes the connections that are no longer trusted. */
   #review(): void {
     this.#callers.endStrangers()
     for (const { socket, name } of this.#accepted)
-      if (objectionTo(this.#options.lock ?? null, socket, name) !== null) socket.destroy()
+      if (objectionTo(this.#options.auth ?? null, socket, name) !== null) socket.destroy()
     for (const link of this.#links.values()) link.review()
   }
 
@@ -289,7 +289,7 @@ export class PeerTransport implements Network {
   }
 }
 
-/** Messages of peers change replicated state, so exceptions here are vital (base/faults.ts). */
+/** Messages of peers change replicated state, so exceptions here are fatal (base/faults.ts). */
 function fatalListener(listener: NetworkListener): NetworkListener {
   return {
     receive: fatalOnError((from, envelope) => listener.receive(from, envelope)),

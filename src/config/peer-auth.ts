@@ -4,7 +4,7 @@ import { resolve } from 'node:path'
 import type { Settings } from './settings.ts'
 
 /** Null in place of it: whoever reaches the port for peers is trusted. Paths are absolute. */
-export type PeerLockConfig = {
+export type PeerAuthConfig = {
   /** Peers without it are accepted, too. */
   readonly isOptional: boolean
   /** One or several secrets of the cluster. Empty: they are in `secretFile`, or certificates are used. */
@@ -18,7 +18,7 @@ export type PeerLockConfig = {
   } | null
 }
 
-export function peerLockFrom(settings: Settings, faults: string[]): PeerLockConfig | null {
+export function peerAuthFrom(settings: Settings, faults: string[]): PeerAuthConfig | null {
   const secret = settings['node.peer.secret'].text
   const secretFile = settings['node.peer.secret_file']
   const certificate = settings['node.peer.tls.certificate']

@@ -11,10 +11,10 @@ import { after, test } from 'node:test'
 import { connect as connectTls } from 'node:tls'
 import { parseCertificate } from '../../../src/tls/certificate.ts'
 import {
-  CertificateLock,
+  CertificateAuth,
   fingerprintsIn,
   type OwnCertificate,
-} from '../../../src/transport/certificate-lock.ts'
+} from '../../../src/transport/certificate-auth.ts'
 import { helloOf } from '../../../src/transport/hello.ts'
 import { Authority, type CertificateAndKey } from '../../support/authority.ts'
 import { openingBytes } from '../../support/peer-call.ts'
@@ -74,7 +74,7 @@ async function make(
   own: Own,
   refused = new Refused(),
 ): Promise<End> {
-  const end = new End(id, ports, { lock: new CertificateLock(own, refused, false) })
+  const end = new End(id, ports, { auth: new CertificateAuth(own, refused, false) })
   await end.open()
   open.push(end)
   return end
@@ -91,7 +91,7 @@ test('certificates may name nodes or hosts', async () => {
   const two = await make(2, ports, await own('two', [dns('n2'), dns('other.example')]))
   const three = await make(3, ports, await own('any host', [{ type: 'ip', value: '127.0.0.1' }]))
   for (const end of [one, two, three]) await end.until(() => ups(end) >= 2)
-  assert.ok(one.door.send(2, append(1, Buffer.alloc(100_000))))
+  assert.ok(one.transport.send(2, append(1, Buffer.alloc(100_000))))
   await two.until(() => two.heard.length === 1)
 })
 
@@ -115,7 +115,7 @@ test('an expired, a foreign, and another node’s certificate are refused, and e
   }
   assert.deepEqual([ups(one), ups(two)], [1, 1])
   assert.ok(one.warnings.includes('UNABLE_TO_VERIFY_LEAF_SIGNATURE'), one.warnings.join())
-  assert.ok(one.door.send(2, append(1)))
+  assert.ok(one.transport.send(2, append(1)))
 })
 
 /** A connection that passes on one message, and keeps the others until it is released. */
@@ -178,8 +178,8 @@ test('a certificate that is refused while it is in use loses its links, and the 
   for (const end of [one, two, three]) await end.until(() => ups(end) >= 2)
   for (const list of refused) list.add(stolen)
   for (const end of [one, two]) await end.until(() => end.events.includes('unreachable 3'))
-  await until(() => !one.door.send(3, append(1)))
-  assert.ok(one.door.send(2, append(1)))
+  await until(() => !one.transport.send(3, append(1)))
+  assert.ok(one.transport.send(2, append(1)))
   assert.ok(![...one.events, ...two.events].some(event => /unreachable [12]/.test(event)))
 })
 
@@ -191,7 +191,7 @@ test('a renewed certificate closes no link; other authorities make the links ane
   for (const end of [one, two]) await end.until(() => ups(end) >= 1)
   const { ca, directory } = authority
   certificates[0].change(await authority.sign('n1', [dns('n1')]), ca)
-  assert.ok(one.door.send(2, append(1)))
+  assert.ok(one.transport.send(2, append(1)))
   await two.until(() => two.heard.length === 1)
   assert.equal(ups(one), 1)
   const more = join(directory, 'more.pem')

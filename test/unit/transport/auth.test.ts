@@ -1,4 +1,4 @@
-// What holds for each kind of lock.
+// What holds for each kind of authentication.
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
@@ -8,9 +8,9 @@ import { type AddressInfo, createServer } from 'node:net'
 import { after, test } from 'node:test'
 import { connect, type TLSSocket } from 'node:tls'
 import { parseCertificate } from '../../../src/tls/certificate.ts'
-import { CertificateLock } from '../../../src/transport/certificate-lock.ts'
-import type { PeerAuth } from '../../../src/transport/lock.ts'
-import { keysIn, SecretLock } from '../../../src/transport/secret-lock.ts'
+import type { PeerAuth } from '../../../src/transport/auth.ts'
+import { CertificateAuth } from '../../../src/transport/certificate-auth.ts'
+import { keysIn, SecretAuth } from '../../../src/transport/secret-auth.ts'
 import { Authority } from '../../support/authority.ts'
 
 const authority = await Authority.make()
@@ -31,7 +31,7 @@ const psk = { psk: keys[0]?.bytes ?? Buffer.alloc(0), identity: keys[0]?.name ??
 const cases: readonly [string, PeerAuth, object][] = [
   [
     'a secret',
-    new SecretLock({ current: keys, ...never }, false),
+    new SecretAuth({ current: keys, ...never }, false),
     {
       pskCallback: () => psk,
       ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
@@ -40,14 +40,14 @@ const cases: readonly [string, PeerAuth, object][] = [
   ],
   [
     'certificates',
-    new CertificateLock({ current: certificate, ...never }, null, false),
+    new CertificateAuth({ current: certificate, ...never }, null, false),
     { cert: certificate.cert, key: certificate.key, ca: certificate.ca },
   ],
 ]
 
-for (const [name, lock, options] of cases) {
+for (const [name, auth, options] of cases) {
   test(`with ${name}, a session is not continued without its proof, and each has fresh keys`, async () => {
-    const tls = lock.serve()
+    const tls = auth.serve()
     tls.on('secureConnection', (socket: TLSSocket) => socket.on('error', () => {}).end('welcome'))
     const server = createServer(socket => tls.emit('connection', socket))
     await once(server.listen(0, '127.0.0.1'), 'listening')

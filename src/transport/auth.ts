@@ -8,7 +8,7 @@ export const ANY_NODE = '*'
 
 /** A peer as the map or the configuration of this node names it. */
 export type PeerName = {
-  /** `n1`. */
+  /** The node's name, such as `n1`. */
   readonly name: string
   readonly host: string
 }
@@ -17,7 +17,7 @@ export type PeerName = {
 export const ALPN = { ALPNProtocols: ['h2'] }
 
 export interface PeerAuth {
-  /** Connections without it are accepted, too, and are made to peers that have none. */
+  /** Plain connections are accepted, too, and are made to peers that do not authenticate. */
   readonly isOptional: boolean
   /** Connects. The event `secureConnect` tells that the other side has proved that it belongs to the cluster. */
   connect(options: ConnectionOptions): TLSSocket
@@ -39,11 +39,11 @@ export interface PeerAuth {
   onChange(listener: () => void): void
 }
 
-/** As `Lock.objection`, for a socket that was let in. It is not encrypted if there is no lock, or an optional one. */
+/** `PeerAuth.objection` for an accepted socket, which may be plain if authentication is off or optional. */
 export function objectionTo(
-  lock: PeerAuth | null,
+  auth: PeerAuth | null,
   socket: Socket,
   peer: PeerName | undefined,
 ): string | null {
-  return lock !== null && socket instanceof TLSSocket ? lock.objection(socket, peer) : null
+  return auth !== null && socket instanceof TLSSocket ? auth.objection(socket, peer) : null
 }

@@ -56,8 +56,8 @@ test('envelopes arrive in order and whole, in both directions', async () => {
   const [one, two] = await pair(1 << 26)
   const count = 300
   for (let i = 0; i < count; i += 1) {
-    assert.ok(one.door.send(2, append(i, Buffer.alloc((i * 37) % 5000, i))))
-    assert.ok(two.door.send(1, append(i)))
+    assert.ok(one.transport.send(2, append(i, Buffer.alloc((i * 37) % 5000, i))))
+    assert.ok(two.transport.send(1, append(i)))
   }
   await two.until(() => two.heard.length === count)
   await one.until(() => one.heard.length === count)
@@ -83,7 +83,7 @@ test('a large entry arrives over a slow link, and the link stays up', async () =
     await one.until(() => one.events.includes('up 2'))
     await two.until(() => two.events.includes('up 1'))
     // 6 s: longer than a connection may be silent.
-    assert.ok(one.door.send(2, append(7, Buffer.alloc(12_000_000))))
+    assert.ok(one.transport.send(2, append(7, Buffer.alloc(12_000_000))))
     await two.until(() => two.heard.length === 1 || two.events.includes('unreachable 1'))
     assert.deepEqual(indexes(two), [7])
     assert.deepEqual([one.events, two.events], [['up 2'], ['up 1']])
@@ -116,7 +116,7 @@ test('an envelope larger than a frame arrives in parts, in order', async () => {
     messages: [0, 1, 2, 3, 4].flatMap(i => append(i, Buffer.alloc(size, i)).messages),
     leads: [{ shard: 1, term: 7, applied: 4, digest: 9, acknowledged: [1, 4] }],
   }
-  assert.ok(one.door.send(2, large))
+  assert.ok(one.transport.send(2, large))
   await two.until(() => indexes(two).length === 5)
   assert.ok(two.heard.length > 1)
   assert.deepEqual(indexes(two), [0, 1, 2, 3, 4])
@@ -146,7 +146,7 @@ test('snapshot chunks use the bulk stream', async () => {
   }
   const both: Envelope = { ...append(1), chunks: [chunk] }
   // The bulk stream opens after the first; until then chunks are lost, and their sender repeats.
-  while (!one.door.send(2, both)) await new Promise(resolve => setTimeout(resolve, 5))
+  while (!one.transport.send(2, both)) await new Promise(resolve => setTimeout(resolve, 5))
   await two.until(() => two.heard.some(({ envelope }) => envelope.chunks.length > 0))
   const [got] = two.heard.flatMap(({ envelope }) => envelope.chunks)
   assert.deepEqual({ ...got, bytes: null }, { ...chunk, bytes: null })
@@ -159,8 +159,8 @@ test('snapshot chunks use the bulk stream', async () => {
 test('nothing is sent to an unknown node, or before the link is up', async () => {
   const ports = await freePorts(2)
   const one = await make(1, ports)
-  assert.equal(one.door.send(2, append(1)), false)
-  assert.equal(one.door.send(9, append(1)), false)
+  assert.equal(one.transport.send(2, append(1)), false)
+  assert.equal(one.transport.send(9, append(1)), false)
   await one.until(() => one.events.includes('down 2'))
 })
 
@@ -172,10 +172,10 @@ test('a killed peer is down, and up again when it is back', async () => {
   one.events.length = 0
   first.kill('SIGKILL')
   await one.until(() => one.events.includes('down 2'))
-  assert.equal(one.door.send(2, append(1)), false)
+  assert.equal(one.transport.send(2, append(1)), false)
   spawnPeer(2, ports)
   await one.until(() => one.events.includes('up 2'))
-  assert.ok(one.door.send(2, append(2)))
+  assert.ok(one.transport.send(2, append(2)))
 })
 
 test('whatever listens at the port of a dead peer gets the preface of HTTP/2, each time', async () => {
@@ -231,14 +231,14 @@ test('a paused peer is sent to until its buffer is full, and is never reported a
   const data = Buffer.alloc(100_000)
   let taken = 0
   // What the kernel holds comes on top of the bound of 1 MiB.
-  while (one.door.send(2, append(taken, data)) && taken < 2000) {
+  while (one.transport.send(2, append(taken, data)) && taken < 2000) {
     taken += 1
     await new Promise(resolve => setImmediate(resolve))
   }
   assert.ok(taken > 9 && taken < 2000, `${taken} envelopes taken`)
   assert.ok(!one.events.includes('down 2'))
   peer.kill('SIGCONT')
-  while (!one.door.send(2, append(0))) await new Promise(resolve => setTimeout(resolve, 5))
+  while (!one.transport.send(2, append(0))) await new Promise(resolve => setTimeout(resolve, 5))
 })
 
 test('a link that a peer opens again is reported as new, since what was sent before may be lost', async () => {
@@ -289,7 +289,7 @@ test('a copy of a running node is refused', async () => {
   const clone = await make(2, [first, third], { mark })
   await clone.until(() => clone.warnings.includes(`n2 is already running at 127.0.0.1:${second}`))
   assert.ok(!clone.events.includes('up 1'))
-  assert.equal(one.door.send(2, append(1)), true)
+  assert.equal(one.transport.send(2, append(1)), true)
   await two.until(() => two.heard.length > 0)
   assert.equal(clone.heard.length, 0)
 })
@@ -301,14 +301,14 @@ test('a node that is replaced while its link is up is disconnected, and refused 
   const two = await make(2, ports)
   await one.until(() => one.events.includes('up 2'))
   await two.until(() => two.events.includes('up 1'))
-  one.door.part(2, 'no reason')
+  one.transport.part(2, 'no reason')
   assert.equal(one.events.at(-1), 'unreachable 2')
-  assert.equal(one.door.send(2, append(1)), false)
+  assert.equal(one.transport.send(2, append(1)), false)
   const ups = (end: End): number => end.events.filter(event => event.startsWith('up')).length
   await one.until(() => ups(one) === 2)
   await two.until(() => ups(two) === 2)
   known.incarnation = 'of another disk'
-  one.door.part(2, 'another data directory counts for it now')
+  one.transport.part(2, 'another data directory counts for it now')
   await two.until(() =>
     two.warnings.some(text => /n2 has another data directory than the cluster knows/.test(text)),
   )
@@ -359,7 +359,7 @@ test('malformed bytes on the port do not affect other links', async () => {
   socket.end(Buffer.alloc(10_000, 0xa5))
   socket.resume()
   await once(socket, 'close')
-  assert.ok(one.door.send(2, append(5)))
+  assert.ok(one.transport.send(2, append(5)))
   await two.until(() => indexes(two).includes(5))
 })
 

@@ -1,4 +1,4 @@
-// The lock of nodes that have certificates: each end shows one of an authority that the other trusts.
+// Authentication of nodes that have certificates: each end shows one of an authority that the other trusts.
 //
 // A certificate that names a node (`n3`) is valid for that node only. Any other must be valid for the host under which
 // the peer is in the map or among the seeds. So certificates may be made for nodes or for hosts.
@@ -13,7 +13,7 @@ import {
   type TLSSocket,
 } from 'node:tls'
 import type { Certificate } from '../tls/certificate.ts'
-import { ALPN, ANY_NODE, type PeerAuth, type PeerName } from './lock.ts'
+import { ALPN, ANY_NODE, type PeerAuth, type PeerName } from './auth.ts'
 
 const NODE_NAMES = /\bn[1-9]\d{0,3}\b/g
 
@@ -51,7 +51,7 @@ type Shown = {
   readonly ca: Buffer | undefined
 }
 
-export class CertificateLock implements PeerAuth {
+export class CertificateAuth implements PeerAuth {
   readonly isOptional: boolean
   readonly #own: OwnCertificate
   readonly #refused: RefusedCertificates | null
@@ -83,7 +83,7 @@ export class CertificateLock implements PeerAuth {
     let { ca } = this.#own.current
     this.#own.onChange(certificate => {
       server.setSecureContext(contextOf(certificate))
-      // A handshake that ends before has begun with the authorities before. One that ends later is cut off (lock.ts).
+      // A handshake that ends before has begun with the authorities before. One that ends later is cut off (auth.ts).
       setImmediate(() => {
         ca = certificate.ca
       })
@@ -124,7 +124,7 @@ export class CertificateLock implements PeerAuth {
   }
 }
 
-/** For `createSecureContext`, among others. */
+/** The TLS options for a certificate, as `createSecureContext` takes them. */
 export function contextOf({
   cert,
   key,

@@ -9,13 +9,13 @@ function read(environment: Record<string, string>): LoadedConfig {
   return readConfig([], { SLOTCAST_NODE_ID: 'n1', ...environment })
 }
 
-test('without a secret or a certificate there is no lock', () => {
-  assert.equal(read({}).config.node.peer.lock, null)
+test('without a secret or a certificate peers are not authenticated', () => {
+  assert.equal(read({}).config.node.peer.auth, null)
 })
 
 test('a secret is taken from the environment, and not printed', () => {
   const { config, settings } = read({ SLOTCAST_NODE_PEER_SECRET: SECRET })
-  assert.deepEqual(config.node.peer.lock, {
+  assert.deepEqual(config.node.peer.auth, {
     isOptional: false,
     secret: SECRET,
     secretFile: null,
@@ -25,17 +25,17 @@ test('a secret is taken from the environment, and not printed', () => {
 })
 
 test('certificates have absolute paths', () => {
-  const lock = read({
+  const auth = read({
     SLOTCAST_NODE_PEER_TLS_CERTIFICATE: 'a.crt',
     SLOTCAST_NODE_PEER_TLS_KEY: 'a.key',
     SLOTCAST_NODE_PEER_TLS_CA: 'ca.crt',
     SLOTCAST_NODE_PEER_MODE: 'optional',
-  }).config.node.peer.lock
-  assert.deepEqual(lock?.certificates, {
+  }).config.node.peer.auth
+  assert.deepEqual(auth?.certificates, {
     paths: { certificate: resolve('a.crt'), key: resolve('a.key'), ca: resolve('ca.crt') },
     refused: null,
   })
-  assert.equal(lock?.isOptional, true)
+  assert.equal(auth?.isOptional, true)
 })
 
 test('options that need or exclude each other are refused, without the secret', () => {

@@ -1,4 +1,4 @@
-// The lock of nodes that have no certificates: both ends prove that they know a secret of the cluster.
+// Authentication of nodes that have no certificates: both ends prove that they know a secret of the cluster.
 //
 // TLS does it with a pre-shared key (RFC 4279). The cipher also exchanges fresh keys (ECDHE), so a secret that gets
 // known later does not open what was recorded before. It has no certificate that strangers could read. TLS 1.3 has the
@@ -13,7 +13,7 @@ import {
   type TLSSocket,
 } from 'node:tls'
 import { encodingOf } from '../base/text-encoding.ts'
-import { ALPN, type PeerAuth } from './lock.ts'
+import { ALPN, type PeerAuth } from './auth.ts'
 
 const TLS = {
   ...ALPN,
@@ -39,7 +39,7 @@ export type PeerKey = {
   readonly bytes: Buffer
   /** Tells others which secret is meant. It is sent unencrypted. */
   readonly name: string
-  /** The same secret, read in another way. It is tried at a peer that refuses this one. */
+  /** The key that another reading of the secret's file gives. It is tried at a peer that refuses this one. */
   readonly twin?: PeerKey
 }
 
@@ -65,8 +65,8 @@ export function keysIn(text: string): readonly PeerKey[] {
 }
 
 /**
- * The same for a file. Nodes of an earlier build take its bytes as UTF-8 whatever the encoding, so the keys of both
- * readings are accepted.
+ * Reads the secrets of a file. Nodes of an earlier build take its bytes as UTF-8 whatever the encoding, so the keys of
+ * both readings are accepted.
  */
 export function keysInFile(text: string, bytes: Buffer): readonly PeerKey[] {
   const [literal, ...others] = encodingOf(bytes) === 'UTF-8' ? [] : usableKeysIn(bytes.toString())
@@ -90,7 +90,7 @@ export interface PeerKeys {
   onChange(listener: () => void): void
 }
 
-export class SecretLock implements PeerAuth {
+export class SecretAuth implements PeerAuth {
   readonly isOptional: boolean
   readonly #keys: PeerKeys
   /** Names of the keys with which connections were made. */
