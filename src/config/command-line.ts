@@ -20,7 +20,7 @@ export function pathOfFlag(name: string, written: string): string {
   )
 }
 
-/** The same for a name or an address. */
+/** Reads a flag whose value is a name or an address. */
 export function textOfFlag(name: string, written: string): string {
   return orRefuse<string>(name, expanded(tidied(written), process.env))
 }

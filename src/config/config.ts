@@ -51,7 +51,7 @@ export type TlsConfig = Pick<
   readonly paths: {
     readonly certificate: string
     readonly key: string
-    /** Null: certificates of clients are not looked at. */
+    /** The authority for certificates of clients. Null: those are not checked. */
     readonly ca: string | null
   }
 }
@@ -76,7 +76,7 @@ export type NodeConfig = {
       readonly allowHosts: readonly string[]
     }
     readonly security: {
-      /** Of the user `default`, until somebody changes that user. Null: none is needed. */
+      /** The password of the user `default`, until somebody changes that user. Null: none is needed. */
       readonly password: string | null
       /** How that password was read. Absent: there is none. */
       readonly passwordText?: SecretText
@@ -96,7 +96,7 @@ export type NodeConfig = {
     readonly queues: { readonly stuckAfter: number; readonly seriesMax: number }
     /** The letters of `notify-keyspace-events`. */
     readonly keyspaceEvents: string
-    /** Null: clients connect without TLS. */
+    /** TLS for clients. Null: they connect without TLS. */
     readonly tls: TlsConfig | null
     /** Allows DEBUG to no clients, to all clients, or to clients on the same machine. */
     readonly debugCommands: 'no' | 'yes' | 'local'
@@ -157,7 +157,7 @@ export function loadConfig(paths: readonly string[], environment: Environment): 
   )
 }
 
-/** The same for texts that need not be files. */
+/** Reads a configuration from texts, which need not come from files. */
 export function readConfig(files: readonly ConfigFile[], environment: Environment): LoadedConfig {
   const findings: ConfigFindings = { faults: [], warnings: [], doubts: [] }
   const { faults, warnings } = findings
@@ -234,12 +234,12 @@ function nodeConfigFrom(settings: Settings, reading: ReadContext): NodeConfig {
     settings['node.seeds'].length > 0 || join !== null
       ? [...settings['node.seeds']].sort((a, b) => a.id - b.id)
       : [{ id, name, host: peerAdvertise.host, port: peerAdvertise.port }]
-  const door = (listen: Address, advertise: Address | null): PortAddresses => ({
+  const addressesOf = (listen: Address, advertise: Address | null): PortAddresses => ({
     listen,
     advertise: addressOf(advertise ?? listen),
   })
-  const resp = door(settings['node.resp.listen'], settings['node.resp.advertise'])
-  const admin = door(settings['node.admin.listen'], settings['node.admin.advertise'])
+  const resp = addressesOf(settings['node.resp.listen'], settings['node.resp.advertise'])
+  const admin = addressesOf(settings['node.admin.listen'], settings['node.admin.advertise'])
   // Nobody can connect to a wildcard address such as 0.0.0.0.
   const adminHost = isWildcard(admin.advertise) ? resp.advertise.host : admin.advertise.host
   const config: NodeConfig = {
@@ -250,8 +250,8 @@ function nodeConfigFrom(settings: Settings, reading: ReadContext): NodeConfig {
       dataDir: resolve(settings['node.data_dir']),
       memoryBytes: settings['node.memory_bytes'],
       resp,
-      grpc: door(settings['node.grpc.listen'], settings['node.grpc.advertise']),
-      peer: { ...door(peerListen, peerAdvertise), auth: peerAuthFrom(settings, faults) },
+      grpc: addressesOf(settings['node.grpc.listen'], settings['node.grpc.advertise']),
+      peer: { ...addressesOf(peerListen, peerAdvertise), auth: peerAuthFrom(settings, faults) },
       admin: {
         listen: admin.listen,
         advertise: { host: adminHost, port: admin.advertise.port },
@@ -412,12 +412,12 @@ function isWildcard({ host }: Address): boolean {
 function checkAddresses(node: NodeConfig['node'], faults: string[]): void {
   const taken = new Map<string, string>()
   for (const name of ['resp', 'grpc', 'peer', 'admin'] as const) {
-    const door = node[name]
-    const listen = formatAddress(door.listen)
+    const addresses = node[name]
+    const listen = formatAddress(addresses.listen)
     const other = taken.get(listen)
     if (other !== undefined) faults.push(`node.${name}.listen ${listen} is also ${other}`)
     taken.set(listen, `node.${name}.listen`)
-    if (isWildcard(door.advertise)) {
+    if (isWildcard(addresses.advertise)) {
       faults.push(`node.${name}.advertise is missing: nobody can connect to ${listen}`)
     }
   }

@@ -10,8 +10,8 @@ const CLIENT_PORTS = ['resp', 'grpc', 'admin'] as const
 
 /** An address for clients that other machines can reach, with the name of its option. Null: there is none. */
 export function exposedAddress({ node }: NodeConfig): string | null {
-  const door = CLIENT_PORTS.find(name => !isLoopback(node[name].listen.host))
-  return door === undefined ? null : `node.${door}.listen ${formatAddress(node[door].listen)}`
+  const port = CLIENT_PORTS.find(name => !isLoopback(node[name].listen.host))
+  return port === undefined ? null : `node.${port}.listen ${formatAddress(node[port].listen)}`
 }
 
 /** Whether other machines can reach the port for nodes, and pass for one. */

@@ -14,7 +14,7 @@ export type ConfigFile = {
   readonly file: string
   /** Decoded. */
   readonly text: string
-  /** It begins with a comment and has only CR for line ends, so a strict YAML parser sees nothing in it. */
+  /** The file begins with a comment and has only CR for line ends, so a strict YAML parser sees nothing in it. */
   readonly isOneComment?: boolean
 }
 

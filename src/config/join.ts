@@ -9,7 +9,7 @@ import { parseAddress } from './values.ts'
 export type JoinConfig = {
   /** Peer addresses of members. Empty: the node waits for CLUSTER MEET. */
   readonly addresses: readonly Address[]
-  /** Null: there is none. A node that has joined needs none. */
+  /** The join token, or null. A node that has joined needs none. */
   readonly token: string | null
 }
 

@@ -3,7 +3,7 @@
 import type { TextPattern } from './shapes.ts'
 
 type Common = {
-  /** For docs/reference/configuration.md. */
+  /** The description in docs/reference/configuration.md. */
   readonly doc: string
   /** Equal on all nodes that bootstrap a cluster. */
   readonly agreed?: true
@@ -22,7 +22,7 @@ export type Option = Common &
       }
     | {
         readonly kind: 'duration'
-        /** Of its value, its range and a bare number. Absent: milliseconds. */
+        /** The unit of the value, the range and a bare number. Absent: milliseconds. */
         readonly unit?: 'us'
         readonly default: number
         readonly range: readonly [number, number]
@@ -51,7 +51,7 @@ export type Option = Common &
     | { readonly kind: 'names'; readonly default: null }
   )
 
-/** Its value is a number, or `auto`. */
+/** Whether an option's value is a number, or `auto`. */
 export function isNumber({ kind }: Option): boolean {
   return kind === 'integer' || kind === 'size' || kind === 'fraction'
 }

@@ -3,9 +3,9 @@
 import { resolve } from 'node:path'
 import type { Settings } from './settings.ts'
 
-/** Null in place of it: whoever reaches the port for peers is trusted. Paths are absolute. */
+/** How peers authenticate. Without it, whoever reaches the port for peers is trusted. Paths are absolute. */
 export type PeerAuthConfig = {
-  /** Peers without it are accepted, too. */
+  /** Peers that do not authenticate are accepted, too. */
   readonly isOptional: boolean
   /** One or several secrets of the cluster. Empty: they are in `secretFile`, or certificates are used. */
   readonly secret: string

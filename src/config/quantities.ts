@@ -162,7 +162,7 @@ export function writtenSize(bytes: number): string {
   return power === undefined ? `${bytes}` : `${bytes / 1024 ** power}${BYTE_PREFIXES[power - 1]}b`
 }
 
-/** The same for `readDuration`: `30s`. */
+/** A duration as `readDuration` reads it: `30s`. */
 export function writtenDuration(value: number, unit: TimeUnit): string {
   const total = BigInt(value) * (lengthOf(unit) as bigint)
   const fits = (name: string): boolean => total % (lengthOf(name) as bigint) === 0n

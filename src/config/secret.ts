@@ -16,7 +16,7 @@ import {
   variablesIn,
 } from './written.ts'
 
-/** As in transport/secret-auth.ts. */
+/** The shortest secret that transport/secret-auth.ts accepts. */
 const PEER_SECRET_LENGTH_MIN = 32
 /** What other tools would have replaced. */
 const PLACEHOLDER = /^(?:\$[A-Z_][A-Z\d_]*|\$\(.+\)|%\w+%|\{\{.+\}\}|SLOTCAST_\w+=.*)$/
@@ -24,7 +24,7 @@ const PLACEHOLDER = /^(?:\$[A-Z_][A-Z\d_]*|\$\(.+\)|%\w+%|\{\{.+\}\}|SLOTCAST_\w
 /** Where a secret is read, and where its problems go. */
 export type SecretPlace = {
   readonly key: string
-  /** For messages: the option with its file, or its variable. */
+  /** What messages call the place: the option with its file, or its variable. */
   readonly name: string
   readonly environment: Environment
   readonly findings: ConfigFindings

@@ -7,9 +7,9 @@ import type { Environment } from './written.ts'
 export type Written = {
   /** Null: a key without a value. */
   readonly text: string | readonly string[] | null
-  /** It stands in quotes in YAML, so its blanks are meant. */
+  /** The text stands in quotes in YAML, so its blanks are meant. */
   readonly isExact?: boolean
-  /** It is the value of an environment variable. */
+  /** The text is the value of an environment variable. */
   readonly isVariable?: boolean
   /** The part that YAML reads as syntax, for a warning: `its first word as a tag`. */
   readonly omitted?: string

@@ -4,9 +4,9 @@ import { nearest } from './nearest.ts'
 import { environmentName, OPTION_KEYS } from './table.ts'
 import { type Environment, quoted } from './written.ts'
 
-/** Of `ctl`, `join` and `bench`. */
+/** The variables of `ctl`, `join` and `bench`. */
 const OF_COMMANDS = 'ADDRESS CONTEXT USER PASSWORD PASSWORD_FILE CACERT CERT KEY'
-/** Of the compose files, the image, the examples and the tests. Nodes inherit them, and ignore them. */
+/** The variables of the compose files, the image, the examples and the tests. Nodes inherit and ignore them. */
 const OF_TOOLS = new RegExp(
   `^SLOTCAST_(?:${`
   ALLOW_ORIGINS HEALTH_PORT HOST MEMORY PUBLISH
@@ -21,7 +21,7 @@ const SERVICE_LINK = /_SERVICE_(?:HOST|PORT(?:_\w+)?)$|_PORT_\d+_(?:TCP|UDP|SCTP
 
 export type UnknownVariable = {
   readonly message: string
-  /** It is named like an option of a node. */
+  /** The variable is named like an option of a node. */
   readonly isOption: boolean
 }
 

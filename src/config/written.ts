@@ -14,12 +14,12 @@ export function trimmed(text: string): string {
   return text.replace(BLANKS_AT_ENDS, '')
 }
 
-/** Without a pair of quotes around it, as `docker --env-file` and word processors leave them. */
+/** `text` without a pair of quotes around it, as `docker --env-file` and word processors leave them. */
 export function unquoted(text: string): string {
   return QUOTED.exec(text)?.slice(1).join('') ?? text
 }
 
-/** Without blanks and quotes around it. */
+/** `text` without blanks and quotes around it. */
 export function tidied(text: string): string {
   return trimmed(unquoted(trimmed(text)))
 }
@@ -75,7 +75,7 @@ export function hasInvisible(text: string): boolean {
   return text.search(INVISIBLE) >= 0
 }
 
-/** For a message: in quotes, with invisible characters spelled out, and without the login of a URL. */
+/** `text` for a message: in quotes, with invisible characters spelled out, and without the login of a URL. */
 export function quoted(text: string): string {
   const shown = text.replace(/[^\s/]*:[^\s/]*@|(?<=\/\/).*@/g, '...@')
   const json = JSON.stringify(shown.length > SHOWN_MAX ? `${shown.slice(0, SHOWN_MAX)}...` : shown)

@@ -26,7 +26,7 @@ export type MembersPorts = {
   readonly leaders: Leaders
   readonly replicas: NodeReplicas
   readonly ask: AskMeta
-  /** Bytes. */
+  /** Bytes of memory that are left for data. */
   readonly freeMemory: () => number
   /** Longest time between two announcements of a leader. */
   readonly announceMs: Ms

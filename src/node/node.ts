@@ -188,12 +188,12 @@ export class Node {
     readmit(ports, name, done)
   }
 
-  /** Null when this node serves, otherwise why not. */
+  /** Why this node does not serve; null: it does. */
   ready(): string | null {
     return this.#health.refusal
   }
 
-  /** Null when this node serves and knows a leader of every shard, otherwise what is missing. */
+  /** What this node still waits for; null: it serves, and knows a leader of every shard. */
   awaited(): string | null {
     return this.#health.awaited
   }

@@ -20,7 +20,7 @@ export type NodePorts = {
   readonly logger: Logger
   readonly metrics: Metrics
   readonly network: (listener: NetworkListener, identity: PeerRuns) => Network
-  /** For the lock of the data directory. */
+  /** The process table, for the lock of the data directory. */
   readonly processes: Processes
   readonly process: ProcessPort
   /** Takes errors thrown by the work for one client. Absent: they are logged and counted. */

@@ -38,7 +38,7 @@ export type NodeReplicasPorts = {
   readonly exit: (code: number, reason: string) => void
 }
 
-/** Finds the outcome in the state. */
+/** The requester of a command whose sender finds the outcome in the state. */
 const NOBODY: Requester<MetaReply> = { closed: false, answer: () => {}, fail: () => {} }
 /** After a start, nodes that are not a shard's home wait so much longer before they campaign. */
 const SEEK_LATER_MS: Ms = 300
@@ -47,9 +47,9 @@ const EXIT_DISK = 74
 
 export class NodeReplicas {
   readonly meta = new MetaMachine()
-  /** Without the meta shard. */
+  /** The hosted shards, without the meta shard. */
   readonly shards = new Map<ShardId, HostedShard>()
-  /** With the meta shard. */
+  /** All replicas, the meta shard's included. */
   readonly all = new Map<ShardId, Replica<unknown>>()
   readonly #ports: NodeReplicasPorts
   readonly #hosting: Hosting

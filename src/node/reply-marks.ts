@@ -24,7 +24,7 @@ export class NodeReplyMarks implements PeerChannel<ReplyMark> {
   readonly #shards: NodeReplicas['shards']
   readonly #ports: Ports
   readonly #storage: Storage
-  /** Null until a replica keeps pops. */
+  /** Keeps the mark for the next start. Null until a replica keeps pops. */
   #file: ReplyMarkFile | null = null
   /** Counts the marks that were stored at once. Each replaces those that still wait. */
   #stores = 0
@@ -66,7 +66,7 @@ export class NodeReplyMarks implements PeerChannel<ReplyMark> {
     for (const { replica } of this.#shards.values()) replica.requests.pops?.repeat()
   }
 
-  /** Sends the mark if it is due. The doors must have written the replies of the turn. */
+  /** Sends the mark if it is due. The servers must have written the replies of the turn. */
   send(network: Network | null, peers: ForwardingPeers): void {
     for (const { replica } of this.#shards.values()) {
       const { pops } = replica.requests

@@ -11,9 +11,9 @@ import type { PeerAuth } from '../transport/auth.ts'
 import { type OpenedAuth, openAuth } from '../transport/open-auth.ts'
 
 export type NodeTls = {
-  /** Null: clients connect without TLS. */
+  /** TLS for the servers of clients. Null: clients connect without TLS. */
   readonly clients: ClientTls | null
-  /** Null: other nodes need not prove anything. */
+  /** How nodes authenticate. Null: other nodes need not prove anything. */
   readonly peers: PeerAuth | null
   /** What operators should know, one sentence each. */
   warnings(): readonly string[]
@@ -24,7 +24,7 @@ export function openTls(
   { node }: NodeConfig,
   logger: Logger,
   metrics: Metrics,
-  room: Descriptors,
+  quota: Descriptors,
 ): NodeTls {
   const opened: CertificateFiles[] = []
   const open = (paths: CertificatePaths, audience: string): CertificateFiles => {
@@ -38,7 +38,7 @@ export function openTls(
     const { paths, mode, ...rules } = node.tls
     const files = open(paths, 'clients')
     const acceptsPlain = mode === 'optional'
-    clients = new ClientTls({ ...rules, files, acceptsPlain, room, logger, metrics })
+    clients = new ClientTls({ ...rules, files, acceptsPlain, quota, logger, metrics })
   }
   let peers: OpenedAuth | null = null
   if (node.peer.auth !== null) {

@@ -319,7 +319,7 @@ export interface Network {
   follow?(): void
 }
 
-/** What the network tells the turn. The calls only leave work for the next turn. */
+/** What the network tells the turn. The calls leave work for the next turn, except as loop/channels.ts says. */
 export interface NetworkListener {
   receive(from: NodeId, envelope: Envelope): void
   /** The link to a peer works. */

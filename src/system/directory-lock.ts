@@ -17,7 +17,7 @@ const OPEN_FLAGS: Readonly<Record<LockMode, number>> = { shared: 0x10, exclusive
 const FLOCK_FLAGS: Readonly<Record<LockMode, string>> = { shared: '-s', exclusive: '-x' }
 /** Services often run with a short PATH, or none. */
 const SYSTEM_PATH = '/usr/bin:/bin'
-/** These pass, so they are no reason to run without the lock. */
+/** Shortages pass, so these errors are no reason to run without the lock. */
 const SHORTAGES: ReadonlySet<string> = new Set(['EAGAIN', 'ENOMEM', 'EMFILE', 'ENFILE'])
 /** A process that was killed keeps its lock until the kernel has freed its memory. */
 const ATTEMPTS = 5

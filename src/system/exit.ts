@@ -7,7 +7,7 @@ import type { SystemLog } from './log.ts'
 
 /** Exit codes: 1 for an operational error, 70 for a bug (EX_SOFTWARE of sysexits.h). */
 export const EXIT_OPERATIONAL = 1
-export const EXIT_ASSERTION = 70
+const EXIT_ASSERTION = 70
 
 /** Writes `reason` to the log and to standard error, then exits. */
 export function exitWith(log: SystemLog, code: number, reason: string): never {
@@ -23,18 +23,18 @@ export function exitWith(log: SystemLog, code: number, reason: string): never {
  */
 export function handleUncaught(log: SystemLog, faults: () => Faults | null): void {
   const end = (thrown: unknown): void => {
-    const isVital = thrown instanceof FatalError
-    const survivor = isVital ? null : faults()
+    const isFatal = thrown instanceof FatalError
+    const survivor = isFatal ? null : faults()
     if (survivor !== null) {
       survivor.survive(thrown, 'a callback of a server')
       return
     }
-    const error = isVital ? thrown.cause : thrown
+    const error = isFatal ? thrown.cause : thrown
     if (error instanceof OperationalError) exitWith(log, EXIT_OPERATIONAL, error.message)
     const kind = error instanceof AssertionFailure ? 'assertion failed' : 'unexpected error'
     const stack = error instanceof Error ? error.stack : String(error)
     log.logger.error({ stack }, kind)
-    const what = isVital ? `${thrown.message}: ` : ''
+    const what = isFatal ? `${thrown.message}: ` : ''
     exitWith(log, EXIT_ASSERTION, `${what}${kind}: ${described(error).error}`)
   }
   process.on('uncaughtException', end)

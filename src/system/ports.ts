@@ -36,14 +36,14 @@ export const systemRandom: Random = {
   bytes: count => randomBytes(count),
 }
 
-/** For the lock of the data directory. */
+/** The process table and the kernel's lock, for a node that locks its data directory. */
 export const systemProcesses: Processes = {
   pid: process.pid,
   record: (pid, path) => (holdsFile(pid, path) ? describeProcess(pid) : null),
   lock: directory => lockDirectory(directory, 'exclusive'),
 }
 
-/** For tools that only read a data directory. They keep nodes out, but not each other. */
+/** The process table for tools that only read a data directory. Their locks keep nodes out, but not each other. */
 export const readingProcesses: Processes = {
   ...systemProcesses,
   lock: directory => {

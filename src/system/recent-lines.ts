@@ -1,6 +1,6 @@
 // The last lines of the log, kept in memory for `slotcast ctl bundle`.
 
-/** Both bounds hold. Lines are rare, so a quiet node keeps days. */
+/** Most lines that are kept; their size is bounded, too. Lines are rare, so a quiet node keeps days. */
 const LINES_MAX = 2_000
 const CHARACTERS_MAX = 512 * 1024
 

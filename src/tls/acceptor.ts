@@ -1,4 +1,4 @@
-// Accepts the connections of a port that has TLS, and hands them to its door after their handshake.
+// Accepts the connections of a port that has TLS, and hands them to its server after their handshake.
 //
 // The first byte of a client tells whether it speaks TLS. So a port can serve both while a cluster is changed over, and
 // can tell clients without TLS what to do.
@@ -18,7 +18,7 @@ export type AcceptorOptions = {
   plain(socket: Socket): void
   /** What a client without TLS is told where TLS is required. Null: `plain` takes it and tells it. */
   readonly refusal: string | Buffer | null
-  /** The door limits its connections itself, from their first byte on. Otherwise they share the room of the node. */
+  /** The server limits its connections itself, from their first byte on. Otherwise they share the quota of the node. */
   readonly hasOwnLimit?: true
 }
 
@@ -82,7 +82,7 @@ export class Acceptor {
       })
     } else if (acceptsPlain || refusal === null) {
       // Clients of Redis may connect long before their first command.
-      // The door for HTTP counts requests, since health checks go on without TLS.
+      // The HTTP server counts requests, since health checks go on without TLS.
       if (refusal !== null) plain.add()
       this.#leave(arrival)
       arrival.release()
@@ -111,7 +111,7 @@ export class Acceptor {
   }
 }
 
-/** Both ends: a client can reach several addresses of the node from one port. */
+/** Names a connection by both ends, because a client can reach several addresses of the node from one port. */
 export function addressOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress}:${remotePort} ${localAddress}:${localPort}`
 }

@@ -8,7 +8,7 @@ import type { Ms } from '../base/types.ts'
 
 /** The first byte of a TLS connection. */
 export const HANDSHAKE = 0x16
-/** Of a TLS record (RFC 8446, 5.1). Its last two bytes are the length of the rest. */
+/** Header of a TLS record (RFC 8446, 5.1). Its last two bytes are the length of the rest. */
 const HEAD_BYTES = 5
 /** Until the server answers, a client has no reason to send more. */
 const HELLO_BYTES_MAX = 16 * 1024 + HEAD_BYTES
@@ -39,7 +39,7 @@ export class Arrival {
     this.socket.on('end', this.#onEnd).on('readable', this.#onReadable)
   }
 
-  /** Its time or its place is needed for others. */
+  /** Stops waiting: the time is over, or other connections need the place. */
   giveUp(): void {
     if (this.#isJudged || this.#bytes.length > 0) this.socket.destroy()
     else this.#judge(null)

@@ -1,6 +1,6 @@
 // The certificate files of a port: read at the start, and again whenever they change.
 //
-// The files are looked at every few seconds instead of being watched. That also finds files behind links that were
+// The files are polled every few seconds instead of being watched. That also finds files behind links that were
 // replaced, as Kubernetes does, and files on filesystems that report no changes. While a new certificate waits for its
 // key, and when new files are bad, the old certificate stays in use.
 
@@ -27,13 +27,13 @@ export type CertificateFilesOptions = {
   /** The other side of the connections, in errors, the log and metrics: `clients`, `nodes`. */
   readonly audience: string
   readonly logger: Logger
-  /** Time between two looks at the files. */
+  /** Time between two polls of the files. */
   readonly pollMs?: Ms
 }
 
-const LOOK_MS = 5_000
-/** Files that do not fit each other at so many looks are a fault, and not a change that goes on. */
-const LOOKS_IN_VAIN_MAX = 3
+const POLL_MS = 5_000
+/** Files that do not fit each other at so many polls are a fault, and not a change that goes on. */
+const FAILED_POLLS_MAX = 3
 const DAY_MS = 24 * 60 * 60 * 1000
 /** The log and the health outputs warn this long before a certificate expires. */
 const WARNING_MS = 14 * DAY_MS
@@ -44,11 +44,11 @@ export class CertificateFiles {
   #current: Certificate
   /** Contents of the files that are in use. */
   #texts: PemTexts
-  /** Contents at the last look. */
+  /** Contents at the last poll. */
   #seen: PemTexts
-  /** Why the files as they are now are not in use, and at how many looks that was so. Null: they are in use. */
-  #fault: { readonly text: string; readonly looks: number } | null = null
-  #isLooking = false
+  /** Why the files as they are now are not in use, and at how many polls that was so. Null: they are in use. */
+  #fault: { readonly text: string; readonly polls: number } | null = null
+  #isPolling = false
   #warnedAt: Ms = 0
   #timer: NodeJS.Timeout | null = null
 
@@ -89,11 +89,11 @@ export class CertificateFiles {
     this.#listeners.push(listener)
   }
 
-  /** Looks at the files from now on. Does not keep the process alive. */
+  /** Polls the files from now on. Does not keep the process alive. */
   watch(): void {
     this.#warnOfExpiry()
-    const { pollMs: lookMs = LOOK_MS } = this.#options
-    this.#timer = setInterval(() => void this.poll(), lookMs).unref()
+    const { pollMs = POLL_MS } = this.#options
+    this.#timer = setInterval(() => void this.poll(), pollMs).unref()
   }
 
   close(): void {
@@ -104,7 +104,7 @@ export class CertificateFiles {
   get warnings(): readonly string[] {
     const { audience } = this.#options
     const fault = this.#fault
-    const isFault = fault !== null && fault.looks >= LOOKS_IN_VAIN_MAX
+    const isFault = fault !== null && fault.polls >= FAILED_POLLS_MAX
     return [
       ...this.#expiries,
       ...(isFault ? [`the new certificate for ${audience} is not in use: ${fault.text}`] : []),
@@ -126,16 +126,16 @@ export class CertificateFiles {
       .map(([what, at]) => `${what} ${at > now ? 'expires' : 'expired'} at ${isoTime(at)}`)
   }
 
-  /** Looks once whether the files have changed. */
+  /** Checks once whether the files have changed. */
   async poll(): Promise<void> {
     // A file system that hangs must not collect reads.
-    if (this.#isLooking) return
-    this.#isLooking = true
+    if (this.#isPolling) return
+    this.#isPolling = true
     const fault = await this.#reload()
-    this.#isLooking = false
-    this.#fault = fault === null ? null : { text: fault, looks: (this.#fault?.looks ?? 0) + 1 }
+    this.#isPolling = false
+    this.#fault = fault === null ? null : { text: fault, polls: (this.#fault?.polls ?? 0) + 1 }
     const { logger, audience } = this.#options
-    if (this.#fault?.looks === LOOKS_IN_VAIN_MAX)
+    if (this.#fault?.polls === FAILED_POLLS_MAX)
       logger.warn({ reason: fault }, `the new certificate for ${audience} is not in use`)
     this.#warnOfExpiry()
   }
@@ -150,7 +150,7 @@ export class CertificateFiles {
         paths.ca === null ? null : read(paths.ca),
       ])
       const texts = { certificate, key, ca }
-      // A file that has changed since the last look may be written by half.
+      // A file that has changed since the last poll may be written by half.
       const isSettled = isSame(texts, this.#seen)
       this.#seen = texts
       if (!isSettled || isSame(texts, this.#texts)) return null
@@ -171,7 +171,7 @@ export class CertificateFiles {
     }
   }
 
-  /** Once a day. */
+  /** Logs what expires soon, once a day. */
   #warnOfExpiry(): void {
     const expiries = this.#expiries
     if (expiries.length === 0 || Date.now() - this.#warnedAt < DAY_MS) return

@@ -7,13 +7,13 @@ import type { Ms } from '../base/types.ts'
 export type CertificatePaths = {
   /** The certificate, followed by those between it and the root, if there are any. */
   readonly certificate: string
-  /** Its private key, without a passphrase. */
+  /** The certificate's private key, without a passphrase. */
   readonly key: string
   /** Certificates of the authorities that sign the other side's certificates. Null: the other side needs none. */
   readonly ca: string | null
 }
 
-/** Contents of those files. */
+/** Contents of the files of `CertificatePaths`. */
 export type PemTexts = {
   readonly certificate: Buffer
   readonly key: Buffer
@@ -29,7 +29,7 @@ export type Certificate = {
   readonly name: string
   /** Unix time at which the certificate, or the first of those that came with it, expires. */
   readonly expiresAt: Ms
-  /** Those of `ca`. */
+  /** The certificates in `ca`. */
   readonly authorities: readonly X509Certificate[]
 }
 

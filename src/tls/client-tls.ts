@@ -24,8 +24,8 @@ export type ClientTlsOptions = {
   readonly ciphers: string
   /** Connections without TLS are served, too. */
   readonly acceptsPlain: boolean
-  /** Room for connections. Null: there is no limit. */
-  readonly room: ConnectionQuota | null
+  /** Limits the connections. Null: there is no limit. */
+  readonly quota: ConnectionQuota | null
   readonly logger: Logger
   readonly metrics: Metrics
   readonly handshakeMs?: Ms
@@ -40,7 +40,7 @@ const CHECKED_AT_ONCE = 16
 
 export class ClientTls {
   readonly handshakes: Handshakes
-  /** Of ports that limit their connections themselves. */
+  /** The handshakes at ports that limit their connections themselves. */
   readonly ownHandshakes = new Handshakes(null)
   readonly handshakeMs: Ms
   readonly acceptsPlain: boolean
@@ -59,7 +59,7 @@ export class ClientTls {
   constructor(options: ClientTlsOptions) {
     this.#options = options
     const { metrics, files, handshakeMs = HANDSHAKE_MS } = options
-    this.handshakes = new Handshakes(options.room)
+    this.handshakes = new Handshakes(options.quota)
     this.handshakeMs = handshakeMs
     this.acceptsPlain = options.acceptsPlain
     this.#done = metrics.counter('tls_handshakes_total', 'TLS handshakes of clients that succeeded')

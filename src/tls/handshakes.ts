@@ -9,7 +9,7 @@ import type { Arrival } from './arrival.ts'
 
 /** Room for connections, shared with those whose handshake is finished. */
 export interface ConnectionQuota {
-  /** @returns false: there is none */
+  /** @returns false: the quota is used up */
   take(): boolean
   release(): void
 }
@@ -21,17 +21,17 @@ const BEGUN_MAX = 512
 const BEGUN_AT_ONCE_MAX = 4
 
 export class Handshakes {
-  readonly #room: ConnectionQuota | null
-  /** The oldest first, as in `#begun`. */
+  readonly #quota: ConnectionQuota | null
+  /** Connections whose handshake has not begun. Here and in `#begun` the oldest comes first. */
   readonly #waiting = new Set<Arrival>()
   readonly #begun = new Set<Arrival>()
-  /** Those of `#waiting` that may begin, and some that have left. */
+  /** Waiting connections whose handshake may begin, and some that have left since. */
   readonly #queue: { readonly arrival: Arrival; readonly start: () => void }[] = []
   readonly #onImmediate = () => this.#beginSome()
 
-  /** @param room null: the port has limits of its own */
-  constructor(room: ConnectionQuota | null) {
-    this.#room = room
+  /** @param quota null: the port has limits of its own */
+  constructor(quota: ConnectionQuota | null) {
+    this.#quota = quota
   }
 
   /** Connections without a finished handshake. */
@@ -42,9 +42,9 @@ export class Handshakes {
   /** A connection comes, and may take the place of another one. @returns false: there is no room for it */
   arrive(arrival: Arrival): boolean {
     if (this.#waiting.size >= WAITING_MAX) this.#dismiss(this.#waiting)
-    if (this.#room?.take() === false) {
+    if (this.#quota?.take() === false) {
       this.#dismiss(this.#waiting.size > this.#begun.size ? this.#waiting : this.#begun)
-      if (!this.#room.take()) return false
+      if (!this.#quota.take()) return false
     }
     this.#waiting.add(arrival)
     return true
@@ -58,7 +58,7 @@ export class Handshakes {
 
   /** The handshake is finished or failed, or there is none. */
   leave(arrival: Arrival): void {
-    if (this.#waiting.delete(arrival) || this.#begun.delete(arrival)) this.#room?.release()
+    if (this.#waiting.delete(arrival) || this.#begun.delete(arrival)) this.#quota?.release()
   }
 
   /** Ends the handshakes that have begun. Their clients can come back. */

@@ -1,7 +1,7 @@
 // A small text file that is read at the start, and again whenever it changes.
 //
-// It is looked at every few seconds instead of being watched, for the reasons of certificate-files.ts. A text counts
-// when two looks have found it, since the file may be written in several steps.
+// The file is polled every few seconds instead of being watched, for the reasons of certificate-files.ts. A text counts
+// when two polls have found it, since the file may be written in several steps.
 
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
@@ -15,11 +15,11 @@ export type WatchedFileOptions<T> = {
   /** Reads the text. The message of an Error that it throws is logged, and must not contain anything of the text. */
   readonly parse: (text: string, bytes: Buffer) => T
   readonly logger: Logger
-  /** Time between two looks at the file. */
+  /** Time between two polls of the file. */
   readonly pollMs?: Ms
 }
 
-const LOOK_MS = 5_000
+const POLL_MS = 5_000
 
 export class WatchedFile<T> {
   readonly #options: WatchedFileOptions<T>
@@ -27,16 +27,16 @@ export class WatchedFile<T> {
   readonly #timer: NodeJS.Timeout
   #current: T
   #bytes: Buffer
-  /** The contents at the last look. */
+  /** The contents at the last poll. */
   #seen: Buffer
   /** Why the file as it is now is not in use; empty: it is. */
   #fault = ''
-  #isLooking = false
+  #isPolling = false
 
-  /** Looks at the file until `close`. @throws OperationalError CONFIG when it cannot be used */
+  /** Polls the file until `close`. @throws OperationalError CONFIG when it cannot be used */
   constructor(options: WatchedFileOptions<T>) {
     this.#options = options
-    const { path, parse, pollMs: lookMs = LOOK_MS } = options
+    const { path, parse, pollMs = POLL_MS } = options
     try {
       this.#bytes = readFileSync(path)
       this.#seen = this.#bytes
@@ -44,7 +44,7 @@ export class WatchedFile<T> {
     } catch (error) {
       throw new OperationalError('CONFIG', `${path}: ${reasonOf(error)}`, error)
     }
-    this.#timer = setInterval(() => void this.poll(), lookMs).unref()
+    this.#timer = setInterval(() => void this.poll(), pollMs).unref()
   }
 
   get current(): T {
@@ -64,11 +64,11 @@ export class WatchedFile<T> {
     clearInterval(this.#timer)
   }
 
-  /** Runs by itself, too. */
+  /** Checks once whether the file has changed. A timer calls it, too. */
   async poll(): Promise<void> {
     // A file system that hangs must not collect reads.
-    if (this.#isLooking) return
-    this.#isLooking = true
+    if (this.#isPolling) return
+    this.#isPolling = true
     const { path, parse, logger } = this.#options
     let fault = ''
     try {
@@ -87,7 +87,7 @@ export class WatchedFile<T> {
       if (fault !== this.#fault) logger.warn({ path, fault }, 'a changed file is not in use')
     }
     this.#fault = fault
-    this.#isLooking = false
+    this.#isPolling = false
   }
 }
 

@@ -23,7 +23,7 @@ export function openTls(
   const tls = new ClientTls({
     ...{ files, logger, metrics },
     ...{ clientCertificates: 'no', certificateUser: 'off', minVersion: 'TLSv1.2', ciphers: '' },
-    ...{ acceptsPlain: false, room: null },
+    ...{ acceptsPlain: false, quota: null },
     ...options,
   })
   return { tls, files }

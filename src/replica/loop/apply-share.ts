@@ -9,7 +9,7 @@ import type { Ms } from '../../base/types.ts'
 /** After this time a turn applies no more entries. */
 const TURN_MS_MAX: Ms = 50
 
-/** See `Replica`. */
+/** The part of a `Replica` that applies entries and answers reads. */
 type Applying = { apply(): boolean; serveReads(): void; serveFollowerReads(): void }
 
 export class ApplyShare {

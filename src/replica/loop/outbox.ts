@@ -39,7 +39,7 @@ type Draft = {
 const NONE = new Uint8Array(0)
 /** How long a commit index is delayed. While nothing else is sent, followers apply that much later. */
 const LINGER_MS: Ms = 2
-/** The same while entries keep coming. The next ones will probably tell it, so fewer timers and messages are needed. */
+/** The delay of a commit index while entries keep coming. The next ones probably carry it, which saves messages. */
 const BUSY_LINGER_MS: Ms = 10
 
 export class Outbox {
@@ -92,7 +92,7 @@ export class Outbox {
     return getOrMake(this.#drafts, peer, newDraft)
   }
 
-  /** The coalesced heartbeats in that envelope. */
+  /** The coalesced heartbeats in the envelope that the next `flush` sends to `peer`. */
   heartbeatsTo(peer: NodeId): NonNullable<Draft['heartbeats']> {
     const draft = this.to(peer)
     draft.heartbeats ??= { sent: [], answered: [] }

@@ -29,13 +29,13 @@ const STALL_TICKS = 4
 export interface Reports {
   make(shard: ShardId): ShardReport
   onLead(from: NodeId, lead: Lead): void
-  /** See `Envelope.freeBytes`. */
+  /** Size of the data that this node can take in new replicas. */
   freeBytes(): number
   onFreeBytes(from: NodeId, bytes: number): void
 }
 
 export type StatusPorts = {
-  /** They need the turn, so they are made later. */
+  /** The reports need the turn, so they are made after it. */
   readonly reports?: () => Reports
   readonly clock: Clock
   readonly clocks: PeerClocks
@@ -67,13 +67,13 @@ export class StatusExchange {
   readonly #up = new Set<NodeId>()
   /** When each peer last said something, or its process was seen to end. Monotonic. */
   readonly #heardAt = new Map<NodeId, Ms>()
-  /** This node's, in the encoding of `control`. Empty: not known yet. */
+  /** This node's `NodeInfo`, in the encoding of `control`. Empty: not known yet. */
   #facts: Uint8Array = new Uint8Array(0)
   /** Something changed that all peers should know in this turn. */
   #isDue = false
   /** The event loop had stalled until the last tick. */
   #hasStalled = false
-  /** Ticks since peers were last told. */
+  /** Ticks since peers were last sent. */
   #ticks = 0
   /** Peers are told at least every so many ticks. */
   readonly #ticksMax: number
@@ -145,20 +145,20 @@ export class StatusExchange {
     this.#heardAt.set(from, now)
     // After a stall, messages arrive that have waited for its end. Their clocks would seem to be behind.
     if (wall > 0 && !this.#hasStalled) this.#ports.clocks.onPeerClock(from, wall)
-    for (const standing of standings) this.#onLogState(from, standing)
+    for (const logState of standings) this.#onLogState(from, logState)
     if (condition !== null) this.#ports.conditions.onPeerCondition(from, condition)
     if (freeBytes !== undefined) this.#ports.reports?.().onFreeBytes(from, freeBytes)
   }
 
-  #onLogState(peer: NodeId, told: ReplicaLogState): void {
-    const replica = this.#replicas.get(told.shard)
+  #onLogState(peer: NodeId, sent: ReplicaLogState): void {
+    const replica = this.#replicas.get(sent.shard)
     if (replica === undefined) return
-    const from = replicaId(peer, told.generation ?? 0)
-    const isOfThis = (told.yourGeneration ?? 0) === generationOf(replica.raft.id)
-    const standing = isOfThis ? told : { ...told, yours: 0 }
-    const reason = replica.repairState.forgotten(peer, standing)
+    const from = replicaId(peer, sent.generation ?? 0)
+    const isOfThis = (sent.yourGeneration ?? 0) === generationOf(replica.raft.id)
+    const logState = isOfThis ? sent : { ...sent, yours: 0 }
+    const reason = replica.repairState.forgotten(peer, logState)
     if (reason !== null) replica.markDamaged('old', reason)
-    replica.repairState.onLogState(from, standing)
+    replica.repairState.onLogState(from, logState)
   }
 
   /** Whether `from` is known to lead all of these shards. */

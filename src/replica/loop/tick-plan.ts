@@ -18,10 +18,10 @@ export class TickPlan {
   readonly #idleTicks: number
   /** Ticks between the last timer and the next. */
   #planned = 1
-  /** Those of them that `passed` has given. */
+  /** Planned ticks that `passed` has already given to the replicas. */
   #given = 0
   #ticksWithoutWork = 0
-  /** Monotonic. */
+  /** When the timer last ran. Monotonic. */
   #firedAt: Ms
 
   constructor(tickMs: Ms, electionTicks: number, now: Ms) {

@@ -87,9 +87,9 @@ export class Turn implements Host, NetworkListener {
   readonly #heartbeats: Heartbeats
   /** What peers sent since the last turn, in order. With `heardAt` it has waited, and its status is taken. */
   readonly #inbox: { from: NodeId; envelope: Envelope; heardAt: Ms | null }[] = []
-  /** Null until `useSnapshots`. */
+  /** Takes and streams snapshots. Null until `useSnapshots`. */
   #snapshots: SnapshotTraffic | null = null
-  /** Empty until `useChannels`. */
+  /** Take the data of peers that is not for Raft. Empty until `useChannels`. */
   #channels: PeerChannels = {}
   readonly #room: (to: NodeId) => number
   readonly #sendPubSub: (to: NodeId, bytes: Buffer) => void
@@ -180,7 +180,7 @@ export class Turn implements Host, NetworkListener {
     this.schedule()
   }
 
-  /** Call it between two turns. */
+  /** Stops driving the replica of `shard`. Call it between two turns. */
   remove(shard: ShardId): void {
     this.#replicas.delete(shard)
     this.schedule()

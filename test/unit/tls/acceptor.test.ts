@@ -238,7 +238,7 @@ test('a changed certificate is shown to the next client, and cuts nobody', async
 
 test('thousands of silent connections keep nobody out @long', async () => {
   const places = new Descriptors(800)
-  const { port, tls } = await open({ room: places })
+  const { port, tls } = await open({ quota: places })
   const silent: Socket[] = []
   // The system keeps some hundred until they are accepted, and delays further ones for seconds.
   while (silent.length < 2_000) {
@@ -273,7 +273,7 @@ async function helloOf(): Promise<Buffer> {
 
 test('handshakes that strangers begin and do not finish keep nobody out', async () => {
   const places = new Descriptors(200)
-  const { port } = await open({ room: places })
+  const { port } = await open({ quota: places })
   const hello = await helloOf()
   const strangers: Socket[] = []
   const begin = async (count: number): Promise<void> => {
@@ -331,7 +331,7 @@ test('a handshake begins when all of its first message is there', async () => {
 
 test('a client that reaches two addresses of the node from one port has two connections', async () => {
   const places = new Descriptors(200)
-  const { port, tls } = await open({ room: places })
+  const { port, tls } = await open({ quota: places })
   const localPort = await freePort()
   const first = connect({ port, host: '127.0.0.1', localAddress: '127.0.0.1', localPort })
   await once(first, 'connect')

@@ -22,7 +22,7 @@ import { ENCODINGS } from '../../support/encodings.ts'
 import { LogLines } from '../../support/logger.ts'
 import { until } from '../../support/until.ts'
 
-const LOOK_MS = 5
+const POLL_MS = 5
 const DAY_MS = 86_400_000
 
 const first = await makeCertificates()
@@ -44,7 +44,7 @@ function copy(): CertificatePaths {
 
 function open(paths: CertificatePaths): { files: CertificateFiles; log: LogLines } {
   const log = new LogLines()
-  const files = new CertificateFiles({ paths, audience: 'clients', logger: log, pollMs: LOOK_MS })
+  const files = new CertificateFiles({ paths, audience: 'clients', logger: log, pollMs: POLL_MS })
   files.watch()
   return { files, log }
 }
@@ -140,7 +140,7 @@ test('a file that is written in two steps is used when it is complete', async t 
   await files.poll()
   writeFileSync(paths.certificate, `${leaf}\n${chain}`)
   await until(() => {
-    t.mock.timers.tick(LOOK_MS)
+    t.mock.timers.tick(POLL_MS)
     return seen.length > 0
   }, 'the new certificate')
   assert.deepEqual(seen, [`${leaf}\n${chain}`])

@@ -13,8 +13,8 @@ import { quiet } from '../../../support/logger.ts'
 import { Rig } from '../../broker/rig.ts'
 
 const paths = await makeCertificates()
-const room = new Descriptors(200)
-const { tls, files } = openTls(paths, { room })
+const quota = new Descriptors(200)
+const { tls, files } = openTls(paths, { quota })
 const { broker, metrics } = new Rig()
 const door = new HttpServer({
   ...{ listen: { host: '127.0.0.1', port: 0 }, metrics, logger: quiet, tls, broker },
@@ -58,7 +58,7 @@ test('pages that the node serves with TLS may use it, and those without TLS may 
 })
 
 test('health checks go on when clients have taken all places', async () => {
-  while (room.take());
+  while (quota.take());
   const { status } = await fetch(`http://127.0.0.1:${door.port}/healthz`)
   assert.equal(status, 200)
 })
