@@ -1,4 +1,4 @@
-// Who takes what peers send beside Raft's messages: one channel for each kind of data.
+// The receivers of what peers send beside Raft's messages: one channel for each kind of data.
 
 import type { NodeId } from '../base/types.ts'
 import { trafficOf } from '../broker/pubsub/traffic.ts'

@@ -15,7 +15,7 @@ export type PeerListenerOptions = {
   readonly connectionsMax: number
   /** How callers prove that they belong to the cluster. Null: everybody is let in. */
   readonly auth: PeerAuth | null
-  /** `caller` is authenticated, where it must be, and has sent `first`. `socket` is paused, and is read from that byte on. */
+  /** `caller` is let in and has sent `first`. `socket` is paused, and is read from that byte on. */
   entered(socket: Socket, caller: PeerCaller, first: number): void
   /** A connection has ended that was not that of a peer. */
   rejected(address: string, reason: string): void
