@@ -1,12 +1,13 @@
 // A call of PeerService from the caller's side, on a connection that has passed the lock.
 
-import { type ClientHttp2Stream, connect, constants, type IncomingHttpHeaders } from 'node:http2'
+import { type ClientHttp2Stream, connect, constants } from 'node:http2'
 import type { Socket } from 'node:net'
 import { unescape as percentDecoded } from 'node:querystring'
 import { TLSSocket } from 'node:tls'
 import type { Address } from '../base/roster.ts'
 import { type JoinRequest, type Opening, PeerServiceService } from '../gen/slotcast/peer/v1/peer.ts'
-import { MessageReader, prefixed } from '../grpc/grpc-message.ts'
+import { MessageReader } from '../grpc/grpc-message.ts'
+import { type CallStatus, readResponse, startCall } from '../grpc/outgoing-call.ts'
 import { FRAME_BYTES_MAX, GREETING_BYTES_MAX } from './frames.ts'
 
 export type PeerRequest =
@@ -55,17 +56,12 @@ export function callPeer(
 ): Exchange {
   const session = connect('http://peer', { ...SESSION, createConnection: () => socket })
   session.setLocalWindowSize(WINDOW_BYTES)
-  const call = (path: string, message: Buffer): ClientHttp2Stream => {
-    const stream = session.request({
-      ':method': 'POST',
-      ':scheme': socket instanceof TLSSocket ? 'https' : 'http',
-      ':authority': host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`,
-      ':path': path,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-    })
-    return stream.end(prefixed(message))
+  const origin = {
+    ':scheme': socket instanceof TLSSocket ? 'https' : 'http',
+    ':authority': host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`,
   }
+  const call = (path: string, message: Buffer): ClientHttp2Stream =>
+    startCall(session, { ...origin, ':path': path }, message)
   const standBy = (): void => {
     if (session.closed || session.destroyed) return
     const standby = call(PeerServiceService.standby.path, Buffer.alloc(0))
@@ -74,22 +70,14 @@ export function callPeer(
   }
   const stream = call(PeerServiceService[request.method].path, encoded(request))
   const reader = new MessageReader(GREETING_BYTES_MAX)
-  let status: Error = new Error('the connection closed')
   const fail = (error: NodeJS.ErrnoException): void =>
     events.end(error.code === 'ERR_HTTP2_ERROR' ? new Error('it does not speak gRPC') : error)
-  const noteStatus = (headers: IncomingHttpHeaders): void => {
-    if ('grpc-status' in headers) status = statusIn(headers)
-  }
   session.on('error', fail)
-  stream.on('error', fail)
-  stream.on('response', noteStatus)
-  stream.on('trailers', noteStatus)
-  stream.on('close', () => events.end(status))
-  stream.on('data', (bytes: Buffer) => {
-    reader.add(bytes)
-    for (let message = reader.next(); message !== null; message = reader.next())
-      events.message(message)
-    if (reader.refusal !== null) events.end(new Error(reader.refusal.details))
+  readResponse(stream, reader, {
+    message: bytes => events.message(bytes),
+    unreadable: ({ details }) => events.end(new Error(details)),
+    error: fail,
+    closed: status => events.end(status ? errorOf(status) : new Error('the connection closed')),
   })
   return {
     ping: () => session.destroyed || session.ping(() => {}),
@@ -106,7 +94,6 @@ function encoded({ method, message }: PeerRequest): Buffer {
     : PeerServiceService.receive.requestSerialize(message)
 }
 
-function statusIn(headers: IncomingHttpHeaders): StatusError {
-  const details = String(headers['grpc-message'] ?? '').slice(0, DETAILS_MAX)
-  return new StatusError(Number(headers['grpc-status']), percentDecoded(details))
+function errorOf({ code, encodedText }: CallStatus): StatusError {
+  return new StatusError(code, percentDecoded(encodedText.slice(0, DETAILS_MAX)))
 }

@@ -4,15 +4,15 @@ import {
   type ClientHttp2Session,
   connect,
   constants,
-  type IncomingHttpHeaders,
   type SecureClientSessionOptions,
 } from 'node:http2'
 import { createSecureContext, getCACertificates } from 'node:tls'
 import { DATABASE_METADATA } from '../../base/database.ts'
 import { OperationalError } from '../../base/errors.ts'
 import type { TlsOptions } from '../../client/tls.ts'
-import { MessageReader, prefixed } from '../../grpc/grpc-message.ts'
+import { MessageReader } from '../../grpc/grpc-message.ts'
 import { STATUS } from '../../grpc/grpc-status.ts'
+import { type CallStatus, readResponse, startCall } from '../../grpc/outgoing-call.ts'
 import { type Access, withEachReading } from '../access-flags.ts'
 
 /** Timeout for a node that accepts a connection and does not answer. */
@@ -92,44 +92,40 @@ export class Connection {
   #exchange(access: Access, path: string, request: Uint8Array, timeoutMs: number): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       const { username, password, database } = access
-      const stream = this.#session.request({
-        ':method': 'POST',
+      const headers = {
         ':path': path,
-        'content-type': 'application/grpc',
-        te: 'trailers',
         'user-agent': 'slotcast-ctl',
         'grpc-timeout': `${Math.ceil(timeoutMs)}m`,
         ...(database !== undefined && { [DATABASE_METADATA]: String(database) }),
         ...(password !== undefined && {
           authorization: `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`,
         }),
-      })
+      }
+      const stream = startCall(this.#session, headers, request)
       const timer = setTimeout(() => {
         reject(new CallError(STATUS.DEADLINE_EXCEEDED, SILENT))
         stream.close(constants.NGHTTP2_CANCEL)
         // The other end may be gone for good, so the next call connects anew.
         this.#session.close()
       }, timeoutMs)
-      const reader = new MessageReader(RESPONSE_BYTES_MAX)
       let message: Buffer | null = null
-      let head: IncomingHttpHeaders = {}
       let failure = new Error(LOST)
-      stream.on('response', headers => (head = headers))
-      stream.on('trailers', trailers => (head = trailers))
-      stream.on('error', error => (failure = error))
-      stream.on('data', (bytes: Buffer) => {
-        reader.add(bytes)
-        for (let next = reader.next(); next !== null; next = reader.next()) message = next
-        if (reader.refusal === null) return
-        reject(new CallError(reader.refusal.code, reader.refusal.details))
-        stream.close(constants.NGHTTP2_CANCEL)
+      readResponse(stream, new MessageReader(RESPONSE_BYTES_MAX), {
+        message: bytes => (message = bytes),
+        error: error => (failure = error),
+        unreadable: ({ code, details }) => {
+          reject(new CallError(code, details))
+          stream.close(constants.NGHTTP2_CANCEL)
+        },
+        closed: (status, httpStatus) => {
+          clearTimeout(timer)
+          if (status?.code === STATUS.OK && message !== null) resolve(message)
+          else if (status !== null) reject(errorOf(status))
+          else if (httpStatus === null || httpStatus === 200) reject(failure)
+          else
+            reject(new CallError(STATUS.UNAVAILABLE, `the answer is HTTP ${httpStatus}, not gRPC`))
+        },
       })
-      stream.on('close', () => {
-        clearTimeout(timer)
-        if (head['grpc-status'] === `${STATUS.OK}` && message !== null) resolve(message)
-        else reject(refusalOf(head) ?? failure)
-      })
-      stream.end(prefixed(request))
     })
   }
 
@@ -159,18 +155,13 @@ const UNKNOWN_AUTHORITY = /SELF_SIGNED|UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)/
 const SILENT = 'the node does not answer'
 const LOST = 'the connection was lost'
 
-/** @returns null: the call ended without an answer */
-function refusalOf(head: IncomingHttpHeaders): CallError | null {
-  const { 'grpc-status': code, 'grpc-message': text = '', ':status': http } = head
-  if (code === undefined)
-    return http === undefined || `${http}` === '200'
-      ? null
-      : new CallError(STATUS.UNAVAILABLE, `the answer is HTTP ${http}, not gRPC`)
-  if (code === `${STATUS.OK}`) return new CallError(STATUS.INTERNAL, 'the answer is empty')
+/** The error for a call that has ended with a status, but without a result. */
+function errorOf({ code, encodedText }: CallStatus): CallError {
+  if (code === STATUS.OK) return new CallError(STATUS.INTERNAL, 'the answer is empty')
   try {
-    return new CallError(Number(code), decodeURIComponent(`${text}`))
+    return new CallError(code, decodeURIComponent(encodedText))
   } catch {
-    return new CallError(Number(code), `${text}`)
+    return new CallError(code, encodedText)
   }
 }
 
