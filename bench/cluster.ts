@@ -15,7 +15,7 @@ const READY_SECONDS = 60
 const LEADER_ATTEMPTS = 50
 export const NODES = 3
 /** Where `slotcast dev` listens, from its base on. */
-const PORT_OFFSETS = [0, 100, 200, 300].flatMap(door => [door + 1, door + 2, door + 3])
+const PORT_OFFSETS = [0, 100, 200, 300].flatMap(offset => [offset + 1, offset + 2, offset + 3])
 
 export type Leader = { readonly node: number; readonly resp: number; readonly grpc: number }
 

@@ -8,7 +8,7 @@ const BLOCK = Buffer.alloc(4096, 1)
 const ZEROS = Buffer.alloc(1024 * 1024)
 const WRITES = 500
 
-/** Median in ms. */
+/** The median time of an fdatasync in `directory`, in milliseconds. */
 export function fdatasyncMs(directory: string): number {
   const path = join(directory, 'fdatasync.probe')
   const file = openSync(path, 'w')

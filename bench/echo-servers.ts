@@ -61,7 +61,7 @@ function serveOurs(listening: (error: Error | null, port: number) => void): void
   const client = { share: { take: () => true }, messageBytesMax: 2 ** 20 }
   new GrpcPort<CallClient>({
     ...{ host: '127.0.0.1', port: 0, streamsMax: 10_000, pingMs: 20_000, silenceMs: 30_000 },
-    admit: (_socket, end, pulse) => ({ ...client, end, pulse }) as unknown as CallClient,
+    admit: (_socket, end, liveness) => ({ ...client, end, liveness }) as unknown as CallClient,
     call: (stream, headers, from) => handle(new ServerCall(stream, headers, ECHO, from)),
     left: () => {},
     failed: assert.ifError,

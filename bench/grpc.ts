@@ -1,10 +1,10 @@
-// What the gRPC door itself costs: unary calls and sessions against a broker that
+// What the gRPC server itself costs: unary calls and sessions against a broker that
 // answers with the next turn, beside an empty grpc-js echo in the same run.
 //
 //   bin/node bench/grpc.ts [seconds] [rounds]
 //
-// Client and door are two processes, as in life. Printed: calls a second, and the
-// door's CPU a call, which is what counts where cores are shared.
+// Client and server are two processes, as in life. Printed: calls a second, and the
+// server's CPU a call, which is what counts where cores are shared.
 
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
@@ -121,7 +121,7 @@ class InstantBroker implements BrokerPort<BrokerClient> {
 
 /** The process under test: says its ports, and its CPU time when asked. */
 function serve(): void {
-  const door = new GrpcServer(new InstantBroker(), {
+  const server = new GrpcServer(new InstantBroker(), {
     host: '127.0.0.1',
     port: 0,
     nodeName: 'n1',
@@ -130,9 +130,9 @@ function serve(): void {
   const echo = new Server()
   const answer = Buffer.from(String(ONE))
   echo.addService(ECHO, { echo: (_call: unknown, callback: Callback) => callback(null, answer) })
-  door.listen((_error, doorPort) => {
+  server.listen((_error, serverPort) => {
     echo.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_failed, echoPort) => {
-      process.send?.({ doorPort, echoPort })
+      process.send?.({ serverPort, echoPort })
     })
   })
   process.on('message', () => process.send?.(process.cpuUsage()))
@@ -257,9 +257,9 @@ async function main(): Promise<void> {
   const seconds = Number(process.argv[2] ?? 2)
   const roundCount = Number(process.argv[3] ?? 5)
   const child = fork(fileURLToPath(import.meta.url), ['serve'], { stdio: 'inherit' })
-  const [ports] = (await once(child, 'message')) as [{ doorPort: number; echoPort: number }]
+  const [ports] = (await once(child, 'message')) as [{ serverPort: number; echoPort: number }]
   const echoClient = new Client(`127.0.0.1:${ports.echoPort}`, credentials.createInsecure())
-  const doorClient = new Client(`127.0.0.1:${ports.doorPort}`, credentials.createInsecure())
+  const serverClient = new Client(`127.0.0.1:${ports.serverPort}`, credentials.createInsecure())
   const append = StreamServiceService.append
   const request = append.requestSerialize({
     key: Buffer.from('orders'),
@@ -275,10 +275,10 @@ async function main(): Promise<void> {
   })
   const loads: Load[] = [
     { name: 'empty echo, unary', run: unaryLoad(echoClient, '/bench.Echo/Echo', request) },
-    { name: 'Append, unary', run: unaryLoad(doorClient, append.path, request) },
+    { name: 'Append, unary', run: unaryLoad(serverClient, append.path, request) },
     ...[1, 16, 64].map(size => ({
       name: `XADD, session of ${size}`,
-      run: sessionLoad(doorClient, size),
+      run: sessionLoad(serverClient, size),
     })),
   ]
   // All code is hot before anything is counted.
@@ -292,7 +292,7 @@ async function main(): Promise<void> {
   show(loads, rounds)
   child.disconnect()
   echoClient.close()
-  doorClient.close()
+  serverClient.close()
 }
 
 if (process.argv[2] === 'serve') serve()

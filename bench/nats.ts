@@ -207,13 +207,13 @@ function natsClientLoad(
     })
     connection.failed = reject
     const end = (): void => {
-      clearTimeout(patience)
+      clearTimeout(stallTimer)
       connection.close()
       resolve(acknowledged)
     }
     // What was lost is not counted, and the load goes on: after a pause the servers elect first.
-    const patience = setTimeout(() => {
-      patience.refresh()
+    const stallTimer = setTimeout(() => {
+      stallTimer.refresh()
       if (performance.now() >= until) {
         end()
         return
@@ -223,7 +223,7 @@ function natsClientLoad(
     }, ANSWER_MS)
     connection.read = () => {
       if (taken === 0) return
-      patience.refresh()
+      stallTimer.refresh()
       replies -= taken
       acknowledged += taken
       const count = taken

@@ -84,9 +84,9 @@ function compare(
 
 async function ours(cluster: Cluster): Promise<Contender[]> {
   const key = 'bench-brokers'
-  const load = (protocol: LoadOptions['protocol'], door: 'resp' | 'grpc') =>
+  const load = (protocol: LoadOptions['protocol'], port: 'resp' | 'grpc') =>
     ourContender(cluster, key, (seconds, leader) => {
-      const address = `127.0.0.1:${leader[door]}`
+      const address = `127.0.0.1:${leader[port]}`
       return ourLoad({ ...OUR_LOAD, address, protocol, seconds, keyPrefix: key })
     })
   return [

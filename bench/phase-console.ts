@@ -15,7 +15,7 @@ const SHARDS = 16
 const WRITERS = 200
 const VISIBLE_ROWS = 50
 const POLL_MS = 2_000
-/** By then the groups are stuck, and the collector has done its work. */
+/** Time until the groups are stuck and the collector has done its work. */
 const SETTLE_MS = 45_000
 const SORTS = ['name', 'length', 'rate', 'bytes', 'lag']
 

@@ -18,7 +18,7 @@ const READ_BATCH = 1_000
 
 type Kind = {
   readonly what: string
-  /** Of Redis' bytes, at most; none was promised without it. */
+  /** The promised upper bound, as a share of Redis' bytes. Absent: none was promised. */
   readonly most?: number
   /** Before the size is taken. */
   before?(pipe: Pipe, count: number): Promise<void>

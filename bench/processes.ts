@@ -92,7 +92,7 @@ export function cpuSeconds(pid: number): number {
   }
 }
 
-/** The same by kind of thread, user and system apart: the loop, the disk's threads, the collector's. */
+/** CPU seconds by kind of thread (the loop, the disk's, the collector's), user and system apart. */
 export function threadSeconds(pid: number): Map<string, number> {
   const seconds = new Map<string, number>()
   const add = (name: string, ticks: string | undefined): void => {
@@ -205,7 +205,7 @@ export function isInstalled(program: string): boolean {
   })
 }
 
-/** Of all threads, by the scheduler's own count. `cpuSeconds` is too coarse for an idle process. */
+/** CPU time of all threads, by the scheduler's own count. `cpuSeconds` is too coarse for an idle process. */
 export function cpuMs(pid: number): number {
   const ns = readdirSync(`/proc/${pid}/task`).map(thread =>
     Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'latin1'), 10),

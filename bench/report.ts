@@ -50,7 +50,7 @@ export function makeRow(facts: RowFacts): Row {
 export const least = (value: number): Bound => ({ at: 'least', value })
 export const most = (value: number): Bound => ({ at: 'most', value })
 
-/** By the median; null where nothing was promised. */
+/** Whether the median is within the bound; null where nothing was promised. */
 export function holds({ bound, judged }: Row): boolean | null {
   if (bound === null) return null
   return bound.at === 'least' ? judged.median >= bound.value : judged.median <= bound.value

@@ -1,4 +1,4 @@
-// What one XADD costs at the RESP door and the broker, without sockets and without Raft.
+// What one XADD costs at the RESP server and the broker, without sockets and without Raft.
 //
 //   bin/node bench/resp.ts [--cpu-prof]     nanoseconds a command, best of a few rounds
 //

@@ -39,7 +39,7 @@ const (
 	credit          = 512 // entries of a node
 	messagesASecond = 20
 	messageBytesMax = 64 << 20
-	patience        = 30 * time.Second
+	callTimeout     = 30 * time.Second
 	firstAnswer     = 5 * time.Second
 	drain           = 5 * time.Second
 )
@@ -172,7 +172,7 @@ func appendAll(client *slotcast.Client, keys []string, rate float64, stop <-chan
 		key, value := keys[number%len(keys)], fmt.Sprintf("go-%d", number)
 		work.Go(func() {
 			defer func() { <-room }()
-			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 			defer cancel()
 			fields := []*pb.Field{{Name: []byte("value"), Value: []byte(value)}}
 			request := &pb.StreamServiceAppendRequest{Key: []byte(key), Fields: fields}
@@ -207,7 +207,7 @@ func publishAll(client *slotcast.Client, channels []string, stop <-chan struct{}
 }
 
 func publish(client *slotcast.Client, channel, value string) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	publication := &pb.Publication{Channel: []byte(channel), Payload: []byte(value), Sharded: true}
 	request, answer := &pb.PublishRequest{Publication: publication}, &pb.PublishResponse{}
@@ -222,7 +222,7 @@ func publish(client *slotcast.Client, channel, value string) {
 // configure lets the broker deliver an entry again if its consumer dies or nacks it. After the third failure it is
 // a dead letter.
 func configure(client *slotcast.Client, keys []string, group string) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	wait := &pb.Backoff{Min: durationpb.New(100 * time.Millisecond), Max: durationpb.New(5 * time.Second)}
 	settings := &pb.GroupSettings{Lease: durationpb.New(10 * time.Second), MaxDeliveries: proto.Uint32(3), Backoff: wait}

@@ -29,7 +29,7 @@ from slotcast.v1.stream_service_pb2 import StreamServiceAppendRequest
 from slotcast.v1.stream_service_pb2_grpc import StreamServiceStub
 from slotcast.v1.topology_pb2 import SlotMoved
 
-PATIENCE_S = 30.0  # a call is tried so long
+RETRY_TIMEOUT_S = 30.0  # a call is tried so long
 TRY_S = 2.0  # one attempt of it; a node that is paused answers nothing
 HEARTBEAT = Duration(seconds=1)  # a node is heard so often; one that is silent for two of them is given up
 RENEW_S = 1.0  # leases are renewed so often, so a group's lease should be at least three times as long
@@ -111,7 +111,7 @@ class Slotcast:
 
     async def _ask(self, name: bytes, stub: Callable, method: str, request, *, is_marked: bool = True):
         """One call to whoever leads the name's slot; follows redirects, waits out elections."""
-        end = time.monotonic() + PATIENCE_S
+        end = time.monotonic() + RETRY_TIMEOUT_S
         doubt = None  # how an attempt ended that may have done it: then no later error says that it was not done
         for attempt in itertools.count():
             address = self.leader_of(name)
@@ -269,7 +269,7 @@ class Consumer(_Placed):
         """Waits for what is acknowledged to be settled, then hangs up."""
         self._renewing.cancel()
         if self._acks:
-            await asyncio.wait([settled for _, settled in self._acks.values()], timeout=PATIENCE_S)
+            await asyncio.wait([settled for _, settled in self._acks.values()], timeout=RETRY_TIMEOUT_S)
         await super().__aexit__()
 
     async def __aiter__(self) -> AsyncIterator[tuple[bytes, ConsumedEntry]]:

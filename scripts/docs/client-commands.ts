@@ -8,7 +8,7 @@ const INTRODUCTION = `// Made from the tables of commands by \`npm run docs\`. D
 
 import type { CommandRow } from './command-row.ts'
 
-/** By name in upper case. What is not listed writes and has its first key at position 1. */
+/** Commands by their name in upper case. One that is not listed writes and has its first key at position 1. */
 export const COMMAND_TABLE: ReadonlyMap<string, CommandRow> = new Map<string, CommandRow>([
 `
 

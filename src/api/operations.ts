@@ -17,7 +17,7 @@ export type Operation = {
   readonly params?: z.ZodObject
   readonly query?: z.ZodObject
   readonly body?: z.ZodType
-  /** Absent: 200. */
+  /** The HTTP status of success. Absent: 200. */
   readonly status?: number
 } & (
   | { readonly response: z.ZodType }

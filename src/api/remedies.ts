@@ -1,4 +1,4 @@
-// What gets a stuck group going, as sequences of commands. The HTTP door and `slotcast ctl` both use them.
+// What gets a stuck group going, as sequences of commands. The HTTP server and `slotcast ctl` both use them.
 //
 // `XREADGROUP … >` of a plain group never delivers an entry twice, and a plain group has no dead letters. So a remedy
 // that needs either makes the group managed, with the default settings. Those have no lease: a slow worker keeps its
@@ -8,11 +8,11 @@ import { nameText } from './display.ts'
 import type { Outcome } from './schemas/groups.ts'
 import { type Arg, bufferOf, fieldsOf, listOf, numberOf, type Run, textOf } from './value.ts'
 
-/** Entries of one command. */
+/** The most entries that one command handles. */
 const STEP = 1_000
 /** Each dead letter is a copy of its entry. */
 const LETTERS_STEP = 100
-/** Steps of one call. */
+/** The most steps that one call takes. */
 const STEPS_MAX = 20
 /** Dead letters that one XGROUP REDRIVE looks at. */
 const SEARCHED = 10_000

@@ -1,4 +1,4 @@
-// Commands and their replies as plain values, so that the HTTP door and `slotcast ctl` can share code.
+// Commands and their replies as plain values, so that the HTTP server and `slotcast ctl` can share code.
 
 export type Arg = string | Uint8Array
 

@@ -66,7 +66,7 @@ export function accessOf(flags: AccessFlags): Access {
   )
 }
 
-/** By login: the reading of its password that was last accepted. */
+/** For each login, the reading of its password that was last accepted. */
 const accepted = new WeakMap<Access, PasswordReading>()
 
 /**

@@ -52,7 +52,7 @@ export function checkNames(given: object, known: readonly string[]): void {
       throw new UsageError(`there is no setting ${name}, only ${known.join(', ')}`)
 }
 
-/** Also true for arrays of another realm, as in a test runner, where `instanceof` fails. */
+/** Recognizes byte arrays, even those of another realm, as in a test runner, where `instanceof` fails. */
 function isBytes(word: unknown): word is Uint8Array {
   return (word as Uint8Array | null | undefined)?.BYTES_PER_ELEMENT === 1
 }

@@ -128,11 +128,11 @@ export class Client implements Executor {
   #execute(args: readonly Word[], options: ExecuteOptions, windowKey: string): Promise<Value> {
     const wrong = wrongWords(args)
     if (wrong !== null) return Promise.reject(wrong)
-    const facts = routingOf(args)
-    const slot = slotOfKey(options.key === undefined ? facts.key : options.key)
-    const call = new Call(args, options.as ?? 'text', slot, facts.reads, facts.blocks)
-    call.isBulky = facts.isBulky
-    call.isMarked = options.marked !== false && !facts.reads
+    const routing = routingOf(args)
+    const slot = slotOfKey(options.key === undefined ? routing.key : options.key)
+    const call = new Call(args, options.as ?? 'text', slot, routing.reads, routing.blocks)
+    call.isBulky = routing.isBulky
+    call.isMarked = options.marked !== false && !routing.reads
     call.lifetime = options.deadlineMs ?? this.#settings.deadlineMs
     call.signal = options.signal ?? null
     call.windowKey = windowKey

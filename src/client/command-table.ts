@@ -2,7 +2,7 @@
 
 import type { CommandRow } from './command-row.ts'
 
-/** By name in upper case. What is not listed writes and has its first key at position 1. */
+/** Commands by their name in upper case. One that is not listed writes and has its first key at position 1. */
 export const COMMAND_TABLE: ReadonlyMap<string, CommandRow> = new Map<string, CommandRow>([
   ['ACL', { key: 0 }],
   ['ASKING', { key: 0, reads: true }],

@@ -7,7 +7,7 @@ import { type TlsOptions, tlsCredentials } from './tls.ts'
 export type AccessOptions = {
   /** Connects with TLS. `true`: with the usual authorities of the web. Default: no TLS. */
   readonly tls?: TlsOptions | boolean
-  /** The same as credentials of grpc-js, for what `tls` has no option for. */
+  /** TLS as credentials of grpc-js, for what `tls` has no option for. */
   readonly credentials?: ChannelCredentials
   /** Default: `default`, if there is a password. */
   readonly username?: string

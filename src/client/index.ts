@@ -1,6 +1,6 @@
 // What `slotcast/client` gives to applications.
 
-// biome-ignore-start lint/performance/noBarrelFile: the door of the package
+// biome-ignore-start lint/performance/noBarrelFile: the entry point of the package
 export { Client, connect } from './client.ts'
 export { type ConsumeEvent, type ConsumeOptions, Consumer } from './consume/consumer.ts'
 export { Delivery, type NackMode, type NackOptions } from './consume/delivery.ts'
@@ -43,4 +43,4 @@ export type { GroupDescription, GroupSettings } from './typed/group-settings.ts'
 export type { Publication, PublishOptions, PublishOutcome } from './typed/publish.ts'
 export type { ScoredMember, ScoreRange } from './typed/sorted-sets.ts'
 export type { StreamDescription, StreamSettings } from './typed/stream-settings.ts'
-// biome-ignore-end lint/performance/noBarrelFile: the door of the package
+// biome-ignore-end lint/performance/noBarrelFile: the entry point of the package

@@ -80,7 +80,7 @@ export function settingsOf(options: ClientOptions): ClientSettings {
   }
 }
 
-/** The same credentials, with which each call names `database`. */
+/** Extends credentials so that each call names `database`. */
 function inDatabase(given: Credentials, database: number): Credentials {
   if (!Number.isInteger(database) || !isDatabase(database))
     throw new UsageError(`database must be 0 to ${DATABASE_COUNT - 1}`)

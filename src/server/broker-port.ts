@@ -1,4 +1,4 @@
-// What the doors for gRPC and HTTP need from the broker (src/broker).
+// What the gRPC and HTTP servers need from the broker (src/broker).
 //
 // The broker implements it; tests and benchmarks have a fake.
 
@@ -48,7 +48,7 @@ export type AccessPort = Pick<
   'isLoading' | 'identify' | 'exceeds' | 'refusal' | 'allows' | 'allowsSomeKey' | 'isConfined'
 >
 
-/** `S` is the broker's session, which is opaque to the door. */
+/** `S` is the broker's session, which is opaque to the server. */
 export interface BrokerPort<S = unknown> {
   /** Bytes received from clients that the node still keeps. */
   readonly received: ByteBudget
@@ -73,7 +73,7 @@ export interface BrokerPort<S = unknown> {
   ): void
   /** Copies what it keeps of `argv`. @returns false: it takes no more commands until `resume` */
   execute(session: S, argv: Argv, tag: number, producer: ProducerMark | null): boolean
-  /** Its unanswered commands end without an answer. */
+  /** Ends a session. Its unanswered commands get no answer. */
   disconnect(session: S): void
   /** How many bytes the session's client has not read yet. Beyond a limit it is cut off. */
   setUnreadBytes(session: S, bytes: number): void
@@ -84,7 +84,7 @@ export interface BrokerPort<S = unknown> {
   map(): MapView
   /** Why the node does not serve; null: it does. */
   health(): string | null
-  /** 0: unknown. */
+  /** The leader of a shard; 0: unknown. */
   leaderOf(shard: ShardId): NodeId
   /** Calls `listener` when the map or a leader has changed. @returns ends that */
   watchTopology(listener: () => void): () => void

@@ -25,7 +25,7 @@ export class ClientLiveness {
   readonly #ping: Ping
   readonly #promptMs: number
   #read = 0
-  /** Bytes that the system had taken at the last look. Infinity: none were waiting. */
+  /** Bytes that the system had taken at the last check. Infinity: none were waiting. */
   #taken = Number.POSITIVE_INFINITY
   #heardAt = performance.now()
   #unpinged = 0
@@ -46,7 +46,7 @@ export class ClientLiveness {
     this.#promptMs = promptMs
   }
 
-  /** Looks for signs of life. @returns the milliseconds since the last look that found one */
+  /** Checks for signs of life. @returns the milliseconds since the last check that found one */
   sampleSilence(now: number): number {
     const { bytesRead, _handle: handle } = this.#socket as Socket & Counted
     const { bytesWritten = 0, writeQueueSize = 0 } = handle ?? {}
@@ -80,7 +80,7 @@ export class ClientLiveness {
     this.#held.delete(write)
   }
 
-  /** So many bytes are about to be written. */
+  /** Counts bytes that are about to be written, and pings when enough have passed. */
   sending(bytes: number): void {
     this.#unpinged += bytes
     if (this.#unpinged >= PING_BYTES) this.ping()

@@ -3,15 +3,15 @@
 // Clients are refused while there is room left for the log, snapshots, other nodes and health:
 // a node that cannot open a segment of its log ends.
 
-/** Of the process' own: log, snapshots, standard streams. */
+/** One in so many descriptors is for the process itself: log, snapshots, standard streams. */
 const OWN_SHARE = 8
 const OWN_MIN = 48
 const OWN_MAX = 1024
-/** Of other nodes, two connections a node in each direction, and of other clients at their port. */
+/** One in so many is for the peer port: two connections a node in each direction, and stray clients. */
 const PEERS_SHARE = 16
 const PEERS_MIN = 16
 const PEERS_MAX = 512
-/** Of the HTTP port: event streams, and a good many others beside them. */
+/** One in so many is for the HTTP port: event streams, and a good many others beside them. */
 const HTTP_SHARE = 8
 const HTTP_MIN = 16
 const HTTP_MAX = 1256

@@ -30,20 +30,20 @@ export type GrpcConnectionsOptions<C> = {
  * Makes the client of a new connection. Null: there is no room for it, and it is closed.
  *
  * @param end closes it in this turn, with all of its calls and whatever waits for it
- * @param pulse paces the messages to the client. Null: the port sends no pings
+ * @param liveness paces the messages to the client. Null: the port sends no pings
  */
 export type AdmitClient<C> = (
   socket: Socket,
   end: () => void,
-  pulse: ClientLiveness | null,
+  liveness: ClientLiveness | null,
 ) => C | null
 
-/** How often one looks for signs of life between the first ping and the end of a silent connection. */
-const LOOKS = 8
+/** How many times signs of life are checked between the first ping and the end of a silent connection. */
+const CHECKS = 8
 const UINT32_MAX = 2 ** 32 - 1
 /** Node.js would end a connection, with all of its calls, for what is ordinary in gRPC. */
 const SESSION_LIMITS = {
-  // In MB. Node.js would refuse calls on a connection with 10 MB to send. The doors have limits of their own.
+  // In MB. Node.js would refuse calls on a connection with 10 MB to send. The servers have limits of their own.
   maxSessionMemory: Number.MAX_SAFE_INTEGER,
   // Each cancelled or expired call is a reset, and costs no more than a call that is answered.
   streamResetBurst: UINT32_MAX,
@@ -59,7 +59,7 @@ type Connection<C> = {
   readonly client: C
   readonly socket: Socket
   readonly session: ServerHttp2Session
-  readonly pulse: ClientLiveness
+  readonly liveness: ClientLiveness
 }
 
 export class GrpcConnections<C> {
@@ -83,7 +83,7 @@ export class GrpcConnections<C> {
   /** Calls `done` once there is no connection. */
   whenEmpty(done: () => void): void {
     this.#onEmpty = done
-    setImmediate(() => this.#lookIfEmpty())
+    setImmediate(() => this.#notifyIfEmpty())
   }
 
   /** Takes no more calls. A connection ends with its last call. */
@@ -95,14 +95,14 @@ export class GrpcConnections<C> {
   add(socket: Socket, plain: Socket, admit: AdmitClient<C>): void {
     const { left, call, streamsMax, pingMs, silenceMs = 0 } = this.#options
     socket.on('error', () => {})
-    const pulse: ClientLiveness = new ClientLiveness(
+    const liveness: ClientLiveness = new ClientLiveness(
       plain,
       done => session.destroyed || session.ping(done),
-      silenceMs / LOOKS,
+      silenceMs / CHECKS,
     )
     // The bytes of this client may be read right now, and Node.js would go on to read them without a socket.
     const end = (): unknown => setImmediate(() => socket.destroy())
-    const client = admit(socket, end, pingMs === undefined ? null : pulse)
+    const client = admit(socket, end, pingMs === undefined ? null : liveness)
     if (client === null) {
       socket.destroy()
       return
@@ -118,13 +118,13 @@ export class GrpcConnections<C> {
       if (method === 'POST' && type.startsWith('application/grpc')) call(stream, headers, client)
       else stream.respond({ ':status': 415 }, { endStream: true })
     })
-    const connection = { client, socket, session, pulse }
+    const connection = { client, socket, session, liveness }
     this.#connections.add(connection)
     if (this.#connections.size === 1) this.#beginWatch()
     socket.once('close', () => {
       this.#connections.delete(connection)
       left?.(client)
-      this.#lookIfEmpty()
+      this.#notifyIfEmpty()
     })
   }
 
@@ -133,11 +133,11 @@ export class GrpcConnections<C> {
     const { pingMs = 0, silenceMs = Number.POSITIVE_INFINITY } = this.#options
     if (silenceMs === Number.POSITIVE_INFINITY) return
     // What came while this process itself was busy is read first.
-    const look = (): unknown => setImmediate(() => this.#lookForLife(silenceMs))
-    this.#watch = setInterval(look, (silenceMs - pingMs) / LOOKS).unref()
+    const check = (): unknown => setImmediate(() => this.#pingOrClose(silenceMs))
+    this.#watch = setInterval(check, (silenceMs - pingMs) / CHECKS).unref()
   }
 
-  #lookIfEmpty(): void {
+  #notifyIfEmpty(): void {
     if (this.#connections.size > 0) return
     if (this.#watch !== null) clearInterval(this.#watch)
     const done = this.#onEmpty
@@ -145,13 +145,13 @@ export class GrpcConnections<C> {
     done?.()
   }
 
-  #lookForLife(silenceMs: number): void {
+  #pingOrClose(silenceMs: number): void {
     const { pingMs = Number.POSITIVE_INFINITY } = this.#options
     const now = performance.now()
-    for (const { socket, pulse } of this.#connections) {
-      const silentMs = pulse.sampleSilence(now)
+    for (const { socket, liveness } of this.#connections) {
+      const silentMs = liveness.sampleSilence(now)
       if (silentMs > silenceMs) socket.destroy()
-      else if (silentMs >= pingMs) pulse.ping()
+      else if (silentMs >= pingMs) liveness.ping()
     }
   }
 }

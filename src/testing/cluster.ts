@@ -16,7 +16,7 @@ export type ClusterOptions = {
   readonly nodes?: 1 | 3
   /** True: a Redis Cluster to Redis clients. False: a plain Redis, with Sentinels. Default: true for three nodes. */
   readonly slots?: boolean
-  /** Of the user `default`. Default: none. */
+  /** The password of the user `default`. Default: none. */
   readonly password?: string
   /** Settings, such as `{ SLOTCAST_NODE_LOG_LEVEL: 'debug' }`. Those of this process are not passed on. */
   readonly env?: Readonly<Record<string, string>>
@@ -92,13 +92,13 @@ function checkOptions(options: ClusterOptions): void {
 }
 
 export class TestCluster {
-  /** They also serve as the startup nodes of a Redis Cluster client, and without slots as the Sentinels. */
+  /** The nodes. They also serve as the startup nodes of a Redis Cluster client, and without slots as the Sentinels. */
   readonly nodes: TestNode[]
   /** The gRPC addresses, for `connect({ seeds })`. */
   readonly seeds: string[]
   /** `redis://…` of the first node, with the password. */
   readonly redisUrl: string
-  /** It is deleted when the cluster stops. */
+  /** The directory with the nodes' data. It is deleted when the cluster stops. */
   readonly dataDir: string
   readonly #dev: DevProcess
   readonly #ports: PortReservation

@@ -109,7 +109,7 @@ export class PeerServer {
       messageBytesMax: GREETING_BYTES_MAX,
       faults: this.#options.faults,
       // The receiver sends pings of its own.
-      pulse: null,
+      liveness: null,
       end,
       standby: null,
     }))

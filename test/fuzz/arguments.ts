@@ -124,7 +124,7 @@ const arrival = fc.oneof(
   words('EVERY', consumer, fc.constantFrom('100', '130', '* * * * *', '0 9 * * 1 Asia/Tokyo')),
 )
 
-/** By full name, without the words of the name. */
+/** Arguments of each write by its full name, without the words of the name. */
 const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   append: words(
     string,

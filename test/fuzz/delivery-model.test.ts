@@ -27,7 +27,7 @@ class Comparison {
   readonly #model = new Model()
   readonly #followers: Followers
   readonly #commands: ModelCommands
-  /** Of all earlier times. */
+  /** The latest of all times so far. */
   #latest = 0
 
   constructor(random: Prng) {

@@ -84,7 +84,7 @@ export function transaction(parts: readonly Part[], watches: readonly Watched[] 
 
 export class ReleasedLog {
   readonly old: OldMachine
-  /** Of this build. It has the clients, as the leader had. */
+  /** The machine of this build. It has the clients, as the leader had. */
   readonly replayed: Machine = withScripts()
   /** Names of the commands that have succeeded in the released build. */
   readonly done = new Set<string>()
@@ -121,7 +121,7 @@ export class ReleasedLog {
     return isRefusal(prepared) ? null : this.#part(prepared as OldArgv, this.database)
   }
 
-  /** As `command`, for one that must reach the log. */
+  /** Like `command`, for one that must reach the log. */
   must(...words: readonly Word[]): Part {
     return this.command(words) ?? assert.fail(`${words.join(' ')} is refused`)
   }
@@ -169,7 +169,7 @@ export class ReleasedLog {
     return expected.map(outcome => (outcome.kind === undefined ? 'waits' : plain(outcome)))
   }
 
-  /** The same for commands whose replies would take long to compare. */
+  /** Appends commands whose replies would take long to compare. */
   appendUnheard(parts: readonly Part[]): void {
     this.#apply(parts, null, null)
   }

@@ -40,7 +40,7 @@ const ODD_WORDS = [
 ]
 /** The states are compared after so many steps. */
 const COMPARED_EVERY = 25
-/** Their replies depend on the node: on its own random numbers, its clock or its memory. */
+/** Reads whose replies depend on the node: on its own random numbers, its clock or its memory. */
 const OWN_READ = /rand|^object (idletime|freq)|^memory/
 /** In a producer's transaction the random ones draw from the entry's numbers. See docs/upgrading.md for RANDOMKEY. */
 const OWN_KEPT_READ = /^randomkey|^object (idletime|freq)|^memory/

@@ -126,7 +126,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 
 const database = fc.constantFrom(0, 1, 1, 15)
 const key = fc.constantFrom(...KEYS)
-/** They are not among `writes`, which also run in shards with slots. */
+/** Commands across slots. They are not among `writes`, which also run in shards with slots. */
 const ACROSS = {
   move: fc.tuple(key, database),
   swapdb: fc.tuple(database, database),
@@ -234,7 +234,7 @@ function ask(
 /** Turns steps into entries, using the state of the leader. */
 class Log {
   readonly entries: Buffer[] = []
-  /** Of each entry. */
+  /** The term of each entry. */
   readonly terms: number[] = []
   readonly asked: Asked[] = []
   readonly leader = new Machine()

@@ -30,7 +30,7 @@ function commandOf(line: string): Buffer {
   return Argv.from(line.split(' ')).buffer
 }
 
-/** The same command, called by a script. Those that only a leader proposes stay as they are. */
+/** A command as a script calls it. Those that only a leader proposes stay as they are. */
 function scriptOf(line: string): Buffer {
   return line.startsWith('slotcast.')
     ? commandOf(line)

@@ -55,7 +55,7 @@ function decode(chunks: readonly Buffer[]): { commands: string[][]; found: numbe
       assert.ok(argv.start >= 0 && argv.end <= argv.buffer.length)
       commands.push(words(argv))
       if (argv.count === 0) continue
-      // Entries carry these bytes: what the door takes, every replica must be able to read.
+      // Entries carry these bytes: what the server takes, every replica must be able to read.
       const again = new Argv()
       assert.equal(parseMultibulk(again, argv.buffer, argv.start, argv.end), argv.end)
       assert.deepEqual(words(again), words(argv))

@@ -10,7 +10,7 @@ import type { Question } from './final-reads.ts'
 import { listOf, type Plain } from './plain.ts'
 import type { Prng } from './prng.ts'
 
-/** Of one slot. All begin with nothing; what one gains another loses. */
+/** Accounts in one slot. All begin with nothing; what one gains another loses. */
 const ACCOUNTS = ['{bank}:a', '{bank}:b', '{bank}:c'] as const
 const TALLY = '{bank}:tally'
 const READS = 0.4

@@ -2,7 +2,7 @@
 // and says of each operation how it ended.
 //
 // The three outcomes are the point (history.ts). An error that promises "not
-// done" is tried again until the patience ends; an answer that never came makes
+// done" is tried again until `retryTimeout` ends; an answer that never came makes
 // the outcome `info`, unless the operation reads only or carries a producer
 // session, in which case it is sent again. Clients live outside the cluster:
 // their time is the world's, and they never crash by themselves.
@@ -97,13 +97,13 @@ export class Client {
   readonly #world: World
   readonly #prng: Prng
   readonly #leaders = new Map<number, NodeId>()
-  /** By node; negative: for commands of producer sessions, where RESP has no redirects and forwards no marks. */
+  /** Connections by node. Negative keys: for producer sessions, where RESP has no redirects and forwards no marks. */
   readonly #connections = new Map<number, Connection>()
   readonly #flights = new Map<number, Flight>()
   readonly #answerWithin: Us
   #tag = 0
   /** How long an operation is tried before it is given up. Infinity: until it is answered. */
-  patience: Us = 8_000_000
+  retryTimeout: Us = 8_000_000
   /** The key of the last operation that it sent. */
   lastKey = 'none'
   /** Replies that made it try again, by their first word. */
@@ -282,7 +282,7 @@ export class Client {
     const { scheduler } = this.#world
     flight.connection = null
     const isPinned = flight.task.pinned !== undefined
-    if (isPinned || scheduler.now - flight.begun > this.patience) {
+    if (isPinned || scheduler.now - flight.begun > this.retryTimeout) {
       this.#end(flight, flight.unknown > 0 ? 'info' : 'fail', null)
       return
     }

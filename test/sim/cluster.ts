@@ -65,11 +65,11 @@ export class SimNode {
   build: Build = PRESENT
   installed: Build = PRESENT
   lives = 0
-  /** Its disk was made to fail or to fill up: it may refuse to run. */
+  /** The node's disk was made to fail or to fill up: it may refuse to run. */
   diskTroubled = false
-  /** Its disk was damaged at rest: it may find itself corrupt. */
+  /** The node's disk was damaged at rest: it may find itself corrupt. */
   damaged = false
-  /** It lost its data directory: the others do not speak with it any more. */
+  /** The node lost its data directory: the others do not speak with it any more. */
   wiped = false
   /** Nobody starts it again. */
   abandoned = false
@@ -143,7 +143,7 @@ export class Cluster implements World {
     this.network.onAccept = (node, hello) => this.invariants.accepted(node, hello)
     while (this.nodes.length < knobs.nodes) this.addMachine()
     scheduler.afterEvent = node => {
-      if (node > 0 && node <= this.nodes.length) this.invariants.look(node)
+      if (node > 0 && node <= this.nodes.length) this.invariants.checkNode(node)
     }
   }
 

@@ -1,4 +1,4 @@
-// A client's connection to a simulated node, with a door of its own in between.
+// A client's connection to a simulated node, with a server of its own in between.
 //
 // The client's end counts as a machine of its own: its link to the node can be
 // slow or cut. What was sent on a connection that broke may have been done.
@@ -39,7 +39,7 @@ export class Connection {
   readonly #front: Front
   readonly #listener: ConnectionListener
   #session: Session | null = null
-  /** What the door has read but may not hand on yet. */
+  /** What the server has read but may not hand on yet. */
   readonly #waiting: Waiting[] = []
   /** What was refused first between a MULTI and its EXEC, by the ticket of the EXEC. */
   readonly #refusals = new Map<number, Refused>()

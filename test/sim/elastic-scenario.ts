@@ -64,7 +64,7 @@ export class ElasticScenario extends Scenario {
     return outcomes[0] as MetaOutcome
   }
 
-  /** The same for a command that must be taken. @returns the id of what it made */
+  /** Proposes a meta command that must be taken. @returns the id of what it made */
   meta(command: MetaCommand, at?: NodeId): number {
     const outcome = this.tryMeta(command, at)
     assert.ok(outcome.kind === 'done', `${JSON.stringify(command)}: ${JSON.stringify(outcome)}`)
@@ -78,7 +78,7 @@ export class ElasticScenario extends Scenario {
     return id
   }
 
-  /** The same, and waits until it is active. */
+  /** Adds a node, and waits until it is active. */
   join(): NodeId {
     const id = this.joinLater()
     this.until(`n${id} is active`, () => this.map.nodes.get(id)?.state === 'active')

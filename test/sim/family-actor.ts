@@ -12,7 +12,7 @@ type Command = readonly string[]
 
 /** Where nothing delays it, a wait is served this soon. */
 const WAKE_WITHIN_MS = 400
-/** They wait, and take what they are served for good. */
+/** Commands that wait, and take what they are served for good. */
 const POPS = new Set(['BLPOP', 'BRPOP', 'BLMPOP'])
 /** A producer asks for the same once more, and must hear the same. */
 const REPEATS = 0.1

@@ -132,7 +132,7 @@ export function questionOf(family: Family): Question {
 
 export function askAll(cluster: Cluster, prng: Prng, questions: readonly Question[]): void {
   const client = new Client(cluster, prng, READER)
-  client.patience = Infinity
+  client.retryTimeout = Infinity
   const { scheduler } = cluster
   let left = questions.length
   for (const { key, commands, take } of questions) {

@@ -55,9 +55,9 @@ class View {
   snapshot: Index = 0
   /** A leader whose log could not be compared yet up to this index: it is not on its disk. */
   completeness: Index = 0
-  /** Of a leader: what it knew of each peer. Only grows within a term. */
+  /** For a leader: what it knew of each peer. Only grows within a term. */
   readonly matches = new Map<ReplicaId, Index>()
-  /** Of a leader: its commit index when it was elected. */
+  /** For a leader: its commit index when it was elected. */
   commitAtElection: Index = 0
 
   constructor(replica: Replica<unknown>, log: ShardLog) {
@@ -74,9 +74,9 @@ class Promise_ {
   held: Index = 0
   term: Term = 0
   vote: ReplicaId = 0
-  /** It left its shard. A leader that does not know yet may still count what it had. */
+  /** The replica left its shard. A leader that does not know yet may still count what it had. */
   isDropped = false
-  /** Its log; of a node that is down, as it was when it died. */
+  /** The replica's log; of a node that is down, as it was when it died. */
   log: ShardLog | null = null
 }
 
@@ -138,7 +138,7 @@ export class Invariants {
     this.#nodes.set(id, node)
     this.#downSince.delete(id)
     this.#views.set(id, new Map())
-    this.look(id)
+    this.checkNode(id)
   }
 
   ended(id: NodeId): void {
@@ -162,7 +162,7 @@ export class Invariants {
   }
 
   /** Looks at everything that an event of node `id` may have changed. */
-  look(id: NodeId): void {
+  checkNode(id: NodeId): void {
     if (this.#isMute) return
     const node = this.#nodes.get(id)
     const views = this.#views.get(id)

@@ -34,7 +34,7 @@ export class JobEnding {
     this.#cluster = cluster
     this.#site = site
     this.#client = new Client(cluster, prng, LAST_WORKER)
-    this.#client.patience = Infinity
+    this.#client.retryTimeout = Infinity
     this.#clocksJump = cluster.knobs.faults.has('clock-jump')
     cluster.onDeath.push(node => this.#client.lost(node))
   }

@@ -126,7 +126,7 @@ const FAULT_TABLE: readonly (readonly [FaultName, number, Us, Us])[] = [
   ['consumer-crash', 0.5, 1 * SECOND, 5 * SECOND],
 ]
 
-/** The same for each verb of the operator. */
+/** Each verb of the operator: how often it is on, and its mean interval when it is. */
 const VERB_TABLE = [
   ['join', 0.6, 1 * SECOND, 6 * SECOND],
   ['maintenance', 0.25, 3 * SECOND, 10 * SECOND],
@@ -156,7 +156,7 @@ export function drawKnobs(seed: Prng, isOperated = seed.fork('operated').chance(
   return isOperated ? withOperator(knobs, seed.fork('operator knobs')) : knobs
 }
 
-/** The same run in a cluster without slots. Its operator does all but add shards and move slots. */
+/** Turns a run into one in a cluster without slots. Its operator does all but add shards and move slots. */
 export function withoutSlots(knobs: Knobs, noSlots: NonNullable<Knobs['noSlots']>): Knobs {
   const { operator } = knobs
   const verbs = [...(operator?.verbs ?? [])].filter(([verb]) => !SLOT_VERBS.has(verb))

@@ -112,12 +112,12 @@ export class Trimmer extends Actor {
   protected act(): void {
     const key = this.prng.pick(this.#keys)
     const seen = this.#seen.get(key) ?? []
-    if (seen.length === 0 || this.prng.chance(0.3)) this.#look(key)
+    if (seen.length === 0 || this.prng.chance(0.3)) this.#read(key)
     else if (this.prng.chance(0.4)) this.#delete(key, this.prng.pick(seen))
     else this.#trim(key, seen)
   }
 
-  #look(key: string): void {
+  #read(key: string): void {
     const args = ['XRANGE', key, '-', '+']
     this.perform(task(args, key, { repeatable: true }), ending => {
       const entries = entriesOf(ending.reply)

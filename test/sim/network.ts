@@ -50,7 +50,7 @@ class End {
   }
 
   receive(from: NodeId, frame: Buffer): void {
-    // The real door closes the link to a node that is no peer any more. A build of level 1 has no roster.
+    // The real transport closes the link to a node that is no peer any more. A build of level 1 has no roster.
     if (this.identity.roster?.peers.has(from) === false) return
     this.listener.receive(from, this.build.decodeEnvelopeFrame(frame))
   }
@@ -207,7 +207,7 @@ export class SimNetwork {
     return own === undefined || this.#agree(own, peer) ? 'up' : 'unreachable'
   }
 
-  /** The handshake, by both ends, as the real door has it. */
+  /** The handshake, by both ends, as the real transport has it. */
   #agree(one: End, other: End): boolean {
     return one.accepts(other) && other.accepts(one)
   }

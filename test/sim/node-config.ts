@@ -19,7 +19,7 @@ export function configOf(
   const isFounder = id <= knobs.nodes && joinsAt === null
   const known = joinsAt ?? Array.from({ length: isFounder ? knobs.nodes : id - 1 }, (_, i) => i + 1)
   const mode = modeOf(!knobs.isStandalone && knobs.noSlots === undefined, knobs.isStandalone)
-  const door = (port: number) => {
+  const listener = (port: number) => {
     const address = { host: '127.0.0.1', port: port + id }
     return { listen: address, advertise: address }
   }
@@ -36,10 +36,10 @@ export function configOf(
       hostLabel: `n${id}`,
       memoryBytes: null,
       dataDir,
-      resp: door(7_000),
-      grpc: door(7_100),
-      peer: { ...door(PEER_PORTS), lock: null },
-      admin: { ...door(7_300), allowOrigins: [], allowHosts: [] },
+      resp: listener(7_000),
+      grpc: listener(7_100),
+      peer: { ...listener(PEER_PORTS), lock: null },
+      admin: { ...listener(7_300), allowOrigins: [], allowHosts: [] },
       security: { password: null, open: true },
       sentinel: { password: null, isOpen: false },
       ...(isFounder ? { seeds } : { seeds: [], join: { addresses: seeds, token: JOIN_TOKEN } }),
@@ -77,7 +77,7 @@ export function configOf(
         scriptMemoryBytesMax: null,
       },
       storage: knobs.storage,
-      // No doors here.
+      // No servers here.
       grpc: { keepaliveMs: 0, keepaliveTimeoutMs: 1, streamsMax: 1, messageBytesMax: 1 },
       peers: { bufferBytesMax: knobs.links.bufferBytesMax },
     },

@@ -8,7 +8,7 @@ import type { Connection } from './connection.ts'
 import { listOf, textOf } from './plain.ts'
 import type { Prng } from './prng.ts'
 
-/** Both have the same slot. They always have the same elements in the same order. */
+/** Two keys in the same slot. They always have the same elements in the same order. */
 export const PAIR = ['{pair}:a', '{pair}:b'] as const
 /** Each entry is added by who found as many entries as stand before it. */
 export const COUNT = '{pair}:count'

@@ -45,7 +45,7 @@ class Ear implements Subscriber {
 class PubSubScenario {
   readonly scenario: Scenario
   readonly #prng: Prng
-  /** Of the process that runs on each node now. */
+  /** The subscriber in the process that runs on each node now. */
   readonly #subscribers = new Map<NodeId, { readonly pubsub: PubSub; readonly ear: Ear }>()
   #published = 0
   readonly #lives = new Map<PubSub, number>()
@@ -148,7 +148,7 @@ class PubSubScenario {
   }
 }
 
-/** Of the few patterns here. */
+/** Glob matching, only for the few patterns of this file. */
 function matches(pattern: string, channel: string): boolean {
   if (pattern === '*') return true
   return pattern === '?' ? channel.length === 1 : channel.startsWith('a')

@@ -121,11 +121,11 @@ export class Mover extends FamilyActor {
     else if (chance < 0.45) this.write(family, [['RPOPLPUSH', from, to]])
     else if (chance < 0.6) this.write(family, [['BLMOVE', from, to, ...sides, seconds]], { block })
     else if (chance < 0.75) this.write(family, [['BRPOPLPUSH', from, to, seconds]], { block })
-    else if (chance < 0.9) this.#look(family)
+    else if (chance < 0.9) this.#read(family)
     else this.#pair(family, from, to)
   }
 
-  #look(family: Family): void {
+  #read(family: Family): void {
     const all = ['a', 'b', 'c'].map(name => ['LRANGE', family.key(name), '0', '-1'])
     this.read(family, this.prng.chance(0.7) ? all : [['LLEN', family.key('a')]])
   }

@@ -342,7 +342,7 @@ test('disk-full-still-trims: a full disk refuses growth, and nothing else', () =
   }
   scenario.pass(3_000)
   const hasty = scenario.client()
-  hasty.patience = 500_000
+  hasty.retryTimeout = 500_000
   const refused = scenario.ask(hasty, ['XADD', KEY, '*', 'v', 'too much'])
   assert.equal(refused.outcome, 'fail')
   assert.ok(!(refused.reply instanceof Refused) || refused.reply.word === 'MISCONF')

@@ -293,7 +293,7 @@ class Run {
   #settle(): void {
     const { scheduler } = this.#cluster
     const { electionTicks, tickMs } = this.#knobs.raft
-    for (const actor of this.#actors) actor.client.patience = Infinity
+    for (const actor of this.#actors) actor.client.retryTimeout = Infinity
     const before = this.#succeeded()
     scheduler.runUntil(scheduler.now + QUIET)
     // A few slow clients may succeed again, and still need longer for enough operations.

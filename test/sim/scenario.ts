@@ -93,7 +93,7 @@ export class Scenario {
   client(): Client {
     const id = CLIENTS_FROM + this.#clients.length
     const client = new Client(this.cluster, this.#prng.fork(`client${id}`), id)
-    client.patience = Infinity
+    client.retryTimeout = Infinity
     const leader = this.#leaderNow(KEY)
     if (leader !== 0) client.prefer(KEY, leader)
     this.#clients.push(client)

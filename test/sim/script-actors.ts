@@ -9,7 +9,7 @@ import type { Prng } from './prng.ts'
 
 export const SCRIPT_KEY = '{lua}'
 
-/** They write what the script has computed, also to keys that it does not name, and by what they read. */
+/** Calls that write what the script has computed, also to keys that it does not name, and by what they read. */
 export const CALLS: readonly string[] = [
   "redis.call('RPUSH', KEYS[1] .. 'l', seen) redis.call('LTRIM', KEYS[1] .. 'l', -8, -1)",
   "redis.call('SET', KEYS[1] .. #seen % 5, seen, 'PX', 1 + #seen)",
@@ -26,7 +26,7 @@ export const CALLS: readonly string[] = [
 
 /** Adds one to two keys. @returns both */
 const COUNT = "return {redis.call('INCR', KEYS[1] .. 'a'), redis.call('INCR', KEYS[1] .. 'b')}"
-/** It would make the two keys differ, and never ends. */
+/** A script that would make the two keys differ, and never ends. */
 const ENDLESS = `redis.call('INCR', KEYS[1] .. 'a') redis.call('DEL', KEYS[1] .. 'b', '{lua}l', '{lua}h')
   redis.call('XTRIM', '{lua}x', 'MAXLEN', 0) while true do redis.call('SET', KEYS[1] .. math.random(50), 1) end`
 const STOPS = 0.03

@@ -60,7 +60,7 @@ export class Inode {
     this.durableSize = this.size
   }
 
-  /** Of the unsynced sectors, and of the growth, what `keeps` says. @returns whether some changed and some did not */
+  /** Keeps the unsynced sectors and growth that `keeps` picks. @returns whether some changed and some did not */
   crash(keeps: () => boolean): boolean {
     let kept = 0
     let lost = 0

@@ -23,7 +23,7 @@ import { Scribe } from './string-actors.ts'
 
 export class Workloads {
   readonly actors: Actor[] = []
-  /** Those whose process may die. */
+  /** The actors whose process may die. */
   readonly crashing: Crashing[] = []
   readonly keys: Keys
   readonly families = new Families()

@@ -159,7 +159,7 @@ async function optionsOf(flags: BenchFlags): Promise<LoadOptions> {
   }
 }
 
-/** In milliseconds. */
+/** The percentiles of a histogram, in milliseconds. */
 function latencyOf(histogram: Histogram): Record<string, number> {
   const inMs = (us: number): number => Math.round(us) / 1000
   return {

@@ -48,7 +48,7 @@ export type LoadResult = {
   readonly redirects: number
   /** Error texts with their counts. */
   readonly errorTexts: ReadonlyMap<string, number>
-  /** In microseconds. */
+  /** The latencies of each command, in microseconds. */
   readonly latencies: ReadonlyMap<CommandName, RecordableHistogram>
 }
 

@@ -13,7 +13,7 @@ export type Place = {
   readonly commands: readonly Word[]
   /** With those of the commands above. `values` is null if the flag takes none. */
   readonly flags: readonly (Word & { readonly values: Values | null })[]
-  /** Of its first argument. */
+  /** What the command's first argument may be. */
   readonly values: Values
 }
 

@@ -68,7 +68,7 @@ export class AnyNode {
     return new AnyNode(address, map)
   }
 
-  /** Of the node that is asked first. */
+  /** Address of the node that is asked first. */
   get address(): string {
     return this.#addresses.values().next().value ?? ''
   }
@@ -78,12 +78,12 @@ export class AnyNode {
     return this.run(address => call(address, method, request, ANSWER_MS))
   }
 
-  /** The same for a call about a key, which its leader answers. A write needs a producer, since it may be repeated. */
+  /** Makes a call about a key at the key's leader. A write needs a producer, since it may be repeated. */
   requestLeader<Q, R>(method: Method<Q, R>, request: NoInfer<Q>): Promise<R> {
     return this.atLeader(address => call(address, method, request, ANSWER_MS))
   }
 
-  /** As `run`, following redirects. The node that answers is asked first from then on. */
+  /** Runs `calls` like `run`, and follows redirects. The node that answers is asked first from then on. */
   atLeader<R>(calls: (address: string) => Promise<R>): Promise<R> {
     return this.run(first =>
       redirected(first, async address => {

@@ -14,7 +14,7 @@ import { safeText } from './output/untrusted.ts'
 export const CALL_MS = 5_000
 const REDIRECTS_MAX = 5
 
-/** By the code of an error reply. */
+/** Advice for the user, by the code of an error reply. */
 const HINTS: ReadonlyMap<string | undefined, string> = new Map([
   // A node that has lost its data does not know the others either.
   ['LOADING', ' (ask another node, with --address)'],

@@ -17,7 +17,7 @@ import { type Access, withEachReading } from '../access-flags.ts'
 
 /** Timeout for a node that accepts a connection and does not answer. */
 export const PROBE_MS = 1_000
-/** The same with TLS, whose handshake takes more round trips and CPU time. */
+/** Replaces PROBE_MS with TLS, whose handshake takes more round trips and CPU time. */
 const HANDSHAKE_MS = 3_000
 const RESPONSE_BYTES_MAX = 1024 * 1024 * 1024
 /** With the default of 64 KiB, a large response takes many round trips. */
@@ -34,7 +34,7 @@ export class CallError extends Error {
   }
 }
 
-/** It does not keep the process alive between calls. */
+/** An HTTP/2 connection that does not keep the process alive between calls. */
 export class Connection {
   readonly #address: string
   readonly #access: Access

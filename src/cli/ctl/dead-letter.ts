@@ -11,7 +11,7 @@ export type Failure = {
 }
 
 export type DeadLetter = Failure & {
-  /** Its ID in the dead-letter stream. */
+  /** The letter's ID in the dead-letter stream. */
   readonly id: string
   readonly stream: string
   readonly group: string

@@ -3,7 +3,7 @@
 import type { AccessFlags } from '../access-flags.ts'
 
 export type ControlFlags = AccessFlags & {
-  /** Of the node that is asked first. */
+  /** Address of the node that is asked first. */
   readonly address: string
   /** What a user types before a command to reach the same cluster. */
   readonly invocation: string

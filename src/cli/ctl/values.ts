@@ -54,7 +54,7 @@ export function bytesText(bytes: bigint): string {
     : `${(Number(bytes) / 1024 ** power).toFixed(1)} ${BYTE_UNITS[power]}`
 }
 
-/** Also of a Timestamp. */
+/** The milliseconds of a Duration or a Timestamp. */
 export function msOf(duration: Duration | undefined): Ms | null {
   return duration === undefined ? null : Number(duration.seconds) * 1000 + duration.nanos / 1e6
 }

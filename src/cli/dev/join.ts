@@ -170,11 +170,12 @@ async function createToken({ config }: LocalMember, flags: JoinFlags): Promise<s
 
 function run({ config, files, log, isMember }: Place, environment: Environment): Promise<void> {
   const { node, cluster } = config
-  const doors = LISTENER_NAMES.map(
-    door => `${door === 'admin' ? 'http' : door} ${formatAddress(node[door].advertise)}`,
+  const addresses = LISTENER_NAMES.map(
+    listener =>
+      `${listener === 'admin' ? 'http' : listener} ${formatAddress(node[listener].advertise)}`,
   )
   const readiness = new Readiness([node.name], say, () => {
-    say(`joined as ${node.name}${isMember ? ' again' : ''}  ${doors.join('  ')}  log ${log}`)
+    say(`joined as ${node.name}${isMember ? ' again' : ''}  ${addresses.join('  ')}  log ${log}`)
     say(
       `Ctrl-C stops it. To remove it permanently: slotcast ctl drain ${node.name}, then slotcast ctl remove ${node.name}`,
     )

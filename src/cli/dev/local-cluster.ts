@@ -40,7 +40,7 @@ const SECOND_PORT_OFFSET = 400
 /** The nodes are all on this machine, so they need no secret between them. */
 const LOOPBACK = '127.0.0.1'
 export const LISTENER_NAMES = Object.keys(PORT_OFFSETS) as readonly ListenerName[]
-/** Further nodes would have the ports of other doors. */
+/** Further nodes would have the ports of other listeners. */
 export const LOCAL_NODES_MAX = 99
 const PORT_MAX = 65_535
 /** Lowest value of `node.memory_bytes`. */
@@ -180,7 +180,7 @@ export class LocalCluster {
 
   #nodeText(node: LocalNode): string {
     const { enableDebugCommand, tls } = this.options
-    const door = (name: ListenerName): object => ({
+    const addressesOf = (name: ListenerName): object => ({
       listen: formatAddress(node.listen[name]),
       advertise: node.advertise[name],
     })
@@ -189,10 +189,10 @@ export class LocalCluster {
         id: node.name,
         data_dir: escaped(node.dataDir),
         memory_bytes: this.#memoryBytes,
-        resp: door('resp'),
-        grpc: door('grpc'),
-        peer: door('peer'),
-        admin: { ...door('admin'), allow_origins: LOCAL_PAGES },
+        resp: addressesOf('resp'),
+        grpc: addressesOf('grpc'),
+        peer: addressesOf('peer'),
+        admin: { ...addressesOf('admin'), allow_origins: LOCAL_PAGES },
         seeds: this.#founders.map(({ name, advertise }) => `${name}=${advertise.peer}`),
         ...(node.number > this.options.nodes
           ? { join: this.nodes.map(({ advertise }) => advertise.peer).join() }
@@ -206,11 +206,13 @@ export class LocalCluster {
 
 function makeNode({ dataDir, portBase, host }: LocalClusterOptions, number: number): LocalNode {
   const name = `n${number}`
-  const at = (door: ListenerName, on: string): Address => ({
+  const at = (listener: ListenerName, on: string): Address => ({
     host: on,
-    port: portBase + PORT_OFFSETS[door] + number,
+    port: portBase + PORT_OFFSETS[listener] + number,
   })
-  const doors = <T>(make: (door: ListenerName) => T): Readonly<Record<ListenerName, T>> => ({
+  const forEachListener = <T>(
+    make: (listener: ListenerName) => T,
+  ): Readonly<Record<ListenerName, T>> => ({
     resp: make('resp'),
     grpc: make('grpc'),
     peer: make('peer'),
@@ -221,8 +223,10 @@ function makeNode({ dataDir, portBase, host }: LocalClusterOptions, number: numb
     number,
     dataDir: join(dataDir, name),
     log: join(dataDir, `${name}.log`),
-    listen: doors(door => at(door, door === 'peer' ? LOOPBACK : host)),
-    advertise: doors(door => formatAddress(at(door, door === 'peer' ? LOOPBACK : reachable(host)))),
+    listen: forEachListener(listener => at(listener, listener === 'peer' ? LOOPBACK : host)),
+    advertise: forEachListener(listener =>
+      formatAddress(at(listener, listener === 'peer' ? LOOPBACK : reachable(host))),
+    ),
   }
 }
 

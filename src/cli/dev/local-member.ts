@@ -18,7 +18,7 @@ import { LISTENER_NAMES } from './local-cluster.ts'
 import { holderOf } from './start-checks.ts'
 
 export class LocalMember {
-  /** Its configuration. The last file is its own, the others are common to all nodes. */
+  /** The node's configuration. The last file is its own, the others are common to all nodes. */
   readonly files: readonly string[]
   readonly config: NodeConfig
 
@@ -79,10 +79,13 @@ export class LocalMember {
     document.setIn(['node', 'id'], `n${number}`)
     document.setIn(['node', 'data_dir'], escaped(resolve(dataDir)))
     document.setIn(['node', 'join'], formatAddress(node.peer.advertise))
-    for (const door of LISTENER_NAMES) {
+    for (const listener of LISTENER_NAMES) {
       for (const key of ['listen', 'advertise'] as const) {
-        const { host, port } = node[door][key]
-        document.setIn(['node', door, key], formatAddress({ host, port: port + number - node.id }))
+        const { host, port } = node[listener][key]
+        document.setIn(
+          ['node', listener, key],
+          formatAddress({ host, port: port + number - node.id }),
+        )
       }
     }
     return String(document)

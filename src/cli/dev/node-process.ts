@@ -11,7 +11,7 @@ export const STOP_MS = 5000
 
 export type NodeStart = {
   readonly name: string
-  /** Of Node.js. */
+  /** Flags for Node.js itself. */
   readonly flags: readonly string[]
   /** Paths of its configuration, and of its log. */
   readonly files: readonly string[]
@@ -22,10 +22,10 @@ export type NodeStart = {
 /** `code` is null after a signal. `how` is a line for the user. */
 export type NodeEnd = { readonly code: number | null; readonly how: string }
 
-/** @param told gets why the node is not ready, or null once it is */
+/** @param onReport gets why the node is not ready, or null once it is */
 export function startNodeProcess(
   { name, flags, files, log, environment }: NodeStart,
-  told: (waitsFor: string | null) => void,
+  onReport: (waitsFor: string | null) => void,
   ended: (end: NodeEnd) => void,
 ): ChildProcess {
   const output = openSync(log, 'a')
@@ -48,7 +48,7 @@ export function startNodeProcess(
   })
   child.on('message', (report: NodeReport) => {
     for (const warning of report.warnings ?? []) warnOnce(warning)
-    told(report.waitsFor)
+    onReport(report.waitsFor)
   })
   // Unlike 'exit', this event comes after the streams were read to their end.
   child.on('close', (code, signal) => {

@@ -143,7 +143,7 @@ async function checkFree(cluster: LocalCluster, environment: Environment): Promi
 
 /** Rejects when the node could not listen on one of its ports. */
 export async function checkPorts({ node, cluster }: NodeConfig): Promise<void> {
-  for (const door of LISTENER_NAMES) await probe(node[door].listen)
+  for (const listener of LISTENER_NAMES) await probe(node[listener].listen)
   const { host, port } = node.resp.listen
   for (const offset of [cluster.replicaPortOffset, cluster.sentinelPortOffset])
     if (offset > 0) await probe({ host, port: port + offset })

@@ -7,7 +7,7 @@ export type TrialPaths = {
   /** The authority, which clients must trust, and its key. */
   readonly ca: string
   readonly caKey: string
-  /** Of the nodes. */
+  /** The certificate that the nodes present. */
   readonly certificate: string
   readonly key: string
   readonly clientCertificate: string

@@ -39,7 +39,7 @@ export class Calls implements ConsumeCallHost {
   readonly #plan: ConsumePlan
   readonly #ledger: Ledger
   readonly #host: CallsHost
-  /** By the bytes of the key, as Latin-1. */
+  /** The consumer's streams, by the bytes of their keys as Latin-1. */
   readonly #streams = new Map<string, Stream>()
   readonly #calls = new Map<string, ConsumeCall>()
   /** Calls that only wait for the results of acks. */

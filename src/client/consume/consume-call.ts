@@ -30,7 +30,7 @@ export class ConsumeCall implements StreamCall {
   readonly replies = new Set<bigint>()
   /** Entries that the node may send, and those that the application has not finished. */
   granted = 0
-  /** The same in bytes, if bytes are counted. */
+  /** The credit of `granted` in bytes, if bytes are counted. */
   grantedBytes = 0
   /** The node delivers no more entries. */
   isLeaving = false

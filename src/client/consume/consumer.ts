@@ -46,7 +46,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
   readonly #settings: ClientSettings
   readonly #options: ConsumeOptions
   readonly #plan: ConsumePlan
-  /** By name. */
+  /** The consumer's streams, by name. */
   readonly #streams = new Map<string, Stream>()
   readonly #ledger = new Ledger()
   readonly #calls: Calls

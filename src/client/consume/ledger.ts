@@ -33,7 +33,7 @@ export type Batch = {
 }
 
 export class Ledger {
-  /** By stream, in the order of the calls. */
+  /** Each stream's batches that were not sent yet, in the order of the calls. */
   readonly #unsent = new Map<Stream, Batch[]>()
   readonly #sent = new Map<bigint, Batch>()
   #tag = 0n

@@ -35,7 +35,7 @@ export type ConsumeOptions = {
   /** A consumer with the same name gets its pending entries again. Two at the same time share them. */
   readonly consumer: string
   readonly streams: readonly string[]
-  /** By stream: entries of a stream with a higher number come first. Default: 0. */
+  /** The priority of each stream: entries of a stream with a higher number come first. Default: 0. */
   readonly priorities?: Readonly<Record<string, number>>
   /** How long the lease of an entry is renewed after the application got it. Default: ten leases. */
   readonly maxHoldMs?: number

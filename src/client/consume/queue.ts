@@ -4,7 +4,7 @@ import { Fifo } from '../session/fifo.ts'
 import type { Held } from './stream.ts'
 
 export class Queue {
-  /** By priority, the highest first. */
+  /** One queue for each priority, the highest first. */
   readonly #levels = new Map<number, Fifo<Held>>()
 
   constructor(priorities: readonly number[]) {

@@ -33,7 +33,7 @@ export class Stream {
   readonly key: Buffer
   readonly slot: number
   readonly priority: number
-  /** By ID. */
+  /** The entries that the consumer holds, by ID. */
   readonly held = new Map<string, Held>()
   /**
    * Entries that the application had for too long: their earlier deliveries by ID. Their leases must end, so that the
@@ -44,7 +44,7 @@ export class Stream {
   readonly ending = new Set<string>()
   token: Buffer = Buffer.alloc(0)
   call: StreamCall | null = null
-  /** Its call reads it. Otherwise the call only carries its acks. */
+  /** The stream's call reads it. Otherwise the call only carries its acks. */
   isRead = false
   wasServed = false
   /** When it may get another call. */
@@ -68,13 +68,13 @@ export class Stream {
     return typeof this.leaseMs === 'number'
   }
 
-  /** Its record, unless the consumer has lost or finished `delivery`. */
+  /** The record of `delivery`, unless the consumer has lost or finished it. */
   heldOf(delivery: Delivery): Held | undefined {
     const held = this.held.get(delivery.id)
     return held?.delivery === delivery ? held : undefined
   }
 
-  /** Its call delivers no more entries. */
+  /** Notes that the stream's call delivers no more entries. */
   endReading(): void {
     if (this.isRead) this.call?.remove(this)
     this.isRead = false

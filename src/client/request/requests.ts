@@ -41,7 +41,7 @@ export class Requests implements ReplyStreamHost {
   readonly #executor: Executor
   readonly #streams: Streams
   readonly #settings: ClientSettings
-  /** By correlation ID. */
+  /** Requests that wait for their replies, by correlation ID. */
   readonly #open = new Map<string, Open>()
   #replies: ReplyStream | null = null
   #timer: NodeJS.Timeout | undefined

@@ -18,22 +18,22 @@ export class Call {
   readonly args: readonly Word[]
   readonly as: As
   readonly slot: number
-  /** It changes nothing, so it can be repeated. */
+  /** The command changes nothing, so it can be repeated. */
   readonly reads: boolean
-  /** It may block at the leader, so it has a session of its own. */
+  /** The command may block at the leader, so it has a session of its own. */
   readonly blocks: boolean
   resolve: (value: Value) => void = none
   reject: (error: Error) => void = none
   signal: AbortSignal | null = null
   /** Incremented with each call of the client, to keep their order. */
   order = 0
-  /** It gets a number in the producer session. */
+  /** The command gets a number in the producer session. */
   isMarked = false
   /** Number in the producer session; 0: it has none. */
   sequence = 0
-  /** Its reply may be large, so it is numbered in a second producer session, where it cannot displace small replies. */
+  /** The reply may be large, so the call is numbered in a second producer session, apart from small replies. */
   isBulky = false
-  /** It was sent to a node, and has no answer yet. */
+  /** The call was sent to a node, and has no answer yet. */
   isSent = false
   /** An attempt ended without an answer, so it may have been done. */
   isDoubtful = false
@@ -57,7 +57,7 @@ export class Call {
   redirectSlot = NO_SLOT
   /** The session of a blocking call. */
   node: { settled(call: Call): void } | null = null
-  /** Milliseconds; Infinity: none. */
+  /** The time until the call's deadline, in milliseconds; Infinity: it has none. */
   lifetime = Number.POSITIVE_INFINITY
   // Links of the list of calls with the same lifetime, oldest first.
   deadlineAt = Number.POSITIVE_INFINITY
@@ -72,7 +72,7 @@ export class Call {
     this.blocks = blocks
   }
 
-  /** It can be sent again without being done twice. */
+  /** Whether the call can be sent again without being done twice. */
   get isRepeatable(): boolean {
     return this.reads || this.sequence > 0
   }

@@ -49,7 +49,7 @@ function takeSocket(client: Client): Socket | null {
   return socket
 }
 
-/** Both are undefined if the connection is gone already. */
+/** The two ports of a client's connection. Both are undefined if it is gone already. */
 function portsOf(client: Client): Partial<Record<'local' | 'remote', number | undefined>> {
   const { GetChannel, GetSubchannel, GetSocket } = getChannelzHandlers()
   try {

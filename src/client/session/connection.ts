@@ -74,7 +74,7 @@ export class Connection {
     return call
   }
 
-  /** Its calls must have been cancelled. */
+  /** Closes the connection, whose calls must have been cancelled. */
   close(): void {
     this.#client.close()
     // grpc-js would keep the socket until the node closes its side. It may be reading from it right now.

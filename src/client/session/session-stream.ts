@@ -27,7 +27,7 @@ const UNSENT_BYTES_MAX = 1024 * 1024
 const LOOKS = 8
 
 const same = (bytes: Buffer): Buffer => bytes
-/** Its frames are written and read by hand. */
+/** CommandService.Session without codecs: its frames are written and read by hand. */
 const SESSION = {
   path: CommandServiceService.session.path,
   requestSerialize: same,
@@ -66,7 +66,7 @@ export class SessionStream implements AnswerListener, CallEvents<Buffer> {
   readonly #writer = new FrameWriter()
   readonly #reader = new FrameReader()
   readonly #waiting = new Fifo<Call>()
-  /** By tag. Tags start at 1, since protobuf omits a zero. */
+  /** Unanswered calls, by tag. Tags start at 1, since protobuf omits a zero. */
   readonly #sent: (Call | null)[] = [null]
   readonly #freeTags: number[] = []
   #inFlight = 0

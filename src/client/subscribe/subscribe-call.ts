@@ -42,7 +42,7 @@ export class SubscribeCall<T extends SubscribedName> {
   /** The first frame of the node has arrived. */
   isOpen = false
   readonly #call: HeartbeatCall<SubscribeRequest, SubscribeResponse>
-  /** By name: the number of missing answers. Only the last one counts. */
+  /** The number of missing answers for each name. Only the last one counts. */
   readonly #replies = new Map<string, number>()
   #changes: SubscriptionChange[] = []
   #bytes = 0

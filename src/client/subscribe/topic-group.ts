@@ -17,7 +17,7 @@ export class TopicGroup {
     if (names === 0) this.#resolve()
   }
 
-  /** One of them is subscribed to, or was removed. */
+  /** One of the topics is subscribed to, or was removed. */
   settleOne(): void {
     this.#open -= 1
     if (this.#open === 0) this.#resolve()

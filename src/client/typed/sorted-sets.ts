@@ -11,7 +11,7 @@ const MS_PER_SECOND = 1_000
 
 export type ScoredMember = { readonly member: Buffer; readonly score: number }
 
-/** Both ends are included. A missing one is infinite. */
+/** A range of scores that includes both ends. A missing end is infinite. */
 export type ScoreRange = { readonly min?: number; readonly max?: number }
 
 function scoredOf([member, score]: readonly Value[]): ScoredMember {

@@ -27,7 +27,7 @@ export const SORTED_COLUMNS: Readonly<Record<Sort, string>> = {
 
 type Props = {
   queues: readonly Queue[]
-  /** Null: both. */
+  /** The type of queue that is shown; null: both. */
   type: Queue['type'] | null
   empty: ComponentChildren
   /** Lets the user choose the order. */

@@ -18,7 +18,7 @@ export type Action = {
   readonly fields?: ComponentChildren
   /** The label of the button that does it. */
   readonly verb: string
-  /** It cannot be undone, or disturbs clients. */
+  /** The action cannot be undone, or disturbs clients. */
   readonly isDangerous?: boolean
   /** The user must type this name. */
   readonly name?: string

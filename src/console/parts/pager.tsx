@@ -3,9 +3,9 @@
 import { useState } from 'preact/hooks'
 
 export type Paging = {
-  /** Of the page that is shown; null: the first. */
+  /** The cursor of the page that is shown; null: the first. */
   readonly cursor: string | null
-  /** From 0. */
+  /** The number of the page, from 0. */
   readonly page: number
   forward(cursor: string): void
   back(): void

@@ -22,10 +22,10 @@ const SESSION_EVERY_MS = 30_000
 export function App() {
   const header = useStore(login)
   // The key makes the next user begin without the data of the last.
-  return useStore(needsLogin) ? <Login /> : <Visit key={header} />
+  return useStore(needsLogin) ? <Login /> : <LoggedIn key={header} />
 }
 
-function Visit() {
+function LoggedIn() {
   const session = useResource('getSession', {}, { everyMs: SESSION_EVERY_MS })
   if (session.data !== null) return <Frame session={session.data} />
   return (

@@ -23,7 +23,7 @@ login.subscribe(header => {
 export const needsLogin = new Store(false)
 
 export class RequestError extends Error {
-  /** Of HTTP; 0: no answer came. */
+  /** The HTTP status; 0: no answer came. */
   readonly status: number
 
   constructor(status: number, message: string) {

@@ -11,7 +11,7 @@ import { isVisible } from './tabs.ts'
 export type Resource<T> = {
   /** Null until the first answer, and when the node says that it is gone or forbidden. */
   readonly data: T | null
-  /** Of the last request. */
+  /** Why the last request failed, if it did. */
   readonly error: RequestError | null
 }
 

@@ -48,7 +48,7 @@ export function shortName(name: Bytes, max?: number): string {
   return nameText(bytesOf(name), max)
 }
 
-/** As `visible`, on one line of at most `max` characters and an ellipsis. */
+/** A value as `visible` shows it, on one line of at most `max` characters and an ellipsis. */
 export function short(value: Bytes, max = 80): string {
   const start =
     typeof value === 'string'

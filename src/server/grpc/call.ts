@@ -68,7 +68,7 @@ export type CallClient = {
   readonly messageBytesMax: number
   readonly faults: Pick<Faults, 'survive'>
   /** Paces large output. Null: it is written at once. */
-  readonly pulse: ClientLiveness | null
+  readonly liveness: ClientLiveness | null
   /** Closes the connection at once, with all of its calls. */
   end(): void
 }
@@ -113,7 +113,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
   #countedBytes = 0
   /** The header of that name, or ''. */
   readonly traceparent: string
-  /** The database that its metadata names. The door sets it before a handler gets the call. */
+  /** The database that the call's metadata names. The server sets it before a handler gets the call. */
   database: Database = 0
   /** `close` was emitted, perhaps before there was a listener. */
   isOver = false
@@ -194,16 +194,16 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     return this.writePrefixed(prefixed(this.#method.responseSerialize(message)), written)
   }
 
-  /** The same for encoded messages, each with its prefix. They are not copied, and must not change until `written`. */
+  /** Writes encoded messages, each with its prefix. They are not copied, and must not change until `written`. */
   writePrefixed(bytes: Buffer, written?: () => void): boolean {
     const stream = this.#stream
     if (this.#isEnded || this.isOver) return false
     if (!stream.headersSent) stream.respond(ANSWER, ANSWER_OPTIONS)
-    const { pulse } = this.#client
-    if (pulse !== null && this.#output === stream) {
-      if (pulse.isFull || stream.writableLength + bytes.length > PING_BYTES)
-        this.#output = inPieces(stream, pulse).on('drain', () => this.#emitSafely('drain'))
-      else pulse.sending(bytes.length)
+    const { liveness } = this.#client
+    if (liveness !== null && this.#output === stream) {
+      if (liveness.isFull || stream.writableLength + bytes.length > PING_BYTES)
+        this.#output = inPieces(stream, liveness).on('drain', () => this.#emitSafely('drain'))
+      else liveness.sending(bytes.length)
     }
     return this.#output.write(bytes, written)
   }

@@ -1,10 +1,10 @@
-// What the door and the streams of its clients use of each other.
+// What the server and the streams of its clients use of each other.
 
 import type { status as codes } from '@grpc/grpc-js'
 import type { BrokerPort } from '../broker-port.ts'
 import type { ArgvBuilder } from './argv-builder.ts'
 
-/** One client's stream at the door. */
+/** One client's stream at the server. */
 export interface ClientStream {
   /** Sends what was gathered in this turn. */
   flush(): void
@@ -14,7 +14,7 @@ export interface ClientStream {
   fail(code: codes, details: string): void
 }
 
-/** Shared by all streams of a door. `args` keeps nothing between two commands. */
+/** Shared by all streams of a server. `args` keeps nothing between two commands. */
 export type StreamTools = {
   readonly broker: BrokerPort
   readonly args: ArgvBuilder

@@ -1,4 +1,4 @@
-// The connections of gRPC clients: how much of their data the door keeps, and who handles their calls.
+// The connections of gRPC clients: how much of their data the server keeps, and who handles their calls.
 
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
@@ -50,7 +50,7 @@ export type ClientsOptions = {
 export type ServedMethod = {
   readonly method: ServerMethod<unknown, unknown>
   readonly handle: Handler<unknown, unknown>
-  /** It needs no login. */
+  /** The method needs no login. */
   readonly isOpen: boolean
 }
 
@@ -66,7 +66,7 @@ export class Clients {
   readonly #broker: BrokerPort
   readonly #options: ClientsOptions
   readonly #port: GrpcPort<Client>
-  /** By the path of their calls. */
+  /** The methods that are served, by the path of their calls. */
   readonly #methods = new Map<string, ServedMethod>()
   #isStopping = false
 
@@ -80,10 +80,10 @@ export class Clients {
       ...{ host, port, streamsMax },
       ...(keepaliveMs > 0 && { pingMs: keepaliveMs, silenceMs: keepaliveMs + keepaliveTimeoutMs }),
       tls,
-      admit: (socket, end, pulse) => {
+      admit: (socket, end, liveness) => {
         const hasRoom = descriptors.take()
         if (!hasRoom) rejected.add()
-        return hasRoom ? this.#enter(socket, end, pulse) : null
+        return hasRoom ? this.#enter(socket, end, liveness) : null
       },
       left: client => this.#leave(client),
       call: (stream, headers, client) => this.#answer(stream, headers, client),
@@ -128,7 +128,7 @@ export class Clients {
   }
 
   /** @returns null: there is no room for the client */
-  #enter(socket: Socket, end: () => void, pulse: ClientLiveness | null): Client | null {
+  #enter(socket: Socket, end: () => void, liveness: ClientLiveness | null): Client | null {
     const { logger, limits, tls } = this.#options
     const address = `${socket.remoteAddress}:${socket.remotePort}`
     const { received, faults } = this.#broker
@@ -139,7 +139,7 @@ export class Clients {
     const { messageBytesMax } = limits
     const certificateUser = tls?.userOf(socket) ?? null
     const client = {
-      ...{ address, certificateUser, share, messageBytesMax, faults, end, pulse },
+      ...{ address, certificateUser, share, messageBytesMax, faults, end, liveness },
       lateLogins: 0,
     }
     if (share.take(CONNECTION_BYTES)) return client

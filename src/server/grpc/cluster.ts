@@ -65,8 +65,8 @@ export class ClusterHandlers {
       }
     }
     if (!this.#mayAsk(call, true)) return
-    const pace = new MapThrottle(() => this.#broker.map().epoch, sendMap)
-    const unwatch = this.#broker.watchTopology(() => pace.changed())
+    const throttle = new MapThrottle(() => this.#broker.map().epoch, sendMap)
+    const unwatch = this.#broker.watchTopology(() => throttle.changed())
     const unwatchUsers = this.#broker.watchUsers(() => {
       if (call.account.isGone) call.end(statusOf(noLogin, null))
       else this.#mayAsk(call, false)
@@ -78,14 +78,14 @@ export class ClusterHandlers {
     })
     call.on('close', () => {
       unwatch()
-      pace.stop()
+      throttle.stop()
       unwatchUsers()
       this.#watching.delete(call)
     })
     sendMap()
   })
 
-  /** Ends all watches, which would keep a closing door open. */
+  /** Ends all watches, which would keep a closing server open. */
   endWatches(): void {
     for (const call of this.#watching) call.end()
   }

@@ -17,7 +17,7 @@ export class TooManyParts extends Error {
   }
 }
 
-/** The same service, with a limit on the fields of its requests. */
+/** Wraps a service so that the number of fields in its requests is limited. */
 export function bounded(service: object): ServiceDefinition {
   // A shorter request cannot have more.
   return reading(service, (bytes, read) =>
@@ -25,7 +25,7 @@ export function bounded(service: object): ServiceDefinition {
   )
 }
 
-/** The same service, for requests that hold at most a name. It also works for services of other packages. */
+/** Wraps a service whose requests hold at most a name. It also works for services of other packages. */
 export function brief(service: object): ServiceDefinition {
   return reading(service, (bytes, read) => {
     if (bytes.length > BRIEF_BYTES_MAX) throw new TooManyParts()

@@ -6,20 +6,20 @@
 import { Writable } from 'node:stream'
 import { type ClientLiveness, PING_BYTES } from '../client-liveness.ts'
 
-export function inPieces(stream: Writable, pulse: ClientLiveness): Writable {
+export function inPieces(stream: Writable, liveness: ClientLiveness): Writable {
   /** What is being written, last first. */
   let rest: Buffer[] = []
   let done = (): void => {}
   const writePiece = (): void => {
     if (!stream.writable || pieces.destroyed) return
     const parts = takePiece(rest)
-    pulse.sending(parts.reduce((sum, part) => sum + part.length, 0))
+    liveness.sending(parts.reduce((sum, part) => sum + part.length, 0))
     stream.cork()
     for (const [i, part] of parts.entries())
       stream.write(part, i === parts.length - 1 ? written : undefined)
     stream.uncork()
   }
-  const written = (): void => (rest.length === 0 ? done() : pulse.whenRoom(writePiece))
+  const written = (): void => (rest.length === 0 ? done() : liveness.whenRoom(writePiece))
   const pieces: Writable = new Writable({
     writev(chunks, callback) {
       rest = chunks.map(({ chunk }) => chunk as Buffer).reverse()
@@ -27,7 +27,7 @@ export function inPieces(stream: Writable, pulse: ClientLiveness): Writable {
         done = () => {}
         callback()
       }
-      pulse.whenRoom(writePiece)
+      liveness.whenRoom(writePiece)
     },
     final(callback) {
       stream.end()
@@ -36,7 +36,7 @@ export function inPieces(stream: Writable, pulse: ClientLiveness): Writable {
   })
   // As with the stream itself, each write gets its callback.
   stream.once('close', () => {
-    pulse.forget(writePiece)
+    liveness.forget(writePiece)
     rest = []
     pieces.destroy()
     done()

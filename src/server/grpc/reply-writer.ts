@@ -26,9 +26,9 @@ const MINUS = 0x2d
 
 /** More than tags, lengths and a number around a value take. */
 const AROUND_BYTES = 24
-/** Of a word in `bulks`, more than two tags and two lengths. */
+/** More than the two tags and two lengths around a word in `bulks` take. */
 const AROUND_WORD_BYTES = 12
-/** Of a UTF-16 unit. */
+/** The most bytes that a UTF-16 unit takes in UTF-8. */
 const UTF8_BYTES_MAX = 3
 /** About the size of an item, such as a stream entry. */
 const ITEM_BYTES = 100

@@ -1,7 +1,7 @@
-// The gRPC door: one HTTP/2 server, the client API, health and reflection.
+// The gRPC server for clients: the client API, health and reflection.
 //
 // Typed calls and Execute are unary (unary.ts). A Session (session-stream.ts) is the fast way. All of them become the
-// same commands that a RESP client sends, so both doors behave alike.
+// same commands that a RESP client sends, so both servers behave alike.
 
 import { status as codes, type ServiceDefinition } from '@grpc/grpc-js'
 import { OperationalError } from '../../base/errors.ts'
@@ -62,7 +62,7 @@ const MESSAGE_SLACK_BYTES = 1024 * 1024
 const HEALTH_MS = 1_000
 /** Default for the number of connections. */
 const OPEN_FILES_MAX = 65_536
-/** How long a closing door waits for calls in flight. */
+/** How long a closing server waits for calls in flight. */
 const STOP_MS = 2000
 
 /** PubSubService, whose frames to subscribers are written by hand. */
@@ -121,7 +121,7 @@ export type GrpcServerOptions = {
   readonly logger: Logger
   readonly metrics?: Metrics
   readonly limits?: GrpcLimits
-  /** Connections that the node may have, shared with other doors. Absent: no limit. */
+  /** Connections that the node may have, shared with other servers. Absent: no limit. */
   readonly descriptors?: Descriptors
   /** Absent or null: connections are not encrypted. */
   readonly tls?: ClientTls | null
@@ -169,7 +169,7 @@ export class GrpcServer {
     this.#clients.serve(brief(HealthService), this.#health.handlers, true)
     this.#addReflection()
     broker.onFlush(() => this.#flush())
-    broker.watchTopology(() => this.#lookAtHealth())
+    broker.watchTopology(() => this.#updateHealth())
   }
 
   /** Starts to listen. @param done gets the bound port, or the error */
@@ -182,8 +182,8 @@ export class GrpcServer {
         return
       }
       logger.info({ host, port: bound }, 'listening for gRPC')
-      this.#lookAtHealth()
-      this.#healthTimer = setInterval(() => this.#lookAtHealth(), HEALTH_MS)
+      this.#updateHealth()
+      this.#healthTimer = setInterval(() => this.#updateHealth(), HEALTH_MS)
       this.#healthTimer.unref()
       done(null, bound)
     })
@@ -195,7 +195,7 @@ export class GrpcServer {
    */
   stop(done: () => void): void {
     this.#stopping = true
-    this.#lookAtHealth()
+    this.#updateHealth()
     if (this.#healthTimer !== null) clearInterval(this.#healthTimer)
     for (const stream of this.#streams) stream.finish('the node stops')
     this.#cluster.endWatches()
@@ -295,7 +295,7 @@ export class GrpcServer {
     }
   }
 
-  #lookAtHealth(): void {
+  #updateHealth(): void {
     this.#health.setServing(!this.#stopping && this.#broker.health() === null)
   }
 }

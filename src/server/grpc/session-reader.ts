@@ -2,7 +2,7 @@
 // into the command's wire form. A request of Execute is read in the same way.
 //
 // The generated decoder makes a message, an array and a Buffer for each argument. For 64 calls of 5 arguments that
-// costs more than everything else the door does (bench/grpc.ts).
+// costs more than everything else the server does (bench/grpc.ts).
 
 import { ProtobufError, ProtobufReader } from '../../base/protobuf-reader.ts'
 import type { ProducerMark } from '../../broker/ports.ts'
@@ -29,7 +29,7 @@ export class SessionReader {
 
   /** The tag of the call that `next` read. */
   tag = 0
-  /** Its place in a producer session; null if it has none. */
+  /** The call's place in a producer session; null if it has none. */
   producer: ProducerMark | null = null
   /** What is wrong with the call. null: its arguments are in `args.argv`. */
   fault: string | null = null

@@ -50,7 +50,7 @@ export class SessionStream implements SessionClient, ClientStream {
   #unsent = 0
   /** The client has sent its last frame. */
   #halfClosed = false
-  /** The door is closing. */
+  /** The server is closing. */
   #finishing = false
   /** The broker has ended the session, or a frame was malformed. */
   #closing = false
@@ -101,7 +101,7 @@ export class SessionStream implements SessionClient, ClientStream {
     this.#call.closeConnection()
   }
 
-  /** Ends the session once all calls are answered. For a door that closes. */
+  /** Ends the session once all calls are answered. For a server that closes. */
   finish(): void {
     this.#finishing = true
     this.flush()
@@ -150,7 +150,7 @@ export class SessionStream implements SessionClient, ClientStream {
     }
     // Immediate answers, such as redirects, need not wait for the end of the turn.
     this.flush()
-    this.#pace()
+    this.#applyBackpressure()
   }
 
   /** No calls are handed on now. */
@@ -167,7 +167,7 @@ export class SessionStream implements SessionClient, ClientStream {
   }
 
   /** Reads on, or stops reading, so that HTTP/2 holds the client back. */
-  #pace(): void {
+  #applyBackpressure(): void {
     if (this.#ended) return
     if (this.#held || this.#full || this.#isYielding) this.#call.pause()
     else this.#call.resume()

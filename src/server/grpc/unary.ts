@@ -111,7 +111,7 @@ class Lane implements SessionClient {
   }
 }
 
-/** The lanes of one door. */
+/** The lanes of one server. */
 class Lanes {
   readonly #broker: BrokerPort
   readonly #localAddress: string

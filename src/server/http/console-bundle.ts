@@ -50,7 +50,7 @@ export async function bundleConsole(): Promise<{ files: ConsoleFiles; inputs: st
   return { files, inputs: Object.keys(metafile.inputs) }
 }
 
-/** As `bundleConsole`, and then ends the child process. */
+/** Runs `bundleConsole`, and then ends its child process. */
 export async function consoleFiles(): Promise<ConsoleFiles> {
   try {
     return (await bundleConsole()).files

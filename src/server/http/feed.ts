@@ -7,7 +7,7 @@ import { entriesOf, firstIdOf, type JsonEntry } from './entry-json.ts'
 
 /** An entry as an event. */
 export type FeedEvent = JsonEntry & {
-  /** It may have been delivered before. */
+  /** The entry may have been delivered before. */
   readonly redelivered?: true
 }
 

@@ -1,7 +1,7 @@
 // Decides whether the `Host` of a request names this node.
 //
 // A website can make its own name point to this machine (DNS rebinding). To the browser its pages then have the same
-// origin as this door, but `Host` has the website's name. A host is safe if no website can have it:
+// origin as this server, but `Host` has the website's name. A host is safe if no website can have it:
 //
 // - An IP address. Only a page that this node served has it as its origin. Probes of Kubernetes use one.
 // - `localhost` and the names under it, which browsers resolve to their own machine.

@@ -13,7 +13,7 @@ import { guarded } from './guarded.ts'
 
 /** Runs the commands of one response, one at a time. */
 export interface CommandSession {
-  /** It finds the leader of a key by itself, so a response need not end when the leader changes. */
+  /** The session finds the leader of a key by itself, so a response need not end when the leader changes. */
   readonly followsLeader: boolean
   /** Executes a command once the last one is answered. After `end`, `then` is not called any more. */
   execute(args: readonly Arg[], then: (reply: Reply) => void): void

@@ -13,12 +13,12 @@ export class LazyApi {
     this.#options = options
   }
 
-  serve(visit: AuthenticatedRequest, match: Match): void {
-    const { response } = visit
+  serve(incoming: AuthenticatedRequest, match: Match): void {
+    const { response } = incoming
     const { faults } = this.#options.broker
     this.#loaded ??= import('./api/api.ts').then(({ Api }) => new Api(this.#options))
     this.#loaded
-      .then(api => (response.closed ? undefined : api.serve(visit, match)))
+      .then(api => (response.closed ? undefined : api.serve(incoming, match)))
       .catch(error =>
         guarded(faults, response, () => {
           throw error

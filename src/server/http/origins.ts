@@ -1,4 +1,4 @@
-// Decides which web pages may use this door (Fetch, section 3.2: CORS).
+// Decides which web pages may use this server (Fetch, section 3.2: CORS).
 //
 // A browser lets any page send a request to any address, and names the page's origin. Requests of other origins are
 // refused unless they are configured. Clients that are no browsers send no origin. Browsers send none either for

@@ -9,7 +9,7 @@ const RETRY_MS = 500
 /** A comment line, which shows proxies and clients that the connection is alive. */
 const BEAT_MS = 15_000
 
-/** Counts the open event streams of a door. */
+/** Counts the open event streams of a server. */
 export class EventStreamCount {
   #size = 0
 

@@ -1,4 +1,4 @@
-// The HTTP door: health, metrics and the map for operators and their machines, streams for browsers and curl.
+// The HTTP server: health, metrics and the map for operators and their machines, streams for browsers and curl.
 //
 //   GET /             the web console: console-assets.ts
 //   GET /healthz      200 while the process lives
@@ -59,7 +59,7 @@ export type HttpServerOptions = {
   readonly broker: BrokerPort
   /** The ports of other protocols, as in `RESP is 7001, gRPC is 7101`, for clients that use the wrong one. */
   readonly signpost?: string
-  /** Which web pages may use the door. */
+  /** Which web pages may use the server. */
   readonly origins: Omit<OriginsOptions, 'pass'>
   /** Known to the nodes of this cluster and not to web pages; empty: not known yet. */
   readonly secret: () => string
@@ -84,7 +84,7 @@ const CLIENT_FAULTS: Readonly<Record<string, string>> = {
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
 }
 
-/** Anybody gets their status. */
+/** Paths whose status anybody may get. */
 const PROBES: ReadonlySet<string> = new Set(['/readyz', '/can-stop', '/leader'])
 /** Shows why a node is not ready. */
 const HEALTH_COMMAND = ['INFO']
@@ -97,13 +97,13 @@ type Answer = { readonly status: number; readonly type: string; readonly body: s
 const ONLY_READS: Answer = { status: 405, type: TEXT, body: 'only GET and HEAD\n' }
 
 type Page = {
-  /** It shows the same. Users that may run it may see the page. */
+  /** A command that shows the same as the page. Users that may run it may see the page. */
   readonly command: readonly string[]
   readonly type: string
   body(options: HttpServerOptions, account: Account): string
 }
 
-/** By path: what only clients with a login and a right may see. */
+/** The pages that only clients with a login and a right may see, by path. */
 export const PAGES: ReadonlyMap<string, Page> = new Map([
   [
     '/metrics',
@@ -128,7 +128,7 @@ export class HttpServer {
   readonly #options: HttpServerOptions
   readonly #server: Server
   readonly #acceptor: Acceptor | null
-  readonly #visitors: Connections
+  readonly #connections: Connections
   readonly #streams: StreamRoutes
   readonly #api: LazyApi
   readonly #origins: Origins
@@ -146,7 +146,7 @@ export class HttpServer {
       help: 'Clients that follow a stream or the cluster over HTTP',
       read: () => eventStreams.size,
     })
-    this.#visitors = new Connections(options.connectionsMax ?? CONNECTIONS_MAX)
+    this.#connections = new Connections(options.connectionsMax ?? CONNECTIONS_MAX)
     const timeouts = {
       requestTimeout: REQUEST_TIMEOUT_MS,
       headersTimeout: HEADERS_TIMEOUT_MS,
@@ -157,7 +157,7 @@ export class HttpServer {
       guarded(faults, response, () => this.#serve(request, response)),
     )
     this.#acceptor = options.tls ? this.#putBefore(options.tls) : null
-    this.#server.prependListener('connection', socket => this.#visitors.admit(socket))
+    this.#server.prependListener('connection', socket => this.#connections.admit(socket))
     this.#server.on('clientError', (error, socket) => this.#onClientError(error, socket))
   }
 
@@ -180,7 +180,7 @@ export class HttpServer {
     })
   }
 
-  /** The port that the door listens on, for tests that ask for any free one. */
+  /** The port that the server listens on, for tests that ask for any free one. */
   get port(): number {
     const address = this.#server.address()
     return typeof address === 'object' && address !== null ? address.port : 0
@@ -205,7 +205,7 @@ export class HttpServer {
     const acceptor = new Acceptor(tls, {
       protocols: ['http/1.1'],
       secured: (socket, plain) => {
-        this.#visitors.replace(plain, socket)
+        this.#connections.replace(plain, socket)
         serve(socket)
       },
       plain: serve,
@@ -284,20 +284,20 @@ export class HttpServer {
       request.resume()
       refuseWith(request, response, found as ErrorReply)
     } else {
-      this.#visitors.serve(request, response)
+      this.#connections.serve(request, response)
       this.#route({ request, response, account })
     }
   }
 
-  #route(visit: AuthenticatedRequest): void {
-    const { request, response, account } = visit
+  #route(incoming: AuthenticatedRequest): void {
+    const { request, response, account } = incoming
     const match = PAGES.has(pathOf(request)) ? null : route(request.method, request.url)
     if (match === null) this.#show(request, response, account)
     else if ('error' in match) {
       request.resume()
       refuse(response, match.status, match.error, match.headers)
-    } else if (isStreamOperation(match.id)) this.#streams.serve(visit, match)
-    else this.#api.serve(visit, match)
+    } else if (isStreamOperation(match.id)) this.#streams.serve(incoming, match)
+    else this.#api.serve(incoming, match)
   }
 
   #show(request: IncomingMessage, response: ServerResponse, account: Account): void {

@@ -29,7 +29,7 @@ const LAST_ID = 'last-event-id'
 
 const OPERATIONS = ['appendEntry', 'ackEntries', 'tailStream', 'consumeGroup'] as const
 
-/** They carry the traffic of applications, and load no library. */
+/** The operations that carry the traffic of applications. They load no library. */
 export type StreamOperation = (typeof OPERATIONS)[number]
 
 export function isStreamOperation(id: OperationId): id is StreamOperation {
@@ -47,18 +47,18 @@ export class StreamRoutes {
     this.#count = count
   }
 
-  serve(visit: AuthenticatedRequest, match: Match): void {
-    const { request, response } = visit
+  serve(incoming: AuthenticatedRequest, match: Match): void {
+    const { request, response } = incoming
     if (match.id === 'tailStream' || match.id === 'consumeGroup') {
       request.resume()
-      this.#events(visit, match)
+      this.#events(incoming, match)
       return
     }
     readBody(request, this.#broker.received, body =>
       guarded(this.#broker.faults, response, () =>
         match.id === 'appendEntry'
-          ? this.#append(visit, match, body)
-          : this.#acknowledge(visit, match, body),
+          ? this.#append(incoming, match, body)
+          : this.#acknowledge(incoming, match, body),
       ),
     )
   }
@@ -68,8 +68,8 @@ export class StreamRoutes {
     for (const stream of [...this.#open.keys()]) stream.end()
   }
 
-  #append(visit: AuthenticatedRequest, match: Match, body: unknown): void {
-    const { response } = visit
+  #append(incoming: AuthenticatedRequest, match: Match, body: unknown): void {
+    const { response } = incoming
     const { query } = match
     const fields = fieldsOf(body)
     if (typeof fields === 'string') {
@@ -83,11 +83,11 @@ export class StreamRoutes {
     }
     const trim = most < 0 ? [] : ['MAXLEN', '~', String(most)]
     const args = ['XADD', nameIn(match, 'key'), ...trim, query.text('id') ?? '*', ...fields]
-    this.#once(visit, match, args, reply => ({ status: 201, body: { id: textOf(reply) } }))
+    this.#once(incoming, match, args, reply => ({ status: 201, body: { id: textOf(reply) } }))
   }
 
-  #acknowledge(visit: AuthenticatedRequest, match: Match, body: unknown): void {
-    const { response } = visit
+  #acknowledge(incoming: AuthenticatedRequest, match: Match, body: unknown): void {
+    const { response } = incoming
     const key = nameIn(match, 'key')
     const group = nameIn(match, 'group')
     const ids = idsOf(body)
@@ -95,7 +95,7 @@ export class StreamRoutes {
       refuse(response, 400, ids)
       return
     }
-    this.#once(visit, match, ['XACK', key, group, ...ids], reply => {
+    this.#once(incoming, match, ['XACK', key, group, ...ids], reply => {
       const of = sourceOf(key, group)
       for (const [stream, source] of this.#open) if (source === of) stream.poke()
       const acknowledged = reply.kind === 'integer' ? Number(reply.value) : 0
@@ -105,13 +105,13 @@ export class StreamRoutes {
 
   /** Runs one command and answers with its reply. */
   #once(
-    visit: AuthenticatedRequest,
+    incoming: AuthenticatedRequest,
     match: Match,
     args: readonly Arg[],
     answer: (reply: Reply) => { readonly status: number; readonly body: unknown },
   ): void {
-    const { request, response } = visit
-    const session = this.#sessionOf(visit, match)
+    const { request, response } = incoming
+    const session = this.#sessionOf(incoming, match)
     response.on('close', () => session.end())
     session.execute(args, reply => {
       if (reply.kind === 'error') {
@@ -126,8 +126,8 @@ export class StreamRoutes {
     })
   }
 
-  #events(visit: AuthenticatedRequest, match: Match): void {
-    const { request, response } = visit
+  #events(incoming: AuthenticatedRequest, match: Match): void {
+    const { request, response } = incoming
     const key = nameIn(match, 'key')
     const group = match.params.get('group') ?? null
     const last = request.headers[LAST_ID]
@@ -137,14 +137,14 @@ export class StreamRoutes {
       refuse(response, 400, feed)
       return
     }
-    const denial = group === null ? null : this.#refusalToConsume(visit, key)
+    const denial = group === null ? null : this.#refusalToConsume(incoming, key)
     if (denial !== null) {
       const { status, headers, error } = httpErrorOf(denial, request)
       refuse(response, status, error, headers)
       return
     }
     if (!this.#count.admit(response)) return
-    const session = this.#sessionOf(visit, match)
+    const session = this.#sessionOf(incoming, match)
     const stream: EventStream = new EventStream(response, session, feed, request, () =>
       this.#open.delete(stream),
     )
@@ -153,15 +153,15 @@ export class StreamRoutes {
   }
 
   /** The first read of a worker comes when the status is sent already, so its right is asked before. */
-  #refusalToConsume(visit: AuthenticatedRequest, key: Buffer): ErrorReply | null {
-    const { account, address } = callerOf(visit)
+  #refusalToConsume(incoming: AuthenticatedRequest, key: Buffer): ErrorReply | null {
+    const { account, address } = callerOf(incoming)
     const args = ['XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', key, '>']
     return this.#broker.access.refusal(account, args, `addr=${address}`)
   }
 
-  #sessionOf(visit: AuthenticatedRequest, { query }: Match): CommandSession {
-    const { request, response } = visit
-    const caller = callerOf(visit)
+  #sessionOf(incoming: AuthenticatedRequest, { query }: Match): CommandSession {
+    const { request, response } = incoming
+    const caller = callerOf(incoming)
     if (query.text('forward') === 'true')
       return new ForwardingSession(this.#broker, response, caller)
     const { localAddress, localPort } = request.socket

@@ -8,7 +8,7 @@ const SILENCE_MS = 300
 /** Beyond a timeout: looking for the leader, jitter, a machine that is busy. */
 const SLACK_MS = 700
 
-/** As `lead`, and waits until it has arrived. */
+/** Makes `leader` lead, and waits until the new map has arrived. */
 async function lead(cluster: PlayedCluster, leader: string): Promise<void> {
   cluster.lead(leader)
   await new Promise(resolve => setTimeout(resolve, 50))
@@ -94,7 +94,7 @@ test('a node that stays slow is given up less and less often; after an answer th
     cluster.node(1).isMute = true
     await assert.rejects(client.execute(['GET', 'k'], { deadlineMs: 4_000 }))
     const { lost } = client.stats
-    // Without patience: about one each 150 ms.
+    // If the timeout did not grow: about one each 150 ms.
     assert.ok(lost >= 2 && lost <= 6, `${lost} connections were given up in 4 s`)
     cluster.node(1).isMute = false
     assert.equal(await client.command('GET', 'k'), 'n1')

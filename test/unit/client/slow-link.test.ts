@@ -32,8 +32,8 @@ async function slowly(
   const broker = new FakeBroker()
   broker.script = ([name]) => (name === 'GET' ? bulk(LARGE) : OK)
   const options = { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet }
-  const door = new GrpcServer(broker, limits === undefined ? options : { ...options, limits })
-  const port = await new Promise<number>(resolve => door.listen((_, bound) => resolve(bound)))
+  const server = new GrpcServer(broker, limits === undefined ? options : { ...options, limits })
+  const port = await new Promise<number>(resolve => server.listen((_, bound) => resolve(bound)))
   const link = new SlowLink(port, bytesPerMs)
   const address = { host: '127.0.0.1', port: await link.listen() }
   const node = { id: 1, name: 'n1', hostLabel: '', resp: address, grpc: address }
@@ -48,7 +48,7 @@ async function slowly(
   } finally {
     await client.close()
     link.close()
-    door.kill()
+    server.kill()
   }
 }
 

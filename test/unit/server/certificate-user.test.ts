@@ -1,4 +1,4 @@
-// At every door, a client is the user whom its certificate names, if the node is told so.
+// At every server, a client is the user whom its certificate names, if the node is told so.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -33,12 +33,12 @@ for (const certificateUser of ['name', 'off'] as const) {
   after(() => files.close())
 
   test(`RESP, certificate_user ${certificateUser}`, async t => {
-    const door = new RespServer(broker, { ...address, ...common })
-    await new Promise(resolve => door.listen(resolve))
-    t.after(() => door.stop(() => {}))
+    const server = new RespServer(broker, { ...address, ...common })
+    await new Promise(resolve => server.listen(resolve))
+    t.after(() => server.stop(() => {}))
     const ask = (certificate: object): Promise<string> =>
       new Promise((resolve, reject) => {
-        const socket = connect({ port: door.port, host: '127.0.0.1', ca, ...certificate })
+        const socket = connect({ port: server.port, host: '127.0.0.1', ca, ...certificate })
         socket.once('data', bytes => {
           socket.destroy()
           resolve(bytes.toString())
@@ -50,9 +50,9 @@ for (const certificateUser of ['name', 'off'] as const) {
   })
 
   test(`gRPC, certificate_user ${certificateUser}`, async t => {
-    const door = new GrpcServer(broker, { ...address, ...common, nodeName: 'n1' })
-    const port = await new Promise<number>(resolve => door.listen((_, bound) => resolve(bound)))
-    t.after(() => door.kill())
+    const server = new GrpcServer(broker, { ...address, ...common, nodeName: 'n1' })
+    const port = await new Promise<number>(resolve => server.listen((_, bound) => resolve(bound)))
+    t.after(() => server.kill())
     const { path, requestSerialize, responseDeserialize } = CommandServiceService.execute
     const ask = (...pair: Buffer[]): Promise<string> =>
       new Promise(resolve => {
@@ -78,15 +78,15 @@ for (const certificateUser of ['name', 'off'] as const) {
   })
 
   test(`HTTP, certificate_user ${certificateUser}`, async t => {
-    const door = new HttpServer({
+    const server = new HttpServer({
       ...{ listen: address, ...common, broker, ready: () => null, topology: () => ({}) },
       ...{ origins: { allowed: [], hosts: [] }, secret: () => '' },
     })
-    await new Promise(resolve => door.open(resolve))
-    t.after(() => door.close(() => {}))
+    await new Promise(resolve => server.open(resolve))
+    t.after(() => server.close(() => {}))
     const ask = (certificate: object): Promise<number | undefined> =>
       new Promise((resolve, reject) => {
-        const url = `https://127.0.0.1:${door.port}/metrics`
+        const url = `https://127.0.0.1:${server.port}/metrics`
         const asked = request(url, { ca, agent: false, ...certificate }, response => {
           response.resume()
           resolve(response.statusCode)

@@ -1,4 +1,4 @@
-// Nothing gets through any door without a login, with a wrong one, or without the right for just that.
+// Nothing gets through any server without a login, with a wrong one, or without the right for just that.
 //
 // The RPCs, commands and pages come from their tables. A request is made from the descriptors of the API. So an RPC, a
 // command or a page without a rule fails here.
@@ -143,7 +143,7 @@ type Rpc = {
   readonly kind: DescMethod['methodKind']
 }
 
-/** They show what stands in proto/, so they need no right. They ask for `list_services`. */
+/** Calls that show what stands in proto/, and so need no right. They ask for `list_services`. */
 const REFLECTION: readonly Rpc[] = ['v1', 'v1alpha'].map(version => ({
   path: `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`,
   request: Buffer.from([0x3a, 0]),
@@ -205,7 +205,7 @@ async function late<T>(calls: readonly Promise<T>[]): Promise<T[]> {
   return Promise.all(calls)
 }
 
-/** They tell whether the node serves, and nothing else. */
+/** Calls of the health service tell whether the node serves, and nothing else. */
 const isHealth = ({ path }: Rpc): boolean => path.startsWith('/grpc.health')
 
 test('every RPC needs a login, and a wrong one gets no farther', async () => {

@@ -1,4 +1,4 @@
-// Wrong logins at the doors of gRPC and HTTP: what they cost the node, and that they cost nobody else anything.
+// Wrong logins at the servers of gRPC and HTTP: what they cost the node, and that they cost nobody else anything.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

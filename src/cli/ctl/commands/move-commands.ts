@@ -127,7 +127,7 @@ async function moves(flags: ControlFlags): Promise<void> {
   else show(flags, response, () => printMoves(response))
 }
 
-/** As `workLeft`, but the end is a failure if a request has failed since `before` was listed. */
+/** Like `workLeft`, but the end is a failure if a request has failed since `before` was listed. */
 function leftOrFailed(before: readonly SlotRequest[]): typeof workLeft {
   const known = new Set(
     before.filter(({ state }) => state === 'failed').map(({ requestId }) => requestId),

@@ -22,7 +22,7 @@ const NAME_COLUMNS_MIN = 12
 
 export type Frame = {
   readonly at: Date
-  /** Of the node that was asked. */
+  /** Address of the node that was asked. */
   readonly address: string
   readonly sort: string
   readonly overview: AdminServiceGetOverviewResponse

@@ -19,7 +19,7 @@ export type NodeState = Partial<NodeStatus> & {
   readonly resp: string
   readonly grpc: string
   readonly hostLabel: string
-  /** Null: it answers. */
+  /** Why the node does not answer; null: it does. */
   readonly fault: string | null
   readonly leads: number
   readonly replicas: number

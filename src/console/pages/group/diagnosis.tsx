@@ -52,7 +52,7 @@ export function Diagnosis({ group }: { group: Group }) {
 function Remedies({ group, finding }: { group: Group; finding: Finding }) {
   const { cause, consumer, entryId: id, count } = finding
   const { may } = group
-  const look = (label: string) => {
+  const entryLink = (label: string) => {
     if (id === null || !may.includes('listPending')) return null
     const tools = <EntryTools group={group} ids={[id]} />
     return (
@@ -64,7 +64,7 @@ function Remedies({ group, finding }: { group: Group; finding: Finding }) {
   if (cause === 'poison-entry' && id !== null) {
     return (
       <>
-        {look('View the entry')}
+        {entryLink('View the entry')}
         <ActionButton
           may={may.includes('deadLetterEntries')}
           look="primary"
@@ -107,7 +107,7 @@ function Remedies({ group, finding }: { group: Group; finding: Finding }) {
   if (consumer === null || !PREVENTABLE.includes(cause)) return null
   return (
     <>
-      {look('View the first')}
+      {entryLink('View the first')}
       <ActionButton
         may={may.includes('claimEntries') && group.consumers > 1}
         action={() => handOver(group, { consumer, count })}

@@ -11,7 +11,7 @@ import { BecomesManaged, paramsOf } from './actions.tsx'
 
 const SUGGESTED = { leaseMs: 60_000, maxDeliveries: 5 }
 
-/** By label. Settings that are rarely used are null unless they are set. */
+/** A group's settings as text, by label. Those that are rarely used are null unless they are set. */
 export function settingsInWords(settings: GroupSettings, isManaged: boolean) {
   const { leaseMs, maxDeliveries, backoff, orderBy, filter, maxInFlight, prefetch, rate } = settings
   return {

@@ -34,7 +34,7 @@ import {
 } from './request.ts'
 import { type ReaderHost, StreamReader } from './stream-reader.ts'
 
-/** Streams of one call. */
+/** The most streams that one call may read. */
 const STREAMS_MAX = 1_024
 /** How long a stream waits for new entries when there is less credit than streams. Then another one has its turn. */
 const ROTATE_MS = 500
@@ -48,7 +48,7 @@ export type ConsumeTools = Pick<StreamTools, 'broker' | 'args' | 'nodeName' | 'g
 type Unsettled = {
   readonly tag: bigint
   readonly kind: GroupCommand['kind']
-  /** Of a claim with `renew`: the key in latin1, and the IDs. */
+  /** For a claim with `renew`: the key in latin1, and the IDs. */
   readonly renews: { readonly name: string; readonly ids: readonly string[] } | null
 }
 
@@ -189,7 +189,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
     const token = tokenOf(resumeToken)
     if (token === null) return 'add: the resume token is invalid'
     const { broker } = this.#tools
-    const reader = new StreamReader(this, broker, this.#options, opened.manner, stream, token)
+    const reader = new StreamReader(this, broker, this.#options, opened.settings, stream, token)
     this.#readers.set(name, reader)
     this.#priorities.add(reader)
     this.#idle.push(reader)
@@ -276,7 +276,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
   #managed(name: string): ManagedGroup | null {
     return this.#tools.broker.managedGroup(
       name,
-      this.#opened?.manner.groupName ?? '',
+      this.#opened?.settings.groupName ?? '',
       this.#options.database ?? 0,
     )
   }
@@ -291,9 +291,9 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
   /** Hands commands to the broker until it takes no more. */
   #operate(): void {
     const { broker, args } = this.#tools
-    const { manner } = this.#opened ?? {}
+    const { settings } = this.#opened ?? {}
     if (this.#isClosed) this.#commands = []
-    if (manner === undefined) return
+    if (settings === undefined) return
     let done = 0
     for (const command of this.#commands) {
       if (this.#held || this.#ended) break
@@ -306,7 +306,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
       const renews = isRenewal ? { name, ids: message.ids } : null
       this.#replies.set(position, { tag: message.tag, kind, renews })
       const isManaged = name !== null && this.#managed(name) !== null
-      const fault = writeGroupCommand(args, command, manner, isManaged)
+      const fault = writeGroupCommand(args, command, settings, isManaged)
       if (fault !== null) this.answer(position, { kind: 'error', text: `ERR ${fault}` })
       else if (!broker.execute(this.#session, args.argv, position, null)) this.#held = true
     }
@@ -330,7 +330,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
     this.#requestEntries()
     // Immediate answers need not wait for the end of the turn.
     this.#send()
-    this.#pace()
+    this.#applyBackpressure()
     this.#endIfDone()
   }
 
@@ -386,7 +386,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
   }
 
   /** Reads on, or stops reading, so that HTTP/2 holds the client back. */
-  #pace(): void {
+  #applyBackpressure(): void {
     if (this.#ended) return
     if (this.#held || this.#full) this.#channel.pause()
     else this.#channel.resume()

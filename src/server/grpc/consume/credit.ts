@@ -21,7 +21,7 @@ export class Credit {
   /** Bytes are counted only after the client has granted some. */
   #countsBytes = false
 
-  /** Both whole numbers, not negative. */
+  /** Grants more credit. Both numbers are whole and not negative. */
   add(entries: number, bytes: number): void {
     this.#entries = Math.min(this.#entries + entries, Number.MAX_SAFE_INTEGER)
     if (bytes === 0) return

@@ -6,7 +6,7 @@
 /** A stream of a call. */
 export type PrioritizedStream = {
   readonly priority: number
-  /** Its last read found all that there was. */
+  /** The stream's last read found all that there was. */
   isDrained: boolean
 }
 

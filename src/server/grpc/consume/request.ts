@@ -35,7 +35,7 @@ export type GroupCommand =
   | { readonly kind: 'nack'; readonly message: ConsumeNack }
   | { readonly kind: 'claim'; readonly message: ConsumeClaim }
 
-export type Opened = { readonly manner: ConsumeSettings; readonly heartbeatMs: number }
+export type Opened = { readonly settings: ConsumeSettings; readonly heartbeatMs: number }
 
 /** The options in `open`, or what is wrong with them. */
 export function openedBy(open: ConsumeOpen): Opened | string {
@@ -47,7 +47,7 @@ export function openedBy(open: ConsumeOpen): Opened | string {
   if (claimMinIdle === null) return 'claim_min_idle is negative or malformed'
   const { group, consumer, noAck, createFrom } = open
   return {
-    manner: {
+    settings: {
       ...{ group, consumer, noAck },
       groupName: group.toString('latin1'),
       claimMinIdle: claimMinIdle ?? null,
@@ -112,7 +112,7 @@ export function writeGroupCommand(
   return args.finish()
 }
 
-/** Those of `ids` that are not in the reply of XCLAIM with JUSTID. */
+/** The `ids` that are not in the reply of XCLAIM with JUSTID. */
 export function lostIds(ids: readonly string[], reply: Reply): string[] {
   const claimed = new Set(read.items(reply).map(read.text))
   return ids.filter(id => !claimed.has(id.includes('-') ? id : `${id}-0`))

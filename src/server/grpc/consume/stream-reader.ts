@@ -25,7 +25,7 @@ import type { PrioritizedStream } from './priorities.ts'
 /** How all streams of a call are consumed. */
 export type ConsumeSettings = {
   readonly group: Uint8Array
-  /** The same in latin1. */
+  /** The group's name in latin1. */
   readonly groupName: string
   readonly consumer: Uint8Array
   /** Milliseconds; null: entries of other consumers are not claimed. */
@@ -39,7 +39,7 @@ export type ConsumeSettings = {
 export interface ReaderHost {
   /** The client needs the token in `found`, which has no entries. */
   onToken(found: ConsumedEntries): void
-  /** A read is done, and the reader is idle until `ask`. `found` is empty if there was nothing. */
+  /** A read is done, and the reader is idle until `requestEntries`. `found` is empty if there was nothing. */
   onEntries(reader: StreamReader, found: ConsumedEntries, bytes: number): void
   failed(reader: StreamReader, reply: ErrorReply): void
   /** The broker ends the session. */
@@ -66,12 +66,12 @@ export class StreamReader implements SessionClient, PrioritizedStream {
   readonly name: string
   readonly priority: number
   isDrained = false
-  /** Its share of the credit while it reads. */
+  /** The reader's share of the credit while it reads. */
   share: CreditShare = NO_SHARE
   readonly #host: ReaderHost
   readonly #database: Database
   readonly #broker: BrokerPort
-  readonly #manner: ConsumeSettings
+  readonly #settings: ConsumeSettings
   readonly #session: unknown
   readonly #replays: boolean
   #step: Step
@@ -84,23 +84,23 @@ export class StreamReader implements SessionClient, PrioritizedStream {
     host: ReaderHost,
     broker: BrokerPort,
     options: SessionOptions,
-    manner: ConsumeSettings,
+    settings: ConsumeSettings,
     { key, onlyNew, priority }: ConsumeStream,
     token: string,
   ) {
     this.#host = host
     this.#broker = broker
-    this.#manner = manner
+    this.#settings = settings
     this.key = Buffer.from(key)
     this.name = this.key.toString('latin1')
     this.priority = priority
     this.#token = token
     // A consumer that never acknowledges has nothing pending.
-    this.#replays = !onlyNew && !manner.noAck
+    this.#replays = !onlyNew && !settings.noAck
     this.#step = 'create'
     this.#database = options.database ?? 0
     this.#session = broker.connect(this, options)
-    if (manner.createFrom !== null) return
+    if (settings.createFrom !== null) return
     if (token === '' && this.#managed !== null) this.#step = 'probe'
     else this.#begin()
   }
@@ -116,7 +116,7 @@ export class StreamReader implements SessionClient, PrioritizedStream {
   }
 
   get #managed(): ManagedGroup | null {
-    const { noAck, groupName } = this.#manner
+    const { noAck, groupName } = this.#settings
     return noAck ? null : this.#broker.managedGroup(this.name, groupName, this.#database)
   }
 
@@ -142,7 +142,7 @@ export class StreamReader implements SessionClient, PrioritizedStream {
   requestEntries(args: ArgvBuilder, share: CreditShare, waitMs: number | null): void {
     this.share = share
     args.begin()
-    const { group, consumer, createFrom } = this.#manner
+    const { group, consumer, createFrom } = this.#settings
     if (this.needsCredit) this.#writeRead(args, waitMs)
     else if (this.#step === 'probe')
       args.add('XREADGROUP', 'GROUP', group, consumer, 'STREAMS', this.key, LAST_ID)
@@ -153,7 +153,7 @@ export class StreamReader implements SessionClient, PrioritizedStream {
   }
 
   #writeRead(args: ArgvBuilder, waitMs: number | null): void {
-    const { group, consumer, claimMinIdle, noAck } = this.#manner
+    const { group, consumer, claimMinIdle, noAck } = this.#settings
     const { entries, bytes } = this.share
     const isManaged = this.#managed !== null
     args.add('XREADGROUP', 'GROUP', group, consumer, 'COUNT', entries, 'MAXSIZE', bytes)
@@ -190,7 +190,7 @@ export class StreamReader implements SessionClient, PrioritizedStream {
     }
     // The settings may have changed while the read waited.
     const managed = this.#managed
-    const how = { managed, isReplay: !this.isLive, claims: this.#manner.claimMinIdle !== null }
+    const how = { managed, isReplay: !this.isLive, claims: this.#settings.claimMinIdle !== null }
     const entries = read.items(streamOf(reply)).map(item => consumedEntry(item, how))
     const bytes = entries.reduce(addBytes, 0)
     if (this.isLive) {

@@ -231,7 +231,7 @@ export function streams(reply: Reply): StreamEntries[] {
   return streamRows(reply).map(([key, list]) => ({ key: bytes(key), entries: entries(list) }))
 }
 
-/** The same as rows of a key and its entries, which are not taken apart. */
+/** The reply of XREAD or XREADGROUP as rows of a key and its entries, which are not taken apart. */
 export function streamRows(reply: Reply): (readonly Reply[])[] {
   return reply.kind === 'array' ? reply.items.map(items) : pairs(reply)
 }

@@ -4,7 +4,7 @@ import { limits } from '../../../base/limits.ts'
 import { type SubscriptionChange, SubscriptionKind } from '../../../gen/slotcast/v1/pubsub.ts'
 import type { ArgvBuilder } from '../argv-builder.ts'
 
-/** Names in one frame. */
+/** The most names that one frame may have. */
 const NAMES_MAX = limits.subscriptionsPerClientMax
 
 /** A subscription to begin or to end, which becomes one command. */

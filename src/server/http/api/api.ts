@@ -54,7 +54,7 @@ export class Api {
   readonly #broker: BrokerPort
   readonly #events: ClusterEvents
   readonly #requests = new WeakMap<Account, number>()
-  /** Of large responses that are not sent yet. */
+  /** Total size of the large responses that are not sent yet. */
   #unreadBytes = 0
 
   constructor({ broker, topology, eventStreams }: ApiOptions) {
@@ -63,12 +63,12 @@ export class Api {
   }
 
   /** Rejects only for a bug. */
-  async serve(visit: AuthenticatedRequest, match: Match): Promise<void> {
-    const { request, response, account } = visit
+  async serve(incoming: AuthenticatedRequest, match: Match): Promise<void> {
+    const { request, response, account } = incoming
     try {
       if (this.#count(account, 1) > REQUESTS_MAX)
         throw new HttpFault(503, `this user has over ${REQUESTS_MAX} requests in progress`)
-      await this.#answer(visit, match)
+      await this.#answer(incoming, match)
     } catch (error) {
       const { status, headers, error: text } = httpErrorFor(error, request)
       request.resume()
@@ -83,16 +83,16 @@ export class Api {
     this.#events.end()
   }
 
-  async #answer(visit: AuthenticatedRequest, match: Match): Promise<void> {
-    const { request, response } = visit
+  async #answer(incoming: AuthenticatedRequest, match: Match): Promise<void> {
+    const { request, response } = incoming
     const operation: Operation = OPERATIONS[match.id]
-    const commands = new Commands(this.#broker, callerOf(visit))
+    const commands = new Commands(this.#broker, callerOf(incoming))
     demandRights(commands, match.id, match.params.get('key'))
     const params = paramsOf(operation, match)
     const query = queryOf(operation, match)
     const body = await bodyOf(operation, request, this.#broker.received)
     if (match.id === 'watchCluster') {
-      this.#events.add(visit)
+      this.#events.add(incoming)
       return
     }
     // A change runs to its end, also if its client has left.

@@ -29,12 +29,12 @@ class Viewer {
   /** The newest event of each name that is not written yet. */
   readonly #due = new Map<EventName, string>()
 
-  constructor(visit: AuthenticatedRequest) {
+  constructor(incoming: AuthenticatedRequest) {
     // Its commands run for all viewers of the user, so they belong to no trace of one.
-    this.caller = { ...callerOf(visit), traceparent: '' }
-    this.#response = visit.response
-    this.#beat = beginEvents(visit.response)
-    visit.response.on('drain', () => this.#write())
+    this.caller = { ...callerOf(incoming), traceparent: '' }
+    this.#response = incoming.response
+    this.#beat = beginEvents(incoming.response)
+    incoming.response.on('drain', () => this.#write())
   }
 
   send(name: EventName, event: string): void {
@@ -63,7 +63,7 @@ class ViewerGroup {
   readonly #broker: BrokerPort
   /** The newest overview, as an event. */
   #event: string | null = null
-  /** Of the overview that is being made. */
+  /** The commands of the overview that is being made. */
   #commands: Commands | null = null
   /** Whether the rights may have changed since it was begun. */
   #isOutdated = false
@@ -79,7 +79,7 @@ class ViewerGroup {
     if (this.viewers.size === 1) void this.#refresh()
   }
 
-  /** Its rights may have changed, so nothing that was begun before is sent any more. */
+  /** The account's rights may have changed, so nothing that was begun before is sent any more. */
   forget(): void {
     this.#event = null
     this.#isOutdated = true
@@ -128,15 +128,15 @@ export class ClusterEvents {
     this.#count = count
   }
 
-  add(visit: AuthenticatedRequest): void {
-    const { response, account } = visit
+  add(incoming: AuthenticatedRequest): void {
+    const { response, account } = incoming
     if (response.closed || !this.#count.admit(response)) return
     if (this.#viewerGroups.size === 0)
       this.#watches = [
         this.#broker.watchTopology(() => this.#topologyChanged()),
         this.#broker.watchUsers(() => this.#usersChanged()),
       ]
-    const viewer = new Viewer(visit)
+    const viewer = new Viewer(incoming)
     response.once('close', () => this.#remove(viewer, null))
     if (this.#may(viewer, 'getTopology'))
       viewer.send('topology', namedEvent('topology', this.#topology()))
@@ -158,11 +158,11 @@ export class ClusterEvents {
 
   #remove(viewer: Viewer, error: string | null): void {
     const { account } = viewer.caller
-    const audience = this.#viewerGroups.get(account)
-    if (audience?.viewers.delete(viewer) !== true) return
+    const group = this.#viewerGroups.get(account)
+    if (group?.viewers.delete(viewer) !== true) return
     viewer.end(error)
-    if (audience.viewers.size > 0) return
-    audience.stop()
+    if (group.viewers.size > 0) return
+    group.stop()
     this.#viewerGroups.delete(account)
     if (this.#viewerGroups.size === 0) for (const end of this.#watches.splice(0)) end()
   }
@@ -177,7 +177,7 @@ export class ClusterEvents {
   }
 
   #usersChanged(): void {
-    for (const audience of this.#viewerGroups.values()) audience.forget()
+    for (const group of this.#viewerGroups.values()) group.forget()
     for (const viewer of this.#viewers()) {
       if (viewer.caller.account.isGone) this.#remove(viewer, 'NOAUTH The login is no longer valid')
       else if (!this.#may(viewer, 'watchCluster'))

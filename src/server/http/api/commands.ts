@@ -15,11 +15,11 @@ import { plainOf } from './replies.ts'
 /** How long a command may take, and what is known of it afterwards. */
 type CommandTimeout = { readonly ms: Ms; readonly onlyReads: boolean }
 
-/** An election usually fits into it. */
+/** For reads. An election usually fits into this time. */
 const READ: CommandTimeout = { ms: 2_000, onlyReads: true }
 /** The part of one node in a response about all nodes. */
 const PART: CommandTimeout = { ms: 1_500, onlyReads: true }
-/** These commands ask other nodes themselves, and have their own time for that. */
+/** For commands that ask other nodes themselves, and have their own time for that. */
 const REPORT: CommandTimeout = { ms: 10_000, onlyReads: true }
 /** Longer than the search for a leader, so that a change that has found none is known to have had no effect. */
 const CHANGE: CommandTimeout = { ms: 10_000, onlyReads: false }

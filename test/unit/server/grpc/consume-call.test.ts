@@ -25,7 +25,7 @@ const row = (id: string, ...more: Reply[]): Reply =>
   array([bulk(b(id)), array([bulk(b('item')), bulk(b('7'))]), ...more])
 
 /** What XREADGROUP answers of one key. */
-const brought = (key: string, ...rows: Reply[]): Reply => ({
+const entriesReply = (key: string, ...rows: Reply[]): Reply => ({
   kind: 'pairs',
   items: [bulk(b(key)), array(rows)],
 })
@@ -69,7 +69,7 @@ async function turns(count = 6): Promise<void> {
 
 test('pending entries are sent first, then the stream waits for new ones with a share of the credit', async () => {
   const { channel, send, asked, broker } = begin()
-  const replies = [brought('a', row('1-0'), row('2-0')), brought('a')]
+  const replies = [entriesReply('a', row('1-0'), row('2-0')), entriesReply('a')]
   broker.script = args => (args.includes('BLOCK') ? null : (replies.shift() ?? NULL_ARRAY))
   send({ open, add: [{ key: b('a') }], credit: { entries: 10n } })
   await turns()
@@ -89,7 +89,7 @@ test('without credit nothing is read, and never more than the credit is sent', a
     const count = Number(args[args.indexOf('COUNT') + 1])
     const rows = Array.from({ length: count }, (_, i) => row(`${next + i + 1}-0`))
     next += count
-    return brought(args.at(-2) ?? '', ...rows)
+    return entriesReply(args.at(-2) ?? '', ...rows)
   }
   const add = ['a', 'b', 'c'].map(key => ({ key: b(key), onlyNew: true }))
   send({ open, add })
@@ -121,7 +121,7 @@ test('with less credit than streams, the streams take turns and all are read', a
 test('bytes are limited only after credit in bytes was given, and one entry may exceed it', async () => {
   const { send, asked, broker, channel } = begin()
   broker.script = args =>
-    args.includes('BLOCK') && asked().length <= 2 ? brought('a', row('1-0')) : null
+    args.includes('BLOCK') && asked().length <= 2 ? entriesReply('a', row('1-0')) : null
   send({
     open,
     add: [{ key: b('a'), onlyNew: true }],
@@ -146,7 +146,7 @@ test('claimed entries are marked, and the token stays before them', async () => 
     row('9-0', integer(0), integer(0)),
     row('4-0', integer(70_000), integer(0)),
   ]
-  const replies = [brought('a', ...rows)]
+  const replies = [entriesReply('a', ...rows)]
   broker.script = () => replies.shift() ?? null
   send({
     open: { ...open, claimMinIdle: { seconds: 60n } },
@@ -265,7 +265,7 @@ test('a client that does not read is sent no more entries, and its frames wait',
   let next = 0
   broker.script = () => {
     next += 1
-    return brought('a', row(`${next}-0`))
+    return entriesReply('a', row(`${next}-0`))
   }
   channel.room = false
   send({ open, add: [{ key: b('a'), onlyNew: true }], credit: { entries: 1_000n } })
@@ -301,7 +301,7 @@ test('while the broker takes no commands, acks wait in order', async () => {
   assert.equal(channel.paused, false)
 })
 
-test('a closing door delivers no more entries, settles all acks and reports it', async () => {
+test('a closing server delivers no more entries, settles all acks and reports it', async () => {
   const { send, broker, channel, call } = begin()
   broker.script = args => (args[0] === 'XACK' ? integer(1) : null)
   send({ open, add: [{ key: b('a'), onlyNew: true }], credit: { entries: 10n } })

@@ -69,7 +69,7 @@ function begin(settings = '') {
       channel,
       send,
       entries,
-      /** As `id before lease`, with a `*` if it is redelivered. */
+      /** The entries received, each as `id before lease`, with a `*` if it is redelivered. */
       got: () =>
         entries().map(
           ({ entry, redelivered, deliveriesBefore, lease }) =>

@@ -27,20 +27,20 @@ import { Rig } from '../../broker/rig.ts'
 
 const rig = new Rig({ clusterEnabled: false, level: DELIVERY_LEVEL })
 const admin = rig.client()
-const door = new GrpcServer(rig.broker, {
+const server = new GrpcServer(rig.broker, {
   host: '127.0.0.1',
   port: 0,
   nodeName: 'n1',
   logger: quiet,
 })
 const port = await new Promise<number>((resolve, reject) => {
-  door.listen((error, bound) => (error === null ? resolve(bound) : reject(error)))
+  server.listen((error, bound) => (error === null ? resolve(bound) : reject(error)))
 })
 const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure())
 
 after(() => {
   client.close()
-  door.kill()
+  server.kill()
 })
 
 type Method<Q, A> = {

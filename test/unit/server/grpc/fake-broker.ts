@@ -1,4 +1,4 @@
-// A fake broker for tests and benchmarks of the gRPC door. It answers by a script, once a turn.
+// A fake broker for tests and benchmarks of the gRPC server. It answers by a script, once a turn.
 
 import assert from 'node:assert/strict'
 import type { Argv } from '../../../../src/base/argv.ts'

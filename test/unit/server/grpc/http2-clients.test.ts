@@ -26,7 +26,7 @@ const SESSION = '/slotcast.v1.CommandService/Session'
 const MESSAGE_BYTES_MAX = 100_000
 const STREAMS_MAX = 100
 
-type Rig = { readonly door: GrpcServer; readonly broker: FakeBroker; readonly port: number }
+type Rig = { readonly server: GrpcServer; readonly broker: FakeBroker; readonly port: number }
 
 async function open(keepaliveMs = 20_000, keepaliveTimeoutMs = 10_000): Promise<Rig> {
   const broker = new FakeBroker()
@@ -35,16 +35,16 @@ async function open(keepaliveMs = 20_000, keepaliveTimeoutMs = 10_000): Promise<
     ...{ streamsMax: STREAMS_MAX, messageBytesMax: MESSAGE_BYTES_MAX },
   }
   const options = { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet, limits }
-  const door = new GrpcServer(broker, options)
-  const port = await new Promise<number>(resolve => door.listen((_, bound) => resolve(bound)))
-  return { door, broker, port }
+  const server = new GrpcServer(broker, options)
+  const port = await new Promise<number>(resolve => server.listen((_, bound) => resolve(bound)))
+  return { server, broker, port }
 }
 
-const { door, broker, port } = await open()
+const { server, broker, port } = await open()
 const sessions: ClientHttp2Session[] = []
 after(() => {
   for (const session of sessions) session.destroy()
-  door.kill()
+  server.kill()
 })
 
 function dial(to = port): ClientHttp2Session {
@@ -463,7 +463,7 @@ test('every status fits into 8 KiB of headers, and keeps its code and the start 
 
 test('a silent client is pinged before it is disconnected, however short the timeout is', async t => {
   const own = await open(2_000, 200)
-  t.after(() => own.door.kill())
+  t.after(() => own.server.kill())
   const session = dial(own.port)
   const pinged = once(session, 'ping').then(() => 'pinged')
   assert.equal(await Promise.race([pinged, closed(session)]), 'pinged')
@@ -496,7 +496,7 @@ test('a client of HTTP/1 is disconnected', async () => {
   await closed(socket)
 })
 
-test('a door that stops answers the calls in progress, and takes no others', async () => {
+test('a server that stops answers the calls in progress, and takes no others', async () => {
   const own = await open()
   own.broker.script = () => null
   const session = dial(own.port)
@@ -505,7 +505,7 @@ test('a door that stops answers the calls in progress, and takes no others', asy
   await until(() => own.broker.asked.length === 1, 'it waits')
   const answer = answerOf(call)
   const goaway = once(session, 'goaway')
-  const stopped = new Promise<void>(resolve => own.door.stop(resolve))
+  const stopped = new Promise<void>(resolve => own.server.stop(resolve))
   assert.equal((await goaway)[0], constants.NGHTTP2_NO_ERROR)
   assert.equal((await answerOf(begin(session, GET))).headers['grpc-status'], undefined)
   const asked = own.broker.asked[0]

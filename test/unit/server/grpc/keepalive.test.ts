@@ -26,7 +26,7 @@ const LIMITS = {
 const BYTES_PER_MS = 1_000
 /** Takes the link three times as long as a client may be silent. */
 const TOTAL_BYTES = 3_000_000
-/** So large that the client sends no updates of it. */
+/** A window so large that the client sends no updates of it. */
 const WINDOW_BYTES = 2 ** 28
 const GET = { tag: 1n, argv: [Buffer.from('GET'), Buffer.from('k')], producer: undefined }
 const REQUEST = prefixed(SessionRequest.encode({ calls: [GET] }).finish())
@@ -39,8 +39,8 @@ async function slowClient(t: TestContext, hasTls: boolean, replyBytes: number) {
   broker.script = () => bulk(Buffer.alloc(replyBytes))
   const { tls = null, files } = hasTls ? openTls(paths) : {}
   const options = { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet, limits: LIMITS, tls }
-  const door = new GrpcServer(broker, options)
-  const port = await new Promise<number>(resolve => door.listen((_, bound) => resolve(bound)))
+  const server = new GrpcServer(broker, options)
+  const port = await new Promise<number>(resolve => server.listen((_, bound) => resolve(bound)))
   const link = new SlowLink(port, BYTES_PER_MS)
   const session = connect(`${hasTls ? 'https' : 'http'}://127.0.0.1:${await link.listen()}`, {
     ca: readFileSync(paths.ca),
@@ -49,7 +49,7 @@ async function slowClient(t: TestContext, hasTls: boolean, replyBytes: number) {
   t.after(() => {
     session.destroy()
     link.close()
-    door.kill()
+    server.kill()
     files?.close()
   })
   await once(
@@ -110,11 +110,11 @@ test('a write that goes on is a sign of life, but not one that the system takes 
     for (const end of [socket, reader as Socket]) end.destroy()
     server.close()
   })
-  const pulse = new ClientLiveness(socket, () => {}, 0)
+  const liveness = new ClientLiveness(socket, () => {}, 0)
   let now = performance.now()
   const isAlive = (): boolean => {
     now += 1
-    return pulse.sampleSilence(now) === 0
+    return liveness.sampleSilence(now) === 0
   }
   assert.equal(isAlive(), false)
   socket.write('ping')

@@ -8,21 +8,21 @@ test('a thousand versions in a second are sent as five and the last; a new leade
   t.mock.timers.enable({ apis: ['setTimeout'] })
   let epoch = 0
   const sent: number[] = []
-  const pace = new MapThrottle(
+  const throttle = new MapThrottle(
     () => epoch,
     () => sent.push(epoch),
   )
   while (epoch < 1000) {
     epoch += 1
-    pace.changed()
+    throttle.changed()
     t.mock.timers.tick(1)
   }
   assert.deepEqual(sent.splice(0), [1, 200, 400, 600, 800, 1000])
-  pace.changed()
+  throttle.changed()
   assert.deepEqual(sent.splice(0), [1000])
   epoch += 1
-  pace.changed()
-  pace.stop()
+  throttle.changed()
+  throttle.stop()
   t.mock.timers.tick(1000)
   assert.deepEqual(sent, [])
 })

@@ -1,4 +1,4 @@
-// The gRPC door with TLS.
+// The gRPC server with TLS.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -27,12 +27,12 @@ async function open(
   const limits = { keepaliveMs, keepaliveTimeoutMs, streamsMax: 10, messageBytesMax: 1_000 }
   const { tls, files } = openTls(paths, rules)
   const options = { host: '0.0.0.0', port: 0, nodeName: 'n1', logger: quiet, limits, tls }
-  const door = new GrpcServer(broker, options)
+  const server = new GrpcServer(broker, options)
   after(() => {
-    door.kill()
+    server.kill()
     files.close()
   })
-  return new Promise(resolve => door.listen((_, bound) => resolve(bound)))
+  return new Promise(resolve => server.listen((_, bound) => resolve(bound)))
 }
 
 async function statusOfGet(session: ClientHttp2Session): Promise<unknown> {

@@ -34,7 +34,7 @@ const execute: ForwarderPort['execute'] = (_caller, _target, argv: Argv, done) =
 }
 rig.broker.forwarder.execute = execute
 
-const door = new HttpServer({
+const server = new HttpServer({
   listen: { host: '127.0.0.1', port: 0 },
   metrics: rig.metrics,
   logger: quiet,
@@ -44,8 +44,8 @@ const door = new HttpServer({
   origins: { allowed: ['https://board.example.org'], hosts: [] },
   secret: () => '',
 })
-await new Promise(resolve => door.open(resolve))
-after(() => new Promise<void>(resolve => door.close(resolve)))
+await new Promise(resolve => server.open(resolve))
+after(() => new Promise<void>(resolve => server.close(resolve)))
 beforeEach(() => {
   asked = []
   answer = () => record({})
@@ -53,11 +53,11 @@ beforeEach(() => {
 })
 
 const send = (method: string, path: string, init: RequestInit = {}) =>
-  fetch(`http://127.0.0.1:${door.port}/v1/${path}`, { method, ...init })
+  fetch(`http://127.0.0.1:${server.port}/v1/${path}`, { method, ...init })
 
 /** A client that reads nothing until it is resumed. */
 function silentClient(path: string): Socket {
-  const socket = connect(door.port, '127.0.0.1').on('error', () => {})
+  const socket = connect(server.port, '127.0.0.1').on('error', () => {})
   socket.write(`GET /v1/${path} HTTP/1.1\r\nhost: localhost\r\n\r\n`)
   return socket
 }

@@ -1,4 +1,4 @@
-// The files of the console as the HTTP door serves them, compiled from the sources.
+// The files of the console as the HTTP server serves them, compiled from the sources.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

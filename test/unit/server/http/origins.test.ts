@@ -1,4 +1,4 @@
-// Which web pages may use the HTTP door: requests with the headers that browsers send.
+// Which web pages may use the HTTP server: requests with the headers that browsers send.
 
 import assert from 'node:assert/strict'
 import { type IncomingHttpHeaders, request } from 'node:http'
@@ -11,7 +11,7 @@ import { Rig } from '../../broker/rig.ts'
 
 const BOARD = 'https://board.example.org'
 const rig = new Rig({ clock: systemClock })
-const door = new HttpServer({
+const server = new HttpServer({
   listen: { host: '127.0.0.1', port: 0 },
   metrics: rig.metrics,
   logger: quiet,
@@ -31,8 +31,8 @@ function keyWhere(fits: (slot: number) => boolean): string {
   for (let i = 0; ; i += 1) if (fits(slotOf(Buffer.from(`k${i}`)))) return `k${i}`
 }
 
-before(() => new Promise<void>(resolve => door.open(() => resolve())))
-after(() => new Promise<void>(resolve => door.close(resolve)))
+before(() => new Promise<void>(resolve => server.open(() => resolve())))
+after(() => new Promise<void>(resolve => server.close(resolve)))
 
 type Answer = {
   readonly status: number
@@ -49,7 +49,7 @@ function send(
 ): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const sent = request(
-      { host: '127.0.0.1', port: door.port, method, path, headers },
+      { host: '127.0.0.1', port: server.port, method, path, headers },
       response => {
         const answer = (data: unknown): void => {
           const { statusCode: status = 0, headers } = response
@@ -156,7 +156,7 @@ test('a pass expires after a minute', async t => {
 })
 
 test('a website whose name resolves to this machine is refused, whatever it requests', async () => {
-  const host = `evil.example.org:${door.port}`
+  const host = `evil.example.org:${server.port}`
   assert.equal((await append({ host, origin: `http://${host}` })).status, 403)
   for (const path of [`${stream}/events`, '/v1/topology', '/metrics', '/']) {
     const { status, body } = await send('GET', path, { host })

@@ -11,7 +11,7 @@ import { Rig } from '../../broker/rig.ts'
 
 const BOARD = 'https://board.example.org'
 const rig = new Rig({ clock: systemClock })
-const door = new HttpServer({
+const server = new HttpServer({
   listen: { host: '127.0.0.1', port: 0 },
   metrics: rig.metrics,
   logger: quiet,
@@ -23,15 +23,15 @@ const door = new HttpServer({
 })
 const basic = `Basic ${Buffer.from('default:secret').toString('base64')}`
 
-before(() => new Promise<void>(resolve => door.open(() => resolve())))
-after(() => new Promise<void>(resolve => door.close(resolve)))
+before(() => new Promise<void>(resolve => server.open(() => resolve())))
+after(() => new Promise<void>(resolve => server.close(resolve)))
 
 function keyElsewhere(): string {
   for (let i = 0; ; i += 1) if (slotOf(Buffer.from(`k${i}`)) >= 5461) return `k${i}`
 }
 
 function post(path: string, headers: Record<string, string>): Promise<Response> {
-  const url = `http://127.0.0.1:${door.port}${path}`
+  const url = `http://127.0.0.1:${server.port}${path}`
   return fetch(url, { method: 'POST', body: '{"a": 1}', headers, redirect: 'manual' })
 }
 

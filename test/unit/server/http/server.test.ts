@@ -1,4 +1,4 @@
-// The HTTP door: the response of each path, and requests that are not HTTP.
+// The HTTP server: the response of each path, and requests that are not HTTP.
 
 import assert from 'node:assert/strict'
 import { connect } from 'node:net'
@@ -13,7 +13,7 @@ let reason: string | null = 'shard 2 has no leader'
 const needs = ['shard 1 has no leader']
 const metrics = new Metrics()
 metrics.counter('turns_total', 'Rounds.').add(5)
-const door = make(0)
+const server = make(0)
 
 function make(port: number): HttpServer {
   return new HttpServer({
@@ -34,17 +34,17 @@ function open(which: HttpServer): Promise<OperationalError | null> {
   return new Promise(resolve => which.open(resolve))
 }
 
-before(async () => assert.equal(await open(door), null))
-after(() => new Promise<void>(resolve => door.close(resolve)))
+before(async () => assert.equal(await open(server), null))
+after(() => new Promise<void>(resolve => server.close(resolve)))
 
 function get(path: string, init?: RequestInit): Promise<Response> {
-  return fetch(`http://127.0.0.1:${door.port}${path}`, init)
+  return fetch(`http://127.0.0.1:${server.port}${path}`, init)
 }
 
-/** Everything that comes after `input`, until the door closes the connection. */
+/** Everything that comes after `input`, until the server closes the connection. */
 function say(input: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    const socket = connect(door.port, '127.0.0.1')
+    const socket = connect(server.port, '127.0.0.1')
     let output = ''
     socket.on('data', bytes => {
       output += bytes.toString('latin1')
@@ -126,10 +126,10 @@ test('no response runs as a page, is shown in a frame, or tells its address to o
 })
 
 test('a port in use is reported in one line', async () => {
-  const error = await open(make(door.port))
+  const error = await open(make(server.port))
   assert.equal(error?.code, 'PORT')
   assert.equal(
     error?.message,
-    `cannot listen for HTTP on 127.0.0.1:${door.port}: the port is in use`,
+    `cannot listen for HTTP on 127.0.0.1:${server.port}: the port is in use`,
   )
 })

@@ -17,7 +17,7 @@ import { Rig } from '../../broker/rig.ts'
 
 const WAIT_MS = 5_000
 const rig = new Rig({ clock: systemClock })
-const door = new HttpServer({
+const server = new HttpServer({
   listen: { host: '127.0.0.1', port: 0 },
   metrics: rig.metrics,
   logger: quiet,
@@ -38,8 +38,8 @@ function keyOf(isHere: boolean): string {
   }
 }
 
-before(() => new Promise<void>(resolve => door.open(() => resolve())))
-after(() => new Promise<void>(resolve => door.close(resolve)))
+before(() => new Promise<void>(resolve => server.open(() => resolve())))
+after(() => new Promise<void>(resolve => server.close(resolve)))
 beforeEach(() => {
   key = keyOf(true)
 })
@@ -56,7 +56,7 @@ function ask(...args: string[]): Reply {
   return found
 }
 
-const url = (path: string): string => `http://127.0.0.1:${door.port}/v1/streams/${path}`
+const url = (path: string): string => `http://127.0.0.1:${server.port}/v1/streams/${path}`
 
 function post(path: string, body: unknown, headers: Record<string, string> = {}) {
   const text = typeof body === 'string' ? body : JSON.stringify(body)
@@ -198,7 +198,7 @@ test('the worker of the documentation gets entries and acknowledges them', async
   const AsyncFunction = (async () => {}).constructor as FunctionConstructor
   const worker = new AsyncFunction('work', sample.replace(group, url(`${key}/groups/mail`)))
   const done: unknown[] = []
-  // It fails when the door closes.
+  // It fails when the server closes.
   worker(async (fields: unknown) => done.push(fields)).catch(() => {})
   const acknowledged = (): boolean => {
     const pending = done.length > 0 ? ask('XPENDING', key, 'mail', '-', '+', '9') : null
@@ -348,7 +348,7 @@ test('a worker reads by GET on both paths, as a program or from a page that is a
       { ...BROWSER, origin: 'https://board.example.org', 'sec-fetch-site': 'cross-site' },
       { ...BROWSER, 'sec-fetch-site': 'same-origin' },
       { ...BROWSER, 'sec-fetch-site': 'none' },
-      { ...BROWSER, referer: `http://127.0.0.1:${door.port}/page` },
+      { ...BROWSER, referer: `http://127.0.0.1:${server.port}/page` },
     ]) {
       const response = await fetch(url(`${key}/${path}`), { headers })
       assert.equal(response.status, 200, JSON.stringify(headers))
@@ -396,7 +396,7 @@ test('incomplete bodies count among the bytes that all clients sent', async () =
   const { max } = received
   received.max = 1024 * 1024
   const head = `POST /v1/streams/${key} HTTP/1.1\r\nhost: localhost\r\ncontent-length: 9000000\r\n\r\n`
-  const socket = connect(door.port, '127.0.0.1')
+  const socket = connect(server.port, '127.0.0.1')
   socket.on('error', () => {})
   const closed = new Promise<void>(resolve => socket.once('close', () => resolve()))
   socket.write(head)

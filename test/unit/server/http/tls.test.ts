@@ -1,4 +1,4 @@
-// The HTTP door with TLS.
+// The HTTP server with TLS.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -16,19 +16,19 @@ const paths = await makeCertificates()
 const room = new Descriptors(200)
 const { tls, files } = openTls(paths, { room })
 const { broker, metrics } = new Rig()
-const door = new HttpServer({
+const server = new HttpServer({
   ...{ listen: { host: '127.0.0.1', port: 0 }, metrics, logger: quiet, tls, broker },
   ...{ ready: () => null, topology: () => ({}), secret: () => '' },
   origins: { allowed: [], hosts: [] },
 })
-await new Promise(resolve => door.open(resolve))
+await new Promise(resolve => server.open(resolve))
 after(() => {
   files.close()
-  door.close(() => {})
+  server.close(() => {})
 })
 
 function post(path: string, headers: Record<string, string> = {}): Promise<IncomingMessage> {
-  const url = `https://127.0.0.1:${door.port}${path}`
+  const url = `https://127.0.0.1:${server.port}${path}`
   const options = { ca: readFileSync(paths.ca), method: 'POST', headers, agent: false }
   return new Promise((resolve, reject) => {
     const asked = request(url, options, response => resolve(response.resume()))
@@ -51,7 +51,7 @@ test('a redirect goes on with TLS', async () => {
 test('pages that the node serves with TLS may use it, and those without TLS may not', async () => {
   const path = `/v1/streams/${keyOf(true)}`
   const statuses = ['https', 'http'].map(async scheme => {
-    const origin = `${scheme}://127.0.0.1:${door.port}`
+    const origin = `${scheme}://127.0.0.1:${server.port}`
     return (await post(path, { origin })).statusCode
   })
   assert.deepEqual(await Promise.all(statuses), [201, 403])
@@ -59,6 +59,6 @@ test('pages that the node serves with TLS may use it, and those without TLS may 
 
 test('health checks go on when clients have taken all places', async () => {
   while (room.take());
-  const { status } = await fetch(`http://127.0.0.1:${door.port}/healthz`)
+  const { status } = await fetch(`http://127.0.0.1:${server.port}/healthz`)
   assert.equal(status, 200)
 })

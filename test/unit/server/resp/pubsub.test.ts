@@ -14,18 +14,18 @@ import { quiet } from '../../../support/logger.ts'
 import { until } from '../../../support/until.ts'
 import { Rig } from '../../broker/rig.ts'
 
-type Open = { readonly rig: Rig; readonly door: RespServer }
+type Open = { readonly rig: Rig; readonly server: RespServer }
 
-async function withDoor(use: (open: Open) => Promise<void>): Promise<void> {
+async function withServer(use: (open: Open) => Promise<void>): Promise<void> {
   const rig = new Rig({ clusterEnabled: false, clock: systemClock })
   const { metrics } = rig
   const options = { host: '127.0.0.1', port: 0, logger: quiet, metrics, limits: RESP_LIMITS }
-  const door = new RespServer(rig.broker, options)
-  await new Promise<void>(resolve => door.listen(() => resolve()))
+  const server = new RespServer(rig.broker, options)
+  await new Promise<void>(resolve => server.listen(() => resolve()))
   try {
-    await use({ rig, door })
+    await use({ rig, server })
   } finally {
-    await new Promise<void>(resolve => door.stop(resolve))
+    await new Promise<void>(resolve => server.stop(resolve))
   }
 }
 
@@ -85,9 +85,9 @@ test('a message is an array of its kind, its pattern, its channel and its payloa
 })
 
 test('short and long messages and replies come in the order in which they were made', () =>
-  withDoor(async ({ rig, door }) => {
-    const two = new Raw(door.port)
-    const three = new Raw(door.port)
+  withServer(async ({ rig, server }) => {
+    const two = new Raw(server.port)
+    const three = new Raw(server.port)
     two.say('SUBSCRIBE c')
     three.say('HELLO 3')
     three.say('SUBSCRIBE c')
@@ -114,11 +114,11 @@ test('short and long messages and replies come in the order in which they were m
 
 for (const size of [1_000, 100_000])
   test(`a client that does not read messages of ${size} bytes is cut off at the hard limit, and no other`, () =>
-    withDoor(async ({ rig, door }) => {
+    withServer(async ({ rig, server }) => {
       const set = rig.client()
       set.ask('CONFIG', 'SET', 'client-output-buffer-limit', 'pubsub 3mb 0 0')
-      const slow = new Raw(door.port)
-      const fast = new Raw(door.port)
+      const slow = new Raw(server.port)
+      const fast = new Raw(server.port)
       slow.say('SUBSCRIBE c')
       fast.say('SUBSCRIBE c')
       await until(() => slow.text !== '' && fast.text !== '')
@@ -137,8 +137,8 @@ for (const size of [1_000, 100_000])
     }))
 
 test('clients share the bytes of a long message, and each gets all of them', () =>
-  withDoor(async ({ rig, door }) => {
-    const all = Array.from({ length: 3 }, () => new Raw(door.port))
+  withServer(async ({ rig, server }) => {
+    const all = Array.from({ length: 3 }, () => new Raw(server.port))
     for (const client of all) client.say('SUBSCRIBE news')
     await until(() => rig.broker.pubsub.subscriptions.subscribers === all.length)
     await until(() => rig.broker.unread.bytes === 0)
@@ -152,10 +152,10 @@ test('clients share the bytes of a long message, and each gets all of them', () 
   }))
 
 test('a client above the soft limit for too long is cut off', () =>
-  withDoor(async ({ rig, door }) => {
+  withServer(async ({ rig, server }) => {
     const set = rig.client()
     set.ask('CONFIG', 'SET', 'client-output-buffer-limit', 'pubsub 0 1mb 1')
-    const slow = new Raw(door.port)
+    const slow = new Raw(server.port)
     slow.say('SUBSCRIBE c')
     await until(() => slow.text !== '')
     slow.socket.pause()
@@ -171,11 +171,11 @@ test('a client above the soft limit for too long is cut off', () =>
   }))
 
 test('a normal client has the limit of its class', () =>
-  withDoor(async ({ rig, door }) => {
+  withServer(async ({ rig, server }) => {
     const set = rig.client()
     set.ask('CONFIG', 'SET', 'client-output-buffer-limit', 'normal 200kb 0 0')
     set.ask('SET', 'k', 'x'.repeat(100_000))
-    const slow = new Raw(door.port)
+    const slow = new Raw(server.port)
     slow.say('PING')
     await until(() => slow.text !== '')
     slow.socket.pause()

@@ -1,4 +1,4 @@
-// The RESP door with real sockets on loopback: redis-cli, ioredis, and clients that misbehave.
+// The RESP server with real sockets on loopback: redis-cli, ioredis, and clients that misbehave.
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
@@ -15,16 +15,16 @@ import { Rig, type RigSettings } from '../../broker/rig.ts'
 
 const REDIS_CLI = '/usr/bin/redis-cli'
 
-type Open = { readonly rig: Rig; readonly door: RespServer }
+type Open = { readonly rig: Rig; readonly server: RespServer }
 
-/** Opens a door, runs `use`, closes it. */
-async function withDoor(
+/** Opens a server, runs `use`, closes it. */
+async function withServer(
   use: (open: Open) => Promise<void>,
   settings: RigSettings = { clusterEnabled: false },
   limits: Partial<ConnectionLimits> = {},
 ): Promise<void> {
   const rig = new Rig({ ...settings, clock: systemClock })
-  const door = new RespServer(rig.broker, {
+  const server = new RespServer(rig.broker, {
     host: '127.0.0.1',
     port: 0,
     logger: quiet,
@@ -33,12 +33,12 @@ async function withDoor(
     grpcPort: 7101,
   })
   await new Promise<void>((resolve, reject) => {
-    door.listen(error => (error === null ? resolve() : reject(error)))
+    server.listen(error => (error === null ? resolve() : reject(error)))
   })
   try {
-    await use({ rig, door })
+    await use({ rig, server })
   } finally {
-    await new Promise<void>(resolve => door.stop(resolve))
+    await new Promise<void>(resolve => server.stop(resolve))
   }
 }
 
@@ -58,35 +58,35 @@ function exchange(port: number, input: string, half = true): Promise<string> {
 }
 
 test('a client that closes its side still gets all replies in order', async () => {
-  await withDoor(async ({ door }) => {
+  await withServer(async ({ server }) => {
     const input = `${'XADD s * f v\r\n'.repeat(3)}XLEN s\r\nPING\r\n`
-    const output = await exchange(door.port, input)
+    const output = await exchange(server.port, input)
     assert.match(output, /^(\$\d+\r\n\d+-\d+\r\n){3}:3\r\n\+PONG\r\n$/)
   })
 })
 
 test('a protocol error is answered after all replies, and closes the connection', async () => {
-  await withDoor(async ({ door }) => {
-    const output = await exchange(door.port, 'PING\r\n*1\r\n!\r\nPING\r\n', false)
+  await withServer(async ({ server }) => {
+    const output = await exchange(server.port, 'PING\r\n*1\r\n!\r\nPING\r\n', false)
     assert.equal(output, "+PONG\r\n-ERR Protocol error: expected '$', got '!'\r\n")
-    assert.equal(await exchange(door.port, 'POST / HTTP/1.1\r\nHost: x\r\n', false), '')
-    assert.equal(await exchange(door.port, 'PING\r\nQUIT\r\nPING\r\n', false), '+PONG\r\n+OK\r\n')
+    assert.equal(await exchange(server.port, 'POST / HTTP/1.1\r\nHost: x\r\n', false), '')
+    assert.equal(await exchange(server.port, 'PING\r\nQUIT\r\nPING\r\n', false), '+PONG\r\n+OK\r\n')
   })
 })
 
 test('a client of gRPC is told the right port after all replies', async () => {
-  await withDoor(async ({ door }) => {
+  await withServer(async ({ server }) => {
     const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0'
-    const output = await exchange(door.port, `PING\r\n${preface}`, false)
+    const output = await exchange(server.port, `PING\r\n${preface}`, false)
     assert.equal(output, '+PONG\r\n-ERR this port speaks RESP; gRPC is 7101\r\n')
     // Only the whole preface counts: others may have a command with this name.
-    assert.match(await exchange(door.port, 'PRI x\r\n'), /^-ERR unknown command 'PRI'/)
+    assert.match(await exchange(server.port, 'PRI x\r\n'), /^-ERR unknown command 'PRI'/)
   })
 })
 
 test('a client that goes on sending after a protocol error is cut off', async () => {
-  await withDoor(async ({ door }) => {
-    const socket = connect(door.port, '127.0.0.1')
+  await withServer(async ({ server }) => {
+    const socket = connect(server.port, '127.0.0.1')
     const closed = new Promise<void>(resolve => socket.once('close', () => resolve()))
     socket.on('error', () => {})
     socket.write('*x\r\n')
@@ -97,8 +97,8 @@ test('a client that goes on sending after a protocol error is cut off', async ()
 })
 
 test('alternating reads and writes in one pipeline see each other in order', async () => {
-  await withDoor(async ({ door }) => {
-    const output = await exchange(door.port, 'XADD s * f v\r\nXLEN s\r\n'.repeat(50))
+  await withServer(async ({ server }) => {
+    const output = await exchange(server.port, 'XADD s * f v\r\nXLEN s\r\n'.repeat(50))
     const lengths = [...output.matchAll(/:(\d+)\r\n/g)].map(match => Number(match[1]))
     assert.deepEqual(
       lengths,
@@ -108,12 +108,12 @@ test('alternating reads and writes in one pipeline see each other in order', asy
 })
 
 test('a connection over the limit gets an error', async () => {
-  await withDoor(
-    async ({ rig, door }) => {
+  await withServer(
+    async ({ rig, server }) => {
       rig.broker.settings.clientsMax = 1
-      const first = connect(door.port, '127.0.0.1')
+      const first = connect(server.port, '127.0.0.1')
       await new Promise(resolve => first.once('connect', resolve))
-      const output = await exchange(door.port, '')
+      const output = await exchange(server.port, '')
       first.destroy()
       assert.equal(output, '-ERR max number of clients reached\r\n')
     },
@@ -122,14 +122,14 @@ test('a connection over the limit gets an error', async () => {
 })
 
 test('a client that never reads is paused at its limit, and others are not affected', async () => {
-  await withDoor(
-    async ({ rig, door }) => {
-      const rude = connect(door.port, '127.0.0.1')
+  await withServer(
+    async ({ rig, server }) => {
+      const rude = connect(server.port, '127.0.0.1')
       await new Promise(resolve => rude.once('connect', resolve))
       rude.pause()
       const echo = `*2\r\n$4\r\nECHO\r\n$100000\r\n${'x'.repeat(100_000)}\r\n`
       for (let i = 0; i < 400; i += 1) rude.write(echo)
-      assert.equal(await exchange(door.port, 'PING\r\n'), '+PONG\r\n')
+      assert.equal(await exchange(server.port, 'PING\r\n'), '+PONG\r\n')
       await new Promise(resolve => setTimeout(resolve, 100))
       const taken = rig.metrics.gauges.get('broker_commands_total')?.read()
       assert.ok(typeof taken === 'number' && taken < 400, `${taken} commands were taken`)
@@ -141,10 +141,10 @@ test('a client that never reads is paused at its limit, and others are not affec
 })
 
 test('a port in use is an error with a reason', async () => {
-  await withDoor(async ({ rig, door }) => {
+  await withServer(async ({ rig, server }) => {
     const second = new RespServer(rig.broker, {
       host: '127.0.0.1',
-      port: door.port,
+      port: server.port,
       logger: quiet,
       metrics: rig.metrics,
     })
@@ -154,8 +154,8 @@ test('a port in use is an error with a reason', async () => {
 })
 
 test('a waiting client that disconnects is cleaned up', async () => {
-  await withDoor(async ({ rig, door }) => {
-    await exchange(door.port, 'XREAD BLOCK 0 STREAMS s $\r\n')
+  await withServer(async ({ rig, server }) => {
+    await exchange(server.port, 'XREAD BLOCK 0 STREAMS s $\r\n')
     assert.equal(rig.shard().waiting.length, 0)
   })
 })
@@ -163,8 +163,8 @@ test('a waiting client that disconnects is cleaned up', async () => {
 test('a waiting client that disconnects is cleaned up, however much it has sent after the command', async () => {
   const before = 'PING\r\n'.repeat(100_000)
   for (const first of ['', before]) {
-    await withDoor(async ({ rig, door }) => {
-      const socket = connect(door.port, '127.0.0.1')
+    await withServer(async ({ rig, server }) => {
+      const socket = connect(server.port, '127.0.0.1')
       socket.on('error', () => {})
       socket.resume()
       socket.write(`${first}BLPOP q 0\r\n${'PING\r\n'.repeat(200_000)}`)
@@ -176,9 +176,9 @@ test('a waiting client that disconnects is cleaned up, however much it has sent 
 })
 
 test('a client that sends without end after a command that waits is cut off', async () => {
-  await withDoor(
-    async ({ door }) => {
-      const socket = connect(door.port, '127.0.0.1')
+  await withServer(
+    async ({ server }) => {
+      const socket = connect(server.port, '127.0.0.1')
       const closed = new Promise<void>(resolve => socket.once('close', () => resolve()))
       socket.on('error', () => {})
       socket.resume()
@@ -191,8 +191,8 @@ test('a client that sends without end after a command that waits is cut off', as
 })
 
 test('ioredis works with a standalone node in RESP3', async () => {
-  await withDoor(async ({ door }) => {
-    const redis = new Redis(door.port, '127.0.0.1')
+  await withServer(async ({ server }) => {
+    const redis = new Redis(server.port, '127.0.0.1')
     try {
       const ids = await Promise.all([1, 2, 3].map(i => redis.xadd('s', '*', 'n', String(i))))
       const entries = await redis.xrange('s', '-', '+')
@@ -214,10 +214,10 @@ test('ioredis works with a standalone node in RESP3', async () => {
 
 const noCli = existsSync(REDIS_CLI) ? false : 'redis-cli is not installed'
 test('redis-cli works', { skip: noCli }, async () => {
-  await withDoor(async ({ door }) => {
+  await withServer(async ({ server }) => {
     const cli = (...args: string[]) =>
       new Promise<string>((resolve, reject) => {
-        execFile(REDIS_CLI, ['-p', String(door.port), ...args], (error, stdout) =>
+        execFile(REDIS_CLI, ['-p', String(server.port), ...args], (error, stdout) =>
           error === null ? resolve(stdout.trimEnd()) : reject(error),
         )
       })
@@ -269,12 +269,12 @@ async function mostWaiting(rig: Rig): Promise<number> {
 }
 
 test('a pipeline of large replies runs no further ahead than the budget for unread replies allows', async () => {
-  await withDoor(async ({ rig, door }) => {
+  await withServer(async ({ rig, server }) => {
     leave(rig, 48 << 20)
     const set = `*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$1048576\r\n${'x'.repeat(1 << 20)}\r\n`
-    await exchange(door.port, set)
+    await exchange(server.port, set)
     const end = inTurns(rig)
-    const socket = await deaf(door.port, 1000)
+    const socket = await deaf(server.port, 1000)
     const most = await mostWaiting(rig)
     assert.ok(most > 1 << 20 && most < 48 << 20, `${most} bytes waited`)
     assert.equal(rig.metrics.counters.get('clients_unread_cut_total')?.value, 0)
@@ -285,16 +285,16 @@ test('a pipeline of large replies runs no further ahead than the budget for unre
 })
 
 test('when the unread replies of all clients are too many, the clients with the most are cut off', async () => {
-  await withDoor(
-    async ({ rig, door }) => {
+  await withServer(
+    async ({ rig, server }) => {
       leave(rig, 8 << 20)
       const set = `*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$1048576\r\n${'x'.repeat(1 << 20)}\r\n`
-      await exchange(door.port, set)
+      await exchange(server.port, set)
       const end = inTurns(rig)
       const sockets: Socket[] = []
-      for (let i = 0; i < 8; i += 1) sockets.push(await deaf(door.port, 100))
+      for (let i = 0; i < 8; i += 1) sockets.push(await deaf(server.port, 100))
       await mostWaiting(rig)
-      const info = await exchange(door.port, 'INFO clients\r\n')
+      const info = await exchange(server.port, 'INFO clients\r\n')
       const left = Number(/connected_clients:(\d+)/.exec(info)?.[1]) - 1
       assert.ok(left < sockets.length, `${left} are left`)
       for (const socket of sockets) socket.destroy()
@@ -306,11 +306,11 @@ test('when the unread replies of all clients are too many, the clients with the 
 })
 
 test('a client may send a whole long pipeline before it reads the first reply', async () => {
-  await withDoor(async ({ rig, door }) => {
+  await withServer(async ({ rig, server }) => {
     leave(rig, 8 << 20)
     const commands = 100_000
     const word = 'x'.repeat(90)
-    const socket = connect(door.port, '127.0.0.1')
+    const socket = connect(server.port, '127.0.0.1')
     socket.pause()
     // Far more than sockets buffer, in replies and in later commands.
     const sent = new Promise<void>(resolve =>
@@ -330,19 +330,19 @@ test('a client may send a whole long pipeline before it reads the first reply', 
 })
 
 test('a client that closes its side and wants no reply is disconnected once its command is done', async () => {
-  await withDoor(async ({ rig, door }) => {
+  await withServer(async ({ rig, server }) => {
     const end = inTurns(rig)
-    assert.equal(await exchange(door.port, 'CLIENT REPLY SKIP\r\nXADD s * f v\r\n'), '')
-    assert.equal(await exchange(door.port, 'GET none\r\n'.repeat(17)), '$-1\r\n'.repeat(17))
+    assert.equal(await exchange(server.port, 'CLIENT REPLY SKIP\r\nXADD s * f v\r\n'), '')
+    assert.equal(await exchange(server.port, 'GET none\r\n'.repeat(17)), '$-1\r\n'.repeat(17))
     end()
   })
 })
 
 test('a client that closes its side gets the reply of all shards too', async () => {
-  await withDoor(async ({ rig, door }) => {
+  await withServer(async ({ rig, server }) => {
     const shard = rig.shard()
     shard.manual = true
-    const output = exchange(door.port, 'DBSIZE\r\n')
+    const output = exchange(server.port, 'DBSIZE\r\n')
     await until(() => shard.queue.length === 1)
     // Longer than the end of the client's side takes to arrive.
     await new Promise(resolve => setTimeout(resolve, 50))
@@ -353,12 +353,12 @@ test('a client that closes its side gets the reply of all shards too', async () 
 })
 
 test('an import that begins with FLUSHALL may be sent as a whole while that runs', async () => {
-  await withDoor(
-    async ({ rig, door }) => {
+  await withServer(
+    async ({ rig, server }) => {
       const shard = rig.shard()
       shard.manual = true
       const pings = 200_000
-      const socket = connect(door.port, '127.0.0.1')
+      const socket = connect(server.port, '127.0.0.1')
       let bytes = 0
       socket.on('data', chunk => {
         bytes += chunk.length

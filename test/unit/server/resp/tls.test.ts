@@ -1,4 +1,4 @@
-// The RESP door with TLS.
+// The RESP server with TLS.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -15,15 +15,15 @@ test('a connection over the limit gets an error', async () => {
   const { tls, files } = openTls(paths)
   const { broker, metrics } = new Rig()
   broker.settings.clientsMax = 0
-  const door = new RespServer(broker, { host: '127.0.0.1', port: 0, logger: quiet, metrics, tls })
+  const server = new RespServer(broker, { host: '127.0.0.1', port: 0, logger: quiet, metrics, tls })
   after(() => {
     files.close()
-    door.stop(() => {})
+    server.stop(() => {})
   })
-  await new Promise(resolve => door.listen(resolve))
+  await new Promise(resolve => server.listen(resolve))
   for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] satisfies SecureVersion[]) {
     const ca = readFileSync(paths.ca)
-    const socket = connect({ port: door.port, host: '127.0.0.1', ca, maxVersion })
+    const socket = connect({ port: server.port, host: '127.0.0.1', ca, maxVersion })
     let text = ''
     socket.on('data', bytes => {
       text += bytes

@@ -30,7 +30,7 @@ import slotcast.v1.TopologyOuterClass.SlotMoved;
 public final class Slotcast implements AutoCloseable {
   /** How a call ends of which nobody knows whether it was done: without an answer, or with INDOUBT. */
   public static final Set<Status.Code> IN_DOUBT = Set.of(UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED, UNKNOWN);
-  private static final long PATIENCE_MS = 30_000; // a call is tried so long
+  private static final long RETRY_TIMEOUT_MS = 30_000; // a call is tried so long
   private static final long TRY_MS = 2_000; // one attempt of it; a node that is paused answers nothing
   private static final long BACKOFF_MS = 50, BACKOFF_MS_MAX = 1_000; // pauses are drawn from 0 to these
   private static final Duration HEARTBEAT = Duration.newBuilder().setSeconds(1).build();
@@ -95,7 +95,7 @@ public final class Slotcast implements AutoCloseable {
   /** One call to whoever leads the name's slot; follows redirects, waits out elections. */
   private <Q, A> A ask(ByteString name, MethodDescriptor<Q, A> method, Q request, boolean isRepeatable)
       throws InterruptedException {
-    var end = System.nanoTime() + MILLISECONDS.toNanos(PATIENCE_MS);
+    var end = System.nanoTime() + MILLISECONDS.toNanos(RETRY_TIMEOUT_MS);
     StatusRuntimeException doubt = null; // of an attempt that may have done it: then no later error says it was not
     for (var attempt = 1; ; attempt++) {
       var address = leaderOf(name);
