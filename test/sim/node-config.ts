@@ -21,7 +21,7 @@ export function configOf(
   const isFounder = id <= knobs.nodes && joinsAt === null
   const known = joinsAt ?? Array.from({ length: isFounder ? knobs.nodes : id - 1 }, (_, i) => i + 1)
   const mode = modeOf(!knobs.isStandalone && knobs.noSlots === undefined, knobs.isStandalone)
-  const addressesAt = (port: number) => {
+  const listener = (port: number) => {
     const address = { host: '127.0.0.1', port: port + id }
     return { listen: address, advertise: address }
   }
@@ -38,10 +38,10 @@ export function configOf(
       hostLabel: `n${id}`,
       memoryBytes: null,
       dataDir,
-      resp: addressesAt(7_000),
-      grpc: addressesAt(7_100),
-      peer: { ...addressesAt(PEER_PORTS), auth: null, ...RELEASED_PEER },
-      admin: { ...addressesAt(7_300), allowOrigins: [], allowHosts: [] },
+      resp: listener(7_000),
+      grpc: listener(7_100),
+      peer: { ...listener(PEER_PORTS), auth: null, ...RELEASED_PEER },
+      admin: { ...listener(7_300), allowOrigins: [], allowHosts: [] },
       security: { password: null, open: true },
       sentinel: { password: null, isOpen: false },
       ...(isFounder ? { seeds } : { seeds: [], join: { addresses: seeds, token: JOIN_TOKEN } }),
@@ -79,7 +79,7 @@ export function configOf(
         scriptMemoryBytesMax: null,
       },
       storage: knobs.storage,
-      // No doors here.
+      // No servers here.
       grpc: { keepaliveMs: 0, keepaliveTimeoutMs: 1, streamsMax: 1, messageBytesMax: 1 },
       peers: { bufferBytesMax: knobs.links.bufferBytesMax },
     },
