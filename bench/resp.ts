@@ -113,7 +113,7 @@ function makeBroker(): { broker: Broker; replica: AnswersLater } {
     self: 1,
     directory: { map: () => map, leaderOf: () => 1 },
     options: {
-      clusterEnabled: true,
+      mode: 'cluster',
       replicaPortOffset: 0,
       version: '0',
       sessionInFlightMax: 10_000,

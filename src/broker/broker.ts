@@ -8,7 +8,7 @@ import type { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
 import type { Database } from '../base/database.ts'
 import { Faults } from '../base/faults.ts'
-import { type Mode, modeOf } from '../base/mode.ts'
+import type { Mode } from '../base/mode.ts'
 import { slotOfKey } from '../base/slot.ts'
 import type { Tracer } from '../base/tracing.ts'
 import type { NodeId, ShardId } from '../base/types.ts'
@@ -134,7 +134,7 @@ export class Broker {
     this.intake = new Intake(ports, this.settings)
     this.meter = new WorkMeter(clock, this.settings)
     this.pubsub = new PubSub({ clock, logger, metrics, random, schedule, self })
-    const isWithoutSlots = ports.options.noSlots !== undefined
+    const isWithoutSlots = ports.options.mode === 'no-slots'
     this.keyspaceEvents = new KeyspaceEvents(this.pubsub, this.settings, isWithoutSlots)
     const index = new CommandIndex(commands, NODE_COMMANDS)
     this.#tracing = ports.tracer ? this.#makeTracing(ports, ports.tracer, index) : null
@@ -211,11 +211,11 @@ export class Broker {
   }
 
   #makeNoSlots(ports: BrokerPorts, sessions: ReadonlyMap<number, Session>): NoSlots | null {
-    const { noSlots } = ports.options
-    if (noSlots === undefined) return null
+    const { options } = ports
+    if (options.mode !== 'no-slots') return null
     const kill = (session: Session, reason: string): void => this.#sessions.kill(session, reason)
     const { pubsub, forwarder } = this
-    return new NoSlots({ ports, pubsub, forwarder, sessions, kill, wake: this.#wake }, noSlots)
+    return new NoSlots({ ports, pubsub, forwarder, sessions, kill, wake: this.#wake }, options)
   }
 
   /** Null: there are slots, or the node is standalone. */
@@ -391,7 +391,7 @@ export class Broker {
 
   get self(): { readonly id: NodeId; readonly mode: Mode } {
     const { self, options } = this.#context.ports
-    return { id: self, mode: modeOf(options.clusterEnabled, options.noSlots === undefined) }
+    return { id: self, mode: options.mode }
   }
 
   map(): SlotMap {

@@ -6,6 +6,7 @@ import type { Clock } from '../base/clock.ts'
 import type { Faults } from '../base/faults.ts'
 import type { Logger } from '../base/log.ts'
 import type { Metrics } from '../base/metrics.ts'
+import type { Mode } from '../base/mode.ts'
 import type { ProcessPort } from '../base/process.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
 import type { Random } from '../base/random.ts'
@@ -114,15 +115,18 @@ export type SentinelAccess = {
   readonly isOpen: boolean
 }
 
-export type BrokerOptions = {
-  /** False: the node looks like a Redis without Cluster. There is one shard, and a command may have any keys. */
-  readonly clusterEnabled: boolean
-  /** Present if that one shard has replicas on several nodes (docs/no-slots.md). */
-  readonly noSlots?: {
-    readonly sentinelName: string
-    readonly forwardsWrites: boolean
-    readonly sentinelAccess: SentinelAccess
-  }
+/** What only a cluster without slots needs (docs/no-slots.md). */
+export type NoSlotsOptions = {
+  readonly mode: 'no-slots'
+  readonly sentinelName: string
+  readonly forwardsWrites: boolean
+  readonly sentinelAccess: SentinelAccess
+}
+
+/** In every mode but `cluster` there is one shard, and a command may have any keys. */
+type ModeOptions = { readonly mode: Exclude<Mode, 'no-slots'> } | NoSlotsOptions
+
+export type BrokerOptions = ModeOptions & {
   /** Added to a node's RESP port to get the port for followers (`CLUSTER SLOTS`); 0: there is none. */
   readonly replicaPortOffset: number
   /** Slotcast's own version. */

@@ -86,14 +86,10 @@ export function replicaOptionsOf(
 
 export function brokerOptionsOf({ cluster, node }: NodeConfig): BrokerOptions {
   return {
-    clusterEnabled: cluster.enabled,
-    ...(cluster.mode === 'no-slots' && {
-      noSlots: {
-        sentinelName: cluster.sentinelName,
-        forwardsWrites: cluster.forwardWrites,
-        sentinelAccess: node.sentinel,
-      },
-    }),
+    mode: cluster.mode,
+    sentinelName: cluster.sentinelName,
+    forwardsWrites: cluster.forwardWrites,
+    sentinelAccess: node.sentinel,
     replicaPortOffset: cluster.replicaPortOffset,
     version: VERSION,
     sessionInFlightMax: SESSION_IN_FLIGHT_MAX,

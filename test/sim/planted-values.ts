@@ -163,13 +163,13 @@ export const valueBugs: readonly Planted[] = [
       // Only a standalone node has it in transactions, where nobody but its own next life can tell.
       {
         file: 'src/broker/transactions/transaction-dispatcher.ts',
-        from: 'if (this.#clusterEnabled && fanOut !== null &&',
-        to: "if (this.#clusterEnabled && fanOut !== null && spec.name !== 'randomkey' &&",
+        from: 'if (this.#hasSlots && fanOut !== null &&',
+        to: "if (this.#hasSlots && fanOut !== null && spec.name !== 'randomkey' &&",
       },
       {
         file: 'src/broker/transactions/transaction-dispatcher.ts',
-        from: 'this.#clusterEnabled && slot === NO_KEYS',
-        to: 'this.#clusterEnabled && slot === NO_KEYS && fanOut === null',
+        from: 'this.#hasSlots && slot === NO_KEYS',
+        to: 'this.#hasSlots && slot === NO_KEYS && fanOut === null',
       },
     ],
     caughtBy: { seeds: '1..40' },

@@ -80,7 +80,7 @@ export function pinHome(
   const home = { kind: 'HOME', shard, node } as const
   const pin = (): AdminResult => operation.request({ ...home, isPinned: true }, then)
   // Without slots a leader goes to its home only after a change of the map, and the node may be the home already.
-  return operation.ports.options.clusterEnabled
+  return operation.ports.options.mode === 'cluster'
     ? pin()
     : operation.request({ ...home, isPinned: false }, pin)
 }

@@ -40,16 +40,15 @@ export function onAnyNode(operate: Operate): RunCommand {
 
 /** A command that changes the cluster. */
 export function onlyInCluster(operate: Operate): RunCommand {
-  return onAnyNode((operation, argv) => {
-    const { clusterEnabled, noSlots } = operation.ports.options
-    return clusterEnabled || noSlots !== undefined ? operate(operation, argv) : clusterDisabled
-  })
+  return onAnyNode((operation, argv) =>
+    operation.ports.options.mode === 'standalone' ? clusterDisabled : operate(operation, argv),
+  )
 }
 
 /** A command that moves slots or adds shards. Without slots there must be one shard, because commands span slots. */
 export function onlyWithSlots(operate: Operate): RunCommand {
   return onlyInCluster((operation, argv) =>
-    operation.ports.options.clusterEnabled ? operate(operation, argv) : hasNoSlots,
+    operation.ports.options.mode === 'cluster' ? operate(operation, argv) : hasNoSlots,
   )
 }
 

@@ -356,9 +356,8 @@ const replicas: RunCommand = (context, _session, argv) => {
 
 /** CLUSTER READMIT, which Redis does not have: takes back a node that lost its data directory. */
 const readmitNode: RunCommand = (context, session, argv, position) => {
-  const { readmit } = context.ports
-  const isStandalone = !context.ports.options.clusterEnabled && context.noSlots === null
-  if (readmit === undefined || isStandalone) return clusterDisabled
+  const { readmit, options } = context.ports
+  if (readmit === undefined || options.mode === 'standalone') return clusterDisabled
   return answerLater(session, position, done => readmit(argv.latin1(2), done))
 }
 
@@ -397,7 +396,9 @@ const ANSWERED: Readonly<Record<string, RunCommand>> = {
 /** Without slots all subcommands are refused but HELP, READMIT and RECOVERY. */
 function inCluster(run: RunCommand): RunCommand {
   return (context, session, argv, position) =>
-    context.ports.options.clusterEnabled ? run(context, session, argv, position) : clusterDisabled
+    context.ports.options.mode === 'cluster'
+      ? run(context, session, argv, position)
+      : clusterDisabled
 }
 
 function refused(word: string): RunCommand {

@@ -238,9 +238,11 @@ const FIXED: readonly ConfigRow[] = [
   fixed('appendonly', 'yes'),
   fixed('bind', context => ownNode(context).host),
   fixed('client-query-buffer-limit', String(limits.commandBytesMax)),
-  fixed('cluster-enabled', context => (context.ports.options.clusterEnabled ? 'yes' : 'no')),
+  fixed('cluster-enabled', context => (context.ports.options.mode === 'cluster' ? 'yes' : 'no')),
   fixed('cluster-require-full-coverage', 'no'),
-  fixed('databases', context => String(context.ports.options.clusterEnabled ? 1 : DATABASE_COUNT)),
+  fixed('databases', context =>
+    String(context.ports.options.mode === 'cluster' ? 1 : DATABASE_COUNT),
+  ),
   fixed('enable-debug-command', context => context.ports.options.debugCommands ?? 'no'),
   fixed('maxmemory-policy', 'noeviction'),
   fixed('min-replicas-to-write', '0'),

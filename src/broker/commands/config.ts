@@ -107,8 +107,7 @@ function order(
   orders: readonly (readonly string[])[],
 ): Reply | typeof LATER {
   const led = context.ledShards()
-  if (led.length === 0)
-    return context.noSlots === null || orders.length === 0 ? OK : readOnlyReplica
+  if (led.length === 0) return context.ports.options.mode === 'no-slots' ? readOnlyReplica : OK
   const inTransaction = position === NO_POSITION
   const requester = inTransaction
     ? NOBODY

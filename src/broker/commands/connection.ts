@@ -130,7 +130,7 @@ const hello: RunCommand = (context, session, argv, position) => {
   const greeting = (leader: NodeId): Reply =>
     record({
       ...known,
-      mode: ports.options.clusterEnabled ? 'cluster' : 'standalone',
+      mode: ports.options.mode === 'cluster' ? 'cluster' : 'standalone',
       role: leader === ports.self ? LEADER_WORD : 'replica',
       modules: EMPTY_ARRAY,
     })
@@ -151,7 +151,7 @@ const auth: RunCommand = (context, session, argv, position) => {
 }
 
 const select: RunCommand = (context, session, argv) => {
-  const database = parseSelect(argv, context.ports.options.clusterEnabled)
+  const database = parseSelect(argv, context.ports.options.mode === 'cluster')
   if (isError(database)) return database
   // Other doors run the commands of a client in several sessions.
   const isResp = session.options.door === 'resp' || session.options.isPipeline === true
@@ -181,7 +181,7 @@ const reset: RunCommand = (context, session) => {
 /** Standalone nodes refuse it. */
 function inCluster(change: (session: Session) => void): RunCommand {
   return (context, session) => {
-    if (!context.ports.options.clusterEnabled && context.noSlots === null) return clusterDisabled
+    if (context.ports.options.mode === 'standalone') return clusterDisabled
     change(session)
     return OK
   }

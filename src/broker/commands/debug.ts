@@ -74,7 +74,7 @@ function reload(context: BrokerContext, argv: Argv): Reply {
 function digest(context: BrokerContext, session: Session): Reply {
   let sum = 0
   let keys = 0
-  const withFollowed = session.readonly || !context.ports.options.clusterEnabled
+  const withFollowed = session.readonly || context.ports.options.mode !== 'cluster'
   for (const { machine } of withFollowed ? context.shards() : context.ledShards()) {
     sum = (Math.imul(sum, 31) + machine.checksum()) >>> 0
     keys += machine.size
@@ -92,9 +92,10 @@ function sleep(context: BrokerContext, argv: Argv): Reply {
 function object(context: BrokerContext, argv: Argv): Reply {
   const key = argv.latin1(2)
   const { ports } = context
-  const shard = ports.options.clusterEnabled
-    ? ports.shard(ports.directory.map().ownerOf(slotOf(argv.bytes(2))))
-    : context.shards()[0]
+  const shard =
+    ports.options.mode === 'cluster'
+      ? ports.shard(ports.directory.map().ownerOf(slotOf(argv.bytes(2))))
+      : context.shards()[0]
   if (shard === undefined) return noSuchKey
   const args = { key, samples: Number.POSITIVE_INFINITY }
   const now = Math.floor(ports.clock.now())

@@ -41,7 +41,7 @@ export function server(context: BrokerContext): InfoFields {
   const uptime = seconds(clock.monotonic() - context.startedAt)
   return [
     ['redis_version', REDIS_VERSION],
-    ['redis_mode', options.clusterEnabled ? 'cluster' : 'standalone'],
+    ['redis_mode', options.mode === 'cluster' ? 'cluster' : 'standalone'],
     ['server_name', 'slotcast'],
     ['slotcast_version', options.version],
     ['slotcast_open_to', context.users.openTo],
@@ -140,7 +140,7 @@ export function memory(context: BrokerContext): InfoFields {
 /** A standalone node is loading until it leads its shard. A cluster node answers CLUSTERDOWN instead. */
 export function persistence(context: BrokerContext): InfoFields {
   const { options, snapshots } = context.ports
-  const ready = options.clusterEnabled || context.noSlots !== null || context.ledShards().length > 0
+  const ready = options.mode !== 'standalone' || context.ledShards().length > 0
   return [
     ['loading', ready ? 0 : 1],
     ['async_loading', 0],

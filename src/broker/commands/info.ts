@@ -64,10 +64,10 @@ function followers(context: BrokerContext): ReadonlySet<NodeId> {
 }
 
 function replication(context: BrokerContext, leader: NodeId): InfoFields {
-  const { directory, self } = context.ports
+  const { directory, options, self } = context.ports
   const map = directory.map()
   const offset = offsetOf(context)
-  const isListed = (id: NodeId): boolean => context.noSlots === null || !directory.isDown?.(id)
+  const isListed = (id: NodeId): boolean => options.mode !== 'no-slots' || !directory.isDown?.(id)
   const listed = leader === self ? [...followers(context)].filter(isListed) : []
   const lines = leader === self ? [['role', LEADER_WORD] as const] : followerFields(context, leader)
   const rows: [string, string][] = []
@@ -75,7 +75,7 @@ function replication(context: BrokerContext, leader: NodeId): InfoFields {
     const node = map.nodes.get(id)
     if (node === undefined) continue
     const state = directory.isDown?.(id) === true ? 'offline' : 'online'
-    const progress = context.noSlots === null ? '' : `,offset=${offset},lag=0`
+    const progress = options.mode === 'no-slots' ? `,offset=${offset},lag=0` : ''
     rows.push([
       `${REPLICA_LINE_FIELD}${rows.length}`,
       `ip=${node.resp.host},port=${node.resp.port},state=${state}${progress}`,
@@ -104,12 +104,12 @@ function shards(context: BrokerContext): InfoFields {
 }
 
 function cluster(context: BrokerContext): InfoFields {
-  return [['cluster_enabled', context.ports.options.clusterEnabled ? 1 : 0]]
+  return [['cluster_enabled', context.ports.options.mode === 'cluster' ? 1 : 0]]
 }
 
 function keyspace(context: BrokerContext, leader: NodeId): InfoFields {
   const inRole = leader === context.ports.self ? context.ledShards() : followedShards(context)
-  const shown = context.noSlots === null ? inRole : context.shards()
+  const shown = context.ports.options.mode === 'no-slots' ? context.shards() : inRole
   const all = shown.flatMap(({ machine }) => machine.keyspace.databases)
   const lines: [string, string][] = []
   for (let database = 0; database < DATABASE_COUNT; database += 1) {

@@ -64,7 +64,7 @@ function toAll(
   const requester = waits ? all : NOBODY
   // In a cluster a shard whose leader has changed is none of this node's any more.
   const lenient = { closed: false, answer: all.answer.bind(all), fail: () => all.answer(0, reply) }
-  const isLenient = waits && context.ports.options.clusterEnabled
+  const isLenient = waits && context.ports.options.mode === 'cluster'
   for (const shard of shards) {
     if (command === FLUSH) context.scripts.texts.cacheGuardOf(shard).invalidate()
     const refusal = shard.replica.requests.propose(

@@ -80,8 +80,9 @@ const shutdown: RunCommand = (context, _session, argv) => {
 
 /** Always refused: the cluster moves leaders itself, and operators use `slotcast ctl`. */
 const failover: RunCommand = (context, _session, argv) => {
-  if (context.ports.options.clusterEnabled) return fail('ERR FAILOVER not allowed in cluster mode.')
-  if (context.noSlots !== null) return fail('ERR FAILOVER is not supported: use SENTINEL FAILOVER')
+  const { mode } = context.ports.options
+  if (mode === 'cluster') return fail('ERR FAILOVER not allowed in cluster mode.')
+  if (mode === 'no-slots') return fail('ERR FAILOVER is not supported: use SENTINEL FAILOVER')
   if (argv.count === 2 && argv.is(1, 'ABORT')) return fail('ERR No failover in progress.')
   for (let i = 1; i < argv.count; i += 1) {
     if (argv.is(i, 'TIMEOUT') && i + 1 < argv.count) {
@@ -96,9 +97,9 @@ const failover: RunCommand = (context, _session, argv) => {
 }
 
 const replicaOf: RunCommand = (context, _session, argv) => {
-  if (context.ports.options.clusterEnabled)
-    return fail('ERR REPLICAOF not allowed in cluster mode.')
-  if (context.noSlots === null && argv.is(1, 'NO') && argv.is(2, 'ONE')) return OK
+  const { mode } = context.ports.options
+  if (mode === 'cluster') return fail('ERR REPLICAOF not allowed in cluster mode.')
+  if (mode === 'standalone' && argv.is(1, 'NO') && argv.is(2, 'ONE')) return OK
   return fail('ERR REPLICAOF is not supported: the cluster replicates itself')
 }
 

@@ -220,8 +220,8 @@ export class Dispatcher {
 
   /** The redirect of a command that may not run now, if another node leads its slot, or null. */
   #redirect({ session, argv, command }: Request): Reply | null {
-    const { clusterEnabled } = this.#context.ports.options
-    if (!clusterEnabled || command.nodeCommand !== null || command.fanOut !== null) return null
+    const { mode } = this.#context.ports.options
+    if (mode !== 'cluster' || command.nodeCommand !== null || command.fanOut !== null) return null
     return this.#router.refusalFor(this.#router.slotOf(command, argv), session, !command.writes)
   }
 
@@ -317,7 +317,7 @@ export class Dispatcher {
     const { session, argv, command, position } = request
     const slot = this.#router.slotOf(command, argv)
     if (slot === NO_KEYS && command.isScript) {
-      if (this.#context.ports.options.clusterEnabled) return this.#scriptHere(request)
+      if (this.#context.ports.options.mode === 'cluster') return this.#scriptHere(request)
     } else if (slot === NO_KEYS) {
       this.#show(request)
       return this.#keyless(session, argv, command)

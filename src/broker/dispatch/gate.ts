@@ -109,7 +109,7 @@ export class Gate {
 
   /** The error if the command needs more than one database and this is a cluster, or null. */
   needsDatabases({ command: { spec }, argv }: Request): ErrorReply | null {
-    return spec.withSlots !== undefined && this.#ports.options.clusterEnabled
+    return spec.withSlots !== undefined && this.#ports.options.mode === 'cluster'
       ? spec.withSlots(argv)
       : null
   }

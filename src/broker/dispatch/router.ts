@@ -4,6 +4,7 @@
 import type { Argv } from '../../base/argv.ts'
 import { limits } from '../../base/limits.ts'
 import type { Counter } from '../../base/metrics.ts'
+import type { Mode } from '../../base/mode.ts'
 import { NO_NODE, type ShardId, type Slot } from '../../base/types.ts'
 import { keysOf } from '../../machine/keys-of.ts'
 import { commandTooLarge, diskFull, keyTooLong } from '../../machine/replies/refusals.ts'
@@ -45,8 +46,7 @@ const MOVING: ShardRoute = { kind: 'moving' }
 
 export class Router {
   readonly #ports: BrokerPorts
-  readonly #clusterEnabled: boolean
-  readonly #isStandalone: boolean
+  readonly #mode: Mode
   readonly #redirects: Counter
   /** The last routes, to be used again. */
   #leader: { readonly kind: 'leader'; readonly shard: Shard } | null = null
@@ -57,8 +57,7 @@ export class Router {
 
   constructor(ports: BrokerPorts) {
     this.#ports = ports
-    this.#clusterEnabled = ports.options.clusterEnabled
-    this.#isStandalone = !this.#clusterEnabled && ports.options.noSlots === undefined
+    this.#mode = ports.options.mode
     this.#redirects = ports.metrics.counter(
       'broker_redirects_total',
       'Commands answered with MOVED',
@@ -79,7 +78,7 @@ export class Router {
   /** The refusal of a slot that `slotOf` gave and that no shard can own, or null. */
   misplaced(slot: number): ErrorReply | null {
     if (slot === KEY_TOO_LONG) return keyTooLong
-    return slot === CROSS_SLOT && this.#clusterEnabled ? refusals.crossSlot : null
+    return slot === CROSS_SLOT && this.#mode === 'cluster' ? refusals.crossSlot : null
   }
 
   /**
@@ -115,7 +114,7 @@ export class Router {
 
   /** Without slots one shard has all keys, so `slot` may be negative. @returns UNASSIGNED: there is none */
   ownerOf(slot: number): ShardId {
-    return this.#clusterEnabled ? this.#ports.directory.map().ownerOf(slot) : this.#onlyShard()
+    return this.#mode === 'cluster' ? this.#ports.directory.map().ownerOf(slot) : this.#onlyShard()
   }
 
   /** Whether this copy has the keys of `slot`. The map may be ahead of it, or behind. */
@@ -151,7 +150,7 @@ export class Router {
 
   /** The reply for a read that a follower has given up, because it lags. Clients that know MOVED go to the leader. */
   pastFollower(slot: number, door: ClientProtocol): ErrorReply {
-    const knowsMoved = this.#clusterEnabled || door !== 'resp'
+    const knowsMoved = this.#mode === 'cluster' || door !== 'resp'
     return knowsMoved ? this.redirect(slot, door) : refusals.followerLags
   }
 
@@ -169,14 +168,14 @@ export class Router {
 
   /** The refusal of a command for `slot` that is not to run yet, or null. This node may still refuse it later. */
   refusalFor(slot: number, session: Session, mayLag: boolean): ErrorReply | null {
-    if (slot === NO_KEYS || !this.#clusterEnabled) return this.misplaced(slot)
+    if (slot === NO_KEYS || this.#mode !== 'cluster') return this.misplaced(slot)
     const route = this.route(slot, session, mayLag)
     return route.kind === 'refused' ? route.reply : null
   }
 
   /** Whether this node leads the shard that owns `slot`. A standalone node always does. */
   leads(slot: Slot): boolean {
-    if (this.#isStandalone) return true
+    if (this.#mode === 'standalone') return true
     const { directory, self, shard } = this.#ports
     const owner = this.ownerOf(slot)
     return directory.leaderOf(owner) === self && shard(owner)?.replica.isLeader === true
@@ -184,8 +183,8 @@ export class Router {
 
   /** This node does not serve `slot`. */
   #elsewhere(slot: number, door: ClientProtocol): ShardRoute {
-    if (this.#isStandalone) return refused(refusals.loading)
-    if (this.#clusterEnabled && this.isMoving(slot)) return MOVING
+    if (this.#mode === 'standalone') return refused(refusals.loading)
+    if (this.#mode === 'cluster' && this.isMoving(slot)) return MOVING
     const { directory, self } = this.#ports
     const owner = this.ownerOf(slot)
     const leader = directory.leaderOf(owner)
@@ -202,9 +201,9 @@ export class Router {
    * @param door the door that the client came through: MOVED names the same one at the leader
    */
   redirect(slot: number, door: ClientProtocol): ErrorReply {
-    if (this.#isStandalone) return refusals.loading
-    if (!this.#clusterEnabled && door === 'resp') return refusals.leaderChanged
-    if (this.#clusterEnabled && slot === NO_KEYS) return refusals.clusterDown
+    if (this.#mode === 'standalone') return refusals.loading
+    if (this.#mode === 'no-slots' && door === 'resp') return refusals.leaderChanged
+    if (this.#mode === 'cluster' && slot === NO_KEYS) return refusals.clusterDown
     const { directory } = this.#ports
     const map = directory.map()
     const shard = this.ownerOf(slot)

@@ -226,7 +226,7 @@ export class Forwarder implements ForwarderPort, PipelinePort {
   #leaderOf(command: Command, argv: Argv): NodeId {
     const { self, router, directory, options } = this.#ports
     const slot = router.slotOf(command, argv)
-    const isRouted = options.clusterEnabled || options.noSlots !== undefined
+    const isRouted = options.mode !== 'standalone'
     if (!isRouted || slot === NO_KEYS || router.misplaced(slot) !== null) return self
     const leader = directory.leaderOf(router.ownerOf(slot))
     return directory.isDown?.(leader) === true ? NO_NODE : leader

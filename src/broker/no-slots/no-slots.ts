@@ -5,7 +5,7 @@ import { Metrics } from '../../base/metrics.ts'
 import { NO_NODE, type NodeId } from '../../base/types.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 import type { PipelinePort } from '../forwarding/pipeline.ts'
-import type { BrokerOptions, BrokerPorts, SentinelAccess } from '../ports.ts'
+import type { BrokerPorts, NoSlotsOptions, SentinelAccess } from '../ports.ts'
 import { PubSub } from '../pubsub/pubsub.ts'
 import { inDoubt, leaderChanged, unblocked } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
@@ -40,7 +40,7 @@ export class NoSlots {
 
   constructor(
     context: NoSlotsPorts,
-    { sentinelName, sentinelAccess, forwardsWrites }: NonNullable<BrokerOptions['noSlots']>,
+    { sentinelName, sentinelAccess, forwardsWrites }: NoSlotsOptions,
   ) {
     const { ports, pubsub, kill } = context
     this.context = context

@@ -139,7 +139,7 @@ export class Scripts {
     if (machine.scripts.find(sha) === null && given?.kept.has(sha) !== true) {
       // Without slots the shard has all scripts, or gets them from entries under way.
       const other =
-        own ?? given?.loaded.get(sha) ?? (options.clusterEnabled ? this.texts.find(sha) : null)
+        own ?? given?.loaded.get(sha) ?? (options.mode === 'cluster' ? this.texts.find(sha) : null)
       if (other !== null) {
         const wrong = own !== null && given === null ? this.#admit(own) : null
         if (wrong !== null) return wrong
@@ -174,7 +174,7 @@ export class Scripts {
     hasLimits: boolean,
   ): Argv | ErrorReply {
     const { user } = session.account
-    const terms = this.#context.ports.options.clusterEnabled ? own | TERMS.SLOTS : own
+    const terms = this.#context.ports.options.mode === 'cluster' ? own | TERMS.SLOTS : own
     const limits = hasLimits ? this.#context.settings.scriptLimits : undefined
     // Nobody has logged in only if the user was removed after the command was admitted.
     const rules = user === null ? 'nobody -@all' : rulesOf(user)

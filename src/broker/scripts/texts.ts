@@ -26,7 +26,7 @@ export class Texts {
 
   constructor(context: TextsContext) {
     this.#context = context
-    this.#hasSlots = context.ports.options.clusterEnabled
+    this.#hasSlots = context.ports.options.mode === 'cluster'
   }
 
   /** Whether the cache is in use. */

@@ -54,7 +54,7 @@ export class TransactionDispatcher {
   readonly #parking: Parking
   readonly #held: HeldCommands
   readonly #runHere: RunHere
-  readonly #clusterEnabled: boolean
+  readonly #hasSlots: boolean
 
   constructor(
     context: BrokerContext,
@@ -72,7 +72,7 @@ export class TransactionDispatcher {
     this.#parking = parking
     this.#held = held
     this.#runHere = runHere
-    this.#clusterEnabled = context.ports.options.clusterEnabled
+    this.#hasSlots = context.ports.options.mode === 'cluster'
   }
 
   /** Takes a command between MULTI and EXEC. */
@@ -93,8 +93,7 @@ export class TransactionDispatcher {
     if (nodeCommand !== null && nodeCommand.run === undefined) return wrongArity(nodeCommand)
     if (command.noMulti) return refusals.notInsideMulti
     const wrong = this.#gate.needsDatabases(request)
-    if (this.#clusterEnabled && fanOut !== null && wrong === null)
-      return refusals.notInOneSlot(spec.name)
+    if (this.#hasSlots && fanOut !== null && wrong === null) return refusals.notInOneSlot(spec.name)
     const hasSlot = nodeCommand === null || nodeCommand.sharded === true
     const slot = hasSlot ? this.#router.slotOf(command, argv) : NO_KEYS
     const misrouted =
@@ -113,10 +112,10 @@ export class TransactionDispatcher {
     if (transaction.isFull(prepared.end - prepared.start)) return refusals.transactionTooLarge
     // No replica parses the words of EVAL.
     const error = wrong ?? (isWrong && command.isScript ? parsed : null)
-    if (nodeCommand !== null || error !== null || (this.#clusterEnabled && slot === NO_KEYS)) {
+    if (nodeCommand !== null || error !== null || (this.#hasSlots && slot === NO_KEYS)) {
       const kept = argv.copy()
       const { user } = session.account
-      const selected = spec.name === 'select' ? parseSelect(argv, this.#clusterEnabled) : null
+      const selected = spec.name === 'select' ? parseSelect(argv, this.#hasSlots) : null
       transaction.addHere(
         spec,
         kept,

@@ -6,7 +6,7 @@ import type { Target } from './target.ts'
 import { type Protocol, toWire, type Wire } from './wire.ts'
 
 export class BrokerTarget implements Target {
-  readonly rig = new Rig({ clusterEnabled: false, level: LEVELS.max })
+  readonly rig = new Rig({ mode: 'standalone', level: LEVELS.max })
   readonly #protocol: Protocol
   readonly #clients = new Map<number, { readonly client: RigClient; taken: number }>()
 

@@ -307,7 +307,7 @@ suite('the broker answers as Redis 7.0 answers', { skip: RedisServer.missing }, 
         // Its child may still write a snapshot.
         rmSync(directory, { recursive: true, force: true, maxRetries: 5 })
       })
-      const rig = new Rig({ clusterEnabled: false, debugCommands: 'yes' })
+      const rig = new Rig({ mode: 'standalone', debugCommands: 'yes' })
       rig.broker.settings.memoryBytesMax = MEMORY_BYTES_MAX
       rig.shard().followers = 0
       const client = rig.client()

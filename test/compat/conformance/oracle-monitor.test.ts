@@ -92,7 +92,7 @@ function redisCli(port: number, args: readonly string[]) {
 }
 
 suite('MONITOR', { skip: RedisServer.missing }, () => {
-  const rig = new Rig({ clusterEnabled: false, clock: systemClock })
+  const rig = new Rig({ mode: 'standalone', clock: systemClock })
   const { metrics } = rig
   const door = new RespServer(rig.broker, { host: '127.0.0.1', port: 0, logger: quiet, metrics })
 

@@ -133,7 +133,7 @@ suite('clients of pub/sub are sent what Redis 7.0 sends them', {
 
   before(async () => {
     server = await RedisServer.start()
-    const rig = new Rig({ clusterEnabled: false, clock: systemClock })
+    const rig = new Rig({ mode: 'standalone', clock: systemClock })
     door = new RespServer(rig.broker, {
       host: '127.0.0.1',
       port: 0,

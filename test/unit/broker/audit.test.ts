@@ -19,7 +19,7 @@ type Line = {
 /** A rig, a client that may do everything, and the audit lines so far. */
 function audited(): { rig: Rig; admin: RigClient; lines: () => readonly Line[] } {
   const log = new LogLines()
-  const rig = new Rig({ clusterEnabled: false, logger: log })
+  const rig = new Rig({ mode: 'standalone', logger: log })
   const lines = (): readonly Line[] =>
     log.lines
       .filter(line => line.startsWith('info audit '))

@@ -232,7 +232,7 @@ test('the advice with CLUSTERDOWN grows with the time since the leader was lost'
 })
 
 test('a standalone node answers neither CROSSSLOT nor MOVED', () => {
-  const client = new Rig({ clusterEnabled: false }).client()
+  const client = new Rig({ mode: 'standalone' }).client()
   assert.deepEqual(client.ask('DEL', ONE, TWO, THREE), { kind: 'integer', value: 0 })
   assert.deepEqual(client.ask('XADD', THREE, '1-1', 'f', 'v').kind, 'id')
   client.ask('READONLY')
@@ -352,7 +352,7 @@ test('consumers can empty queues when memory is full, also in transactions', () 
   const refused: string[] = []
   for (const door of ['resp', 'grpc', 'multi']) {
     for (const line of DRAINS) {
-      const rig = new Rig({ clusterEnabled: false })
+      const rig = new Rig({ mode: 'standalone' })
       const client = rig.client(door !== 'grpc')
       for (const step of SETUP) client.send(...step.split(' '))
       assert.ok(client.answers.every(({ reply }) => reply.kind !== 'error'))
@@ -448,7 +448,7 @@ test('doors write once a turn, however many replies there are', () => {
 
 test('the log names the client that is cut off, not the one for which its session was opened', () => {
   const log = new LogLines()
-  const rig = new Rig({ clusterEnabled: false, logger: log })
+  const rig = new Rig({ mode: 'standalone', logger: log })
   const { session } = rig.client(false, 'grpc', '10.0.0.1:5000')
   rig.broker.assume(session, session.account, '10.0.0.9:6000')
   session.received.cut('it sends too much')
@@ -456,7 +456,7 @@ test('the log names the client that is cut off, not the one for which its sessio
 })
 
 test('a read for a group that is called streams is known to wait', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const client = rig.client()
   client.ask('XGROUP', 'CREATE', 'k', 'streams', '$', 'MKSTREAM')
   client.send('XREADGROUP', 'GROUP', 'streams', 'c', 'BLOCK', '0', 'STREAMS', 'k', '>')

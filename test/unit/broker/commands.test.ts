@@ -51,7 +51,7 @@ test('PING, ECHO, SELECT and AUTH answer as Redis does', () => {
   assert.match(String(ask('AUTH secret')), /^-ERR AUTH <password> called without any password/)
   assert.match(String(ask('AUTH me secret')), /^-WRONGPASS/)
   assert.equal(
-    requester(new Rig({ clusterEnabled: false }))('SELECT 16'),
+    requester(new Rig({ mode: 'standalone' }))('SELECT 16'),
     '-ERR DB index is out of range',
   )
 })
@@ -200,7 +200,7 @@ test('parameters for encodings and lazy freeing are stored without effect', () =
 })
 
 test('stream-node-max-entries is set by the log of every shard that this node leads', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const client = rig.client()
   const set = (args: string) => plain(client.ask('CONFIG', 'SET', ...args.split(' ')))
   client.send('CONFIG', 'SET', 'stream-node-max-entries', '7', 'timeout', '9')
@@ -404,12 +404,12 @@ test('CLUSTER answers about keys and slots, and refuses commands whose work the 
   assert.match(String(ask('CLUSTER MEET 127.0.0.1 7005')), /^-ERR CLUSTER MEET is not supported/)
   assert.equal(ask('CLUSTER FOO'), "-ERR unknown subcommand 'FOO'. Try CLUSTER HELP.")
   assert.match(String((ask('CLUSTER HELP') as unknown[])[0]), /^CLUSTER <subcommand>/)
-  const alone = requester(new Rig({ clusterEnabled: false }))
+  const alone = requester(new Rig({ mode: 'standalone' }))
   assert.equal(alone('CLUSTER SLOTS'), '-ERR This instance has cluster support disabled')
 })
 
 test('a command has one row of statistics, alone and in a transaction', () => {
-  const client = new Rig({ clusterEnabled: false }).client()
+  const client = new Rig({ mode: 'standalone' }).client()
   client.ask('SET', 'k', 'v')
   client.ask('MEMORY', 'USAGE', 'k')
   client.ask('MULTI')

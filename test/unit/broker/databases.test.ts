@@ -10,7 +10,7 @@ import { entry, plain } from '../machine/run.ts'
 import { QueueRig } from './queue-monitor/rig.ts'
 import { Rig, type RigClient } from './rig.ts'
 
-const standalone = (level = SCRIPTING_LEVEL) => new Rig({ clusterEnabled: false, level })
+const standalone = (level = SCRIPTING_LEVEL) => new Rig({ mode: 'standalone', level })
 
 /** Sends the commands between the commas. @returns the reply to the last one */
 function say(client: RigClient, lines: string): unknown {
@@ -96,7 +96,7 @@ test('MONITOR, CLIENT INFO, CONFIG GET and INFO name databases', () => {
 })
 
 test('DEBUG OBJECT reads the selected database', () => {
-  const rig = new Rig({ clusterEnabled: false, level: SCRIPTING_LEVEL, debugCommands: 'yes' })
+  const rig = new Rig({ mode: 'standalone', level: SCRIPTING_LEVEL, debugCommands: 'yes' })
   const client = rig.client()
   say(client, 'SELECT 9, SET n 1')
   rig.clock.advance(5_000)

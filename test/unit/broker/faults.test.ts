@@ -33,7 +33,7 @@ function rigged() {
   const lines: LogFields[] = []
   const logger = { ...quiet, error: (fields: LogFields) => void lines.push(fields) }
   const faults = new Faults({ clock: new FakeClock(), logger, metrics: new Metrics() })
-  return { rig: new Rig({ clusterEnabled: false, faults }), faults, lines }
+  return { rig: new Rig({ mode: 'standalone', faults }), faults, lines }
 }
 
 const texts = (reply: Reply): unknown =>

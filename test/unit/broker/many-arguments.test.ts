@@ -34,7 +34,7 @@ test('every command accepts 130,000 arguments or refuses them @long', () => {
   ])
   assert.ok(names.length > 150)
   for (const name of names.filter(one => !LEFT_OUT.has(one))) {
-    const rig = new Rig({ clusterEnabled: false })
+    const rig = new Rig({ mode: 'standalone' })
     const client = rig.client()
     const argv = wordsOf(name)
     rig.broker.execute(client.session, argv, 1, null)
@@ -45,7 +45,7 @@ test('every command accepts 130,000 arguments or refuses them @long', () => {
 })
 
 test('a read that gets a limit of its reply is refused if replicas could not parse it any more @long', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const client = rig.client()
   const streams = ['XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS']
   const keys = Math.floor((limits.argsMax - streams.length) / 2)

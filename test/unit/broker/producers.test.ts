@@ -12,7 +12,7 @@ const MARK = { id: 'importer', epoch: 3, sequence: 1 }
 
 /** A standalone node, and a login for clients of `billing`, `eve` and `default`. */
 function shared(): { rig: Rig; login: (name: string) => RigClient } {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   for (const name of ['billing', 'eve'])
     rig.client().await('ACL', 'SETUSER', name, 'on', '>s', '~*', '+@all')
   const login = (name: string): RigClient => {

@@ -17,6 +17,7 @@ import { Broker } from '../../../src/broker/broker.ts'
 import type {
   BrokerOptions,
   BrokerPorts,
+  NoSlotsOptions,
   ProducerMark,
   ReplicaPort,
   SnapshotsPort,
@@ -247,7 +248,7 @@ export function threeShards(homes: readonly NodeId[] = [1, 2, 3]): SlotMap {
   return new SlotMap(7, 'c'.repeat(32), [1, 2, 3].map(nodeFacts), shards)
 }
 
-export type RigSettings = Partial<BrokerOptions> & {
+export type RigSettings = Partial<Exclude<BrokerOptions, NoSlotsOptions>> & {
   readonly clock?: Clock
   readonly logger?: Logger
   /** Absent: a bug fails the test. */
@@ -282,16 +283,16 @@ export class Rig {
 
   constructor(settings: RigSettings = {}) {
     const clock = settings.clock ?? this.clock
-    const clusterEnabled = settings.clusterEnabled ?? true
-    const { level = FIRST_LEVEL } = settings
-    const map = clusterEnabled
-      ? threeShards(settings.homes)
-      : new SlotMap(
-          1,
-          'c'.repeat(32),
-          [nodeFacts(1)],
-          [{ id: 1, voters: [1], ranges: [{ first: 0, last: 16_383 }] }],
-        )
+    const { mode = 'cluster', level = FIRST_LEVEL } = settings
+    const map =
+      mode === 'cluster'
+        ? threeShards(settings.homes)
+        : new SlotMap(
+            1,
+            'c'.repeat(32),
+            [nodeFacts(1)],
+            [{ id: 1, voters: [1], ranges: [{ first: 0, last: 16_383 }] }],
+          )
     this.map = map.with({ level })
     for (const id of this.map.shards.keys()) {
       const shard = new RigShard(id, clock)
@@ -311,7 +312,7 @@ export class Rig {
         isDown: id => this.down.has(id),
       },
       options: {
-        clusterEnabled,
+        mode,
         replicaPortOffset: settings.replicaPortOffset ?? 0,
         version: '0.0.0',
         sessionInFlightMax: settings.sessionInFlightMax ?? 1000,

@@ -55,7 +55,7 @@ function bytesOf(reply: Reply): string {
 }
 
 test('no secret is kept or shown, whatever command contains it', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const setup = rig.client()
   const monitored: Reply[] = []
   Object.assign(rig.client(), { push: (line: Reply) => monitored.push(line) }).ask('MONITOR')

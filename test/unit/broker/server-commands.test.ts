@@ -6,7 +6,7 @@ import type { Reply } from '../../../src/machine/replies/reply.ts'
 import { Rig, type RigClient } from './rig.ts'
 
 function standalone(): Rig {
-  return new Rig({ clusterEnabled: false, debugCommands: 'yes' })
+  return new Rig({ mode: 'standalone', debugCommands: 'yes' })
 }
 
 function textOf(reply: Reply): string {
@@ -145,13 +145,13 @@ test('DEBUG RELOAD keeps all data', () => {
 })
 
 test('DEBUG DIGEST includes followed shards without slots, and after READONLY', () => {
-  for (const clusterEnabled of [false, true]) {
-    const rig = new Rig({ clusterEnabled, debugCommands: 'yes' })
+  for (const mode of ['standalone', 'cluster'] as const) {
+    const rig = new Rig({ mode, debugCommands: 'yes' })
     const client = rig.client()
     assert.equal(ask(client, 'SET b 1'), 'OK')
     for (const shard of rig.shards.values()) shard.isLeader = false
     const isEmpty = () => /^0+$/.test(ask(client, 'DEBUG DIGEST'))
-    assert.equal(isEmpty(), clusterEnabled)
+    assert.equal(isEmpty(), mode === 'cluster')
     client.ask('READONLY')
     assert.equal(isEmpty(), false)
   }

@@ -19,7 +19,7 @@ const paths = await makeCertificates('alice')
 const ca = readFileSync(paths.ca)
 const cert = readFileSync(paths.clientCertificate)
 const key = readFileSync(paths.clientKey)
-const rig = new Rig({ clusterEnabled: false })
+const rig = new Rig({ mode: 'standalone' })
 const { broker } = rig
 const admin = rig.client()
 admin.ask('ACL', 'SETUSER', 'alice', 'on', '+acl|whoami', '+info')

@@ -33,7 +33,7 @@ import { until } from '../../support/until.ts'
 import { Rig } from '../broker/rig.ts'
 
 const LOCAL = '127.0.0.1'
-const rig = new Rig({ clusterEnabled: false })
+const rig = new Rig({ mode: 'standalone' })
 const admin = rig.client()
 
 function setUser(name: string, ...rules: string[]): void {

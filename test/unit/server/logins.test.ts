@@ -25,7 +25,7 @@ const REQUEST = prefixed(
 const OF_ONE = 256
 const OF_ALL = 4096
 
-const rig = new Rig({ clusterEnabled: false })
+const rig = new Rig({ mode: 'standalone' })
 const admin = rig.client()
 
 function acl(...args: string[]): void {

@@ -72,7 +72,7 @@ test('a wrong login is answered late, and right ones meanwhile at once', () => {
 })
 
 test('a transaction has one guess, and then its connection waits', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const admin = rig.client()
   say(admin, 'ACL SETUSER ann on >secret +@all')
   for (const line of ['MULTI', 'AUTH ann x', 'AUTH ann secret']) say(admin, line)
@@ -103,7 +103,7 @@ test('NOPERM comes before MOVED, and after a wrong number of arguments', () => {
 })
 
 test('a refused command spoils its transaction, and a right that is lost before EXEC costs one command', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const admin = rig.client()
   say(admin, 'ACL SETUSER ann on nopass ~* +multi +exec +set +get +incr +ping')
   const ann = rig.client()
@@ -163,7 +163,7 @@ test('a subscriber that lost a channel is closed, others stay', () => {
 })
 
 test('a command that waits for data ends with NOPERM when its user loses the key', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const admin = rig.client()
   say(admin, 'ACL SETUSER ann on nopass +@all ~jobs ~log ~old')
   const waits = [
@@ -188,7 +188,7 @@ test('a command that waits for data ends with NOPERM when its user loses the key
 })
 
 test('a held command is judged by the rights of the moment when it runs', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const admin = rig.client()
   say(admin, 'ACL SETUSER ann on nopass +@all ~*')
   const ann = rig.client()
@@ -356,7 +356,7 @@ test('names of users have a bound, and no line breaks', () => {
 })
 
 test('EXEC of many commands is quick after a right was lost, and ACL LOG has one entry of each kind', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const admin = rig.client()
   say(admin, 'ACL SETUSER ann on nopass ~* +multi +exec +get +ping')
   const ann = rig.client()
@@ -372,7 +372,7 @@ test('EXEC of many commands is quick after a right was lost, and ACL LOG has one
 })
 
 test('an error that ended one wait does not answer another', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const [shard] = rig.shards.values()
   assert.ok(shard !== undefined)
   const admin = rig.client()
@@ -389,7 +389,7 @@ test('an error that ended one wait does not answer another', () => {
 })
 
 test('a command that waits for EXEC is judged by its own work, not by that of another client', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const [shard] = rig.shards.values()
   assert.ok(shard !== undefined)
   const admin = rig.client()

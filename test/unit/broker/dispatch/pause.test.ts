@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { Rig } from '../rig.ts'
 
 function standalone(): Rig {
-  return new Rig({ clusterEnabled: false })
+  return new Rig({ mode: 'standalone' })
 }
 
 test('ALL holds every command until the pause ends', () => {

@@ -20,7 +20,7 @@ function clients(rig: Rig): { readonly near: RigClient; readonly far: RigClient 
 }
 
 function protectedRig(): Rig {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   rig.broker.settings.protectedMode = true
   rig.broker.settings.changed()
   return rig

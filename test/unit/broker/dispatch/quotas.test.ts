@@ -17,9 +17,9 @@ function say(client: RigClient, line: string): string {
 /** A client of the user `shop`, who has `quotas`, and an administrator. */
 function limited(
   quotas: string,
-  clusterEnabled = false,
+  mode: 'cluster' | 'standalone' = 'standalone',
 ): { rig: Rig; admin: RigClient; shop: RigClient } {
-  const rig = new Rig({ clusterEnabled })
+  const rig = new Rig({ mode })
   const admin = rig.client()
   assert.equal(say(admin, 'ACL SETUSER shop on >s ~* &* +@all'), 'OK')
   assert.equal(say(admin, `ACL QUOTA shop ${quotas}`), 'OK')
@@ -139,7 +139,7 @@ test('waits beyond the quota are refused, and ended ones make room', () => {
 })
 
 test('a command that waits for a leader counts once, however often it is tried', () => {
-  const { rig, admin, shop } = limited('commands 1', true)
+  const { rig, admin, shop } = limited('commands 1', 'cluster')
   rig.leaders.delete(3)
   shop.send('SET', 'foo', '1')
   rig.clock.advance(500)
@@ -193,7 +193,7 @@ test('commands from a time without a limit do not count once there is one', () =
 })
 
 test('commands that were held do not wait beyond the quota', () => {
-  const { rig, admin, shop } = limited('waits 1', true)
+  const { rig, admin, shop } = limited('waits 1', 'cluster')
   const other = login(rig)
   rig.leaders.delete(1)
   rig.shard().isLeader = false

@@ -13,7 +13,7 @@ export class QueueRig extends Rig {
   asker: RigClient = this.client()
 
   constructor(level = DELIVERY_LEVEL) {
-    super({ clusterEnabled: false, level })
+    super({ mode: 'standalone', level })
     this.shard().machine.counters = new DeliveryCounters(() => {})
     this.broker.topologyChanged()
   }

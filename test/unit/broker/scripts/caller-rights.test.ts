@@ -16,7 +16,7 @@ function denied(what: string): string {
 }
 
 test('a tenant uses its own keys and channels in a script, and nothing else', () => {
-  const rig = new ScriptRig({ clusterEnabled: false })
+  const rig = new ScriptRig({ mode: 'standalone' })
   rig.caller().ask('MSET', 'secret', 's', 'shared:k', 'v')
   const { ask, call } = rig.caller(...TENANT)
   const cases: readonly (readonly [string, unknown])[] = [
@@ -79,7 +79,7 @@ test('rights hold in a transaction as of EXEC, on a follower, and for a script w
 })
 
 test('a replica that knows no user refuses the same commands', () => {
-  const rig = new ScriptRig({ clusterEnabled: false })
+  const rig = new ScriptRig({ mode: 'standalone' })
   const { client } = rig.caller(...TENANT)
   rig.shard().manual = true
   for (const key of ['app:k', 'secret']) client.send('EVAL', CALL, '0', 'SET', key, 'v')

@@ -97,7 +97,7 @@ test('scripts outside the log wait for the next pass when they have had their ti
 })
 
 test('with full memory a script cannot begin by adding data, but one that has written goes on', () => {
-  const rig = new ScriptRig({ clusterEnabled: false })
+  const rig = new ScriptRig({ mode: 'standalone' })
   const { ask, call } = rig.caller()
   ask('RPUSH', 'wait', 'job')
   rig.memoryFull = true
@@ -114,7 +114,7 @@ test('with full memory a script cannot begin by adding data, but one that has wr
 })
 
 test('CLIENT PAUSE WRITE holds the scripts that may write', () => {
-  const rig = new ScriptRig({ clusterEnabled: false })
+  const rig = new ScriptRig({ mode: 'standalone' })
   const { ask, client, heard } = rig.caller()
   rig.client().ask('CLIENT', 'PAUSE', '100', 'WRITE')
   ask('MULTI')
@@ -151,7 +151,7 @@ test('messages of a script are published after it, before those of later command
 })
 
 test('MONITOR, the slow log and the statistics show a script as its client sent it, and its commands', () => {
-  const rig = new ScriptRig({ clusterEnabled: false })
+  const rig = new ScriptRig({ mode: 'standalone' })
   const lines: string[] = []
   const push = (line: Reply) => lines.push('text' in line ? line.text.replace(/^\S+ /, '') : '')
   const { ask } = rig.caller('+@all', '~k*')

@@ -13,7 +13,7 @@ const NO_SCRIPT = '!NOSCRIPT No matching script. Please use EVAL.'
 
 /** A standalone node whose shard has the script, and keeps its commands until the test runs them. */
 function knowing() {
-  const rig = new ScriptRig({ clusterEnabled: false })
+  const rig = new ScriptRig({ mode: 'standalone' })
   const caller = rig.caller()
   for (let i = 0; i < 2; i += 1) caller.ask('EVAL', TEXT, '0')
   rig.shard().manual = true
@@ -60,7 +60,7 @@ test('a leader of a new term carries the text until it has applied the entries o
 })
 
 test('texts of EVAL are forgotten by their last run, and loaded ones stay', () => {
-  const { ask } = new ScriptRig({ clusterEnabled: false }).caller()
+  const { ask } = new ScriptRig({ mode: 'standalone' }).caller()
   ask('SCRIPT', 'LOAD', TEXT)
   for (let i = 0; i < limits.evaluatedScriptsMax; i += 1) ask('EVAL', `return ${i}`, '0')
   ask('EVALSHA', shaOf('return 0'), '0')
@@ -75,7 +75,7 @@ test('texts of EVAL are forgotten by their last run, and loaded ones stay', () =
 })
 
 test('the bytes of kept texts are bounded', () => {
-  const rig = new ScriptRig({ clusterEnabled: false })
+  const rig = new ScriptRig({ mode: 'standalone' })
   const { ask } = rig.caller()
   const large = (i: number) => `return ${i} --${'x'.repeat(1_000_000)}`
   for (let i = 0; i < 20; i += 1) assert.equal(ask('EVAL', large(i), '0'), i)

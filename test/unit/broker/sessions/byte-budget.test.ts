@@ -25,7 +25,7 @@ test('the client with the largest share is cut first, until the rest fits', () =
 })
 
 test('queued commands, waits and subscriptions count as long as the session keeps them', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const client = rig.client()
   const { received } = rig.broker
   const long = 'x'.repeat(100_000)
@@ -50,7 +50,7 @@ test('queued commands, waits and subscriptions count as long as the session keep
 })
 
 test('a transaction counts once, even if EXEC waits, and no longer after its reply', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const client = rig.client()
   const { received } = rig.broker
   for (const pauseMs of ['0', '100']) {
@@ -71,7 +71,7 @@ test('a transaction counts once, even if EXEC waits, and no longer after its rep
 })
 
 test('XREADGROUP without a limit gets one, and the next call returns the rest', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   // An odd number, so that its share has a fraction.
   rig.broker.settings.unreadBytesMax = 400_001
   const client = rig.client()

@@ -39,7 +39,7 @@ test('commands of all doors are shown once, and those that go elsewhere are not'
 })
 
 test('long arguments, commands and transactions are cut', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   const { lines } = monitor(rig)
   const client = rig.client()
   client.ask('SET', 'k', 'v'.repeat(5000))

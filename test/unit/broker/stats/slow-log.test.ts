@@ -51,7 +51,7 @@ test('arguments are cut as in Redis', () => {
 })
 
 test('the logs keep no more of large commands than they show @long', () => {
-  const rig = new Rig({ clusterEnabled: false })
+  const rig = new Rig({ mode: 'standalone' })
   rig.broker.settings.slowerThanMicros = 0
   const client = rig.client()
   const large = Buffer.alloc(4 * MiB, 'x')

@@ -404,7 +404,7 @@ test('transactions and watches have limits @long', () => {
 })
 
 test('a standalone node accepts all keys in a transaction, and commands about all keys', () => {
-  const client = new Rig({ clusterEnabled: false }).client()
+  const client = new Rig({ mode: 'standalone' }).client()
   for (const args of [
     ['MULTI'],
     ['XADD', ONE, '1-1', 'f', 'v'],

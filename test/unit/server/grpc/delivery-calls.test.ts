@@ -25,7 +25,7 @@ import { GrpcServer } from '../../../../src/server/grpc/server.ts'
 import { quiet } from '../../../support/logger.ts'
 import { Rig } from '../../broker/rig.ts'
 
-const rig = new Rig({ clusterEnabled: false, level: DELIVERY_LEVEL })
+const rig = new Rig({ mode: 'standalone', level: DELIVERY_LEVEL })
 const admin = rig.client()
 const door = new GrpcServer(rig.broker, {
   host: '127.0.0.1',

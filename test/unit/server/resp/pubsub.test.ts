@@ -17,7 +17,7 @@ import { Rig } from '../../broker/rig.ts'
 type Open = { readonly rig: Rig; readonly door: RespServer }
 
 async function withDoor(use: (open: Open) => Promise<void>): Promise<void> {
-  const rig = new Rig({ clusterEnabled: false, clock: systemClock })
+  const rig = new Rig({ mode: 'standalone', clock: systemClock })
   const { metrics } = rig
   const options = { host: '127.0.0.1', port: 0, logger: quiet, metrics, limits: RESP_LIMITS }
   const door = new RespServer(rig.broker, options)

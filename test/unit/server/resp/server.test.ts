@@ -20,7 +20,7 @@ type Open = { readonly rig: Rig; readonly door: RespServer }
 /** Opens a door, runs `use`, closes it. */
 async function withDoor(
   use: (open: Open) => Promise<void>,
-  settings: RigSettings = { clusterEnabled: false },
+  settings: RigSettings = { mode: 'standalone' },
   limits: Partial<ConnectionLimits> = {},
 ): Promise<void> {
   const rig = new Rig({ ...settings, clock: systemClock })
@@ -117,7 +117,7 @@ test('a connection over the limit gets an error', async () => {
       first.destroy()
       assert.equal(output, '-ERR max number of clients reached\r\n')
     },
-    { clusterEnabled: false },
+    { mode: 'standalone' },
   )
 })
 
@@ -135,7 +135,7 @@ test('a client that never reads is paused at its limit, and others are not affec
       assert.ok(typeof taken === 'number' && taken < 400, `${taken} commands were taken`)
       rude.destroy()
     },
-    { clusterEnabled: false },
+    { mode: 'standalone' },
     { outputPauseBytes: 200_000, inputPauseBytes: 200_000 },
   )
 })
@@ -301,7 +301,7 @@ test('when the unread replies of all clients are too many, the clients with the 
       end()
       while (rig.broker.unread.bytes > 0) await new Promise(resolve => setTimeout(resolve, 5))
     },
-    { clusterEnabled: false },
+    { mode: 'standalone' },
   )
 })
 
