@@ -3,10 +3,9 @@
 // A command is sent again only after a reply that says that it did not run.
 
 import { Argv } from '../../base/argv.ts'
-import type { Timer } from '../../base/clock.ts'
 import type { Faults } from '../../base/faults.ts'
 import { fitsEntry } from '../../base/multibulk.ts'
-import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
+import { NO_NODE, type NodeId } from '../../base/types.ts'
 import { commandTooLarge } from '../../machine/replies/refusals.ts'
 import { type ErrorReply, internalError, type Reply } from '../../machine/replies/reply.ts'
 import { NO_KEYS } from '../../topology/route.ts'
@@ -17,6 +16,7 @@ import type { Router } from '../dispatch/router.ts'
 import type { BrokerPorts } from '../ports.ts'
 import { protectedMode, slotIsMoving } from '../refusals.ts'
 import { BYTES_MAX, COMMANDS_MAX } from './bounds.ts'
+import { LEADER_TIMEOUT_MS, LeaderRetry } from './leader-retry.ts'
 import { ForwardingPeers } from './peers.ts'
 import type { Pipeline, PipelinePort } from './pipeline.ts'
 import { PipelineRun } from './pipeline-run.ts'
@@ -31,10 +31,6 @@ import {
 } from './refusals.ts'
 import { encodeRequest, type ForwardedRequest } from './request-codec.ts'
 import { runForwarded, type SessionPort } from './runner.ts'
-
-/** How long a command looks for the leader of its slot. An election takes up to two seconds. */
-const PATIENCE_MS: Ms = 3_000
-const RETRY_MS: Ms = 50
 
 export type ForwarderPorts = Pick<
   BrokerPorts,
@@ -55,19 +51,17 @@ type Forwarded = {
   readonly done: (reply: Reply) => void
   /** Ends the current attempt. */
   cancel: Cancel | null
-  timer: Timer | null
-  /** When it gives up looking for a leader; null: it has not been refused yet. Monotonic. */
-  until: Ms | null
+  readonly retry: LeaderRetry
 }
 
 export class Forwarder implements ForwarderPort, PipelinePort {
   /** The node connects it with its links. */
   readonly peers: ForwardingPeers
   readonly #ports: ForwarderPorts
-  /** Those that are neither answered nor cancelled. */
-  readonly #open = new Set<Forwarded>()
-  /** Of their commands. */
-  #bytes = 0
+  /** Forwarded commands that are neither answered nor cancelled. */
+  readonly #inFlight = new Set<Forwarded>()
+  /** Total size of the commands in `#inFlight`. New ones are refused above BYTES_MAX. */
+  #inFlightBytes = 0
 
   constructor(ports: ForwarderPorts) {
     this.#ports = ports
@@ -88,23 +82,16 @@ export class Forwarder implements ForwarderPort, PipelinePort {
     // A session may serve another client later.
     const { account, address, traceparent = '' } = client
     const caller = { account, address, traceparent }
-    const forwarded: Forwarded = {
-      caller,
-      target,
-      argv,
-      done,
-      cancel: null,
-      timer: null,
-      until: null,
-    }
-    this.#open.add(forwarded)
-    this.#bytes += argv.end
+    const retry = new LeaderRetry(this.#ports.clock)
+    const forwarded: Forwarded = { caller, target, argv, done, cancel: null, retry }
+    this.#inFlight.add(forwarded)
+    this.#inFlightBytes += argv.end
     // The caller may be a command that the dispatcher is running.
     if (refusal === null) this.#ports.clock.soon(() => this.#attempt(forwarded, NO_NODE))
     else this.#finish(forwarded, refusal)
     return () => {
       if (!this.#close(forwarded)) return
-      forwarded.timer?.cancel()
+      retry.cancel()
       forwarded.cancel?.()
     }
   }
@@ -143,20 +130,20 @@ export class Forwarder implements ForwarderPort, PipelinePort {
   /** The refusal if this node has no room for `argv`, or null. */
   #excess(argv: Argv): Reply | null {
     if (!fitsEntry(argv)) return commandTooLarge
-    const bytes = this.#bytes + argv.end - argv.start
-    return this.#open.size >= COMMANDS_MAX || bytes > BYTES_MAX ? tooManyForwarded : null
+    const bytes = this.#inFlightBytes + argv.end - argv.start
+    return this.#inFlight.size >= COMMANDS_MAX || bytes > BYTES_MAX ? tooManyForwarded : null
   }
 
   /** @returns whether it was open */
   #close(forwarded: Forwarded): boolean {
-    if (!this.#open.delete(forwarded)) return false
-    this.#bytes -= forwarded.argv.end
+    if (!this.#inFlight.delete(forwarded)) return false
+    this.#inFlightBytes -= forwarded.argv.end
     return true
   }
 
   /** @param named the leader that a redirect has named, or NO_NODE */
   #attempt(forwarded: Forwarded, named: NodeId): void {
-    if (!this.#open.has(forwarded)) return
+    if (!this.#inFlight.has(forwarded)) return
     try {
       const reply = this.#send(forwarded, named)
       if (reply !== null) this.#answered(forwarded, reply)
@@ -180,8 +167,8 @@ export class Forwarder implements ForwarderPort, PipelinePort {
     if (node === NO_NODE && target === 'leader') return noLeader
     const sentAt = clock.monotonic()
     const done = (reply: Reply): void => {
-      // It has waited for data at a leader, so it looks for the next one with new patience.
-      if (clock.monotonic() - sentAt > PATIENCE_MS) forwarded.until = null
+      // The command has waited for data at a leader, so the search for the next one gets the full time.
+      if (clock.monotonic() - sentAt > LEADER_TIMEOUT_MS) forwarded.retry.reset()
       this.#answered(forwarded, reply)
     }
     if (node === self) {
@@ -238,18 +225,10 @@ export class Forwarder implements ForwarderPort, PipelinePort {
       this.#finish(forwarded, reply)
       return
     }
-    const { clock, directory } = this.#ports
-    const now = clock.monotonic()
-    const isFirst = forwarded.until === null
-    forwarded.until ??= now + PATIENCE_MS
-    if (now >= forwarded.until) {
-      this.#finish(forwarded, reply.redirect === undefined ? reply : noLeader)
-      return
-    }
     const leader = reply.redirect?.leader ?? NO_NODE
-    const named = directory.isDown?.(leader) === true ? NO_NODE : leader
-    const delay = isFirst && named !== NO_NODE ? 0 : RETRY_MS
-    forwarded.timer = clock.after(delay, () => this.#attempt(forwarded, named))
+    const named = this.#ports.directory.isDown?.(leader) === true ? NO_NODE : leader
+    if (!forwarded.retry.schedule(() => this.#attempt(forwarded, named), named !== NO_NODE))
+      this.#finish(forwarded, reply.redirect === undefined ? reply : noLeader)
   }
 
   /** The reply may come from within a replica, where the caller must not act. */

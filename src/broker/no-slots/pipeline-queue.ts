@@ -8,6 +8,7 @@ import { writeTransaction } from '../../base/transaction.ts'
 import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
 import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
 import type { Account } from '../acl/account.ts'
+import { LeaderRetry } from '../forwarding/leader-retry.ts'
 import { outcomeOf, type PipelineOutcome, type PipelinePort } from '../forwarding/pipeline.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { unanswered } from '../forwarding/refusals.ts'
@@ -15,9 +16,6 @@ import { inDoubt, leaderDown } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
 import type { LeaderView } from './leader-view.ts'
 
-/** How long commands look for a leader. An election takes up to two seconds. */
-const PATIENCE_MS: Ms = 3_000
-const RETRY_MS: Ms = 50
 /** How long a former leader may still answer. If it hangs, its link stays up. */
 const FORMER_LEADER_MS: Ms = 1_000
 const PIPELINE_COMMANDS_MAX = 1024
@@ -52,16 +50,16 @@ export class PipelineQueue {
   /** Those without a reply, the oldest first. */
   #commands: QueuedCommand[] = []
   #call: Call | null = null
-  /** For the next attempt, or for the end of a call to a former leader. */
-  #timer: Timer | null = null
-  /** When the commands stop looking for a leader; null: the last attempt has found one. Monotonic. */
-  #until: Ms | null = null
+  /** Ends a call to a former leader. */
+  #callTimer: Timer | null = null
+  readonly #leaderRetry: LeaderRetry
   #isOver = false
 
   /** The first pipeline leaves once the input that has arrived is handled. */
   constructor(ports: QueuePorts, session: Session) {
     this.#ports = ports
     this.#session = session
+    this.#leaderRetry = new LeaderRetry(ports.clock)
     this.#sendSoon()
   }
 
@@ -77,7 +75,7 @@ export class PipelineQueue {
   end(): void {
     if (this.#isOver) return
     this.#isOver = true
-    this.#timer?.cancel()
+    this.#stopTimers()
     this.#call?.cancel?.()
     this.#call = null
     this.#ports.ended(this.#session)
@@ -88,7 +86,7 @@ export class PipelineQueue {
     const call = this.#call
     if (call === null) this.#sendSoon()
     else if (call.node !== leader)
-      this.#timer ??= this.#ports.clock.after(FORMER_LEADER_MS, () => {
+      this.#callTimer ??= this.#ports.clock.after(FORMER_LEADER_MS, () => {
         call.cancel?.()
         this.#answered(call, unanswered(`n${call.node} does not answer`, call.onlyReads))
       })
@@ -100,7 +98,7 @@ export class PipelineQueue {
 
   #send(): void {
     if (this.#call !== null || this.#isOver) return
-    this.#stopTimer()
+    this.#stopTimers()
     const session = this.#session
     const [first] = this.#commands
     if (first === undefined || session.closed) {
@@ -144,7 +142,7 @@ export class PipelineQueue {
   #answered(call: Call, reply: Reply): void {
     if (this.#call !== call) return
     this.#call = null
-    this.#stopTimer()
+    this.#stopTimers()
     this.#guarded(() => {
       if (reply.kind !== 'error') this.#settle(outcomeOf(reply))
       else if (reply.text.startsWith('TRYAGAIN ')) this.#retry(reply)
@@ -160,7 +158,7 @@ export class PipelineQueue {
       if (reply.kind !== 'error') succeeded?.(outcome)
       this.#session.answer(position, reply)
     }
-    if (replies.length > 0) this.#until = null
+    if (replies.length > 0) this.#leaderRetry.reset()
     if (isInDoubt) this.#failAll(inDoubt)
     else if (replies.length === 0) this.#retry(leaderDown)
     else if (this.#commands.length === 0) this.end()
@@ -169,12 +167,9 @@ export class PipelineQueue {
 
   /** No command has had an effect. @param refusal their reply if they have waited long enough */
   #retry(refusal: ErrorReply): void {
-    const { clock } = this.#ports
-    const now = clock.monotonic()
-    // A command that has waited for data at a leader looks for the next one with new patience.
-    if (this.#until === null || now > this.#until + PATIENCE_MS) this.#until = now + PATIENCE_MS
-    if (now >= this.#until) this.#failAll(refusal)
-    else this.#timer = clock.after(RETRY_MS, () => this.#sendSoon())
+    const retry = this.#leaderRetry
+    if (retry.isStale) retry.reset()
+    if (!retry.schedule(() => this.#sendSoon())) this.#failAll(refusal)
   }
 
   #failAll(reply: ErrorReply): void {
@@ -184,9 +179,10 @@ export class PipelineQueue {
     for (const { position } of failed) this.#session.answer(position, reply)
   }
 
-  #stopTimer(): void {
-    this.#timer?.cancel()
-    this.#timer = null
+  #stopTimers(): void {
+    this.#leaderRetry.cancel()
+    this.#callTimer?.cancel()
+    this.#callTimer = null
   }
 
   /** A bug in the work for this client ends its connection and nothing else. */
