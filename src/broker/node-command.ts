@@ -1,11 +1,12 @@
 // The definition of a command that the broker answers itself.
 //
-// To add one, write a row in broker/commands/command-info.ts and a function in commands/<family>.ts. Commands that read
-// or change a shard belong to the machine.
+// To add one, write a row in commands/command-info.ts, and its function and traits (`NodeCommand`) in
+// commands/<family>.ts. Commands that read or change a shard belong to the machine.
 
 import type { Argv } from '../base/argv.ts'
 import type { CommandInfo } from '../machine/command.ts'
 import type { Reply } from '../machine/replies/reply.ts'
+import type { AclChannels } from './acl/acl-commands.ts'
 import type { BrokerContext } from './broker-context.ts'
 import type { Session } from './sessions/session.ts'
 
@@ -27,7 +28,7 @@ export interface NodeCommand extends CommandInfo {
   /** An ordered session runs it only after all earlier commands are answered. */
   readonly barrier?: boolean
   /** Its reply is sent although replies are off: CLIENT REPLY ON. */
-  readonly heardInSilence?: boolean
+  readonly alwaysReplies?: boolean
   /** The most arguments that it takes, its name included. Absent: `limits.nodeCommandArgsMax`. */
   readonly argsMax?: number
   /** Runs at once between MULTI and EXEC, and is not queued. */
@@ -41,4 +42,23 @@ export interface NodeCommand extends CommandInfo {
   readonly whileSubscribed?: boolean
   /** Its keys are sharded channels, so the leader of their slot runs it. */
   readonly sharded?: boolean
+  /** The arguments that name channels for which the user needs a right. Absent: none. */
+  readonly channels?: AclChannels
+  /** The command sends a message. It changes no shard, but CLIENT PAUSE WRITE and MONITOR treat it as a write. */
+  readonly publishes?: boolean
+  /**
+   * The command only gives up what the client has, so quotas never refuse it. Otherwise a pool could hand on a
+   * connection within MULTI.
+   */
+  readonly givesUp?: boolean
+  /** The audit log records the command if it has this many words: with fewer it changes nothing. Absent: never. */
+  readonly auditedFrom?: number
+  /**
+   * Absent: the command can be forwarded to another node.
+   * - `never`: it reads or changes the client's connection, or is meant only for the node that the client chose.
+   * - `pipeline`: it needs a session that outlasts it, which a forwarded pipeline has.
+   */
+  readonly forwarding?: 'never' | 'pipeline'
+  /** Without slots only the leader answers the command, and a follower treats it as this. Absent: any node answers. */
+  readonly atLeader?: 'read' | 'write'
 }

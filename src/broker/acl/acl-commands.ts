@@ -30,8 +30,11 @@ export type AclKeys = {
   readonly readsIfAsked: boolean
 }
 
-/** The words from the first one to `last`. */
-type AclChannels = { readonly last: number; readonly arePatterns: boolean }
+/** The arguments that name channels: from the first one to `last`. */
+export type AclChannels = { readonly last: number; readonly arePatterns: boolean }
+
+/** A command of the machine, or one of the node (`NodeCommand`). */
+type AnySpec = CommandSpec & { readonly channels?: AclChannels }
 
 export type AclCommand = {
   /** Full name in lower case: `config|get`. */
@@ -50,14 +53,6 @@ export type AclCommand = {
   /** Null: it names none. Leaving a channel needs no right. */
   readonly channels: AclChannels | null
 }
-
-const CHANNELS: ReadonlyMap<string, AclChannels> = new Map([
-  ['publish', { last: 1, arePatterns: false }],
-  ['spublish', { last: 1, arePatterns: false }],
-  ['subscribe', { last: Number.POSITIVE_INFINITY, arePatterns: false }],
-  ['ssubscribe', { last: Number.POSITIVE_INFINITY, arePatterns: false }],
-  ['psubscribe', { last: Number.POSITIVE_INFINITY, arePatterns: true }],
-])
 
 /** They return stored entries, although the flags that Redis gives their keys do not say so. */
 const READERS: ReadonlySet<string> = new Set(['xclaim', 'xautoclaim'])
@@ -90,7 +85,7 @@ export class AclCommands {
     assert(this.#byName.size <= ACL_COMMANDS_MAX, 'every command has a bit')
   }
 
-  #add(spec: CommandSpec, isSubcommand: boolean): void {
+  #add(spec: AnySpec, isSubcommand: boolean): void {
     const command = {
       name: spec.name,
       id: this.#byName.size,
@@ -100,7 +95,7 @@ export class AclCommands {
       keys: keysOf(spec),
       moreKeys: spec.moreKeys,
       keyPatterns: spec.keyPatterns,
-      channels: CHANNELS.get(spec.name) ?? null,
+      channels: spec.channels ?? null,
     }
     this.#bySpec.set(spec, command)
     this.#byName.set(spec.name, command)

@@ -8,7 +8,7 @@ import { OK, syntaxError } from '../../machine/replies/reply.ts'
 import { homeOf, usesNode } from '../../topology/map-queries.ts'
 import { shardsText } from '../../topology/shards-text.ts'
 import type { NodeRecord } from '../../topology/slot-map.ts'
-import type { RunCommand } from '../node-command.ts'
+import type { Behaviours } from '../commands/define.ts'
 import { dismissal } from './changes.ts'
 import { migration } from './migration.ts'
 import {
@@ -126,10 +126,10 @@ const failover: Operate = (operation, argv) => {
   })
 }
 
-export const REDIS_CLUSTER_CHANGES: Readonly<Record<string, RunCommand>> = {
-  setslot: onlyInCluster(setSlot),
-  migration: onlyInCluster(migration),
-  forget: onlyInCluster(forget),
+export const REDIS_CLUSTER_CHANGES: Behaviours = {
+  setslot: { auditedFrom: 5, run: onlyInCluster(setSlot) },
+  migration: { auditedFrom: 4, run: onlyInCluster(migration) },
+  forget: { auditedFrom: 3, run: onlyInCluster(forget) },
   reset: onlyInCluster(reset),
   failover: onlyInCluster(failover),
 }

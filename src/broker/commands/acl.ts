@@ -216,7 +216,7 @@ const dryRun: RunCommand = (context, _session, argv) => {
 
 export const ACL_COMMAND = container('acl', {
   cat,
-  deluser: deleteUsers,
+  deluser: { auditedFrom: 3, run: deleteUsers },
   // The arguments are another command, which may be AUTH.
   dryrun: { hides: () => i => i > 3, run: dryRun },
   genpass: generatePassword,
@@ -225,9 +225,14 @@ export const ACL_COMMAND = container('acl', {
     array(context.users.all.map(user => nameReply(`user ${user.name} ${textOf(user)}`))),
   load: () => noFile,
   log,
-  quota,
+  quota: { auditedFrom: 4, run: quota },
   save: () => noFile,
-  setuser: { argsMax: limits.costlyWordsMax, hides: () => i => i >= 2, run: setUser },
+  setuser: {
+    auditedFrom: 3,
+    argsMax: limits.costlyWordsMax,
+    hides: () => i => i >= 2,
+    run: setUser,
+  },
   users: context => array(context.users.all.map(user => nameReply(user.name))),
   whoami: (_context, session) => nameReply(session.account.user?.name ?? DEFAULT_USER),
 })

@@ -17,7 +17,7 @@ import {
 } from '../../machine/replies/reply.ts'
 import { badSubcommand } from '../../machine/stream/commands/group-lookup.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import type { RunCommand } from '../node-command.ts'
+import type { NodeCommand, RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import { unblockedByClient } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
@@ -104,10 +104,10 @@ const reply: RunCommand = (_context, session, argv) => {
 }
 
 /** An ON/OFF option of the session. */
-function toggle(set: (session: Session, on: boolean) => void): RunCommand {
+function toggle(option: 'noEvict' | 'noTouch'): RunCommand {
   return (_context, session, argv) => {
     if (!argv.is(2, 'ON') && !argv.is(2, 'OFF')) return syntaxError
-    set(session, argv.is(2, 'ON'))
+    session[option] = argv.is(2, 'ON')
     return OK
   }
 }
@@ -142,34 +142,32 @@ const pause: RunCommand = (context, _session, argv) => {
   return OK
 }
 
+/** A subcommand about the caller's own connection. */
+function ofConnection(run: RunCommand): Partial<NodeCommand> {
+  return { forwarding: 'never', run }
+}
+
 export const CLIENT_COMMAND = container('client', {
-  id: (_context, session) => integer(session.id),
-  setname: (_context, session, argv) => setName(session, argv, 2) ?? OK,
-  getname: (_context, session) => (session.name === '' ? NULL : text(session.name)),
-  setinfo: setInfo,
-  info: (context, session) => lines(context, [session]),
+  id: ofConnection((_context, session) => integer(session.id)),
+  setname: ofConnection((_context, session, argv) => setName(session, argv, 2) ?? OK),
+  getname: ofConnection((_context, session) => (session.name === '' ? NULL : text(session.name))),
+  setinfo: ofConnection(setInfo),
+  info: ofConnection((context, session) => lines(context, [session])),
   list,
-  kill: { argsMax: limits.costlyWordsMax, run: kill },
+  kill: { argsMax: limits.costlyWordsMax, auditedFrom: 3, run: kill },
   unblock,
-  reply: { barrier: true, heardInSilence: true, run: reply },
-  'no-evict': toggle((session, on) => {
-    session.noEvict = on
-  }),
-  'no-touch': toggle((session, on) => {
-    session.noTouch = on
-  }),
-  tracking,
-  caching: () => notTracking,
+  reply: { ...ofConnection(reply), barrier: true, alwaysReplies: true },
+  'no-evict': ofConnection(toggle('noEvict')),
+  'no-touch': ofConnection(toggle('noTouch')),
+  tracking: ofConnection(tracking),
+  caching: ofConnection(() => notTracking),
   pause,
   unpause: context => {
     context.pause.end()
     return OK
   },
-  trackinginfo: () =>
-    record({
-      flags: { kind: 'set', items: [text('off')] },
-      redirect: -1,
-      prefixes: EMPTY_ARRAY,
-    }),
-  getredir: () => integer(-1),
+  trackinginfo: ofConnection(() =>
+    record({ flags: { kind: 'set', items: [text('off')] }, redirect: -1, prefixes: EMPTY_ARRAY }),
+  ),
+  getredir: ofConnection(() => integer(-1)),
 })

@@ -7,6 +7,7 @@
 // each leader, because clients keep one shard for each address, and lists all their followers.
 
 import type { Argv } from '../../base/argv.ts'
+import { assert } from '../../base/assert.ts'
 import { SLOT_COUNT, slotOf } from '../../base/slot.ts'
 import { NO_NODE, type NodeId, type ShardId } from '../../base/types.ts'
 import { parseInteger } from '../../machine/integers.ts'
@@ -31,12 +32,12 @@ import {
 } from '../../topology/slot-map.ts'
 import { REDIS_CLUSTER_CHANGES } from '../admin/redis-cluster.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
+import { LATER, NO_POSITION, type NodeCommand, type RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, REPLICAS_OLD_WORD } from '../redis-words.ts'
 import { clusterDisabled, overloaded } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
-import { answerLater, container, summaries } from './define.ts'
+import { answerLater, type Behaviours, container, summaries, traitsOf } from './define.ts'
 
 /** Redis needs these commands from an operator. Here the meta shard does their work. */
 const REFUSED = [
@@ -377,7 +378,7 @@ const recovery: RunCommand = (context, session, argv, position) => {
   return answerLater(session, position, done => port.acknowledge(done))
 }
 
-const ANSWERED: Readonly<Record<string, RunCommand>> = {
+const ANSWERED: Behaviours = {
   info: context => ({ kind: 'verbatim', text: infoText(context) }),
   nodes: context => ({ kind: 'verbatim', text: nodesText(context) }),
   slots: slotsReply,
@@ -394,11 +395,16 @@ const ANSWERED: Readonly<Record<string, RunCommand>> = {
 }
 
 /** Without slots all subcommands are refused but HELP, READMIT and RECOVERY. */
-function inCluster(run: RunCommand): RunCommand {
-  return (context, session, argv, position) =>
-    context.ports.options.mode === 'cluster'
-      ? run(context, session, argv, position)
-      : clusterDisabled
+function inCluster(behaviour: Behaviours[string]): Partial<NodeCommand> {
+  const { run, ...traits } = traitsOf(behaviour)
+  assert(run !== undefined, 'a subcommand of CLUSTER has a function')
+  return {
+    ...traits,
+    run: (context, session, argv, position) =>
+      context.ports.options.mode === 'cluster'
+        ? run(context, session, argv, position)
+        : clusterDisabled,
+  }
 }
 
 function refused(word: string): RunCommand {
@@ -409,10 +415,14 @@ function refused(word: string): RunCommand {
 const OF_CLUSTERS = [
   ...Object.entries(ANSWERED),
   ...REFUSED.map(word => [word, refused(word)] as const),
-].map(([word, run]) => [word, inCluster(run)] as const)
+].map(([word, own]) => [word, inCluster(own)] as const)
 
 export const CLUSTER_COMMAND = container(
   'cluster',
-  { ...Object.fromEntries(OF_CLUSTERS), readmit: readmitNode, recovery },
+  {
+    ...Object.fromEntries(OF_CLUSTERS),
+    readmit: { auditedFrom: 3, run: readmitNode },
+    recovery: { auditedFrom: 3, run: recovery },
+  },
   summaries('cluster', { ...ANSWERED, recovery }),
 )

@@ -142,7 +142,13 @@ const resetStat: RunCommand = context => {
 
 export const CONFIG_COMMAND = container('config', {
   get: { argsMax: limits.costlyWordsMax, run: get },
-  set: { barrier: true, hides: allButParameters, argsMax: limits.costlyWordsMax, run: set },
+  set: {
+    barrier: true,
+    auditedFrom: 4,
+    hides: allButParameters,
+    argsMax: limits.costlyWordsMax,
+    run: set,
+  },
   resetstat: resetStat,
   rewrite: () => fail('ERR The server is running without a config file'),
 })

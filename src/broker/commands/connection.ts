@@ -23,7 +23,7 @@ import { NO_PASSWORD } from '../acl/user.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
 import { shownLeader } from '../no-slots/replica-port.ts'
 import { withLeader } from '../no-slots/role.ts'
-import type { RunCommand } from '../node-command.ts'
+import type { NodeCommand, RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import { LEADER_WORD } from '../redis-words.ts'
 import { clusterDisabled } from '../refusals.ts'
@@ -178,32 +178,42 @@ const reset: RunCommand = (context, session) => {
   return RESET
 }
 
-/** Standalone nodes refuse it. */
-function inCluster(change: (session: Session) => void): RunCommand {
-  return (context, session) => {
-    if (context.ports.options.mode === 'standalone') return clusterDisabled
-    change(session)
-    return OK
+/** A command that changes the session in a cluster. Standalone nodes refuse it. */
+function inCluster(change: (session: Session) => void): Partial<NodeCommand> {
+  return {
+    forwarding: 'never',
+    run({ ports }, session) {
+      if (ports.options.mode === 'standalone') return clusterDisabled
+      change(session)
+      return OK
+    },
   }
 }
+
+/** The traits of QUIT and RESET. */
+const ENDS_SESSION = {
+  barrier: true,
+  immediate: true,
+  whileSubscribed: true,
+  givesUp: true,
+  forwarding: 'never',
+} as const
 
 export const CONNECTION_COMMANDS: Behaviours = {
   ping: { whileSubscribed: true, run: ping },
   echo: (_context, _session, argv) => bulk(Buffer.from(argv.bytes(1))),
-  hello: { barrier: true, hides: afterAuth, run: hello },
+  hello: { barrier: true, forwarding: 'never', hides: afterAuth, run: hello },
   // A script that waits at a follower runs with the rights that the session has then.
-  auth: { barrier: true, hides: () => i => i > 0, run: auth },
-  select,
+  auth: { barrier: true, forwarding: 'never', hides: () => i => i > 0, run: auth },
+  select: { forwarding: 'pipeline', run: select },
   quit: {
-    barrier: true,
-    immediate: true,
-    whileSubscribed: true,
+    ...ENDS_SESSION,
     run(_context, session) {
       session.closing = 'the client quit'
       return OK
     },
   },
-  reset: { barrier: true, immediate: true, whileSubscribed: true, run: reset },
+  reset: { ...ENDS_SESSION, run: reset },
   readonly: inCluster(session => {
     session.readonly = true
   }),

@@ -142,4 +142,8 @@ const debug: RunCommand = (context, session, argv) => {
   }
 }
 
-export const DEBUG_COMMAND: Partial<NodeCommand> = { barrier: true, run: debug }
+export const DEBUG_COMMAND: Partial<NodeCommand> = {
+  barrier: true,
+  forwarding: 'never',
+  run: debug,
+}

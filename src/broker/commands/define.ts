@@ -10,11 +10,16 @@ import { COMMAND_INFO } from './command-info.ts'
 /** What commands do, by name: a function, or also properties that are not in the table of command-info.ts. */
 export type Behaviours = Readonly<Record<string, RunCommand | Partial<NodeCommand>>>
 
+/** A behaviour in its long form. */
+export function traitsOf(behaviour: Behaviours[string]): Partial<NodeCommand> {
+  return typeof behaviour === 'function' ? { run: behaviour } : behaviour
+}
+
 /** The commands that `behaviours` names, with their facts. */
 export function commandsOf(behaviours: Behaviours, prefix = ''): readonly NodeCommand[] {
   return Object.entries(behaviours).map(([word, own]) => {
     const name = prefix + word
-    const rest = typeof own === 'function' ? { run: own } : own
+    const rest = traitsOf(own)
     const facts = COMMAND_INFO.get(name)
     // Without a row it is a command of the state machine. Its statistics belong to this very object.
     const command = (facts === undefined ? rest : { ...facts, ...rest }) as NodeCommand

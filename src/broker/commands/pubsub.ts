@@ -160,19 +160,29 @@ const HELP: readonly string[] = [
 ]
 
 /** All commands that begin or end subscriptions have these. */
-const IN_PLACE = { barrier: true, heardInSilence: true, whileSubscribed: true } as const
+const IN_PLACE = {
+  barrier: true,
+  alwaysReplies: true,
+  whileSubscribed: true,
+  forwarding: 'never',
+} as const
 const OF_SHARDS = { ...IN_PLACE, keys: keysFrom(1, 'NOT_KEY'), sharded: true } as const
+/** The traits of PUBLISH and SPUBLISH. */
+const PUBLISHING = { barrier: true, publishes: true, channels: { last: 1, arePatterns: false } }
+const ALL_CHANNELS = { last: Number.POSITIVE_INFINITY, arePatterns: false }
+const ALL_PATTERNS = { ...ALL_CHANNELS, arePatterns: true }
 
 export const PUBSUB_COMMANDS: Behaviours = {
-  subscribe: { ...IN_PLACE, run: subscribe('channels') },
+  subscribe: { ...IN_PLACE, channels: ALL_CHANNELS, run: subscribe('channels') },
   unsubscribe: { ...IN_PLACE, run: unsubscribe('channels') },
-  psubscribe: { ...IN_PLACE, run: subscribe('patterns') },
+  psubscribe: { ...IN_PLACE, channels: ALL_PATTERNS, run: subscribe('patterns') },
   punsubscribe: { ...IN_PLACE, run: unsubscribe('patterns') },
-  publish: { barrier: true, run: publish((pubsub, argv) => pubsub.publish(argv)) },
-  ssubscribe: { ...OF_SHARDS, run: ssubscribe() },
+  publish: { ...PUBLISHING, run: publish((pubsub, argv) => pubsub.publish(argv)) },
+  ssubscribe: { ...OF_SHARDS, channels: ALL_CHANNELS, run: ssubscribe() },
   sunsubscribe: { ...OF_SHARDS, run: unsubscribe('shardChannels') },
   spublish: {
-    barrier: true,
+    ...PUBLISHING,
+    atLeader: 'write',
     keys: keyAt(1, 'NOT_KEY'),
     sharded: true,
     run: publish((pubsub, argv) => pubsub.publishSharded(argv)),

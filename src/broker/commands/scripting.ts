@@ -132,12 +132,12 @@ const show: RunCommand = (context, session, argv, position) => {
 
 export const SCRIPTING_COMMANDS: Behaviours = {
   script: container('script', {
-    exists: { barrier: true, run: exists },
-    flush: { barrier: true, run: flush },
+    exists: { barrier: true, atLeader: 'read', run: exists },
+    flush: { barrier: true, atLeader: 'write', run: flush },
     // All replicas must stop a script at the same step, so only its limits can.
     kill: () => notBusy,
-    load: { barrier: true, run: load },
-    show: { barrier: true, run: show },
+    load: { barrier: true, atLeader: 'read', run: load },
+    show: { barrier: true, atLeader: 'read', run: show },
   }),
   function: container('function', {
     flush: (_context, _session, argv) => wrongFlush(argv, 'FUNCTION FLUSH only supports') ?? OK,

@@ -113,5 +113,5 @@ export const SENTINEL_COMMAND = container('sentinel', {
   sentinels: atOnce(sentinelRecords),
   ckquorum: checkQuorum,
   myid: myId,
-  failover,
+  failover: { auditedFrom: 3, run: failover },
 })

@@ -121,9 +121,9 @@ const monitor: RunCommand = (context, session, _argv, position) => {
 export const SERVER_COMMANDS: Behaviours = {
   time,
   role,
-  shutdown,
+  shutdown: { auditedFrom: 1, forwarding: 'never', run: shutdown },
   failover,
-  monitor: { barrier: true, run: monitor },
+  monitor: { barrier: true, auditedFrom: 1, forwarding: 'never', run: monitor },
   sync: () => noReplication,
   psync: () => noReplication,
   replconf: () => noReplication,

@@ -28,9 +28,9 @@ import { GROUPS_REPORT } from '../queue-monitor/groups-report.ts'
 import { HISTORY_REPORT } from '../queue-monitor/history-report.ts'
 import { OVERVIEW_REPORT } from '../queue-monitor/overview-report.ts'
 import { QUEUES_REPORT } from '../queue-monitor/queues-report.ts'
-import { container } from './define.ts'
+import { type Behaviours, container, traitsOf } from './define.ts'
 
-const RUNS = {
+const SUBCOMMANDS: Behaviours = {
   health: onAnyNode(showHealth),
   nodes: onAnyNode(listNodes),
   shards: onAnyNode(listShards),
@@ -46,22 +46,24 @@ const RUNS = {
   overview: collected(OVERVIEW_REPORT),
   history: collected(HISTORY_REPORT),
   diagnose,
-  token: onlyInCluster(createToken),
-  activate: onlyInCluster(setNodeState('active')),
-  maintenance: onlyInCluster(setNodeState('maintenance')),
-  drain: onlyInCluster(setNodeState('draining')),
-  remove: onlyInCluster(removeNode),
-  transfer: onlyInCluster(transferLeader),
-  'move-slots': onlyWithSlots(moveSlots),
-  cancel: onlyWithSlots(cancelRequest),
-  rebalance: onlyWithSlots(setBalance),
-  set: onlyInCluster(setSettings),
+  token: { auditedFrom: 2, run: onlyInCluster(createToken) },
+  activate: { auditedFrom: 3, run: onlyInCluster(setNodeState('active')) },
+  maintenance: { auditedFrom: 3, run: onlyInCluster(setNodeState('maintenance')) },
+  drain: { auditedFrom: 3, run: onlyInCluster(setNodeState('draining')) },
+  remove: { auditedFrom: 3, run: onlyInCluster(removeNode) },
+  transfer: { auditedFrom: 4, run: onlyInCluster(transferLeader) },
+  'move-slots': { auditedFrom: 4, run: onlyWithSlots(moveSlots) },
+  cancel: { auditedFrom: 3, run: onlyWithSlots(cancelRequest) },
+  rebalance: { auditedFrom: 2, run: onlyWithSlots(setBalance) },
+  set: { auditedFrom: 4, run: onlyInCluster(setSettings) },
   // A standalone node has a level too.
-  upgrade: onAnyNode(setUpgrade),
+  upgrade: { auditedFrom: 3, run: onAnyNode(setUpgrade) },
 }
 
 /** In a pipeline each waits for the commands before it, so changes keep their order. */
 export const SLOTCAST_COMMAND = container(
   'slotcast',
-  Object.fromEntries(Object.entries(RUNS).map(([word, run]) => [word, { run, barrier: true }])),
+  Object.fromEntries(
+    Object.entries(SUBCOMMANDS).map(([word, own]) => [word, { ...traitsOf(own), barrier: true }]),
+  ),
 )

@@ -11,6 +11,7 @@ import type { Behaviours } from './define.ts'
 export const TRANSACTION_COMMANDS: Behaviours = {
   multi: {
     immediate: true,
+    forwarding: 'never',
     run(_context, session) {
       if (!session.ordered) return needsOrder
       if (session.transaction !== null) return nestedMulti
@@ -18,18 +19,30 @@ export const TRANSACTION_COMMANDS: Behaviours = {
       return OK
     },
   },
-  exec: { immediate: true, shardWork: 'exec' },
+  exec: { immediate: true, forwarding: 'never', shardWork: 'exec' },
   discard: {
     immediate: true,
+    givesUp: true,
+    forwarding: 'never',
     run(_context, session) {
       if (session.transaction === null) return discardWithoutMulti
       session.dropTransaction()
       return OK
     },
   },
-  watch: { keys: keysFrom(1, 'RO'), immediate: true, shardWork: 'watch' },
-  unwatch: (_context, session) => {
-    session.watch = null
-    return OK
+  watch: {
+    keys: keysFrom(1, 'RO'),
+    immediate: true,
+    forwarding: 'pipeline',
+    atLeader: 'read',
+    shardWork: 'watch',
+  },
+  unwatch: {
+    givesUp: true,
+    forwarding: 'pipeline',
+    run(_context, session) {
+      session.watch = null
+      return OK
+    },
   },
 }

@@ -110,7 +110,9 @@ const waitAof: RunCommand = (context, session, argv, position) => {
   )
 }
 
+const TRAITS = { barrier: true, forwarding: 'pipeline', atLeader: 'write' } as const
+
 export const WAITING_COMMANDS: Behaviours = {
-  wait: { barrier: true, run: wait },
-  waitaof: { barrier: true, run: waitAof },
+  wait: { ...TRAITS, run: wait },
+  waitaof: { ...TRAITS, run: waitAof },
 }

@@ -16,39 +16,12 @@ import { type AclCommand, AclCommands } from '../acl/acl-commands.ts'
 import type { NodeCommand } from '../node-command.ts'
 import { type FanOut, fanOutOf } from './fan-out-reply.ts'
 
-/** Commands that the audit log tells of, with the least number of words with which they change something. */
+/** The machine's commands that the audit log records. See `NodeCommand.auditedFrom`. */
 const AUDITED: ReadonlyMap<string, number> = new Map([
-  ['acl|deluser', 3],
-  ['acl|quota', 4],
-  ['acl|setuser', 3],
-  ['client|kill', 3],
-  ['cluster|forget', 3],
-  ['cluster|migration', 4],
-  ['cluster|readmit', 3],
-  ['cluster|recovery', 3],
-  ['cluster|setslot', 5],
-  ['config|set', 4],
   ['flushall', 1],
   ['flushdb', 1],
-  ['monitor', 1],
-  ['sentinel|failover', 3],
-  ['shutdown', 1],
-  ['slotcast|activate', 3],
-  ['slotcast|cancel', 3],
-  ['slotcast|drain', 3],
-  ['slotcast|maintenance', 3],
-  ['slotcast|move-slots', 4],
-  ['slotcast|rebalance', 2],
-  ['slotcast|remove', 3],
-  ['slotcast|set', 4],
-  ['slotcast|token', 2],
-  ['slotcast|transfer', 4],
-  ['slotcast|upgrade', 3],
   ['swapdb', 3],
 ])
-
-/** They only give up what the client has. If they were refused, a pool would hand on a connection within MULTI. */
-const GIVE_UP = new Set(['discard', 'quit', 'reset', 'unwatch'])
 
 export type Command = {
   readonly spec: CommandSpec
@@ -79,7 +52,7 @@ export type Command = {
   /** Most arguments of a command that the node answers, with its name. */
   readonly argsMax: number
   /** It is answered although the client wants no replies. */
-  readonly heardInSilence: boolean
+  readonly alwaysReplies: boolean
   /** The index of the only key among the arguments; 0: use the key specs. */
   readonly soleKey: number
   /** The audit log tells of it if it has this many words. */
@@ -107,12 +80,12 @@ function commandOf(spec: CommandSpec, nodeCommand: NodeCommand | null, acl: AclC
     barrier: fanOut !== null || nodeCommand?.barrier === true,
     sharded: nodeCommand?.sharded === true,
     needsNoLogin: spec.flags.includes('no_auth'),
-    givesUp: GIVE_UP.has(spec.name),
+    givesUp: nodeCommand?.givesUp === true,
     noMulti: spec.flags.includes('no_multi'),
     argsMax: nodeCommand?.argsMax ?? limits.nodeCommandArgsMax,
-    heardInSilence: nodeCommand?.heardInSilence === true,
+    alwaysReplies: nodeCommand?.alwaysReplies === true,
     soleKey: soleKey(spec),
-    auditedFrom: AUDITED.get(spec.name) ?? Number.POSITIVE_INFINITY,
+    auditedFrom: nodeCommand?.auditedFrom ?? AUDITED.get(spec.name) ?? Number.POSITIVE_INFINITY,
     acl: acl.of(spec),
   }
 }

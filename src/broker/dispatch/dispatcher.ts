@@ -495,7 +495,7 @@ function replyOfNode(
 ): Reply | null {
   if (reply === LATER) return null
   if (reply === null) session.replies.mark(position, SILENT)
-  else if (command.heardInSilence) session.replies.unmark(position, SILENT)
+  else if (command.alwaysReplies) session.replies.unmark(position, SILENT)
   return reply ?? OK
 }
 

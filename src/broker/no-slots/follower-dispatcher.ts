@@ -26,17 +26,6 @@ import { PipelineQueue, type QueuedCommand, type QueuePorts } from './pipeline-q
 /** The command takes the path that it takes on a leader. */
 export const HERE = Symbol('here')
 
-/** Commands of the node that only the leader can answer, and whether they count as writes. */
-const FOR_LEADER: ReadonlyMap<string, boolean> = new Map([
-  ['script|exists', false],
-  ['script|flush', true],
-  ['script|load', false],
-  ['script|show', false],
-  ['spublish', true],
-  ['wait', true],
-  ['waitaof', true],
-  ['watch', false],
-])
 /** The broker counts the bytes of larger commands itself. */
 const UNCOUNTED_BYTES_MAX = 1024
 
@@ -84,9 +73,9 @@ export class FollowerDispatcher {
   }
 
   /** Whether a follower refuses it, unless it forwards writes. */
-  #isWrite({ command: { isScript, writes, spec }, argv }: Request): boolean {
+  #isWrite({ command: { isScript, writes, spec, nodeCommand }, argv }: Request): boolean {
     if (isScript) return !this.#scripts.onlyReads(spec, argv, this.#router.replicaOf(NO_KEYS))
-    return writes || FOR_LEADER.get(spec.name) === true
+    return writes || nodeCommand?.atLeader === 'write'
   }
 
   /** Takes a command between MULTI and EXEC. The first one decides where the transaction runs. */
@@ -128,8 +117,8 @@ export class FollowerDispatcher {
       return this.#mustWait(request) ? null : this.#exec(request, transaction)
     }
     if (!this.#isForwarded(session)) return this.#redirect(request) ?? HERE
-    const { nodeCommand, sharded, fanOut, spec } = command
-    if (nodeCommand !== null && !FOR_LEADER.has(spec.name))
+    const { nodeCommand, sharded, fanOut } = command
+    if (nodeCommand !== null && nodeCommand.atLeader === undefined)
       return sharded ? this.#refuse(request) : HERE
     if (this.#isWrite(request)) {
       if (!this.#noSlots.forwardsWrites && !this.#noSlots.leads) return this.#refuse(request)
@@ -174,7 +163,7 @@ export class FollowerDispatcher {
     if (command.nodeCommand?.shardWork === 'watch') {
       session.markWait(position, null)
       queue.add({ ...plain, kind: 'alone', succeeded: outcome => this.#watched(session, outcome) })
-    } else if (mayWait(command, argv) || isWait(command)) {
+    } else if (mayWait(command, argv)) {
       session.markWait(position, { forget: () => queue.end(), unblock: () => false })
       queue.add({ ...plain, kind: 'alone' })
     } else queue.add({ ...plain, kind: 'plain' })
@@ -222,10 +211,11 @@ export class FollowerDispatcher {
 }
 
 /** Whether it may run twice. */
-function onlyReads({ spec }: Command): boolean {
-  return spec.flags.includes('readonly') || FOR_LEADER.get(spec.name) === false
+function onlyReads({ spec, nodeCommand }: Command): boolean {
+  return spec.flags.includes('readonly') || nodeCommand?.atLeader === 'read'
 }
 
-function isWait({ spec }: Command): boolean {
-  return spec.name === 'wait' || spec.name === 'waitaof'
+/** Whether the command is WAIT or WAITAOF, the node's only commands that block. */
+function isWait({ nodeCommand, blocks }: Command): boolean {
+  return nodeCommand !== null && blocks !== 'never'
 }
