@@ -1,4 +1,8 @@
-// The parts of the broker that its dispatchers and the node's own commands use.
+// The parts of the broker, as one object.
+//
+// Only code that runs any command of the node sees all of it: the broker, the dispatcher and the Sentinel port. Every
+// other user names its role by a type that has just the members it needs, such as `ShardsContext` (ports.ts) or
+// `AclContext` (commands/acl.ts). All get the same object, so a role costs nothing at run time.
 
 import type { Ms } from '../base/types.ts'
 import type { CommandTable } from '../machine/commands/table.ts'
@@ -15,7 +19,7 @@ import type { Pause } from './dispatch/pause.ts'
 import type { ForwarderPort } from './forwarding/port.ts'
 import type { NoSlots } from './no-slots/no-slots.ts'
 import type { SentinelLogin } from './no-slots/sentinel-login.ts'
-import type { BrokerPorts, Shard } from './ports.ts'
+import type { ShardsContext } from './ports.ts'
 import type { KeyspaceEvents } from './pubsub/keyspace-events.ts'
 import type { PubSub } from './pubsub/pubsub.ts'
 import type { Queues } from './queue-monitor/queues.ts'
@@ -38,6 +42,8 @@ export type ServerStats = Lookups & {
   /** Bytes of closed connections. */
   bytesIn: number
   bytesOut: number
+  /** The highest `used_memory` that was read. */
+  peakMemoryBytes: number
 }
 
 export function newServerStats(): ServerStats {
@@ -48,18 +54,18 @@ export function newServerStats(): ServerStats {
     refused: 0,
     bytesIn: 0,
     bytesOut: 0,
+    peakMemoryBytes: 0,
     keyHits: 0,
     keyMisses: 0,
   }
 }
 
-export interface BrokerContext {
-  readonly ports: BrokerPorts
-  /** Those of clients, without those of forwarded commands. */
+export interface BrokerContext extends ShardsContext {
+  /** The sessions of clients, without those of forwarded commands. */
   readonly sessions: ReadonlyMap<number, Session>
   /** All commands, the machine's and the node's. */
   readonly commands: CommandTable
-  /** The same for the rights of users. */
+  /** All commands, as the rights of users see them. */
   readonly aclCommands: AclCommands
   readonly tally: ServerStats
   /** Error replies by their code, the first word. */
@@ -90,16 +96,10 @@ export interface BrokerContext {
   readonly noSlots: NoSlots | null
   /** Commands in a second. */
   readonly commandRate: Rate
-  /** The highest `used_memory` that was read. */
-  readonly peak: { bytes: number }
   /** What TIME has answered last. */
   readonly lastTime: { micros: number }
-  /** Monotonic. */
+  /** When the broker was made. Monotonic. */
   readonly startedAt: Ms
-  /** All shards with a replica here, by number. */
-  shards(): readonly Shard[]
-  /** Of these: the shards that this node leads. */
-  ledShards(): readonly Shard[]
   /** Closes `session` after the replies that it has got. */
   kill(session: Session, reason: string): void
 }

@@ -179,7 +179,6 @@ export class Broker {
       forwarder: this.forwarder,
       noSlots: this.#makeNoSlots(ports, maps.clients),
       commandRate: new Rate(startedAt),
-      peak: { bytes: 0 },
       lastTime: { micros: 0 },
       startedAt,
       shards: () => this.#shards(),

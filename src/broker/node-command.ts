@@ -16,15 +16,20 @@ export const LATER = Symbol('later')
 /** Takes the place of a position in a transaction, where the command has to answer at once. */
 export const NO_POSITION = -1
 
-/** `position` is the place of the reply, or NO_POSITION. @returns null: the client wants no reply */
-export type RunCommand = (
-  context: BrokerContext,
+/**
+ * Runs a command. `Context` is the part of `BrokerContext` that it needs.
+ *
+ * @param position the place of the reply, or NO_POSITION
+ * @returns null: the client wants no reply
+ */
+export type RunCommand<Context> = (
+  context: Context,
   session: Session,
   argv: Argv,
   position: number,
 ) => Reply | null | typeof LATER
 
-export interface NodeCommand extends CommandInfo {
+export interface NodeCommand<Context = BrokerContext> extends CommandInfo {
   /** An ordered session runs it only after all earlier commands are answered. */
   readonly barrier?: boolean
   /** Its reply is sent although replies are off: CLIENT REPLY ON. */
@@ -36,8 +41,8 @@ export interface NodeCommand extends CommandInfo {
   /** It needs a shard although it is a command of the node: the dispatcher handles it. */
   readonly shardWork?: 'exec' | 'watch'
   /** Absent for containers, EXEC and WATCH, and for subcommands of the machine, which have `query`. */
-  readonly run?: RunCommand
-  readonly subcommands?: ReadonlyMap<string, NodeCommand>
+  readonly run?: RunCommand<Context>
+  readonly subcommands?: ReadonlyMap<string, NodeCommand<Context>>
   /** A RESP2 client may call it while it has subscriptions. */
   readonly whileSubscribed?: boolean
   /** Its keys are sharded channels, so the leader of their slot runs it. */

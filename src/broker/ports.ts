@@ -192,6 +192,17 @@ export type BrokerPorts = {
   readonly operations?: OperationsPort
 }
 
+/** For code that needs only the broker's ports. */
+export type PortsContext = { readonly ports: BrokerPorts }
+
+/** For code that reads or changes the shards of this node. */
+export type ShardsContext = PortsContext & {
+  /** All shards with a replica here, by number. */
+  shards(): readonly Shard[]
+  /** The shards that this node leads, by number. */
+  ledShards(): readonly Shard[]
+}
+
 export interface RecoveryPort {
   /** One line; null: nothing was lost. */
   notice(): string | null

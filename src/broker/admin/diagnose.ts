@@ -4,8 +4,11 @@
 import { Argv } from '../../base/argv.ts'
 import type { ProcessReport } from '../../base/process.ts'
 import { fail, type Reply, syntaxError, text } from '../../machine/replies/reply.ts'
+import type { BrokerContext } from '../broker-context.ts'
 import { LATER, type RunCommand } from '../node-command.ts'
 import { wordAt } from './operation.ts'
+
+type DiagnoseContext = Pick<BrokerContext, 'ports' | 'forwarder'>
 
 const OWN_PARTS: readonly ProcessReport[] = ['log', 'config', 'metrics']
 
@@ -16,7 +19,12 @@ const COMMANDS: ReadonlyMap<string, readonly string[]> = new Map([
   ['slowlog', ['SLOWLOG', 'GET', '128']],
 ])
 
-export const diagnose: RunCommand = ({ ports, forwarder }, session, argv, position) => {
+export const diagnose: RunCommand<DiagnoseContext> = (
+  { ports, forwarder },
+  session,
+  argv,
+  position,
+) => {
   if (argv.count > 4) return syntaxError
   const part = wordAt(argv, 2).toLowerCase()
   const command = COMMANDS.get(part)

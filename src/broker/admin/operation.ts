@@ -7,7 +7,7 @@ import { shown } from '../../machine/stream/commands/group-lookup.ts'
 import type { MetaCommand, MetaOutcome } from '../../topology/meta-command.ts'
 import { clusterNodeId, type NodeRecord, type SlotMap } from '../../topology/slot-map.ts'
 import { LATER, type RunCommand } from '../node-command.ts'
-import type { BrokerPorts } from '../ports.ts'
+import type { BrokerPorts, PortsContext } from '../ports.ts'
 import { record } from '../record.ts'
 import { clusterDisabled, hasNoSlots } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
@@ -29,7 +29,7 @@ export type AdminResult = Reply | string | typeof LATER
 export type Operate = (operation: AdminOperation, argv: Argv) => AdminResult
 
 /** A command that standalone nodes answer too. */
-export function onAnyNode(operate: Operate): RunCommand {
+export function onAnyNode(operate: Operate): RunCommand<PortsContext> {
   return ({ ports }, session, argv, position) => {
     if (ports.operations === undefined) return clusterDisabled
     const result = operate(new AdminOperation(ports, ports.operations, session, position), argv)
@@ -39,14 +39,14 @@ export function onAnyNode(operate: Operate): RunCommand {
 }
 
 /** A command that changes the cluster. */
-export function onlyInCluster(operate: Operate): RunCommand {
+export function onlyInCluster(operate: Operate): RunCommand<PortsContext> {
   return onAnyNode((operation, argv) =>
     operation.ports.options.mode === 'standalone' ? clusterDisabled : operate(operation, argv),
   )
 }
 
 /** A command that moves slots or adds shards. Without slots there must be one shard, because commands span slots. */
-export function onlyWithSlots(operate: Operate): RunCommand {
+export function onlyWithSlots(operate: Operate): RunCommand<PortsContext> {
   return onlyInCluster((operation, argv) =>
     operation.ports.options.mode === 'cluster' ? operate(operation, argv) : hasNoSlots,
   )

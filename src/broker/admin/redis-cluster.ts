@@ -9,6 +9,7 @@ import { homeOf, usesNode } from '../../topology/map-queries.ts'
 import { shardsText } from '../../topology/shards-text.ts'
 import type { NodeRecord } from '../../topology/slot-map.ts'
 import type { Behaviours } from '../commands/define.ts'
+import type { PortsContext } from '../ports.ts'
 import { dismissal } from './changes.ts'
 import { migration } from './migration.ts'
 import {
@@ -126,7 +127,7 @@ const failover: Operate = (operation, argv) => {
   })
 }
 
-export const REDIS_CLUSTER_CHANGES: Behaviours = {
+export const REDIS_CLUSTER_CHANGES: Behaviours<PortsContext> = {
   setslot: { auditedFrom: 5, run: onlyInCluster(setSlot) },
   migration: { auditedFrom: 4, run: onlyInCluster(migration) },
   forget: { auditedFrom: 3, run: onlyInCluster(forget) },

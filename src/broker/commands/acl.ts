@@ -27,8 +27,15 @@ import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import type { Session } from '../sessions/session.ts'
+import type { ClientsContext } from './client-line.ts'
 import { clientLine } from './client-line.ts'
 import { container } from './define.ts'
+
+/** For commands that change users. */
+export type UserEditContext = ClientsContext &
+  Pick<BrokerContext, 'users' | 'userEditor' | 'aclCommands' | 'rights'>
+
+type AclContext = UserEditContext & Pick<BrokerContext, 'commands' | 'aclLog' | 'throttle'>
 
 const LOG_COUNT = 10
 const PASSWORD_BITS = 256
@@ -49,7 +56,7 @@ const badBits = fail(
   `ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to ${PASSWORD_BITS_MAX}`,
 )
 
-const cat: RunCommand = (context, _session, argv) => {
+const cat: RunCommand<AclContext> = (context, _session, argv) => {
   if (argv.count === 2) return array(CATEGORIES.map(text))
   if (argv.count > 3) return badSubcommand('ACL', argv.latin1(1))
   const names = context.aclCommands.namesIn(argv.latin1(2))
@@ -58,7 +65,7 @@ const cat: RunCommand = (context, _session, argv) => {
     : array(names.map(text))
 }
 
-const getUser: RunCommand = (context, _session, argv) => {
+const getUser: RunCommand<AclContext> = (context, _session, argv) => {
   const user = context.users.find(argv.latin1(2))
   return user === null ? NULL : describe(user)
 }
@@ -70,7 +77,7 @@ const getUser: RunCommand = (context, _session, argv) => {
  * @param then makes the final reply, or LATER
  */
 export function editUsers(
-  context: BrokerContext,
+  context: UserEditContext,
   session: Session,
   position: number,
   name: string,
@@ -97,7 +104,7 @@ export function editUsers(
 }
 
 /** The change of one user by rules, as in ACL SETUSER. */
-export function ruleEdit(context: BrokerContext, name: string, rules: readonly string[]): Edit {
+export function ruleEdit(context: UserEditContext, name: string, rules: readonly string[]): Edit {
   const { aclCommands: commands, users, ports } = context
   return () => {
     const user = users.find(name) ?? newUser(name)
@@ -106,7 +113,7 @@ export function ruleEdit(context: BrokerContext, name: string, rules: readonly s
   }
 }
 
-const setUser: RunCommand = (context, session, argv, position) => {
+const setUser: RunCommand<AclContext> = (context, session, argv, position) => {
   if (argv.length(2) > limits.userNameBytesMax) return nameTooLong
   const name = argv.latin1(2)
   if (BLANK.test(name)) return badName
@@ -116,7 +123,7 @@ const setUser: RunCommand = (context, session, argv, position) => {
 }
 
 /** ACL QUOTA, which Redis does not have. Without a value it shows the use of this node. */
-const quota: RunCommand = (context, session, argv, position) => {
+const quota: RunCommand<AclContext> = (context, session, argv, position) => {
   const { users, throttle, ports } = context
   const name = argv.count > 2 ? argv.latin1(2) : null
   const unknown = fail(`ERR User '${shown(name ?? '')}' not found`)
@@ -141,7 +148,7 @@ const quota: RunCommand = (context, session, argv, position) => {
   })
 }
 
-const deleteUsers: RunCommand = (context, session, argv, position) => {
+const deleteUsers: RunCommand<AclContext> = (context, session, argv, position) => {
   const names = new Set<string>()
   for (let i = 2; i < argv.count; i += 1) names.add(argv.latin1(i))
   if (names.has(DEFAULT_USER)) return defaultStays
@@ -152,7 +159,7 @@ const deleteUsers: RunCommand = (context, session, argv, position) => {
   })
 }
 
-const generatePassword: RunCommand = (context, _session, argv) => {
+const generatePassword: RunCommand<AclContext> = (context, _session, argv) => {
   let bits = PASSWORD_BITS
   if (argv.count > 3) return badSubcommand('ACL', argv.latin1(1))
   if (argv.count === 3) {
@@ -167,7 +174,7 @@ const generatePassword: RunCommand = (context, _session, argv) => {
   return text(Buffer.from(bytes).toString('hex').slice(0, digits))
 }
 
-const log: RunCommand = (context, _session, argv) => {
+const log: RunCommand<AclContext> = (context, _session, argv) => {
   if (argv.count > 3) return badSubcommand('ACL', argv.latin1(1))
   let count = LOG_COUNT
   if (argv.count === 3 && argv.is(2, 'RESET')) {
@@ -199,7 +206,7 @@ const log: RunCommand = (context, _session, argv) => {
 }
 
 /** Whether a user might run a command. It does not run. */
-const dryRun: RunCommand = (context, _session, argv) => {
+const dryRun: RunCommand<AclContext> = (context, _session, argv) => {
   const user = context.users.find(argv.latin1(2))
   if (user === null) return fail(`ERR User '${shown(argv.latin1(2))}' not found`)
   const words: Uint8Array[] = []
@@ -214,7 +221,7 @@ const dryRun: RunCommand = (context, _session, argv) => {
   return denial === null ? OK : nameReply(dryRunText(user, denial))
 }
 
-export const ACL_COMMAND = container('acl', {
+export const ACL_COMMAND = container<AclContext>('acl', {
   cat,
   deluser: { auditedFrom: 3, run: deleteUsers },
   // The arguments are another command, which may be AUTH.

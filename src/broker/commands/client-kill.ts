@@ -8,6 +8,10 @@ import type { BrokerContext } from '../broker-context.ts'
 import type { RunCommand } from '../node-command.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD } from '../redis-words.ts'
 import type { Session } from '../sessions/session.ts'
+import type { ClientsContext } from './client-line.ts'
+
+/** For the subcommands of CLIENT. */
+export type ClientCommandContext = ClientsContext & Pick<BrokerContext, 'users' | 'kill'>
 
 const KILLED = 'killed by CLIENT KILL'
 const noSuchClient = fail('ERR No such client')
@@ -22,7 +26,7 @@ export function typeOf(session: Session): string {
 type Filter = (session: Session) => boolean
 
 /** Reads one filter of CLIENT KILL: its name at `i` and its value after that. */
-function killFilter(context: BrokerContext, argv: Argv, i: number): Filter | Reply {
+function killFilter(context: ClientCommandContext, argv: Argv, i: number): Filter | Reply {
   const value = argv.latin1(i + 1)
   const number = parseInteger(argv, i + 1)
   switch (argv.upper(i)) {
@@ -51,7 +55,7 @@ function killFilter(context: BrokerContext, argv: Argv, i: number): Filter | Rep
   }
 }
 
-export const kill: RunCommand = (context, session, argv) => {
+export const kill: RunCommand<ClientCommandContext> = (context, session, argv) => {
   if (argv.count === 3) {
     const address = argv.latin1(2)
     for (const other of context.sessions.values()) {
@@ -84,7 +88,7 @@ export const kill: RunCommand = (context, session, argv) => {
 }
 
 /** The calling session is closed after its reply. */
-function killOne(context: BrokerContext, asking: Session, other: Session): void {
+function killOne(context: ClientCommandContext, asking: Session, other: Session): void {
   if (other === asking) asking.closing = KILLED
   else context.kill(other, KILLED)
 }

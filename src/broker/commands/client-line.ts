@@ -4,7 +4,10 @@ import { DEFAULT_USER } from '../acl/users.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import type { Session } from '../sessions/session.ts'
 
-function flagsOf(context: BrokerContext, session: Session): string {
+/** For code that describes the clients of this node. */
+export type ClientsContext = Pick<BrokerContext, 'ports' | 'sessions' | 'pause'>
+
+function flagsOf(context: ClientsContext, session: Session): string {
   let flags = ''
   if (session.isMonitor) flags += 'O'
   if (session.subscribed) flags += 'P'
@@ -23,7 +26,7 @@ function waitingBytes(session: Session): { readonly input: number; readonly outp
 }
 
 /** Bytes in the doors' buffers for all clients. */
-export function clientBytes(context: BrokerContext): number {
+export function clientBytes(context: ClientsContext): number {
   let bytes = 0
   for (const session of context.sessions.values()) {
     const { input, output } = waitingBytes(session)
@@ -33,7 +36,7 @@ export function clientBytes(context: BrokerContext): number {
 }
 
 /** Whether a command of the session waits for data, for other clients, or for the end of CLIENT PAUSE. */
-export function isBlocked(context: BrokerContext, session: Session): boolean {
+export function isBlocked(context: ClientsContext, session: Session): boolean {
   return session.blocked.size > 0 || context.pause.has(session)
 }
 
@@ -42,7 +45,7 @@ function protocolOf({ door, via }: Session['options']): string {
   return door === 'admin' ? 'http' : door
 }
 
-export function clientLine(context: BrokerContext, session: Session): string {
+export function clientLine(context: ClientsContext, session: Session): string {
   const { subscriptions, options } = session
   const now = context.ports.clock.monotonic()
   const { input, output } = waitingBytes(session)

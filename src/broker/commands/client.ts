@@ -16,11 +16,11 @@ import {
   ZERO,
 } from '../../machine/replies/reply.ts'
 import { badSubcommand } from '../../machine/stream/commands/group-lookup.ts'
-import type { BrokerContext } from '../broker-context.ts'
 import type { NodeCommand, RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import { unblockedByClient } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
+import type { ClientCommandContext } from './client-kill.ts'
 import { CLIENT_TYPES, kill, typeOf } from './client-kill.ts'
 import { clientLine } from './client-line.ts'
 import { isPlain, setName } from './connection.ts'
@@ -28,14 +28,14 @@ import { container } from './define.ts'
 
 const invalidId = fail('ERR Invalid client ID')
 
-function lines(context: BrokerContext, sessions: readonly Session[]): Reply {
+function lines(context: ClientCommandContext, sessions: readonly Session[]): Reply {
   return {
     kind: 'verbatim',
     text: sessions.map(session => `${clientLine(context, session)}\n`).join(''),
   }
 }
 
-const list: RunCommand = (context, _session, argv) => {
+const list: RunCommand<ClientCommandContext> = (context, _session, argv) => {
   const chosen = [...context.sessions.values()]
   if (argv.count === 2) return lines(context, chosen)
   if (argv.is(2, 'TYPE') && argv.count === 4) {
@@ -57,7 +57,7 @@ const list: RunCommand = (context, _session, argv) => {
   return lines(context, [...asked])
 }
 
-const setInfo: RunCommand = (_context, session, argv) => {
+const setInfo: RunCommand<ClientCommandContext> = (_context, session, argv) => {
   const isName = argv.is(2, 'LIB-NAME')
   if (!isName && !argv.is(2, 'LIB-VER')) return fail(`ERR Unrecognized option '${argv.latin1(2)}'`)
   if (!isPlain(argv, 3))
@@ -81,7 +81,7 @@ function endWaits(session: Session, withError: boolean): boolean {
   return ended
 }
 
-const unblock: RunCommand = (context, _session, argv) => {
+const unblock: RunCommand<ClientCommandContext> = (context, _session, argv) => {
   if (argv.count > 4) return badSubcommand('CLIENT', argv.latin1(1))
   const withError = argv.count === 4 && argv.is(3, 'ERROR')
   if (argv.count === 4 && !withError && !argv.is(3, 'TIMEOUT'))
@@ -92,7 +92,7 @@ const unblock: RunCommand = (context, _session, argv) => {
   return session !== undefined && endWaits(session, withError) ? ONE : ZERO
 }
 
-const reply: RunCommand = (_context, session, argv) => {
+const reply: RunCommand<ClientCommandContext> = (_context, session, argv) => {
   if (argv.is(2, 'ON')) {
     session.silence = 'none'
     return OK
@@ -104,7 +104,7 @@ const reply: RunCommand = (_context, session, argv) => {
 }
 
 /** An ON/OFF option of the session. */
-function toggle(option: 'noEvict' | 'noTouch'): RunCommand {
+function toggle(option: 'noEvict' | 'noTouch'): RunCommand<ClientCommandContext> {
   return (_context, session, argv) => {
     if (!argv.is(2, 'ON') && !argv.is(2, 'OFF')) return syntaxError
     session[option] = argv.is(2, 'ON')
@@ -121,7 +121,7 @@ const notTracking = fail(
 const TRACKING_WORDS = ['BCAST', 'OPTIN', 'OPTOUT', 'NOLOOP']
 
 /** ON is refused, because the node sends no invalidation messages. */
-const tracking: RunCommand = (_context, _session, argv) => {
+const tracking: RunCommand<ClientCommandContext> = (_context, _session, argv) => {
   const on = argv.is(2, 'ON')
   if (!on && !argv.is(2, 'OFF')) return syntaxError
   for (let i = 3; i < argv.count; i += 1) {
@@ -132,7 +132,7 @@ const tracking: RunCommand = (_context, _session, argv) => {
   return on ? noTracking : OK
 }
 
-const pause: RunCommand = (context, _session, argv) => {
+const pause: RunCommand<ClientCommandContext> = (context, _session, argv) => {
   const all = argv.count === 3 || argv.is(3, 'ALL')
   if (argv.count > 4) return badSubcommand('CLIENT', argv.latin1(1))
   if (!all && !argv.is(3, 'WRITE')) return fail('ERR CLIENT PAUSE mode must be WRITE or ALL')
@@ -143,11 +143,13 @@ const pause: RunCommand = (context, _session, argv) => {
 }
 
 /** A subcommand about the caller's own connection. */
-function ofConnection(run: RunCommand): Partial<NodeCommand> {
+function ofConnection(
+  run: RunCommand<ClientCommandContext>,
+): Partial<NodeCommand<ClientCommandContext>> {
   return { forwarding: 'never', run }
 }
 
-export const CLIENT_COMMAND = container('client', {
+export const CLIENT_COMMAND = container<ClientCommandContext>('client', {
   id: ofConnection((_context, session) => integer(session.id)),
   setname: ofConnection((_context, session, argv) => setName(session, argv, 2) ?? OK),
   getname: ofConnection((_context, session) => (session.name === '' ? NULL : text(session.name))),

@@ -31,8 +31,8 @@ import {
   UNASSIGNED,
 } from '../../topology/slot-map.ts'
 import { REDIS_CLUSTER_CHANGES } from '../admin/redis-cluster.ts'
-import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION, type NodeCommand, type RunCommand } from '../node-command.ts'
+import type { ShardsContext } from '../ports.ts'
 import { record } from '../record.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, REPLICAS_OLD_WORD } from '../redis-words.ts'
 import { clusterDisabled, overloaded } from '../refusals.ts'
@@ -61,14 +61,14 @@ function map(items: readonly Reply[]): Reply {
 }
 
 /** The leader of `shard`. If it has none, its preferred leader. */
-function leaderOf(context: BrokerContext, shard: ShardInfo): NodeId {
+function leaderOf(context: ShardsContext, shard: ShardInfo): NodeId {
   const { directory } = context.ports
   const leader = directory.leaderOf(shard.id)
   return directory.map().nodes.has(leader) ? leader : (shard.voters[0] ?? NO_NODE)
 }
 
 /** Leader first. */
-function membersOf(context: BrokerContext, slots: SlotMap, shard: ShardInfo): NodeInfo[] {
+function membersOf(context: ShardsContext, slots: SlotMap, shard: ShardInfo): NodeInfo[] {
   const leader = leaderOf(context, shard)
   const ids = [leader, ...shard.voters.filter(id => id !== leader)]
   return ids.map(id => slots.nodes.get(id)).filter(node => node !== undefined)
@@ -89,7 +89,7 @@ function idOf(node: NodeInfo, leader: NodeInfo): string {
 }
 
 /** The port of `node` as a replica of `leader`, or its own port if both are the same. */
-function portOf(context: BrokerContext, node: NodeInfo, leader: NodeInfo): number {
+function portOf(context: ShardsContext, node: NodeInfo, leader: NodeInfo): number {
   return node.resp.port + (node === leader ? 0 : context.ports.options.replicaPortOffset)
 }
 
@@ -104,7 +104,7 @@ function portOf(context: BrokerContext, node: NodeInfo, leader: NodeInfo): numbe
  * nodes that it first saw as leaders.
  */
 function clearRoles(
-  context: BrokerContext,
+  context: ShardsContext,
   ranges: readonly ListedRange[],
 ): readonly ListedRange[] {
   const { directory, options } = context.ports
@@ -126,7 +126,7 @@ function clearRoles(
   })
 }
 
-const slotsReply: RunCommand = context => {
+const slotsReply: RunCommand<ShardsContext> = context => {
   const slots = context.ports.directory.map()
   const ranges = [...slots.shards.values()].flatMap(shard =>
     shard.ranges.map(range => ({ ...range, members: membersOf(context, slots, shard) })),
@@ -152,7 +152,7 @@ const slotsReply: RunCommand = context => {
 /** What SHARDS calls a shard: all that one node leads. */
 type JoinedShard = { offset: number; readonly members: Set<NodeInfo> }
 
-const shardsReply: RunCommand = context => {
+const shardsReply: RunCommand<ShardsContext> = context => {
   const { directory } = context.ports
   const slots = directory.map()
   const led = ledRanges(context, slots)
@@ -196,7 +196,7 @@ const shardsReply: RunCommand = context => {
 }
 
 /** The slot ranges that each node leads. Adjacent ranges are joined. */
-function ledRanges(context: BrokerContext, slots: SlotMap): ReadonlyMap<NodeId, SlotRange[]> {
+function ledRanges(context: ShardsContext, slots: SlotMap): ReadonlyMap<NodeId, SlotRange[]> {
   const led = new Map<NodeId, SlotRange[]>()
   const all = [...slots.shards.values()].flatMap(shard =>
     shard.ranges.map(range => ({ ...range, leader: leaderOf(context, shard) })),
@@ -212,7 +212,7 @@ function ledRanges(context: BrokerContext, slots: SlotMap): ReadonlyMap<NodeId, 
   return led
 }
 
-function nodesText(context: BrokerContext): string {
+function nodesText(context: ShardsContext): string {
   const { directory, self } = context.ports
   const slots = directory.map()
   const led = ledRanges(context, slots)
@@ -233,7 +233,7 @@ function nodesText(context: BrokerContext): string {
 }
 
 /** A line for each node that is up and follows a shard of `leader`. */
-function replicaLines(context: BrokerContext, slots: SlotMap, leader: NodeInfo): string[] {
+function replicaLines(context: ShardsContext, slots: SlotMap, leader: NodeInfo): string[] {
   const followers = new Set<NodeId>()
   for (const shard of slots.shards.values()) {
     if (shard.ranges.length === 0 || leaderOf(context, shard) !== leader.id) continue
@@ -250,7 +250,7 @@ function replicaLines(context: BrokerContext, slots: SlotMap, leader: NodeInfo):
   })
 }
 
-function infoText(context: BrokerContext): string {
+function infoText(context: ShardsContext): string {
   const { directory } = context.ports
   const slots = directory.map()
   let assigned = 0
@@ -282,7 +282,7 @@ function infoText(context: BrokerContext): string {
   return fields.map(([name, value]) => `${name}:${value}\r\n`).join('')
 }
 
-const myId: RunCommand = context => {
+const myId: RunCommand<ShardsContext> = context => {
   const node = context.ports.directory.map().nodes.get(context.ports.self)
   return text(node === undefined ? ''.padEnd(40, '0') : clusterNodeId(node))
 }
@@ -293,7 +293,7 @@ function shardIdText(slots: SlotMap, shard: ShardId): string {
 }
 
 /** The first shard that this node leads, else the first with a replica here. */
-const myShardId: RunCommand = context => {
+const myShardId: RunCommand<ShardsContext> = context => {
   const mine = context.ledShards()[0] ?? context.shards()[0]
   return text(shardIdText(context.ports.directory.map(), mine?.replica.shard ?? UNASSIGNED))
 }
@@ -310,7 +310,7 @@ function slotAt(argv: Argv, i: number): number | null {
  * @param show gets null if this node shows no keys
  */
 function showSlot(
-  { ports }: BrokerContext,
+  { ports }: ShardsContext,
   session: Session,
   position: number,
   slot: number,
@@ -326,7 +326,7 @@ function showSlot(
   return shard.replica.requests.readStale(session, position, { run }) === null ? LATER : overloaded
 }
 
-const countKeysInSlot: RunCommand = (context, session, argv, position) => {
+const countKeysInSlot: RunCommand<ShardsContext> = (context, session, argv, position) => {
   const slot = slotAt(argv, 2)
   if (slot === null) return notInteger
   if (slot < 0 || slot >= SLOT_COUNT) return fail('ERR Invalid slot')
@@ -335,7 +335,7 @@ const countKeysInSlot: RunCommand = (context, session, argv, position) => {
   )
 }
 
-const getKeysInSlot: RunCommand = (context, session, argv, position) => {
+const getKeysInSlot: RunCommand<ShardsContext> = (context, session, argv, position) => {
   const slot = slotAt(argv, 2)
   const count = slotAt(argv, 3)
   if (slot === null || count === null) return notInteger
@@ -346,7 +346,7 @@ const getKeysInSlot: RunCommand = (context, session, argv, position) => {
   })
 }
 
-const replicas: RunCommand = (context, _session, argv) => {
+const replicas: RunCommand<ShardsContext> = (context, _session, argv) => {
   const wanted = argv.latin1(2)
   const slots = context.ports.directory.map()
   for (const node of slots.nodes.values())
@@ -356,7 +356,7 @@ const replicas: RunCommand = (context, _session, argv) => {
 }
 
 /** CLUSTER READMIT, which Redis does not have: takes back a node that lost its data directory. */
-const readmitNode: RunCommand = (context, session, argv, position) => {
+const readmitNode: RunCommand<ShardsContext> = (context, session, argv, position) => {
   const { readmit, options } = context.ports
   if (readmit === undefined || options.mode === 'standalone') return clusterDisabled
   return answerLater(session, position, done => readmit(argv.latin1(2), done))
@@ -366,7 +366,7 @@ const readmitNode: RunCommand = (context, session, argv, position) => {
  * CLUSTER RECOVERY, which Redis does not have: shows which data `slotcast recover` may have lost, until an operator
  * acknowledges it. Standalone nodes have it too, because their disks can be damaged as well.
  */
-const recovery: RunCommand = (context, session, argv, position) => {
+const recovery: RunCommand<ShardsContext> = (context, session, argv, position) => {
   const port = context.ports.recovery
   if (argv.count === 2) {
     const notice = port?.notice() ?? null
@@ -378,7 +378,7 @@ const recovery: RunCommand = (context, session, argv, position) => {
   return answerLater(session, position, done => port.acknowledge(done))
 }
 
-const ANSWERED: Behaviours = {
+const ANSWERED: Behaviours<ShardsContext> = {
   info: context => ({ kind: 'verbatim', text: infoText(context) }),
   nodes: context => ({ kind: 'verbatim', text: nodesText(context) }),
   slots: slotsReply,
@@ -395,7 +395,9 @@ const ANSWERED: Behaviours = {
 }
 
 /** Without slots all subcommands are refused but HELP, READMIT and RECOVERY. */
-function inCluster(behaviour: Behaviours[string]): Partial<NodeCommand> {
+function inCluster(
+  behaviour: Behaviours<ShardsContext>[string],
+): Partial<NodeCommand<ShardsContext>> {
   const { run, ...traits } = traitsOf(behaviour)
   assert(run !== undefined, 'a subcommand of CLUSTER has a function')
   return {
@@ -407,7 +409,7 @@ function inCluster(behaviour: Behaviours[string]): Partial<NodeCommand> {
   }
 }
 
-function refused(word: string): RunCommand {
+function refused(word: string): RunCommand<ShardsContext> {
   const why = `ERR CLUSTER ${word.toUpperCase()} is not supported: the cluster manages nodes and slots itself`
   return () => fail(why)
 }
@@ -417,7 +419,7 @@ const OF_CLUSTERS = [
   ...REFUSED.map(word => [word, refused(word)] as const),
 ].map(([word, own]) => [word, inCluster(own)] as const)
 
-export const CLUSTER_COMMAND = container(
+export const CLUSTER_COMMAND = container<ShardsContext>(
   'cluster',
   {
     ...Object.fromEntries(OF_CLUSTERS),

@@ -20,6 +20,8 @@ import type { RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import { container } from './define.ts'
 
+type CommandTableContext = Pick<BrokerContext, 'commands'>
+
 const invalidCommand = fail('ERR Invalid command specified')
 const noKeys = fail('ERR The command has no key arguments')
 const invalidCount = fail('ERR Invalid number of arguments specified for command')
@@ -87,11 +89,11 @@ function infoOf(facts: CommandInfo): Reply {
   ])
 }
 
-function all(context: BrokerContext): readonly CommandInfo[] {
+function all(context: CommandTableContext): readonly CommandInfo[] {
   return [...context.commands.specs.values()]
 }
 
-const info: RunCommand = (context, _session, argv) => {
+const info: RunCommand<CommandTableContext> = (context, _session, argv) => {
   if (argv.count === 2) return array(all(context).map(infoOf))
   const replies: Reply[] = []
   for (let i = 2; i < argv.count; i += 1) {
@@ -108,7 +110,7 @@ function docsOf({ summary, since, group, complexity, subcommands }: CommandInfo)
   return record({ ...own, subcommands: map(items) })
 }
 
-const docs: RunCommand = (context, _session, argv) => {
+const docs: RunCommand<CommandTableContext> = (context, _session, argv) => {
   const chosen = argv.count === 2 ? [...all(context)] : []
   for (let i = 2; i < argv.count; i += 1) {
     const facts = context.commands.named(argv.latin1(i))
@@ -117,7 +119,7 @@ const docs: RunCommand = (context, _session, argv) => {
   return map(chosen.flatMap(facts => [text(facts.name), docsOf(facts)]))
 }
 
-const list: RunCommand = (context, _session, argv) => {
+const list: RunCommand<CommandTableContext> = (context, _session, argv) => {
   const names = all(context).flatMap(facts => [facts, ...(facts.subcommands?.values() ?? [])])
   if (argv.count === 2) return array(names.map(facts => text(facts.name)))
   if (argv.count !== 5 || !argv.is(2, 'FILTERBY')) return syntaxError
@@ -140,7 +142,7 @@ const list: RunCommand = (context, _session, argv) => {
 type Asked = { readonly facts: CommandInfo; readonly argv: Argv }
 
 /** The command that GETKEYS asks about. It begins at the third argument. */
-function asked(context: BrokerContext, argv: Argv): Asked | Reply {
+function asked(context: CommandTableContext, argv: Argv): Asked | Reply {
   const args: Uint8Array[] = []
   for (let i = 2; i < argv.count; i += 1) args.push(argv.bytes(i))
   const inner = Argv.from(args)
@@ -164,7 +166,7 @@ function withoutKeys({ facts }: Asked): Reply {
   return facts.flags.includes('no_mandatory_keys') ? array([]) : invalidArguments
 }
 
-const getKeys: RunCommand = (context, _session, argv) => {
+const getKeys: RunCommand<CommandTableContext> = (context, _session, argv) => {
   const found = asked(context, argv)
   if ('kind' in found) return found
   const args = keysOf(found.facts, found.argv)
@@ -179,7 +181,7 @@ function flagsFor(spec: KeySpec, argv: Argv): readonly string[] {
   return ['OW', 'UPDATE']
 }
 
-const getKeysAndFlags: RunCommand = (context, _session, argv) => {
+const getKeysAndFlags: RunCommand<CommandTableContext> = (context, _session, argv) => {
   const found = asked(context, argv)
   if ('kind' in found) return found
   const items: Reply[] = []
@@ -197,7 +199,7 @@ const getKeysAndFlags: RunCommand = (context, _session, argv) => {
 }
 
 export const COMMAND_COMMAND = {
-  ...container('command', {
+  ...container<CommandTableContext>('command', {
     count: context => integer(context.commands.specs.size),
     info: { argsMax: limits.costlyWordsMax, run: info },
     docs: { argsMax: limits.costlyWordsMax, run: docs },
@@ -205,5 +207,5 @@ export const COMMAND_COMMAND = {
     getkeys: { hides: ofInner, run: getKeys },
     getkeysandflags: { hides: ofInner, run: getKeysAndFlags },
   }),
-  run: (context: BrokerContext) => array(all(context).map(infoOf)),
+  run: (context: CommandTableContext) => array(all(context).map(infoOf)),
 }

@@ -10,9 +10,13 @@ import { blockEntriesWords } from '../../machine/stream/commands/block-entries.t
 import { BLOCK_BYTES_MAX, BLOCK_ENTRIES } from '../../machine/stream/stream.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
 import type { BrokerContext } from '../broker-context.ts'
+import type { ShardsContext } from '../ports.ts'
 import { readKeyEvents, showKeyEvents } from '../pubsub/keyspace-events.ts'
 import { LOG_LEVELS, type RuntimeSettings } from '../runtime-settings.ts'
 import { readOutputLimits, showOutputLimits } from '../sessions/output-limits.ts'
+
+/** For showing the value of a parameter. */
+export type ConfigRowContext = ShardsContext & Pick<BrokerContext, 'settings' | 'users'>
 
 /** New values of settings. */
 export type Changes = Partial<RuntimeSettings>
@@ -20,7 +24,7 @@ export type Changes = Partial<RuntimeSettings>
 export type ConfigRow = {
   readonly name: string
   /** The value for CONFIG GET. */
-  readonly show: (context: BrokerContext) => string
+  readonly show: (context: ConfigRowContext) => string
   /** Reads a new value. A string is the error, in Redis' words. `now` has the settings so far. */
   readonly read?: (
     value: string,
@@ -120,11 +124,11 @@ function idleFlag(name: string): ConfigRow {
   return idle(name, 'no', wrongFlag)
 }
 
-function fixed(name: string, value: string | ((context: BrokerContext) => string)): ConfigRow {
+function fixed(name: string, value: string | ((context: ConfigRowContext) => string)): ConfigRow {
   return { name, show: typeof value === 'string' ? () => value : value }
 }
 
-function ownNode(context: BrokerContext): { readonly host: string; readonly port: number } {
+function ownNode(context: ConfigRowContext): { readonly host: string; readonly port: number } {
   return context.ports.directory.map().nodes.get(context.ports.self)?.resp ?? { host: '', port: 0 }
 }
 

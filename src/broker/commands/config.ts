@@ -12,13 +12,19 @@ import { FanOutReply, merge } from '../dispatch/fan-out-reply.ts'
 import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
 import { overloaded, readOnlyReplica } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
+import type { UserEditContext } from './acl.ts'
 import { editUsers, ruleEdit } from './acl.ts'
+import type { ConfigRowContext } from './config-rows.ts'
 import { type Changes, CONFIG_ROWS } from './config-rows.ts'
 import { container } from './define.ts'
 
+type ConfigContext = ConfigRowContext &
+  UserEditContext &
+  Pick<BrokerContext, 'tally' | 'meter' | 'errorCounts' | 'scripts'>
+
 const WILDCARDS = /[*?[]/
 
-const get: RunCommand = (context, _session, argv) => {
+const get: RunCommand<ConfigContext> = (context, _session, argv) => {
   const items: Reply[] = []
   const patterns: { readonly asked: string; readonly glob: Glob }[] = []
   for (let i = 2; i < argv.count; i += 1) {
@@ -50,7 +56,7 @@ function allButParameters(args: readonly string[]): (word: number) => boolean {
 }
 
 /** Changes all parameters or none: all values are read first. */
-const set: RunCommand = (context, session, argv, position) => {
+const set: RunCommand<ConfigContext> = (context, session, argv, position) => {
   if (argv.count % 2 !== 0) return syntaxError
   const { settings } = context
   const changes: Changes = {}
@@ -101,7 +107,7 @@ const set: RunCommand = (context, session, argv, position) => {
 
 /** Proposes `orders` to every shard that this node leads. */
 function order(
-  context: BrokerContext,
+  context: ConfigContext,
   session: Session,
   position: number,
   orders: readonly (readonly string[])[],
@@ -125,7 +131,7 @@ function order(
 /** Within a transaction, the reply is sent before the shards have applied the commands. */
 const NOBODY: Requester<Reply> = { closed: false, answer: () => {}, fail: () => {} }
 
-const resetStat: RunCommand = context => {
+const resetStat: RunCommand<ConfigContext> = context => {
   const { tally, meter, errorCounts } = context
   Object.assign(tally, newServerStats())
   // INFO adds the bytes of open connections. Those before the reset do not count.
@@ -136,11 +142,10 @@ const resetStat: RunCommand = context => {
   meter.stats.reset()
   errorCounts.reset()
   for (const table of context.scripts.texts.tables) table.evicted = 0
-  context.peak.bytes = 0
   return OK
 }
 
-export const CONFIG_COMMAND = container('config', {
+export const CONFIG_COMMAND = container<ConfigContext>('config', {
   get: { argsMax: limits.costlyWordsMax, run: get },
   set: {
     barrier: true,

@@ -21,15 +21,22 @@ import {
 import { Account } from '../acl/account.ts'
 import { NO_PASSWORD } from '../acl/user.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
+import type { BrokerContext } from '../broker-context.ts'
 import { shownLeader } from '../no-slots/replica-port.ts'
 import { withLeader } from '../no-slots/role.ts'
 import type { NodeCommand, RunCommand } from '../node-command.ts'
+import type { ShardsContext } from '../ports.ts'
 import { record } from '../record.ts'
 import { LEADER_WORD } from '../redis-words.ts'
 import { clusterDisabled } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Behaviours } from './define.ts'
+import type { LoginContext } from './login.ts'
 import { checkLogin } from './login.ts'
+
+type ConnectionContext = ShardsContext &
+  LoginContext &
+  Pick<BrokerContext, 'users' | 'throttle' | 'pubsub' | 'monitors' | 'noSlots'>
 
 /** The Redis version that clients see. They choose their commands by it. */
 export const REDIS_VERSION = '7.4.0'
@@ -73,7 +80,7 @@ export function setName(session: Session, argv: Argv, i: number): ErrorReply | n
   return fault
 }
 
-const ping: RunCommand = (_context, session, argv) => {
+const ping: RunCommand<ConnectionContext> = (_context, session, argv) => {
   if (argv.count > 2) return tooManyArguments
   // A RESP2 client with subscriptions expects the shape of a message.
   if (session.protocol === 2 && session.subscribed)
@@ -88,7 +95,7 @@ function afterAuth(args: readonly string[]): (word: number) => boolean {
 }
 
 /** Reads all arguments of HELLO before it changes the session, so that an error changes nothing. */
-const hello: RunCommand = (context, session, argv, position) => {
+const hello: RunCommand<ConnectionContext> = (context, session, argv, position) => {
   let protocol: 2 | 3 = session.protocol
   if (argv.count > 1) {
     const asked = parseInteger(argv, 1)
@@ -139,7 +146,7 @@ const hello: RunCommand = (context, session, argv, position) => {
     : withLeader(noSlots.view, session, position, greeting)
 }
 
-const auth: RunCommand = (context, session, argv, position) => {
+const auth: RunCommand<ConnectionContext> = (context, session, argv, position) => {
   if (argv.count > 3) return syntaxError
   const isOpen = context.users.find(DEFAULT_USER)?.isOpen && !context.sentinelLogin?.hasPassword
   if (argv.count === 2 && isOpen) return noPassword
@@ -150,7 +157,7 @@ const auth: RunCommand = (context, session, argv, position) => {
   return context.throttle.enter(session, found) ?? OK
 }
 
-const select: RunCommand = (context, session, argv) => {
+const select: RunCommand<ConnectionContext> = (context, session, argv) => {
   const database = parseSelect(argv, context.ports.options.mode === 'cluster')
   if (isError(database)) return database
   // Other doors run the commands of a client in several sessions.
@@ -160,7 +167,7 @@ const select: RunCommand = (context, session, argv) => {
   return OK
 }
 
-const reset: RunCommand = (context, session) => {
+const reset: RunCommand<ConnectionContext> = (context, session) => {
   if (session.subscriptions !== null) context.pubsub.subscriptions.leave(session.subscriptions)
   context.monitors.remove(session)
   session.protocol = 2
@@ -179,7 +186,7 @@ const reset: RunCommand = (context, session) => {
 }
 
 /** A command that changes the session in a cluster. Standalone nodes refuse it. */
-function inCluster(change: (session: Session) => void): Partial<NodeCommand> {
+function inCluster(change: (session: Session) => void): Partial<NodeCommand<ConnectionContext>> {
   return {
     forwarding: 'never',
     run({ ports }, session) {
@@ -199,7 +206,7 @@ const ENDS_SESSION = {
   forwarding: 'never',
 } as const
 
-export const CONNECTION_COMMANDS: Behaviours = {
+export const CONNECTION_COMMANDS: Behaviours<ConnectionContext> = {
   ping: { whileSubscribed: true, run: ping },
   echo: (_context, _session, argv) => bulk(Buffer.from(argv.bytes(1))),
   hello: { barrier: true, forwarding: 'never', hides: afterAuth, run: hello },

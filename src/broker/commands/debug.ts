@@ -7,8 +7,8 @@ import type { Ms } from '../../base/types.ts'
 import { memoryUsage } from '../../machine/keys/commands/memory.ts'
 import { fail, noSuchKey, OK, type Reply } from '../../machine/replies/reply.ts'
 import { badSubcommand, helpReply } from '../../machine/stream/commands/group-lookup.ts'
-import type { BrokerContext } from '../broker-context.ts'
 import type { NodeCommand, RunCommand } from '../node-command.ts'
+import type { ShardsContext } from '../ports.ts'
 import type { Session } from '../sessions/session.ts'
 
 const notAllowed = fail(
@@ -45,14 +45,14 @@ const HELP = [
   '    Stop the node for <seconds>. Decimals allowed.',
 ]
 
-function isAllowed(context: BrokerContext, session: Session): boolean {
+function isAllowed(context: ShardsContext, session: Session): boolean {
   const { debugCommands = 'no' } = context.ports.options
   if (debugCommands === 'local') return isLocalClient(session.options.address)
   return debugCommands === 'yes'
 }
 
 /** Writes a snapshot of each shard to memory and reads it back. The options concern Redis' files and have no effect. */
-function reload(context: BrokerContext, argv: Argv): Reply {
+function reload(context: ShardsContext, argv: Argv): Reply {
   for (let i = 2; i < argv.count; i += 1)
     if (!argv.is(i, 'MERGE') && !argv.is(i, 'NOFLUSH') && !argv.is(i, 'NOSAVE'))
       return reloadOptions
@@ -71,7 +71,7 @@ function reload(context: BrokerContext, argv: Argv): Reply {
  * A checksum of all keys that this node leads. Without slots, and after READONLY, it includes those that the node
  * follows, so that nodes can be compared. A reload does not change it; without keys it is 0.
  */
-function digest(context: BrokerContext, session: Session): Reply {
+function digest(context: ShardsContext, session: Session): Reply {
   let sum = 0
   let keys = 0
   const withFollowed = session.readonly || context.ports.options.mode !== 'cluster'
@@ -83,13 +83,13 @@ function digest(context: BrokerContext, session: Session): Reply {
   return { kind: 'simple', text: digits.padStart(DIGEST_DIGITS, '0') }
 }
 
-function sleep(context: BrokerContext, argv: Argv): Reply {
+function sleep(context: ShardsContext, argv: Argv): Reply {
   const seconds = Number.parseFloat(argv.latin1(2))
   if (seconds > 0) context.ports.process.stall(Math.min(seconds * 1000, STALL_MS_MAX))
   return OK
 }
 
-function object(context: BrokerContext, argv: Argv): Reply {
+function object(context: ShardsContext, argv: Argv): Reply {
   const key = argv.latin1(2)
   const { ports } = context
   const shard =
@@ -111,7 +111,7 @@ function object(context: BrokerContext, argv: Argv): Reply {
   }
 }
 
-const debug: RunCommand = (context, session, argv) => {
+const debug: RunCommand<ShardsContext> = (context, session, argv) => {
   if (!isAllowed(context, session)) return notAllowed
   const word = argv.upper(1)
   switch (`${word} ${argv.count}`) {
@@ -142,7 +142,7 @@ const debug: RunCommand = (context, session, argv) => {
   }
 }
 
-export const DEBUG_COMMAND: Partial<NodeCommand> = {
+export const DEBUG_COMMAND: Partial<NodeCommand<ShardsContext>> = {
   barrier: true,
   forwarding: 'never',
   run: debug,

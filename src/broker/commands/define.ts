@@ -1,4 +1,4 @@
-// What the node's commands share: how they are defined, and replies with named fields.
+// How the node's commands are defined. `C` is the part of `BrokerContext` that a family of commands needs.
 
 import { assert } from '../../base/assert.ts'
 import { fail, OK } from '../../machine/replies/reply.ts'
@@ -8,21 +8,21 @@ import type { Session } from '../sessions/session.ts'
 import { COMMAND_INFO } from './command-info.ts'
 
 /** What commands do, by name: a function, or also properties that are not in the table of command-info.ts. */
-export type Behaviours = Readonly<Record<string, RunCommand | Partial<NodeCommand>>>
+export type Behaviours<C> = Readonly<Record<string, RunCommand<C> | Partial<NodeCommand<C>>>>
 
 /** A behaviour in its long form. */
-export function traitsOf(behaviour: Behaviours[string]): Partial<NodeCommand> {
+export function traitsOf<C>(behaviour: Behaviours<C>[string]): Partial<NodeCommand<C>> {
   return typeof behaviour === 'function' ? { run: behaviour } : behaviour
 }
 
 /** The commands that `behaviours` names, with their facts. */
-export function commandsOf(behaviours: Behaviours, prefix = ''): readonly NodeCommand[] {
+export function commandsOf<C>(behaviours: Behaviours<C>, prefix = ''): readonly NodeCommand<C>[] {
   return Object.entries(behaviours).map(([word, own]) => {
     const name = prefix + word
     const rest = traitsOf(own)
     const facts = COMMAND_INFO.get(name)
     // Without a row it is a command of the state machine. Its statistics belong to this very object.
-    const command = (facts === undefined ? rest : { ...facts, ...rest }) as NodeCommand
+    const command = (facts === undefined ? rest : { ...facts, ...rest }) as NodeCommand<C>
     assert(command.name === name, () => `command-info.ts has no row for ${name}`)
     return command
   })
@@ -33,18 +33,18 @@ export function commandsOf(behaviours: Behaviours, prefix = ''): readonly NodeCo
  *
  * @param lines what HELP prints; absent: the summaries of the subcommands
  */
-export function container(
+export function container<C>(
   name: string,
-  behaviours: Behaviours,
+  behaviours: Behaviours<C>,
   lines: readonly string[] = summaries(name, behaviours),
-): Pick<NodeCommand, 'subcommands'> {
+): Pick<NodeCommand<C>, 'subcommands'> {
   const reply = helpReply(name.toUpperCase(), lines)
-  const all = commandsOf({ ...behaviours, help: () => reply }, `${name}|`)
+  const all = commandsOf<C>({ ...behaviours, help: () => reply }, `${name}|`)
   return { subcommands: new Map(all.map(sub => [sub.name.slice(name.length + 1), sub])) }
 }
 
 /** The lines of HELP for these subcommands: word and summary. */
-export function summaries(name: string, behaviours: Behaviours): readonly string[] {
+export function summaries<C>(name: string, behaviours: Behaviours<C>): readonly string[] {
   const all = commandsOf(behaviours, `${name}|`)
   return all.flatMap(sub => [sub.name.slice(name.length + 1).toUpperCase(), `    ${sub.summary}`])
 }

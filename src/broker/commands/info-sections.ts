@@ -7,9 +7,27 @@ import type { Ms } from '../../base/types.ts'
 import type { ScriptTable } from '../../machine/scripts/script-table.ts'
 import { clusterNodeId } from '../../topology/slot-map.ts'
 import type { BrokerContext } from '../broker-context.ts'
+import type { ShardsContext } from '../ports.ts'
 import { RECEIVED_CUTS, UNREAD_CUTS } from '../sessions/byte-budget.ts'
+import type { ClientsContext } from './client-line.ts'
 import { clientBytes, isBlocked } from './client-line.ts'
 import { REDIS_VERSION } from './connection.ts'
+
+/** The parts whose state INFO shows. */
+export type InfoContext = ShardsContext &
+  ClientsContext &
+  Pick<
+    BrokerContext,
+    | 'settings'
+    | 'startedAt'
+    | 'tally'
+    | 'commandRate'
+    | 'errorCounts'
+    | 'meter'
+    | 'users'
+    | 'pubsub'
+    | 'scripts'
+  >
 
 export type InfoFields = readonly (readonly [string, string | number])[]
 
@@ -35,7 +53,7 @@ function seconds(ms: Ms): number {
   return Math.floor(ms / 1000)
 }
 
-export function server(context: BrokerContext): InfoFields {
+export function server(context: InfoContext): InfoFields {
   const { clock, directory, options, process, self } = context.ports
   const node = directory.map().nodes.get(self)
   const uptime = seconds(clock.monotonic() - context.startedAt)
@@ -61,7 +79,7 @@ export function server(context: BrokerContext): InfoFields {
   ]
 }
 
-export function clients(context: BrokerContext): InfoFields {
+export function clients(context: InfoContext): InfoFields {
   const all = [...context.sessions.values()]
   let input = 0
   let output = 0
@@ -93,29 +111,29 @@ export function clients(context: BrokerContext): InfoFields {
   ]
 }
 
-function scriptTables({ scripts, shards }: BrokerContext): readonly ScriptTable[] {
+function scriptTables({ scripts, shards }: InfoContext): readonly ScriptTable[] {
   return [scripts.texts.cache, ...shards().map(({ machine }) => machine.scripts)]
 }
 
 /** The tables of a node mostly have the same scripts, so the highest figure counts. */
-function mostScripts({ scripts }: BrokerContext, figure: 'size' | 'evicted'): number {
+function mostScripts({ scripts }: InfoContext, figure: 'size' | 'evicted'): number {
   return scripts.texts.tables.reduce((most, table) => Math.max(most, table[figure]), 0)
 }
 
-export function memory(context: BrokerContext): InfoFields {
+export function memory(context: InfoContext): InfoFields {
   const { process } = context.ports
   const { resident, heap, heapReserved, buffers } = process.memory()
   const used = heap + buffers
-  context.peak.bytes = Math.max(context.peak.bytes, used)
+  context.tally.peakMemoryBytes = Math.max(context.tally.peakMemoryBytes, used)
   const bound = context.settings.memoryBytesMax
   return [
     ['used_memory', used],
     ['used_memory_human', human(used)],
     ['used_memory_rss', resident],
     ['used_memory_rss_human', human(resident)],
-    ['used_memory_peak', context.peak.bytes],
-    ['used_memory_peak_human', human(context.peak.bytes)],
-    ['used_memory_peak_perc', percent(used, context.peak.bytes)],
+    ['used_memory_peak', context.tally.peakMemoryBytes],
+    ['used_memory_peak_human', human(context.tally.peakMemoryBytes)],
+    ['used_memory_peak_perc', percent(used, context.tally.peakMemoryBytes)],
     ['used_memory_overhead', heap],
     ['used_memory_dataset', buffers],
     ['used_memory_dataset_perc', percent(buffers, used)],
@@ -138,7 +156,7 @@ export function memory(context: BrokerContext): InfoFields {
 }
 
 /** A standalone node is loading until it leads its shard. A cluster node answers CLUSTERDOWN instead. */
-export function persistence(context: BrokerContext): InfoFields {
+export function persistence(context: InfoContext): InfoFields {
   const { options, snapshots } = context.ports
   const ready = options.mode !== 'standalone' || context.ledShards().length > 0
   return [
@@ -160,16 +178,16 @@ export function persistence(context: BrokerContext): InfoFields {
 }
 
 /** The value of a counter that another part of the node keeps. */
-function counted(context: BrokerContext, name: string): number {
+function counted(context: InfoContext, name: string): number {
   return context.ports.metrics.counters.get(name)?.value ?? 0
 }
 
 /** Keys that expired in the shards that this node leads, since it has had their replicas. */
-function expired(context: BrokerContext): number {
+function expired(context: InfoContext): number {
   return context.ledShards().reduce((sum, { machine }) => sum + machine.keyspace.shared.expired, 0)
 }
 
-export function stats(context: BrokerContext): InfoFields {
+export function stats(context: InfoContext): InfoFields {
   const { tally } = context
   let input = tally.bytesIn
   let output = tally.bytesOut
@@ -215,7 +233,7 @@ export function stats(context: BrokerContext): InfoFields {
   ]
 }
 
-export function cpu(context: BrokerContext): InfoFields {
+export function cpu(context: InfoContext): InfoFields {
   const { user, system } = context.ports.process.cpu()
   return [
     ['used_cpu_sys', system.toFixed(6)],
@@ -225,7 +243,7 @@ export function cpu(context: BrokerContext): InfoFields {
   ]
 }
 
-export function commandStats(context: BrokerContext): InfoFields {
+export function commandStats(context: InfoContext): InfoFields {
   return context.meter.stats.all().map(stats => {
     const { name, calls, rejected, failed } = stats
     const micros = Math.round(stats.micros)
@@ -237,11 +255,11 @@ export function commandStats(context: BrokerContext): InfoFields {
   })
 }
 
-export function errorStats(context: BrokerContext): InfoFields {
+export function errorStats(context: InfoContext): InfoFields {
   return context.errorCounts.all().map(([word, count]) => [`errorstat_${word}`, `count=${count}`])
 }
 
-export function latencyStats(context: BrokerContext): InfoFields {
+export function latencyStats(context: InfoContext): InfoFields {
   const { percentiles } = context.settings
   return context.meter.stats.all().flatMap(({ name, latency }) => {
     if (latency === null) return []

@@ -15,6 +15,7 @@ import {
   REPLICATION_ID_FIELD,
   REPLICATION_OFFSET_FIELD,
 } from '../redis-words.ts'
+import type { InfoContext } from './info-sections.ts'
 import {
   clients,
   commandStats,
@@ -31,7 +32,7 @@ import {
 type Section = {
   readonly title: string
   /** @param leader this node, unless it follows in a cluster without slots or is asked at its replica port */
-  readonly fields: (context: BrokerContext, leader: NodeId) => InfoFields
+  readonly fields: (context: InfoContext, leader: NodeId) => InfoFields
   /** Only with ALL, EVERYTHING or its own name. */
   readonly onRequest?: true
 }
@@ -54,7 +55,7 @@ const SECTIONS: readonly Section[] = [
 ]
 
 /** Nodes that follow a shard that this node leads. */
-function followers(context: BrokerContext): ReadonlySet<NodeId> {
+function followers(context: InfoContext): ReadonlySet<NodeId> {
   const { directory, self } = context.ports
   const found = new Set<NodeId>()
   for (const { replica } of context.ledShards())
@@ -63,7 +64,7 @@ function followers(context: BrokerContext): ReadonlySet<NodeId> {
   return found
 }
 
-function replication(context: BrokerContext, leader: NodeId): InfoFields {
+function replication(context: InfoContext, leader: NodeId): InfoFields {
   const { directory, options, self } = context.ports
   const map = directory.map()
   const offset = offsetOf(context)
@@ -92,7 +93,7 @@ function replication(context: BrokerContext, leader: NodeId): InfoFields {
 }
 
 /** A section that Redis does not have: the role and the progress of each replica. */
-function shards(context: BrokerContext): InfoFields {
+function shards(context: InfoContext): InfoFields {
   return context.shards().map(({ replica, machine }) => {
     const role = replica.isLeader ? 'leader' : 'follower'
     const { leader, commit, applied } = replica
@@ -103,11 +104,11 @@ function shards(context: BrokerContext): InfoFields {
   })
 }
 
-function cluster(context: BrokerContext): InfoFields {
+function cluster(context: InfoContext): InfoFields {
   return [['cluster_enabled', context.ports.options.mode === 'cluster' ? 1 : 0]]
 }
 
-function keyspace(context: BrokerContext, leader: NodeId): InfoFields {
+function keyspace(context: InfoContext, leader: NodeId): InfoFields {
   const inRole = leader === context.ports.self ? context.ledShards() : followedShards(context)
   const shown = context.ports.options.mode === 'no-slots' ? context.shards() : inRole
   const all = shown.flatMap(({ machine }) => machine.keyspace.databases)
@@ -122,7 +123,12 @@ function keyspace(context: BrokerContext, leader: NodeId): InfoFields {
   return lines
 }
 
-export const info: RunCommand = (context, session, argv, position) => {
+export const info: RunCommand<InfoContext & Pick<BrokerContext, 'noSlots'>> = (
+  context,
+  session,
+  argv,
+  position,
+) => {
   const wanted = new Set<string>()
   for (let i = 1; i < argv.count; i += 1) wanted.add(argv.upper(i))
   const all = wanted.has('ALL') || wanted.has('EVERYTHING')

@@ -1,11 +1,14 @@
 // LATENCY: slow events, and histograms of how long commands took.
 
 import { array, fail, integer, type Reply, text } from '../../machine/replies/reply.ts'
+import type { BrokerContext } from '../broker-context.ts'
 import type { RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import type { CommandStats } from '../stats/command-stats.ts'
 import type { LatencySeries } from '../stats/latency-monitor.ts'
 import { container } from './define.ts'
+
+type LatencyContext = Pick<BrokerContext, 'ports' | 'settings' | 'meter'>
 
 const GRAPH_COLUMNS_MAX = 80
 const GRAPH_ROWS = 4
@@ -15,7 +18,7 @@ const disabled =
 const healthy =
   'Dave, no latency spike was observed during the lifetime of this Redis instance, not in the slightest bit. I honestly think you ought to sit down calmly, take a stress pill, and think things over.\n'
 
-const latest: RunCommand = context => {
+const latest: RunCommand<LatencyContext> = context => {
   return array(
     [...context.meter.monitor.series].map(([event, { samples, worst }]) => {
       const last = samples.at(-1)
@@ -29,14 +32,14 @@ const latest: RunCommand = context => {
   )
 }
 
-const history: RunCommand = (context, _session, argv) => {
+const history: RunCommand<LatencyContext> = (context, _session, argv) => {
   const series = context.meter.monitor.series.get(argv.latin1(2))
   return array(
     (series?.samples ?? []).map(({ at, latency }) => array([integer(at), integer(latency)])),
   )
 }
 
-const reset: RunCommand = (context, _session, argv) => {
+const reset: RunCommand<LatencyContext> = (context, _session, argv) => {
   const events: string[] = []
   for (let i = 2; i < argv.count; i += 1) events.push(argv.latin1(i))
   return integer(context.meter.monitor.reset(events))
@@ -50,7 +53,7 @@ function analysed({ samples }: LatencySeries, now: number) {
   return { mean, deviation: spread / samples.length, period: span / samples.length }
 }
 
-const doctor: RunCommand = context => {
+const doctor: RunCommand<LatencyContext> = context => {
   const { meter, settings, ports } = context
   const now = ports.clock.now()
   const spikes = [...meter.monitor.series].map(([event, series], i) => {
@@ -77,7 +80,7 @@ function ago(seconds: number): string {
 }
 
 /** An ASCII chart: one column for each sample, with its age below from top to bottom. */
-const graph: RunCommand = (context, _session, argv) => {
+const graph: RunCommand<LatencyContext> = (context, _session, argv) => {
   const event = argv.latin1(2)
   const series = context.meter.monitor.series.get(event)
   if (series === undefined) return fail(`ERR No samples available for event '${event}'`)
@@ -118,7 +121,7 @@ function histogramOf(stats: CommandStats): readonly Reply[] {
 }
 
 /** The name of a container selects all its subcommands. */
-const histogram: RunCommand = (context, _session, argv) => {
+const histogram: RunCommand<LatencyContext> = (context, _session, argv) => {
   const all = context.meter.stats.all()
   if (argv.count === 2) return { kind: 'map', items: all.flatMap(histogramOf) }
   const names = new Set<string>()
@@ -129,7 +132,7 @@ const histogram: RunCommand = (context, _session, argv) => {
   return { kind: 'map', items: chosen.flatMap(histogramOf) }
 }
 
-export const LATENCY_COMMAND = container('latency', {
+export const LATENCY_COMMAND = container<LatencyContext>('latency', {
   doctor,
   graph,
   history,

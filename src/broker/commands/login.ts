@@ -6,7 +6,11 @@ import { wrongPassword } from '../acl/logins.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION } from '../node-command.ts'
 import type { Session } from '../sessions/session.ts'
+import type { ClientsContext } from './client-line.ts'
 import { clientLine } from './client-line.ts'
+
+/** For commands that log a client in. */
+export type LoginContext = ClientsContext & Pick<BrokerContext, 'logins' | 'sentinelLogin'>
 
 /**
  * Checks a name and a password for the command at `position`.
@@ -14,7 +18,7 @@ import { clientLine } from './client-line.ts'
  * @returns the account, or the refusal, or LATER: the refusal comes late, because guessing must cost time
  */
 export function checkLogin(
-  context: BrokerContext,
+  context: LoginContext,
   session: Session,
   name: string,
   password: Uint8Array,

@@ -2,12 +2,17 @@
 
 import { memoryUsage } from '../../machine/keys/commands/memory.ts'
 import { OK, type Reply, text } from '../../machine/replies/reply.ts'
+import type { BrokerContext } from '../broker-context.ts'
 import { usedBytes } from '../memory/memory-limit.ts'
 import type { NodeCommand, RunCommand } from '../node-command.ts'
+import type { ShardsContext } from '../ports.ts'
 import { record } from '../record.ts'
 import { CLIENTS_OF_FOLLOWERS_STAT } from '../redis-words.ts'
+import type { ClientsContext } from './client-line.ts'
 import { clientBytes } from './client-line.ts'
 import { container } from './define.ts'
+
+type MemoryContext = ShardsContext & ClientsContext & Pick<BrokerContext, 'settings' | 'tally'>
 
 /** Below this, MEMORY DOCTOR reports nothing, as in Redis. */
 const SMALL_BYTES = 5 * 1024 * 1024
@@ -19,15 +24,15 @@ function ratio(value: number): Reply {
   return text(Number.isFinite(value) ? String(value) : '0')
 }
 
-const stats: RunCommand = context => {
+const stats: RunCommand<MemoryContext> = context => {
   const { process } = context.ports
   const { resident, heap, heapReserved, buffers } = process.memory()
   const used = heap + buffers
-  context.peak.bytes = Math.max(context.peak.bytes, used)
+  context.tally.peakMemoryBytes = Math.max(context.tally.peakMemoryBytes, used)
   const keys = context.ledShards().reduce((sum, { machine }) => sum + machine.size, 0)
   const clients = clientBytes(context)
   return record({
-    'peak.allocated': context.peak.bytes,
+    'peak.allocated': context.tally.peakMemoryBytes,
     'total.allocated': used,
     'replication.backlog': 0,
     [CLIENTS_OF_FOLLOWERS_STAT]: 0,
@@ -36,7 +41,7 @@ const stats: RunCommand = context => {
     'keys.bytes-per-key': keys === 0 ? 0 : Math.floor(buffers / keys),
     'dataset.bytes': buffers,
     'dataset.percentage': ratio((buffers * 100) / used),
-    'peak.percentage': ratio((used * 100) / context.peak.bytes),
+    'peak.percentage': ratio((used * 100) / context.tally.peakMemoryBytes),
     'heap.used': heap,
     'heap.reserved': heapReserved,
     'allocator.resident': resident,
@@ -45,7 +50,7 @@ const stats: RunCommand = context => {
   })
 }
 
-const doctor: RunCommand = context => {
+const doctor: RunCommand<MemoryContext> = context => {
   const { resident } = context.ports.process.memory()
   const used = usedBytes(context.ports.process)
   if (used < SMALL_BYTES)
@@ -72,7 +77,7 @@ const doctor: RunCommand = context => {
   }
 }
 
-export const MEMORY_COMMAND = container('memory', {
+export const MEMORY_COMMAND = container<MemoryContext>('memory', {
   doctor,
   'malloc-stats': () => ({
     kind: 'verbatim',
@@ -83,5 +88,5 @@ export const MEMORY_COMMAND = container('memory', {
     return OK
   },
   stats,
-  usage: memoryUsage as NodeCommand,
+  usage: memoryUsage as NodeCommand<MemoryContext>,
 })

@@ -5,6 +5,7 @@
 
 import { fail, integer, OK, type Reply, syntaxError } from '../../machine/replies/reply.ts'
 import { LATER, type RunCommand } from '../node-command.ts'
+import type { PortsContext } from '../ports.ts'
 import type { Behaviours } from './define.ts'
 
 const busy = fail('ERR Background save already in progress')
@@ -16,7 +17,7 @@ const rewriting: Reply = {
   text: 'Background append only file rewriting started',
 }
 
-const save: RunCommand = (context, session, _argv, position) => {
+const save: RunCommand<PortsContext> = (context, session, _argv, position) => {
   const { snapshots } = context.ports
   if (snapshots === undefined) return OK
   if (snapshots.running) return busy
@@ -32,17 +33,17 @@ const save: RunCommand = (context, session, _argv, position) => {
   return LATER
 }
 
-const saveInBackground: RunCommand = (context, _session, argv) => {
+const saveInBackground: RunCommand<PortsContext> = (context, _session, argv) => {
   if (argv.count > 2 || (argv.count === 2 && !argv.is(1, 'SCHEDULE'))) return syntaxError
   return context.ports.snapshots?.take(() => {}) === false && argv.count === 1 ? busy : begun
 }
 
 /** Snapshots take the place of Redis' AOF rewrites. */
-const rewriteLog: RunCommand = context => {
+const rewriteLog: RunCommand<PortsContext> = context => {
   return context.ports.snapshots?.take(() => {}) === false ? rewrites : rewriting
 }
 
-export const PERSISTENCE_COMMANDS: Behaviours = {
+export const PERSISTENCE_COMMANDS: Behaviours<PortsContext> = {
   save,
   bgsave: saveInBackground,
   bgrewriteaof: rewriteLog,

@@ -22,12 +22,15 @@ import {
   ZERO,
 } from '../../machine/replies/reply.ts'
 import { badSubcommand } from '../../machine/stream/commands/group-lookup.ts'
+import type { BrokerContext } from '../broker-context.ts'
 import { NO_POSITION, type RunCommand } from '../node-command.ts'
 import type { PubSub } from '../pubsub/pubsub.ts'
 import { bytesOf, type PubSubChannel, Subscriptions } from '../pubsub/subscriber.ts'
 import type { NameKind } from '../pubsub/subscription-table.ts'
 import type { Session } from '../sessions/session.ts'
 import { type Behaviours, container } from './define.ts'
+
+type PubSubContext = Pick<BrokerContext, 'pubsub' | 'keyspaceEvents' | 'scripts'>
 
 const needsPush = fail(
   'ERR subscriptions need a connection that messages can be pushed to: use RESP, or the PubSubService of gRPC',
@@ -50,7 +53,7 @@ function countOf(kind: NameKind, client: Subscriptions): Reply {
   return integer(kind === 'shardChannels' ? client.shardChannels.size : client.count)
 }
 
-function subscribe(kind: NameKind): RunCommand {
+function subscribe(kind: NameKind): RunCommand<PubSubContext> {
   const word = text(WORDS[kind])
   return ({ pubsub: { subscriptions } }, session, argv) => {
     if (session.client.deliver === undefined) return needsPush
@@ -73,7 +76,7 @@ function subscribe(kind: NameKind): RunCommand {
   }
 }
 
-function unsubscribe(kind: NameKind): RunCommand {
+function unsubscribe(kind: NameKind): RunCommand<PubSubContext> {
   const word = text(WORDS[kind].replace('sub', 'unsub'))
   return ({ pubsub: { subscriptions } }, session, argv) => {
     if (session.client.deliver === undefined) return needsPush
@@ -93,7 +96,7 @@ function unsubscribe(kind: NameKind): RunCommand {
 }
 
 /** SSUBSCRIBE is refused in a transaction, as in Redis. */
-function ssubscribe(): RunCommand {
+function ssubscribe(): RunCommand<PubSubContext> {
   const run = subscribe('shardChannels')
   const refused = fail("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
   return (context, session, argv, position) =>
@@ -105,7 +108,7 @@ function countReply(count: number): Reply {
   return count === 1 ? ONE : integer(count)
 }
 
-function publish(send: (pubsub: PubSub, argv: Argv) => number): RunCommand {
+function publish(send: (pubsub: PubSub, argv: Argv) => number): RunCommand<PubSubContext> {
   return ({ keyspaceEvents, pubsub, scripts }, session, argv) => {
     if (argv.length(1) > limits.channelBytesMax) return channelTooLong
     // If the client is subscribed itself, its message comes after the reply.
@@ -118,7 +121,9 @@ function publish(send: (pubsub: PubSub, argv: Argv) => number): RunCommand {
 }
 
 /** PUBSUB CHANNELS and SHARDCHANNELS. */
-function channels(of: (pubsub: PubSub) => ReadonlyMap<string, PubSubChannel>): RunCommand {
+function channels(
+  of: (pubsub: PubSub) => ReadonlyMap<string, PubSubChannel>,
+): RunCommand<PubSubContext> {
   return ({ pubsub }, _session, argv) => {
     if (argv.count > 3) return badSubcommand('PUBSUB', argv.latin1(1))
     const pattern = argv.count === 3 ? readGlob(argv.latin1(2)) : null
@@ -134,7 +139,9 @@ function channels(of: (pubsub: PubSub) => ReadonlyMap<string, PubSubChannel>): R
 }
 
 /** PUBSUB NUMSUB and SHARDNUMSUB. */
-function counts(of: (pubsub: PubSub) => ReadonlyMap<string, PubSubChannel>): RunCommand {
+function counts(
+  of: (pubsub: PubSub) => ReadonlyMap<string, PubSubChannel>,
+): RunCommand<PubSubContext> {
   return ({ pubsub }, _session, argv) => {
     const items: Reply[] = []
     for (let i = 2; i < argv.count; i += 1) {
@@ -172,7 +179,7 @@ const PUBLISHING = { barrier: true, publishes: true, channels: { last: 1, arePat
 const ALL_CHANNELS = { last: Number.POSITIVE_INFINITY, arePatterns: false }
 const ALL_PATTERNS = { ...ALL_CHANNELS, arePatterns: true }
 
-export const PUBSUB_COMMANDS: Behaviours = {
+export const PUBSUB_COMMANDS: Behaviours<PubSubContext> = {
   subscribe: { ...IN_PLACE, channels: ALL_CHANNELS, run: subscribe('channels') },
   unsubscribe: { ...IN_PLACE, run: unsubscribe('channels') },
   psubscribe: { ...IN_PLACE, channels: ALL_PATTERNS, run: subscribe('patterns') },
@@ -187,7 +194,7 @@ export const PUBSUB_COMMANDS: Behaviours = {
     sharded: true,
     run: publish((pubsub, argv) => pubsub.publishSharded(argv)),
   },
-  pubsub: container(
+  pubsub: container<PubSubContext>(
     'pubsub',
     {
       channels: channels(pubsub => pubsub.subscriptions.channels),

@@ -19,10 +19,13 @@ import { afterProposed } from '../../replica/after-proposed.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { FanOutReply } from '../dispatch/fan-out-reply.ts'
 import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
+import type { ShardsContext } from '../ports.ts'
 import { overloaded } from '../refusals.ts'
 import { shaAt, tooLongHere } from '../scripts/scripts.ts'
 import type { Session } from '../sessions/session.ts'
 import { type Behaviours, container } from './define.ts'
+
+type ScriptingContext = ShardsContext & Pick<BrokerContext, 'scripts'>
 
 const notBusy = fail('NOTBUSY No scripts in execution right now.')
 const FLUSH = Argv.of(flushScripts.name)
@@ -35,7 +38,7 @@ function wrongFlush(argv: Argv, verb: string): Reply | null {
   return isKnown ? null : fail(`ERR ${verb} SYNC|ASYNC option`)
 }
 
-function hasScripts({ ports }: BrokerContext): boolean {
+function hasScripts({ ports }: ScriptingContext): boolean {
   return ports.directory.map().level >= SCRIPTING_LEVEL
 }
 
@@ -45,7 +48,7 @@ function hasScripts({ ports }: BrokerContext): boolean {
  * @returns `reply` once all have applied it. In a transaction it cannot wait for that
  */
 function toAll(
-  context: BrokerContext,
+  context: ScriptingContext,
   session: Session,
   position: number,
   command: Argv,
@@ -79,7 +82,7 @@ function toAll(
   return waits ? LATER : reply
 }
 
-const load: RunCommand = (context, session, argv, position) => {
+const load: RunCommand<ScriptingContext> = (context, session, argv, position) => {
   const { scripts } = context
   if (!hasScripts(context)) return notUpgraded
   if (argv.length(2) > TEXT_BYTES_MAX) return scriptTooLong
@@ -92,7 +95,7 @@ const load: RunCommand = (context, session, argv, position) => {
   return toAll(context, session, position, command, text(script.sha))
 }
 
-const flush: RunCommand = (context, session, argv, position) => {
+const flush: RunCommand<ScriptingContext> = (context, session, argv, position) => {
   const wrong = wrongFlush(argv, 'SCRIPT FLUSH only support')
   if (wrong !== null || !hasScripts(context)) return wrong ?? OK
   context.scripts.texts.cache.clear()
@@ -101,7 +104,7 @@ const flush: RunCommand = (context, session, argv, position) => {
 
 /** Answers once the shards that this node leads have applied all earlier entries: a new leader may be behind. */
 function whenApplied(
-  context: BrokerContext,
+  context: ScriptingContext,
   session: Session,
   position: number,
   reply: () => Reply,
@@ -114,7 +117,7 @@ function whenApplied(
   return LATER
 }
 
-const exists: RunCommand = (context, session, argv, position) => {
+const exists: RunCommand<ScriptingContext> = (context, session, argv, position) => {
   const shas = Array.from({ length: argv.count - 2 }, (_, i) => shaAt(argv, i + 2))
   return whenApplied(context, session, position, () => {
     const { tables } = context.scripts.texts
@@ -122,7 +125,7 @@ const exists: RunCommand = (context, session, argv, position) => {
   })
 }
 
-const show: RunCommand = (context, session, argv, position) => {
+const show: RunCommand<ScriptingContext> = (context, session, argv, position) => {
   const sha = shaAt(argv, 2)
   return whenApplied(context, session, position, () => {
     const script = context.scripts.texts.find(sha)
@@ -130,8 +133,8 @@ const show: RunCommand = (context, session, argv, position) => {
   })
 }
 
-export const SCRIPTING_COMMANDS: Behaviours = {
-  script: container('script', {
+export const SCRIPTING_COMMANDS: Behaviours<ScriptingContext> = {
+  script: container<ScriptingContext>('script', {
     exists: { barrier: true, atLeader: 'read', run: exists },
     flush: { barrier: true, atLeader: 'write', run: flush },
     // All replicas must stop a script at the same step, so only its limits can.
@@ -139,7 +142,7 @@ export const SCRIPTING_COMMANDS: Behaviours = {
     load: { barrier: true, atLeader: 'read', run: load },
     show: { barrier: true, atLeader: 'read', run: show },
   }),
-  function: container('function', {
+  function: container<ScriptingContext>('function', {
     flush: (_context, _session, argv) => wrongFlush(argv, 'FUNCTION FLUSH only supports') ?? OK,
   }),
 }

@@ -18,6 +18,7 @@ import {
   sentinelRecords,
 } from '../no-slots/sentinel-records.ts'
 import type { RunCommand } from '../node-command.ts'
+import type { ShardsContext } from '../ports.ts'
 import {
   LEADER_ADDRESS_WORD,
   LEADER_WORD,
@@ -25,6 +26,8 @@ import {
   REPLICAS_OLD_WORD,
 } from '../redis-words.ts'
 import { container } from './define.ts'
+
+type SentinelContext = ShardsContext & Pick<BrokerContext, 'noSlots'>
 
 const NAME_BYTES_MAX = 128
 const nameTooLong = fail(`ERR the name is longer than ${NAME_BYTES_MAX} bytes`)
@@ -35,7 +38,7 @@ const noGoodFollower = fail('NOGOODSLAVE No suitable replica to promote')
 const inProgress = fail('INPROG Failover already in progress')
 
 type Question = {
-  readonly context: BrokerContext
+  readonly context: SentinelContext
   readonly view: LeaderView
   readonly name: string
 }
@@ -45,7 +48,9 @@ function nameOf({ sentinelName }: NoSlots, argv: Argv): string {
 }
 
 /** A command whose reply depends on the leader. It waits for the end of an election. */
-function aboutLeader(make: (question: Question, leader: NodeId) => Reply): RunCommand {
+function aboutLeader(
+  make: (question: Question, leader: NodeId) => Reply,
+): RunCommand<SentinelContext> {
   return (context, session, argv, position) => {
     const { noSlots } = context
     if (noSlots === null) return noSentinel
@@ -57,7 +62,9 @@ function aboutLeader(make: (question: Question, leader: NodeId) => Reply): RunCo
   }
 }
 
-function atOnce(make: (context: BrokerContext, view: LeaderView) => Reply): RunCommand {
+function atOnce(
+  make: (context: SentinelContext, view: LeaderView) => Reply,
+): RunCommand<SentinelContext> {
   return context => (context.noSlots === null ? noSentinel : make(context, context.noSlots.view))
 }
 
@@ -85,7 +92,7 @@ const myId = atOnce(({ ports: { directory, self } }) => {
 })
 
 /** Makes a follower the home of the shard. As in Sentinel, the reply comes before the leader has changed. */
-const failover: RunCommand = (context, session, argv, position) => {
+const failover: RunCommand<SentinelContext> = (context, session, argv, position) => {
   if (context.noSlots === null) return noSentinel
   const { view } = context.noSlots
   const { leader, shard } = view
@@ -100,7 +107,7 @@ const failover: RunCommand = (context, session, argv, position) => {
   })(context, session, argv, position)
 }
 
-export const SENTINEL_COMMAND = container('sentinel', {
+export const SENTINEL_COMMAND = container<SentinelContext>('sentinel', {
   [LEADER_ADDRESS_WORD]: leaderAddress,
   [LEADER_WORD]: aboutLeader(({ context, view, name }, id) =>
     leaderRecord(context, view, name, id),

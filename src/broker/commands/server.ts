@@ -13,16 +13,20 @@ import {
   text,
 } from '../../machine/replies/reply.ts'
 import { microsAfter, timeReply } from '../../machine/replies/time-reply.ts'
+import type { BrokerContext } from '../broker-context.ts'
 import { shownLeader } from '../no-slots/replica-port.ts'
 import { roleReply, withLeader } from '../no-slots/role.ts'
 import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
+import type { ShardsContext } from '../ports.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, REPLICAOF_OLD_WORD } from '../redis-words.ts'
 import { MONITORS_MAX } from '../stats/monitors.ts'
 import type { Behaviours } from './define.ts'
 
+type ServerContext = ShardsContext & Pick<BrokerContext, 'lastTime' | 'monitors' | 'noSlots'>
+
 const SHUTDOWN_WORDS = ['NOSAVE', 'SAVE', 'NOW', 'FORCE', 'ABORT']
 
-const time: RunCommand = context => {
+const time: RunCommand<ServerContext> = context => {
   const { lastTime, ports } = context
   lastTime.micros = microsAfter(lastTime.micros, ports.clock.now())
   return timeReply(lastTime.micros)
@@ -32,7 +36,7 @@ const time: RunCommand = context => {
  * A node that leads any shard is a leader to Redis clients, except at its replica port. Otherwise it follows the leader
  * of its first shard.
  */
-const role: RunCommand = (context, session, _argv, position) => {
+const role: RunCommand<ServerContext> = (context, session, _argv, position) => {
   const view = context.noSlots?.view
   if (view !== undefined)
     return withLeader(view, session, position, leader => roleReply(context, view, leader))
@@ -67,7 +71,7 @@ function shutdownWords(argv: Argv): ReadonlySet<string> | null {
 }
 
 /** Stops the node in order. The client gets no reply; its connection is closed, as all others are. */
-const shutdown: RunCommand = (context, _session, argv) => {
+const shutdown: RunCommand<ServerContext> = (context, _session, argv) => {
   const args = shutdownWords(argv)
   if (args === null) return syntaxError
   if (args.has('ABORT')) return fail('ERR No shutdown in progress.')
@@ -79,7 +83,7 @@ const shutdown: RunCommand = (context, _session, argv) => {
 }
 
 /** Always refused: the cluster moves leaders itself, and operators use `slotcast ctl`. */
-const failover: RunCommand = (context, _session, argv) => {
+const failover: RunCommand<ServerContext> = (context, _session, argv) => {
   const { mode } = context.ports.options
   if (mode === 'cluster') return fail('ERR FAILOVER not allowed in cluster mode.')
   if (mode === 'no-slots') return fail('ERR FAILOVER is not supported: use SENTINEL FAILOVER')
@@ -96,7 +100,7 @@ const failover: RunCommand = (context, _session, argv) => {
   return fail('ERR FAILOVER requires connected replicas.')
 }
 
-const replicaOf: RunCommand = (context, _session, argv) => {
+const replicaOf: RunCommand<ServerContext> = (context, _session, argv) => {
   const { mode } = context.ports.options
   if (mode === 'cluster') return fail('ERR REPLICAOF not allowed in cluster mode.')
   if (mode === 'standalone' && argv.is(1, 'NO') && argv.is(2, 'ONE')) return OK
@@ -108,7 +112,7 @@ const noReplication = fail(
   'ERR Slotcast has no RDB files and no replication stream. For a backup, stop all nodes and copy their data directories. To copy single keys, use DUMP and RESTORE. To follow changes, use XREAD or MONITOR.',
 )
 
-const monitor: RunCommand = (context, session, _argv, position) => {
+const monitor: RunCommand<ServerContext> = (context, session, _argv, position) => {
   if (position === NO_POSITION) return fail("ERR MONITOR isn't allowed for DENY BLOCKING client")
   if (session.options.door !== 'resp') return fail('ERR MONITOR needs a RESP connection')
   // Redis does not answer a second one.
@@ -118,7 +122,7 @@ const monitor: RunCommand = (context, session, _argv, position) => {
     : fail(`ERR this node already has ${MONITORS_MAX} monitors`)
 }
 
-export const SERVER_COMMANDS: Behaviours = {
+export const SERVER_COMMANDS: Behaviours<ServerContext> = {
   time,
   role,
   shutdown: { auditedFrom: 1, forwarding: 'never', run: shutdown },

@@ -22,6 +22,7 @@ import {
 } from '../admin/reports.ts'
 import { cancelRequest, moveSlots } from '../admin/slot-requests.ts'
 import { listMoves, planBalance } from '../admin/work.ts'
+import type { CollectorContext } from '../queue-monitor/collector.ts'
 import { collected } from '../queue-monitor/collector.ts'
 import { FINDINGS_REPORT } from '../queue-monitor/findings-report.ts'
 import { GROUPS_REPORT } from '../queue-monitor/groups-report.ts'
@@ -30,7 +31,7 @@ import { OVERVIEW_REPORT } from '../queue-monitor/overview-report.ts'
 import { QUEUES_REPORT } from '../queue-monitor/queues-report.ts'
 import { type Behaviours, container, traitsOf } from './define.ts'
 
-const SUBCOMMANDS: Behaviours = {
+const SUBCOMMANDS: Behaviours<CollectorContext> = {
   health: onAnyNode(showHealth),
   nodes: onAnyNode(listNodes),
   shards: onAnyNode(listShards),
@@ -61,7 +62,7 @@ const SUBCOMMANDS: Behaviours = {
 }
 
 /** In a pipeline each waits for the commands before it, so changes keep their order. */
-export const SLOTCAST_COMMAND = container(
+export const SLOTCAST_COMMAND = container<CollectorContext>(
   'slotcast',
   Object.fromEntries(
     Object.entries(SUBCOMMANDS).map(([word, own]) => [word, { ...traitsOf(own), barrier: true }]),

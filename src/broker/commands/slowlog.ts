@@ -3,9 +3,12 @@
 import { parseInteger } from '../../machine/integers.ts'
 import { array, fail, integer, OK, type Reply, text } from '../../machine/replies/reply.ts'
 import { badSubcommand, nameReply } from '../../machine/stream/commands/group-lookup.ts'
+import type { BrokerContext } from '../broker-context.ts'
 import type { RunCommand } from '../node-command.ts'
 import type { SlowEntry } from '../stats/slow-log.ts'
 import { container } from './define.ts'
+
+type SlowLogContext = Pick<BrokerContext, 'meter'>
 
 const COUNT_DEFAULT = 10
 const badCount = fail('ERR count should be greater than or equal to -1')
@@ -21,7 +24,7 @@ function entryReply({ id, at, micros, args, client, clientName }: SlowEntry): Re
   ])
 }
 
-const get: RunCommand = (context, _session, argv) => {
+const get: RunCommand<SlowLogContext> = (context, _session, argv) => {
   const { slowLog } = context.meter
   let count = COUNT_DEFAULT
   if (argv.count > 3) return badSubcommand('SLOWLOG', argv.latin1(1))
@@ -33,7 +36,7 @@ const get: RunCommand = (context, _session, argv) => {
   return array(slowLog.newest(count).map(entryReply))
 }
 
-export const SLOWLOG_COMMAND = container('slowlog', {
+export const SLOWLOG_COMMAND = container<SlowLogContext>('slowlog', {
   get,
   len: context => integer(context.meter.slowLog.length),
   reset: context => {

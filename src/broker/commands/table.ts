@@ -1,5 +1,6 @@
 // All commands that the broker answers itself.
 
+import type { BrokerContext } from '../broker-context.ts'
 import type { NodeCommand } from '../node-command.ts'
 import { ACL_COMMAND } from './acl.ts'
 import { CLIENT_COMMAND } from './client.ts'
@@ -22,7 +23,7 @@ import { SLOWLOG_COMMAND } from './slowlog.ts'
 import { TRANSACTION_COMMANDS } from './transactions.ts'
 import { WAITING_COMMANDS } from './waiting.ts'
 
-export const NODE_COMMANDS: readonly NodeCommand[] = commandsOf({
+export const NODE_COMMANDS: readonly NodeCommand[] = commandsOf<BrokerContext>({
   ...CONNECTION_COMMANDS,
   ...SERVER_COMMANDS,
   ...WAITING_COMMANDS,

@@ -8,7 +8,7 @@ import { discardWithoutMulti, needsOrder, nestedMulti } from '../refusals.ts'
 import { Transaction } from '../transactions/transaction.ts'
 import type { Behaviours } from './define.ts'
 
-export const TRANSACTION_COMMANDS: Behaviours = {
+export const TRANSACTION_COMMANDS: Behaviours<unknown> = {
   multi: {
     immediate: true,
     forwarding: 'never',

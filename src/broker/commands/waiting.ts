@@ -14,9 +14,8 @@ import {
   type Reply,
   ZERO,
 } from '../../machine/replies/reply.ts'
-import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
-import type { ReplicaPort } from '../ports.ts'
+import type { ReplicaPort, ShardsContext } from '../ports.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Behaviours } from './define.ts'
 
@@ -26,12 +25,12 @@ const MANY = Number.MAX_SAFE_INTEGER
 type Mark = { readonly replica: ReplicaPort; readonly index: Index }
 
 /** The commit index of each shard that this node leads. */
-function marksOf(context: BrokerContext): readonly Mark[] {
+function marksOf(context: ShardsContext): readonly Mark[] {
   return context.ledShards().map(({ replica }) => ({ replica, index: replica.commit }))
 }
 
 /** How many followers have everything up to `marks`. The shard with the fewest counts. */
-function countAt(context: BrokerContext, marks: readonly Mark[]): number {
+function countAt(context: ShardsContext, marks: readonly Mark[]): number {
   const { shards } = context.ports.directory.map()
   let least = Number.POSITIVE_INFINITY
   for (const { replica, index } of marks) {
@@ -45,7 +44,7 @@ function countAt(context: BrokerContext, marks: readonly Mark[]): number {
 
 /** Answers once `wanted` followers have all earlier writes, or when the timeout is over. */
 function waitFor(
-  context: BrokerContext,
+  context: ShardsContext,
   session: Session,
   position: number,
   wanted: number | bigint,
@@ -85,7 +84,7 @@ function waitFor(
   return LATER
 }
 
-const wait: RunCommand = (context, session, argv, position) => {
+const wait: RunCommand<ShardsContext> = (context, session, argv, position) => {
   const wanted = parseInteger(argv, 1)
   if (wanted === null) return notInteger
   const timeout = parseTimeoutMs(argv, 2)
@@ -97,7 +96,7 @@ const localRange = fail('ERR value is out of range, value must between 0 and 1')
 const positive = fail('ERR value is out of range, must be positive')
 
 /** This node's own disk counts as `local`: no write is answered before it is synced here. */
-const waitAof: RunCommand = (context, session, argv, position) => {
+const waitAof: RunCommand<ShardsContext> = (context, session, argv, position) => {
   const local = parseInteger(argv, 1)
   if (local === null || local < 0 || local > 1) return localRange
   const wanted = parseInteger(argv, 2)
@@ -112,7 +111,7 @@ const waitAof: RunCommand = (context, session, argv, position) => {
 
 const TRAITS = { barrier: true, forwarding: 'pipeline', atLeader: 'write' } as const
 
-export const WAITING_COMMANDS: Behaviours = {
+export const WAITING_COMMANDS: Behaviours<ShardsContext> = {
   wait: { ...TRAITS, run: wait },
   waitaof: { ...TRAITS, run: waitAof },
 }

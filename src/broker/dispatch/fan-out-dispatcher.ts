@@ -12,14 +12,16 @@ import { ReadQuery, type ReadWatch } from './read-query.ts'
 import type { Request } from './request.ts'
 import { nodeCursor, parseScanCursor } from './scan-cursor.ts'
 
+type FanOutContext = ReadWatch & Pick<BrokerContext, 'ledShards'>
+
 /** The reply to SCAN after the last shard. */
 const SCAN_END = array([text('0'), EMPTY_ARRAY])
 const invalidCursor = fail('ERR invalid cursor')
 
 export class FanOutDispatcher {
-  readonly #context: BrokerContext
+  readonly #context: FanOutContext
 
-  constructor(context: BrokerContext) {
+  constructor(context: FanOutContext) {
     this.#context = context
   }
 

@@ -4,16 +4,15 @@
 // only one leader, and a command about all keys does not say whose keys it means.
 
 import { NO_NODE, type NodeId } from '../../base/types.ts'
-import type { BrokerContext } from '../broker-context.ts'
-import type { Shard } from '../ports.ts'
+import type { Shard, ShardsContext } from '../ports.ts'
 import type { Session } from '../sessions/session.ts'
 
-export function followedShards(context: BrokerContext): readonly Shard[] {
+export function followedShards(context: ShardsContext): readonly Shard[] {
   return context.shards().filter(({ replica }) => !replica.isLeader)
 }
 
 /** The leader that `session` is told of: this node, but at the replica port one that it follows, or NO_NODE. */
-export function shownLeader(context: BrokerContext, session: Session): NodeId {
+export function shownLeader(context: ShardsContext, session: Session): NodeId {
   if (session.options.isReplicaPort !== true) return context.ports.self
   const leaders = followedShards(context).map(({ replica }) => replica.leader)
   return leaders.find(leader => leader !== NO_NODE) ?? NO_NODE

@@ -2,8 +2,8 @@
 
 import { NO_NODE, type NodeId } from '../../base/types.ts'
 import { array, integer, type Reply, text } from '../../machine/replies/reply.ts'
-import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION } from '../node-command.ts'
+import type { ShardsContext } from '../ports.ts'
 import { FOLLOWER_ROLE_WORD as FOLLOWER, LEADER_WORD as LEADER } from '../redis-words.ts'
 import type { Session } from '../sessions/session.ts'
 import type { LeaderView } from './leader-view.ts'
@@ -37,11 +37,11 @@ export function withLeader(
 }
 
 /** The last entry that this node knows to be committed. It stands for Redis' replication offset. */
-export function offsetOf(context: BrokerContext): number {
+export function offsetOf(context: ShardsContext): number {
   return context.shards().reduce((sum, { replica }) => sum + replica.commit, 0)
 }
 
-export function roleReply(context: BrokerContext, view: LeaderView, leader: NodeId): Reply {
+export function roleReply(context: ShardsContext, view: LeaderView, leader: NodeId): Reply {
   const { self, directory } = context.ports
   const offset = offsetOf(context)
   if (leader === self) {
@@ -56,7 +56,7 @@ export function roleReply(context: BrokerContext, view: LeaderView, leader: Node
 
 /** The first fields of INFO's section Replication at a follower. */
 export function followerFields(
-  context: BrokerContext,
+  context: ShardsContext,
   leader: NodeId,
 ): [string, string | number][] {
   const { host = '?', port = 0 } = context.ports.directory.map().nodes.get(leader)?.resp ?? {}

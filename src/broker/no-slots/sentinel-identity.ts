@@ -2,7 +2,7 @@
 
 import { NO_NODE, type NodeId } from '../../base/types.ts'
 import { array, type Reply, text } from '../../machine/replies/reply.ts'
-import type { BrokerContext } from '../broker-context.ts'
+import type { InfoContext } from '../commands/info-sections.ts'
 import { clients, cpu, type InfoFields, server, stats } from '../commands/info-sections.ts'
 import type { RunCommand } from '../node-command.ts'
 import { LEADER_WORD, LEADERS_WORD, REPLICAS_OLD_WORD } from '../redis-words.ts'
@@ -15,7 +15,7 @@ export function sentinelRole({ sentinelName }: NoSlots): Reply {
   return array([text(MODE), array([text(sentinelName)])])
 }
 
-function serverFields(context: BrokerContext): InfoFields {
+function serverFields(context: InfoContext): InfoFields {
   const { directory, self } = context.ports
   const own: Record<string, string | number | undefined> = {
     redis_mode: MODE,
@@ -45,8 +45,8 @@ function sentinelFields({ context, view, sentinelName }: NoSlots, leader: NodeId
   ]
 }
 
-export function sentinelInfo(noSlots: NoSlots): RunCommand {
-  const sections: [string, (context: BrokerContext, leader: NodeId) => InfoFields][] = [
+export function sentinelInfo(noSlots: NoSlots): RunCommand<InfoContext> {
+  const sections: [string, (context: InfoContext, leader: NodeId) => InfoFields][] = [
     ['Server', serverFields],
     ['Clients', clients],
     ['Stats', stats],

@@ -45,7 +45,7 @@ function tableOf(all: CommandTable): CommandTable {
 }
 
 /** HELP of a command, with only these subcommands. */
-function helpOf(name: string, subcommands: readonly string[]): [string, RunCommand] {
+function helpOf(name: string, subcommands: readonly string[]): [string, RunCommand<BrokerContext>] {
   const behaviours = Object.fromEntries(subcommands.map(word => [word, {}]))
   return [`${name}|help`, () => helpReply(name.toUpperCase(), summaries(name, behaviours))]
 }
@@ -55,7 +55,7 @@ export class SentinelPort {
   readonly #index: CommandIndex
   readonly #context: BrokerContext
   /** The commands that answer differently here, by name. */
-  readonly #own: ReadonlyMap<string, RunCommand>
+  readonly #own: ReadonlyMap<string, RunCommand<BrokerContext>>
 
   constructor(context: BrokerContext, noSlots: NoSlots, index: CommandIndex) {
     this.login = new SentinelLogin(context, noSlots.sentinelAccess)
@@ -69,7 +69,7 @@ export class SentinelPort {
         return new Map([...context.sessions].filter(([, { options }]) => options.isSentinel))
       },
     }
-    this.#own = new Map<string, RunCommand>([
+    this.#own = new Map<string, RunCommand<BrokerContext>>([
       ['role', () => sentinelRole(noSlots)],
       ['info', sentinelInfo(noSlots)],
       ['publish', () => noPublishing],
@@ -84,7 +84,7 @@ export class SentinelPort {
   }
 
   /** Runs a command that `find` has returned. */
-  run({ session, argv, position, command }: Request): ReturnType<RunCommand> {
+  run({ session, argv, position, command }: Request): ReturnType<RunCommand<BrokerContext>> {
     const { spec, nodeCommand, argsMax } = command
     if (argv.count > argsMax) return tooManyArguments(spec.name, argsMax)
     const run = this.#own.get(spec.name) ?? nodeCommand?.run

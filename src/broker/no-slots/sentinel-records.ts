@@ -5,7 +5,7 @@
 import { NO_NODE, type NodeId } from '../../base/types.ts'
 import { array, type Reply } from '../../machine/replies/reply.ts'
 import { clusterNodeId, type NodeRecord } from '../../topology/slot-map.ts'
-import type { BrokerContext } from '../broker-context.ts'
+import type { ShardsContext } from '../ports.ts'
 import { record } from '../record.ts'
 import { FOLLOWER_ROLE_WORD as FOLLOWER, LEADER_WORD as LEADER } from '../redis-words.ts'
 import type { LeaderView } from './leader-view.ts'
@@ -35,7 +35,7 @@ function reported(role: string): Record<string, string> {
   return { 'info-refresh': '0', 'role-reported': role, 'role-reported-time': '0' }
 }
 
-function flagsOf({ ports }: BrokerContext, { id }: NodeRecord, role: string): string {
+function flagsOf({ ports }: ShardsContext, { id }: NodeRecord, role: string): string {
   return ports.directory.isDown?.(id) === true ? `${DOWN}${role},disconnected` : role
 }
 
@@ -46,7 +46,7 @@ export function quorumOf(view: LeaderView): number {
 
 /** @param leader NO_NODE: it is shown as down */
 export function leaderRecord(
-  { ports }: BrokerContext,
+  { ports }: ShardsContext,
   view: LeaderView,
   name: string,
   leader: NodeId,
@@ -65,7 +65,7 @@ export function leaderRecord(
   })
 }
 
-export function followerRecords(context: BrokerContext, view: LeaderView, leader: NodeId): Reply {
+export function followerRecords(context: ShardsContext, view: LeaderView, leader: NodeId): Reply {
   const { host = '?', port = 0 } = context.ports.directory.map().nodes.get(leader)?.resp ?? {}
   const describe = (node: NodeRecord): Reply =>
     record({
@@ -83,7 +83,7 @@ export function followerRecords(context: BrokerContext, view: LeaderView, leader
 }
 
 /** Every other node is a Sentinel. */
-export function sentinelRecords(context: BrokerContext, view: LeaderView): Reply {
+export function sentinelRecords(context: ShardsContext, view: LeaderView): Reply {
   const { directory, self } = context.ports
   const describe = (node: NodeRecord): Reply =>
     record({

@@ -17,9 +17,12 @@ import { LATER, type RunCommand } from '../node-command.ts'
 import type { Session } from '../sessions/session.ts'
 import { visibilityOf } from './key-visibility.ts'
 import { Options } from './options.ts'
-import type { Report, ReportQuery, Viewer } from './report.ts'
+import type { Report, ReportContext, ReportQuery, Viewer } from './report.ts'
 import { FLAG, recordOf } from './shape.ts'
 import type { Sliced } from './slices.ts'
+
+export type CollectorContext = ReportContext &
+  Pick<BrokerContext, 'forwarder' | 'aclCommands' | 'rights'>
 
 /** After each round the nodes that are silent are left out. One that is heard may be walking many keys. */
 const ROUND_MS: Ms = 250
@@ -35,7 +38,7 @@ const noMap = fail('CLUSTERDOWN this node has no map yet')
 type Part<P> = { readonly part: P; readonly isWhole: boolean }
 
 type Request<P> = {
-  readonly context: BrokerContext
+  readonly context: CollectorContext
   readonly session: Session
   readonly position: number
   readonly report: Report<P>
@@ -45,7 +48,7 @@ type Request<P> = {
   readonly leave: () => void
 }
 
-function nameOf({ ports }: BrokerContext, node: NodeId): string {
+function nameOf({ ports }: CollectorContext, node: NodeId): string {
   return ports.directory.map().nodes.get(node)?.name ?? `n${node}`
 }
 
@@ -204,7 +207,7 @@ class Collector<P> {
 }
 
 /** The command that answers `report`. */
-export function collected<P>(report: Report<P>): RunCommand {
+export function collected<P>(report: Report<P>): RunCommand<CollectorContext> {
   return (context, session, argv, position) => {
     const { aclCommands, rights, queues } = context
     const { account } = session

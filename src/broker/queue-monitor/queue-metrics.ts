@@ -16,6 +16,8 @@ import { sumGroups } from './sums.ts'
 import { Top } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
 
+type QueueMetricsContext = Pick<BrokerContext, 'ports' | 'settings' | 'queues'>
+
 /** A scrape works for at most so many slices. If that is not enough, it shows the choice before. */
 const SCRAPE_SLICES_MAX = 30
 /** Bytes of a name in a label. */
@@ -118,11 +120,11 @@ function databaseLabel(database: Database): Labels {
 }
 
 class Scraper {
-  readonly #context: BrokerContext
+  readonly #context: QueueMetricsContext
   #choice: Choice = { stuck: 0, groups: [], keys: [] }
   #isChoosing = false
 
-  constructor(context: BrokerContext) {
+  constructor(context: QueueMetricsContext) {
     this.#context = context
   }
 
@@ -190,7 +192,7 @@ class Scraper {
   }
 }
 
-export function exposeQueues(context: BrokerContext): void {
+export function exposeQueues(context: QueueMetricsContext): void {
   const { metrics } = context.ports
   const scraper = new Scraper(context)
   let scrape: Scrape | null = null

@@ -5,11 +5,16 @@ import type { Database } from '../../base/database.ts'
 import type { Ms } from '../../base/types.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
+import type { ShardsContext } from '../ports.ts'
 import type { KeyVisibility } from './key-visibility.ts'
 import type { Options } from './options.ts'
 import type { ReplySchema } from './shape.ts'
 import type { ShardTracker } from './shard-tracker.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
+
+/** What a node needs to make its part of a report. */
+export type ReportContext = ShardsContext &
+  Pick<BrokerContext, 'queues' | 'settings' | 'sessions' | 'startedAt'>
 
 const NAME_BYTES_MAX = 4 * 1024 * 1024
 
@@ -24,7 +29,7 @@ export type Viewer = {
 
 /** What the part of one node is made of. */
 export type PartContext = Viewer & {
-  readonly context: BrokerContext
+  readonly context: ReportContext
   /** The shards of the part, up to date. */
   readonly trackers: readonly ShardTracker[]
   readonly pace: ReportSlicer

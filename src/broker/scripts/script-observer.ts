@@ -31,7 +31,7 @@ const SECOND: Ms = 1_000
 /** By the levels of `redis.log`. */
 const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const
 
-/** See `BrokerContext`. */
+/** The part of `BrokerContext` that the observer reports to. */
 export type ScriptObserverContext = {
   readonly ports: BrokerPorts
   readonly commands: CommandTable

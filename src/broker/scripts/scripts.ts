@@ -17,7 +17,7 @@ import { PausedScript } from '../../machine/scripts/paused-script.ts'
 import type { ScriptPorts } from '../../machine/scripts/ports.ts'
 import { runCommand, type ScriptRun, TERMS } from '../../machine/scripts/script-run.ts'
 import { SHA_DIGITS } from '../../machine/scripts/script-table.ts'
-import type { MachinePort, Shard } from '../ports.ts'
+import type { MachinePort, Shard, ShardsContext } from '../ports.ts'
 import { Slices } from '../queue-monitor/slices.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
 import type { Session } from '../sessions/session.ts'
@@ -26,7 +26,7 @@ import type { Transaction } from '../transactions/transaction.ts'
 import { type AllCommands, RulesReader, rulesOf } from './caller-rights.ts'
 import { ClientScriptObserver, type ScriptObserverContext } from './script-observer.ts'
 import { ScriptTimeBudget } from './script-time-budget.ts'
-import { Texts, type TextsContext } from './texts.ts'
+import { Texts } from './texts.ts'
 
 export const tooLongHere = fail('ERR the scripts of this transaction take too long')
 
@@ -41,7 +41,8 @@ type Given = { readonly kept: Set<string>; readonly loaded: Map<string, Script> 
 /** See request.ts. */
 type Asked = { readonly session: Session; readonly position: number; readonly argv: Argv }
 
-type WithSettings = { readonly settings: Pick<RuntimeSettings, 'scriptLimits'> }
+type ScriptsContext = ScriptObserverContext &
+  ShardsContext & { readonly settings: Pick<RuntimeSettings, 'scriptLimits'> }
 
 export class Scripts {
   /** For the machines of this node. */
@@ -49,16 +50,12 @@ export class Scripts {
   readonly texts: Texts
   readonly timeBudget: ScriptTimeBudget
   readonly observer: ClientScriptObserver
-  readonly #context: ScriptObserverContext & TextsContext & WithSettings
+  readonly #context: ScriptsContext
   /** The long scripts without keys. */
   readonly #slices: Slices
 
   /** @param wake lets a session try its held command again */
-  constructor(
-    context: ScriptObserverContext & TextsContext & WithSettings,
-    index: AllCommands,
-    wake: (session: Session) => void,
-  ) {
+  constructor(context: ScriptsContext, index: AllCommands, wake: (session: Session) => void) {
     const rules = new RulesReader(index)
     this.#context = context
     this.texts = new Texts(context)

@@ -7,24 +7,17 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { Script } from '../../machine/lua/engine.ts'
 import { ScriptTable } from '../../machine/scripts/script-table.ts'
-import type { BrokerPorts, ReplicaPort, Shard } from '../ports.ts'
+import type { ReplicaPort, Shard, ShardsContext } from '../ports.ts'
 import { ScriptCacheGuard } from './script-cache-guard.ts'
-
-/** See `BrokerContext`. */
-export type TextsContext = {
-  readonly ports: BrokerPorts
-  shards(): readonly Shard[]
-  ledShards(): readonly Shard[]
-}
 
 export class Texts {
   /** Not replicated, and empty after a start. */
   readonly cache = new ScriptTable()
-  readonly #context: TextsContext
+  readonly #context: ShardsContext
   readonly #hasSlots: boolean
   readonly #cacheGuards = new WeakMap<ReplicaPort, ScriptCacheGuard>()
 
-  constructor(context: TextsContext) {
+  constructor(context: ShardsContext) {
     this.#context = context
     this.#hasSlots = context.ports.options.mode === 'cluster'
   }

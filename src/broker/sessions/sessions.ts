@@ -25,13 +25,30 @@ import { Session, type SessionOwner } from './session.ts'
 import type { SessionClient } from './session-client.ts'
 import type { SessionOptions } from './session-options.ts'
 
+type SessionsContext = Pick<
+  BrokerContext,
+  | 'ports'
+  | 'settings'
+  | 'startedAt'
+  | 'users'
+  | 'throttle'
+  | 'audit'
+  | 'pause'
+  | 'monitors'
+  | 'pubsub'
+  | 'noSlots'
+  | 'tally'
+  | 'errorCounts'
+  | 'meter'
+>
+
 /** Expected bytes of the replies that a session waits for. Beyond, it is paused. */
 const OWED_BYTES_MAX = 4 * 1024 * 1024
 /** How often idle clients are looked for (`timeout`). */
 const IDLE_CHECK_MS: Ms = 1_000
 
 export class Sessions implements SessionOwner {
-  readonly #context: BrokerContext
+  readonly #context: SessionsContext
   readonly #byId: Map<number, Session>
   readonly #clients: Map<number, Session>
   readonly #gate: Gate
@@ -63,7 +80,7 @@ export class Sessions implements SessionOwner {
    * @param flush ends a turn that the node did not begin (`Broker.flush`)
    */
   constructor(
-    context: BrokerContext,
+    context: SessionsContext,
     maps: { readonly byId: Map<number, Session>; readonly clients: Map<number, Session> },
     gate: Gate,
     router: Router,

@@ -3,10 +3,14 @@
 import type { BrokerContext } from '../broker-context.ts'
 import type { Gate } from '../dispatch/gate.ts'
 import { usedBytes } from '../memory/memory-limit.ts'
+import type { ShardsContext } from '../ports.ts'
 import { exposeQueues } from '../queue-monitor/queue-metrics.ts'
 import type { Sessions } from '../sessions/sessions.ts'
 
-export function exposeMetrics(context: BrokerContext, clients: Sessions, gate: Gate): void {
+type MetricsContext = ShardsContext &
+  Pick<BrokerContext, 'sessions' | 'tally' | 'settings' | 'queues'>
+
+export function exposeMetrics(context: MetricsContext, clients: Sessions, gate: Gate): void {
   const { ports, tally, sessions } = context
   const gauge = (name: string, help: string, read: () => number): void =>
     ports.metrics.gauge({ name, help, read })

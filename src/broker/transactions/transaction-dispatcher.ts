@@ -35,6 +35,11 @@ import { transactionQuery } from './transaction-query.ts'
 import { TransactionReply } from './transaction-reply.ts'
 import type { Watch } from './watch.ts'
 
+type TransactionContext = Pick<
+  BrokerContext,
+  'ports' | 'scripts' | 'monitors' | 'meter' | 'readTimes' | 'writeTimes'
+>
+
 /** Whether EXEC has to wait for the replies to earlier commands. */
 export function mustHoldExec(session: Session): boolean {
   const { transaction, watch } = session
@@ -47,7 +52,7 @@ export function mustHoldExec(session: Session): boolean {
 export type RunHere = (session: Session, argv: Argv, command: Command) => Reply
 
 export class TransactionDispatcher {
-  readonly #context: BrokerContext
+  readonly #context: TransactionContext
   readonly #commands: CommandIndex
   readonly #router: Router
   readonly #gate: Gate
@@ -57,7 +62,7 @@ export class TransactionDispatcher {
   readonly #hasSlots: boolean
 
   constructor(
-    context: BrokerContext,
+    context: TransactionContext,
     commands: CommandIndex,
     router: Router,
     gate: Gate,
