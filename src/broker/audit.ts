@@ -45,21 +45,21 @@ type AuditRecord = {
 
 /** A command that waits for its outcome. */
 type Entry = AuditRecord & {
-  /** For the lines about such commands of its user. */
+  /** Limits the lines about this command of this user. */
   readonly changes: TokenBucket
 }
 
 export class Audit {
   readonly #clock: Pick<Clock, 'monotonic'>
   readonly #logger: Logger
-  /** Apart, so that strangers cannot hide what a user tried. */
+  /** One limit for each origin, so that strangers cannot hide what a user tried. */
   readonly #failures: Readonly<Record<Origin, TokenBucket>> = {
     strangers: new TokenBucket(),
     users: new TokenBucket(),
   }
   /** Lines that were left out since the last one. */
   #omitted = 0
-  /** By the position of the reply. */
+  /** The audited commands without a reply, by session and position. */
   readonly #open = new Map<Session, Map<number, Entry>>()
 
   constructor(clock: Pick<Clock, 'monotonic'>, logger: Logger) {
@@ -143,12 +143,12 @@ function outcomeOf(reply: Reply | null): string {
   return reply.kind === 'simple' ? reply.text : 'OK'
 }
 
-function entryOf({ account, address, options }: Session, facts: CommandInfo, argv: Argv): Entry {
-  const hides = facts.name === 'acl|setuser' ? allButRules : facts.hides
+function entryOf({ account, address, options }: Session, info: CommandInfo, argv: Argv): Entry {
+  const hides = info.name === 'acl|setuser' ? allButRules : info.hides
   const command = loggedWords({ hides }, textsOf(argv), argv.count)
   return {
     origin: account.proof === NO_PASSWORD ? 'strangers' : 'users',
-    changes: getOrMake(account.usage.audited, facts.name, () => new TokenBucket()),
+    changes: getOrMake(account.usage.audited, info.name, () => new TokenBucket()),
     line: {
       user: shown(account.user?.name ?? ''),
       address,

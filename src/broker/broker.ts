@@ -2,7 +2,7 @@
 //
 // `execute` gives a command its position among the session's replies and hands it to the dispatcher (dispatcher.ts).
 // The session returns the replies in order. At the end of the turn, `flush` lets paused sessions continue, and the
-// doors write.
+// servers write.
 
 import type { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
@@ -81,23 +81,23 @@ export class Broker {
   readonly #users: Users
   readonly #revoker: AclRevoker
   readonly #tracing: Tracing | null
-  /** Logins and rights, for doors whose clients log in with each request. */
+  /** Logins and rights, for servers whose clients log in with each request. */
   readonly access: RequestAuth
-  /** What CONFIG SET changes. Doors read it too. */
+  /** What CONFIG SET changes. Servers read it too. */
   readonly settings: RuntimeSettings
-  /** Doors ask it before they read a long command. */
+  /** Admits long commands. Servers ask it before they read one. */
   readonly intake: Intake
-  /** Takes what the work for one client throws. Doors use it too. */
+  /** Takes what the work for one client throws. Servers use it too. */
   readonly faults: Faults
   /** Measures commands. The machines report to it as well. */
   readonly meter: WorkMeter
-  /** The node connects it with its peers. */
+  /** Publish and subscribe. The node connects it with its peers. */
   readonly pubsub: PubSub
-  /** The node connects it with its shards. */
+  /** Keyspace notifications. The node connects them with its shards. */
   readonly keyspaceEvents: KeyspaceEvents
   /** Runs commands on any node. The node connects it with its peers. */
   readonly forwarder: Forwarder
-  /** The node starts and stops its history. */
+  /** The queue monitor. The node starts and stops its history. */
   readonly queues: Queues
   readonly #flushListeners: (() => void)[] = []
   readonly #topologyListeners = new Set<() => void>()
@@ -124,7 +124,10 @@ export class Broker {
   readonly #wake = (session: Session) => this.#sessions.wake(session)
   readonly #onHeld = () => this.#held.release()
   readonly #dispatch = (request: Request) => this.#dispatcher.take(request)
-  /** For the next command. Null while a command is dispatched, or when it was held with its request. */
+  /**
+   * The request to reuse for the next command. Null while a command is dispatched, or when it was held with its
+   * request.
+   */
   #request: Request | null = null
 
   constructor(ports: BrokerPorts, commands: Iterable<CommandSpec> = COMMANDS) {
@@ -199,7 +202,7 @@ export class Broker {
     exposeMetrics(this.#context, this.#sessions, gate)
   }
 
-  /** Its length follows the settings, and so does that of the slow log. */
+  /** Makes the ACL log, and lets its length and that of the slow log follow the settings. */
   #makeAclLog(): AclLog {
     const aclLog = new AclLog(this.settings.aclLogLengthMax)
     this.settings.onChange(() => {
@@ -249,7 +252,7 @@ export class Broker {
     })
   }
 
-  /** The machines count in it. */
+  /** The counters of key hits and misses, which the machines raise. */
   get lookups(): Lookups {
     return this.#context.tally
   }
@@ -313,7 +316,7 @@ export class Broker {
     this.#request = null
     request.begin(session, argv, position, producer)
     if (this.#sessions.callbacks.depth > 0) {
-      // A door calls from within a callback, so a replica or another command is at work.
+      // A server calls from within a callback, so a replica or another command is at work.
       request.hold()
       this.#sessions.wake(session)
     } else {
@@ -324,13 +327,13 @@ export class Broker {
     return this.#sessions.mayContinue(session)
   }
 
-  /** Gives a reply of the door itself, such as a protocol error, its place among the others. */
+  /** Gives a reply of the server itself, such as a protocol error, its place among the others. */
   refuse(session: Session, tag: number, reply: Reply): void {
     this.#context.tally.refused += 1
     session.answer(this.#sessions.enqueue(session, tag), reply)
   }
 
-  /** For doors: `bytes` wait now for the session's client to read them. The client may be cut off for it. */
+  /** For servers: `bytes` wait now for the session's client to read them. The client may be cut off for it. */
   setUnreadBytes(session: Session, bytes: number): void {
     session.unread.hold(bytes)
   }
@@ -348,13 +351,13 @@ export class Broker {
       : managedGroupIn(shard.machine.keyspace.database(database), key, group)
   }
 
-  /** Calls `listener` at the end of each turn: doors write what they gathered, once a socket. */
+  /** Calls `listener` at the end of each turn: servers write what they gathered, once a socket. */
   onFlush(listener: () => void): void {
     this.#flushListeners.push(listener)
   }
 
   /**
-   * The end of a turn: paused sessions go on, and the doors write.
+   * The end of a turn: paused sessions go on, and the servers write.
    *
    * The node calls it after each turn. After replies outside of a turn, the broker calls it itself, once the input that
    * has already come is handled.

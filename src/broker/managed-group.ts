@@ -1,4 +1,4 @@
-// A group with settings as a replica has it now, for doors that tell consumers their leases.
+// A group with settings as a replica has it now, for servers that tell consumers their leases.
 //
 // It is read without a command, so it costs no round of Raft. It may be read between two commands of a log entry, so it
 // must not change the state.
@@ -8,7 +8,7 @@ import type { Keyspace } from '../machine/keys/keyspace.ts'
 import { PENDING_COUNT } from '../machine/stream/groups/pending.ts'
 import type { StreamId } from '../machine/stream/stream-id.ts'
 
-/** It is valid until the next command is applied. */
+/** A view of a managed group. Valid until the next command is applied. */
 export type ManagedGroup = {
   /** 0: leases do not end. */
   readonly leaseMs: Ms

@@ -32,20 +32,20 @@ export type RunCommand<Context> = (
 export interface NodeCommand<Context = BrokerContext> extends CommandInfo {
   /** An ordered session runs it only after all earlier commands are answered. */
   readonly barrier?: boolean
-  /** Its reply is sent although replies are off: CLIENT REPLY ON. */
+  /** The reply is sent although replies are off: CLIENT REPLY ON. */
   readonly alwaysReplies?: boolean
   /** The most arguments that it takes, its name included. Absent: `limits.nodeCommandArgsMax`. */
   readonly argsMax?: number
   /** Runs at once between MULTI and EXEC, and is not queued. */
   readonly immediate?: boolean
-  /** It needs a shard although it is a command of the node: the dispatcher handles it. */
+  /** The command needs a shard although it belongs to the node, so the dispatcher handles it. */
   readonly shardWork?: 'exec' | 'watch'
   /** Absent for containers, EXEC and WATCH, and for subcommands of the machine, which have `query`. */
   readonly run?: RunCommand<Context>
   readonly subcommands?: ReadonlyMap<string, NodeCommand<Context>>
   /** A RESP2 client may call it while it has subscriptions. */
   readonly whileSubscribed?: boolean
-  /** Its keys are sharded channels, so the leader of their slot runs it. */
+  /** The keys are sharded channels, so the leader of their slot runs the command. */
   readonly sharded?: boolean
   /** The arguments that name channels for which the user needs a right. Absent: none. */
   readonly channels?: AclChannels

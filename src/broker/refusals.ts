@@ -106,7 +106,7 @@ export function notInOneSlot(name: string): ErrorReply {
   )
 }
 
-/** The address of the leader for clients of this door, and the facts that gRPC clients get. */
+/** The address of the leader for clients of this protocol, and the details that gRPC clients get. */
 export function moved(
   slot: Slot,
   epoch: Epoch,

@@ -29,7 +29,7 @@ const SCRIPT_SHARE = 8
 const MILLION = 1_000_000
 
 /** The limit for all clients in one direction, on a node with `memoryBytes`. */
-export function clientsBytesOf(memoryBytes: number): number {
+function clientsBytesOf(memoryBytes: number): number {
   const share = Math.floor(memoryBytes / CLIENTS_SHARE)
   return Math.min(Math.max(share, CLIENTS_BYTES_MIN), CLIENTS_BYTES_MAX)
 }

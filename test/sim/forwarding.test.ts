@@ -66,8 +66,8 @@ function forward(
 }
 
 function openAt(scenario: Scenario, node: NodeId): number {
-  const { asked, served } = brokerOf(scenario, node).forwarder.peers.open
-  return asked + served
+  const { outgoing, incoming } = brokerOf(scenario, node).forwarder.peers.open
+  return outgoing + incoming
 }
 
 function ask(scenario: Scenario, node: NodeId, line: string): string {

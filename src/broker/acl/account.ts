@@ -10,7 +10,7 @@ export class Account {
   readonly proof: string
   /** Null: nobody has logged in, or the login does not hold any more. */
   user: User | null = null
-  /** It may run everything. Most commands ask nothing else. */
+  /** The user may run everything. Most commands need no other check. */
   isUnrestricted = false
   /** Commands have to ask for its quotas. */
   hasQuotas = false

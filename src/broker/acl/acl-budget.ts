@@ -5,7 +5,7 @@
 
 import { limits } from '../../base/limits.ts'
 
-export class AclBudget {
+class AclBudget {
   /** A step is the comparison of a key with a pattern whose only `*` is its last character: some 15 ns. */
   #left = 0
 
@@ -30,5 +30,5 @@ export class AclBudget {
   }
 }
 
-/** Of the command that is judged now. */
+/** The budget of the command whose rights are being checked. */
 export const aclBudget = new AclBudget()

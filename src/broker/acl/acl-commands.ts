@@ -26,7 +26,7 @@ const FLAG_ACCESS: Readonly<Record<string, number>> = {
 export type AclKeys = {
   readonly spec: KeySpec
   readonly access: number
-  /** It reads the key only with some options: SET. */
+  /** The command reads the key only with some options, as SET does. */
   readonly readsIfAsked: boolean
 }
 
@@ -39,9 +39,9 @@ type AnySpec = CommandSpec & { readonly channels?: AclChannels }
 export type AclCommand = {
   /** Full name in lower case: `config|get`. */
   readonly name: string
-  /** Its place in bitsets. Not the same in other builds, so it is never stored. */
+  /** The command's place in bitsets. Not the same in other builds, so it is never stored. */
   readonly id: number
-  /** It needs no right, such as AUTH. */
+  /** The command needs no right, such as AUTH. */
   readonly isFree: boolean
   readonly isSubcommand: boolean
   readonly hasSubcommands: boolean
@@ -54,7 +54,7 @@ export type AclCommand = {
   readonly channels: AclChannels | null
 }
 
-/** They return stored entries, although the flags that Redis gives their keys do not say so. */
+/** Commands that return stored entries, although the flags that Redis gives their keys do not say so. */
 const READERS: ReadonlySet<string> = new Set(['xclaim', 'xautoclaim'])
 
 function keysOf({ name, keys }: CommandSpec): readonly AclKeys[] {

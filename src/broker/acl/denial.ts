@@ -61,7 +61,7 @@ export function denialReply(user: User, refused: AclDenial): ErrorReply {
   return refused.kind === 'key' ? noKey : noChannel
 }
 
-/** The same in the words of ACL DRYRUN, which names the key or channel. One character per byte. */
+/** A denial in the words of ACL DRYRUN, which names the key or channel. One character per byte. */
 export function dryRunText({ name }: User, { kind, object }: AclDenial): string {
   if (kind === 'effort') return tooMuch.text
   const user = `User ${name} has no permissions to`

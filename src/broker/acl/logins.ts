@@ -18,7 +18,7 @@ const DELAY_MS: Ms = 500
 /** Refusals that wait. Beyond it the oldest comes early. */
 const DELAYED_MAX = 4096
 /** Shorter passwords are no tokens: a token has no name beside it, so it must not be guessed. */
-export const TOKEN_BYTES_MIN = 32
+const TOKEN_BYTES_MIN = 32
 /** Place of a penalty among the waits of a session. */
 const PENALTY = -2
 
@@ -36,7 +36,7 @@ export type LoginSource = {
   readonly context?: AclLogEvent['context']
   /** The client, as in CLIENT LIST. */
   readonly client: string
-  /** Its `host:port`. */
+  /** The client's `host:port`. */
   readonly address: string
   readonly door: ClientProtocol
 }
@@ -68,7 +68,7 @@ export class Logins {
     this.#wrong = metrics.counter('acl_denied_auth_total', 'Logins with a wrong name or password')
   }
 
-  /** The same as `find` of `judge`. A wrong login is counted, and noted in ACL LOG. */
+  /** Finds the account by `judge.find`. A wrong login is counted, and noted in ACL LOG. */
   check(
     credentials: Credentials,
     source: LoginSource,

@@ -12,7 +12,7 @@ export class NameRights {
   #isAll = false
   /** By the text of the pattern. */
   readonly #entries = new Map<string, Entry>()
-  /** The same as a list, which is faster to go through; null: they have changed. */
+  /** `#entries` as a list, which is faster to go through; null: they have changed. */
   #list: readonly Entry[] | null = null
   /** The place in the list that allowed the last name. The next one is often like it. */
   #recent = 0

@@ -1,4 +1,4 @@
-// Logins and rights, for doors whose clients log in with each request.
+// Logins and rights, for servers whose clients log in with each request.
 
 import { Argv } from '../../base/argv.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
@@ -90,7 +90,7 @@ export class RequestAuth {
     return this.#throttle.refuseRequest(account, argv.end - argv.start)
   }
 
-  /** Why `account` may not run the command `args`, or null. For what a door answers without the broker. */
+  /** Why `account` may not run the command `args`, or null. For what a server answers without the broker. */
   refusal(account: Account, args: Args, client: string): ErrorReply | null {
     if (account.isUnrestricted) return null
     const argv = Argv.from(args)

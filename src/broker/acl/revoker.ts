@@ -1,6 +1,6 @@
 // What a change of users means for clients that are connected, as in Redis.
 //
-//   the user was removed        the connection is closed. Also if this node hears late that the login does not hold
+//   the user was removed        the connection is closed. Also if this node learns late that the login does not hold
 //   a subscription is lost      the connection is closed
 //   a waiting command is lost   it ends with NOPERM
 //
@@ -79,9 +79,9 @@ export class AclRevoker {
   #judgeWaits(session: Session): void {
     for (const [position, ender] of [...session.waits]) {
       const waiting = ender?.waitOf?.(session, position) ?? null
-      const facts = session.waiting.get(position)
-      if (ender === null || waiting === null || facts === undefined) continue
-      const command = this.#ports.index.of(facts)
+      const spec = session.waiting.get(position)
+      if (ender === null || waiting === null || spec === undefined) continue
+      const command = this.#ports.index.of(spec)
       const argv = waiting.argv ?? readOf(command, waiting.keys)
       const refusal = this.#ports.rights.refuse(session, command, argv)
       if (refusal === null) continue

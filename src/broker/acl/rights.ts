@@ -64,7 +64,7 @@ export class Rights {
   }
 
   /**
-   * The same for a command that was admitted when it was queued. The rights have changed since.
+   * Like `refuse`, for a command that was admitted when it was queued. The rights have changed since.
    *
    * @param isPart it shares the bound for the work with all others of its kind. `refuse` was just asked for EXEC
    */
@@ -77,7 +77,7 @@ export class Rights {
     return lostRights(denial.kind)
   }
 
-  /** The same for a client without a session. */
+  /** Like `refuse`, for a client without a session. */
   refuseAccount(
     account: Account,
     command: AclCommand,
@@ -92,7 +92,7 @@ export class Rights {
     return denialReply(user, denial)
   }
 
-  /** The same as a question: a no is neither counted nor noted. */
+  /** Whether the user may run the command. A denial is neither counted nor logged. */
   allow({ user }: Account, command: AclCommand, argv: Argv): boolean {
     return user !== null && aclDenial(user, command, argv) === null
   }

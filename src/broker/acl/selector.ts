@@ -9,7 +9,7 @@ import { NameRights } from './name-rights.ts'
 
 /** What `refusedWord` returns if nothing is refused. */
 export const NOTHING = -1
-/** What it returns if the command itself is refused. */
+/** What `refusedWord` returns if the command itself is refused. */
 export const COMMAND = 0
 
 const KEY_PREFIXES = ['', '%R~', '%W~', '~']

@@ -23,7 +23,7 @@ const PAUSE_MS_MAX: Ms = 1_000
 const MEASURE_MS: Ms = 100
 /** Messages have no sender to refuse. Above this multiple of the quota, the client with the most is cut off. */
 const CUT_FACTOR = 2
-/** So it is after this time above the quota. Otherwise one client that reads nothing would stop the others. */
+/** After this time above the quota the client with the most is cut off, lest it stop the others by not reading. */
 const OVER_MS_MAX: Ms = 10_000
 /** So many commands of a connection, or after its logout, may log in, whatever others do that need no password. */
 const LOGIN_COMMANDS = 4
@@ -103,7 +103,7 @@ export class Throttle {
     return this.#pause(session, { user, usage }, 'waits')
   }
 
-  /** Counts a command of `bytes` that a door answers without a session, or refuses it. */
+  /** Counts a command of `bytes` that a server answers without a session, or refuses it. */
   refuseRequest({ user, usage }: Account, bytes: number): ErrorReply | null {
     if (user === null) return null
     const name = usage.exceeded(user.quotas, false, this.#ports.clock.monotonic())

@@ -24,7 +24,7 @@ export function textOf(user: User): string {
   return [...flagsOf(user), ...hashes, user.root.text, ...selectors].join(' ')
 }
 
-/** The same with the quotas, as the meta shard stores it. */
+/** The rules and the quotas of a user, as the meta shard stores them. */
 export function storedText(user: User): string {
   return [textOf(user), ...quotaWords(user.quotas)].join(' ')
 }

@@ -34,7 +34,7 @@ export class User implements UserState {
   readonly root: Selector
   readonly selectors: readonly Selector[]
   readonly quotas: Quotas
-  /** It may run every command with all keys and channels. */
+  /** The user may run every command with all keys and channels. */
   readonly isUnrestricted: boolean
 
   constructor(name: string, state: UserState) {

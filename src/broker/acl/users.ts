@@ -1,7 +1,7 @@
 // The users that this node knows, from the meta shard's replica here.
 //
 // Sessions of one user share accounts. A change replaces what an account holds, so it counts for all of its sessions at
-// once, and a command of an unrestricted user costs one look at a flag.
+// once, and a command of an unrestricted user costs one test of a flag.
 //
 // A node that was cut off goes on with the users that it knows. So it may let somebody in whose password was removed
 // meanwhile. When changes come late, each login is judged anew. Otherwise logins stay, as in Redis.
@@ -40,7 +40,7 @@ type Known = {
   /** By proof: one for each way in which somebody has logged in. */
   readonly accounts: Map<string, Account>
   readonly usage: Usage
-  /** Of its producers. */
+  /** The prefix of the ids of the user's producers. */
   readonly owner: string
 }
 
@@ -49,7 +49,7 @@ export type Login = {
   readonly name: string
   /** See `Account.proof`. */
   readonly proof: string
-  /** Of the users by which the first node has judged it. */
+  /** The version of the users against which the first node has checked the login. */
   readonly version: number
 }
 
@@ -64,7 +64,7 @@ export class Users {
   readonly #ports: UsersPorts
   /** The account of all sessions that have not logged in. It is the default user while that needs no password. */
   readonly anybody = new Account(NO_PASSWORD)
-  /** The same for clients on other machines, whom protected mode shuts out. */
+  /** Like `anybody`, for clients on other machines, whom protected mode shuts out. */
   readonly #strangers = new Account(NO_PASSWORD)
   #byName: ReadonlyMap<string, Known> = new Map()
   /** The table that `refresh` has taken; null: this node does not know which users there are. */

@@ -125,7 +125,7 @@ export class AdminOperation {
     return LATER
   }
 
-  /** Calls `look` until it returns a result or the client has left. It gets the time since its first call. */
+  /** Calls `poll` until it returns a result or the client has left. It gets the time since its first call. */
   until(poll: (waited: Ms) => AdminResult | null): AdminResult {
     const { clock } = this.ports
     const start = clock.monotonic()

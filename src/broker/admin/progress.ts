@@ -14,11 +14,11 @@ export type CopyEstimate = {
   readonly bytesLeft: number
   /** Bytes per second. */
   readonly rate: number
-  /** Of `bytesLeft`: those of steps that have not begun. */
+  /** The part of `bytesLeft` that belongs to steps that have not begun. */
   readonly planned?: number
 }
 
-export const NO_PROGRESS: CopyEstimate = { bytesLeft: 0, rate: 0 }
+const NO_PROGRESS: CopyEstimate = { bytesLeft: 0, rate: 0 }
 
 const SECOND: Ms = 1000
 /** A rate counts as typical from this part of the highest allowed one on. */

@@ -27,7 +27,7 @@ const RANGES_BYTES_MAX = RANGES_MAX * '16383-16383,'.length
 
 type Ranges = readonly SlotRange[]
 
-/** Of the shards at home on `node`: the target of an open request, else the one with most of `ranges`. */
+/** A shard at home on `node`: the target of an open request, else the one with most of `ranges`. */
 function shardAt(map: SlotMap, node: NodeId, ranges: Ranges): ShardId | undefined {
   const own = [...map.shards.values()].filter(shard => homeOf(shard) === node)
   const isAsked = (id: ShardId): boolean =>

@@ -27,8 +27,7 @@ import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import type { Session } from '../sessions/session.ts'
-import type { ClientsContext } from './client-line.ts'
-import { clientLine } from './client-line.ts'
+import { type ClientsContext, clientLine } from './client-line.ts'
 import { container } from './define.ts'
 
 /** For commands that change users. */
@@ -89,7 +88,7 @@ export function editUsers(
   const command = context.aclCommands.called(name)
   const words = Argv.from(name.split('|'))
   const judged: Edit = () => {
-    // Nobody would hear the reply.
+    // Nobody would get the reply.
     if (session.closed) return OK
     const client = clientLine(context, session)
     return context.rights.refuseAccount(account, command, words, client) ?? edit()

@@ -20,12 +20,12 @@ function flagsOf(context: ClientsContext, session: Session): string {
   return flags === '' ? 'N' : flags
 }
 
-/** Bytes in the door's buffers for one client: received and incomplete, and not yet sent. */
+/** Bytes in the server's buffers for one client: received and incomplete, and not yet sent. */
 function waitingBytes(session: Session): { readonly input: number; readonly output: number } {
   return session.client.buffers?.() ?? { input: 0, output: 0 }
 }
 
-/** Bytes in the doors' buffers for all clients. */
+/** Bytes in the servers' buffers for all clients. */
 export function clientBytes(context: ClientsContext): number {
   let bytes = 0
   for (const session of context.sessions.values()) {

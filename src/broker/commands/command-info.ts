@@ -1,4 +1,4 @@
-// The facts of the commands that the broker answers itself, as COMMAND and COMMAND DOCS return them.
+// The descriptions of the commands that the broker answers itself, as COMMAND and COMMAND DOCS return them.
 // machine/commands/facts-table.ts explains the format.
 
 import { readTable } from '../../machine/commands/facts.ts'

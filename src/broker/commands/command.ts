@@ -40,9 +40,9 @@ function map(items: readonly Reply[]): Reply {
 }
 
 /** First key, last key and step, for clients that do not know key specs. */
-function legacyKeys(facts: CommandInfo): readonly [number, number, number] {
+function legacyKeys(command: CommandInfo): readonly [number, number, number] {
   let keys: readonly [number, number, number] = [0, 0, 0]
-  for (const { begin, find } of facts.keys) {
+  for (const { begin, find } of command.keys) {
     if (!('index' in begin) || find === 'counted' || find.limit > 1) continue
     const last = find.last >= 0 ? begin.index + find.last : find.last
     // Adjacent ranges are joined.
@@ -73,19 +73,19 @@ function keySpec({ flags, begin, find }: KeySpec): Reply {
 }
 
 /** The ten items of COMMAND INFO. */
-function infoOf(facts: CommandInfo): Reply {
-  const [first, last, step] = legacyKeys(facts)
+function infoOf(command: CommandInfo): Reply {
+  const [first, last, step] = legacyKeys(command)
   return array([
-    text(facts.name),
-    integer(facts.arity),
-    set(facts.flags.map(simple)),
+    text(command.name),
+    integer(command.arity),
+    set(command.flags.map(simple)),
     integer(first),
     integer(last),
     integer(step),
-    set(categoriesOf(facts).map(category => simple(`@${category}`))),
-    set((facts.tips ?? []).map(text)),
-    set(facts.keys.map(keySpec)),
-    set([...(facts.subcommands?.values() ?? [])].map(infoOf)),
+    set(categoriesOf(command).map(category => simple(`@${category}`))),
+    set((command.tips ?? []).map(text)),
+    set(command.keys.map(keySpec)),
+    set([...(command.subcommands?.values() ?? [])].map(infoOf)),
   ])
 }
 
@@ -97,8 +97,8 @@ const info: RunCommand<CommandTableContext> = (context, _session, argv) => {
   if (argv.count === 2) return array(all(context).map(infoOf))
   const replies: Reply[] = []
   for (let i = 2; i < argv.count; i += 1) {
-    const facts = context.commands.named(argv.latin1(i))
-    replies.push(facts === null ? NULL : infoOf(facts))
+    const command = context.commands.named(argv.latin1(i))
+    replies.push(command === null ? NULL : infoOf(command))
   }
   return array(replies)
 }
@@ -113,63 +113,65 @@ function docsOf({ summary, since, group, complexity, subcommands }: CommandInfo)
 const docs: RunCommand<CommandTableContext> = (context, _session, argv) => {
   const chosen = argv.count === 2 ? [...all(context)] : []
   for (let i = 2; i < argv.count; i += 1) {
-    const facts = context.commands.named(argv.latin1(i))
-    if (facts !== null) chosen.push(facts)
+    const command = context.commands.named(argv.latin1(i))
+    if (command !== null) chosen.push(command)
   }
-  return map(chosen.flatMap(facts => [text(facts.name), docsOf(facts)]))
+  return map(chosen.flatMap(command => [text(command.name), docsOf(command)]))
 }
 
 const list: RunCommand<CommandTableContext> = (context, _session, argv) => {
-  const names = all(context).flatMap(facts => [facts, ...(facts.subcommands?.values() ?? [])])
-  if (argv.count === 2) return array(names.map(facts => text(facts.name)))
+  const names = all(context).flatMap(command => [command, ...(command.subcommands?.values() ?? [])])
+  if (argv.count === 2) return array(names.map(command => text(command.name)))
   if (argv.count !== 5 || !argv.is(2, 'FILTERBY')) return syntaxError
   const value = argv.latin1(4)
   if (argv.is(3, 'MODULE')) return array([])
   if (argv.is(3, 'ACLCAT'))
     return array(
       names
-        .filter(facts => categoriesOf(facts).includes(value.toLowerCase()))
-        .map(facts => text(facts.name)),
+        .filter(command => categoriesOf(command).includes(value.toLowerCase()))
+        .map(command => text(command.name)),
     )
   if (argv.is(3, 'PATTERN')) {
     if (value.length > limits.patternBytesMax) return patternTooLong
     const glob = new Glob(value, true)
-    return array(names.filter(facts => glob.matches(facts.name)).map(facts => text(facts.name)))
+    return array(
+      names.filter(command => glob.matches(command.name)).map(command => text(command.name)),
+    )
   }
   return syntaxError
 }
 
-type Asked = { readonly facts: CommandInfo; readonly argv: Argv }
+type Asked = { readonly command: CommandInfo; readonly argv: Argv }
 
 /** The command that GETKEYS asks about. It begins at the third argument. */
 function asked(context: CommandTableContext, argv: Argv): Asked | Reply {
   const args: Uint8Array[] = []
   for (let i = 2; i < argv.count; i += 1) args.push(argv.bytes(i))
   const inner = Argv.from(args)
-  let facts = context.commands.named(inner.latin1(0))
-  if (facts?.subcommands !== undefined && inner.count > 1)
-    facts = context.commands.named(`${inner.latin1(0)}|${inner.latin1(1)}`)
-  if (facts === null) return invalidCommand
+  let command = context.commands.named(inner.latin1(0))
+  if (command?.subcommands !== undefined && inner.count > 1)
+    command = context.commands.named(`${inner.latin1(0)}|${inner.latin1(1)}`)
+  if (command === null) return invalidCommand
   // Sharded channels have a slot but are not keys.
-  const keys = facts.keys.filter(({ flags }) => !flags.includes('NOT_KEY'))
+  const keys = command.keys.filter(({ flags }) => !flags.includes('NOT_KEY'))
   if (keys.length === 0) return noKeys
-  if (facts.arity > 0 ? inner.count !== facts.arity : inner.count < -facts.arity)
+  if (command.arity > 0 ? inner.count !== command.arity : inner.count < -command.arity)
     return invalidCount
-  return { facts, argv: inner }
+  return { command, argv: inner }
 }
 
 /** The arguments are another command, which may be AUTH. */
 const ofInner = () => (word: number) => word > 2
 
 /** The reply if no key was found. A script may have none. */
-function withoutKeys({ facts }: Asked): Reply {
-  return facts.flags.includes('no_mandatory_keys') ? array([]) : invalidArguments
+function withoutKeys({ command }: Asked): Reply {
+  return command.flags.includes('no_mandatory_keys') ? array([]) : invalidArguments
 }
 
 const getKeys: RunCommand<CommandTableContext> = (context, _session, argv) => {
   const found = asked(context, argv)
   if ('kind' in found) return found
-  const args = keysOf(found.facts, found.argv)
+  const args = keysOf(found.command, found.argv)
   if (args.length === 0) return withoutKeys(found)
   return array(args.map(word => bulk(Buffer.from(found.argv.bytes(word)))))
 }
@@ -185,15 +187,15 @@ const getKeysAndFlags: RunCommand<CommandTableContext> = (context, _session, arg
   const found = asked(context, argv)
   if ('kind' in found) return found
   const items: Reply[] = []
-  for (const spec of found.facts.keys) {
-    const args = keysOf({ ...found.facts, keys: [spec], moreKeys: () => [] }, found.argv)
+  for (const spec of found.command.keys) {
+    const args = keysOf({ ...found.command, keys: [spec], moreKeys: () => [] }, found.argv)
     if (args.length === 0) return withoutKeys(found)
     const flags = keyFlags(flagsFor(spec, found.argv))
     for (const word of args) items.push(array([bulk(Buffer.from(found.argv.bytes(word))), flags]))
   }
   // SORT replaces the key of STORE without reading it.
-  const more = keyFlags([found.facts.name === 'sort' ? 'OW' : 'RW', 'UPDATE'])
-  for (const word of found.facts.moreKeys?.(found.argv) ?? [])
+  const more = keyFlags([found.command.name === 'sort' ? 'OW' : 'RW', 'UPDATE'])
+  for (const word of found.command.moreKeys?.(found.argv) ?? [])
     items.push(array([bulk(Buffer.from(found.argv.bytes(word))), more]))
   return items.length === 0 ? invalidArguments : array(items)
 }

@@ -222,7 +222,7 @@ const OF_SHARDS: readonly ConfigRow[] = [
 ]
 
 /** What CONFIG GET shows in place of a password, which is not kept. */
-export const HIDDEN_PASSWORD = '(redacted)'
+const HIDDEN_PASSWORD = '(redacted)'
 
 /** The password of the default user, on all nodes. Empty: it needs none. */
 const PASSWORD: ConfigRow = {

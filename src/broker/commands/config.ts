@@ -12,10 +12,8 @@ import { FanOutReply, merge } from '../dispatch/fan-out-reply.ts'
 import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
 import { overloaded, readOnlyReplica } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
-import type { UserEditContext } from './acl.ts'
-import { editUsers, ruleEdit } from './acl.ts'
-import type { ConfigRowContext } from './config-rows.ts'
-import { type Changes, CONFIG_ROWS } from './config-rows.ts'
+import { editUsers, ruleEdit, type UserEditContext } from './acl.ts'
+import { type Changes, CONFIG_ROWS, type ConfigRowContext } from './config-rows.ts'
 import { container } from './define.ts'
 
 type ConfigContext = ConfigRowContext &

@@ -31,8 +31,7 @@ import { LEADER_WORD } from '../redis-words.ts'
 import { clusterDisabled } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Behaviours } from './define.ts'
-import type { LoginContext } from './login.ts'
-import { checkLogin } from './login.ts'
+import { checkLogin, type LoginContext } from './login.ts'
 
 type ConnectionContext = ShardsContext &
   LoginContext &
@@ -160,7 +159,7 @@ const auth: RunCommand<ConnectionContext> = (context, session, argv, position) =
 const select: RunCommand<ConnectionContext> = (context, session, argv) => {
   const database = parseSelect(argv, context.ports.options.mode === 'cluster')
   if (isError(database)) return database
-  // Other doors run the commands of a client in several sessions.
+  // The gRPC and HTTP servers run the commands of a client in several sessions.
   const isResp = session.options.door === 'resp' || session.options.isPipeline === true
   if (!isResp && database !== session.database) return selectNeedsResp
   session.database = database

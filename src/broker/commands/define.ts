@@ -15,14 +15,14 @@ export function traitsOf<C>(behaviour: Behaviours<C>[string]): Partial<NodeComma
   return typeof behaviour === 'function' ? { run: behaviour } : behaviour
 }
 
-/** The commands that `behaviours` names, with their facts. */
+/** The commands that `behaviours` names, with their rows of command-info.ts. */
 export function commandsOf<C>(behaviours: Behaviours<C>, prefix = ''): readonly NodeCommand<C>[] {
   return Object.entries(behaviours).map(([word, own]) => {
     const name = prefix + word
     const rest = traitsOf(own)
-    const facts = COMMAND_INFO.get(name)
+    const info = COMMAND_INFO.get(name)
     // Without a row it is a command of the state machine. Its statistics belong to this very object.
-    const command = (facts === undefined ? rest : { ...facts, ...rest }) as NodeCommand<C>
+    const command = (info === undefined ? rest : { ...info, ...rest }) as NodeCommand<C>
     assert(command.name === name, () => `command-info.ts has no row for ${name}`)
     return command
   })

@@ -9,8 +9,7 @@ import { clusterNodeId } from '../../topology/slot-map.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import type { ShardsContext } from '../ports.ts'
 import { RECEIVED_CUTS, UNREAD_CUTS } from '../sessions/byte-budget.ts'
-import type { ClientsContext } from './client-line.ts'
-import { clientBytes, isBlocked } from './client-line.ts'
+import { type ClientsContext, clientBytes, isBlocked } from './client-line.ts'
 import { REDIS_VERSION } from './connection.ts'
 
 /** The parts whose state INFO shows. */

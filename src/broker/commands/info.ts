@@ -15,12 +15,12 @@ import {
   REPLICATION_ID_FIELD,
   REPLICATION_OFFSET_FIELD,
 } from '../redis-words.ts'
-import type { InfoContext } from './info-sections.ts'
 import {
   clients,
   commandStats,
   cpu,
   errorStats,
+  type InfoContext,
   type InfoFields,
   latencyStats,
   memory,
@@ -28,6 +28,8 @@ import {
   server,
   stats,
 } from './info-sections.ts'
+
+type InfoCommandContext = InfoContext & Pick<BrokerContext, 'noSlots'>
 
 type Section = {
   readonly title: string
@@ -123,12 +125,7 @@ function keyspace(context: InfoContext, leader: NodeId): InfoFields {
   return lines
 }
 
-export const info: RunCommand<InfoContext & Pick<BrokerContext, 'noSlots'>> = (
-  context,
-  session,
-  argv,
-  position,
-) => {
+export const info: RunCommand<InfoCommandContext> = (context, session, argv, position) => {
   const wanted = new Set<string>()
   for (let i = 1; i < argv.count; i += 1) wanted.add(argv.upper(i))
   const all = wanted.has('ALL') || wanted.has('EVERYTHING')

@@ -6,8 +6,7 @@ import { wrongPassword } from '../acl/logins.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION } from '../node-command.ts'
 import type { Session } from '../sessions/session.ts'
-import type { ClientsContext } from './client-line.ts'
-import { clientLine } from './client-line.ts'
+import { type ClientsContext, clientLine } from './client-line.ts'
 
 /** For commands that log a client in. */
 export type LoginContext = ClientsContext & Pick<BrokerContext, 'logins' | 'sentinelLogin'>

@@ -8,8 +8,7 @@ import type { NodeCommand, RunCommand } from '../node-command.ts'
 import type { ShardsContext } from '../ports.ts'
 import { record } from '../record.ts'
 import { CLIENTS_OF_FOLLOWERS_STAT } from '../redis-words.ts'
-import type { ClientsContext } from './client-line.ts'
-import { clientBytes } from './client-line.ts'
+import { type ClientsContext, clientBytes } from './client-line.ts'
 import { container } from './define.ts'
 
 type MemoryContext = ShardsContext & ClientsContext & Pick<BrokerContext, 'settings' | 'tally'>

@@ -166,7 +166,7 @@ const HELP: readonly string[] = [
   '    Return the number of subscribers for the specified shard level channel(s)',
 ]
 
-/** All commands that begin or end subscriptions have these. */
+/** The traits of all commands that begin or end subscriptions. */
 const IN_PLACE = {
   barrier: true,
   alwaysReplies: true,

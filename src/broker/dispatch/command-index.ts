@@ -25,11 +25,11 @@ const AUDITED: ReadonlyMap<string, number> = new Map([
 
 export type Command = {
   readonly spec: CommandSpec
-  /** The same command if the node answers it itself; null: it goes to a shard. */
+  /** `spec` if the node answers the command itself; null: it goes to a shard. */
   readonly nodeCommand: NodeCommand | null
   /** How the replies of all shards that this node leads become one; null: the command goes to one shard. */
   readonly fanOut: FanOut | null
-  /** It goes through the log. */
+  /** The command goes through the log. */
   readonly writes: boolean
   /** EVAL or its like. */
   readonly isScript: boolean
@@ -41,9 +41,9 @@ export type Command = {
   readonly barrier: boolean
   /** Adds about as many bytes as it reads. */
   readonly copies: boolean
-  /** Its keys are sharded channels. */
+  /** The keys are sharded channels. */
   readonly sharded: boolean
-  /** It may run before a login. */
+  /** The command may run before a login. */
   readonly needsNoLogin: boolean
   /** Quotas never refuse it. */
   readonly givesUp: boolean
@@ -51,19 +51,19 @@ export type Command = {
   readonly noMulti: boolean
   /** Most arguments of a command that the node answers, with its name. */
   readonly argsMax: number
-  /** It is answered although the client wants no replies. */
+  /** The command is answered although the client wants no replies. */
   readonly alwaysReplies: boolean
   /** The index of the only key among the arguments; 0: use the key specs. */
   readonly soleKey: number
   /** The audit log tells of it if it has this many words. */
   readonly auditedFrom: number
-  /** The same command for the rights of users. */
+  /** The command as the rights of users see it. */
   readonly acl: AclCommand
 }
 
-function blocksOf(facts: CommandInfo): Command['blocks'] {
-  if (!facts.flags.includes('blocking')) return 'never'
-  return facts.group === 'stream' ? 'option' : 'always'
+function blocksOf(spec: CommandInfo): Command['blocks'] {
+  if (!spec.flags.includes('blocking')) return 'never'
+  return spec.group === 'stream' ? 'option' : 'always'
 }
 
 function commandOf(spec: CommandSpec, nodeCommand: NodeCommand | null, acl: AclCommands): Command {
@@ -127,7 +127,7 @@ export class CommandIndex {
     }
   }
 
-  /** The command with these facts, which are in `table`. */
+  /** The command with this spec, which is in `table`. */
   of(spec: CommandSpec): Command {
     const command = this.#commands.get(spec)
     assert(command !== undefined, () => `${spec.name} is in the table and not in the index`)

@@ -187,13 +187,13 @@ export class Dispatcher {
     this.#context.audit.begin(session, position, command.spec, argv)
   }
 
-  /** The command runs here, or goes to its shard now. */
+  /** Shows the monitors a command that runs here, or goes to its shard now. */
   #show({ session, command, argv }: Request): void {
     const { monitors } = this.#context
     if (monitors.isWatched) monitors.show(session, command.spec, argv)
   }
 
-  /** The same for a command that has run. A monitor gets the reply to its own command before the line. */
+  /** Shows a command that has run to the monitors. A monitor gets the reply to its own command before the line. */
   #showDone(request: Request, isAnswered: boolean): void {
     if (request.session.isMonitor && isAnswered) request.session.holdMessages()
     this.#show(request)

@@ -192,7 +192,7 @@ export class Gate {
   }
 }
 
-/** Their replies would come between the lines of MONITOR, in no order. */
+/** Whether a monitor may not send the command: its reply would come between the lines of MONITOR, in no order. */
 function usesKeyspace({ writes, spec, nodeCommand }: Command): boolean {
   return writes || spec.flags.includes('readonly') || nodeCommand?.publishes === true
 }

@@ -13,7 +13,7 @@ import type { Request } from './request.ts'
 
 /** How long a command waits before TRYAGAIN. */
 const HOLD_MS: Ms = 1_000
-/** Its session is then refused at once for so long. Otherwise the rest of a pipeline would wait, and overtake it. */
+/** How long a session is refused at once after a TRYAGAIN, lest the rest of its pipeline overtake that command. */
 const REFUSE_MS: Ms = 50
 /** How often the time is checked if no turn runs. */
 const CHECK_MS: Ms = 50

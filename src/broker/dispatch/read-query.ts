@@ -65,7 +65,7 @@ export class ReadQuery implements Query<Reply> {
     this.#database = argv.database
   }
 
-  /** Its slot has moved: it runs on `machine` from now on. */
+  /** The slot has moved: the read runs on `machine` from now on. */
   follow(machine: MachinePort): void {
     this.#machine = machine
   }

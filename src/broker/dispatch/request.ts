@@ -13,17 +13,17 @@ export class Request implements HeldCommand {
   session!: Session
   /** What `argv` calls. The dispatcher sets it first. */
   command!: Command
-  /** The command with its arguments. It points into the door's buffer, and owns its bytes once it is held. */
+  /** The command with its arguments. It points into the server's buffer, and owns its bytes once it is held. */
   argv: Argv = NO_ARGV
-  /** The place of its reply among those that the session waits for. */
+  /** The place of the command's reply among those that the session waits for. */
   position = 0
   /** Null: if the client repeats the command, it is done again. */
   producer: ProducerMark | null = null
-  /** It was held and is tried again, so the limit on commands in flight does not count. */
+  /** The command was held and is tried again, so the limit on commands in flight does not count. */
   isRetry = false
-  /** It is counted for the quotas of its user. */
+  /** The command is already counted for the quotas of its user. */
   isCounted = false
-  /** It has waited while its session went on, so the session cannot hold it any more. */
+  /** The command has waited while its session went on, so the session cannot hold it any more. */
   isSetAside = false
 
   constructor(dispatch: (request: Request) => void) {
@@ -52,7 +52,7 @@ export class Request implements HeldCommand {
     this.isSetAside = true
   }
 
-  /** Copies what the door will use again. */
+  /** Copies what the server will use again. */
   #keep(): void {
     if (this.isRetry) return
     this.argv = this.argv.copy()

@@ -91,7 +91,7 @@ export class Router {
     return this.routeHere(slot, session, mayLag) ?? this.#elsewhere(slot, session.options.door)
   }
 
-  /** The same for a slot that is not misplaced. @returns null: no replica on this node serves it */
+  /** Like `route`, for a slot that is not misplaced. @returns null: no replica on this node serves it */
   routeHere(slot: number, session: Session, mayLag: boolean): ShardRoute | null {
     const shard = this.replicaOf(slot)
     if (shard?.replica.isLeader === true) {
@@ -155,10 +155,9 @@ export class Router {
   }
 
   /**
-   * The same for sharded channels. No log confirms who leads them, so only the node that the directory names serves
-   * them.
+   * Routes a sharded channel. No log confirms who leads it, so only the node that the directory names serves it.
    *
-   * @returns null: this node serves them
+   * @returns null: this node serves it
    */
   routeChannel(slot: number, door: ClientProtocol): ShardRoute | null {
     const misplaced = this.misplaced(slot)
@@ -198,7 +197,7 @@ export class Router {
    * clients know no MOVED.
    *
    * @param slot NO_KEYS: unknown
-   * @param door the door that the client came through: MOVED names the same one at the leader
+   * @param door the client's protocol: MOVED names the leader's port for it
    */
   redirect(slot: number, door: ClientProtocol): ErrorReply {
     if (this.#mode === 'standalone') return refusals.loading

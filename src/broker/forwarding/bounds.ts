@@ -3,7 +3,7 @@
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 
-/** Commands without a reply. Most are live tails of the HTTP door. */
+/** Commands without a reply. Most are live tails of the HTTP server. */
 export const COMMANDS_MAX = 4096
 /** Bytes of these commands, or of their replies. One of the largest size leaves room for others. */
 export const BYTES_MAX = 2 * limits.forwardedBytesMax

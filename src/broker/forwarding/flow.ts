@@ -41,7 +41,7 @@ export class PeerFlow {
   #received = 0
   /** The last `#received` that was sent. */
   #receivedReported = 0
-  /** The window was full at the last `look`, and nothing was acknowledged since. */
+  /** The window was full at the last `reopenIfStalled`, and nothing was acknowledged since. */
   #isStalled = false
 
   /**

@@ -55,7 +55,7 @@ type Forwarded = {
 }
 
 export class Forwarder implements ForwarderPort, PipelinePort {
-  /** The node connects it with its links. */
+  /** The exchange with other nodes. The node connects it with its links. */
   readonly peers: ForwardingPeers
   readonly #ports: ForwarderPorts
   /** Forwarded commands that are neither answered nor cancelled. */

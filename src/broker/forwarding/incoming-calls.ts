@@ -23,11 +23,11 @@ export type RunForwarded = (
 type Job = {
   readonly peer: NodeId
   readonly id: number
-  /** Null: it has arrived. */
+  /** The request while its parts arrive; null: it is complete. */
   request: Assembly | null
   cancel: Cancel | null
   reply: Outgoing | null
-  /** Of the request, later of the reply. */
+  /** The size of the request, and later that of the reply. */
   bytes: number
   /** Intervals since the peer last mentioned it. */
   silence: number

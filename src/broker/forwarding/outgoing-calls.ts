@@ -33,7 +33,7 @@ export class OutgoingCalls {
   readonly #failures: Counter
   readonly #calls = new Map<number, Call>()
   #lastId: number
-  /** Of the replies that are arriving. */
+  /** Total size of the replies that are arriving. */
   #bytes = 0
 
   /** @param firstId random, so that no reply to an earlier process of this node finds a command */
@@ -47,10 +47,10 @@ export class OutgoingCalls {
     return this.#calls.size
   }
 
-  request(question: OutgoingRequest): Cancel {
+  request(outgoing: OutgoingRequest): Cancel {
     this.#lastId += 1
-    const request: Outgoing = { kind: 'request', id: this.#lastId, body: question.body, offset: 0 }
-    const call: Call = { ...question, request, reply: null, silence: 0 }
+    const request: Outgoing = { kind: 'request', id: this.#lastId, body: outgoing.body, offset: 0 }
+    const call: Call = { ...outgoing, request, reply: null, silence: 0 }
     this.#calls.set(request.id, call)
     this.#flowTo(call.peer).send(request)
     return () => this.#abandon(call)

@@ -1,4 +1,4 @@
-// Forwarding between this node and its peers: hands messages to what was asked and what is served, and sends theirs.
+// Forwarding between this node and its peers: hands messages to the outgoing and the incoming calls, and sends theirs.
 //
 // It works outside of the turn, and has a timer only while commands are open. An exception here loses messages, and
 // does not end the node.
@@ -35,22 +35,22 @@ export type ForwardingPeersPorts = {
   readonly run: RunForwarded
 }
 
-/** Of the random number of a process. */
+/** Bytes of the random number that tells this process from earlier ones. */
 const RUN_BYTES = 6
 const NO_LINKS: PeerLinks = { levelsOf: () => null, send() {} }
 
 export class ForwardingPeers {
-  /** The node sets it. */
+  /** The links to other nodes. Set by the node. */
   links = NO_LINKS
   readonly #ports: ForwardingPeersPorts
   readonly #flows = new Map<NodeId, PeerFlow>()
   readonly #sent: Counter
   readonly #failures: Counter
-  /** Made with the first command. */
+  /** The calls in both directions. Made with the first command. */
   #sides: {
     readonly run: number
-    readonly asked: OutgoingCalls
-    readonly served: IncomingCalls
+    readonly outgoing: OutgoingCalls
+    readonly incoming: IncomingCalls
   } | null = null
   #timer: Timer | null = null
   #isFlushDue = false
@@ -66,8 +66,11 @@ export class ForwardingPeers {
   }
 
   /** Commands of this node that wait for a peer, and commands of peers that are open here. */
-  get open(): { readonly asked: number; readonly served: number } {
-    return { asked: this.#sides?.asked.count ?? 0, served: this.#sides?.served.count ?? 0 }
+  get open(): { readonly outgoing: number; readonly incoming: number } {
+    return {
+      outgoing: this.#sides?.outgoing.count ?? 0,
+      incoming: this.#sides?.incoming.count ?? 0,
+    }
   }
 
   /** Why no command can be sent to `peer` now, or null. */
@@ -77,20 +80,21 @@ export class ForwardingPeers {
     return levels.max < FORWARDING_LEVEL ? olderBuild(`n${peer}`) : null
   }
 
-  request(question: OutgoingRequest): Cancel {
+  request(request: OutgoingRequest): Cancel {
     this.#sent.add()
-    const cancel = this.#made().asked.request(question)
+    const cancel = this.#made().outgoing.request(request)
     this.#watch()
     return cancel
   }
 
   receive(from: NodeId, bytes: Buffer): void {
     this.#soon(() => {
-      const { asked, served } = this.#made()
+      const { outgoing, incoming } = this.#made()
       for (const part of this.#flowTo(from).receive(decodeBatch(bytes))) {
         const { kind } = part
-        if (kind === 'request' || kind === 'probe' || kind === 'cancel') served.receive(from, part)
-        else asked.receive(from, part)
+        if (kind === 'request' || kind === 'probe' || kind === 'cancel')
+          incoming.receive(from, part)
+        else outgoing.receive(from, part)
       }
     })
   }
@@ -104,18 +108,22 @@ export class ForwardingPeers {
   lost(peer: NodeId): void {
     // Also without a flow: what has arrived just before is not handled yet.
     this.#soon(() => {
-      this.#sides?.asked.lost(peer)
-      this.#sides?.served.lost(peer)
+      this.#sides?.outgoing.lost(peer)
+      this.#sides?.incoming.lost(peer)
       this.#flows.get(peer)?.forgetSent()
     })
   }
 
-  #made(): { readonly run: number; readonly asked: OutgoingCalls; readonly served: IncomingCalls } {
+  #made(): {
+    readonly run: number
+    readonly outgoing: OutgoingCalls
+    readonly incoming: IncomingCalls
+  } {
     if (this.#sides !== null) return this.#sides
     const run = Buffer.from(this.#ports.random.bytes(RUN_BYTES)).readUIntLE(0, RUN_BYTES)
     const flowTo = (peer: NodeId): PeerFlow => this.#flowTo(peer)
-    const asked = new OutgoingCalls(flowTo, run, this.#failures)
-    this.#sides = { run, asked, served: new IncomingCalls(flowTo, this.#ports.run) }
+    const outgoing = new OutgoingCalls(flowTo, run, this.#failures)
+    this.#sides = { run, outgoing, incoming: new IncomingCalls(flowTo, this.#ports.run) }
     return this.#sides
   }
 
@@ -142,13 +150,13 @@ export class ForwardingPeers {
   }
 
   #watch(): void {
-    const { asked, served } = this.open
-    if (this.#timer !== null || asked + served === 0) return
+    const { outgoing, incoming } = this.open
+    if (this.#timer !== null || outgoing + incoming === 0) return
     this.#timer = this.#ports.clock.after(PROBE_MS, () => {
       this.#timer = null
       this.#attempt(() => {
-        this.#sides?.asked.probe()
-        this.#sides?.served.expire()
+        this.#sides?.outgoing.probe()
+        this.#sides?.incoming.expire()
         for (const flow of this.#flows.values()) flow.reopenIfStalled()
       })
     })

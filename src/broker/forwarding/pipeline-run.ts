@@ -176,7 +176,7 @@ export class PipelineRun implements SessionClient {
   }
 }
 
-/** These look at the objects and not at the texts, which a script could return too. */
+/** Whether the command was refused before it ran. Compares objects, because a script could return the same text. */
 function hasNotRun(reply: Reply): boolean {
   if (reply.kind !== 'error') return false
   return reply.redirect !== undefined || reply === leaderChanged || reply === clusterDown

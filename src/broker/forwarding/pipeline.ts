@@ -13,14 +13,14 @@ import type { Cancel, ForwardCaller } from './port.ts'
 export type Pipeline = {
   /** Watched keys and commands, in the format of base/transaction.ts. */
   readonly commands: Buffer
-  /** They stood between MULTI and EXEC. The only reply is that of EXEC. */
+  /** The commands stood between MULTI and EXEC. The only reply is that of EXEC. */
   readonly isTransaction: boolean
   /** The client's version of RESP. */
   readonly protocol: 2 | 3
 }
 
 export type PipelineOutcome = {
-  /** To the first commands. */
+  /** The replies to the first commands. */
   readonly replies: readonly Reply[]
   /** False: the other commands have had no effect, and may be sent again. */
   readonly isInDoubt: boolean

@@ -1,4 +1,4 @@
-// What doors and the node's own commands see of forwarding (docs/internals/decisions/0020).
+// What servers and the node's own commands see of forwarding (docs/internals/decisions/0020).
 
 import type { Argv } from '../../base/argv.ts'
 import type { NodeId } from '../../base/types.ts'

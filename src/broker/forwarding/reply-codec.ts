@@ -1,5 +1,5 @@
 // The reply to a forwarded command as bytes: `ForwardedReply` of peer.proto. Every reply keeps its kind, because the
-// doors encode kinds differently.
+// servers encode kinds differently.
 
 import { assert } from '../../base/assert.ts'
 import { BYTES, ProtobufError, ProtobufReader, VARINT } from '../../base/protobuf-reader.ts'
@@ -89,7 +89,7 @@ class Fields {
   retryMs = 0
 }
 
-/** Its bytes are views of `body`. @throws ProtobufError */
+/** The bytes of the reply are views of `body`. @throws ProtobufError */
 export function decodeReply(body: Buffer): Reply {
   return read(new ProtobufReader(body), 0)
 }

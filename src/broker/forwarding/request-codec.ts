@@ -11,7 +11,7 @@ import type { Pipeline } from './pipeline.ts'
 
 export type ForwardedRequest = {
   readonly login: Login
-  /** Of the client: `host:port`. */
+  /** The client's `host:port`. */
   readonly address: string
   /** Empty: the client has sent none. */
   readonly traceparent: string

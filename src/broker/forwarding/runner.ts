@@ -10,7 +10,7 @@ import type { SessionOptions } from '../sessions/session-options.ts'
 import type { Cancel, ForwardCaller } from './port.ts'
 import { unanswered } from './refusals.ts'
 
-/** The part of the broker that a door uses. */
+/** The part of the broker that a server uses. */
 export type SessionPort = {
   connect(client: SessionClient, options: SessionOptions): Session
   execute(session: Session, argv: Argv, tag: number, producer: null): boolean

@@ -26,7 +26,7 @@ export class IdleCollection {
   readonly #ports: Ports
   /** Monotonic. */
   #checkAt: Ms = 0
-  /** The sum of the replicas' commands at the last look. */
+  /** The sum of the replicas' commands at the last check. */
   #commands = 0
   /** The least bytes that were seen in use since the last collection. */
   #leastBytes: number

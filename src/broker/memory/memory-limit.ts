@@ -57,7 +57,7 @@ export class MemoryLimit {
   /** Bytes until memory is near the limit, as of the last check. */
   spareBytes = Number.POSITIVE_INFINITY
   #full = false
-  /** When it is checked next. */
+  /** When the memory is checked next. */
   #checkAt: Ms = 0
   /** `maxmemory` as of the last check. */
   #bound = 0
@@ -90,7 +90,7 @@ export class MemoryLimit {
     this.#check()
   }
 
-  /** As of the last check. */
+  /** Whether memory is full, as of the last check. */
   get full(): boolean {
     return this.#full
   }

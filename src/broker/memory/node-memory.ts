@@ -1,8 +1,8 @@
 // Whether this node, or a node that follows it, has no memory left for data.
 //
 // A follower cannot refuse committed entries. So a node whose memory is full tells its peers, and the leaders
-// of the shards that it follows refuse commands that add data. It marks the facts that it sends to its peers
-// (control/reconciler.ts), and sends them again when that changes.
+// of the shards that it follows refuse commands that add data. It marks the `NodeInfo` that it sends to its peers
+// (control/reconciler.ts), and sends it again when that changes.
 
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/log.ts'
@@ -16,12 +16,12 @@ import { MemoryGrants } from './memory-grants.ts'
 import { MemoryLimit } from './memory-limit.ts'
 
 const QUIET_MS: Ms = 60_000
-/** The mark after the facts. Older versions ignore marked facts, and later get them again without the mark. */
+/** The mark after the node's info. Older versions ignore marked info, and later get it again without the mark. */
 const FULL_WORD = Buffer.from(' full')
 
-/** `facts` with the mark of a full memory. */
-export function markFull(facts: Uint8Array): Buffer {
-  return Buffer.concat([facts, FULL_WORD])
+/** `info` with the mark of a full memory. */
+export function markFull(info: Uint8Array): Buffer {
+  return Buffer.concat([info, FULL_WORD])
 }
 
 export type NodeMemoryPorts = {
@@ -35,13 +35,13 @@ export type MemoryPeers = {
   isUp(peer: NodeId): boolean
   /** Whether this node writes a snapshot. Until it ends, entries that move take memory twice. */
   isTakingSnapshot?(): boolean
-  /** Sends `facts` to all peers, now and whenever a link comes up. */
-  send(facts: Uint8Array): void
+  /** Sends `info` to all peers, now and whenever a link comes up. */
+  send(info: Uint8Array): void
 }
 
 export class NodeMemory {
   readonly #grants: MemoryGrants
-  #facts: Uint8Array
+  #info: Uint8Array
   readonly #cluster: MemoryPeers
   readonly #limit: MemoryLimit
   readonly #reviewKeys: (shards: ShardMachines) => void
@@ -49,14 +49,14 @@ export class NodeMemory {
   /** Peers whose memory is full. */
   readonly #fullPeers = new Set<NodeId>()
 
-  /** @param facts this node's facts, as they are sent to peers */
+  /** @param info this node's `NodeInfo`, as it is sent to peers */
   constructor(
     { clock, process, logger }: NodeMemoryPorts,
     settings: RuntimeSettings,
-    facts: Uint8Array,
+    info: Uint8Array,
     cluster: MemoryPeers,
   ) {
-    this.#facts = facts
+    this.#info = info
     this.#cluster = cluster
     this.#reviewKeys = keyReview({ clock, process }, settings)
     this.#idleCollection = new IdleCollection({ clock, process })
@@ -113,24 +113,24 @@ export class NodeMemory {
     return voters.some(node => this.#fullPeers.has(node) && this.#cluster.isUp(node))
   }
 
-  /** Handles the facts that a peer sent. @returns them without the mark of a full memory */
+  /** Handles the `NodeInfo` that a peer sent. @returns it without the mark of a full memory */
   receive(from: NodeId, bytes: Uint8Array): Uint8Array {
-    const facts = bytes.subarray(0, Math.max(0, bytes.length - FULL_WORD.length))
-    if (!FULL_WORD.equals(bytes.subarray(facts.length))) {
+    const info = bytes.subarray(0, Math.max(0, bytes.length - FULL_WORD.length))
+    if (!FULL_WORD.equals(bytes.subarray(info.length))) {
       this.#fullPeers.delete(from)
       return bytes
     }
     this.#fullPeers.add(from)
-    return facts
+    return info
   }
 
-  /** Sends `facts` from now on. */
-  replaceInfo(facts: Uint8Array): void {
-    this.#facts = facts
+  /** Sends `info` from now on. */
+  replaceInfo(info: Uint8Array): void {
+    this.#info = info
     this.#send(this.#limit.full)
   }
 
   #send(full: boolean): void {
-    this.#cluster.send(full ? markFull(this.#facts) : this.#facts)
+    this.#cluster.send(full ? markFull(this.#info) : this.#info)
   }
 }

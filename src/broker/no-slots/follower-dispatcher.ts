@@ -35,7 +35,7 @@ export class FollowerDispatcher {
   readonly #router: Router
   readonly #scripts: Scripts
   readonly #queuePorts: QueuePorts
-  /** Of the sessions that have commands on their way to the leader. */
+  /** One queue for each session that has commands on their way to the leader. */
   readonly #queues = new Map<Session, PipelineQueue>()
 
   constructor(noSlots: NoSlots, gate: Gate, router: Router, scripts: Scripts) {
@@ -155,9 +155,9 @@ export class FollowerDispatcher {
   }
 
   #forward({ session, command, argv, position }: Request): null {
-    const room = Buffer.allocUnsafe(DATABASE_MARK_BYTES + argv.end - argv.start)
-    const at = writeDatabaseMark(room, 0, argv.database)
-    const bytes = room.subarray(0, at + argv.buffer.copy(room, at, argv.start, argv.end))
+    const buffer = Buffer.allocUnsafe(DATABASE_MARK_BYTES + argv.end - argv.start)
+    const at = writeDatabaseMark(buffer, 0, argv.database)
+    const bytes = buffer.subarray(0, at + argv.buffer.copy(buffer, at, argv.start, argv.end))
     const plain = { position, account: session.account, bytes, onlyReads: onlyReads(command) }
     const queue = this.#queueOf(session)
     if (command.nodeCommand?.shardWork === 'watch') {

@@ -14,7 +14,7 @@ const REASON = 'this node is no longer the leader'
 export class FormerClients {
   readonly #clock: Clock
   readonly #kill: (session: Session, reason: string) => void
-  /** With the time at which they are closed at the latest. Monotonic. */
+  /** The sessions to close, each with its deadline. Monotonic. */
   readonly #sessions = new Map<Session, Ms>()
   #timer: Timer | null = null
 

@@ -20,11 +20,11 @@ type Ports = Pick<BrokerPorts, 'clock' | 'self' | 'directory' | 'shard'>
 
 export class LeaderView {
   readonly #ports: Ports
-  /** As of the last `look`. */
+  /** The leader as of the last `refresh`. */
   #seen: NodeId = NO_NODE
   /** Monotonic. */
   #changedAt: Ms
-  /** They wait for the end of an election. */
+  /** Callbacks that wait for the end of an election. */
   #waiting: (() => void)[] = []
   #timer: Timer | null = null
 
@@ -38,7 +38,7 @@ export class LeaderView {
     return this.#ports.directory.map().shards.values().next().value
   }
 
-  /** Not confirmed. NO_NODE: none is known. */
+  /** The leader, not confirmed by a majority. NO_NODE: none is known. */
   get leader(): NodeId {
     const { directory, self, shard } = this.#ports
     const id = this.shard?.id

@@ -1,5 +1,5 @@
 // What a node does for RESP clients in a cluster without slots: it acts as a Redis leader or replica, and as a Sentinel
-// (docs/no-slots.md). Clients of the other doors get redirects, as in every cluster.
+// (docs/no-slots.md). Clients of gRPC and HTTP get redirects, as in every cluster.
 
 import { Metrics } from '../../base/metrics.ts'
 import { NO_NODE, type NodeId } from '../../base/types.ts'
@@ -33,7 +33,7 @@ export class NoSlots {
   readonly forwardsWrites: boolean
   readonly former: FormerClients
   readonly context: NoSlotsPorts
-  /** As of the end of the last turn. */
+  /** Whether this node leads, as of the end of the last turn. */
   leads = false
   /** Called when another node leads, or NO_NODE. */
   onLeader: (leader: NodeId) => void = () => {}

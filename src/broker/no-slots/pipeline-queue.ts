@@ -1,7 +1,7 @@
 // The commands of one RESP client on their way from a follower to the leader (docs/internals/decisions/0028).
 //
 // One pipeline is under way at a time, which keeps the order. Commands gather meanwhile. A command is sent again only
-// if it has had no effect. If that is unknown, its reply is INDOUBT, for which the door closes the connection.
+// if it has had no effect. If that is unknown, its reply is INDOUBT, for which the server closes the connection.
 
 import type { Clock, Timer } from '../../base/clock.ts'
 import { writeTransaction } from '../../base/transaction.ts'
@@ -47,7 +47,7 @@ type Call = { readonly node: NodeId; readonly onlyReads: boolean; cancel: Cancel
 export class PipelineQueue {
   readonly #ports: QueuePorts
   readonly #session: Session
-  /** Those without a reply, the oldest first. */
+  /** Commands without a reply, the oldest first. */
   #commands: QueuedCommand[] = []
   #call: Call | null = null
   /** Ends a call to a former leader. */

@@ -2,8 +2,14 @@
 
 import { NO_NODE, type NodeId } from '../../base/types.ts'
 import { array, type Reply, text } from '../../machine/replies/reply.ts'
-import type { InfoContext } from '../commands/info-sections.ts'
-import { clients, cpu, type InfoFields, server, stats } from '../commands/info-sections.ts'
+import {
+  clients,
+  cpu,
+  type InfoContext,
+  type InfoFields,
+  server,
+  stats,
+} from '../commands/info-sections.ts'
 import type { RunCommand } from '../node-command.ts'
 import { LEADER_WORD, LEADERS_WORD, REPLICAS_OLD_WORD } from '../redis-words.ts'
 import type { NoSlots } from './no-slots.ts'

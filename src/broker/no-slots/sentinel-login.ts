@@ -31,9 +31,9 @@ export class SentinelLogin {
   readonly #logins: Logins
   readonly #sha256: Sha256
   readonly hasPassword: boolean
-  /** Of those who have shown the port's password, or need none. */
+  /** The account of clients that have shown the port's password, or need none. */
   readonly #own = new Account(NO_PASSWORD)
-  /** Of those who have not shown it yet. */
+  /** The account of clients that have not shown the port's password yet. */
   readonly #nobody = new Account(NO_PASSWORD)
 
   constructor(

@@ -108,15 +108,15 @@ export class KeyspaceEvents {
   /** Collects the events of one shard. */
   #listenerOf(shard: Shard): KeyListener {
     const { channels, patterns } = this.#pubsub.subscriptions
-    const isHeard = () =>
+    const hasSubscribers = () =>
       (channels.size > 0 || patterns.size > 0) && (this.#atFollowers || shard.replica.isLeader)
     return {
       classes: this.flags,
       onEvent: (event, key, database) => {
-        if (isHeard()) this.#gather({ event, key, database })
+        if (hasSubscribers()) this.#gather({ event, key, database })
       },
       isWanted: (event, key, database) =>
-        isHeard() && this.#channelsOf({ event, key, database }).length > 0,
+        hasSubscribers() && this.#channelsOf({ event, key, database }).length > 0,
       missed: (event, key, database) => {
         for (const channel of this.#channelsOf({ event, key, database })) this.#missed.add(channel)
       },
@@ -125,12 +125,12 @@ export class KeyspaceEvents {
 
   #gather(event: KeyEvent): void {
     const { length } = this.#gathered
-    const audience = length < UNASKED_EVENTS_MAX ? null : this.#channelsOf(event)
-    if (audience?.length === 0) return
-    if (audience === null || (length < EVENTS_MAX && this.#keysBytes < EVENT_KEYS_BYTES_MAX)) {
+    const receivers = length < UNASKED_EVENTS_MAX ? null : this.#channelsOf(event)
+    if (receivers?.length === 0) return
+    if (receivers === null || (length < EVENTS_MAX && this.#keysBytes < EVENT_KEYS_BYTES_MAX)) {
       this.#gathered.push(event)
       this.#keysBytes += event.key.length
-    } else for (const channel of audience) this.#missed.add(channel)
+    } else for (const channel of receivers) this.#missed.add(channel)
   }
 
   #channelsOf(event: KeyEvent): PubSubChannel[] {

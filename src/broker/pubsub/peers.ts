@@ -30,11 +30,11 @@ export class Peer {
   readonly channels = new Set<number>()
   readonly patterns = new PatternIndex<true>()
   up = false
-  /** It may not know the subscriptions of this node: it must be sent all of them. */
+  /** The peer may not know the subscriptions of this node, so all of them must be sent. */
   needsUpdate = false
-  /** A change of its subscriptions was missed: it must be asked for all of them. */
+  /** A change of the peer's subscriptions was missed, so all of them must be requested. */
   mustAsk = false
-  /** Version of its subscriptions that was received last; -1 if none. */
+  /** Version of the peer's subscriptions that was received last; -1 if none. */
   known = -1
 
   constructor(id: NodeId) {

@@ -1,7 +1,7 @@
 // One message on its way to the subscribers of this node.
 //
 // One object is filled again for each message, so a message makes no garbage. Channel and payload are ranges of the
-// bytes that the message came in. Each door encodes the message once and keeps the result here for its other
+// bytes that the message came in. Each server encodes the message once and keeps the result here for its other
 // subscribers.
 
 import type { Argv } from '../../base/argv.ts'
@@ -29,13 +29,13 @@ export class Publication {
   sequence = 0
   /** How many subscribers get it in this form. */
   receivers = 1
-  /** The message as the RESP door encoded it. `respBytes` is 0 before that. */
+  /** The message as the RESP server encoded it. `respBytes` is 0 before that. */
   resp: Buffer = EMPTY
   respBytes = 0
-  /** The message as the gRPC door encoded it, in a buffer of its own. Empty before that. */
+  /** The message as the gRPC server encoded it, in a buffer of its own. Empty before that. */
   grpc: Buffer = EMPTY
 
-  /** The same message for another kind of subscription. */
+  /** Reuses this message for another kind of subscription. */
   as(kind: PublicationKind, pattern: Buffer = EMPTY): this {
     this.kind = kind
     this.pattern = pattern

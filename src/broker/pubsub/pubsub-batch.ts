@@ -1,7 +1,7 @@
 // What brokers tell each other about pub/sub, as bytes: the message PubSub of peer.proto.
 //
 // A batch gathers what one turn has for one peer. Messages are written into it as they are published, so they need
-// no objects on the way. The peer door carries the bytes in its envelope without reading them.
+// no objects on the way. The peer transport carries the bytes in its envelope without reading them.
 
 import { BYTES, ProtobufError, ProtobufReader, VARINT } from '../../base/protobuf-reader.ts'
 import { ProtobufWriter } from '../../base/protobuf-writer.ts'

@@ -1,4 +1,4 @@
-// A subscriber: the port that a door's client implements, and what the subscription table keeps of it.
+// A subscriber: the port that a server's client implements, and what the subscription table keeps of it.
 
 import type { Slot } from '../../base/types.ts'
 import { globBytes } from '../../machine/glob.ts'
@@ -15,7 +15,7 @@ export type Moved = {
 }
 
 /**
- * A door's end of a subscription. It is called while a message is being delivered: it copies what it needs and
+ * A server's end of a subscription. It is called while a message is being delivered: it copies what it needs and
  * returns. It may end its subscriptions, but not subscribe.
  */
 export interface Subscriber {
@@ -23,7 +23,7 @@ export interface Subscriber {
   deliver(publication: Publication): void
   /** The subscription to a sharded channel has ended. Messages may have been missed already. */
   moved(notice: Moved): void
-  /** It misses a message, and must learn of that: its client is closed after what it has got so far. */
+  /** Closes the client after what it has got so far, because it misses a message and must learn of that. */
   close(reason: string): void
 }
 

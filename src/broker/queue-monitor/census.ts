@@ -29,7 +29,7 @@ export function queueAt(keyspace: Keyspace, key: string): QueueValue | null {
  */
 export function* eachQueue(
   keyspace: Keyspace,
-  pace: ReportSlicer,
+  slicer: ReportSlicer,
   visit: (record: QueueRecord) => number,
   passed: (number: number) => void = () => {},
 ): Sliced {
@@ -40,7 +40,7 @@ export function* eachQueue(
     passed(number)
     const record = store.openAt(location)
     const isSeen = record !== null && isQueue(keyspace, record)
-    if (pace.spend(isSeen ? 1 + visit(record) : 1)) yield
+    if (slicer.spend(isSeen ? 1 + visit(record) : 1)) yield
     location = store.order.from(number + 1)
   }
 }
@@ -84,7 +84,7 @@ export class Census implements Counts {
   }
 
   /** Counts anew. @param visit as for `eachQueue` */
-  *walk(pace: ReportSlicer, visit: (record: QueueRecord) => number): Sliced {
+  *walk(slicer: ReportSlicer, visit: (record: QueueRecord) => number): Sliced {
     const keyspace = this.#keyspace
     this.#slots = keyspace.states.visible
     this.#passed = 0
@@ -96,7 +96,7 @@ export class Census implements Counts {
       this.count(record, 1)
       return visit(record)
     }
-    yield* eachQueue(keyspace, pace, count, number => {
+    yield* eachQueue(keyspace, slicer, count, number => {
       this.#passed = number
     })
     this.#end = 0

@@ -24,9 +24,11 @@ import type { Sliced } from './slices.ts'
 export type CollectorContext = ReportContext &
   Pick<BrokerContext, 'forwarder' | 'aclCommands' | 'rights'>
 
-/** After each round the nodes that are silent are left out. One that is heard may be walking many keys. */
+/**
+ * After each round the nodes that are silent are left out. One that still sends heartbeats may be walking many keys.
+ */
 const ROUND_MS: Ms = 250
-/** From this round on also those that are late. */
+/** From this round on, nodes that are late are left out too. */
 const LATE_ROUND = 6
 const ROUNDS_MAX = 20
 
@@ -42,9 +44,9 @@ type Request<P> = {
   readonly session: Session
   readonly position: number
   readonly report: Report<P>
-  readonly question: ReportQuery<P>
+  readonly query: ReportQuery<P>
   readonly viewer: Viewer
-  /** Gives its room back. */
+  /** Releases the report's share of the `ReportLimiter`. */
   readonly leave: () => void
 }
 
@@ -57,16 +59,16 @@ function partShape<P>({ shape }: Report<P>) {
 }
 
 function* ownPart<P>(request: Request<P>, shards: readonly ShardId[]): Sliced<Part<P>> {
-  const { context, question, viewer } = request
+  const { context, query, viewer } = request
   const { queues, ports } = context
   // A database that was never used gets its tracker now.
   for (const { machine } of context.ledShards()) machine.keyspace.database(viewer.database)
   const trackers = queues
     .trackers()
     .filter(({ id, keyspace }) => keyspace.number === viewer.database && shards.includes(id))
-  if (question.isPast !== true) for (const tracker of trackers) yield* tracker.settle()
-  const part = yield* question.part({
-    ...{ ...viewer, context, trackers, pace: queues.pace },
+  if (query.isPast !== true) for (const tracker of trackers) yield* tracker.settle()
+  const part = yield* query.part({
+    ...{ ...viewer, context, trackers, slicer: queues.slicer },
     now: Math.floor(ports.clock.now()),
     node: nameOf(context, ports.self),
   })
@@ -75,9 +77,9 @@ function* ownPart<P>(request: Request<P>, shards: readonly ShardId[]): Sliced<Pa
 
 /** Runs `work` in slices while the client is there. @param work returns the reply, or null: it comes later */
 function runFor<P>(request: Request<P>, work: Sliced<Reply | null>): void {
-  const { context, session, position, question, leave } = request
+  const { context, session, position, query, leave } = request
   const { slices, walks } = context.queues
-  const lane = question.isWalk === true ? walks : slices
+  const lane = query.isWalk === true ? walks : slices
   lane.add(() => {
     if (session.closed) {
       leave()
@@ -142,10 +144,10 @@ class Collector<P> {
 
   /** The nodes to ask. The home of a shard without a leader is missing. */
   #shardsByNode(): ReadonlyMap<NodeId, readonly ShardId[]> {
-    const { context, question } = this.#request
+    const { context, query } = this.#request
     const { directory } = context.ports
     const map = directory.map()
-    const { keys } = question
+    const { keys } = query
     const byNode = new Map<NodeId, ShardId[]>()
     if (keys === undefined) for (const node of map.nodes.keys()) byNode.set(node, [])
     for (const shard of new Set(
@@ -189,7 +191,7 @@ class Collector<P> {
   }
 
   *#merge(): Sliced<Reply> {
-    const { context, report, question } = this.#request
+    const { context, report, query } = this.#request
     const parts = new Map<NodeId, Part<P>>()
     if (this.#own !== null) parts.set(context.ports.self, this.#own)
     for (const [node, reply] of this.#replies) {
@@ -197,7 +199,7 @@ class Collector<P> {
       yield
     }
     for (const [node, { isWhole }] of parts) if (!isWhole) this.#missing.add(node)
-    const merged = question.merge(
+    const merged = query.merge(
       [...parts].sort(([a], [b]) => a - b).map(([, { part }]) => part),
       [...this.#missing].sort((a, b) => a - b).map(node => nameOf(context, node)),
       Math.floor(context.ports.clock.now()),
@@ -211,21 +213,21 @@ export function collected<P>(report: Report<P>): RunCommand<CollectorContext> {
   return (context, session, argv, position) => {
     const { aclCommands, rights, queues } = context
     const { account } = session
-    if (!queues.room.has(account)) return busy
+    if (!queues.limiter.has(account)) return busy
     const viewer = {
       database: argv.database,
-      sight: visibilityOf(account.user, aclCommands.called(`slotcast|${report.name}`), argv),
+      visibility: visibilityOf(account.user, aclCommands.called(`slotcast|${report.name}`), argv),
       seesNodes: rights.allow(account, aclCommands.called('info'), INFO),
     }
     const options = new Options(argv, report.first, [...report.optionNames, 'LOCAL'])
-    const question = report.parse(options, viewer, argv)
+    const query = report.parse(options, viewer, argv)
     const local = options.text('LOCAL')
     if (options.error !== null) return options.error
     if (local !== null && !/^[\d,]*$/.test(local)) return syntaxError
     if (context.ports.directory.map().shards.size === 0) return noMap
     const bytes = argv.end - argv.start + globBytes(options.text('MATCH') ?? '')
-    const leave = queues.room.take(account, bytes)
-    const request = { context, session, position, report, question, viewer, leave }
+    const leave = queues.limiter.take(account, bytes)
+    const request = { context, session, position, report, query, viewer, leave }
     session.markWait(position, null)
     if (local === null) new Collector(request).begin(argv)
     else runFor(request, answerLocally(request, (local.match(/\d+/g) ?? []).map(Number)))

@@ -14,39 +14,42 @@ const FINDING_UNITS = 40
 
 type Case = {
   readonly row: Pick<TrackedGroup, 'key' | 'name'>
-  readonly trouble: Pick<GroupProblem, 'rank' | 'count'>
+  readonly problem: Pick<GroupProblem, 'rank' | 'count'>
 }
 
 function worstFirst(a: Case, b: Case): number {
   return (
-    a.trouble.rank - b.trouble.rank ||
-    b.trouble.count - a.trouble.count ||
+    a.problem.rank - b.problem.rank ||
+    b.problem.count - a.problem.count ||
     byName(a.row.key, b.row.key) ||
     byName(a.row.name, b.row.name)
   )
 }
 
 function caseOf({ key, group, cause, count }: Finding): Case {
-  return { row: { key, name: group }, trouble: { rank: CAUSES.indexOf(cause), count } }
+  return { row: { key, name: group }, problem: { rank: CAUSES.indexOf(cause), count } }
 }
 
-function* partOf(count: number, { trackers, sight, pace, now }: PartContext): Sliced<Findings> {
-  const top = new Top<{ row: TrackedGroup; trouble: GroupProblem }>(count, worstFirst)
+function* partOf(
+  count: number,
+  { trackers, visibility, slicer, now }: PartContext,
+): Sliced<Findings> {
+  const top = new Top<{ row: TrackedGroup; problem: GroupProblem }>(count, worstFirst)
   const groups = { stuck: 0, warnings: 0 }
   for (const tracker of trackers)
-    for (const { key, troubled } of tracker.troubled.values()) {
-      if (pace.spend(sight.cost(key))) yield
-      for (const row of sight.sees(key) ? troubled : []) {
+    for (const { key, withProblems } of tracker.withProblems.values()) {
+      if (slicer.spend(visibility.cost(key))) yield
+      for (const row of visibility.sees(key) ? withProblems : []) {
         groups[row.isStuck ? 'stuck' : 'warnings'] += 1
-        for (const trouble of row.troubles) if (top.offer({ row, trouble }, pace)) yield
+        for (const problem of row.problems) if (top.offer({ row, problem }, slicer)) yield
       }
     }
   const findings: Finding[] = []
   const room = new NameRoom()
-  for (const { row, trouble } of top.first()) {
-    if (!room.take(row.key, row.name, trouble.consumer)) break
-    findings.push(findingOf(row, trouble, now))
-    if (pace.spend(FINDING_UNITS)) yield
+  for (const { row, problem } of top.first()) {
+    if (!room.take(row.key, row.name, problem.consumer)) break
+    findings.push(findingOf(row, problem, now))
+    if (slicer.spend(FINDING_UNITS)) yield
   }
   return { findings, ...groups, missing: [] }
 }
@@ -59,7 +62,7 @@ export const FINDINGS_REPORT: Report<Findings> = {
   parse(options) {
     const count = options.number('COUNT', COUNT_DEFAULT, 1, COUNT_MAX)
     return {
-      part: scene => partOf(count, scene),
+      part: partContext => partOf(count, partContext),
       merge: (parts, missing) => ({
         findings: parts
           .flatMap(({ findings }) => findings)

@@ -47,24 +47,29 @@ export type GroupObservation = {
 /** The rules for one group at one time. */
 export class GroupVerdict {
   /** Worst first. */
-  readonly troubles: GroupProblem[] = []
+  readonly problems: GroupProblem[] = []
   readonly isBehind: boolean
   /** From when on time alone may change the verdict. */
   holdsUntil: Ms
   /** A blocked reader could change the verdict. */
   needsReaders = false
-  readonly #standing: GroupObservation
+  readonly #observation: GroupObservation
   readonly #now: Ms
   readonly #stuckAfter: Ms
   readonly #readers: ReadonlySet<string> | undefined
 
   /** @param readers the consumers that are blocked in XREADGROUP */
-  constructor(standing: GroupObservation, now: Ms, stuckAfter: Ms, readers?: ReadonlySet<string>) {
-    this.#standing = standing
+  constructor(
+    observation: GroupObservation,
+    now: Ms,
+    stuckAfter: Ms,
+    readers?: ReadonlySet<string>,
+  ) {
+    this.#observation = observation
     this.#now = now
     this.#stuckAfter = stuckAfter
     this.#readers = readers
-    const { group, survey, lag, dead, rises, unreadSince } = standing
+    const { group, survey, lag, dead, rises, unreadSince } = observation
     const { management } = group
     const opens = management === null ? NEVER : opensAt(group, management, now)
     this.holdsUntil = Math.min(survey.overdueAt, opens)
@@ -77,15 +82,15 @@ export class GroupVerdict {
     else if (!this.#noConsumer()) {
       this.#givenBack()
       // The lag of a stuck group is an effect, and more consumers would not help.
-      if (rises >= GROWTH_STEPS && this.isBehind && !this.troubles.some(isStuck))
+      if (rises >= GROWTH_STEPS && this.isBehind && !this.problems.some(isStuck))
         this.#add('growing-lag', lag, { since: unreadSince })
     }
     if (dead > 0) this.#add('dead-letters', dead)
-    this.troubles.sort((a, b) => a.rank - b.rank || b.count - a.count)
+    this.problems.sort((a, b) => a.rank - b.rank || b.count - a.count)
   }
 
   #add(cause: Cause, count: number, details: Partial<GroupProblem> = {}): void {
-    this.troubles.push({ cause, rank: CAUSES.indexOf(cause), count, ...details })
+    this.problems.push({ cause, rank: CAUSES.indexOf(cause), count, ...details })
   }
 
   /** Whether the threshold has passed since `time`. If not, the verdict ends when it has. */
@@ -106,7 +111,7 @@ export class GroupVerdict {
   }
 
   #owners(): void {
-    for (const { consumer, count, id, since } of this.#standing.survey.owners) {
+    for (const { consumer, count, id, since } of this.#observation.survey.owners) {
       const { name, pendingCount } = consumer
       if (pendingCount === 0) continue
       const seenAt = lastSeen(consumer, this.#stuckAfter)
@@ -119,7 +124,7 @@ export class GroupVerdict {
 
   /** @returns whether entries wait and nobody reads */
   #noConsumer(): boolean {
-    const { group, survey, lag, unreadSince } = this.#standing
+    const { group, survey, lag, unreadSince } = this.#observation
     const { management } = group
     const count = Math.max(0, lag - group.passedCount) + readyCountOf(group, this.#now)
     // A consumer may be silent for as long as its lease lasts.
@@ -134,7 +139,7 @@ export class GroupVerdict {
 
   /** A plain group delivers a released entry only to a consumer that claims it. */
   #givenBack(): void {
-    const { group, survey, releasedSince: since } = this.#standing
+    const { group, survey, releasedSince: since } = this.#observation
     if (group.management === null && group.releasedCount > 0 && this.#isOld(since))
       this.#add('given-back', group.releasedCount, { id: survey.released?.id, since })
   }

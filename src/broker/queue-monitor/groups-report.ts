@@ -40,7 +40,7 @@ function summaryOf(row: TrackedGroup, now: Ms): GroupSummary {
     maxDeliveries: survey.maxDeliveries,
     deliveryRate: row.rate(now),
     deadLetters: row.dead,
-    findings: row.troubles.map(trouble => findingOf(row, trouble, now)),
+    findings: row.problems.map(problem => findingOf(row, problem, now)),
   }
 }
 
@@ -48,13 +48,13 @@ function* partOf(
   key: string,
   name: string | null,
   count: number,
-  scene: PartContext,
+  partContext: PartContext,
 ): Sliced<Groups> {
   const {
     trackers: [tracker],
-    pace,
+    slicer,
     now,
-  } = scene
+  } = partContext
   const record = tracker?.keyspace.recordOf(key) ?? null
   if (record === null || (record.expiry !== 0 && record.expiry <= now))
     return { groups: [], total: NO_KEY }
@@ -66,16 +66,16 @@ function* partOf(
     if (row === undefined) continue
     // Healthy groups keep their places whether they are idle or not.
     const rank = Math.max(FLOWING, GROUP_STATES.indexOf(row.state(now)))
-    if (top.offer({ row, rank }, pace)) yield
+    if (top.offer({ row, rank }, slicer)) yield
   }
   const groups: GroupSummary[] = []
   const room = new NameRoom()
   for (const { row } of top.first()) {
     const fits = ({ consumer }: GroupProblem): boolean => room.take(key, row.name, consumer)
     const isFirst = groups.length === 0
-    if (!(room.take(key, row.name) && row.troubles.every(fits)) && !isFirst) break
+    if (!(room.take(key, row.name) && row.problems.every(fits)) && !isFirst) break
     groups.push(summaryOf(row, now))
-    if (pace.spend(ROW_UNITS)) yield
+    if (slicer.spend(ROW_UNITS)) yield
   }
   return { groups, total: all.length }
 }
@@ -93,7 +93,7 @@ export const GROUPS_REPORT: Report<Groups> = {
     const count = options.number('COUNT', COUNT_DEFAULT, 1, COUNT_MAX)
     return {
       keys: [key],
-      part: scene => partOf(key, name, count, scene),
+      part: partContext => partOf(key, name, count, partContext),
       merge([part], missing) {
         if (part === undefined || missing.length > 0) return noLeader
         if (part.total === NO_KEY) return noSuchKey

@@ -17,7 +17,7 @@ const SINCE_MAX: Ms = 1e15 - 1
 const VALUE_UNITS = 10
 
 const LATENCIES: readonly SeriesName[] = ['writeP50Ms', 'writeP99Ms']
-/** Of these the largest value of any node counts. The others are added up. */
+/** Series in which the largest value of any node counts. Other series are added up. */
 const PEAKS: readonly SeriesName[] = ['oldestPendingMs', ...LATENCIES]
 
 const noKey = fail('NOPERM No permissions to access a key')
@@ -29,14 +29,18 @@ function stepsOf(since: Ms, now: Ms): number[] {
   return Array.from({ length: Math.max(0, last - first + 1) }, (_, i) => first + i)
 }
 
-function* partOf(source: SeriesSource | null, since: Ms, scene: PartContext): Sliced<History> {
-  const timeline = scene.context.queues.recorder.timelineOf(source, scene)
-  const steps = stepsOf(since, scene.now).filter(step => timeline.has(step))
+function* partOf(
+  source: SeriesSource | null,
+  since: Ms,
+  partContext: PartContext,
+): Sliced<History> {
+  const timeline = partContext.context.queues.recorder.timelineOf(source, partContext)
+  const steps = stepsOf(since, partContext.now).filter(step => timeline.has(step))
   const series = timeline.names.map(name => {
-    const isSeen = scene.seesNodes || !LATENCIES.includes(name)
+    const isSeen = partContext.seesNodes || !LATENCIES.includes(name)
     return [name, steps.map(step => (isSeen ? timeline.get(step, name) : null))]
   })
-  if (scene.pace.spend(steps.length * series.length * VALUE_UNITS)) yield
+  if (partContext.slicer.spend(steps.length * series.length * VALUE_UNITS)) yield
   const times = steps.map(step => step * STEP_MS)
   return { stepMs: STEP_MS, times, series: Object.fromEntries(series), missing: [] }
 }
@@ -65,17 +69,17 @@ export const HISTORY_REPORT: Report<History> = {
   first: 2,
   optionNames: ['SINCE', 'KEY', 'GROUP'],
   shape: HISTORY,
-  parse(options, { sight, database }) {
+  parse(options, { visibility, database }) {
     const since = options.number('SINCE', 0, 0, SINCE_MAX)
     const key = options.text('KEY')
     const group = options.text('GROUP')
     if (key === null && group !== null) options.refuse('GROUP needs KEY')
     if (key !== null && key.length > limits.keyBytesMax) options.refuse('the key is too long')
-    else if (key !== null && !sight.sees(key)) options.error ??= noKey
+    else if (key !== null && !visibility.sees(key)) options.error ??= noKey
     const source = key === null ? null : { database, key, group }
     return {
       isPast: true,
-      part: scene => partOf(source, since, scene),
+      part: partContext => partOf(source, since, partContext),
       merge: (parts, missing, now) => ({ ...merge(source, since, parts, now), missing }),
     }
   },

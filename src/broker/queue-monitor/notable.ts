@@ -29,7 +29,7 @@ export function byActivity(a: RankedKey, b: RankedKey): number {
 
 /** The notable streams and lists of one shard. A key competes when a walk finds it and when it is written to. */
 export class Notable {
-  /** As of the last choice, best first. */
+  /** The keys of the last choice, best first. */
   chosen: readonly RankedKey[] = []
   readonly #keyspace: Keyspace
   readonly #changes: QueueChanges
@@ -39,15 +39,15 @@ export class Notable {
     this.#changes = changes
   }
 
-  *choose(count: number, now: Ms, pace: ReportSlicer): Sliced {
+  *choose(count: number, now: Ms, slicer: ReportSlicer): Sliced {
     const top = new Top(Math.max(count, CHOSEN_EACH), byActivity)
     const { writesByKey } = this.#changes
     const database = this.#keyspace.number
     const offer = (key: string, rate: number): boolean => {
       const queue = queueAt(this.#keyspace, key)
       const isSpent =
-        queue !== null && top.offer({ database, key, rate, length: queue.length }, pace)
-      return isSpent || pace.spend(KEY_UNITS)
+        queue !== null && top.offer({ database, key, rate, length: queue.length }, slicer)
+      return isSpent || slicer.spend(KEY_UNITS)
     }
     for (const { key } of this.chosen) if (!writesByKey.has(key) && offer(key, 0)) yield
     for (const [key, flow] of writesByKey) if (offer(key, flow.rate(now))) yield
@@ -72,14 +72,14 @@ export function* notableGroups(
   shards: readonly { readonly streams: ReadonlyMap<string, TrackedStream> }[],
   count: number,
   now: Ms,
-  pace: ReportSlicer,
+  slicer: ReportSlicer,
 ): Sliced<readonly TrackedGroup[]> {
   const top = new Top(count, byNeed)
   for (const { streams } of shards)
     for (const { groups } of streams.values())
       for (const row of groups) {
-        const rank = row.troubles[0]?.rank ?? CAUSES.length
-        if (top.offer({ row, rank, rate: row.rate(now) }, pace)) yield
+        const rank = row.problems[0]?.rank ?? CAUSES.length
+        if (top.offer({ row, rank, rate: row.rate(now) }, slicer)) yield
       }
   return top.first().map(({ row }) => row)
 }

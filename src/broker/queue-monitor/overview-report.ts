@@ -8,12 +8,12 @@ import { type NodeLoad, OVERVIEW, type Overview, type Totals } from './reports.t
 import type { Sliced } from './slices.ts'
 import { countQueues, sumGroups, sumRates } from './sums.ts'
 
-function* loadOf({ cpu, commandRate }: Load, scene: PartContext): Sliced<NodeLoad> {
-  const { context, trackers, pace, now, node } = scene
+function* loadOf({ cpu, commandRate }: Load, partContext: PartContext): Sliced<NodeLoad> {
+  const { context, trackers, slicer, now, node } = partContext
   const { ports, settings, sessions, startedAt } = context
   return {
     ...{ node, cpu, commandRate },
-    ...(yield* sumRates(trackers, ALL_KEYS, flow => flow.rate(now), pace)),
+    ...(yield* sumRates(trackers, ALL_KEYS, flow => flow.rate(now), slicer)),
     version: ports.options.version,
     uptimeMs: ports.clock.monotonic() - startedAt,
     memoryBytes: usedBytes(ports.process),
@@ -24,25 +24,25 @@ function* loadOf({ cpu, commandRate }: Load, scene: PartContext): Sliced<NodeLoa
   }
 }
 
-function* partOf(scene: PartContext): Sliced<Overview> {
-  const { trackers, sight, pace, now } = scene
-  const load = scene.seesNodes ? scene.context.queues.meter.recent() : null
+function* partOf(partContext: PartContext): Sliced<Overview> {
+  const { trackers, visibility, slicer, now } = partContext
+  const load = partContext.seesNodes ? partContext.context.queues.meter.recent() : null
   const counts = { streams: 0, lists: 0 }
   for (const tracker of trackers) {
-    const { streams, lists } = yield* countQueues(tracker, sight, now, pace)
+    const { streams, lists } = yield* countQueues(tracker, visibility, now, slicer)
     counts.streams += streams
     counts.lists += lists
   }
-  const sums = yield* sumGroups(trackers, sight, pace)
+  const sums = yield* sumGroups(trackers, visibility, slicer)
   const { groups, lag, pending, deadLetters } = sums
   const totals = {
     ...{ ...counts, groups, lag, pending, deadLetters },
-    ...(yield* sumRates(trackers, sight, flow => flow.rate(now), pace)),
+    ...(yield* sumRates(trackers, visibility, flow => flow.rate(now), slicer)),
     commandRate: load?.commandRate ?? null,
     writeP99Ms: load?.writeP99Ms ?? null,
     oldestPendingMs: sums.oldestPendingMs(now),
   }
-  return { totals, nodes: load === null ? [] : [yield* loadOf(load, scene)], missing: [] }
+  return { totals, nodes: load === null ? [] : [yield* loadOf(load, partContext)], missing: [] }
 }
 
 function merge(parts: readonly Overview[], missing: readonly string[]): Overview {

@@ -28,7 +28,7 @@ const HEX = 16
 type Choice = {
   readonly stuck: number
   readonly groups: readonly TrackedGroup[]
-  /** Qualified. */
+  /** The chosen keys, each qualified with its database. */
   readonly keys: readonly string[]
 }
 
@@ -171,17 +171,17 @@ class Scraper {
 
   *#choose(trackers: readonly ShardTracker[]): Sliced {
     const { queues, ports, settings } = this.#context
-    const { pace } = queues
+    const { slicer } = queues
     const { seriesMax } = settings
     const now = ports.clock.now()
     const top = new Top<RankedKey>(seriesMax, byActivity)
     for (const tracker of trackers) {
       yield* tracker.settle()
-      yield* tracker.notable.choose(seriesMax, now, pace)
-      for (const ranked of tracker.notable.chosen) if (top.offer(ranked, pace)) yield
+      yield* tracker.notable.choose(seriesMax, now, slicer)
+      for (const ranked of tracker.notable.chosen) if (top.offer(ranked, slicer)) yield
     }
-    const { stuck } = yield* sumGroups(trackers, ALL_KEYS, pace)
-    const groups = yield* notableGroups(trackers, seriesMax, now, pace)
+    const { stuck } = yield* sumGroups(trackers, ALL_KEYS, slicer)
+    const groups = yield* notableGroups(trackers, seriesMax, now, slicer)
     // The streams of the first groups get half of the places for certain.
     const named = [...groups.slice(0, seriesMax / 2), ...top.first(), ...groups]
     const keys = [...new Set(named.map(({ database, key }) => qualifiedKey(database, key)))].slice(

@@ -116,43 +116,43 @@ function rowOf(candidate: Candidate, sort: Sort, { now, node }: PartContext): Qu
 function* eachNamed(
   { keyspace }: ShardTracker,
   keys: readonly string[],
-  { pace }: PartContext,
+  { slicer }: PartContext,
   visit: (record: QueueRecord) => number,
 ): Sliced {
   for (const key of keys) {
     const record = keyspace.recordOf(key)
-    if (pace.spend(record !== null && isQueue(keyspace, record) ? visit(record) : 1)) yield
+    if (slicer.spend(record !== null && isQueue(keyspace, record) ? visit(record) : 1)) yield
   }
 }
 
-function* partOf(query: Query, scene: PartContext): Sliced<QueuePage> {
+function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
   const { glob, type, sort, after, keys } = query
-  const { sight, pace, now } = scene
+  const { visibility, slicer, now } = partContext
   // One more tells whether there is another page.
   const top = new Top<Candidate>(query.count + 1, byPlace)
   const figureOf = VALUES[sort]
   let total = 0
-  for (const tracker of scene.trackers) {
+  for (const tracker of partContext.trackers) {
     const visit = (record: QueueRecord): number => {
       const { key, expiry } = record
-      const cost = sight.cost(key) + matchCost(key, query.globWeight)
+      const cost = visibility.cost(key) + matchCost(key, query.globWeight)
       if ((type !== null && record.value.type !== type) || (expiry !== 0 && expiry <= now)) return 1
-      if (glob?.matches(key) === false || !sight.sees(key)) return cost
+      if (glob?.matches(key) === false || !visibility.sees(key)) return cost
       total += 1
       const candidate = { key, value: figureOf(record, tracker, now), record, tracker }
       if (after === null || byPlace(candidate, after) > 0) top.offer(candidate)
       return cost + (sort === 'bytes' || sort === 'lag' ? measureCost(record, tracker) : ROW_UNITS)
     }
     yield* keys === undefined
-      ? eachQueue(tracker.keyspace, pace, visit)
-      : eachNamed(tracker, keys, scene, visit)
+      ? eachQueue(tracker.keyspace, slicer, visit)
+      : eachNamed(tracker, keys, partContext, visit)
   }
   const queues: Queue[] = []
   const room = new NameRoom()
   for (const candidate of top.first()) {
     if (!room.take(candidate.key)) return { queues, total, next: CUT, missing: [] }
-    queues.push(rowOf(candidate, sort, scene))
-    if (pace.spend(ROW_UNITS * measureCost(candidate.record, candidate.tracker))) yield
+    queues.push(rowOf(candidate, sort, partContext))
+    if (slicer.spend(ROW_UNITS * measureCost(candidate.record, candidate.tracker))) yield
   }
   return { queues, total, next: null, missing: [] }
 }
@@ -203,7 +203,7 @@ export const QUEUES_REPORT: Report<QueuePage> = {
     return {
       keys,
       isWalk: keys === undefined,
-      part: scene => partOf(query, scene),
+      part: partContext => partOf(query, partContext),
       merge: (parts, missing) => merge(query, parts, missing),
     }
   },

@@ -21,8 +21,8 @@ export class Queues {
   readonly slices: Slices
   /** For reports that walk all keys. The others do not wait behind them. */
   readonly walks: Slices
-  readonly pace = new ReportSlicer()
-  readonly room = new ReportLimiter()
+  readonly slicer = new ReportSlicer()
+  readonly limiter = new ReportLimiter()
   readonly meter: NodeMeter
   readonly recorder: Recorder
   readonly #context: QueuesPorts
@@ -38,7 +38,7 @@ export class Queues {
     this.slices = new Slices(clock)
     this.walks = new Slices(clock)
     this.meter = new NodeMeter(context)
-    this.#trackerPorts = { clock, settings: context.settings, pace: this.pace }
+    this.#trackerPorts = { clock, settings: context.settings, slicer: this.slicer }
     this.recorder = new Recorder(this.#trackerPorts, this.meter, slot =>
       directory.map().ownerOf(slot),
     )

@@ -17,7 +17,7 @@ import { Top } from './top.ts'
 // A timeline takes 9 to 23 KiB, so all of them take at most 5 MiB.
 const CHOSEN_MAX = 256
 const ASKED_MAX = 128
-const SIGHTS_MAX = 32
+const VISIBILITIES_MAX = 32
 const SAMPLE_UNITS = 20
 
 const OF_KEY: readonly SeriesName[] = ['writeRate', 'length']
@@ -38,9 +38,9 @@ export type SeriesSource = {
 }
 
 /** The keys that totals are made of. */
-type Scope = { readonly database: Database; readonly sight: KeyVisibility }
+type Scope = { readonly database: Database; readonly visibility: KeyVisibility }
 
-const MAIN_SCOPE: Scope = { database: 0, sight: ALL_KEYS }
+const MAIN_SCOPE: Scope = { database: 0, visibility: ALL_KEYS }
 
 function idOf({ database, key, group }: SeriesSource): string {
   return qualifiedKey(database, group === null ? `- ${key}` : `${key.length} ${key}${group}`)
@@ -74,7 +74,7 @@ export class Recorder {
   readonly #ownerOf: (slot: number) => number
   readonly #cluster = new Timeline(OF_CLUSTER)
   /** The totals of users who see only some keys, and of other databases than 0, from their first request on. */
-  readonly #sights = new Timelines<Scope>(SIGHTS_MAX)
+  readonly #scopes = new Timelines<Scope>(VISIBILITIES_MAX)
   readonly #chosen = new Timelines<SeriesSource>(CHOSEN_MAX)
   readonly #asked = new Timelines<SeriesSource>(ASKED_MAX)
   #reading: MeterReading
@@ -87,29 +87,33 @@ export class Recorder {
   }
 
   /** The timeline that a client asks for. It is recorded from now on, if it was not. @param source null: the totals */
-  timelineOf(source: SeriesSource | null, { database, sight }: Scope): Timeline {
+  timelineOf(source: SeriesSource | null, { database, visibility }: Scope): Timeline {
     const make = (): Timeline => new Timeline(seriesOf(source))
-    if (source === null && database === 0 && sight === ALL_KEYS) return this.#cluster
+    if (source === null && database === 0 && visibility === ALL_KEYS) return this.#cluster
     if (source === null)
-      return this.#sights.want(qualifiedKey(database, sight.id), { database, sight }, make)
+      return this.#scopes.want(
+        qualifiedKey(database, visibility.id),
+        { database, visibility },
+        make,
+      )
     const id = idOf(source)
     return this.#asked.want(id, source, () => this.#chosen.take(id) ?? make())
   }
 
   *record(step: number, trackers: readonly ShardTracker[]): Sliced {
-    const { clock, pace } = this.#ports
+    const { clock, slicer } = this.#ports
     const reading = this.#meter.read()
     const load = this.#meter.between(this.#reading, reading)
     this.#reading = reading
     let hasChanged = false
     for (const tracker of trackers) hasChanged = (yield* tracker.endStep()) || hasChanged
     const now = Math.floor(clock.now())
-    const totals = [{ source: MAIN_SCOPE, timeline: this.#cluster }, ...this.#sights.all()]
+    const totals = [{ source: MAIN_SCOPE, timeline: this.#cluster }, ...this.#scopes.all()]
     for (const { source, timeline } of totals) {
-      const { database, sight } = source
+      const { database, visibility } = source
       const own = trackers.filter(({ keyspace }) => keyspace.number === database)
-      const sums = yield* sumGroups(own, sight, pace)
-      const rates = yield* sumRates(own, sight, flow => flow.stepRate, pace)
+      const sums = yield* sumGroups(own, visibility, slicer)
+      const rates = yield* sumRates(own, visibility, flow => flow.stepRate, slicer)
       const { lag, pending } = sums
       timeline.set(step, {
         ...load,
@@ -127,16 +131,16 @@ export class Recorder {
       )
       const sample = tracker === undefined ? null : sampleOf(source, tracker)
       if (sample !== null) timeline.set(step, sample)
-      if (pace.spend(SAMPLE_UNITS + source.key.length / SAMPLE_UNITS)) yield
+      if (slicer.spend(SAMPLE_UNITS + source.key.length / SAMPLE_UNITS)) yield
     }
   }
 
   *#choose(trackers: readonly ShardTracker[], now: Ms): Sliced {
-    const { pace } = this.#ports
+    const { slicer } = this.#ports
     const keys = new Top<RankedKey>(CHOSEN_EACH, byActivity)
     for (const { notable } of trackers)
-      for (const ranked of notable.chosen) if (keys.offer(ranked, pace)) yield
-    const groups = yield* notableGroups(trackers, CHOSEN_EACH, now, pace)
+      for (const ranked of notable.chosen) if (keys.offer(ranked, slicer)) yield
+    const groups = yield* notableGroups(trackers, CHOSEN_EACH, now, slicer)
     const sources = [
       ...keys.first().map(({ database, key }) => ({ database, key, group: null })),
       ...groups.map(({ database, key, name }) => ({ database, key, group: name })),

@@ -5,7 +5,7 @@
 import type { Account } from '../acl/account.ts'
 
 const REPORTS_MAX = 1_024
-/** The last report that is admitted may exceed it. */
+/** Bytes of the arguments of all reports. The last report that is admitted may exceed it. */
 const BYTES_MAX = 64 * 1024 * 1024
 
 type Use = { reports: number; bytes: number }
@@ -23,7 +23,7 @@ export class ReportLimiter {
     return !isFull(this.#all, 1) && (own === undefined || !isFull(own, 1 / 2))
   }
 
-  /** @returns gives the room back; further calls do nothing */
+  /** @returns releases the share; further calls do nothing */
   take(account: Account, bytes: number): () => void {
     const own = this.#byAccount.get(account) ?? { reports: 0, bytes: 0 }
     this.#byAccount.set(account, own)

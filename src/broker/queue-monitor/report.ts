@@ -22,7 +22,7 @@ const NAME_BYTES_MAX = 4 * 1024 * 1024
 export type Viewer = {
   /** The selected database. A report covers no other. */
   readonly database: Database
-  readonly sight: KeyVisibility
+  readonly visibility: KeyVisibility
   /** Whether it has the right to INFO. */
   readonly seesNodes: boolean
 }
@@ -32,7 +32,7 @@ export type PartContext = Viewer & {
   readonly context: ReportContext
   /** The shards of the part, up to date. */
   readonly trackers: readonly ShardTracker[]
-  readonly pace: ReportSlicer
+  readonly slicer: ReportSlicer
   /** Unix ms. */
   readonly now: Ms
   /** The name of this node. */
@@ -43,11 +43,11 @@ export type PartContext = Viewer & {
 export type ReportQuery<P> = {
   /** Only the leaders of these keys have a part. Absent: all nodes. */
   readonly keys?: readonly string[] | undefined
-  /** Its parts do not need the present state of the groups. */
+  /** The parts do not need the present state of the groups. */
   readonly isPast?: boolean
-  /** Its parts walk all keys. */
+  /** The parts walk all keys. */
   readonly isWalk?: boolean
-  part(scene: PartContext): Sliced<P>
+  part(partContext: PartContext): Sliced<P>
   /** @param missing the names of the nodes whose part is missing */
   merge(parts: readonly P[], missing: readonly string[], now: Ms): P | ErrorReply
 }
@@ -58,7 +58,7 @@ export type Report<P> = {
   /** The place of the first option, and their words. */
   readonly first: number
   readonly optionNames: readonly string[]
-  /** Of the reply, and of each part. */
+  /** The schema of the reply, and of each node's part. */
   readonly shape: ReplySchema<P>
   /** Mistakes are noted in `options`. `argv` is valid only until this returns. */
   parse(options: Options, viewer: Viewer, argv: Argv): ReportQuery<P>

@@ -1,6 +1,6 @@
 // The replies of SLOTCAST QUEUES, GROUPS, FINDINGS, OVERVIEW and HISTORY. docs/stuck-groups.md explains the fields.
 //
-// Doors take a reply apart with `read`, such as `QUEUE_PAGE.read(reply)`. Keys and names are latin1 text.
+// Servers take a reply apart with `read`, such as `QUEUE_PAGE.read(reply)`. Keys and names are latin1 text.
 
 import {
   DECIMAL,
@@ -86,7 +86,7 @@ export const QUEUE_PAGE = recordOf({
 })
 export type QueuePage = ShapeValue<typeof QUEUE_PAGE>
 
-export const GROUP_SUMMARY = recordOf({
+const GROUP_SUMMARY = recordOf({
   key: NAME,
   group: NAME,
   state: word<GroupState>(),

@@ -1,6 +1,6 @@
 // What the leader of a shard knows of the streams, lists and groups of one database (docs/internals/decisions/0021).
 //
-// The keyspace notes which streams with groups have changed. `settle` looks at those, and at those whose time has come.
+// The keyspace notes which streams with groups have changed. `settle` refreshes those, and those whose time has come.
 // All keys are walked only when the node begins to lead, and when keys were replaced or slots have moved.
 
 import { qualifiedKey } from '../../base/database.ts'
@@ -24,7 +24,7 @@ const LOOKUP_UNITS = 3
 export type TrackerPorts = {
   readonly clock: { now(): Ms; monotonic(): Ms }
   readonly settings: Pick<RuntimeSettings, 'stuckAfter' | 'seriesMax'>
-  readonly pace: ReportSlicer
+  readonly slicer: ReportSlicer
 }
 
 export class ShardTracker implements KeyCounter {
@@ -36,8 +36,8 @@ export class ShardTracker implements KeyCounter {
   readonly notable: Notable
   /** The streams with groups, by key. */
   readonly streams = new Map<string, TrackedStream>()
-  /** Those of them with findings. */
-  readonly troubled = new Map<string, TrackedStream>()
+  /** The streams whose groups have findings, by key. */
+  readonly withProblems = new Map<string, TrackedStream>()
   /** Rises when something in `streams` changes. */
   revision = 0
   readonly #ports: TrackerPorts
@@ -102,7 +102,7 @@ export class ShardTracker implements KeyCounter {
   }
 
   *#makePass(): Sliced {
-    const { clock, settings, pace } = this.#ports
+    const { clock, settings, slicer } = this.#ports
     const { stuckAfter } = settings
     // The getter finishes an entry that is half applied.
     const keyspace = this.shard.machine.keyspace.database(this.keyspace.number)
@@ -118,21 +118,21 @@ export class ShardTracker implements KeyCounter {
     const { requests } = this.shard.replica
     const blockedOn: RefreshContext['blockedOn'] = key =>
       requests.blockedOn?.(qualifiedKey(keyspace.number, key)) ?? []
-    const look = { keyspace, pace, now, stuckAfter, blockedOn }
+    const context = { keyspace, slicer, now, stuckAfter, blockedOn }
     for (const key of keys) {
-      yield* this.#refreshStream(key, look)
-      if (pace.spend(LOOKUP_UNITS)) yield
+      yield* this.#refreshStream(key, context)
+      if (slicer.spend(LOOKUP_UNITS)) yield
     }
   }
 
   *#walk(): Sliced {
-    const { pace, settings } = this.#ports
+    const { slicer, settings } = this.#ports
     for (const key of this.streams.keys()) {
       this.changes.change(key)
-      if (pace.spend(LOOKUP_UNITS)) yield
+      if (slicer.spend(LOOKUP_UNITS)) yield
     }
     const longest = new Top(Math.max(settings.seriesMax, CHOSEN_EACH), byActivity)
-    yield* this.census.walk(pace, ({ key, value }) => {
+    yield* this.census.walk(slicer, ({ key, value }) => {
       // After SWAPDB it still has the flow of its key in the other database.
       value.writes = null
       if (value.type === 'stream' && value.groups.size > 0) this.changes.change(key)
@@ -144,26 +144,26 @@ export class ShardTracker implements KeyCounter {
 
   /** Adds the streams that are due at `until`, and those whose dead letters have changed. */
   *#addDue(keys: Set<string>, until: Ms): Sliced {
-    const { pace } = this.#ports
+    const { slicer } = this.#ports
     for (const [key, rows] of this.#withDead) {
       if (rows.some(row => streamLength(this.keyspace, row.deadKey) !== row.dead)) keys.add(key)
-      if (pace.spend(rows.length * LOOKUP_UNITS)) yield
+      if (slicer.spend(rows.length * LOOKUP_UNITS)) yield
     }
     if (this.#dueAt > until) return
     this.#dueAt = NEVER
     for (const { key, dueAt } of this.streams.values()) {
       if (dueAt <= until) keys.add(key)
       else this.#dueAt = Math.min(this.#dueAt, dueAt)
-      if (pace.spend(1)) yield
+      if (slicer.spend(1)) yield
     }
   }
 
-  *#refreshStream(key: string, look: RefreshContext): Sliced {
+  *#refreshStream(key: string, context: RefreshContext): Sliced {
     const stream = queueAt(this.keyspace, key)
     this.revision += 1
     if (stream?.type !== 'stream' || stream.groups.size === 0) {
       this.streams.delete(key)
-      this.troubled.delete(key)
+      this.withProblems.delete(key)
       this.#withDead.delete(key)
       return
     }
@@ -172,12 +172,12 @@ export class ShardTracker implements KeyCounter {
       tracked = new TrackedStream(key, stream)
       this.streams.set(key, tracked)
     }
-    yield* tracked.refresh(look)
+    yield* tracked.refresh(context)
     // Sums that were made meanwhile are outdated too.
     this.revision += 1
     this.#dueAt = Math.min(this.#dueAt, tracked.dueAt)
-    if (tracked.troubled.length > 0) this.troubled.set(key, tracked)
-    else this.troubled.delete(key)
+    if (tracked.withProblems.length > 0) this.withProblems.set(key, tracked)
+    else this.withProblems.delete(key)
     const withDead = tracked.groups.filter(({ deadKey }) => deadKey !== null)
     if (withDead.length > 0) this.#withDead.set(key, withDead)
     else this.#withDead.delete(key)
@@ -185,7 +185,7 @@ export class ShardTracker implements KeyCounter {
 
   /** Ends a step of the history. @returns false: nothing has happened in it, nor in the one before */
   *endStep(): Sliced<boolean> {
-    const { clock, pace, settings } = this.#ports
+    const { clock, slicer, settings } = this.#ports
     const { changes } = this
     yield* this.settle()
     const elapsed = clock.monotonic() - this.#stepAt
@@ -193,11 +193,11 @@ export class ShardTracker implements KeyCounter {
     changes.writes.endStep(elapsed)
     changes.deliveries.endStep(elapsed)
     const wasWritten = changes.writesByKey.size > 0
-    if (wasWritten) yield* this.notable.choose(settings.seriesMax, clock.now(), pace)
+    if (wasWritten) yield* this.notable.choose(settings.seriesMax, clock.now(), slicer)
     for (const [key, flow] of changes.writesByKey) {
       flow.endStep(elapsed)
       if (flow.stepRate === 0) changes.unfollow(key, this.keyspace.inspect(key))
-      if (pace.spend(LOOKUP_UNITS)) yield
+      if (slicer.spend(LOOKUP_UNITS)) yield
     }
     if (this.#stepRevision === this.revision) return wasWritten
     this.#stepRevision = this.revision
@@ -208,7 +208,7 @@ export class ShardTracker implements KeyCounter {
         if (wasGrowing !== row.rises >= GROWTH_STEPS) changes.change(key)
         if (row.rises > 0 || (row.group.deliveries?.stepRate ?? 0) > 0) this.#stepRevision = -1
       }
-      if (pace.spend(groups.length)) yield
+      if (slicer.spend(groups.length)) yield
     }
     return true
   }

@@ -1,6 +1,6 @@
 // Runs long reports a slice at a time, so that other work goes on in between.
 //
-// A report is a generator. It counts its work with `Pace.spend`, and yields when a slice is used up.
+// A report is a generator. It counts its work with `ReportSlicer.spend`, and yields when a slice is used up.
 
 import type { Clock } from '../../base/clock.ts'
 

@@ -9,9 +9,9 @@ import type { ShardTracker } from './shard-tracker.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
 import { NEVER } from './survey.ts'
 
-/** Sights whose figures a shard keeps. */
-const SIGHTS_MAX = 64
-/** In a shard with more keys, the streams and lists of a sight are not counted at every request. */
+/** Key visibilities for which a shard keeps figures. */
+const VISIBILITIES_MAX = 64
+/** In a shard with more keys, the streams and lists that a user sees are not counted at every request. */
 const COUNTED_ALWAYS_MAX = 2_000
 /** The next count waits this long for each key, which is some thousand times the work. */
 const COUNT_PAUSE_MS: Ms = 0.5
@@ -39,7 +39,7 @@ export class GroupSums {
   }
 }
 
-/** The figures of one sight in one shard, each with the revision that it was made of. */
+/** The figures of one key visibility in one shard, each with the revision that it was made of. */
 type Kept = {
   groups?: { readonly revision: number; readonly sums: GroupSums }
   counts?: Counts & { readonly revision: number; readonly at: Ms }
@@ -48,25 +48,25 @@ type Kept = {
 const kept = new WeakMap<ShardTracker, Map<string, Kept>>()
 
 function keptFor(tracker: ShardTracker, { id }: KeyVisibility): Kept {
-  const bySight = getOrMake(kept, tracker, () => new Map<string, Kept>())
-  if (bySight.size >= SIGHTS_MAX && !bySight.has(id)) bySight.clear()
-  return getOrMake(bySight, id, () => ({}))
+  const byVisibility = getOrMake(kept, tracker, () => new Map<string, Kept>())
+  if (byVisibility.size >= VISIBILITIES_MAX && !byVisibility.has(id)) byVisibility.clear()
+  return getOrMake(byVisibility, id, () => ({}))
 }
 
 function* groupSumsOf(
   tracker: ShardTracker,
-  sight: KeyVisibility,
-  pace: ReportSlicer,
+  visibility: KeyVisibility,
+  slicer: ReportSlicer,
 ): Sliced<GroupSums> {
-  const own = keptFor(tracker, sight)
+  const own = keptFor(tracker, visibility)
   const { revision } = tracker
   if (own.groups?.revision === revision) return own.groups.sums
   const sums = new GroupSums()
   // Groups may share a dead-letter stream.
   const deadKeys = new Set<string | null>()
   for (const { key, groups } of tracker.streams.values()) {
-    if (pace.spend(sight.cost(key) + groups.length)) yield
-    if (!sight.sees(key)) continue
+    if (slicer.spend(visibility.cost(key) + groups.length)) yield
+    if (!visibility.sees(key)) continue
     sums.groups += groups.length
     for (const row of groups) {
       sums.stuck += Number(row.isStuck)
@@ -84,23 +84,23 @@ function* groupSumsOf(
 
 export function* sumGroups(
   trackers: readonly ShardTracker[],
-  sight: KeyVisibility,
-  pace: ReportSlicer,
+  visibility: KeyVisibility,
+  slicer: ReportSlicer,
 ): Sliced<GroupSums> {
   const sums = new GroupSums()
-  for (const tracker of trackers) sums.add(yield* groupSumsOf(tracker, sight, pace))
+  for (const tracker of trackers) sums.add(yield* groupSumsOf(tracker, visibility, slicer))
   return sums
 }
 
 export function* countQueues(
   tracker: ShardTracker,
-  sight: KeyVisibility,
+  visibility: KeyVisibility,
   now: Ms,
-  pace: ReportSlicer,
+  slicer: ReportSlicer,
 ): Sliced<Counts> {
   if (!tracker.census.isWhole) yield* tracker.settle()
-  if (sight === ALL_KEYS) return tracker.census
-  const own = keptFor(tracker, sight)
+  if (visibility === ALL_KEYS) return tracker.census
+  const own = keptFor(tracker, visibility)
   const { revision } = tracker.census
   const { stored } = tracker.keyspace
   const pause = stored <= COUNTED_ALWAYS_MAX ? 0 : stored * COUNT_PAUSE_MS
@@ -108,9 +108,9 @@ export function* countQueues(
   if (known !== undefined && (known.revision === revision || Math.abs(now - known.at) < pause))
     return known
   const counts = { streams: 0, lists: 0, revision, at: now }
-  yield* eachQueue(tracker.keyspace, pace, ({ key, value }) => {
-    if (sight.sees(key)) counts[value.type === 'stream' ? 'streams' : 'lists'] += 1
-    return sight.cost(key)
+  yield* eachQueue(tracker.keyspace, slicer, ({ key, value }) => {
+    if (visibility.sees(key)) counts[value.type === 'stream' ? 'streams' : 'lists'] += 1
+    return visibility.cost(key)
   })
   own.counts = counts
   return counts
@@ -123,47 +123,47 @@ type RateOf = (flow: RateMeter) => number
 
 function* writesOf(
   { changes }: ShardTracker,
-  sight: KeyVisibility,
+  visibility: KeyVisibility,
   rateOf: RateOf,
-  pace: ReportSlicer,
+  slicer: ReportSlicer,
 ): Sliced<number> {
-  if (sight === ALL_KEYS) return rateOf(changes.writes)
+  if (visibility === ALL_KEYS) return rateOf(changes.writes)
   let sum = 0
   for (const [key, flow] of changes.writesByKey) {
-    if (sight.sees(key)) sum += rateOf(flow)
-    if (pace.spend(sight.cost(key))) yield
+    if (visibility.sees(key)) sum += rateOf(flow)
+    if (slicer.spend(visibility.cost(key))) yield
   }
   return sum
 }
 
 function* deliveriesOf(
   tracker: ShardTracker,
-  sight: KeyVisibility,
+  visibility: KeyVisibility,
   rateOf: RateOf,
-  pace: ReportSlicer,
+  slicer: ReportSlicer,
 ): Sliced<number> {
   const all = rateOf(tracker.changes.deliveries)
-  if (sight === ALL_KEYS || all === 0) return all
+  if (visibility === ALL_KEYS || all === 0) return all
   let sum = 0
   for (const { key, groups } of tracker.streams.values()) {
-    if (sight.sees(key))
+    if (visibility.sees(key))
       for (const { group } of groups)
         sum += group.deliveries === null ? 0 : rateOf(group.deliveries)
-    if (pace.spend(sight.cost(key) + groups.length)) yield
+    if (slicer.spend(visibility.cost(key) + groups.length)) yield
   }
   return sum
 }
 
 export function* sumRates(
   trackers: readonly ShardTracker[],
-  sight: KeyVisibility,
+  visibility: KeyVisibility,
   rateOf: RateOf,
-  pace: ReportSlicer,
+  slicer: ReportSlicer,
 ): Sliced<Rates> {
   const rates = { writeRate: 0, deliveryRate: 0 }
   for (const tracker of trackers) {
-    rates.writeRate += yield* writesOf(tracker, sight, rateOf, pace)
-    rates.deliveryRate += yield* deliveriesOf(tracker, sight, rateOf, pace)
+    rates.writeRate += yield* writesOf(tracker, visibility, rateOf, slicer)
+    rates.deliveryRate += yield* deliveriesOf(tracker, visibility, rateOf, slicer)
   }
   return rates
 }

@@ -1,6 +1,6 @@
 // One pass over the pending entries and the consumers of a group.
 //
-// It reads the rows and not the group's index, which a look must not build. The group may change between two slices.
+// It reads the rows and not the group's index, which a survey must not build. The group may change between two slices.
 
 import type { Ms } from '../../base/types.ts'
 import { ELECTION_GRACE_MS } from '../../machine/stream/delivery/leases.ts'
@@ -20,7 +20,7 @@ const OWNERS_MAX = 5
 export type Owner = {
   readonly consumer: Consumer
   count: number
-  /** The one that was delivered first, and when. */
+  /** The overdue entry that was delivered first, and when. */
   id: StreamId
   since: Ms
 }
@@ -37,7 +37,7 @@ export class GroupSurvey {
   poisonCount = 0
   /** The poison entry with the most deliveries, and its consumer. */
   poison: { readonly id: StreamId; readonly consumer: string | null } | null = null
-  /** Those with the most overdue entries. */
+  /** The consumers with the most overdue entries. */
   owners: readonly Owner[] = NO_OWNERS
   /** The entry without a consumer that is first in line: its place, and the end of its backoff or 0. */
   released: { readonly id: StreamId; readonly place: number; readonly retryAt: Ms } | null = null
@@ -111,15 +111,15 @@ function noteOverdue(owners: Map<Consumer, Owner>, consumer: Consumer, group: Gr
   owner.since = since
 }
 
-function* worstOf(owners: Map<Consumer, Owner>, pace: ReportSlicer): Sliced<readonly Owner[]> {
+function* worstOf(owners: Map<Consumer, Owner>, slicer: ReportSlicer): Sliced<readonly Owner[]> {
   const top = new Top<Owner>(OWNERS_MAX, (a, b) => b.count - a.count || a.since - b.since)
-  for (const owner of owners.values()) if (top.offer(owner, pace)) yield
+  for (const owner of owners.values()) if (top.offer(owner, slicer)) yield
   return top.first()
 }
 
 export function* surveyOf(
   group: Group,
-  { now, stuckAfter, pace }: { now: Ms; stuckAfter: Ms; pace: ReportSlicer },
+  { now, stuckAfter, slicer }: { now: Ms; stuckAfter: Ms; slicer: ReportSlicer },
   bystanders: Bystanders | null,
 ): Sliced<GroupSurvey> {
   const survey = new GroupSurvey()
@@ -143,7 +143,7 @@ export function* surveyOf(
       }
     }
     pending.next()
-    if (!pending.valid || !pace.spend(2)) continue
+    if (!pending.valid || !slicer.spend(2)) continue
     const next = pending.id()
     yield
     pending.seek(next)
@@ -153,8 +153,8 @@ export function* surveyOf(
     survey.seenAt = Math.max(survey.seenAt, lastSeen(consumer, stuckAfter))
     left -= 1
     if (left === 0) break
-    if (pace.spend(1)) yield
+    if (slicer.spend(1)) yield
   }
-  if (owners !== null) survey.owners = yield* worstOf(owners, pace)
+  if (owners !== null) survey.owners = yield* worstOf(owners, slicer)
   return survey
 }

@@ -21,11 +21,11 @@ export class Top<T> {
     this.#compare = compare
   }
 
-  /** @returns true: the slice of `pace` is used up */
-  offer(item: T, pace?: ReportSlicer): boolean {
+  /** @returns true: the current slice is used up */
+  offer(item: T, slicer?: ReportSlicer): boolean {
     const isAmong = this.#last === undefined || this.#compare(item, this.#last) < 0
     if (isAmong && this.#items.push(item) > 2 * this.#count) this.#last = this.first().at(-1)
-    return pace?.spend(isAmong ? SORT_UNITS : 1) === true
+    return slicer?.spend(isAmong ? SORT_UNITS : 1) === true
   }
 
   /** At most `count` items, in order. */

@@ -1,4 +1,4 @@
-// What the leader knows of one group, as of its last look (tracked-stream.ts).
+// What the leader knows of one group, as of its last refresh (tracked-stream.ts).
 
 import type { Database } from '../../base/database.ts'
 import type { Ms } from '../../base/types.ts'
@@ -19,7 +19,7 @@ const TIME_MIN: Ms = 1e12
 const TIME_MAX: Ms = 1e13
 
 const NO_SURVEY = new GroupSurvey()
-const NO_TROUBLES: readonly GroupProblem[] = []
+const NO_PROBLEMS: readonly GroupProblem[] = []
 
 /** The Unix ms in an ID; null: it is not a time. */
 export function timeOfId({ ms }: StreamId): Ms | null {
@@ -27,14 +27,14 @@ export function timeOfId({ ms }: StreamId): Ms | null {
 }
 
 export class TrackedGroup implements GroupObservation {
-  /** Both as latin1 text. */
   readonly database: Database
+  /** The key of the stream and the name of the group, as latin1 text. */
   readonly key: string
   readonly name: string
   readonly group: Group
   lag = 0
   pending = 0
-  /** Its dead-letter stream, if that must be tracked. */
+  /** The key of the group's dead-letter stream, if that must be tracked. */
   deadKey: string | null = null
   dead = 0
   survey = NO_SURVEY
@@ -42,7 +42,7 @@ export class TrackedGroup implements GroupObservation {
   unreadSince: Ms = NEVER
   releasedSince: Ms = NEVER
   rises = 0
-  troubles = NO_TROUBLES
+  problems = NO_PROBLEMS
   #isBehind = false
   #lastId = MIN_ID
   #lagAtStep = NEVER
@@ -55,7 +55,7 @@ export class TrackedGroup implements GroupObservation {
   }
 
   get isStuck(): boolean {
-    const worst = this.troubles[0]
+    const worst = this.problems[0]
     return worst !== undefined && isStuck(worst)
   }
 
@@ -70,7 +70,7 @@ export class TrackedGroup implements GroupObservation {
     return this.group.deliveries?.rate(now) ?? 0
   }
 
-  /** An entry waits since the time in its ID, or since a look first found it next in line. */
+  /** An entry waits since the time in its ID, or since a refresh first found it next in line. */
   noteLag(stream: Stream, lag: number, now: Ms): void {
     const { lastId, passedCount, pending } = this.group
     this.lag = lag
@@ -91,8 +91,8 @@ export class TrackedGroup implements GroupObservation {
     this.surveyedAt = now
   }
 
-  noteVerdict({ troubles, isBehind }: GroupVerdict): void {
-    this.troubles = troubles.length === 0 ? NO_TROUBLES : troubles
+  noteVerdict({ problems, isBehind }: GroupVerdict): void {
+    this.problems = problems.length === 0 ? NO_PROBLEMS : problems
     this.#isBehind = isBehind
   }
 
@@ -100,7 +100,7 @@ export class TrackedGroup implements GroupObservation {
   endStep(elapsed: Ms): void {
     this.group.deliveries?.endStep(elapsed)
     // The lag of a stuck or paused group does not show that its consumers are too few.
-    const isHeld = this.isStuck || this.troubles.some(({ cause }) => cause === 'paused')
+    const isHeld = this.isStuck || this.problems.some(({ cause }) => cause === 'paused')
     this.rises = !isHeld && this.lag > this.#lagAtStep ? this.rises + 1 : 0
     this.#lagAtStep = this.lag
   }

@@ -1,4 +1,4 @@
-// A stream with groups, and the look that brings what is known of them up to date.
+// A stream with groups, and the refresh that brings what is known of them up to date.
 
 import type { Argv } from '../../base/argv.ts'
 import type { Database } from '../../base/database.ts'
@@ -16,16 +16,16 @@ import type { ReportSlicer, Sliced } from './slices.ts'
 import { NEVER, surveyOf } from './survey.ts'
 import { TrackedGroup } from './tracked-group.ts'
 
-/** A group with more pending entries and consumers is not surveyed at every look. */
+/** A group with more pending entries and consumers is not surveyed at every refresh. */
 const SURVEYED_ALWAYS_MAX = 10_000
-/** It waits this long for each of them, which is some hundred times the work. */
+/** A large group's next survey waits this long for each pending entry and consumer: some hundred times the work. */
 const SURVEY_PAUSE_MS: Ms = 0.02
 const GROUP_UNITS = 30
 const READER_UNITS = 8
 
 export type RefreshContext = {
   readonly keyspace: Keyspace
-  readonly pace: ReportSlicer
+  readonly slicer: ReportSlicer
   readonly now: Ms
   readonly stuckAfter: Ms
   /** The writes that are blocked on `key`. */
@@ -39,12 +39,12 @@ export function streamLength(keyspace: Keyspace, key: string | null): number {
 }
 
 /** The consumers that are blocked on `key`, by group. */
-function* readersOn(key: string, look: RefreshContext): Sliced<Map<string, Set<string>>> {
+function* readersOn(key: string, context: RefreshContext): Sliced<Map<string, Set<string>>> {
   const readers = new Map<string, Set<string>>()
-  for (const argv of look.blockedOn(key)) {
+  for (const argv of context.blockedOn(key)) {
     const reader = readerOf(argv)
     if (reader !== null) getOrMake(readers, reader.group, () => new Set()).add(reader.consumer)
-    if (look.pace.spend(READER_UNITS)) yield
+    if (context.slicer.spend(READER_UNITS)) yield
   }
   return readers
 }
@@ -58,11 +58,11 @@ function surveyAt({ group, surveyedAt }: TrackedGroup, now: Ms): Ms {
 export class TrackedStream {
   readonly key: string
   readonly stream: Stream
-  /** By name. A look replaces the array. */
+  /** The groups by name. A refresh replaces the array. */
   groups: readonly TrackedGroup[] = []
-  /** Those of them with findings. */
-  troubled: readonly TrackedGroup[] = []
-  /** From when on it needs a look although it has not changed, Unix ms. */
+  /** The groups with findings. */
+  withProblems: readonly TrackedGroup[] = []
+  /** From when on the stream needs a refresh although it has not changed, Unix ms. */
   dueAt: Ms = 0
 
   constructor(key: string, stream: Stream) {
@@ -81,9 +81,9 @@ export class TrackedStream {
     return groups[low]?.name === name ? groups[low] : undefined
   }
 
-  *refresh(look: RefreshContext): Sliced {
-    const { pace, now, stuckAfter } = look
-    const rows = this.#rows(look.keyspace.number)
+  *refresh(context: RefreshContext): Sliced {
+    const { slicer, now, stuckAfter } = context
+    const rows = this.#rows(context.keyspace.number)
     let readers: Map<string, Set<string>> | null = null
     let lagOf: Lag | null = null
     let lagSlice = 0
@@ -92,25 +92,25 @@ export class TrackedStream {
       const { group, name } = row
       const allowedAt = surveyAt(row, now)
       if (allowedAt > now) dueAt = Math.min(dueAt, allowedAt)
-      else row.noteSurvey(yield* surveyOf(group, look, bystandersOf(row, look)), now)
+      else row.noteSurvey(yield* surveyOf(group, context, bystandersOf(row, context)), now)
       // A counter holds only until the stream changes, which it may between two slices.
-      if (lagOf === null || lagSlice !== pace.slice) {
+      if (lagOf === null || lagSlice !== slicer.slice) {
         lagOf = lagCounter(this.stream)
-        lagSlice = pace.slice
+        lagSlice = slicer.slice
       }
       // As in Redis, a wrong count of the entries read can make the lag negative.
-      this.#count(row, Math.max(0, Number(lagOf(name, group))), look)
+      this.#count(row, Math.max(0, Number(lagOf(name, group))), context)
       let verdict = new GroupVerdict(row, now, stuckAfter)
       if (verdict.needsReaders) {
-        readers ??= yield* readersOn(this.key, look)
+        readers ??= yield* readersOn(this.key, context)
         if (readers.has(name)) verdict = new GroupVerdict(row, now, stuckAfter, readers.get(name))
       }
       row.noteVerdict(verdict)
       dueAt = Math.min(dueAt, verdict.holdsUntil)
-      if (pace.spend(GROUP_UNITS)) yield
+      if (slicer.spend(GROUP_UNITS)) yield
     }
     this.groups = rows
-    this.troubled = rows.filter(({ troubles }) => troubles.length > 0)
+    this.withProblems = rows.filter(({ problems }) => problems.length > 0)
     this.dueAt = dueAt
   }
 

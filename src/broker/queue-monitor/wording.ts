@@ -1,4 +1,4 @@
-// A group's trouble in words: what is wrong, and what to do.
+// A group's problem in words: what is wrong, and what to do.
 
 import { spellAge, spellName } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
@@ -106,9 +106,9 @@ const WORDS: Readonly<Record<Cause, (of: Case) => readonly [text: string, advice
   },
 }
 
-export function findingOf(row: TrackedGroup, trouble: GroupProblem, now: Ms): Finding {
-  const { cause, count, consumer = null, since = now, seenAt = now } = trouble
-  const entryId = trouble.id === undefined ? null : formatId(trouble.id)
+export function findingOf(row: TrackedGroup, problem: GroupProblem, now: Ms): Finding {
+  const { cause, count, consumer = null, since = now, seenAt = now } = problem
+  const entryId = problem.id === undefined ? null : formatId(problem.id)
   const [text, advice] = WORDS[cause]({
     ...{ row, count, now },
     who: spellName(Buffer.from((consumer ?? '').slice(0, NAME_BYTES_MAX), 'latin1'), NAME_MAX),
@@ -116,6 +116,6 @@ export function findingOf(row: TrackedGroup, trouble: GroupProblem, now: Ms): Fi
     waited: spellAge(now - since),
     silent: Number.isFinite(seenAt) ? spellAge(now - seenAt) : null,
   })
-  const severity = isStuck(trouble) ? 'stuck' : 'warning'
+  const severity = isStuck(problem) ? 'stuck' : 'warning'
   return { key: row.key, group: row.name, severity, cause, text, advice, consumer, entryId, count }
 }

@@ -19,7 +19,7 @@ import { userOf } from '../acl/user-text.ts'
 /** Rules that a node keeps in parsed form. Beyond it all are dropped. */
 const PARSED_MAX = 256
 
-/** See `CommandIndex`. */
+/** The part of `CommandIndex` that the rights of scripts use. */
 export type AllCommands = { readonly table: CommandTable; readonly acl: AclCommands }
 
 const texts = new WeakMap<User, string>()

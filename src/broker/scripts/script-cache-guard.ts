@@ -30,7 +30,9 @@ export class ScriptCacheGuard {
     this.#invalidations += 1
   }
 
-  /** Finds out whether the doubts are over. All commands for which `doubt` was called must be proposed. */
+  /**
+   * Makes the guard valid once all earlier proposals are applied. Those that invalidated it must be proposed by now.
+   */
   revalidate(): void {
     if (this.#isRevalidating) return
     this.#isRevalidating = true

@@ -1,7 +1,8 @@
 // What the scripts of this node's clients do beside changing keys: their messages, and what statistics, MONITOR,
 // ACL LOG and the node's log show of them.
 //
-// Only the node that a client asked hears its script. So each message is published at most once, like that of PUBLISH.
+// Only the node that a client asked observes its script. So each message is published at most once, like that of
+// PUBLISH.
 
 import type { Argv } from '../../base/argv.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
@@ -49,7 +50,7 @@ export class ClientScriptObserver implements ScriptObserver {
   /** The broker's own commands by those that scripts call. Statistics belong to the former. */
   readonly #commands = new Map<CommandInfo, CommandInfo>()
   #messages: { readonly argv: Argv; readonly isSharded: boolean }[] = []
-  /** Of the current run. */
+  /** Commands that the current run has called. */
   #called = 0
   #linesLeft = LINES_MAX
   #linesUntil: Ms = 0

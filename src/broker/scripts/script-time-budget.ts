@@ -10,7 +10,7 @@ const SLICE_MS: Ms = 5
 /** The commands of a transaction cannot wait. After this time they are refused. */
 const PASS_MS_MAX: Ms = 250
 
-/** See request.ts. */
+/** The part of a `Request` (dispatch/request.ts) that scripts use. */
 type Request = { readonly session: Session; readonly isSetAside: boolean; hold(): void }
 
 export class ScriptTimeBudget {

@@ -38,14 +38,14 @@ export function shaAt(argv: Argv, i: number): string {
 /** The scripts that a transaction has given to its shard so far, and those that it loads. */
 type Given = { readonly kept: Set<string>; readonly loaded: Map<string, Script> }
 
-/** See request.ts. */
+/** The part of a `Request` (dispatch/request.ts) that scripts use. */
 type Asked = { readonly session: Session; readonly position: number; readonly argv: Argv }
 
 type ScriptsContext = ScriptObserverContext &
   ShardsContext & { readonly settings: Pick<RuntimeSettings, 'scriptLimits'> }
 
 export class Scripts {
-  /** For the machines of this node. */
+  /** What the machines of this node need to run scripts. */
   readonly ports: ScriptPorts
   readonly texts: Texts
   readonly timeBudget: ScriptTimeBudget
@@ -104,7 +104,7 @@ export class Scripts {
     return this.#proposal(session, spec, argv, shard, null)
   }
 
-  /** The same for the commands of a transaction. @returns null: it would be too large */
+  /** `transaction` with a `proposal` in place of each script. @returns null: it would be too large */
   runsOf(session: Session, transaction: Transaction, shard: Shard): Transaction | null {
     const given: Given = { kept: new Set(), loaded: new Map() }
     // The node's own commands run after those of the shard, but EVALSHA must find what SCRIPT LOAD brings.
@@ -147,7 +147,7 @@ export class Scripts {
       }
     } else if (own !== null && !cacheGuard.isValid) {
       text = own.text
-      // Other commands of the transaction may be among the doubts, and they are not proposed yet.
+      // Other commands of the transaction may have invalidated the guard, and they are not proposed yet.
       if (given === null || given.kept.size === 0) cacheGuard.revalidate()
     }
     if (memoryFull(replica.shard)) terms |= TERMS.MEMORY_FULL

@@ -43,7 +43,7 @@ export class BudgetShare {
     this.#budget.leave(this)
   }
 
-  /** For the budget. */
+  /** Cuts the client off. Called by the budget. */
   cut(reason: string): void {
     this.#cut(reason)
     this.close()

@@ -37,7 +37,7 @@ type Taker = (permit: Permit) => void
 export class Intake {
   readonly #ports: Ports
   readonly #settings: Pick<RuntimeSettings, 'memoryBytesMax'>
-  /** Both have the oldest first. */
+  /** The permits in use and the requests that wait, each with the oldest first. */
   readonly #permits = new Set<Permit>()
   readonly #waiting = new Map<Taker, PermitRequest>()
   #bytes = 0

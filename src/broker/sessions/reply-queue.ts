@@ -19,13 +19,13 @@ export const WAITS = 0x1_0000
 export const SILENT = 0x2_0000
 /** The command is EXEC, so its reply may contain errors. */
 export const EXECS = 0x4_0000
-/** Its bytes count among those that clients sent and the node keeps (`Session.charge`). */
+/** The command's bytes count among those that clients sent and the node keeps (`Session.charge`). */
 export const CHARGED = 0x8_0000
 /** The audit log tells how the command ends. */
 export const AUDITED = 0x10_0000
-/** It has a trace. */
+/** The command is traced. */
 export const TRACED = 0x20_0000
-/** The time until its reply is measured. */
+/** The time until the command's reply is measured. */
 export const TIMED = 0x100_0000
 
 /** Is called when a timed command has its reply. */
@@ -47,9 +47,9 @@ export class ReplyQueue {
   /** Ordered: the oldest position and the next new one. Unordered: `#tail` positions were used so far. */
   #head = 0
   #tail = 0
-  /** Of the few positions that are timed. */
+  /** The stopwatches of the few commands that are timed, by position. */
   #stopwatches: Map<number, Stopwatch> | null = null
-  /** Of the positions that are traced. */
+  /** The traces of the commands that are traced, by position. */
   #traces: Map<number, CommandTrace> | null = null
   /** Positions in use. Those with an early reply count too. */
   count = 0

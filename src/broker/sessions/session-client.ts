@@ -1,12 +1,12 @@
-// What a door provides for each of its sessions.
+// What a server provides for each of its sessions.
 
 import type { Reply } from '../../machine/replies/reply.ts'
 import type { Publication } from '../pubsub/publication.ts'
 import type { Moved } from '../pubsub/subscriber.ts'
 
 /**
- * The door's end of a session. Its methods may call the broker. Commands that they execute run at the end of the turn.
- * Sessions that they disconnect get no more replies and are cleaned up then.
+ * The server's end of a session. Its methods may call the broker. Commands that they execute run at the end of the
+ * turn. Sessions that they disconnect get no more replies and are cleaned up then.
  */
 export interface SessionClient {
   /** Called once for each `execute`, in ordered sessions in the order of the calls. */
@@ -31,7 +31,9 @@ export interface SessionClient {
   /** Keeps messages until `releaseMessages`, so that they come after the reply that is given meanwhile. */
   holdMessages?(): void
   releaseMessages?(): void
-  /** Bytes in the door's buffers: received and incomplete, and not yet sent. Absent: the door does not count them. */
+  /**
+   * Bytes in the server's buffers: received and incomplete, and not yet sent. Absent: the server does not count them.
+   */
   buffers?(): { readonly input: number; readonly output: number }
   /**
    * Ends the session at once, without the replies that are still missing, because the node holds too much for it. It

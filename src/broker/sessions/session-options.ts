@@ -1,4 +1,4 @@
-// What a door knows of a client when it opens its session.
+// What a server knows of a client when it opens its session.
 
 import type { Database } from '../../base/database.ts'
 import type { NodeId } from '../../base/types.ts'
@@ -19,16 +19,16 @@ export type SessionOptions = {
    * shown none.
    */
   readonly certificateUser?: string | null
-  /** It came in at the port under which this node is listed as a replica (`cluster.replica_port_offset`). */
+  /** The client came to the port under which this node is listed as a replica (`cluster.replica_port_offset`). */
   readonly isReplicaPort?: boolean
-  /** It came to the Sentinel port. */
+  /** The client came to the Sentinel port. */
   readonly isSentinel?: boolean
-  /** The node that has forwarded its one command. Absent: it is the session of a client of this node. */
+  /** The node that has forwarded the session's commands. Absent: the client is connected to this node. */
   readonly via?: NodeId
-  /** The database that it begins with. Absent: 0. */
+  /** The database that the session begins with. Absent: 0. */
   readonly database?: Database
-  /** That node has forwarded a pipeline, which only the leader may run. */
+  /** The node `via` has forwarded a pipeline, which only the leader may run. */
   readonly isPipeline?: boolean
-  /** The trace context of its request. Absent or empty: there is none. */
+  /** The trace context of the client's request. Absent or empty: there is none. */
   readonly traceparent?: string | undefined
 }

@@ -1,7 +1,7 @@
 // One client at the broker: its state, and the replies that it waits for.
 //
-// Replicas answer the session by position. It passes the replies on to its door, in an ordered session in the order of
-// the commands. The broker owns all fields. Doors read `protocol` and count bytes.
+// Replicas answer the session by position. It passes the replies on to its server, in an ordered session in the order
+// of the commands. The broker owns all fields. Servers read `protocol` and count bytes.
 
 import type { Database } from '../../base/database.ts'
 import type { Ms } from '../../base/types.ts'
@@ -81,11 +81,11 @@ export class Session implements Requester<Reply>, Subscriber {
   readonly ordered: boolean
   readonly connectedAt: Ms
   readonly #owner: SessionOwner
-  /** The replies that it waits for. */
+  /** The replies that the session waits for. */
   readonly replies: ReplyQueue
   /** The client's share of `SessionOwner.received`: incomplete, queued, waiting and running commands. */
   readonly received: BudgetShare
-  /** The client's share of `SessionOwner.unread`. The door counts it. */
+  /** The client's share of `SessionOwner.unread`. The server counts it. */
   readonly unread: BudgetShare
   /** Part of `unread`: replies that came before their turn. */
   earlyBytes = 0
@@ -98,11 +98,11 @@ export class Session implements Requester<Reply>, Subscriber {
 
   /** The user of the client. All sessions of a user share it. `become` changes it for RESP. */
   account: Account
-  /** Its user has too many connections, and this one does not count as one of them. */
+  /** The user has too many connections, and this session does not count as one of them. */
   isSurplus = false
   /** Remote `host:port`. A session that serves many clients has that of the last one. */
   address: string
-  /** See `SessionOptions`. It changes with the address. */
+  /** The trace context of the client's request, or ''. It changes with `address`. */
   traceparent: string
   /** The version of RESP. A reply is encoded in the version that holds when it is given. */
   protocol: 2 | 3 = 2
@@ -115,14 +115,14 @@ export class Session implements Requester<Reply>, Subscriber {
   readonly = false
   noEvict = false
   noTouch = false
-  /** It has sent MONITOR. `Monitors` sets it. */
+  /** The client has sent MONITOR. Set by `Monitors`. */
   isMonitor = false
   /** CLIENT REPLY: `all` until ON; `next`: for the next command. */
   silence: 'none' | 'next' | 'all' = 'none'
   /** Null: the session is not between MULTI and EXEC. */
   transaction: Transaction | null = null
   watch: Watch | null = null
-  /** Made by the first subscription. */
+  /** Null until the first subscription. */
   subscriptions: Subscriptions | null = null
   /** Messages are kept until the current command is answered (`Client.holdMessages`). */
   holdsMessages = false
@@ -134,23 +134,23 @@ export class Session implements Requester<Reply>, Subscriber {
   commandsBefore = 0
   bytesIn = 0
   bytesOut = 0
-  /** The expected size of a reply: the largest of the last ones. The door sets it; 0: unknown. */
+  /** The expected size of a reply: the largest of the last ones. The server sets it; 0: unknown. */
   replyBytes = 0
 
   /** Commands without a reply. */
   unanswered = 0
-  /** Of these: reads. */
+  /** Reads without a reply. They count in `unanswered` too. */
   reads = 0
   /**
    * Positions of commands that block an ordered session until they are answered, with what can end their wait. Null:
    * nothing can, because the shards or the broker are at work and will answer.
    */
   readonly waits = new Map<number, WaitEnder | null>()
-  /** The commands at these positions, if they are counted when their wait ends without a reply of a shard. */
+  /** By position in `waits`: the command to count if its wait ends without a reply of a shard. */
   readonly waiting = new Map<number, CommandInfo>()
-  /** Of `waits`: commands that found no data and wait for it. */
+  /** The positions in `waits` whose commands found no data and wait for it. */
   readonly blocked = new Set<number>()
-  /** Its rights changed while commands were on their way. If one of them begins to wait, it is judged again. */
+  /** The user's rights changed while commands were in flight. One that begins to wait is checked again. */
   isJudgedLate = false
   /** Positions whose wait was ended with an error, such as by CLIENT UNBLOCK. */
   readonly unblockErrors = new Map<number, ErrorReply>()
@@ -160,7 +160,7 @@ export class Session implements Requester<Reply>, Subscriber {
   parkedUntil: Ms | null = null
   /** `execute` returned false, and the client waits for `resume`. */
   paused = false
-  /** The broker will look at the session at the end of the turn. */
+  /** The broker will check the session at the end of the turn. */
   waking = false
   /** Why the session ends after its replies so far; null: it does not. */
   closing: string | null = null
@@ -289,7 +289,7 @@ export class Session implements Requester<Reply>, Subscriber {
     )
   }
 
-  /** Whether it has subscriptions. */
+  /** Whether the client has subscriptions. */
   get subscribed(): boolean {
     return this.subscriptions !== null && this.subscriptions.total > 0
   }
@@ -437,7 +437,7 @@ export class Session implements Requester<Reply>, Subscriber {
     })
   }
 
-  /** Calls the door for anything but a reply or a message. */
+  /** Calls the `SessionClient` for anything but a reply or a message. */
   withClient(callback: (client: SessionClient) => void): void {
     const { callbacks } = this.#owner
     callbacks.depth += 1

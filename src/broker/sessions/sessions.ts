@@ -1,7 +1,7 @@
 // All sessions of this node: opens and closes them, and lets the paused ones go on at the end of the turn.
 //
-// While a door's code runs (`callbacks`), nothing is done to a session from within. What the door asks for waits until
-// `flush`.
+// While a server's code runs (`callbacks`), nothing is done to a session from within. What the server asks for waits
+// until `flush`.
 
 import type { Timer } from '../../base/clock.ts'
 import type { Faults } from '../../base/faults.ts'
@@ -44,7 +44,7 @@ type SessionsContext = Pick<
 
 /** Expected bytes of the replies that a session waits for. Beyond, it is paused. */
 const OWED_BYTES_MAX = 4 * 1024 * 1024
-/** How often idle clients are looked for (`timeout`). */
+/** The interval of the check for idle clients (`timeout`). */
 const IDLE_CHECK_MS: Ms = 1_000
 
 export class Sessions implements SessionOwner {
@@ -65,7 +65,7 @@ export class Sessions implements SessionOwner {
   #lastId = 0
   /** Sessions that were disconnected from within a callback. `flush` cleans them up. */
   #leaving: Session[] = []
-  /** Sessions that may go on. `flush` looks at them. */
+  /** Sessions that may be able to continue. `flush` checks them. */
   #waking: Session[] = []
   #idleTimer: Timer | null = null
   /** `flush` was asked for and has not run yet. */
@@ -215,7 +215,7 @@ export class Sessions implements SessionOwner {
     return !session.paused
   }
 
-  /** Looks at the end of the turn whether `session` may go on. */
+  /** Checks at the end of the turn whether `session` may continue. */
   wake(session: Session): void {
     if (!session.waking) {
       session.waking = true
@@ -266,7 +266,7 @@ export class Sessions implements SessionOwner {
     if (this.mayContinue(session)) session.client.resume()
   }
 
-  /** Lets the doors write soon, also if no turn runs. */
+  /** Lets the servers write soon, also if no turn runs. */
   wantFlush(): void {
     if (this.#isFlushWanted) return
     this.#isFlushWanted = true
@@ -280,7 +280,7 @@ export class Sessions implements SessionOwner {
     if (session.closing !== null) return
     session.closing = reason
     session.close(reason)
-    // Its door may wait for all answers.
+    // Its server may wait for all answers.
     if (session.held !== null) this.wake(session)
   }
 

@@ -22,12 +22,12 @@ export class CommandStats {
   failed = 0
   #latency: LatencyHistogram | null = null
 
-  constructor(facts: CommandInfo) {
-    this.name = facts.name
-    this.fast = facts.flags.includes('fast')
-    this.brief = this.fast || facts.name === 'set'
-    this.unlogged = facts.flags.includes('skip_slowlog')
-    this.hides = facts.hides
+  constructor(command: CommandInfo) {
+    this.name = command.name
+    this.fast = command.flags.includes('fast')
+    this.brief = this.fast || command.name === 'set'
+    this.unlogged = command.flags.includes('skip_slowlog')
+    this.hides = command.hides
   }
 
   /** Null: no call was timed. */
@@ -56,15 +56,15 @@ export class StatsTable {
   #last: CommandInfo | null = null
   #lastStats: CommandStats | null = null
 
-  of(facts: CommandInfo): CommandStats {
+  of(command: CommandInfo): CommandStats {
     // Clients often repeat a command.
-    if (this.#lastStats !== null && this.#last === facts) return this.#lastStats
-    let stats = this.#stats.get(facts)
+    if (this.#lastStats !== null && this.#last === command) return this.#lastStats
+    let stats = this.#stats.get(command)
     if (stats === undefined) {
-      stats = new CommandStats(facts)
-      this.#stats.set(facts, stats)
+      stats = new CommandStats(command)
+      this.#stats.set(command, stats)
     }
-    this.#last = facts
+    this.#last = command
     this.#lastStats = stats
     return stats
   }

@@ -1,4 +1,4 @@
-// The stages of one sampled command, from its arrival until the door has its reply.
+// The stages of one sampled command, from its arrival until the server has its reply.
 
 import type { Clock } from '../../base/clock.ts'
 import type { CommandRecord, TraceParent } from '../../base/tracing.ts'
@@ -54,7 +54,7 @@ export class CommandTrace {
     this.enter('reply')
   }
 
-  /** The door has the reply, or the client has left. */
+  /** The server has the reply, or the client has left. */
   end(): void {
     this.#ended(this)
   }

@@ -25,15 +25,15 @@ export type MonitorsPorts = {
   allows(account: Account, args: readonly string[]): boolean
   /** Closes a session after the replies that it has got. */
   kill(session: Session, reason: string): void
-  /** Lets the doors write soon. */
+  /** Lets the servers write soon. */
   flush(): void
 }
 
 export class Monitors {
-  /** Ask it before `show`, so that a command costs nothing more without monitors. */
+  /** Whether there are monitors. Test it before `show`, so that a command costs nothing more without monitors. */
   isWatched = false
   readonly #ports: MonitorsPorts
-  /** With the user whose right was checked last. */
+  /** The monitors, each with the user whose right was checked last. */
   readonly #sessions = new Map<Session, User | null>()
 
   constructor(ports: MonitorsPorts) {
@@ -100,7 +100,7 @@ export class Monitors {
     const line: Reply = { kind: 'simple', text }
     this.closeRevoked()
     for (const session of this.#sessions.keys())
-      if (session.closing === null) session.withClient(door => door.push?.(line))
+      if (session.closing === null) session.withClient(monitor => monitor.push?.(line))
     this.#ports.flush()
     return text.length
   }

@@ -68,7 +68,7 @@ export class Tracing {
     session.replies.trace(position, new CommandTrace(clock, start, this.#onEnded))
   }
 
-  /** The doors have written their replies. */
+  /** The servers have written their replies. */
   flush(): void {
     if (this.#ended.length === 0) return
     const { clock, tracer } = this.#ports

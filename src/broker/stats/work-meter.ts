@@ -74,8 +74,8 @@ export class WorkMeter implements Observer {
     this.#withoutClient = []
   }
 
-  begin(facts: CommandInfo, position: number): void {
-    const stats = this.stats.of(facts)
+  begin(command: CommandInfo, position: number): void {
+    const stats = this.stats.of(command)
     this.#current = stats
     this.#position = position
     if (this.#runLength > 0 && (this.#isAlone || !stats.brief)) this.#endRun()
@@ -175,16 +175,16 @@ export class WorkMeter implements Observer {
   }
 
   /** Begins a call. @returns the time for `stop`; below 0: this call is not timed */
-  start(facts: CommandInfo): Ms {
-    const stats = this.stats.of(facts)
+  start(command: CommandInfo): Ms {
+    const stats = this.stats.of(command)
     if (!stats.fast || stats.calls % SAMPLE_EVERY === 0) return this.#clock.monotonic()
     const { slowerThanMicros: bound } = this.#settings
     return bound >= 0 && bound < ALONE_BELOW_MICROS ? this.#clock.monotonic() : -1
   }
 
   /** Ends a call. @returns its time if that is too long and has to be noted, else -1 */
-  stop(facts: CommandInfo, since: Ms, outcome: Reply | null): Ms {
-    const stats = this.stats.of(facts)
+  stop(command: CommandInfo, since: Ms, outcome: Reply | null): Ms {
+    const stats = this.stats.of(command)
     stats.calls += 1
     if (outcome !== null && outcome.kind === 'error') stats.failed += 1
     if (since < 0) return -1
@@ -195,24 +195,24 @@ export class WorkMeter implements Observer {
 
   /** @param args the first arguments of the command, which has `count` in all */
   note(
-    facts: CommandInfo,
+    command: CommandInfo,
     elapsed: Ms,
     args: readonly string[],
     count: number,
     sender: Sender,
   ): void {
-    const entry = this.#note(this.stats.of(facts), elapsed, args, count)
+    const entry = this.#note(this.stats.of(command), elapsed, args, count)
     if (entry !== null) name(entry, sender)
   }
 
   /** A command was refused before it ran. */
-  rejected(facts: CommandInfo): void {
-    this.stats.of(facts).rejected += 1
+  rejected(command: CommandInfo): void {
+    this.stats.of(command).rejected += 1
   }
 
   /** The arguments of a command were wrong, so it did not run. */
-  badArguments(facts: CommandInfo): void {
-    const stats = this.stats.of(facts)
+  badArguments(command: CommandInfo): void {
+    const stats = this.stats.of(command)
     stats.calls += 1
     stats.failed += 1
   }

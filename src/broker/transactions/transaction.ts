@@ -43,9 +43,9 @@ export type TransactionStep = {
   readonly spec: CommandSpec
   /** Answers it on this node. Null: it goes to the shard. */
   readonly runHere: (() => Reply) | null
-  /** Of a command that this node runs. Absent: it goes to the shard, or is refused. */
+  /** The arguments of a command that this node runs. Absent: it goes to the shard, or is refused. */
   readonly argv?: Argv
-  /** It is a valid SELECT. `argv.database` is the one that it selects. */
+  /** The command is a valid SELECT, of `argv.database`. */
   readonly selects?: boolean
 }
 
@@ -62,7 +62,7 @@ export class Transaction {
   database: Database | null = null
   /** Whose rights all commands had when they were queued; null: nobody's, or those of several. */
   judgedFor: User | null = null
-  /** It has the client's own words as commands for the shard, and EXEC sends them to the leader (no-slots/). */
+  /** The client's commands are queued unchanged, and EXEC sends them to the leader (no-slots/). */
   isForwarded = false
   /** A command was refused, so EXEC refuses them all. */
   dirty = false
@@ -137,7 +137,7 @@ export class Transaction {
   }
 
   /**
-   * The same transaction, in which an error takes the place of some commands for the shard, or of a SELECT.
+   * A copy of the transaction in which an error takes the place of some commands for the shard, or of a SELECT.
    *
    * @param first   the database of the session
    * @param errorOf the error, or null: the command stays
@@ -212,7 +212,7 @@ export class Transaction {
     }
   }
 
-  /** The same for all commands that will run, in their order. */
+  /** Visits all commands that will run, in their order, until `visit` returns false. */
   forAll(visit: (spec: CommandSpec, argv: Argv) => boolean): void {
     const parsed = new Argv()
     let at = 0

@@ -9,7 +9,7 @@ export class Watch {
   readonly #known = new Map<string, Watched>()
   /** WATCH commands that were sent to a replica. */
   #asked = 0
-  /** Of these: the ones that ran. A replica may lose some, and then EXEC must fail. */
+  /** WATCH commands that ran. A replica may lose some, and then EXEC must fail. */
   #noted = 0
   #bytes = 0
   /** The shards that were asked. */

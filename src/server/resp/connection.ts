@@ -1,4 +1,4 @@
-// One connection of the RESP door: passes commands to the broker and writes replies.
+// One connection of the RESP server: passes commands to the broker and writes replies.
 //
 // Replies and messages are collected in buffers and written once a turn (`flush`). The socket is not read while the
 // session is paused, while too much waits to be written, while a long command waits for memory, or when the connection
@@ -33,7 +33,7 @@ export type ConnectionLimits = {
   readonly writeStallMs: number
 }
 
-/** What a connection needs of its door. */
+/** What a connection needs of its server. */
 export interface ConnectionHost {
   readonly broker: Broker
   readonly limits: ConnectionLimits
@@ -77,7 +77,7 @@ export class RespConnection implements SessionClient {
   #spare = new Encoder()
   /** Bytes of the current write that the socket has not taken. */
   #writingBytes = 0
-  /** Parts of them that the socket was not given yet, the oldest last. The end of `#spare` follows. */
+  /** Parts of the current write that the socket was not given yet, the oldest last. The end of `#spare` follows. */
   #parts: Buffer[] = []
   readonly #gauge = new OutputGauge()
   /** Messages that come after the reply that is given now. */
@@ -106,28 +106,28 @@ export class RespConnection implements SessionClient {
   #closed = false
   #reason = 'the client closed the connection'
 
-  constructor(socket: Socket, door: ConnectionHost) {
+  constructor(socket: Socket, server: ConnectionHost) {
     this.#socket = socket
     this.#isEncrypted = socket instanceof TLSSocket
-    this.#server = door
+    this.#server = server
     const written = (): void => this.#written()
     const partsWritten = (): void => this.#partsWritten()
     this.#onWritten = () => this.#try(written)
     this.#onPartsWritten = () => this.#try(partsWritten)
-    this.#session = door.broker.connect(this, {
+    this.#session = server.broker.connect(this, {
       door: 'resp',
       ordered: true,
       address: `${socket.remoteAddress ?? ''}:${socket.remotePort ?? 0}`,
       localAddress: `${socket.localAddress ?? ''}:${socket.localPort ?? 0}`,
-      certificateUser: door.userOf(socket),
-      isReplicaPort: socket.localPort === (door.replicaPort ?? -1),
-      isSentinel: door.isForSentinel(socket),
+      certificateUser: server.userOf(socket),
+      isReplicaPort: socket.localPort === (server.replicaPort ?? -1),
+      isSentinel: server.isForSentinel(socket),
     })
     this.#session.replyBytes = FIRST_REPLY_BYTES
     const isStranger = (): boolean =>
-      this.#session.account.user === null && !door.broker.access.isLoading
+      this.#session.account.user === null && !server.broker.access.isLoading
     this.#decoder = new Decoder(this.#session.received, isStranger)
-    this.#permits = new Permits(door.broker.intake, () => {
+    this.#permits = new Permits(server.broker.intake, () => {
       if (!this.#paused && !this.#isOutputFull) this.#try(() => this.#drain())
     })
     socket.setNoDelay(true)

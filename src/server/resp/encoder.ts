@@ -88,7 +88,7 @@ export class Encoder {
   #bytes: Buffer = Buffer.allocUnsafeSlow(CAPACITY_MIN)
   /** Bytes used of `#bytes`. */
   #filled = 0
-  /** Parts before them, oldest first. */
+  /** The parts before `#bytes`, oldest first. */
   #parts: Buffer[] = []
   #partsBytes = 0
   /** Beyond this size the rest of a reply is left out, because the client is cut off anyway. */

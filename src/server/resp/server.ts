@@ -1,4 +1,4 @@
-// The RESP door: listens, counts its connections, and lets each write once a turn.
+// The RESP server: listens, counts its connections, and lets each write once a turn.
 
 import { createServer, type Server, type Socket } from 'node:net'
 import { OperationalError } from '../../base/errors.ts'
@@ -103,7 +103,7 @@ export class RespServer implements ConnectionHost {
     broker.onFlush(() => this.#flush())
   }
 
-  /** The port that the door listens on. */
+  /** The port that the server listens on. */
   get port(): number {
     const address = this.#server.address()
     return typeof address === 'object' && address !== null ? address.port : 0
@@ -113,7 +113,7 @@ export class RespServer implements ConnectionHost {
     return this.#options.replicaPort ?? null
   }
 
-  /** Opens the door. `done` gets null, or why it cannot be opened. */
+  /** Starts listening. `done` gets null, or why that failed. */
   listen(done: (error: OperationalError | null) => void): void {
     const { port, replicaPort, sentinelPort } = this.#options
     const opened = (error: OperationalError | null): void => {
@@ -148,7 +148,7 @@ export class RespServer implements ConnectionHost {
     })
   }
 
-  /** Closes the door: reads no more commands, writes all replies, and ends the connections. */
+  /** Stops listening, reads no more commands, writes all replies, and ends the connections. */
   stop(done: () => void): void {
     if (this.#stallTimer !== null) clearInterval(this.#stallTimer)
     const grace = setTimeout(() => {
