@@ -11,6 +11,7 @@ import type { Clock } from '../base/clock.ts'
 import type { Level } from '../base/level.ts'
 import type { Ms } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
+import type { CommandTraits } from './commands/traits.ts'
 import type { Keyspace } from './keys/keyspace.ts'
 import type { Prng } from './prng.ts'
 import type { ErrorReply, Reply } from './replies/reply.ts'
@@ -97,7 +98,7 @@ export type Feed = {
 }
 
 /** Facts of a command for the table, COMMAND, the docs and the gate. */
-export type CommandInfo = {
+export type CommandInfo = CommandTraits & {
   /** Full name in lower case; subcommands as `xgroup|create`. */
   readonly name: string
   /** Number of words, the name included; negative: at least that many. */

@@ -35,7 +35,6 @@ import { Wait } from '../base/wait.ts'
 import { type ApplyContext, type CommandSpec, isError } from './command.ts'
 import { CommandRunner, SPREAD } from './command-runner.ts'
 import { machineTable } from './commands/table.ts'
-import { SLOW_WRITES } from './cost/work.ts'
 import { appliedLevel, FIRST_RELEASE_LEVEL } from './first-release.ts'
 import { NO_SLOT } from './keys/key-record.ts'
 import type { Keyspace } from './keys/keyspace.ts'
@@ -378,7 +377,7 @@ export class EntryApplier implements TransactionSteps {
     else if (spec.putsBack === undefined) outcome = this.runner.change(spec, args, this.#argv, at)
     else outcome = this.#pop(spec, args, at)
     if (observer !== null) observer.end(this.#argv, outcome)
-    if (SLOW_WRITES.has(spec.name)) this.mustPause = true
+    if (spec.isSlowWrite) this.mustPause = true
     if (this.#toParse > 0) this.#toParse -= 1
     else this.#noteParsed(spec, args)
     return outcome

@@ -59,11 +59,8 @@ const CHANNELS: ReadonlyMap<string, AclChannels> = new Map([
   ['psubscribe', { last: Number.POSITIVE_INFINITY, arePatterns: true }],
 ])
 
-/** They return stored entries, although the flags that Redis gives their keys do not say so. */
-const READERS: ReadonlySet<string> = new Set(['xclaim', 'xautoclaim'])
-
-function keysOf({ name, keys }: CommandSpec): readonly AclKeys[] {
-  const more = READERS.has(name) ? READS : 0
+function keysOf({ keys, revealsData }: CommandSpec): readonly AclKeys[] {
+  const more = revealsData ? READS : 0
   return keys
     .filter(({ flags }) => !flags.includes('NOT_KEY'))
     .map(spec => ({

@@ -17,33 +17,33 @@ ping -1 1.0.0 fast, tips request_policy:all_shards response_policy:all_succeeded
   Returns the server's liveliness response.
 echo 2 1.0.0 loading stale fast
   Returns the given string.
-hello -1 6.0.0 noscript loading stale fast no_auth allow_busy
+hello -1 6.0.0 noscript loading stale fast no_auth allow_busy, traits needsConnection
   Handshakes with the Redis server.
-auth -2 1.0.0 noscript loading stale fast no_auth allow_busy
+auth -2 1.0.0 noscript loading stale fast no_auth allow_busy, traits needsConnection
   Authenticates the connection.
-select 2 1.0.0 loading stale fast
+select 2 1.0.0 loading stale fast, traits needsSession
   Changes the selected database.
-quit -1 1.0.0 noscript loading stale fast no_auth allow_busy
+quit -1 1.0.0 noscript loading stale fast no_auth allow_busy, traits givesUp needsConnection
   Closes the connection.
-reset 1 6.2.0 noscript loading stale fast no_auth allow_busy
+reset 1 6.2.0 noscript loading stale fast no_auth allow_busy, traits givesUp needsConnection
   Resets the connection.
-readonly 1 3.0.0 loading stale fast
+readonly 1 3.0.0 loading stale fast, traits needsConnection
   Lets followers serve reads of this connection.
-readwrite 1 3.0.0 loading stale fast
+readwrite 1 3.0.0 loading stale fast, traits needsConnection
   Sends reads of this connection to leaders.
-asking 1 3.0.0 fast
+asking 1 3.0.0 fast, traits needsConnection
   Announces a command that follows an ASK.
 client -2 2.4.0
   A container for client connection commands.
-client|id 2 5.0.0 noscript loading stale
+client|id 2 5.0.0 noscript loading stale, traits needsConnection
   Returns the unique ID of the connection.
-client|setname 3 2.6.9 noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded
+client|setname 3 2.6.9 noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded, traits needsConnection
   Sets the name of the connection.
-client|getname 2 2.6.9 noscript loading stale
+client|getname 2 2.6.9 noscript loading stale, traits needsConnection
   Returns the name of the connection.
-client|setinfo 4 7.2.0 noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded
+client|setinfo 4 7.2.0 noscript loading stale, tips request_policy:all_nodes response_policy:all_succeeded, traits needsConnection
   Sets the name or version of the client library.
-client|info 2 6.2.0 noscript loading stale, tips nondeterministic_output
+client|info 2 6.2.0 noscript loading stale, tips nondeterministic_output, traits needsConnection
   Returns information about the connection.
 client|list -2 2.4.0 admin noscript loading stale, tips nondeterministic_output
   Lists open connections.
@@ -51,23 +51,23 @@ client|kill -3 2.4.0 admin noscript loading stale
   Closes open connections.
 client|unblock -3 5.0.0 admin noscript loading stale
   Ends the wait of a blocked client.
-client|reply 3 3.2.0 noscript loading stale
+client|reply 3 3.2.0 noscript loading stale, traits needsConnection
   Tells the server whether to reply.
-client|no-evict 3 7.0.0 admin noscript loading stale
+client|no-evict 3 7.0.0 admin noscript loading stale, traits needsConnection
   Exempts the connection from eviction.
-client|no-touch 3 7.2.0 noscript loading stale
+client|no-touch 3 7.2.0 noscript loading stale, traits needsConnection
   Keeps reads from updating access times.
-client|tracking -3 6.0.0 noscript loading stale
+client|tracking -3 6.0.0 noscript loading stale, traits needsConnection
   Server-assisted caching: OFF only.
-client|caching 3 6.0.0 noscript loading stale
+client|caching 3 6.0.0 noscript loading stale, traits needsConnection
   Server-assisted caching of the next command.
 client|pause -3 3.0.0 admin noscript loading stale
   Holds the commands of all clients until a timeout.
 client|unpause 2 6.2.0 admin noscript loading stale
   Ends CLIENT PAUSE.
-client|trackinginfo 2 6.2.0 noscript loading stale
+client|trackinginfo 2 6.2.0 noscript loading stale, traits needsConnection
   Returns the state of client tracking.
-client|getredir 2 6.0.0 noscript loading stale
+client|getredir 2 6.0.0 noscript loading stale, traits needsConnection
   Returns the client that gets invalidations.
 client|help 2 5.0.0 noscript loading stale
   Print this help.
@@ -93,7 +93,7 @@ time 1 2.6.0 loading stale fast, tips nondeterministic_output
   Returns the time of the cluster: the median of its nodes' clocks.
 role 1 2.8.12 noscript loading stale fast, categories admin dangerous
   Returns whether the node leads or follows.
-shutdown -1 1.0.0 admin noscript loading stale no_multi allow_busy
+shutdown -1 1.0.0 admin noscript loading stale no_multi allow_busy, traits needsConnection
   Shuts the node down gracefully.
 failover -1 6.2.0 admin noscript stale
   Refused: the cluster moves leaders itself.
@@ -129,7 +129,7 @@ psync -3 2.8.0 admin noscript no_async_loading no_multi
   Refused: there is no replication stream.
 replconf -1 3.0.0 admin noscript loading stale allow_busy
   Refused: there is no replication stream.
-monitor 1 1.0.0 admin noscript loading stale
+monitor 1 1.0.0 admin noscript loading stale, traits needsConnection
   Shows the commands that this node runs, in real time.
 save 1 1.0.0 admin noscript no_async_loading no_multi
   Writes all shards of the node as snapshots.
@@ -181,7 +181,7 @@ config|rewrite 2 2.8.0 admin noscript loading stale, tips request_policy:all_nod
   Refused: the node does not write its configuration file.
 config|help 2 5.0.0 loading stale
   Print this help.
-debug -2 1.0.0 admin noscript loading stale
+debug -2 1.0.0 admin noscript loading stale, traits needsConnection
   Helps tests and debugging.
 info -1 1.0.0 loading stale, categories dangerous, tips nondeterministic_output request_policy:all_shards response_policy:special
   Returns information and statistics about the node.
@@ -225,34 +225,34 @@ slowlog|help 2 6.2.0 loading stale
   Print this help.
 `,
   generic: `
-wait 3 3.0.0 blocking, categories connection, tips request_policy:all_shards response_policy:agg_min
+wait 3 3.0.0 blocking, categories connection, tips request_policy:all_shards response_policy:agg_min, traits needsSession
   Waits until replicas have the earlier writes.
-waitaof 4 7.2.0 blocking, categories connection, tips request_policy:all_shards response_policy:agg_min
+waitaof 4 7.2.0 blocking, categories connection, tips request_policy:all_shards response_policy:agg_min, traits needsSession
   Waits until this node and replicas have the earlier writes on disk.
 `,
   pubsub: `
-subscribe -2 2.0.0 denyoom pubsub noscript loading stale
+subscribe -2 2.0.0 denyoom pubsub noscript loading stale, traits needsConnection
   Listens for messages published to channels.
   O(N) where N is the number of channels to subscribe to.
-unsubscribe -1 2.0.0 pubsub noscript loading stale
+unsubscribe -1 2.0.0 pubsub noscript loading stale, traits needsConnection
   Stops listening to messages posted to channels.
   O(N) where N is the number of channels to unsubscribe.
-psubscribe -2 2.0.0 denyoom pubsub noscript loading stale
+psubscribe -2 2.0.0 denyoom pubsub noscript loading stale, traits needsConnection
   Listens for messages published to channels that match one or more patterns.
   O(N) where N is the number of patterns to subscribe to.
-punsubscribe -1 2.0.0 pubsub noscript loading stale
+punsubscribe -1 2.0.0 pubsub noscript loading stale, traits needsConnection
   Stops listening to messages published to channels that match one or more patterns.
   O(N) where N is the number of patterns to unsubscribe.
-publish 3 2.0.0 pubsub loading stale fast may_replicate
+publish 3 2.0.0 pubsub loading stale fast may_replicate, traits publishes
   Posts a message to a channel.
   O(N+M) where N is the number of clients subscribed to the receiving channel and M is the total number of subscribed patterns (by any client).
-ssubscribe -2 7.0.0 denyoom pubsub noscript loading stale
+ssubscribe -2 7.0.0 denyoom pubsub noscript loading stale, traits needsConnection
   Listens for messages published to shard channels.
   O(N) where N is the number of shard channels to subscribe to.
-sunsubscribe -1 7.0.0 pubsub noscript loading stale
+sunsubscribe -1 7.0.0 pubsub noscript loading stale, traits needsConnection
   Stops listening to messages posted to shard channels.
   O(N) where N is the number of shard channels to unsubscribe.
-spublish 3 7.0.0 pubsub loading stale fast may_replicate
+spublish 3 7.0.0 pubsub loading stale fast may_replicate, traits publishes
   Posts a message to a shard channel.
   O(N) where N is the number of clients subscribed to the receiving shard channel.
 pubsub -2 2.8.0
@@ -300,18 +300,18 @@ function|help 2 7.0.0 noscript
   Print this help.
 `,
   transactions: `
-multi 1 1.2.0 noscript loading stale fast allow_busy
+multi 1 1.2.0 noscript loading stale fast allow_busy, traits needsConnection
   Starts a transaction.
-exec 1 1.2.0 noscript loading stale skip_slowlog
+exec 1 1.2.0 noscript loading stale skip_slowlog, traits needsConnection
   Executes all commands in a transaction.
   Depends on commands in the transaction
-discard 1 2.0.0 noscript loading stale fast allow_busy
+discard 1 2.0.0 noscript loading stale fast allow_busy, traits givesUp needsConnection
   Discards a transaction.
   O(N), when N is the number of queued commands
-watch -2 2.2.0 noscript loading stale fast allow_busy
+watch -2 2.2.0 noscript loading stale fast allow_busy, traits needsSession
   Monitors changes to keys to determine the execution of a transaction.
   O(1) for every key.
-unwatch 1 2.2.0 noscript loading stale fast allow_busy
+unwatch 1 2.2.0 noscript loading stale fast allow_busy, traits givesUp needsSession
   Forgets about watched keys of a transaction.
 `,
   cluster: `

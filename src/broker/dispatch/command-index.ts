@@ -8,7 +8,6 @@ import { limits } from '../../base/limits.ts'
 import { optionAt } from '../../base/read-options.ts'
 import { type CommandInfo, type CommandSpec, isError } from '../../machine/command.ts'
 import { CommandTable } from '../../machine/commands/table.ts'
-import { COPYING } from '../../machine/cost/work.ts'
 import { soleKey } from '../../machine/keys-of.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 import { isEval } from '../../machine/scripts/commands/scripts.ts'
@@ -46,9 +45,6 @@ const AUDITED: ReadonlyMap<string, number> = new Map([
   ['slotcast|upgrade', 3],
   ['swapdb', 3],
 ])
-
-/** They only give up what the client has. If they were refused, a pool would hand on a connection within MULTI. */
-const GIVE_UP = new Set(['discard', 'quit', 'reset', 'unwatch'])
 
 export type Command = {
   readonly spec: CommandSpec
@@ -102,12 +98,12 @@ function commandOf(spec: CommandSpec, nodeCommand: NodeCommand | null, acl: AclC
     writes: spec.apply !== undefined || isEval(spec),
     isScript: isEval(spec),
     grows: spec.flags.includes('denyoom'),
-    copies: COPYING.has(spec.name),
+    copies: spec.copies === true,
     blocks: blocksOf(spec),
     barrier: fanOut !== null || nodeCommand?.barrier === true,
     sharded: nodeCommand?.sharded === true,
     needsNoLogin: spec.flags.includes('no_auth'),
-    givesUp: GIVE_UP.has(spec.name),
+    givesUp: spec.givesUp === true,
     noMulti: spec.flags.includes('no_multi'),
     argsMax: nodeCommand?.argsMax ?? limits.nodeCommandArgsMax,
     heardInSilence: nodeCommand?.heardInSilence === true,

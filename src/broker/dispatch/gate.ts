@@ -28,9 +28,6 @@ import type { Request } from './request.ts'
 const UNCHECKED_BYTES = 1024 * 1024
 const COLLECT_EVERY_MS: Ms = 10_000
 
-/** Commands that change no shard, but that CLIENT PAUSE WRITE holds too. */
-const LIKE_WRITES = new Set(['publish', 'spublish'])
-
 export class Gate {
   readonly #ports: BrokerPorts
   readonly rights: Rights
@@ -180,7 +177,7 @@ export class Gate {
 
   #isWrite({ command: { spec, nodeCommand }, session: { transaction }, argv }: Request): boolean {
     if (nodeCommand?.shardWork !== 'exec')
-      return this.#changes(spec, argv) || LIKE_WRITES.has(spec.name)
+      return this.#changes(spec, argv) || spec.publishes === true
     if (transaction?.hasScripts !== true) return transaction?.writes === true
     let changes = false
     transaction.forShard((each, words) => {
@@ -197,5 +194,5 @@ export class Gate {
 
 /** Their replies would come between the lines of MONITOR, in no order. */
 function usesKeyspace({ writes, spec }: Command): boolean {
-  return writes || spec.flags.includes('readonly') || LIKE_WRITES.has(spec.name)
+  return writes || spec.flags.includes('readonly') || spec.publishes === true
 }

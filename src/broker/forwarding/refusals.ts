@@ -4,28 +4,15 @@ import { limits } from '../../base/limits.ts'
 import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
 import type { Command } from '../dispatch/command-index.ts'
 
-/** They read or change the state of a connection, or are meant only for the node that the client has connected to. */
-const BOUND_TO_CONNECTION = new Set(
-  `asking auth hello quit readonly readwrite reset select wait waitaof
-   discard exec multi unwatch watch
-   monitor psubscribe punsubscribe ssubscribe subscribe sunsubscribe unsubscribe
-   client|caching client|getname client|getredir client|id client|info client|no-evict client|no-touch
-   client|reply client|setinfo client|setname client|tracking client|trackinginfo
-   debug shutdown`.split(/\s+/),
-)
-
 /** The refusal of a command that makes no sense without the client's own connection, or null. */
-export function notForwarded({ spec: { name } }: Command): ErrorReply | null {
-  if (!BOUND_TO_CONNECTION.has(name)) return null
-  return fail(`ERR '${name}' cannot be forwarded: send it on a connection to that node`)
+export function notForwarded({ spec }: Command): ErrorReply | null {
+  if (!spec.needsConnection && !spec.needsSession) return null
+  return fail(`ERR '${spec.name}' cannot be forwarded: send it on a connection to that node`)
 }
-
-/** A pipeline has a session on the leader for as long as it runs. These need no more. */
-const FOR_PIPELINES = new Set(['select', 'unwatch', 'wait', 'waitaof', 'watch'])
 
 /** The same for a command of a forwarded pipeline. */
 export function notInPipeline(command: Command): ErrorReply | null {
-  return FOR_PIPELINES.has(command.spec.name) ? null : notForwarded(command)
+  return command.spec.needsSession ? null : notForwarded(command)
 }
 
 export const tooManyForwarded = fail(

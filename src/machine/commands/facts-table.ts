@@ -1,6 +1,6 @@
 // The facts of all commands of the state machine, by their group. facts.ts reads them.
 //
-//   name arity since flags ..., keys, categories, tips
+//   name arity since flags ..., keys, categories, tips, traits
 //     what the command does
 //     how long it takes, unless that is O(1)
 //
@@ -15,7 +15,8 @@
 //   counted 1         as many as word 1 says, which are after it
 //   streams 1         the first half of the words after STREAMS, which is word 1 or a later one
 //
-// `categories` names those that do not follow from the flags and the group (`categoriesOf`).
+// `categories` names those that do not follow from the flags and the group (`categoriesOf`). traits.ts explains
+// the words after `traits`.
 //
 // Unlike in Redis, commands that move elements between lists have no `denyoom`: workers drain queues with them, and
 // they add no data.
@@ -33,12 +34,12 @@ xackdel -6 8.2.0 write fast, key 1 RW UPDATE DELETE
 xadd -5 5.0.0 write denyoom fast, key 1 RW UPDATE, tips nondeterministic_output
   Appends a new message to a stream. Creates the key if it does not exist.
   O(1) when adding a new entry, O(N) when trimming where N being the number of entries evicted.
-xautoclaim -6 6.2.0 write fast, key 1 RW DELETE, tips nondeterministic_output
+xautoclaim -6 6.2.0 write fast, key 1 RW DELETE, tips nondeterministic_output, traits addsObjects revealsData
   Changes, or acquires, ownership of messages in a consumer group, as if the messages were delivered to as consumer group member.
   O(1) if COUNT is small.
-xcfgset -2 8.6.0 write fast, key 1 RW UPDATE
+xcfgset -2 8.6.0 write fast, key 1 RW UPDATE, traits doesTasks givesSettings
   Sets the IDMP configuration parameters, the retention and the dead-letter stream of a stream.
-xclaim -6 5.0.0 write fast, key 1 RW UPDATE, tips nondeterministic_output
+xclaim -6 5.0.0 write fast, key 1 RW UPDATE, tips nondeterministic_output, traits doesTasks addsObjects revealsData
   Changes, or acquires, ownership of a message in a consumer group, as if the message was delivered a consumer group member.
   O(N log(P)) with N the IDs given and P the pending entries of the group.
 xdel -3 5.0.0 write fast, key 1 RW DELETE
@@ -50,42 +51,42 @@ xdelex -5 8.2.0 write fast, key 1 RW DELETE
 xgroup -2 5.0.0
   A container for consumer groups commands.
   Depends on subcommand.
-xgroup|cfgset -5 1.0.0 write, key 2 RW UPDATE
+xgroup|cfgset -5 1.0.0 write, key 2 RW UPDATE, traits doesTasks givesSettings addsObjects
   Sets how a consumer group delivers its entries: lease, retries, dead letters, order and limits.
-xgroup|create -5 5.0.0 write denyoom, key 2 RW INSERT
+xgroup|create -5 5.0.0 write denyoom, key 2 RW INSERT, traits doesTasks addsObjects
   Creates a consumer group.
-xgroup|createconsumer 5 6.2.0 write denyoom, key 2 RW INSERT
+xgroup|createconsumer 5 6.2.0 write denyoom, key 2 RW INSERT, traits addsObjects
   Creates a consumer in a consumer group.
-xgroup|delconsumer 5 5.0.0 write, key 2 RW DELETE
+xgroup|delconsumer 5 5.0.0 write, key 2 RW DELETE, traits doesTasks addsObjects
   Deletes a consumer from a consumer group.
   O(N) where N is the number of entries that are pending for the consumer.
-xgroup|destroy 4 5.0.0 write, key 2 RW DELETE
+xgroup|destroy 4 5.0.0 write, key 2 RW DELETE, traits doesTasks addsObjects
   Destroys a consumer group.
   O(N) where N is the number of entries in the group's pending entries list (PEL).
 xgroup|help 2 5.0.0 loading stale
   Returns helpful text about the different subcommands.
-xgroup|redrive -4 1.0.0 write, key 2 RW UPDATE
+xgroup|redrive -4 1.0.0 write, key 2 RW UPDATE, traits addsObjects
   Redelivers dead letters to the consumer group that failed them.
   O(N) where N is the number of dead letters that it looks at, at most 10000.
-xgroup|setid -5 5.0.0 write, key 2 RW UPDATE
+xgroup|setid -5 5.0.0 write, key 2 RW UPDATE, traits doesTasks addsObjects
   Sets the last-delivered ID of a consumer group.
 xidmprecord 5 8.6.2 write denyoom fast, key 1 RW UPDATE
   An internal command for setting IDMP metadata on an existing stream message.
 xinfo -2 5.0.0
   A container for stream introspection commands.
   Depends on subcommand.
-xinfo|consumers 4 5.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output
+xinfo|consumers 4 5.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output, traits replyShowsWork
   Returns a list of the consumers in a consumer group.
-xinfo|entry 4 1.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output
+xinfo|entry 4 1.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output, traits replyShowsWork
   Returns the state and the history of one entry in each consumer group.
   O(N) where N is the number of groups.
-xinfo|groups 3 5.0.0 readonly, key 2 RO ACCESS
+xinfo|groups 3 5.0.0 readonly, key 2 RO ACCESS, traits replyShowsWork
   Returns a list of the consumer groups of a stream.
 xinfo|help 2 5.0.0 loading stale
   Returns helpful text about the different subcommands.
-xinfo|settings -3 1.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output
+xinfo|settings -3 1.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output, traits replyShowsWork
   Returns the settings of a stream, or the settings and the state of a consumer group.
-xinfo|stream -3 5.0.0 readonly, key 2 RO ACCESS
+xinfo|stream -3 5.0.0 readonly, key 2 RO ACCESS, traits replyShowsWork
   Returns information about a stream.
 xlen 2 5.0.0 readonly fast, key 1 RO
   Return the number of messages in a stream.
@@ -95,16 +96,16 @@ xnack -7 8.8.0 write fast, key 1 RW UPDATE
 xpending -3 5.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output
   Returns the information and entries from a stream consumer group's pending entries list.
   O(log(P)+N) with P the pending entries and N the entries returned or skipped.
-xrange -4 5.0.0 readonly, key 1 RO ACCESS
+xrange -4 5.0.0 readonly, key 1 RO ACCESS, traits stopsWhenFull replyShowsWork
   Returns the messages from a stream within a range of IDs.
   O(N) with N being the number of elements being returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).
-xread -4 5.0.0 readonly blocking movablekeys, streams 1 RO ACCESS
+xread -4 5.0.0 readonly blocking movablekeys, streams 1 RO ACCESS, traits stopsWhenFull replyShowsWork
   Returns messages from multiple streams with IDs greater than the ones requested. Blocks until a message is available otherwise.
   For each stream mentioned: O(N) with N being the number of elements being returned, it means that XREAD-ing with a fixed COUNT is O(1). Note that when the BLOCK option is used, XADD will pay O(M) time in order to serve the M clients blocked on the stream getting new data.
-xreadgroup -7 5.0.0 write blocking movablekeys, streams 4 RO ACCESS
+xreadgroup -7 5.0.0 write blocking movablekeys, streams 4 RO ACCESS, traits doesTasks replyShowsWork addsObjects
   Returns new or historical messages from a stream for a consumer in a group. Blocks until a message is available otherwise.
   For each stream mentioned: O(M) with M being the number of elements returned. If M is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1). On the other side when XREADGROUP blocks, XADD will pay the O(N) time in order to serve the N clients blocked on the stream getting new data.
-xrevrange -4 5.0.0 readonly, key 1 RO ACCESS
+xrevrange -4 5.0.0 readonly, key 1 RO ACCESS, traits stopsWhenFull replyShowsWork
   Returns the messages from a stream within a range of IDs in reverse order.
   O(N) with N being the number of elements being returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).
 xsetid -3 5.0.0 write denyoom fast, key 1 RW UPDATE
@@ -158,7 +159,7 @@ lpush -3 1.0.0 write denyoom fast, key 1 RW INSERT
 lpushx -3 2.2.0 write denyoom fast, key 1 RW INSERT
   Prepends one or more elements to a list only when the list exists.
   O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.
-lrange 4 1.0.0 readonly, key 1 RO ACCESS
+lrange 4 1.0.0 readonly, key 1 RO ACCESS, traits replyShowsWork
   Returns a range of elements from a list.
   O(S+N) where S is the distance of start offset from HEAD for small lists, from nearest end (HEAD or TAIL) for large lists; and N is the number of elements in the specified range.
 lrem 4 1.0.0 write, key 1 RW DELETE
@@ -188,24 +189,24 @@ sadd -3 1.0.0 write denyoom fast, key 1 RW INSERT
   O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.
 scard 2 1.0.0 readonly fast, key 1 RO
   Returns the number of members in a set.
-sdiff -2 1.0.0 readonly, keys 1 RO ACCESS, tips nondeterministic_output_order
+sdiff -2 1.0.0 readonly, keys 1 RO ACCESS, tips nondeterministic_output_order, traits combinesSets
   Returns the members of the first set that are in none of the others.
   O(N*K) for K sets, of which the first has N members.
-sdiffstore -3 1.0.0 write denyoom, key 1 OW UPDATE, keys 2 RO ACCESS
+sdiffstore -3 1.0.0 write denyoom, key 1 OW UPDATE, keys 2 RO ACCESS, traits combinesSets copies isSlowWrite
   Stores the members of the first set that are in none of the others.
   O(N*K) for K sets, of which the first has N members.
-sinter -2 1.0.0 readonly, keys 1 RO ACCESS, tips nondeterministic_output_order
+sinter -2 1.0.0 readonly, keys 1 RO ACCESS, tips nondeterministic_output_order, traits combinesSets
   Returns the members that all sets have.
   O(N*K) for K sets, of which the smallest has N members.
-sintercard -3 7.0.0 readonly movablekeys, counted 1 RO ACCESS
+sintercard -3 7.0.0 readonly movablekeys, counted 1 RO ACCESS, traits combinesSets
   Returns the number of members that all sets have.
   O(N*K) for K sets, of which the smallest has N members.
-sinterstore -3 1.0.0 write denyoom, key 1 RW UPDATE, keys 2 RO ACCESS
+sinterstore -3 1.0.0 write denyoom, key 1 RW UPDATE, keys 2 RO ACCESS, traits combinesSets copies isSlowWrite
   Stores the members that all sets have.
   O(N*K) for K sets, of which the smallest has N members.
 sismember 3 1.0.0 readonly fast, key 1 RO
   Determines whether a member belongs to a set.
-smembers 2 1.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order
+smembers 2 1.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order, traits replyShowsWork
   Returns all members of a set.
   O(N) where N is the set cardinality.
 smismember -3 6.2.0 readonly fast, key 1 RO ACCESS
@@ -216,24 +217,24 @@ smove 4 1.0.0 write fast, key 1 RW ACCESS DELETE, key 2 RW INSERT
 spop -2 1.0.0 write fast, key 1 RW ACCESS DELETE, tips nondeterministic_output
   Returns one or more random members from a set after removing them. Deletes the set if the last member was popped.
   Without the count argument O(1), otherwise O(N) where N is the value of the passed count.
-srandmember -2 1.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output
+srandmember -2 1.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output, traits replyShowsWork
   Get one or multiple random members from a set
   Without the count argument O(1), otherwise O(N) where N is the absolute value of the passed count.
 srem -3 1.0.0 write fast, key 1 RW DELETE
   Removes one or more members from a set. Deletes the set if the last member was removed.
   O(N) where N is the number of members to be removed.
-sscan -3 2.8.0 readonly, key 1 RO ACCESS, tips nondeterministic_output
+sscan -3 2.8.0 readonly, key 1 RO ACCESS, tips nondeterministic_output, traits isScan
   Iterates over members of a set.
   O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.
-sunion -2 1.0.0 readonly, keys 1 RO ACCESS, tips nondeterministic_output_order
+sunion -2 1.0.0 readonly, keys 1 RO ACCESS, tips nondeterministic_output_order, traits combinesSets
   Returns the members that any of the sets has.
   O(N) for N members in all sets.
-sunionstore -3 1.0.0 write denyoom, key 1 OW UPDATE, keys 2 RO ACCESS
+sunionstore -3 1.0.0 write denyoom, key 1 OW UPDATE, keys 2 RO ACCESS, traits combinesSets copies isSlowWrite
   Stores the members that any of the sets has.
   O(N) for N members in all sets.
 `,
   string: `
-append 3 2.0.0 write denyoom fast, key 1 RW INSERT
+append 3 2.0.0 write denyoom fast, key 1 RW INSERT, traits makesHugeNumbers
   Appends a string to the value of a key. Creates the key if it doesn't exist.
   O(1). The amortized time complexity is O(1) assuming the appended value is small and the already present value is of any size, since the dynamic string library used by Redis will double the free space available on every reallocation.
 decr 2 1.0.0 write denyoom fast, key 1 RW ACCESS UPDATE
@@ -277,7 +278,7 @@ setex 4 2.0.0 write denyoom, key 1 OW UPDATE
   Sets the string value and expiration time of a key. Creates the key if it doesn't exist.
 setnx 3 1.0.0 write denyoom fast, key 1 OW INSERT
   Set the string value of a key only when the key doesn't exist.
-setrange 4 2.2.0 write denyoom, key 1 RW UPDATE
+setrange 4 2.2.0 write denyoom, key 1 RW UPDATE, traits makesHugeNumbers writesInPlace
   Overwrites a part of a string value with another by an offset. Creates the key if it doesn't exist.
   O(M) where M is the length of the new part. The first change after a GET or a snapshot copies the string.
 strlen 2 2.2.0 readonly fast, key 1 RO
@@ -290,7 +291,7 @@ substr 4 1.0.0 readonly, key 1 RO ACCESS
 bitcount -2 2.6.0 readonly, key 1 RO ACCESS
   Counts the bits of a string that are set.
   O(N) for N bytes.
-bitfield -2 3.2.0 write denyoom, key 1 RW ACCESS UPDATE
+bitfield -2 3.2.0 write denyoom, key 1 RW ACCESS UPDATE, traits makesHugeNumbers
   Reads, sets and increments integers of any width in a string.
   O(1) for each operation.
 bitfield_ro -2 6.0.0 readonly fast, key 1 RO ACCESS
@@ -298,12 +299,12 @@ bitfield_ro -2 6.0.0 readonly fast, key 1 RO ACCESS
   O(1) for each operation.
 getbit 3 2.2.0 readonly fast, key 1 RO ACCESS
   Returns a bit value by offset.
-setbit 4 2.2.0 write denyoom, key 1 RW ACCESS UPDATE
+setbit 4 2.2.0 write denyoom, key 1 RW ACCESS UPDATE, traits makesHugeNumbers writesInPlace
   Sets or clears the bit at offset of the string value. Creates the key if it doesn't exist.
   As SETRANGE.
 `,
   generic: `
-copy -3 6.2.0 write denyoom, key 1 RO ACCESS, key 2 OW UPDATE
+copy -3 6.2.0 write denyoom, key 1 RO ACCESS, key 2 OW UPDATE, traits copies isSlowWrite addsObjects
   Copies the value of a key to a new key.
   O(N) worst case for collections, where N is the number of nested items. O(1) for string values.
 del -2 1.0.0 write, keys 1 RM DELETE, tips request_policy:multi_shard response_policy:agg_sum
@@ -321,7 +322,7 @@ expireat -3 1.2.0 write fast, key 1 RW UPDATE
   Sets the expiration time of a key to a Unix timestamp.
 expiretime 2 7.0.0 readonly fast, key 1 RO ACCESS
   Returns the expiration time of a key as a Unix timestamp.
-keys 2 1.0.0 readonly, categories dangerous, tips request_policy:all_shards nondeterministic_output_order
+keys 2 1.0.0 readonly, categories dangerous, tips request_policy:all_shards nondeterministic_output_order, traits isScan
   Returns all key names that match a pattern.
   O(N) with N being the number of keys in the database, under the assumption that the key names in the database and the given pattern have limited length.
 move 3 1.0.0 write fast, key 1 RW ACCESS UPDATE
@@ -355,16 +356,16 @@ rename 3 1.0.0 write, key 1 RW ACCESS DELETE, key 2 OW UPDATE
   Renames a key and overwrites the destination.
 renamenx 3 1.0.0 write fast, key 1 RW ACCESS DELETE, key 2 OW INSERT
   Renames a key only when the target key name doesn't exist.
-restore -4 2.6.0 write denyoom, key 1 OW UPDATE, categories dangerous
+restore -4 2.6.0 write denyoom, key 1 OW UPDATE, categories dangerous, traits isSlowWrite givesSettings makesHugeNumbers
   Creates a key from the serialized representation of a value.
   O(1) to create the new key and additional O(N*M) to reconstruct the serialized value, where N is the number of Redis objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1). However for sorted set values the complexity is O(N*M*log(N)) because inserting values into sorted sets is O(log(N)).
-scan -2 2.8.0 readonly touches_arbitrary_keys, tips nondeterministic_output request_policy:special response_policy:special
+scan -2 2.8.0 readonly touches_arbitrary_keys, tips nondeterministic_output request_policy:special response_policy:special, traits isScan
   Iterates over the key names in the database.
   O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.
 slotcast.bury -2 1.0.0 write, keys 1 RM DELETE
   Removes expired keys.
   O(N*log(K)) where N is the number of keys named and K that of keys with an expiry.
-sort -2 1.0.0 write denyoom movablekeys, key 1 RO ACCESS, categories set sortedset list dangerous
+sort -2 1.0.0 write denyoom movablekeys, key 1 RO ACCESS, categories set sortedset list dangerous, traits copies isSlowWrite
   Sorts the elements in a list, a set, or a sorted set, optionally storing the result.
   O(N*log(N)) where N is the number of elements to sort. With a BY pattern that names no key, O(M) for M returned elements of a list or a sorted set.
 sort_ro -2 7.0.0 readonly movablekeys, key 1 RO ACCESS, categories set sortedset list dangerous

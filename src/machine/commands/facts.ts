@@ -13,6 +13,7 @@ import type {
 import { HASH_FACTS } from '../hash/commands/hash-facts.ts'
 import { ZSET_FACTS } from '../zset/commands/zset-facts.ts'
 import { FACTS_TABLE } from './facts-table.ts'
+import { type CommandTraits, TRAITS } from './traits.ts'
 
 /** The forms of keys in the table. */
 const FORMS: Readonly<Record<string, KeySpec['find']>> = {
@@ -42,6 +43,12 @@ export function keysFrom(index: number, ...flags: readonly string[]): readonly K
   return [keySpec('keys', index, flags)]
 }
 
+function readTraits(words: readonly string[]): CommandTraits {
+  const known: readonly string[] = TRAITS
+  for (const word of words) assert(known.includes(word), () => `${word} is a trait`)
+  return Object.fromEntries(words.map(word => [word, true]))
+}
+
 /** @param text the lines of one command */
 function readFacts(group: CommandInfo['group'], text: string): CommandInfo {
   const [head = '', summary = '', complexity = 'O(1)'] = text.split('\n  ')
@@ -49,12 +56,14 @@ function readFacts(group: CommandInfo['group'], text: string): CommandInfo {
   const [name = '', arity, since = '', ...flags] = own.split(' ')
   const keys: KeySpec[] = []
   const lists: { categories?: readonly string[]; tips?: readonly string[] } = {}
+  let traits: CommandTraits = {}
   for (const [kind = '', ...words] of more.map(part => part.split(' '))) {
     if (kind === 'categories' || kind === 'tips') lists[kind] = words
+    else if (kind === 'traits') traits = readTraits(words)
     else keys.push(keySpec(kind, Number(words[0]), words.slice(1)))
   }
   const facts = { name, arity: Number(arity), flags: flags as CommandFlag[], keys, since }
-  return { ...facts, group, summary, complexity, ...lists }
+  return { ...facts, group, summary, complexity, ...lists, ...traits }
 }
 
 /**

@@ -24,7 +24,7 @@ import type { FieldArgs } from '../string/commands/bit-fields.ts'
 import { LCS_CELLS_MAX } from '../string/commands/lcs.ts'
 import { bytesBefore } from '../string/commands/string-parts.ts'
 import { DIGITS_MAX, hasHugeNumber, isHugeNumber } from './huge-numbers.ts'
-import { type Amount, COMBINING, type Combination, combinationOf, STORES } from './zset-work.ts'
+import { type Amount, type Combination, combinationOf } from './zset-work.ts'
 
 // Approximate microseconds on one core of a cloud machine.
 /** To visit an element. */
@@ -186,31 +186,6 @@ const WORK: Readonly<Record<string, Work>> = {
   zscan: scanned,
 }
 
-/** These do tasks (delivery/step.ts) in a stream with settings, and can do the same ones again after each other. */
-const WITH_TASKS: ReadonlySet<string> = new Set([
-  'xcfgset',
-  'xclaim',
-  'xgroup|cfgset',
-  'xgroup|create',
-  'xgroup|delconsumer',
-  'xgroup|destroy',
-  'xgroup|setid',
-  'xreadgroup',
-])
-const GIVE_SETTINGS: ReadonlySet<string> = new Set(['restore', 'xcfgset', 'xgroup|cfgset'])
-
-/** Commands that stop when the reply to the whole transaction is full. */
-const RANGES: ReadonlySet<string> = new Set(['xrange', 'xread', 'xrevrange'])
-
-/** APPEND and its kin can make any number step by step. The arguments of RESTORE do not show what it restores. */
-const MAY_BE_VAST: ReadonlySet<string> = new Set([
-  'append',
-  'bitfield',
-  'restore',
-  'setbit',
-  'setrange',
-])
-
 /** These commands visit many elements only with this option. */
 const ONLY_WITH: Readonly<Record<string, string>> = {
   xadd: 'ACKED',
@@ -221,8 +196,9 @@ const ONLY_WITH: Readonly<Record<string, string>> = {
 const OPTION_WORDS_MAX = 16
 
 /** Whether the command may visit elements that it does not name. */
-export function isSearching({ name }: CommandSpec, argv: Argv): boolean {
-  if (WITH_TASKS.has(name) || COMBINING.has(name)) return true
+export function isSearching(spec: CommandSpec, argv: Argv): boolean {
+  if (spec.doesTasks || spec.combinesSets) return true
+  const { name } = spec
   if (WORK[name] === undefined) return false
   const only = ONLY_WITH[name]
   return only === undefined || hasOption(argv, only)
@@ -233,18 +209,14 @@ function hasOption(argv: Argv, upper: string): boolean {
   return false
 }
 
-/** The replies of these show how many elements they have visited. */
-const SHOWN =
-  /^(hgetall|hkeys|hvals|hrandfield|lrange|smembers|srandmember|x(rev)?range|xread|xreadgroup|xinfo\|.*)$/
-
-function searchWorkOf({ name }: CommandSpec): Work | null {
-  if (SHOWN.test(name)) return null
+function searchWorkOf({ name, replyShowsWork, doesTasks }: CommandSpec): Work | null {
+  if (replyShowsWork) return null
   if (/^l(insert|pos|rem)$/.test(name)) return call => looked(call) + call.bytes * SEARCHED_BYTE
   if (name === 'restore')
     return ({ argv }) => (argv.length(3) + expandedBytes(argv.bytes(3))) * RESTORED_BYTE
   if (name === 'xpending')
     return call => (call.argv.count > 3 && call.argv.is(3, 'IDLE') ? looked(call) : 0)
-  if (!WITH_TASKS.has(name)) return WORK[name] ?? null
+  if (!doesTasks) return WORK[name] ?? null
   return ({ size }) => Math.min(size, limits.deliveryTasksMax) * LOOK
 }
 
@@ -261,7 +233,7 @@ export function unseenWork(state: Keyspace, spec: CommandSpec, argv: Argv, args:
 /** Null: it is always 0. */
 export function estimateOf(spec: CommandSpec): Estimate | null {
   const { name } = spec
-  if (COMBINING.has(name))
+  if (spec.combinesSets)
     return (state, argv, args) => combinationOf(name, args, amountsOf(state, spec, argv)).micros
   const search = searchOf(spec)
   if (spec.group !== 'hash') return search
@@ -302,7 +274,7 @@ function amountsOf(state: Keyspace, spec: CommandSpec, argv: Argv): Amount[] {
 
 /** null: the command combines no sets, or its words are wrong. */
 function combinationBy(spec: CommandSpec, argv: Argv, keys: readonly Amount[]): Combination | null {
-  const args = COMBINING.has(spec.name) ? spec.parse?.(argv) : undefined
+  const args = spec.combinesSets ? spec.parse?.(argv) : undefined
   return args === undefined || isError(args) ? null : combinationOf(spec.name, args, keys)
 }
 
@@ -324,15 +296,9 @@ function storedBySort(argv: Argv, size: number): number {
   return isError(args) || args.destination === null ? 0 : sortReads(args, size)
 }
 
-/** These add about as many bytes as they read: the value of their first key, or the sets that they combine. */
-export const COPYING: ReadonlySet<string> = new Set(['copy', 'sort', ...STORES])
-
-/** Writes of a few bytes that may take as long as a script. */
-export const SLOW_WRITES: ReadonlySet<string> = new Set([...COPYING, 'restore'])
-
-/** Memory that one of COPYING adds. */
+/** Memory that a command with the trait `copies` adds. */
 export function copiedBytes(state: Keyspace, spec: CommandSpec, argv: Argv): number {
-  if (!COMBINING.has(spec.name)) return bytesOf(state.peek(argv.latin1(1)))
+  if (!spec.combinesSets) return bytesOf(state.peek(argv.latin1(1)))
   return combinationBy(spec, argv, amountsOf(state, spec, argv))?.bytes ?? 0
 }
 
@@ -444,9 +410,9 @@ export class WorkEstimate {
     const { size, bytes } = combination ?? keys[0] ?? NOTHING
     this.total += combination?.micros ?? 0
     const expanded = spec.expands?.(argv) ?? 0
-    this.copied += expanded + (COPYING.has(spec.name) ? bytes : 0)
+    this.copied += expanded + (spec.copies ? bytes : 0)
     const isVast =
-      MAY_BE_VAST.has(spec.name) ||
+      spec.makesHugeNumbers ||
       (spec.name === 'hincrbyfloat' && this.#hasVastField(argv)) ||
       (keys.length > 1 && keys.some(each => each.isHash)) ||
       ((spec.group === 'string' || spec.group === 'hash' || keys.length > 1) &&
@@ -455,16 +421,15 @@ export class WorkEstimate {
     if (work !== undefined) {
       const args = spec.parse?.(argv)
       let more = isError(args) ? 0 : work({ argv, args, size, bytes, isVast, keys: this.#keys })
-      if (RANGES.has(spec.name)) {
+      if (spec.stopsWhenFull) {
         more = Math.min(more, this.#rangesLeft)
         this.#rangesLeft -= more
       }
       this.total += more
     }
     if (spec.apply === undefined) return
-    const hasSettings = GIVE_SETTINGS.has(spec.name) || keys.some(each => each.hasSettings)
-    if (hasSettings && WITH_TASKS.has(spec.name))
-      this.total += Math.min(size, limits.deliveryTasksMax) * ENTRY
+    const hasSettings = spec.givesSettings || keys.some(each => each.hasSettings)
+    if (hasSettings && spec.doesTasks) this.total += Math.min(size, limits.deliveryTasksMax) * ENTRY
     const made = spec.name === 'sort' ? storedBySort(argv, size) : expanded / TEXT_BYTES
     // A move or copy can make the other key as large as this one, and every word may be a new element.
     for (const each of combination === null ? keys : keys.slice(0, 1)) {

@@ -24,27 +24,6 @@ export type Amount = {
 /** The most members and bytes of a result, and the microseconds to make it. */
 export type Combination = Amount & { readonly micros: number }
 
-export const STORES = [
-  'sdiffstore',
-  'sinterstore',
-  'sunionstore',
-  'zdiffstore',
-  'zinterstore',
-  'zrangestore',
-  'zunionstore',
-]
-export const COMBINING: ReadonlySet<string> = new Set([
-  ...STORES,
-  'sdiff',
-  'sinter',
-  'sintercard',
-  'sunion',
-  'zdiff',
-  'zinter',
-  'zintercard',
-  'zunion',
-])
-
 const NOTHING: Amount = { size: 0, bytes: 0 }
 
 function rangeOf({ size, bytes, value }: Amount, args: RangeArgs): Amount {
@@ -67,7 +46,7 @@ function visited(name: string, args: unknown, sources: readonly Amount[]): Amoun
 }
 
 /**
- * @param name one of COMBINING
+ * @param name of a command with the trait `combinesSets`
  * @param args the result of its `parse`
  * @param keys all its keys, in their order
  */

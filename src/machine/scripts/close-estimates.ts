@@ -8,8 +8,6 @@ import { encoded } from '../list/element.ts'
 
 /** A shorter list counts as searched whole. */
 const SEARCHED_WHOLE_MAX = 1024
-/** These copy their string only if a reply shares it, and that reply has counted. */
-const IN_PLACE: ReadonlySet<string> = new Set(['setbit', 'setrange'])
 
 /** The word that a command looks for, and how many matches end its search. Below 0: from the tail; 0: none do. */
 type Search = (argv: Argv) => readonly [word: number, count: number]
@@ -21,9 +19,9 @@ const SEARCHES: Readonly<Record<string, Search>> = {
 }
 
 /** @param worst the estimate of work.ts */
-export function closeEstimateOf({ name }: CommandSpec, worst: Estimate | null): Estimate | null {
-  const search = SEARCHES[name]
-  if (IN_PLACE.has(name)) return null
+export function closeEstimateOf(spec: CommandSpec, worst: Estimate | null): Estimate | null {
+  const search = SEARCHES[spec.name]
+  if (spec.writesInPlace) return null
   if (search === undefined || worst === null) return worst
   return (state, argv, args) => {
     const whole = worst(state, argv, args)

@@ -4,15 +4,13 @@
 // different commands, so it would do little else. All callees have one shape.
 
 import type { CommandSpec } from '../command.ts'
-import { COPYING, type Estimate, estimateOf } from '../cost/work.ts'
+import { type Estimate, estimateOf } from '../cost/work.ts'
 import { soleKey } from '../keys-of.ts'
 import { closeEstimateOf } from './close-estimates.ts'
 
-const SCANS: ReadonlySet<string> = new Set(['hscan', 'keys', 'scan', 'sscan', 'zscan'])
 /** Approximate memory of an element beside its bytes, and of a group, a consumer or a copy in another database. */
 const ELEMENT_BYTES = 48
 const OBJECT_BYTES = 1024
-const CREATING = /^(copy|xgroup\|.*|xreadgroup|x(auto)?claim)$/
 /** The fields of a stream entry are packed, so it counts as so many elements. */
 const ENTRY_ELEMENTS = 3
 
@@ -40,7 +38,7 @@ export class ResolvedCommand {
   readonly level: CommandSpec['level']
   readonly withSlots: CommandSpec['withSlots']
   readonly prepared: CommandSpec['prepared']
-  readonly #creates: boolean
+  readonly #addsObjects: boolean
 
   constructor(spec: CommandSpec) {
     this.spec = spec
@@ -49,30 +47,30 @@ export class ResolvedCommand {
     this.arity = spec.arity
     this.isWrite = spec.apply !== undefined
     this.addsData = spec.flags.includes('denyoom')
-    this.expands = spec.expands !== undefined || COPYING.has(spec.name)
-    this.isScan = SCANS.has(spec.name)
+    this.expands = spec.expands !== undefined || spec.copies === true
+    this.isScan = spec.isScan === true
     this.hasKeyPatterns = spec.keyPatterns !== undefined
     this.soleKey = spec.moreKeys === undefined ? soleKey(spec) : 0
     this.unseenWork = estimateOf(spec)
     this.closeWork = closeEstimateOf(spec, this.unseenWork)
     this.isOfStreams = spec.group === 'stream'
-    this.copies = COPYING.has(spec.name)
+    this.copies = spec.copies === true
     this.parse = spec.parse
     this.level = spec.level
     this.withSlots = spec.withSlots
     this.prepared = spec.prepared
-    this.#creates = CREATING.test(spec.name)
+    this.#addsObjects = spec.addsObjects === true
   }
 
   /** Approximate memory that a write of `bytes` adds to a stream, beside the entries that become pending. */
   streamBytes(bytes: number): number {
-    if (this.#creates) return bytes + (this.name.startsWith('xgroup') ? OBJECT_BYTES : 0)
+    if (this.#addsObjects) return bytes + (this.name.startsWith('xgroup') ? OBJECT_BYTES : 0)
     return this.addsData ? bytes : 0
   }
 
   /** Approximate memory that a write of `count` words adds, beside their bytes and new keys. */
   heldBytes(count: number): number {
-    if (this.#creates) return OBJECT_BYTES + count * ELEMENT_BYTES
+    if (this.#addsObjects) return OBJECT_BYTES + count * ELEMENT_BYTES
     if (!this.addsData) return 0
     return (this.name === 'xadd' ? ENTRY_ELEMENTS : count - 2) * ELEMENT_BYTES
   }

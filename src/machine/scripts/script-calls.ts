@@ -12,7 +12,6 @@ import { Wait } from '../../base/wait.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
 import type { CommandRunner } from '../command-runner.ts'
 import { copiedBytes, MICROSECOND, SAMPLES } from '../cost/work.ts'
-import { COMBINING } from '../cost/zset-work.ts'
 import { globWork } from '../glob.ts'
 import { parseSelect } from '../keys/commands/databases.ts'
 import { NO_SLOT } from '../keys/key-record.ts'
@@ -379,7 +378,7 @@ export class ScriptCalls implements ScriptHost {
   #expansion(spec: CommandSpec, argv: Argv): number {
     if (spec.expands !== undefined) return spec.expands(argv)
     const { keyspace } = this.#runner
-    if (COMBINING.has(spec.name)) return copiedBytes(keyspace, spec, argv)
+    if (spec.combinesSets) return copiedBytes(keyspace, spec, argv)
     return keyspace.inspect(argv.key(1))?.memoryBytes(SAMPLES) ?? 0
   }
 

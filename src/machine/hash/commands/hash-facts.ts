@@ -8,7 +8,7 @@ hexists 3 2.0.0 readonly fast, key 1 RO
   Determines whether a field exists in a hash.
 hget 3 2.0.0 readonly fast, key 1 RO ACCESS
   Returns the value of a field in a hash.
-hgetall 2 2.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order
+hgetall 2 2.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order, traits replyShowsWork
   Returns all fields and values in a hash.
   O(N) where N is the size of the hash.
 hgetdel -5 8.0.0 write fast, key 1 RW ACCESS DELETE
@@ -18,7 +18,7 @@ hincrby 4 2.0.0 write denyoom fast, key 1 RW ACCESS UPDATE
   Increments the integer value of a field in a hash by a number. Uses 0 as initial value if the field doesn't exist.
 hincrbyfloat 4 2.6.0 write denyoom fast, key 1 RW ACCESS UPDATE
   Increments the floating point value of a field by a number. Uses 0 as initial value if the field doesn't exist.
-hkeys 2 2.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order
+hkeys 2 2.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order, traits replyShowsWork
   Returns all fields in a hash.
   O(N) where N is the size of the hash.
 hlen 2 2.0.0 readonly fast, key 1 RO
@@ -29,10 +29,10 @@ hmget -3 2.0.0 readonly fast, key 1 RO ACCESS
 hmset -4 2.0.0 write denyoom fast, key 1 RW UPDATE
   Sets the values of multiple fields.
   O(N) where N is the number of fields being set.
-hrandfield -2 6.2.0 readonly, key 1 RO ACCESS, tips nondeterministic_output
+hrandfield -2 6.2.0 readonly, key 1 RO ACCESS, tips nondeterministic_output, traits replyShowsWork
   Returns one or more random fields from a hash.
   O(N) where N is the number of fields returned.
-hscan -3 2.8.0 readonly, key 1 RO ACCESS, tips nondeterministic_output
+hscan -3 2.8.0 readonly, key 1 RO ACCESS, tips nondeterministic_output, traits isScan
   Iterates over fields and values of a hash.
   O(1) for every call. O(N) for a complete iteration, where N is the size of the hash.
 hset -4 2.0.0 write denyoom fast, key 1 RW UPDATE
@@ -42,7 +42,7 @@ hsetnx 4 2.0.0 write denyoom fast, key 1 RW INSERT
   Sets the value of a field in a hash only when the field doesn't exist.
 hstrlen 3 3.2.0 readonly fast, key 1 RO
   Returns the length of the value of a field.
-hvals 2 2.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order
+hvals 2 2.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order, traits replyShowsWork
   Returns all values in a hash.
   O(N) where N is the size of the hash.
 `

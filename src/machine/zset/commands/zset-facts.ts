@@ -25,22 +25,22 @@ zcard 2 1.2.0 readonly fast, key 1 RO
 zcount 4 2.0.0 readonly fast, key 1 RO ACCESS
   Returns the number of members whose scores are in a range.
   ${ONE}
-zdiff -3 6.2.0 readonly movablekeys, counted 1 RO ACCESS
+zdiff -3 6.2.0 readonly movablekeys, counted 1 RO ACCESS, traits combinesSets
   Returns the members of the first sorted set that are in none of the others.
   ${FILTER}
-zdiffstore -4 6.2.0 write denyoom movablekeys, key 1 OW UPDATE, counted 2 RO ACCESS
+zdiffstore -4 6.2.0 write denyoom movablekeys, key 1 OW UPDATE, counted 2 RO ACCESS, traits combinesSets copies isSlowWrite
   Stores the members of the first sorted set that are in none of the others.
   ${FILTER}
 zincrby 4 1.2.0 write denyoom fast, key 1 RW ACCESS UPDATE
   Adds a number to the score of a member. Creates the member and the key if they don't exist.
   ${ONE}
-zinter -3 6.2.0 readonly movablekeys, counted 1 RO ACCESS
+zinter -3 6.2.0 readonly movablekeys, counted 1 RO ACCESS, traits combinesSets
   Returns the members that all sorted sets have.
   ${FILTER}
-zintercard -3 7.0.0 readonly movablekeys, counted 1 RO ACCESS
+zintercard -3 7.0.0 readonly movablekeys, counted 1 RO ACCESS, traits combinesSets
   Returns the number of members that all sorted sets have.
   O(N*K) for K sets, of which the smallest has N members.
-zinterstore -4 2.0.0 write denyoom movablekeys, key 1 OW UPDATE, counted 2 RO ACCESS
+zinterstore -4 2.0.0 write denyoom movablekeys, key 1 OW UPDATE, counted 2 RO ACCESS, traits combinesSets copies isSlowWrite
   Stores the members that all sorted sets have.
   ${FILTER}
 zlexcount 4 2.8.9 readonly fast, key 1 RO ACCESS
@@ -70,7 +70,7 @@ zrangebylex -4 2.8.9 readonly, key 1 RO ACCESS
 zrangebyscore -4 1.0.5 readonly, key 1 RO ACCESS
   Returns the members whose scores are in a range.
   ${RANGE}
-zrangestore -5 6.2.0 write denyoom, key 1 OW UPDATE, key 2 RO ACCESS
+zrangestore -5 6.2.0 write denyoom, key 1 OW UPDATE, key 2 RO ACCESS, traits combinesSets copies isSlowWrite
   Stores a range of a sorted set under another key.
   ${RANGE}
 zrank -3 2.0.0 readonly fast, key 1 RO ACCESS
@@ -100,15 +100,15 @@ zrevrangebyscore -4 2.2.0 readonly, key 1 RO ACCESS
 zrevrank -3 2.0.0 readonly fast, key 1 RO ACCESS
   Returns the rank of a member, from 0 for the highest score.
   ${ONE}
-zscan -3 2.8.0 readonly, key 1 RO ACCESS, tips nondeterministic_output
+zscan -3 2.8.0 readonly, key 1 RO ACCESS, tips nondeterministic_output, traits isScan
   Iterates over the members of a sorted set and their scores.
   O(1) for every call. O(N) for a complete iteration over N members.
 zscore 3 1.2.0 readonly fast, key 1 RO ACCESS
   Returns the score of a member.
-zunion -3 6.2.0 readonly movablekeys, counted 1 RO ACCESS
+zunion -3 6.2.0 readonly movablekeys, counted 1 RO ACCESS, traits combinesSets
   Returns the members that any of the sorted sets has.
   ${UNION}
-zunionstore -4 2.0.0 write denyoom movablekeys, key 1 OW UPDATE, counted 2 RO ACCESS
+zunionstore -4 2.0.0 write denyoom movablekeys, key 1 OW UPDATE, counted 2 RO ACCESS, traits combinesSets copies isSlowWrite
   Stores the members that any of the sorted sets has.
   ${UNION}
 `
