@@ -208,6 +208,7 @@ export interface CommandFunctions<A> {
   /**
    * How many of the first words `parse` has used, the name included. For a command with as many words, of which these
    * are the same, it returns the same. Absent: it may use all, or it returns the Argv itself and uses none.
+   * repeat-parser.ts relies on it.
    */
   parsedWords?(args: A, argv: Argv): number
   /** The level that the cluster needs for these words. The broker refuses them below it. Absent: the first. */

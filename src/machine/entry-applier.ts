@@ -6,17 +6,10 @@
 import { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
-import {
-  bareKey,
-  DATABASE_MARK,
-  DATABASE_MARK_BYTES,
-  databaseOf,
-  parseMarked,
-} from '../base/database.ts'
+import { bareKey, databaseOf, parseMarked } from '../base/database.ts'
 import { fatal } from '../base/faults.ts'
 import { DELIVERY_LEVEL, FIRST_LEVEL, UNDO_LEVEL } from '../base/level.ts'
 import { readMoveStep } from '../base/move-steps.ts'
-import { parseNext } from '../base/multibulk.ts'
 import {
   AGAIN_MARK,
   PAYLOAD_HEADER_BYTES,
@@ -52,6 +45,7 @@ import {
   sequenceTooLarge,
 } from './producers/sessions.ts'
 import type { Queries } from './queries.ts'
+import { RepeatParser } from './repeat-parser.ts'
 import { fail, internalError, NULL_ARRAY, type Reply } from './replies/reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './replies/reply-room.ts'
 import { runScript } from './scripts/commands/scripts.ts'
@@ -62,12 +56,6 @@ import { ScriptRunner } from './scripts/script-runner.ts'
 import { transactionSpent } from './scripts/shared-work.ts'
 import { type Election, isOutdated, NO_ELECTION } from './stream/delivery/election.ts'
 import { TransactionRun, type TransactionSteps } from './transaction-run.ts'
-
-/** Words of a subcommand's name. */
-const NAME_WORDS_MAX = 2
-
-/** Most commands that are parsed between two comparisons, if these are in vain. */
-const UNLIKE_MAX = 16
 
 const notAWrite = fail('ERR the command does not change anything')
 
@@ -95,6 +83,7 @@ export class EntryApplier implements TransactionSteps {
   index: Index = 0
   election: Election = NO_ELECTION
   readonly #argv = new Argv()
+  readonly #repeats = new RepeatParser(this.#argv)
   /** The observer, while an entry with clients on this node is applied. */
   #observer: Observer | null = null
   /** The entry that is being applied, or that waits for `resume`. */
@@ -106,16 +95,6 @@ export class EntryApplier implements TransactionSteps {
   #scriptMs: Ms = 0
   /** Whether this call of `resume`, or the last one, has run a script or another command that may take as long. */
   mustPause = false
-  /** The command in `#argv`, if the next one may be parsed by comparing it with this one; null: it may not. */
-  #spec: CommandSpec | null = null
-  /** What its `parse` returned. */
-  #args: unknown = null
-  /** How many of the first words its `parse` has used. */
-  #parsedWords = 0
-  /** How many comparisons in a row found another command: after each, as many commands are parsed without one. */
-  #unlike = 0
-  /** How many of these are left. */
-  #toParse = 0
   /** Number of the current command within the entry, from 0. */
   #position = 0
   /** Most bytes that one command of the entry may remove from the state and return. */
@@ -209,8 +188,8 @@ export class EntryApplier implements TransactionSteps {
     this.#keyspace.shared.begin(this.#at.now, this.index)
     this.#keyspace.shared.level = this.#at.level
     this.#keyspace.shared.isAsked = outcomes !== null
-    // Others may have called `parse` since, which may use the same object for all its results.
-    this.#spec = null
+    // Others may have called a command's `parse` in the meantime.
+    this.#repeats.forget()
     this.mustPause = false
     if (this.#script !== null && !this.#resumeScript(this.#script, most)) return this.#pause()
     for (let left = most; this.#position < count; this.#position += 1) {
@@ -302,7 +281,7 @@ export class EntryApplier implements TransactionSteps {
   /** Parses a command of the entry into `#argv`, and selects its database. @returns where it ends */
   parseAt(position: number): number {
     const { payload } = this.#entry as Entry
-    this.#spec = null
+    this.#repeats.forget()
     const end = parseMarked(this.#argv, payload, position, payload.length)
     assert(end > 0 && this.#argv.count > 0, () => `command at ${position} is broken: ${end}`)
     this.runner.select(this.#argv.database)
@@ -345,19 +324,10 @@ export class EntryApplier implements TransactionSteps {
       return this.#beginTransaction(payload, position, { ...at, blocks: false })
     }
     at.taking.begin(this.#takenBytesMax)
-    const database = mark === DATABASE_MARK ? payload[position + 1] : 0
-    if (this.#spec !== null && database === this.#argv.database) {
-      const from = database === 0 ? position : position + DATABASE_MARK_BYTES
-      const same = parseNext(this.#argv, (this.#entry as Entry).view, from)
-      const isLike = same >= this.#parsedWords
-      this.#unlike = isLike ? 0 : Math.min(this.#unlike + 1, UNLIKE_MAX)
-      this.#toParse = this.#unlike
-      if (same > 0) {
-        this.#end = this.#argv.end
-        if (isLike) return this.#executeLike(this.#spec, at)
-        this.#spec = null
-        return this.#execute(at)
-      }
+    const comparison = this.#repeats.parse((this.#entry as Entry).view, position)
+    if (comparison !== 'unparsed') {
+      this.#end = this.#argv.end
+      return comparison === 'repeated' ? this.#executeRepeat(at) : this.#execute(at)
     }
     const isAgain = mark === AGAIN_MARK
     this.#end = this.parseAt(isAgain ? position + 1 : position)
@@ -378,8 +348,7 @@ export class EntryApplier implements TransactionSteps {
     else outcome = this.#pop(spec, args, at)
     if (observer !== null) observer.end(this.#argv, outcome)
     if (spec.isSlowWrite) this.mustPause = true
-    if (this.#toParse > 0) this.#toParse -= 1
-    else this.#noteParsed(spec, args)
+    this.#repeats.remember(spec, args)
     return outcome
   }
 
@@ -422,22 +391,12 @@ export class EntryApplier implements TransactionSteps {
     this.#observer?.end(this.#argv, reply)
   }
 
-  /** The next command may be parsed by comparing it with the one in `#argv`. A short one is parsed as quickly. */
-  #noteParsed(spec: CommandSpec, args: unknown): void {
-    const argv = this.#argv
-    if (argv.count <= NAME_WORDS_MAX || isError(args)) return
-    if (spec.parsedWords !== undefined) this.#parsedWords = spec.parsedWords(args, argv)
-    else if (args === argv) this.#parsedWords = NAME_WORDS_MAX
-    else return
-    this.#spec = spec
-    this.#args = args
-  }
-
-  /** Runs the command in `#argv`, for which `spec.parse` would return `#args` again. */
-  #executeLike(spec: CommandSpec, at: ApplyContext): Reply | Wait {
+  /** Runs the command in `#argv` with the spec and the parsed arguments of the one before. */
+  #executeRepeat(at: ApplyContext): Reply | Wait {
+    const spec = this.#repeats.spec as CommandSpec
     const observer = this.#observer
     if (observer !== null) observer.begin(spec, this.#position)
-    const outcome = this.runner.change(spec, this.#args, this.#argv, at)
+    const outcome = this.runner.change(spec, this.#repeats.args, this.#argv, at)
     if (observer !== null) observer.end(this.#argv, outcome)
     return outcome
   }
