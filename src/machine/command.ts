@@ -1,10 +1,17 @@
 // The shape of a command: data for the table, functions for its meaning.
 //
-// To add a command:
-//   1. write its facts in commands/facts-table.ts, and the command in the family it belongs to;
-//   2. give it `apply` or `query`, never both (neither: the broker answers it);
-//   3. if it can wait, return Wait when it finds nothing, also when it runs again;
-//   4. record its transcript under test/compat/conformance/.
+// To add a command on a shard's data (broker/commands/ has those that a node answers itself):
+//
+//   1. Write its row in the commands/info-table.ts of its type, such as stream/commands/, or of keys/ for any type.
+//      commands/command-info.ts explains the format.
+//   2. Name its traits in that row (commands/traits.ts): combinesSets, copies, doesTasks, replyShowsWork,
+//      writesInPlace, isScan, addsObjects, givesSettings, stopsWhenFull, makesHugeNumbers, isSlowWrite, revealsData.
+//   3. Write it in the same folder with `command()`, and see that commands/table.ts lists it. Give it `apply` or
+//      `query`, never both, and a `level`: released builds do not know it.
+//   4. If it can wait, return Wait when it finds nothing, also when it runs again.
+//   5. If it visits elements that it does not name, estimate that in WORK (cost/work.ts).
+//   6. If it asks all shards or belongs in the audit log, add it to the broker's FAN_OUTS or AUDITED.
+//   7. Record its transcript under test/compat/conformance/.
 
 import type { Argv } from '../base/argv.ts'
 import type { Clock } from '../base/clock.ts'
@@ -97,7 +104,7 @@ export type Feed = {
   readonly queue: string | ((queue: string) => boolean)
 }
 
-/** Facts of a command for the table, COMMAND, the docs and the gate. */
+/** What the table, COMMAND, the docs and the gate know of a command. */
 export type CommandInfo = CommandTraits & {
   /** Full name in lower case; subcommands as `xgroup|create`. */
   readonly name: string
@@ -158,7 +165,7 @@ export const CATEGORIES = [
   'scripting',
 ]
 
-/** Of the generic commands, those that read or write are in `keyspace`. */
+/** The ACL category of each group. Generic commands that read or write are in `keyspace`. */
 const GROUP_CATEGORIES: Readonly<Partial<Record<CommandInfo['group'], string>>> = {
   stream: 'stream',
   list: 'list',
@@ -179,9 +186,9 @@ const FLAG_CATEGORIES: Readonly<Record<string, readonly string[]>> = {
   blocking: ['blocking'],
 }
 
-/** The ACL categories of a command, in Redis' order. As in Redis, most follow from other facts. */
-export function categoriesOf(facts: CommandInfo): readonly string[] {
-  const { flags, group, subcommands, categories = [] } = facts
+/** The ACL categories of a command, in Redis' order. As in Redis, most follow from the flags and the group. */
+export function categoriesOf(info: CommandInfo): readonly string[] {
+  const { flags, group, subcommands, categories = [] } = info
   const all = new Set(categories)
   all.add(flags.includes('fast') ? 'fast' : 'slow')
   if (subcommands === undefined) all.add(GROUP_CATEGORIES[group] ?? '')
@@ -215,10 +222,10 @@ export interface CommandFunctions<A> {
   level?(argv: Argv): Level
   /** The error for these words where there are slots, and so only one database; null or absent: it may run. */
   withSlots?(argv: Argv): ErrorReply | null
-  /** See `CommandFacts`. */
+  /** See `CommandInfo`. */
   moreKeys?(argv: Argv): readonly number[]
   /**
-   * The same command with what only a leader may compute, or an error; null: no change. Called before the command is
+   * Returns the command with what only a leader may compute, or an error; null: no change. Called before the command is
    * proposed or queued.
    */
   prepared?(
@@ -228,7 +235,7 @@ export interface CommandFunctions<A> {
     clock: Pick<Clock, 'now'>,
   ): Argv | ErrorReply | null
   /**
-   * The same command with a limit of about `bytes` for its reply, if it has none and the client can
+   * Returns the command with a limit of about `bytes` for its reply, if it has none and the client can
    * fetch the rest later; null: no change. Called before the command is proposed, so that all replicas
    * see the limit.
    */

@@ -1,7 +1,7 @@
 // The facts of the commands that the broker answers itself, as COMMAND and COMMAND DOCS return them.
-// machine/commands/facts-table.ts explains the format.
+// machine/commands/command-info.ts explains the format.
 
-import { readTable } from '../../machine/commands/facts.ts'
+import { readTable } from '../../machine/commands/command-info.ts'
 import {
   LEADER_ADDRESS_WORD,
   LEADER_WORD,

@@ -7,7 +7,7 @@
 import type { Argv } from '../../base/argv.ts'
 import { limits } from '../../base/limits.ts'
 import { isError } from '../../machine/command.ts'
-import { keyAt, keysFrom } from '../../machine/commands/facts.ts'
+import { keyAt, keysFrom } from '../../machine/commands/command-info.ts'
 import { matchingTooLong, readGlob } from '../../machine/glob.ts'
 import { channelTooLong, outOfMemory } from '../../machine/replies/refusals.ts'
 import {

@@ -2,7 +2,7 @@
 //
 // EXEC and WATCH need a shard, so the dispatcher handles them (transaction-dispatcher.ts, dispatcher.ts).
 
-import { keysFrom } from '../../machine/commands/facts.ts'
+import { keysFrom } from '../../machine/commands/command-info.ts'
 import { OK } from '../../machine/replies/reply.ts'
 import { discardWithoutMulti, needsOrder, nestedMulti } from '../refusals.ts'
 import { Transaction } from '../transactions/transaction.ts'

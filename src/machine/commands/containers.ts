@@ -2,7 +2,7 @@
 
 import type { CommandSpec } from '../command.ts'
 import { helpReply } from '../stream/commands/group-lookup.ts'
-import { command } from './facts.ts'
+import { command } from './command-info.ts'
 
 /**
  * @param subcommands by their full names, such as `xgroup|create`

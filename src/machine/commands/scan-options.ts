@@ -103,7 +103,7 @@ export class Matcher {
     return fits === true
   }
 
-  /** The same for the member in bytes [from, to). */
+  /** Whether the member in bytes [from, to) matches the pattern. */
   fitsMember(bytes: Buffer, from: number, to: number): boolean {
     if (this.#pattern === null) return true
     if (this.#hasGivenUp || !this.#shared.spend(to - from)) return false

@@ -1,4 +1,4 @@
-// What Slotcast must know of a command beyond the flags of Redis. A command's row in its table of facts names them.
+// What Slotcast must know of a command beyond the flags of Redis. Its row in an info-table.ts names them.
 //
 // Traits marked "replicated" decide what a script is charged, and so where it is stopped. Every replica must agree on
 // them: those of a released command change only with a level (base/level.ts).

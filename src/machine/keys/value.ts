@@ -3,13 +3,16 @@
 // To add a type:
 //
 //   1. Add its name at the end of VALUE_TYPES. The compiler then names what else has to know it: the class and its
-//      builder (value-types.ts), DUMP (dump.ts).
-//   2. Write a class that is a `Value`, with its `Cut` and `Builder` for snapshots (part.ts), and with `fork`: an
-//      equal value that shares its memory, and may take its place in an undo (undo/savepoint.ts).
-//   3. Add its commands (command.ts has the steps), and its group to the `group` of `CommandFacts`.
-//   4. Add its keyspace events (key-events.ts, broker/pubsub/keyspace-events.ts).
-//   5. If commands wait for it (BZPOPMIN), name their queue in blocking-queues.ts and count in `Blocking.servable`.
-//   6. If many keys will have small values of it, give these a packed form (packed-value.ts).
+//      builder (value-types.ts), DUMP (encoding/dump.ts).
+//   2. Make a folder for it beside stream/ and list/. Write a class that is a `Value`, with its `Cut` and `Builder`
+//      for snapshots (encoding/part.ts), and with `fork`: an equal value that shares its memory, and may take its
+//      place in an undo (undo/savepoint.ts).
+//   3. Add its group to the `group` of `CommandInfo` and to GROUP_CATEGORIES (command.ts), its size to `sizeOf` and
+//      KEY_BYTES (cost/work.ts), and its commands/info-table.ts to commands/command-info.ts.
+//   4. Add its commands: command.ts has the steps.
+//   5. Add its keyspace events (key-events.ts, broker/pubsub/keyspace-events.ts).
+//   6. If commands wait for it (BZPOPMIN), name their queue in blocking-queues.ts and count in `Blocking.servable`.
+//   7. If many keys will have small values of it, give these a packed form (packed-value.ts).
 
 import type { Cut } from '../encoding/part.ts'
 

@@ -4,7 +4,7 @@ import type { Argv } from '../../base/argv.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { slotOf } from '../../base/slot.ts'
 import { type CommandInfo, type CommandSpec, isError } from '../command.ts'
-import { readTable } from '../commands/facts.ts'
+import { readTable } from '../commands/command-info.ts'
 import { COMMANDS, CommandTable, fitsArity, nameHash, wrongArity } from '../commands/table.ts'
 import { memoryInTransactions } from '../keys/commands/memory.ts'
 import { array, bulk, type ErrorReply, fail, integer, ONE, ZERO } from '../replies/reply.ts'
@@ -15,8 +15,8 @@ export const notInScript = fail('ERR This Redis command is not allowed from scri
 const unknown = fail('ERR Unknown Redis command called from script')
 const wrongCount = fail('ERR Wrong number of args calling Redis command from script')
 
-/** The broker has the whole facts of these. */
-const FACTS = readTable({
+/** The broker has the whole info of these. */
+const NODE_COMMAND_INFO = readTable({
   connection: `
 ping -1
 echo 2
@@ -41,8 +41,8 @@ export const NODE_ONLY: ReadonlySet<string> = new Set(
 const NAME_BYTES_MAX = 32
 
 function ofNode(name: string, query?: CommandSpec<Argv>['query']): CommandSpec {
-  const facts = FACTS.get(name) as CommandInfo
-  return query === undefined ? facts : { ...facts, parse: argv => argv, query }
+  const info = NODE_COMMAND_INFO.get(name) as CommandInfo
+  return query === undefined ? info : { ...info, parse: argv => argv, query }
 }
 
 const echo = (argv: Argv) => bulk(Buffer.from(argv.bytes(1)))

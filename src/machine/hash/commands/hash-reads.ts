@@ -3,7 +3,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { limits } from '../../../base/limits.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
-import { scriptingLevelCommand as command, firstKey } from '../../commands/facts.ts'
+import { scriptingLevelCommand as command, firstKey } from '../../commands/command-info.ts'
 import { Matcher, parseMemberScan, SCANNED_NONE } from '../../commands/scan-options.ts'
 import { copyBytes, found, foundBytes, type VisitMember } from '../../encoding/member-page.ts'
 import { parseSigned } from '../../integers.ts'

@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../../base/argv.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
-import { asIs, scriptingLevelCommand as command } from '../../commands/facts.ts'
+import { asIs, scriptingLevelCommand as command } from '../../commands/command-info.ts'
 import { found, foundBytes } from '../../encoding/member-page.ts'
 import { addIntegers, integerOf, parseInteger } from '../../integers.ts'
 import { noteTaken } from '../../keys/commands/deletion.ts'

@@ -4,7 +4,7 @@
 // extended in the meantime stays.
 
 import type { Argv } from '../../../base/argv.ts'
-import { asIs, command } from '../../commands/facts.ts'
+import { asIs, command } from '../../commands/command-info.ts'
 import { OK } from '../../replies/reply.ts'
 
 /** Logs contain this name, so it cannot change. */

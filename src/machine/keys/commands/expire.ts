@@ -3,7 +3,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { ApplyContext, CommandSpec } from '../../command.ts'
-import { command, firstKey } from '../../commands/facts.ts'
+import { command, firstKey } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import { type ErrorReply, fail, integer, notInteger, ONE, ZERO } from '../../replies/reply.ts'
 import { shown } from '../../stream/commands/group-lookup.ts'

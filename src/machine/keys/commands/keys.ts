@@ -5,7 +5,7 @@
 
 import type { Argv } from '../../../base/argv.ts'
 import { type CommandSpec, isError } from '../../command.ts'
-import { command, firstKey } from '../../commands/facts.ts'
+import { command, firstKey } from '../../commands/command-info.ts'
 import { Matcher, parseScanOptions } from '../../commands/scan-options.ts'
 import { readGlob } from '../../glob.ts'
 import {

@@ -1,8 +1,8 @@
 // MEMORY USAGE: the memory of one key. The other subcommands are about the node, so the broker has them.
 
 import type { Argv } from '../../../base/argv.ts'
+import { command } from '../../commands/command-info.ts'
 import { container } from '../../commands/containers.ts'
-import { command } from '../../commands/facts.ts'
 import { parseInteger } from '../../integers.ts'
 import { type ErrorReply, integer, NULL, notInteger, syntaxError } from '../../replies/reply.ts'
 import type { Value } from '../value.ts'

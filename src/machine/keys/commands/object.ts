@@ -1,8 +1,8 @@
 // OBJECT: a value's encoding, and the time since its last access.
 
 import type { CommandSpec } from '../../command.ts'
+import { command, keyOfSub } from '../../commands/command-info.ts'
 import { container } from '../../commands/containers.ts'
-import { command, keyOfSub } from '../../commands/facts.ts'
 import { fail, integer, NULL, ONE, text, ZERO } from '../../replies/reply.ts'
 
 const MS_PER_SECOND = 1000

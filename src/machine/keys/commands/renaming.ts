@@ -4,7 +4,7 @@ import type { Argv } from '../../../base/argv.ts'
 import type { Database } from '../../../base/database.ts'
 import { FIRST_LEVEL, SCRIPTING_LEVEL } from '../../../base/level.ts'
 import { type CommandSpec, isError } from '../../command.ts'
-import { command } from '../../commands/facts.ts'
+import { command } from '../../commands/command-info.ts'
 import {
   type ErrorReply,
   noSuchKey,

@@ -6,7 +6,7 @@
 
 import { limits } from '../../../base/limits.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
-import { scriptingLevelCommand as command } from '../../commands/facts.ts'
+import { scriptingLevelCommand as command } from '../../commands/command-info.ts'
 import { found } from '../../encoding/member-page.ts'
 import { wordAt, wordLength } from '../../list/element.ts'
 import { List } from '../../list/list.ts'

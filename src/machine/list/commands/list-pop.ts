@@ -7,7 +7,7 @@ import type { Argv } from '../../../base/argv.ts'
 import { Wait } from '../../../base/wait.ts'
 import { LIST_QUEUE } from '../../blocking-queues.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
-import { command } from '../../commands/facts.ts'
+import { command } from '../../commands/command-info.ts'
 import {
   countNotPositive,
   type FirstPopArgs,

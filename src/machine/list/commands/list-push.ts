@@ -6,7 +6,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { LIST_QUEUE } from '../../blocking-queues.ts'
 import type { ApplyContext, CommandSpec, Feed } from '../../command.ts'
-import { asIs, command } from '../../commands/facts.ts'
+import { asIs, command } from '../../commands/command-info.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { integer, type Reply, ZERO } from '../../replies/reply.ts'

@@ -3,7 +3,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { LIST_QUEUE } from '../../blocking-queues.ts'
 import type { ApplyContext, CommandSpec } from '../../command.ts'
-import { asIs, command, firstKey } from '../../commands/facts.ts'
+import { asIs, command, firstKey } from '../../commands/command-info.ts'
 import { clampToSafe, parseInteger, parseSigned } from '../../integers.ts'
 import { noteTaken } from '../../keys/commands/deletion.ts'
 import { EVENT } from '../../keys/key-events.ts'

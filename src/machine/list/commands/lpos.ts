@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../../base/argv.ts'
 import type { ApplyContext } from '../../command.ts'
-import { command } from '../../commands/facts.ts'
+import { command } from '../../commands/command-info.ts'
 import { parseCount, parseSigned } from '../../integers.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import {

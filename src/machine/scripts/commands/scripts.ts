@@ -7,7 +7,7 @@ import type { Argv } from '../../../base/argv.ts'
 import { SCRIPTING_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { CommandInfo, CommandSpec } from '../../command.ts'
-import { command } from '../../commands/facts.ts'
+import { command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import { TEXT_BYTES_MAX } from '../../lua/limits.ts'
 import { type ErrorReply, fail, notInteger } from '../../replies/reply.ts'
@@ -43,11 +43,11 @@ export const evalCommands: readonly CommandSpec[] = [
 ]
 
 /** Whether it is one of `evalCommands`. */
-export function isEval(facts: CommandInfo): boolean {
-  return facts.group === 'scripting' && facts.name.startsWith('eval')
+export function isEval(info: CommandInfo): boolean {
+  return info.group === 'scripting' && info.name.startsWith('eval')
 }
 
 export const runScript = command('slotcast.script', {})
-/** Its words: SHA-1, text. */
+/** `slotcast.script-load sha text` */
 export const loadScript = command('slotcast.script-load', {})
 export const flushScripts = command('slotcast.script-flush', {})

@@ -6,7 +6,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { limits } from '../../../base/limits.ts'
 import type { ApplyContext, CommandSpec } from '../../command.ts'
-import { command } from '../../commands/facts.ts'
+import { command } from '../../commands/command-info.ts'
 import type { VisitMember } from '../../encoding/member-page.ts'
 import { FIRST_RELEASE_LEVEL } from '../../first-release.ts'
 import { parseCount, parseSigned } from '../../integers.ts'

@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../../base/argv.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
-import { asIs, command, firstKey } from '../../commands/facts.ts'
+import { asIs, command, firstKey } from '../../commands/command-info.ts'
 import { Matcher, parseMemberScan, SCANNED_NONE } from '../../commands/scan-options.ts'
 import type { VisitMember } from '../../encoding/member-page.ts'
 import { FIRST_RELEASE_LEVEL } from '../../first-release.ts'

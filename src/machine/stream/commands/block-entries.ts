@@ -3,7 +3,7 @@
 // Block boundaries are replicated state, because `~` trims whole blocks. So the setting is replicated as
 // well, and every replica uses it from the same log entry on.
 
-import { command } from '../../commands/facts.ts'
+import { command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import { notInteger, OK } from '../../replies/reply.ts'
 

@@ -5,7 +5,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { UNDO_LEVEL } from '../../../base/level.ts'
 import type { ApplyContext, CommandSpec } from '../../command.ts'
-import { asIs, command } from '../../commands/facts.ts'
+import { asIs, command } from '../../commands/command-info.ts'
 import { clampToSafe, INT64_MAX, parseInteger } from '../../integers.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import {
@@ -72,7 +72,7 @@ function isIdleHere(group: Group, minIdle: number | bigint, at: ApplyContext): b
   return minIdle <= 0 || group.ownerHere() === null || idleHere(group, at) >= minIdle
 }
 
-/** The same for claims. An entry that waits for its retry is taken only with 0, so that old loops keep the backoff. */
+/** Whether the entry is idle enough for a claim. One that waits for its retry needs 0, so old loops keep the backoff. */
 function mayClaimHere(group: Group, minIdle: number | bigint, at: ApplyContext): boolean {
   return minIdle <= 0 || (group.retryAtHere() <= at.now && isIdleHere(group, minIdle, at))
 }

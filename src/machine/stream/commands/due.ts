@@ -10,7 +10,7 @@
 import { Argv } from '../../../base/argv.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { CommandSpec } from '../../command.ts'
-import { asIs, command } from '../../commands/facts.ts'
+import { asIs, command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import { OK } from '../../replies/reply.ts'

@@ -1,7 +1,7 @@
 // The shorter stream commands: XLEN, XDEL, XTRIM, XSETID. The others have their own files.
 
 import type { CommandSpec } from '../../command.ts'
-import { command, firstKey } from '../../commands/facts.ts'
+import { command, firstKey } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import {

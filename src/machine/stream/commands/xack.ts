@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../../base/argv.ts'
 import { type ApplyContext, isError } from '../../command.ts'
-import { asIs, command } from '../../commands/facts.ts'
+import { asIs, command } from '../../commands/command-info.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { integer, invalidStreamId, type Reply, ZERO } from '../../replies/reply.ts'
 import { PENDING_BYTES } from '../delivery/growth.ts'

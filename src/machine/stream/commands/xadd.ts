@@ -7,7 +7,7 @@ import type { Argv } from '../../../base/argv.ts'
 import { DELIVERY_LEVEL, FIRST_LEVEL } from '../../../base/level.ts'
 import { isStreamQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, isError } from '../../command.ts'
-import { command } from '../../commands/facts.ts'
+import { command } from '../../commands/command-info.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, invalidStreamId, NULL, type Reply } from '../../replies/reply.ts'
@@ -304,7 +304,7 @@ function applyXadd(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
 /** `XADD key TTL ms * field value` */
 const DELIVERY_WORDS_MIN = 7
 
-/** Its options that Redis does not have; null: none, or the command is wrong. */
+/** The options of an XADD that Redis does not have; null: none, or the command is wrong. */
 function deliveryOf(argv: Argv): XaddDelivery | null {
   if (argv.count < DELIVERY_WORDS_MIN || isStar(argv, 2)) return null
   const args = parseXadd(argv)

@@ -5,7 +5,7 @@ import { DELIVERY_LEVEL, FIRST_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, isError } from '../../command.ts'
-import { asIs, command } from '../../commands/facts.ts'
+import { asIs, command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import {

@@ -5,7 +5,7 @@
 
 import type { Argv } from '../../../base/argv.ts'
 import { type ApplyContext, isError } from '../../command.ts'
-import { asIs, command } from '../../commands/facts.ts'
+import { asIs, command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'

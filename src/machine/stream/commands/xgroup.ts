@@ -4,8 +4,8 @@
 
 import type { Argv } from '../../../base/argv.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
+import { asIs, command } from '../../commands/command-info.ts'
 import { container } from '../../commands/containers.ts'
-import { asIs, command } from '../../commands/facts.ts'
 import { parseInteger } from '../../integers.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'

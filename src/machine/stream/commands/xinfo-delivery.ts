@@ -4,7 +4,7 @@
 import { DELIVERY_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { ApplyContext, CommandSpec } from '../../command.ts'
-import { command } from '../../commands/facts.ts'
+import { command } from '../../commands/command-info.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import {
   array,

@@ -3,8 +3,8 @@
 import type { Argv } from '../../../base/argv.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { ApplyContext, CommandSpec } from '../../command.ts'
+import { command, keyOfSub } from '../../commands/command-info.ts'
 import { container } from '../../commands/containers.ts'
-import { command, keyOfSub } from '../../commands/facts.ts'
 import { clampToSafe, parseInteger } from '../../integers.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import {

@@ -1,7 +1,7 @@
 // XRANGE and XREVRANGE: the entries between two IDs.
 
 import type { CommandSpec } from '../../command.ts'
-import { command } from '../../commands/facts.ts'
+import { command } from '../../commands/command-info.ts'
 import { clampToSafe, parseInteger } from '../../integers.ts'
 import {
   array,

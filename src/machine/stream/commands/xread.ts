@@ -3,7 +3,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { Wait } from '../../../base/wait.ts'
 import { type ApplyContext, isError } from '../../command.ts'
-import { command } from '../../commands/facts.ts'
+import { command } from '../../commands/command-info.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import {
   array,

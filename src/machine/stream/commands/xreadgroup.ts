@@ -11,7 +11,7 @@ import { optionAt } from '../../../base/read-options.ts'
 import { Wait } from '../../../base/wait.ts'
 import { groupQueue } from '../../blocking-queues.ts'
 import { type ApplyContext, isError } from '../../command.ts'
-import { command } from '../../commands/facts.ts'
+import { command } from '../../commands/command-info.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { outOfMemory } from '../../replies/refusals.ts'
 import {

@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../../base/argv.ts'
 import type { CommandSpec } from '../../command.ts'
-import { asIs, command } from '../../commands/facts.ts'
+import { asIs, command } from '../../commands/command-info.ts'
 import { addIntegers, INT64_MIN, parseInteger } from '../../integers.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'

@@ -3,7 +3,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { limits } from '../../../base/limits.ts'
 import { type ApplyContext, isError } from '../../command.ts'
-import { scriptingLevelCommand } from '../../commands/facts.ts'
+import { scriptingLevelCommand } from '../../commands/command-info.ts'
 import { clampToSafe, parseInteger } from '../../integers.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import {

@@ -5,7 +5,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
-import { asIs, command } from '../../commands/facts.ts'
+import { asIs, command } from '../../commands/command-info.ts'
 import { expiryOf, type Lifetime, lifetimeAt } from '../../keys/commands/lifetime.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'

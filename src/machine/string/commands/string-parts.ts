@@ -3,7 +3,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { limits } from '../../../base/limits.ts'
 import { type CommandFunctions, type CommandSpec, isError } from '../../command.ts'
-import { scriptingLevelCommand as command } from '../../commands/facts.ts'
+import { scriptingLevelCommand as command } from '../../commands/command-info.ts'
 import { clampToSafe, parseInteger } from '../../integers.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'

@@ -3,7 +3,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { limits } from '../../../base/limits.ts'
 import type { CommandSpec } from '../../command.ts'
-import { asIs, command, firstKey } from '../../commands/facts.ts'
+import { asIs, command, firstKey } from '../../commands/command-info.ts'
 import { deleteKey } from '../../keys/commands/deletion.ts'
 import { expireKey, persistKey } from '../../keys/commands/expire.ts'
 import { expiryOf, type Lifetime, lifetimeAt } from '../../keys/commands/lifetime.ts'

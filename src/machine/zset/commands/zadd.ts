@@ -5,7 +5,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { ZSET_QUEUE } from '../../blocking-queues.ts'
 import type { ApplyContext, CommandSpec, Feed } from '../../command.ts'
-import { scriptingLevelCommand } from '../../commands/facts.ts'
+import { scriptingLevelCommand } from '../../commands/command-info.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import {

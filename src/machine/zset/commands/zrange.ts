@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../../base/argv.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
-import { scriptingLevelCommand } from '../../commands/facts.ts'
+import { scriptingLevelCommand } from '../../commands/command-info.ts'
 import { clampToSafe, parseInteger } from '../../integers.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import {

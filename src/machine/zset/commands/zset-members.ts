@@ -3,7 +3,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { limits } from '../../../base/limits.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
-import { asIs, firstKey, scriptingLevelCommand } from '../../commands/facts.ts'
+import { asIs, firstKey, scriptingLevelCommand } from '../../commands/command-info.ts'
 import { Matcher, parseMemberScan, SCANNED_NONE } from '../../commands/scan-options.ts'
 import { parseSigned } from '../../integers.ts'
 import { noteTaken } from '../../keys/commands/deletion.ts'

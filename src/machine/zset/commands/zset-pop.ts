@@ -8,7 +8,7 @@ import type { Level } from '../../../base/level.ts'
 import { Wait } from '../../../base/wait.ts'
 import { ZSET_QUEUE } from '../../blocking-queues.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
-import { scriptingLevelCommand } from '../../commands/facts.ts'
+import { scriptingLevelCommand } from '../../commands/command-info.ts'
 import {
   countNotPositive,
   type FirstPopArgs,

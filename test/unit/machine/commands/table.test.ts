@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Argv } from '../../../../src/base/argv.ts'
 import { type CommandSpec, isError } from '../../../../src/machine/command.ts'
-import { FACTS } from '../../../../src/machine/commands/facts.ts'
+import { MACHINE_COMMAND_INFO } from '../../../../src/machine/commands/command-info.ts'
 import { COMMANDS, CommandTable, machineTable } from '../../../../src/machine/commands/table.ts'
 import { OK } from '../../../../src/machine/replies/reply.ts'
 import { isEval } from '../../../../src/machine/scripts/commands/scripts.ts'
@@ -28,8 +28,8 @@ test('commands are found in any case, and have all facts', () => {
   }
 })
 
-test('the table of facts has no other commands', () => {
-  for (const name of FACTS.keys()) assert.equal(machineTable.named(name)?.name, name)
+test('the tables of command info have no other commands', () => {
+  for (const name of MACHINE_COMMAND_INFO.keys()) assert.equal(machineTable.named(name)?.name, name)
 })
 
 test('an unknown command is repeated in the error, shortened and on one line', () => {

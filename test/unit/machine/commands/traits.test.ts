@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { readTable } from '../../../../src/machine/commands/facts.ts'
+import { readTable } from '../../../../src/machine/commands/command-info.ts'
 import { machineTable } from '../../../../src/machine/commands/table.ts'
 import { TRAITS, type Trait } from '../../../../src/machine/commands/traits.ts'
 import { index } from '../../broker/acl/rig.ts'

@@ -1,6 +1,7 @@
-// The facts of the commands on hashes, in the format of facts-table.ts.
+// What Slotcast knows of the commands on hashes. commands/command-info.ts explains the format.
 
-export const HASH_FACTS = `
+export const HASH_INFO = {
+  hash: `
 hdel -3 2.0.0 write fast, key 1 RW DELETE
   Deletes one or more fields and their values from a hash. Deletes the hash if no fields remain.
   O(N) where N is the number of fields to be removed.
@@ -45,4 +46,5 @@ hstrlen 3 3.2.0 readonly fast, key 1 RO
 hvals 2 2.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order, traits replyShowsWork
   Returns all values in a hash.
   O(N) where N is the size of the hash.
-`
+`,
+}

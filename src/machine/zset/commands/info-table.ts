@@ -1,4 +1,4 @@
-// The facts of the commands on sorted sets, in the format of facts-table.ts.
+// What Slotcast knows of the commands on sorted sets. commands/command-info.ts explains the format.
 
 const ONE = 'O(log(N)) for a sorted set of N members.'
 const RANGE = 'O(log(N)+M) for a sorted set of N members, of which M are in the result.'
@@ -7,7 +7,8 @@ const FILTER =
   'O(N*K+M*log(M)) for K sets, N members in the set that is visited, and M in the result.'
 const POP = 'O(K+M) for K keys and M members in the result.'
 
-export const ZSET_FACTS = `
+export const ZSET_INFO = {
+  'sorted-set': `
 bzmpop -5 7.0.0 write blocking movablekeys, counted 2 RW ACCESS DELETE
   Removes and returns the lowest or highest members of the first sorted set among the keys. Waits if there is none.
   ${POP}
@@ -111,4 +112,5 @@ zunion -3 6.2.0 readonly movablekeys, counted 1 RO ACCESS, traits combinesSets
 zunionstore -4 2.0.0 write denyoom movablekeys, key 1 OW UPDATE, counted 2 RO ACCESS, traits combinesSets copies isSlowWrite
   Stores the members that any of the sorted sets has.
   ${UNION}
-`
+`,
+}

@@ -1,4 +1,24 @@
-// Makes commands of what they do and of their facts, which facts-table.ts has.
+// Reads the tables that describe commands, and joins a row with the command's functions to a spec.
+//
+// Each data type has such a table in its commands/info-table.ts, by the group of COMMAND DOCS. A row is:
+//
+//   name arity since flags ..., keys, categories, tips, traits
+//     what the command does
+//     how long it takes, unless that is O(1)
+//
+// Arity, flags, categories and tips are those of COMMAND INFO, and the texts those of COMMAND DOCS. Keys are
+// written as a form, the word at which it begins, and flags:
+//
+//   key 1             word 1
+//   two-keys 1        words 1 and 2
+//   keys 1            word 1 and all after it
+//   keys-but-last 1   the same without the last word
+//   pairs 1           every second word
+//   counted 1         as many as word 1 says, which are after it
+//   streams 1         the first half of the words after STREAMS, which is word 1 or a later one
+//
+// `categories` names those that do not follow from the flags and the group (`categoriesOf`). traits.ts explains
+// the words after `traits`.
 
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
@@ -10,9 +30,14 @@ import type {
   CommandSpec,
   KeySpec,
 } from '../command.ts'
-import { HASH_FACTS } from '../hash/commands/hash-facts.ts'
-import { ZSET_FACTS } from '../zset/commands/zset-facts.ts'
-import { FACTS_TABLE } from './facts-table.ts'
+import { HASH_INFO } from '../hash/commands/info-table.ts'
+import { KEY_INFO } from '../keys/commands/info-table.ts'
+import { LIST_INFO } from '../list/commands/info-table.ts'
+import { SCRIPT_INFO } from '../scripts/commands/info-table.ts'
+import { SET_INFO } from '../set/commands/info-table.ts'
+import { STREAM_INFO } from '../stream/commands/info-table.ts'
+import { STRING_INFO } from '../string/commands/info-table.ts'
+import { ZSET_INFO } from '../zset/commands/info-table.ts'
 import { type CommandTraits, TRAITS } from './traits.ts'
 
 /** The forms of keys in the table. */
@@ -50,7 +75,7 @@ function readTraits(words: readonly string[]): CommandTraits {
 }
 
 /** @param text the lines of one command */
-function readFacts(group: CommandInfo['group'], text: string): CommandInfo {
+function readRow(group: CommandInfo['group'], text: string): CommandInfo {
   const [head = '', summary = '', complexity = 'O(1)'] = text.split('\n  ')
   const [own = '', ...more] = head.split(', ')
   const [name = '', arity, since = '', ...flags] = own.split(' ')
@@ -62,37 +87,43 @@ function readFacts(group: CommandInfo['group'], text: string): CommandInfo {
     else if (kind === 'traits') traits = readTraits(words)
     else keys.push(keySpec(kind, Number(words[0]), words.slice(1)))
   }
-  const facts = { name, arity: Number(arity), flags: flags as CommandFlag[], keys, since }
-  return { ...facts, group, summary, complexity, ...lists, ...traits }
+  const info = { name, arity: Number(arity), flags: flags as CommandFlag[], keys, since }
+  return { ...info, group, summary, complexity, ...lists, ...traits }
 }
 
-/**
- * Reads a table in the format of facts-table.ts.
- *
- * @returns the facts by full name, such as `xgroup|create`
- */
+/** Reads a table. @returns its rows by full name, such as `xgroup|create` */
 export function readTable(
   table: Readonly<Partial<Record<CommandInfo['group'], string>>>,
 ): ReadonlyMap<string, CommandInfo> {
-  const facts = Object.entries(table).flatMap(([group, text]) =>
+  const rows = Object.entries(table).flatMap(([group, text]) =>
     text
       .trim()
       .split(/\n(?! )/)
-      .map(lines => readFacts(group as CommandInfo['group'], lines)),
+      .map(lines => readRow(group as CommandInfo['group'], lines)),
   )
-  return new Map(facts.map(one => [one.name, one]))
+  return new Map(rows.map(row => [row.name, row]))
 }
 
-export const FACTS = readTable({ ...FACTS_TABLE, hash: HASH_FACTS, 'sorted-set': ZSET_FACTS })
+/** The rows of all commands of the state machine. */
+export const MACHINE_COMMAND_INFO = readTable({
+  ...HASH_INFO,
+  ...KEY_INFO,
+  ...LIST_INFO,
+  ...SCRIPT_INFO,
+  ...SET_INFO,
+  ...STREAM_INFO,
+  ...STRING_INFO,
+  ...ZSET_INFO,
+})
 
-/** The command `name`, which must be in the table. */
+/** The command `name`, which must have a row. */
 export function command<A>(name: string, functions: CommandFunctions<A>): CommandSpec<A> {
-  const facts = FACTS.get(name)
-  assert(facts !== undefined, () => `${name} is in the table of facts`)
-  return { ...facts, ...functions }
+  const info = MACHINE_COMMAND_INFO.get(name)
+  assert(info !== undefined, () => `${name} has a row in an info-table.ts`)
+  return { ...info, ...functions }
 }
 
-/** The same for a command that builds below SCRIPTING_LEVEL do not know. */
+/** Like `command`, for one that builds below SCRIPTING_LEVEL do not know. */
 export function scriptingLevelCommand<A>(
   name: string,
   functions: CommandFunctions<A>,
@@ -106,5 +137,5 @@ export const asIs = (argv: Argv): Argv => argv
 /** Parses a command that needs only its first word, a key. */
 export const firstKey = (argv: Argv): string => argv.latin1(1)
 
-/** The same for a subcommand. */
+/** Parses a subcommand that needs only its first word, a key. */
 export const keyOfSub = (argv: Argv): string => argv.latin1(2)

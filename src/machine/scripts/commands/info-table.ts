@@ -1,6 +1,9 @@
-// The facts of the commands for scripts, in the format of facts-table.ts. SCRIPT is a command of the broker.
+// What Slotcast knows of the commands for scripts. commands/command-info.ts explains the format.
+//
+// SCRIPT is a command of the broker.
 
-export const SCRIPT_FACTS = `
+export const SCRIPT_INFO = {
+  scripting: `
 eval -3 2.6.0 noscript stale may_replicate no_mandatory_keys movablekeys, counted 2 RW ACCESS UPDATE
   Executes a server-side Lua script.
   Depends on the script that is executed.
@@ -19,4 +22,5 @@ slotcast.script-flush 1 1.0.0 write
   Removes all scripts of the shard.
 slotcast.script-load 3 1.0.0 write
   Keeps a script until all are removed.
-`
+`,
+}

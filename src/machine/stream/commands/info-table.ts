@@ -1,0 +1,94 @@
+// What Slotcast knows of the commands on streams. commands/command-info.ts explains the format.
+
+export const STREAM_INFO = {
+  stream: `
+xack -4 5.0.0 write fast, key 1 RW UPDATE
+  Returns the number of messages that were successfully acknowledged by the consumer group member of a stream.
+  O(1) for each message ID processed.
+xackdel -6 8.2.0 write fast, key 1 RW UPDATE DELETE
+  Acknowledges and deletes one or multiple messages for a stream consumer group.
+  O(1) for each message ID processed.
+xadd -5 5.0.0 write denyoom fast, key 1 RW UPDATE, tips nondeterministic_output
+  Appends a new message to a stream. Creates the key if it does not exist.
+  O(1) when adding a new entry, O(N) when trimming where N being the number of entries evicted.
+xautoclaim -6 6.2.0 write fast, key 1 RW DELETE, tips nondeterministic_output, traits addsObjects revealsData
+  Changes, or acquires, ownership of messages in a consumer group, as if the messages were delivered to as consumer group member.
+  O(1) if COUNT is small.
+xcfgset -2 8.6.0 write fast, key 1 RW UPDATE, traits doesTasks givesSettings
+  Sets the IDMP configuration parameters, the retention and the dead-letter stream of a stream.
+xclaim -6 5.0.0 write fast, key 1 RW UPDATE, tips nondeterministic_output, traits doesTasks addsObjects revealsData
+  Changes, or acquires, ownership of a message in a consumer group, as if the message was delivered a consumer group member.
+  O(N log(P)) with N the IDs given and P the pending entries of the group.
+xdel -3 5.0.0 write fast, key 1 RW DELETE
+  Returns the number of messages after removing them from a stream.
+  O(1) for each single item to delete in the stream, regardless of the stream size.
+xdelex -5 8.2.0 write fast, key 1 RW DELETE
+  Deletes one or multiple entries from the stream.
+  O(1) for each single item to delete in the stream, regardless of the stream size.
+xgroup -2 5.0.0
+  A container for consumer groups commands.
+  Depends on subcommand.
+xgroup|cfgset -5 1.0.0 write, key 2 RW UPDATE, traits doesTasks givesSettings addsObjects
+  Sets how a consumer group delivers its entries: lease, retries, dead letters, order and limits.
+xgroup|create -5 5.0.0 write denyoom, key 2 RW INSERT, traits doesTasks addsObjects
+  Creates a consumer group.
+xgroup|createconsumer 5 6.2.0 write denyoom, key 2 RW INSERT, traits addsObjects
+  Creates a consumer in a consumer group.
+xgroup|delconsumer 5 5.0.0 write, key 2 RW DELETE, traits doesTasks addsObjects
+  Deletes a consumer from a consumer group.
+  O(N) where N is the number of entries that are pending for the consumer.
+xgroup|destroy 4 5.0.0 write, key 2 RW DELETE, traits doesTasks addsObjects
+  Destroys a consumer group.
+  O(N) where N is the number of entries in the group's pending entries list (PEL).
+xgroup|help 2 5.0.0 loading stale
+  Returns helpful text about the different subcommands.
+xgroup|redrive -4 1.0.0 write, key 2 RW UPDATE, traits addsObjects
+  Redelivers dead letters to the consumer group that failed them.
+  O(N) where N is the number of dead letters that it looks at, at most 10000.
+xgroup|setid -5 5.0.0 write, key 2 RW UPDATE, traits doesTasks addsObjects
+  Sets the last-delivered ID of a consumer group.
+xidmprecord 5 8.6.2 write denyoom fast, key 1 RW UPDATE
+  An internal command for setting IDMP metadata on an existing stream message.
+xinfo -2 5.0.0
+  A container for stream introspection commands.
+  Depends on subcommand.
+xinfo|consumers 4 5.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output, traits replyShowsWork
+  Returns a list of the consumers in a consumer group.
+xinfo|entry 4 1.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output, traits replyShowsWork
+  Returns the state and the history of one entry in each consumer group.
+  O(N) where N is the number of groups.
+xinfo|groups 3 5.0.0 readonly, key 2 RO ACCESS, traits replyShowsWork
+  Returns a list of the consumer groups of a stream.
+xinfo|help 2 5.0.0 loading stale
+  Returns helpful text about the different subcommands.
+xinfo|settings -3 1.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output, traits replyShowsWork
+  Returns the settings of a stream, or the settings and the state of a consumer group.
+xinfo|stream -3 5.0.0 readonly, key 2 RO ACCESS, traits replyShowsWork
+  Returns information about a stream.
+xlen 2 5.0.0 readonly fast, key 1 RO
+  Return the number of messages in a stream.
+xnack -7 8.8.0 write fast, key 1 RW UPDATE
+  Releases pending messages back to the consumer group without acknowledging them.
+  O(1) for each message ID processed.
+xpending -3 5.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output
+  Returns the information and entries from a stream consumer group's pending entries list.
+  O(log(P)+N) with P the pending entries and N the entries returned or skipped.
+xrange -4 5.0.0 readonly, key 1 RO ACCESS, traits stopsWhenFull replyShowsWork
+  Returns the messages from a stream within a range of IDs.
+  O(N) with N being the number of elements being returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).
+xread -4 5.0.0 readonly blocking movablekeys, streams 1 RO ACCESS, traits stopsWhenFull replyShowsWork
+  Returns messages from multiple streams with IDs greater than the ones requested. Blocks until a message is available otherwise.
+  For each stream mentioned: O(N) with N being the number of elements being returned, it means that XREAD-ing with a fixed COUNT is O(1). Note that when the BLOCK option is used, XADD will pay O(M) time in order to serve the M clients blocked on the stream getting new data.
+xreadgroup -7 5.0.0 write blocking movablekeys, streams 4 RO ACCESS, traits doesTasks replyShowsWork addsObjects
+  Returns new or historical messages from a stream for a consumer in a group. Blocks until a message is available otherwise.
+  For each stream mentioned: O(M) with M being the number of elements returned. If M is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1). On the other side when XREADGROUP blocks, XADD will pay the O(N) time in order to serve the N clients blocked on the stream getting new data.
+xrevrange -4 5.0.0 readonly, key 1 RO ACCESS, traits stopsWhenFull replyShowsWork
+  Returns the messages from a stream within a range of IDs in reverse order.
+  O(N) with N being the number of elements being returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).
+xsetid -3 5.0.0 write denyoom fast, key 1 RW UPDATE
+  An internal command for replicating stream values.
+xtrim -4 5.0.0 write, key 1 RW DELETE, tips nondeterministic_output
+  Deletes messages from the beginning of a stream.
+  O(N), with N being the number of evicted entries. Constant times are very small however, since entries are organized in macro nodes containing multiple entries that can be released with a single deallocation.
+`,
+}
