@@ -1,7 +1,7 @@
 // The definition of a command that the broker answers itself.
 //
-// To add one, write a row in commands/command-info.ts, and its function and traits (`NodeCommand`) in
-// commands/<family>.ts. Commands that read or change a shard belong to the machine.
+// To add one, write its row with its traits (machine/commands/traits.ts) in commands/command-info.ts, and its function
+// with the fields of `NodeCommand` in commands/<family>.ts. Commands that read or change a shard belong to the machine.
 
 import type { Argv } from '../base/argv.ts'
 import type { CommandInfo } from '../machine/command.ts'
@@ -49,21 +49,8 @@ export interface NodeCommand<Context = BrokerContext> extends CommandInfo {
   readonly sharded?: boolean
   /** The arguments that name channels for which the user needs a right. Absent: none. */
   readonly channels?: AclChannels
-  /** The command sends a message. It changes no shard, but CLIENT PAUSE WRITE and MONITOR treat it as a write. */
-  readonly publishes?: boolean
-  /**
-   * The command only gives up what the client has, so quotas never refuse it. Otherwise a pool could hand on a
-   * connection within MULTI.
-   */
-  readonly givesUp?: boolean
   /** The audit log records the command if it has this many words: with fewer it changes nothing. Absent: never. */
   readonly auditedFrom?: number
-  /**
-   * Absent: the command can be forwarded to another node.
-   * - `never`: it reads or changes the client's connection, or is meant only for the node that the client chose.
-   * - `pipeline`: it needs a session that outlasts it, which a forwarded pipeline has.
-   */
-  readonly forwarding?: 'never' | 'pipeline'
   /** Without slots only the leader answers the command, and a follower treats it as this. Absent: any node answers. */
   readonly atLeader?: 'read' | 'write'
 }

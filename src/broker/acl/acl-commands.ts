@@ -54,11 +54,8 @@ export type AclCommand = {
   readonly channels: AclChannels | null
 }
 
-/** Commands that return stored entries, although the flags that Redis gives their keys do not say so. */
-const READERS: ReadonlySet<string> = new Set(['xclaim', 'xautoclaim'])
-
-function keysOf({ name, keys }: CommandSpec): readonly AclKeys[] {
-  const more = READERS.has(name) ? READS : 0
+function keysOf({ keys, revealsData }: CommandSpec): readonly AclKeys[] {
+  const more = revealsData ? READS : 0
   return keys
     .filter(({ flags }) => !flags.includes('NOT_KEY'))
     .map(spec => ({

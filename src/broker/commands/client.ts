@@ -16,7 +16,7 @@ import {
   ZERO,
 } from '../../machine/replies/reply.ts'
 import { badSubcommand } from '../../machine/stream/commands/group-lookup.ts'
-import type { NodeCommand, RunCommand } from '../node-command.ts'
+import type { RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import { unblockedByClient } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
@@ -141,34 +141,26 @@ const pause: RunCommand<ClientCommandContext> = (context, _session, argv) => {
   return OK
 }
 
-/** A subcommand about the caller's own connection. */
-function ofConnection(
-  run: RunCommand<ClientCommandContext>,
-): Partial<NodeCommand<ClientCommandContext>> {
-  return { forwarding: 'never', run }
-}
-
 export const CLIENT_COMMAND = container<ClientCommandContext>('client', {
-  id: ofConnection((_context, session) => integer(session.id)),
-  setname: ofConnection((_context, session, argv) => setName(session, argv, 2) ?? OK),
-  getname: ofConnection((_context, session) => (session.name === '' ? NULL : text(session.name))),
-  setinfo: ofConnection(setInfo),
-  info: ofConnection((context, session) => lines(context, [session])),
+  id: (_context, session) => integer(session.id),
+  setname: (_context, session, argv) => setName(session, argv, 2) ?? OK,
+  getname: (_context, session) => (session.name === '' ? NULL : text(session.name)),
+  setinfo: setInfo,
+  info: (context, session) => lines(context, [session]),
   list,
   kill: { argsMax: limits.costlyWordsMax, auditedFrom: 3, run: kill },
   unblock,
-  reply: { ...ofConnection(reply), barrier: true, alwaysReplies: true },
-  'no-evict': ofConnection(toggle('noEvict')),
-  'no-touch': ofConnection(toggle('noTouch')),
-  tracking: ofConnection(tracking),
-  caching: ofConnection(() => notTracking),
+  reply: { barrier: true, alwaysReplies: true, run: reply },
+  'no-evict': toggle('noEvict'),
+  'no-touch': toggle('noTouch'),
+  tracking,
+  caching: () => notTracking,
   pause,
   unpause: context => {
     context.pause.end()
     return OK
   },
-  trackinginfo: ofConnection(() =>
+  trackinginfo: () =>
     record({ flags: { kind: 'set', items: [text('off')] }, redirect: -1, prefixes: EMPTY_ARRAY }),
-  ),
-  getredir: ofConnection(() => integer(-1)),
+  getredir: () => integer(-1),
 })

@@ -24,7 +24,7 @@ import { DEFAULT_USER } from '../acl/users.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { shownLeader } from '../no-slots/replica-port.ts'
 import { withLeader } from '../no-slots/role.ts'
-import type { NodeCommand, RunCommand } from '../node-command.ts'
+import type { RunCommand } from '../node-command.ts'
 import type { ShardsContext } from '../ports.ts'
 import { record } from '../record.ts'
 import { LEADER_WORD } from '../redis-words.ts'
@@ -185,33 +185,24 @@ const reset: RunCommand<ConnectionContext> = (context, session) => {
 }
 
 /** A command that changes the session in a cluster. Standalone nodes refuse it. */
-function inCluster(change: (session: Session) => void): Partial<NodeCommand<ConnectionContext>> {
-  return {
-    forwarding: 'never',
-    run({ ports }, session) {
-      if (ports.options.mode === 'standalone') return clusterDisabled
-      change(session)
-      return OK
-    },
+function inCluster(change: (session: Session) => void): RunCommand<ConnectionContext> {
+  return ({ ports }, session) => {
+    if (ports.options.mode === 'standalone') return clusterDisabled
+    change(session)
+    return OK
   }
 }
 
-/** The traits of QUIT and RESET. */
-const ENDS_SESSION = {
-  barrier: true,
-  immediate: true,
-  whileSubscribed: true,
-  givesUp: true,
-  forwarding: 'never',
-} as const
+/** What QUIT and RESET share. */
+const ENDS_SESSION = { barrier: true, immediate: true, whileSubscribed: true } as const
 
 export const CONNECTION_COMMANDS: Behaviours<ConnectionContext> = {
   ping: { whileSubscribed: true, run: ping },
   echo: (_context, _session, argv) => bulk(Buffer.from(argv.bytes(1))),
-  hello: { barrier: true, forwarding: 'never', hides: afterAuth, run: hello },
+  hello: { barrier: true, hides: afterAuth, run: hello },
   // A script that waits at a follower runs with the rights that the session has then.
-  auth: { barrier: true, forwarding: 'never', hides: () => i => i > 0, run: auth },
-  select: { forwarding: 'pipeline', run: select },
+  auth: { barrier: true, hides: () => i => i > 0, run: auth },
+  select,
   quit: {
     ...ENDS_SESSION,
     run(_context, session) {

@@ -144,6 +144,5 @@ const debug: RunCommand<ShardsContext> = (context, session, argv) => {
 
 export const DEBUG_COMMAND: Partial<NodeCommand<ShardsContext>> = {
   barrier: true,
-  forwarding: 'never',
   run: debug,
 }

@@ -7,7 +7,7 @@
 import type { Argv } from '../../base/argv.ts'
 import { limits } from '../../base/limits.ts'
 import { isError } from '../../machine/command.ts'
-import { keyAt, keysFrom } from '../../machine/commands/facts.ts'
+import { keyAt, keysFrom } from '../../machine/commands/command-info.ts'
 import { matchingTooLong, readGlob } from '../../machine/glob.ts'
 import { channelTooLong, outOfMemory } from '../../machine/replies/refusals.ts'
 import {
@@ -167,15 +167,13 @@ const HELP: readonly string[] = [
 ]
 
 /** The traits of all commands that begin or end subscriptions. */
-const IN_PLACE = {
-  barrier: true,
+const IN_PLACE = {  barrier: true,
   alwaysReplies: true,
   whileSubscribed: true,
-  forwarding: 'never',
 } as const
 const OF_SHARDS = { ...IN_PLACE, keys: keysFrom(1, 'NOT_KEY'), sharded: true } as const
 /** The traits of PUBLISH and SPUBLISH. */
-const PUBLISHING = { barrier: true, publishes: true, channels: { last: 1, arePatterns: false } }
+const PUBLISHING = { barrier: true, channels: { last: 1, arePatterns: false } }
 const ALL_CHANNELS = { last: Number.POSITIVE_INFINITY, arePatterns: false }
 const ALL_PATTERNS = { ...ALL_CHANNELS, arePatterns: true }
 

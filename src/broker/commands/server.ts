@@ -125,9 +125,9 @@ const monitor: RunCommand<ServerContext> = (context, session, _argv, position) =
 export const SERVER_COMMANDS: Behaviours<ServerContext> = {
   time,
   role,
-  shutdown: { auditedFrom: 1, forwarding: 'never', run: shutdown },
+  shutdown: { auditedFrom: 1, run: shutdown },
   failover,
-  monitor: { barrier: true, auditedFrom: 1, forwarding: 'never', run: monitor },
+  monitor: { barrier: true, auditedFrom: 1, run: monitor },
   sync: () => noReplication,
   psync: () => noReplication,
   replconf: () => noReplication,

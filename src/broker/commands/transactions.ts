@@ -2,7 +2,7 @@
 //
 // EXEC and WATCH need a shard, so the dispatcher handles them (transaction-dispatcher.ts, dispatcher.ts).
 
-import { keysFrom } from '../../machine/commands/facts.ts'
+import { keysFrom } from '../../machine/commands/command-info.ts'
 import { OK } from '../../machine/replies/reply.ts'
 import { discardWithoutMulti, needsOrder, nestedMulti } from '../refusals.ts'
 import { Transaction } from '../transactions/transaction.ts'
@@ -11,7 +11,6 @@ import type { Behaviours } from './define.ts'
 export const TRANSACTION_COMMANDS: Behaviours<unknown> = {
   multi: {
     immediate: true,
-    forwarding: 'never',
     run(_context, session) {
       if (!session.ordered) return needsOrder
       if (session.transaction !== null) return nestedMulti
@@ -19,30 +18,22 @@ export const TRANSACTION_COMMANDS: Behaviours<unknown> = {
       return OK
     },
   },
-  exec: { immediate: true, forwarding: 'never', shardWork: 'exec' },
+  exec: { immediate: true, shardWork: 'exec' },
   discard: {
     immediate: true,
-    givesUp: true,
-    forwarding: 'never',
     run(_context, session) {
       if (session.transaction === null) return discardWithoutMulti
       session.dropTransaction()
       return OK
     },
   },
-  watch: {
-    keys: keysFrom(1, 'RO'),
+  watch: {    keys: keysFrom(1, 'RO'),
     immediate: true,
-    forwarding: 'pipeline',
     atLeader: 'read',
     shardWork: 'watch',
   },
-  unwatch: {
-    givesUp: true,
-    forwarding: 'pipeline',
-    run(_context, session) {
+  unwatch: (_context, session) => {
       session.watch = null
       return OK
     },
-  },
 }

@@ -109,9 +109,7 @@ const waitAof: RunCommand<ShardsContext> = (context, session, argv, position) =>
   )
 }
 
-const TRAITS = { barrier: true, forwarding: 'pipeline', atLeader: 'write' } as const
-
 export const WAITING_COMMANDS: Behaviours<ShardsContext> = {
-  wait: { ...TRAITS, run: wait },
-  waitaof: { ...TRAITS, run: waitAof },
+  wait: { barrier: true, atLeader: 'write', run: wait },
+  waitaof: { barrier: true, atLeader: 'write', run: waitAof },
 }

@@ -8,7 +8,6 @@ import { limits } from '../../base/limits.ts'
 import { optionAt } from '../../base/read-options.ts'
 import { type CommandInfo, type CommandSpec, isError } from '../../machine/command.ts'
 import { CommandTable } from '../../machine/commands/table.ts'
-import { COPYING } from '../../machine/cost/work.ts'
 import { soleKey } from '../../machine/keys-of.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 import { isEval } from '../../machine/scripts/commands/scripts.ts'
@@ -75,12 +74,12 @@ function commandOf(spec: CommandSpec, nodeCommand: NodeCommand | null, acl: AclC
     writes: spec.apply !== undefined || isEval(spec),
     isScript: isEval(spec),
     grows: spec.flags.includes('denyoom'),
-    copies: COPYING.has(spec.name),
+    copies: spec.copies === true,
     blocks: blocksOf(spec),
     barrier: fanOut !== null || nodeCommand?.barrier === true,
     sharded: nodeCommand?.sharded === true,
     needsNoLogin: spec.flags.includes('no_auth'),
-    givesUp: nodeCommand?.givesUp === true,
+    givesUp: spec.givesUp === true,
     noMulti: spec.flags.includes('no_multi'),
     argsMax: nodeCommand?.argsMax ?? limits.nodeCommandArgsMax,
     alwaysReplies: nodeCommand?.alwaysReplies === true,

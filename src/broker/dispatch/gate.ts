@@ -177,7 +177,7 @@ export class Gate {
 
   #isWrite({ command: { spec, nodeCommand }, session: { transaction }, argv }: Request): boolean {
     if (nodeCommand?.shardWork !== 'exec')
-      return this.#changes(spec, argv) || nodeCommand?.publishes === true
+      return this.#changes(spec, argv) || spec.publishes === true
     if (transaction?.hasScripts !== true) return transaction?.writes === true
     let changes = false
     transaction.forShard((each, words) => {
@@ -193,6 +193,6 @@ export class Gate {
 }
 
 /** Whether a monitor may not send the command: its reply would come between the lines of MONITOR, in no order. */
-function usesKeyspace({ writes, spec, nodeCommand }: Command): boolean {
-  return writes || spec.flags.includes('readonly') || nodeCommand?.publishes === true
+function usesKeyspace({ writes, spec }: Command): boolean {
+  return writes || spec.flags.includes('readonly') || spec.publishes === true
 }

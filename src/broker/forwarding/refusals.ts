@@ -5,14 +5,14 @@ import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
 import type { Command } from '../dispatch/command-index.ts'
 
 /** The refusal of a command that makes no sense without the client's own connection, or null. */
-export function notForwarded({ spec: { name }, nodeCommand }: Command): ErrorReply | null {
-  if (nodeCommand?.forwarding === undefined) return null
-  return fail(`ERR '${name}' cannot be forwarded: send it on a connection to that node`)
+export function notForwarded({ spec }: Command): ErrorReply | null {
+  if (!spec.needsConnection && !spec.needsSession) return null
+  return fail(`ERR '${spec.name}' cannot be forwarded: send it on a connection to that node`)
 }
 
 /** The refusal of a command that a forwarded pipeline cannot carry, or null. */
 export function notInPipeline(command: Command): ErrorReply | null {
-  return command.nodeCommand?.forwarding === 'pipeline' ? null : notForwarded(command)
+  return command.spec.needsSession ? null : notForwarded(command)
 }
 
 export const tooManyForwarded = fail(
