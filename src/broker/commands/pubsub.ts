@@ -167,10 +167,7 @@ const HELP: readonly string[] = [
 ]
 
 /** The traits of all commands that begin or end subscriptions. */
-const IN_PLACE = {  barrier: true,
-  alwaysReplies: true,
-  whileSubscribed: true,
-} as const
+const IN_PLACE = { barrier: true, alwaysReplies: true, whileSubscribed: true } as const
 const OF_SHARDS = { ...IN_PLACE, keys: keysFrom(1, 'NOT_KEY'), sharded: true } as const
 /** The traits of PUBLISH and SPUBLISH. */
 const PUBLISHING = { barrier: true, channels: { last: 1, arePatterns: false } }

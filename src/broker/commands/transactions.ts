@@ -27,13 +27,9 @@ export const TRANSACTION_COMMANDS: Behaviours<unknown> = {
       return OK
     },
   },
-  watch: {    keys: keysFrom(1, 'RO'),
-    immediate: true,
-    atLeader: 'read',
-    shardWork: 'watch',
-  },
+  watch: { keys: keysFrom(1, 'RO'), immediate: true, atLeader: 'read', shardWork: 'watch' },
   unwatch: (_context, session) => {
-      session.watch = null
-      return OK
-    },
+    session.watch = null
+    return OK
+  },
 }
