@@ -15,7 +15,7 @@ function start(name: string) {
   const [follower = 0, third = 0] = scenario.followers()
   const at = (node: NodeId): RedisClient => new RedisClient(scenario, node)
   const openAt = (node: NodeId): number => {
-    const { asked = 0, served = 0 } =
+    const { outgoing = 0, incoming = 0 } =
       scenario.cluster.front(node)?.broker.forwarder.peers.open ?? {}
     return asked + served
   }

@@ -479,7 +479,7 @@ const broker: readonly Planted[] = [
         to: 'return transaction.writes && watch === null && session.reads > 0',
       },
     ],
-    caughtBy: { tests: 'test/unit/broker/*.test.ts' },
+    caughtBy: { tests: 'test/unit/broker/transactions/*.test.ts' },
   },
   {
     name: 'interest-not-asked',
@@ -499,8 +499,8 @@ const broker: readonly Planted[] = [
     edits: [
       {
         file: 'src/broker/commands/pubsub.ts',
-        from: 'publish: { barrier: true, run: publish(',
-        to: 'publish: { run: publish(',
+        from: 'publish: { ...PUBLISHING, run: publish(',
+        to: 'publish: { ...PUBLISHING, barrier: false, run: publish(',
       },
     ],
     caughtBy: { tests: 'test/unit/broker/pubsub/*.test.ts' },
