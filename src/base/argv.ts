@@ -49,7 +49,7 @@ export class Argv {
     return Argv.from(args)
   }
 
-  /** The same of a list, which may be long. */
+  /** Makes an Argv that owns its bytes from a list, which may be too long to spread. */
   static from(args: readonly (string | Uint8Array)[]): Argv {
     const argv = new Argv()
     argv.assign(args)
@@ -110,7 +110,7 @@ export class Argv {
     return this.buffer.latin1Slice(this.from(i), this.to(i))
   }
 
-  /** The same as `latin1`, through a cache. For arguments that repeat. */
+  /** Argument i as `latin1` returns it, through a cache. For arguments that repeat. */
   key(i: number): string {
     if (i !== 1) return this.#kept(i)
     this.#first ??= this.#kept(1)

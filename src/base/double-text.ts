@@ -4,7 +4,7 @@
 const WHOLE_MAX = 2 ** 62
 /** Fewer zeros at the end, or fewer digits after the point, are printed without an exponent. */
 const PLAIN_DIGITS = 7
-/** So is a number with more digits after the point, if its exponent is nearer to 0 than this. */
+/** A number with more digits after the point has no exponent either, if that is nearer to 0 than this. */
 const PLAIN_EXPONENT = 4
 
 const LOW_DIGITS = 8
@@ -27,7 +27,7 @@ function fractionText(value: number): string {
   return `${plain.slice(0, lead)}.${rest}e+${point - lead}`
 }
 
-/** Such as `1.5`, `-0`, `1e+30`, `inf`, `-inf` and `nan`. */
+/** Prints a double, such as `1.5`, `-0`, `1e+30`, `inf`, `-inf` or `nan`. */
 export function doubleText(value: number): string {
   if (Number.isSafeInteger(value)) return Object.is(value, -0) ? '-0' : wholeText(value)
   if (Number.isNaN(value)) return 'nan'

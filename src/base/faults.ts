@@ -16,7 +16,7 @@ import type { Ms } from './types.ts'
 
 /** Replicated state may be inconsistent. Only the process entry point catches this error; it ends the process. */
 export class FatalError extends Error {
-  override readonly name = 'VitalFailure'
+  override readonly name = 'FatalError'
 
   constructor(cause: unknown, what = 'a step on replicated state failed') {
     super(what, { cause })

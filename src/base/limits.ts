@@ -19,7 +19,7 @@ export const limits = {
   argsMax: 1 << 20,
   /** Arguments of a command that the broker answers itself. It handles them in one go, which takes 100 ms at most. */
   nodeCommandArgsMax: 1 << 16,
-  /** The same for commands with expensive arguments: names of settings or commands, and filters. */
+  /** Arguments of a command for which each is expensive: names of settings or commands, and filters. */
   costlyWordsMax: 1024,
   /** A line with a count, and an inline command (Redis: PROTO_INLINE_MAX_SIZE). */
   inlineBytesMax: 64 * KiB,
@@ -31,7 +31,7 @@ export const limits = {
   entryBytesMax: 34 * MiB,
   /** Commands between MULTI and EXEC. The entry counts them as one command. */
   transactionCommandsMax: 1 << 20,
-  /** Their size in wire format. A session keeps them until EXEC, and one entry carries them. */
+  /** Size of a transaction's commands in wire format. A session keeps them until EXEC, and one entry carries them. */
   transactionBytesMax: 30 * MiB,
   /**
    * The leader's estimate, in ms, of the work for one transaction beyond the fixed cost per command.

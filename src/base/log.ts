@@ -1,4 +1,4 @@
-// The port for logging. Pure rooms do not log; they return what their callers may log.
+// The port for logging. Pure folders do not log; they return what their callers may log.
 
 /** The logger itself sets `level`, `time`, `node` and `msg`, so fields must not have these names. */
 export type LogFields = Readonly<Record<string, unknown>> & {

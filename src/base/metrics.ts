@@ -1,4 +1,4 @@
-// Metrics as plain numbers. The code that does the work adds to them; the HTTP door prints them.
+// Metrics as plain numbers. The code that does the work adds to them; the HTTP server prints them.
 //
 // Names follow Prometheus: the unit is last, counters end in `_total`. A histogram has fixed
 // buckets, so observing a value never allocates.

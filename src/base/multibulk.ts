@@ -3,7 +3,7 @@
 //   *<count>\r\n ( $<length>\r\n <bytes> \r\n ) x count
 //
 // The state machine parses log entries with it, because a payload holds commands in the bytes in which they arrived
-// (docs/internals/formats.md). Everything that the decoder of the RESP door accepts must be accepted here as well.
+// (docs/internals/formats.md). Everything that the RESP server's decoder accepts must be accepted here as well.
 
 import type { Argv } from './argv.ts'
 import { limits } from './limits.ts'

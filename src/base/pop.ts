@@ -3,9 +3,9 @@
 import type { Argv } from './argv.ts'
 
 export type Pop = {
-  /** They put back what it took. */
+  /** The commands that put back what the pop took. */
   readonly commands: readonly Argv[]
-  /** Its client is expected to write the elements to another key next, and to drop them if that fails. */
+  /** Whether the client is expected to write the elements to another key next, and to drop them if that fails. */
   readonly isRelayed: boolean
   readonly isScript: boolean
   /** Whether `argv`, a command for the log, is the same blocking pop or the same script. Its arguments may differ. */

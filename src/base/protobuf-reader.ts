@@ -23,7 +23,7 @@ export class ProtobufError extends Error {
  */
 export class ProtobufReader {
   source: Buffer
-  /** Of the next byte in `source`. */
+  /** Offset of the next byte in `source`. */
   position = 0
   /** End of the message that is being read, the innermost one that `open` entered. */
   end: number

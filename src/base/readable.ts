@@ -2,7 +2,7 @@
 
 /** Controls, invisible formats such as a change of direction, and line separators. */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu
-/** These would blur where a name ends, in a sentence, a table or `name=value`. */
+/** Matches an empty name, and characters that would blur where one ends: in a sentence, a table or `name=value`. */
 const NEEDS_QUOTES = /^$|[\s"'\\=\p{Cc}\p{Cf}]/u
 const SHORT_ESCAPES: Readonly<Record<string, string>> = {
   '\b': '\\b',

@@ -22,7 +22,7 @@ export type Roster = {
   readonly enabled: boolean
   /** The nodes that founded the cluster. They are the first members of the meta shard. */
   readonly founders: readonly NodeId[]
-  /** Of the map from which the following fields are. */
+  /** Epoch of the map that the level and the nodes were taken from. */
   readonly epoch: number
   readonly level: number
   readonly nodes: readonly RosterNode[]

@@ -49,7 +49,7 @@ export function slotOf(bytes: Uint8Array, start = 0, end = bytes.length): Slot {
   return crc & (SLOT_COUNT - 1)
 }
 
-/** The same for a key as latin1 text. */
+/** The slot of a key that is given as latin1 text. */
 export function slotOfKey(key: string): Slot {
   return slotOf(Buffer.from(key, 'latin1'))
 }

@@ -29,7 +29,7 @@ export interface Tracer {
   record(record: CommandRecord): void
 }
 
-/** Of version 00. Later versions may add to its end. */
+/** Length of a `traceparent` header of version 00. Later versions may add to its end. */
 export const TRACEPARENT_LENGTH = 55
 const TRACEPARENT = /^(?!ff)[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})$/
 

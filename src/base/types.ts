@@ -1,4 +1,4 @@
-// Types of the numbers that all rooms use: nodes, shards, slots, terms, indexes, times.
+// Types of the numbers that all folders use: nodes, shards, slots, terms, indexes, times.
 //
 // They are plain numbers. Indexes and terms stay below 2^53, which lasts 285 years at a million
 // entries per second. On disk and between nodes they have 64 bits; decoders assert

@@ -91,7 +91,7 @@ export class EntryApplier implements TransactionSteps {
   #transaction: TransactionRun | null = null
   /** The script that the next `resume` continues. Its command is in `#argv`. */
   #script: PausedScript | null = null
-  /** Its time so far, as the observer has measured it. */
+  /** The time that the paused script has taken so far, as the observer has measured it. */
   #scriptMs: Ms = 0
   /** Whether this call of `resume`, or the last one, has run a script or another command that may take as long. */
   mustPause = false
@@ -116,16 +116,16 @@ export class EntryApplier implements TransactionSteps {
     room: this.#room,
     taking: new ReplyRoom(),
   }
-  /** The same for commands of producers. Their replies are kept, so they must be complete on every replica. */
+  /** The context for commands of producers. Their replies are kept, so they must be complete on every replica. */
   #keptAt: ApplyContext | null = null
 
-  constructor(ownership: Ownership, queries: Queries, surroundings: MachineEnv) {
+  constructor(ownership: Ownership, queries: Queries, env: MachineEnv) {
     this.#ownership = ownership
     this.#keyspace = ownership.keyspace
     this.runner = new CommandRunner(ownership, queries)
-    this.scripts = new ScriptRunner(this.runner, surroundings)
+    this.scripts = new ScriptRunner(this.runner, env)
     this.#queries = queries
-    this.#env = surroundings
+    this.#env = env
   }
 
   /** Time of the last entry; 0: none was applied. */
@@ -246,23 +246,23 @@ export class EntryApplier implements TransactionSteps {
     return false
   }
 
-  /** Applies the rest of the current entry. An exception is vital: callers that only read must not catch it. */
+  /** Applies the rest of the current entry. An exception is fatal: callers that only read must not catch it. */
   finish(): void {
-    while (this.#entry !== null) this.#resumeOrDie()
+    while (this.#entry !== null) this.#resumeFatally()
   }
 
   /**
-   * The same for a reader that needs no index. It stops after a script outside a transaction: the state between two
+   * Like `finish`, for a reader that needs no index. Stops after a script outside a transaction: the state between two
    * commands is one that clients may see, and the other scripts of the entry could take minutes.
    */
   reachCommand(): void {
-    while (this.#entry !== null && (!this.mustPause || this.#isInStep)) this.#resumeOrDie()
+    while (this.#entry !== null && (!this.mustPause || this.#isInStep)) this.#resumeFatally()
   }
 
-  /** The same for a reader of figures. It also stops within a script, and between those of a transaction. */
+  /** Like `reachCommand`, for a reader of figures. Also stops within a script, and between those of a transaction. */
   reachPause(): void {
     while (this.#entry !== null && (!this.mustPause || this.#transaction?.scriptWork === null))
-      this.#resumeOrDie()
+      this.#resumeFatally()
   }
 
   /** Whether a script or a transaction has begun and not ended. */
@@ -270,7 +270,7 @@ export class EntryApplier implements TransactionSteps {
     return this.#script !== null || this.#transaction !== null
   }
 
-  #resumeOrDie(): void {
+  #resumeFatally(): void {
     try {
       this.resume(Number.POSITIVE_INFINITY)
     } catch (error) {
@@ -354,17 +354,17 @@ export class EntryApplier implements TransactionSteps {
 
   /** Runs the blocking pop in `#argv`. For a listener the reply is made on every replica. */
   #pop(spec: CommandSpec, args: unknown, at: ApplyContext): Reply | Wait {
-    if (!this.#tellsPops(at)) return this.runner.change(spec, args, this.#argv, at)
+    if (!this.#reportsPops(at)) return this.runner.change(spec, args, this.#argv, at)
     const outcome = this.runner.change(spec, args, this.#argv, { ...at, asked: true })
-    this.#tellPop(blockingPop(spec, args, this.#argv, outcome))
+    this.#reportPop(blockingPop(spec, args, this.#argv, outcome))
     return outcome
   }
 
-  #tellsPops(at: ApplyContext): boolean {
+  #reportsPops(at: ApplyContext): boolean {
     return at.blocks && !at.kept && this.#env.popListener !== null
   }
 
-  #tellPop(pop: Pop | null): void {
+  #reportPop(pop: Pop | null): void {
     if (pop !== null) this.#env.popListener?.popped(this.#position, pop)
   }
 
@@ -373,10 +373,10 @@ export class EntryApplier implements TransactionSteps {
     if (spec !== runScript) return this.scripts.change(spec, this.#argv) ?? notAWrite
     const observer = this.#observer
     observer?.begin(askedCommand(termsOf(this.#argv)), this.#position)
-    const isHeard = (this.#entry as Entry).outcomes !== null
+    const hasClient = (this.#entry as Entry).outcomes !== null
     const shared = this.#transaction?.meetScript() ?? null
-    const removal = this.#tellsPops(at) ? new ScriptRemoval() : null
-    const outcome = this.scripts.apply(this.#argv, at, { isHeard, removal }, shared)
+    const removal = this.#reportsPops(at) ? new ScriptRemoval() : null
+    const outcome = this.scripts.apply(this.#argv, at, { hasClient, removal }, shared)
     this.mustPause = true
     // Replicas differ in the key that they have reached last, if the run was undone.
     if (at.level >= UNDO_LEVEL) this.#keyspace.lastSlot = NO_SLOT
@@ -387,7 +387,7 @@ export class EntryApplier implements TransactionSteps {
   }
 
   #endScript(reply: Reply, removal: ScriptRemoval | null): void {
-    if (removal !== null) this.#tellPop(scriptPop(removal, this.#argv, reply))
+    if (removal !== null) this.#reportPop(scriptPop(removal, this.#argv, reply))
     this.#observer?.end(this.#argv, reply)
   }
 

@@ -18,7 +18,7 @@ const TRIES_A_PLACE = CODES
 /** To compare a character of plain text, and to search one. */
 const COMPARED = 0.1
 const SEARCHED = 1
-/** The same with wildcards, for a place or for 32 of them. */
+/** To compare or search with wildcards, for one place of the pattern or for 32 of them. */
 const WILD = 3
 
 /** Per character code: 1 if one place of a piece matches it. */
@@ -73,7 +73,7 @@ export class Piece {
     return -1
   }
 
-  /** Its first position in `text` from `from` on, or a negative number: GAVE_UP if the budget is spent. */
+  /** The first position of the piece in `text` from `from` on, or a negative number: GAVE_UP if the budget is spent. */
   find(text: string, from: number, budget: MatchBudget): number {
     const piece = this.#text
     if (piece === null) return this.#tryEach(text, from, budget)

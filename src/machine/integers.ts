@@ -36,7 +36,7 @@ export function parseInteger(argv: Argv, i: number): number | bigint | null {
   return negative ? -value : value
 }
 
-/** The same for text with one character per byte. */
+/** Like `parseInteger`, for text with one character per byte. */
 export function integerOf(text: string): number | bigint | null {
   if (!STRICT.test(text)) return null
   if (text.length <= SAFE_DIGITS) return Number(text)

@@ -309,7 +309,9 @@ export class Cluster implements World {
   #crashed(machine: SimNode, process: Process, thrown: unknown): void {
     // By names, because each build has its own classes.
     const { name, cause } = thrown as Error
-    const error = (name === 'VitalFailure' ? cause : thrown) as Error & { code?: unknown }
+    // Released builds have the second name.
+    const isWrapped = name === 'FatalError' || name === 'VitalFailure'
+    const error = (isWrapped ? cause : thrown) as Error & { code?: unknown }
     if (machine.process !== process) return
     const isRemoved = error.code === EXIT_REMOVED || error.code === 'REMOVED'
     const excused = isRemoved

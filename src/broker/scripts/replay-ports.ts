@@ -15,6 +15,6 @@ export function replayPorts(lua: LuaPort): ScriptPorts {
     engine: new LuaEngine(lua),
     longRuns: new LongRuns(),
     rightsOf: text => rules.rightsOf(text),
-    audience: null,
+    observer: null,
   }
 }

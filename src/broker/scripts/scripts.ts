@@ -69,7 +69,7 @@ export class Scripts {
       engine: new LuaEngine(context.ports.lua),
       longRuns: new LongRuns(),
       rightsOf: text => rules.rightsOf(text),
-      audience: this.observer,
+      observer: this.observer,
     }
   }
 

@@ -42,7 +42,7 @@ const REDRIVE = 20_000
 /** To note the keys of two databases for WATCH. */
 const SWAP = 200
 /** To parse, add and print numbers with thousands of digits. */
-const VAST = 700
+const HUGE_NUMBER = 700
 /** To copy or clear a byte. */
 const BYTE = 0.0003
 /** To search a byte of a list. */
@@ -77,7 +77,7 @@ type Call = {
   /** Bytes of it: a few elements may be large. */
   readonly bytes: number
   /** Whether a word, or what is there, may be a number of very many digits. */
-  readonly isVast: boolean
+  readonly isHuge: boolean
   /** Keys of a database. */
   readonly keys: number
 }
@@ -95,7 +95,7 @@ const looked: Work = ({ size }) => size * LOOK
 const taken: Work = ({ size }) => size * TAKE
 const copied: Work = ({ size, bytes }) => Math.max(size, bytes / TEXT_BYTES) * TAKE
 const stepped: Work = ({ size }) => size * STEP
-const vast: Work = ({ isVast }) => (isVast ? VAST : 0)
+const hugeNumber: Work = ({ isHuge }) => (isHuge ? HUGE_NUMBER : 0)
 const fields: Work = ({ args }) => (args as FieldArgs).operations.length * FIELD
 const told: Work = ({ size }) => size * FIGURES
 const entries: Work = ({ args, size }) => Math.min(size, countOf(args)) * ENTRY
@@ -143,12 +143,12 @@ const WORK: Readonly<Record<string, Work>> = {
   copy: copied,
   dump: copied,
   hgetall: copied,
-  hincrbyfloat: vast,
+  hincrbyfloat: hugeNumber,
   hkeys: taken,
   hrandfield: members,
   hscan: members,
   hvals: copied,
-  incrbyfloat: vast,
+  incrbyfloat: hugeNumber,
   keys: ({ keys }) => keys * TAKE,
   lcs: () => LCS_CELLS_MAX * CELL,
   lindex: indexed,
@@ -186,7 +186,7 @@ const WORK: Readonly<Record<string, Work>> = {
   zscan: scanned,
 }
 
-/** These commands visit many elements only with this option. */
+/** The option without which a command visits few elements, by full name. */
 const ONLY_WITH: Readonly<Record<string, string>> = {
   xadd: 'ACKED',
   'xinfo|stream': 'FULL',
@@ -240,8 +240,10 @@ export function estimateOf(spec: CommandSpec): Estimate | null {
   return (state, argv, args) => {
     const hash = state.inspect(argv.key(1))
     if (hash?.type !== 'hash') return search?.(state, argv, args) ?? 0
-    const isVast = name === 'hincrbyfloat' && isHugeNumber(counterText(hash, argv))
-    return hash.packedBytes * PACKED_BYTE + (isVast ? VAST : (search?.(state, argv, args) ?? 0))
+    const isHuge = name === 'hincrbyfloat' && isHugeNumber(counterText(hash, argv))
+    return (
+      hash.packedBytes * PACKED_BYTE + (isHuge ? HUGE_NUMBER : (search?.(state, argv, args) ?? 0))
+    )
   }
 }
 
@@ -254,14 +256,14 @@ function searchOf(spec: CommandSpec): Estimate | null {
     if (option !== undefined && !hasOption(argv, option)) return 0
     let size = 0
     let bytes = 0
-    let isVast = isFloat && hasHugeNumber(argv)
+    let isHuge = isFloat && hasHugeNumber(argv)
     for (const word of keysOf(spec, argv)) {
       const value = state.inspect(argv.key(word))
       size += sizeOf(value)
       bytes += value?.memoryBytes(SAMPLES) ?? 0
-      isVast ||= value?.type === 'string' && value.length > DIGITS_MAX
+      isHuge ||= value?.type === 'string' && value.length > DIGITS_MAX
     }
-    return work({ argv, args, size, bytes, isVast, keys: state.size })
+    return work({ argv, args, size, bytes, isHuge, keys: state.size })
   }
 }
 
@@ -349,14 +351,14 @@ type Known = {
   size: number
   bytes: number
   /** Whether it may be a number with very many digits. */
-  isVast: boolean
+  isHuge: boolean
   /** Whether it was a hash. Its fields are not searched for such numbers, so any copy of it may have one. */
   isHash: boolean
   /** Whether it may be a stream with settings. */
   hasSettings: boolean
 }
 
-const NOTHING: Known = { size: 0, bytes: 0, isVast: false, isHash: false, hasSettings: false }
+const NOTHING: Known = { size: 0, bytes: 0, isHuge: false, isHash: false, hasSettings: false }
 
 /** Adds up the time of the commands of one transaction. */
 export class WorkEstimate {
@@ -385,7 +387,7 @@ export class WorkEstimate {
     known = { ...NOTHING }
     for (const database of this.#state.databases) {
       const value = database.peek(key)
-      known.isVast ||=
+      known.isHuge ||=
         value?.type === 'string' && (value.length > DIGITS_MAX || isHugeNumber(value.latin1()))
       known.isHash ||= value?.type === 'hash'
       known.hasSettings ||= value?.type === 'stream' && !value.isPlain
@@ -396,7 +398,7 @@ export class WorkEstimate {
     return known
   }
 
-  #hasVastField(argv: Argv): boolean {
+  #hasHugeField(argv: Argv): boolean {
     return this.#state.databases.some(database => {
       const value = database.peek(argv.latin1(1))
       return value?.type === 'hash' && isHugeNumber(counterText(value, argv))
@@ -411,16 +413,16 @@ export class WorkEstimate {
     this.total += combination?.micros ?? 0
     const expanded = spec.expands?.(argv) ?? 0
     this.copied += expanded + (spec.copies ? bytes : 0)
-    const isVast =
+    const isHuge =
       spec.makesHugeNumbers ||
-      (spec.name === 'hincrbyfloat' && this.#hasVastField(argv)) ||
+      (spec.name === 'hincrbyfloat' && this.#hasHugeField(argv)) ||
       (keys.length > 1 && keys.some(each => each.isHash)) ||
       ((spec.group === 'string' || spec.group === 'hash' || keys.length > 1) &&
-        (keys.some(each => each.isVast) || hasHugeNumber(argv)))
+        (keys.some(each => each.isHuge) || hasHugeNumber(argv)))
     const work = isSearching(spec, argv) ? WORK[spec.name] : undefined
     if (work !== undefined) {
       const args = spec.parse?.(argv)
-      let more = isError(args) ? 0 : work({ argv, args, size, bytes, isVast, keys: this.#keys })
+      let more = isError(args) ? 0 : work({ argv, args, size, bytes, isHuge, keys: this.#keys })
       if (spec.stopsWhenFull) {
         more = Math.min(more, this.#rangesLeft)
         this.#rangesLeft -= more
@@ -435,7 +437,7 @@ export class WorkEstimate {
     for (const each of combination === null ? keys : keys.slice(0, 1)) {
       each.size = Math.max(size, each.size) + argv.count + made
       each.bytes = Math.max(bytes, each.bytes) + made * TEXT_BYTES + argv.end - argv.start
-      each.isVast ||= isVast
+      each.isHuge ||= isHuge
       each.hasSettings ||= hasSettings
     }
   }

@@ -55,7 +55,7 @@ export function halfSip(
   return (v1 ^ v3) >>> 0
 }
 
-/** The same for the bytes of `text` (latin1), as a signed number. It saves a copy of the text. */
+/** Like `halfSip`, for the bytes of `text` (latin1), as a signed number. It saves a copy of the text. */
 export function halfSipOfText(key0: number, key1: number, text: string): number {
   let v0 = key0 | 0
   let v1 = key1 | 0

@@ -141,7 +141,7 @@ export function fieldsOf(fields: string | HashSample): string {
   return typeof fields === 'string' ? fields : fields.fields
 }
 
-/** The same as `fields`, if other hashes probably refer to it too, or null. */
+/** `fields`, if other hashes probably refer to it too, or null. */
 export function sharedFields(fields: string | HashSample): string | HashSample | null {
   if (typeof fields !== 'string') return fields
   const kind = kinds.get(fields)

@@ -38,7 +38,7 @@ export class EarlyKeys {
     this.#kept.set(record.number, isSmall ? this.#store(record) : cutOf(record))
   }
 
-  /** The same for a key that is removed. @returns all that is needed to write it, for the caller to hold */
+  /** Keeps a key that is being removed. @returns all that is needed to write it, for the caller to hold */
   keepRemoved(record: KeyRecord): KeyRecord | FramesAt {
     this.keep(record)
     const kept = this.#kept.get(record.number)

@@ -27,7 +27,7 @@ export function placeOf(location: Location): number {
 export class KeyOrder {
   /** By rising numbers. Each has a living key, unless the order is pinned. */
   readonly #pages: KeyPage[] = []
-  /** The same by the high bits of their locations, and the indexes in it that are free. */
+  /** The pages by the high bits of their locations, and the indexes in that array that are free. */
   readonly #byLocation: (KeyPage | null)[] = []
   readonly #free: number[] = []
   /** The last page, after it has lost all keys. A queue that is created and removed all the time uses it again. */

@@ -57,7 +57,7 @@ const SPARE_CHANGING = 1 / 4
 const GARBAGE_RARE = SPARE_ADDING / 4
 /** A buffer grows at most by this factor for keys that are still to be packed. */
 const GROWTH_MAX = 8
-/** So much of that room may stay, as a part of the used bytes. */
+/** The room for keys that did not come may stay up to this part of the used bytes. */
 const UNUSED_MAX = 1 / 16
 
 const NO_BYTES = Buffer.alloc(0)

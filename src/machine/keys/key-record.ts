@@ -26,9 +26,9 @@ export type KeyRecord = {
   /** Last access to the value on this node, as `KeyspaceShared.age`. Not part of the state. */
   used: Ms
   location: Location
-  /** Its place among the recently used records of its store, or NO_PLACE. */
+  /** The record's place among the recently used records of its store, or NO_PLACE. */
   recent: number
-  /** Its place among the busy records (busy-keys.ts), or NO_PLACE. */
+  /** The record's place among the busy records (busy-keys.ts), or NO_PLACE. */
   busy: number
   /** Whether it was looked up since the last review of the busy records. */
   isUsed: boolean

@@ -86,7 +86,7 @@ export class KeyStore implements Expiring<Location> {
     return repeated
   }
 
-  /** The same for a caller that changes nothing. After many lookups it opens no more keys, and returns copies. */
+  /** Like `get`, for a caller that changes nothing. After many lookups it opens no more keys, and returns copies. */
   peek(key: string): KeyRecord | null {
     if (this.#recent.length < LOOKED_MAX) return this.get(key)
     const location = this.#index.find(this.#index.hashOf(key), key)

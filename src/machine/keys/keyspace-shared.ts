@@ -35,7 +35,7 @@ export class KeyspaceShared {
   applies = false
   /** Index of the entry that is being applied. */
   index: Index = 0
-  /** Its level. */
+  /** Level of the entry that is being applied. */
   level: Level = FIRST_LEVEL
   /** CLIENT NO-TOUCH: reads do not update the key's last-access time. */
   quiet = false

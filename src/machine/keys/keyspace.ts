@@ -134,7 +134,7 @@ export class Keyspace {
     return isThere
   }
 
-  /** The same for the read part of a write. Does nothing in a query, whose lookup has counted. */
+  /** Counts the read part of a write as a hit or a miss. Does nothing in a query, whose lookup has counted. */
   noteReadInWrite(key: string): void {
     if (this.shared.applies) this.noteRead(key)
   }

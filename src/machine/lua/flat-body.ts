@@ -36,7 +36,7 @@ type Frame = {
   readonly height: number
   readonly result: number | null
   readonly loop: (Item & { kind: 'loop' }) | null
-  /** Of a condition, until its second part begins. */
+  /** Where the second branch of a condition begins, until that is reached. */
   otherwise: Label | null
   /** Where items go that follow it. */
   readonly items: Item[]

@@ -182,7 +182,7 @@ export class Instance implements Meter {
     }
   }
 
-  /** Also erases the heap of the run before, so that a fault of Lua cannot show it to another user. */
+  /** Loads an image, and erases the heap of the run before, so that a fault of Lua cannot show it to another user. */
   restore({ data, heap }: Image): void {
     const end = ADDRESS.heap + heap.length
     if (this.#heapEnd > end) Uint8Array.prototype.fill.call(this.bytes, 0, end, this.#heapEnd)

@@ -22,7 +22,7 @@ export const STRETCH_WORK_MAX = 500_000_000
 export const RUN_WORK_MAX = 250_000_000
 /** Memory of the engine for these: its data, its C stack and the heap of one run. */
 export const MEMORY_BYTES_MAX = 64 * MIB
-/** The same after the run has written. Lua collects garbage only when its heap has doubled. */
+/** Memory of the engine once the run has written. Lua collects garbage only when its heap has doubled. */
 export const WRITER_MEMORY_BYTES_MAX = 160 * MIB
 /** The text of a script. The longest of BullMQ has 40 KiB. */
 export const TEXT_BYTES_MAX = MIB
@@ -32,7 +32,7 @@ export const REPLY_BYTES_MAX = 16 * MIB
 export const REPLY_DEPTH_MAX = 128
 /** Nesting of JSON and MessagePack. The codecs recurse on the stack of the host. */
 export const CODEC_DEPTH_MAX = 1000
-/** The same inside of more than `SHALLOW_CALLS_MAX` nested C calls, which use that stack too. */
+/** Nesting of JSON and MessagePack inside more than `SHALLOW_CALLS_MAX` nested C calls, which use the stack too. */
 export const INNER_CODEC_DEPTH_MAX = 100
 export const SHALLOW_CALLS_MAX = 40
 /** Nesting of the matcher: one level for each repetition or capture of a pattern that is still open. */

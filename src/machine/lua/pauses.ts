@@ -68,7 +68,7 @@ export class Pauses {
     return this.hostDepth === 1 && (this.#isDue || this.#counter.counter < 0)
   }
 
-  /** That function returns at once then. It is called again, and gets `work` from `resumeHost`. */
+  /** Pauses in a host function, which must return at once. It is called again, and gets `work` from `resumeHost`. */
   pauseHost(work: unknown): void {
     this.check()
     this.#counter.allow(SLICE_WORK)

@@ -148,7 +148,7 @@ export class Stack {
     return this.vm.bytes.latin1Slice(from, from + length)
   }
 
-  /** The same up to the first zero, as C reads it. */
+  /** A copy of a string or a number up to the first zero, as C reads it. */
   cText(index: number): string {
     const text = this.text(index)
     const zero = text.indexOf('\0')
@@ -317,7 +317,7 @@ export class Stack {
     return status === 0
   }
 
-  /** The same for a caller that minds `isUnwinding` and `isRewinding`, so that the run may pause inside. */
+  /** Like `tryCall`, for a caller that minds `isUnwinding` and `isRewinding`, so that the run may pause inside. */
   tryCallPausing(args: number, results: number, handler: number): boolean {
     this.vm.pauses?.leaveHost()
     const isDone = this.tryCall(args, results, handler)

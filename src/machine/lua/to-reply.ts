@@ -57,7 +57,7 @@ class Converter {
     return reply
   }
 
-  /** It may leave more values on the stack. */
+  /** Converts the value on top of the stack, and may leave more values there. */
   #convert(depth: number): Reply {
     const lua = this.#lua
     switch (lua.type(-1)) {

@@ -115,7 +115,7 @@ export function noteOutcome(
 ): void {
   const from = beginFrame(writer, FRAME.OUTCOME)
   writer.latin1(producer.id)
-  for (const value of [producer.epoch, producer.heardAt, sequence, slot]) writer.varint(value)
+  for (const value of [producer.epoch, producer.lastSeenAt, sequence, slot]) writer.varint(value)
   if (!(outcome instanceof Wait)) writeReply(writer, outcome)
   endFrame(writer, from)
 }

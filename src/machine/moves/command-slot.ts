@@ -25,7 +25,7 @@ export function slotOfCommand(spec: CommandSpec, argv: Argv): Slot {
   return spec.name === 'flushall' || spec.name === 'flushdb' ? EVERY_SLOT : NO_SLOT
 }
 
-/** The same for the command or transaction that begins at `position`, after the mark of its producer. */
+/** Like `slotOfCommand`, for the command or transaction at `position`, which is after the mark of its producer. */
 export function slotAt(bytes: Buffer, position: number): Slot {
   if (bytes[position] !== TRANSACTION_MARK)
     return firstSlot(bytes, bytes[position] === AGAIN_MARK ? position + 1 : position, 1)

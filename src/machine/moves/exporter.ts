@@ -35,7 +35,7 @@ const FILL_BYTES = 128 * 1024
 /** Keys or changes in one fill. Each takes the target some microseconds. */
 export const FILL_ITEMS_MAX = 500
 export const BACKLOG_BYTES_MAX = 64 * MiB
-/** The producers heard or merged last move even if they seem silent, because the cluster's time may have jumped. */
+/** The producers seen or merged last move even if they seem silent, because the cluster's time may have jumped. */
 export const SILENT_PRODUCERS_MAX = 256
 
 /** What an export needs of its machine. */
@@ -84,8 +84,10 @@ export class Exporter implements SlotExport {
     const groups = new Map<ProducerSessions, Set<Slot>>()
     for (const slot of this.slots)
       getOrMake(groups, this.#source.sessionsOf(slot), () => new Set<Slot>()).add(slot)
-    const mayRepeat = ({ heardAt, waiting }: ProducerState, i: number, all: ProducerState[]) =>
-      now - heardAt < PRODUCER_KEPT_MS || waiting.size > 0 || all.length - i <= SILENT_PRODUCERS_MAX
+    const mayRepeat = ({ lastSeenAt, waiting }: ProducerState, i: number, all: ProducerState[]) =>
+      now - lastSeenAt < PRODUCER_KEPT_MS ||
+      waiting.size > 0 ||
+      all.length - i <= SILENT_PRODUCERS_MAX
     return [...groups].flatMap(([sessions, slots]) => {
       const head = new Writer()
       writeRanges(head, rangesOfSlots(slots))

@@ -49,7 +49,7 @@ const RELIEVED_SHARE = 7 / 8
 export const PRODUCERS_MAX = 65_536
 const FIRST_RELEASE_PRODUCERS_MAX = 4096
 const PLACES_SHARE = 8
-/** The same for all users together. */
+/** Producers remembered per shard, for all users together. */
 const PLACES = PRODUCERS_MAX + PRODUCERS_MAX / PLACES_SHARE
 /** How long a producer is remembered after its last command: within this time it may repeat one. */
 export const PRODUCER_KEPT_MS: Ms = 10 * 60_000
@@ -72,9 +72,9 @@ export class ProducerState {
   /** Highest number whose reply was dropped; -1: none was. */
   floor = -1
   /** Time of the entry with its last command; 0: unknown, as in the first release. */
-  heardAt: Ms = 0
+  lastSeenAt: Ms = 0
   /** The last entry of the first release with a command of it. No snapshot needs it, since it ends with an entry. */
-  heardIn: Index = 0
+  lastSeenIn: Index = 0
   replies = new KeptReplies()
   /** Numbers and slots of commands that had to wait, in order. Some of their clients may have left. */
   readonly waiting = new Map<number, Slot>()
@@ -129,7 +129,7 @@ export class ProducerSessions {
     if (producer !== undefined && epoch < producer.epoch) return staleEpoch
     if (this.firstReleaseEntry > 0) producer = this.#enterAsFirstRelease(id, epoch)
     else if (producer === undefined && !this.#hasRoom(ownerOf(id), now)) return tooManyProducers
-    else if (producer?.epoch !== epoch || producer.heardAt !== now)
+    else if (producer?.epoch !== epoch || producer.lastSeenAt !== now)
       producer = this.enter(id, epoch, now)
     const kept = producer.replies.get(sequence)
     if (kept !== null) return kept
@@ -143,11 +143,11 @@ export class ProducerSessions {
     if (producer?.epoch !== epoch) {
       if (producer !== undefined) this.#forget(producer)
       producer = new ProducerState(id, epoch)
-      producer.heardAt = now
+      producer.lastSeenAt = now
       this.#add(producer)
-    } else if (producer.heardAt !== now) {
+    } else if (producer.lastSeenAt !== now) {
       this.#beforeChange(producer)
-      producer.heardAt = now
+      producer.lastSeenAt = now
       this.#producers.delete(id)
       this.#producers.set(id, producer)
     }
@@ -156,8 +156,8 @@ export class ProducerSessions {
 
   #enterAsFirstRelease(id: string, epoch: number): ProducerState {
     const producer = this.enter(id, epoch, 0)
-    if (producer.heardIn === this.firstReleaseEntry) return producer
-    producer.heardIn = this.firstReleaseEntry
+    if (producer.lastSeenIn === this.firstReleaseEntry) return producer
+    producer.lastSeenIn = this.firstReleaseEntry
     this.#producers.delete(id)
     this.#producers.set(id, producer)
     for (const oldest of this.#producers.values()) {
@@ -207,10 +207,14 @@ export class ProducerSessions {
       const ours = this.#producers.get(theirs.id)
       if (ours === undefined) {
         // A producer that may repeat a command is kept even if there is no room.
-        if (!this.#hasRoom(ownerOf(theirs.id), now) && now - theirs.heardAt >= PRODUCER_KEPT_MS)
+        if (!this.#hasRoom(ownerOf(theirs.id), now) && now - theirs.lastSeenAt >= PRODUCER_KEPT_MS)
           continue
       } else if (ours.epoch > theirs.epoch) continue
-      const both = this.enter(theirs.id, theirs.epoch, Math.max(theirs.heardAt, ours?.heardAt ?? 0))
+      const both = this.enter(
+        theirs.id,
+        theirs.epoch,
+        Math.max(theirs.lastSeenAt, ours?.lastSeenAt ?? 0),
+      )
       this.#mergeInto(both, theirs, slots)
     }
   }
@@ -274,7 +278,7 @@ export class ProducerSessions {
   #hasRoom(owner: string, now: Ms): boolean {
     while (this.#isFullFor(owner)) {
       const [oldest] = this.#producers.values()
-      if (oldest === undefined || now - oldest.heardAt < PRODUCER_KEPT_MS) return false
+      if (oldest === undefined || now - oldest.lastSeenAt < PRODUCER_KEPT_MS) return false
       this.#forget(oldest)
     }
     return true
@@ -330,7 +334,7 @@ export function writeProducer(
 ): void {
   writer.latin1(producer.id)
   writer.varint(producer.epoch)
-  writer.varint(producer.heardAt)
+  writer.varint(producer.lastSeenAt)
   writer.signed(producer.floor)
   producer.replies.write(writer, slots)
   const waiting = [...producer.waiting].filter(([, slot]) => slots?.has(slot) ?? true)
@@ -355,8 +359,8 @@ export function readProducer(
   const readSlot = () => (hasSlots ? Number(reader.signed()) : NO_SLOT)
   const id = reader.latin1()
   const producer = new ProducerState(id, reader.count())
-  const heard = reader.count()
-  if (hasTime) producer.heardAt = heard
+  const lastSeenAt = reader.count()
+  if (hasTime) producer.lastSeenAt = lastSeenAt
   producer.floor = Number(reader.signed())
   for (let left = reader.count(); left > 0; left -= 1) {
     const sequence = reader.count()

@@ -12,7 +12,7 @@ import type { Stream } from '../stream/stream.ts'
 import { Periods, RateMeter } from './rate-meter.ts'
 
 /** Keys with a rate of their own. Each takes about 150 bytes while it is written to. */
-const FLOWS_MAX = 50_000
+const METERS_MAX = 50_000
 
 /** Is told of every key that is created or removed. */
 export interface KeyCounter {
@@ -21,10 +21,10 @@ export interface KeyCounter {
   reset(): void
 }
 
-/** Of an `ApplyContext`. Only the node that answers the client has counters. */
+/** The part of an `ApplyContext` that is needed here. Only the node that answers the client has counters. */
 type At = { readonly counters: object | null; readonly now: Ms }
 
-/** A value keeps the flow of its key, so that commands need no lookup. A list does not exist while it is empty. */
+/** A value keeps its key's rate meter, so that commands need no lookup. A list does not exist while it is empty. */
 type Written = { writes: RateMeter | null }
 
 let rounds = 0
@@ -94,16 +94,16 @@ export class QueueChanges {
     group.deliveries.add(count, now)
   }
 
-  /** The flow of `key`, which is begun if necessary. @returns null: there are too many */
+  /** The rate meter of `key`, which is made if necessary. @returns null: there are too many */
   follow(key: string): RateMeter | null {
-    let flow = this.writesByKey.get(key)
-    if (flow !== undefined || this.writesByKey.size >= FLOWS_MAX) return flow ?? null
-    flow = new RateMeter(this.#periods)
-    this.writesByKey.set(key, flow)
-    return flow
+    let meter = this.writesByKey.get(key)
+    if (meter !== undefined || this.writesByKey.size >= METERS_MAX) return meter ?? null
+    meter = new RateMeter(this.#periods)
+    this.writesByKey.set(key, meter)
+    return meter
   }
 
-  /** Ends the flow of `key`. @param value what is at the key */
+  /** Drops the rate meter of `key`. @param value what is at the key */
   unfollow(key: string, value: AnyValue | null): void {
     this.writesByKey.delete(key)
     if (value?.type === 'stream' || value?.type === 'list') value.writes = null
@@ -111,6 +111,6 @@ export class QueueChanges {
 
   /** Entries per second; null: the key may be one of those beyond the bound. */
   writeRate(key: string, now: Ms): number | null {
-    return this.writesByKey.get(key)?.rate(now) ?? (this.writesByKey.size >= FLOWS_MAX ? null : 0)
+    return this.writesByKey.get(key)?.rate(now) ?? (this.writesByKey.size >= METERS_MAX ? null : 0)
   }
 }

@@ -6,7 +6,7 @@ import type { Ms } from '../../base/types.ts'
 const PERIOD_MS: Ms = 5_000
 const SECOND_MS: Ms = 1_000
 
-/** Numbers the periods. Flows share it, so that counting reads only small integers of the flow itself. */
+/** Numbers the periods. Meters share it, so that counting reads only small integers of the meter itself. */
 export class Periods {
   /** When the counting began, Unix ms. Period 0 begins there. */
   readonly origin: Ms

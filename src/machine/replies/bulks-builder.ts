@@ -1,6 +1,6 @@
 // Many words as one reply: side by side in one buffer, framed as RESP writes them (`$5\r\nhello\r\n`).
 //
-// The RESP door copies the whole buffer at once.
+// The RESP server copies the whole buffer at once.
 
 import { digitsOf, LOOP_BYTES_MAX, wordLength, writeDigits, writeWord } from '../list/element.ts'
 import type { Bulks, ReplyShape } from './reply.ts'

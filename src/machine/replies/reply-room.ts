@@ -10,9 +10,9 @@ import { failAtLimit, type Reply } from './reply.ts'
 export const REPLY_BYTES_MAX = 64 * 1024 * 1024
 /** Approximate memory of an item besides its bytes. */
 const ITEM_BYTES = 192
-/** The same for items that share one buffer. */
+/** Approximate memory, besides its bytes, of an item that shares its buffer with others. */
 const WORD_BYTES = 24
-/** The same for a stream entry with its ID and fields. */
+/** Approximate memory of a stream entry with its ID and fields, besides their bytes. */
 export const ENTRY_BYTES = 384
 
 export const replyTooLarge = failAtLimit(

@@ -20,7 +20,7 @@ export type ErrorReply = {
   readonly redirect?: Redirect
   /** When the same command may succeed, in ms. Absent: it depends on the code. */
   readonly retryMs?: number
-  /** It names a limit that Redis does not have. A script that fails after it is undone. */
+  /** Whether the error names a limit that Redis does not have. A script that fails after it is undone. */
   readonly isLimit?: true
 }
 

@@ -8,7 +8,7 @@ import { keysOf } from '../keys-of.ts'
 import type { Meter } from '../lua/port.ts'
 import type { ResolvedCommand } from './resolved-command.ts'
 
-/** So many short writes count by their words alone. To look at their keys would slow down every short run. */
+/** A run's first short writes count by their words alone. To look at their keys would slow down every short run. */
 const ROUGH_WRITES = 100
 const ROUGH_BYTES_MAX = 4096
 /** Approximate memory of a key beside its name and its value, and of what an undo keeps of one. */
@@ -39,24 +39,24 @@ export class AddedMemory {
 
   /** To be called before a write. @returns what `after` needs; null: it is counted already */
   before(
-    callee: ResolvedCommand,
+    command: ResolvedCommand,
     argv: Argv,
     keyspace: Keyspace,
     meter: Meter,
   ): readonly Before[] | null {
     const bytes = argv.end - argv.start
     this.#writes += 1
-    const isRough = this.#writes <= ROUGH_WRITES && bytes <= ROUGH_BYTES_MAX && !callee.expands
+    const isRough = this.#writes <= ROUGH_WRITES && bytes <= ROUGH_BYTES_MAX && !command.expands
     if (isRough) {
       this.add(bytes, meter)
       return null
     }
     // The size of a stream is an estimate that visits all of its consumers.
-    if (callee.isOfStreams) this.add(callee.streamBytes(bytes), meter)
+    if (command.isOfStreams) this.add(command.streamBytes(bytes), meter)
     this.#firstNumbers ??= new Map()
     const first = this.#firstNumbers.get(keyspace.number) ?? keyspace.nextNumber
     this.#firstNumbers.set(keyspace.number, first)
-    const words = callee.soleKey > 0 ? [callee.soleKey] : keysOf(callee.spec, argv)
+    const words = command.soleKey > 0 ? [command.soleKey] : keysOf(command.spec, argv)
     return words.map(word => {
       const key = argv.key(word)
       const record = keyspace.recordOf(key)
@@ -86,7 +86,7 @@ export class AddedMemory {
   }
 }
 
-/** Of a stream only the empty one counts. */
+/** Memory of a key with its value. A stream counts as if it were empty. */
 function bytesOf(key: string, value: AnyValue | null): number {
   if (value === null) return 0
   const own = value.type === 'stream' ? SAVED_VALUE_BYTES_MAX : value.memoryBytes()

@@ -1,4 +1,4 @@
-// Stands between a run that may be undone and its audience.
+// Stands between a run that may be undone and its observer.
 
 import type { Argv } from '../../base/argv.ts'
 import type { CommandInfo } from '../command.ts'
@@ -7,14 +7,14 @@ import type { Denied, ScriptObserver } from './ports.ts'
 
 /** Messages wait for `release`. All else is told at once, and only once if the run begins again. */
 export class BufferedObserver implements ScriptObserver {
-  readonly #audience: ScriptObserver
+  readonly #observer: ScriptObserver
   #messages: (readonly [Argv, boolean])[] = []
-  /** What the run has reported since it began last, and how much of that the audience knows. */
+  /** What the run has reported since it began last, and how much of that the observer knows. */
   #count = 0
   #told = 0
 
-  constructor(audience: ScriptObserver) {
-    this.#audience = audience
+  constructor(observer: ScriptObserver) {
+    this.#observer = observer
   }
 
   /** The run is undone. */
@@ -25,7 +25,7 @@ export class BufferedObserver implements ScriptObserver {
   }
 
   release(): void {
-    for (const [argv, isSharded] of this.#messages) this.#audience.published(argv, isSharded)
+    for (const [argv, isSharded] of this.#messages) this.#observer.published(argv, isSharded)
   }
 
   #isNew(): boolean {
@@ -34,15 +34,15 @@ export class BufferedObserver implements ScriptObserver {
   }
 
   ran(work: number, isStopped: boolean): void {
-    this.#audience.ran(work, isStopped)
+    this.#observer.ran(work, isStopped)
   }
 
   called(command: CommandInfo, argv: Argv, reply: Reply): void {
-    if (this.#isNew()) this.#audience.called(command, argv, reply)
+    if (this.#isNew()) this.#observer.called(command, argv, reply)
   }
 
   refused(command: CommandInfo, denied: Denied | null): void {
-    if (this.#isNew()) this.#audience.refused(command, denied)
+    if (this.#isNew()) this.#observer.refused(command, denied)
   }
 
   published(argv: Argv, isSharded: boolean): void {
@@ -50,6 +50,6 @@ export class BufferedObserver implements ScriptObserver {
   }
 
   logged(level: number, text: string): void {
-    if (this.#isNew()) this.#audience.logged(level, text)
+    if (this.#isNew()) this.#observer.logged(level, text)
   }
 }

@@ -77,9 +77,9 @@ const table = new CommandTable([
   spublish,
 ])
 
-/** The commands that were called, by the hash of their name. Subcommands are only in `callees`. */
+/** The commands that were called, by the hash of their name. Subcommands are only in `bySpec`. */
 const byHash = new Map<number, ResolvedCommand>()
-const callees = new Map<CommandSpec, ResolvedCommand>()
+const bySpec = new Map<CommandSpec, ResolvedCommand>()
 
 /** The command in `argv`, or why no script can call it. */
 export function findCallable(argv: Argv): ResolvedCommand | ErrorReply {
@@ -89,9 +89,9 @@ export function findCallable(argv: Argv): ResolvedCommand | ErrorReply {
     return known
   const spec = specOf(argv)
   if (isError(spec)) return spec
-  const callee = getOrMake(callees, spec, () => new ResolvedCommand(spec))
-  if (spec.subcommands === undefined && !spec.name.includes('|')) byHash.set(hash, callee)
-  return callee
+  const command = getOrMake(bySpec, spec, () => new ResolvedCommand(spec))
+  if (spec.subcommands === undefined && !spec.name.includes('|')) byHash.set(hash, command)
+  return command
 }
 
 function specOf(argv: Argv): CommandSpec | ErrorReply {

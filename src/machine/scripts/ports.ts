@@ -49,5 +49,5 @@ export interface ScriptPorts {
   /** Begins a run for a caller with these rules; '': one who may do everything. */
   rightsOf(rules: string): ScriptRights
   /** Null: there are no clients. */
-  readonly audience: ScriptObserver | null
+  readonly observer: ScriptObserver | null
 }

@@ -1,7 +1,7 @@
 // A command as scripts call it: all that a call asks about its spec, worked out once.
 //
 // Specs have dozens of shapes, and V8 reads a property of such objects by a search. A run of a job queue calls thirty
-// different commands, so it would do little else. All callees have one shape.
+// different commands, so it would do little else. All resolved commands have one shape.
 
 import type { CommandSpec } from '../command.ts'
 import { type Estimate, estimateOf } from '../cost/work.ts'
@@ -29,7 +29,7 @@ export class ResolvedCommand {
   readonly soleKey: number
   /** Null: its words and its reply show all of its work. */
   readonly unseenWork: Estimate | null
-  /** The same from UNDO_LEVEL on. */
+  /** Replaces `unseenWork` from UNDO_LEVEL on. */
   readonly closeWork: Estimate | null
   readonly isOfStreams: boolean
   /** Whether it adds about as many bytes as it reads. */

@@ -58,7 +58,7 @@ const READ_BYTES_MAX = 64 * 1024 * 1024
 /** A short run looks at the size of a key only after a long reply. That saves a tenth of its time. */
 const SHORT_RUN_COMMANDS = 100
 const SHORT_RUN_WORK_LEFT = 0.9 * RUN_WORK_MAX
-/** So many keys of a command count for the allowance. */
+/** Most keys of one command that count for the allowance. */
 const MET_KEYS_MAX = 16
 /** The estimate for a command on a stream visits each of its groups. */
 const GROUP_WORK = 100
@@ -109,7 +109,7 @@ export type RunConditions = {
   readonly full: ErrorReply | null
   readonly rights: ScriptRights
   /** Null: no client on this node has sent the script. */
-  readonly audience: ScriptObserver | null
+  readonly observer: ScriptObserver | null
   /** Null: nobody asks whether the run is a pop. */
   readonly removal: ScriptRemoval | null
 }
@@ -156,18 +156,18 @@ export class ScriptCalls implements ScriptHost {
   }
 
   call(argv: Argv, meter: Meter): Reply {
-    const callee = findCallable(argv)
-    if (!(callee instanceof ResolvedCommand)) return callee
-    const { rights, audience } = this.#conditions
+    const command = findCallable(argv)
+    if (!(command instanceof ResolvedCommand)) return command
+    const { rights, observer } = this.#conditions
     argv.database = this.#runner.keyspace.number
     // Other runs of the same caller may have asked during a pause.
     if (this.#memory !== null) rights.rewind()
-    const denied = rights.denial(callee.name, argv)
+    const denied = rights.denial(command.name, argv)
     meter.add(Math.ceil(rights.steps) * RIGHTS_STEP)
-    const refusal = denied?.reply ?? this.#refusal(callee, argv)
-    const reply = refusal ?? this.#run(callee, argv, meter)
-    if (refusal === null) audience?.called(callee.spec, argv, reply)
-    else audience?.refused(callee.spec, denied)
+    const refusal = denied?.reply ?? this.#refusal(command, argv)
+    const reply = refusal ?? this.#run(command, argv, meter)
+    if (refusal === null) observer?.called(command.spec, argv, reply)
+    else observer?.refused(command.spec, denied)
     // Redis lets a script that has begun to write fill the memory. Delivery here does not.
     if (reply.kind === 'error' && (reply.isLimit || (reply === outOfMemory && refusal === null)))
       meter.meetLimit()
@@ -193,19 +193,20 @@ export class ScriptCalls implements ScriptHost {
   }
 
   log(level: number, text: string): void {
-    this.#conditions.audience?.logged(level, text)
+    this.#conditions.observer?.logged(level, text)
   }
 
-  #refusal(callee: ResolvedCommand, argv: Argv): ErrorReply | null {
-    const { spec } = callee
+  #refusal(command: ResolvedCommand, argv: Argv): ErrorReply | null {
+    const { spec } = command
     const { isReadOnly, full, hasSlots } = this.#conditions
-    if (isReadOnly && (callee.isWrite || spec === publish || spec === spublish)) return readOnly
+    if (isReadOnly && (command.isWrite || spec === publish || spec === spublish)) return readOnly
     if (!fitsEntry(argv)) return commandTooLarge
-    const misplaced = (hasSlots ? callee.withSlots?.(argv) : null) ?? this.#misplaced(callee, argv)
+    const misplaced =
+      (hasSlots ? command.withSlots?.(argv) : null) ?? this.#misplaced(command, argv)
     if (misplaced !== null) return misplaced
-    if ((callee.level?.(argv) ?? 0) > this.#at.level) return notUpgraded
+    if ((command.level?.(argv) ?? 0) > this.#at.level) return notUpgraded
     // As in Redis, a script that has written goes on: half of it would be worse than some more data.
-    const grows = full !== null && this.writes === 0 && callee.addsData
+    const grows = full !== null && this.writes === 0 && command.addsData
     return grows && spec.isThere?.(this.#runner.keyspace, argv) !== true ? full : null
   }
 
@@ -234,16 +235,16 @@ export class ScriptCalls implements ScriptHost {
     return slot === NO_SLOT ? withoutKeys : otherSlot
   }
 
-  #run(callee: ResolvedCommand, argv: Argv, meter: Meter): Reply {
-    const { spec } = callee
-    const unseenWork = this.#memory === null ? callee.unseenWork : callee.closeWork
+  #run(command: ResolvedCommand, argv: Argv, meter: Meter): Reply {
+    const { spec } = command
+    const unseenWork = this.#memory === null ? command.unseenWork : command.closeWork
     if (spec === select) return this.#select(argv)
     if (spec === publish || spec === spublish) return this.#publish(argv, spec === spublish, meter)
     if (spec === time && this.#at.kept && this.#at.level >= BACKLOG_LEVEL) return this.#readTime()
-    this.#allow(callee, argv, meter)
-    if (callee.isScan) meter.add(patternWork(argv))
+    this.#allow(command, argv, meter)
+    if (command.isScan) meter.add(patternWork(argv))
     if (meter.left < 0) return notRun
-    const args = callee.parse?.(argv)
+    const args = command.parse?.(argv)
     if (isError(args)) return args
     if (unseenWork !== null) {
       const estimate = unseenWork(this.#runner.keyspace, argv, args) * MICROSECOND
@@ -253,33 +254,33 @@ export class ScriptCalls implements ScriptHost {
     if (meter.left < 0) return notRun
     const { removal } = this.#conditions
     removal?.before(this.#runner.keyspace, spec, argv)
-    const outcome = callee.isWrite
-      ? this.#write(callee, args, argv, meter)
-      : this.#read(callee, args, argv, meter)
+    const outcome = command.isWrite
+      ? this.#write(command, args, argv, meter)
+      : this.#read(command, args, argv, meter)
     removal?.after(spec, outcome)
     return outcome instanceof Wait ? NULL_ARRAY : outcome
   }
 
   /** Raises the bounds of a run that has written, or is about to. */
-  #allow(callee: ResolvedCommand, argv: Argv, meter: Meter): void {
+  #allow(command: ResolvedCommand, argv: Argv, meter: Meter): void {
     const allowance = this.#allowance
     if (allowance === null) return
     this.#commands += 1
     const isShort = this.#commands <= SHORT_RUN_COMMANDS && meter.left > SHORT_RUN_WORK_LEFT
-    if (!isShort) this.#meetKeys(allowance, callee, argv, meter)
-    if (this.writes === 0 && !callee.isWrite) return
+    if (!isShort) this.#meetKeys(allowance, command, argv, meter)
+    if (this.writes === 0 && !command.isWrite) return
     allowance.refill(meter)
     meter.extendMemory()
   }
 
-  #meetKeys(allowance: WorkAllowance, callee: ResolvedCommand, argv: Argv, meter: Meter): void {
+  #meetKeys(allowance: WorkAllowance, command: ResolvedCommand, argv: Argv, meter: Meter): void {
     const words =
-      callee.soleKey > 0 ? [callee.soleKey] : keysOf(callee.spec, argv).slice(0, MET_KEYS_MAX)
+      command.soleKey > 0 ? [command.soleKey] : keysOf(command.spec, argv).slice(0, MET_KEYS_MAX)
     for (const word of words) {
       const key = argv.key(word)
       const value = this.#runner.keyspace.inspect(key)
       allowance.meet(key, value)
-      if (value?.type === 'stream' && callee.unseenWork !== null)
+      if (value?.type === 'stream' && command.unseenWork !== null)
         meter.add(value.groups.size * GROUP_WORK)
     }
   }
@@ -294,14 +295,14 @@ export class ScriptCalls implements ScriptHost {
     return timeReply(this.#time)
   }
 
-  #read(callee: ResolvedCommand, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
+  #read(command: ResolvedCommand, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
     const { room } = this.#at
     room.begin(this.#readBytes)
     const { shared } = this.#runner.keyspace
     let outcome: Reply | Wait
     try {
       shared.workLeft = meter.left
-      outcome = this.#runner.query(callee.spec, args, this.#at)
+      outcome = this.#runner.query(command.spec, args, this.#at)
       meter.add(meter.left - shared.workLeft)
     } finally {
       shared.workLeft = Number.POSITIVE_INFINITY
@@ -309,28 +310,28 @@ export class ScriptCalls implements ScriptHost {
     // The engine counts replies, but this one was built and dropped.
     if (room.isSpent) meter.add(RUN_WORK_MAX / 2)
     // The values by which SORT_RO has sorted are not in its reply.
-    else if (callee.hasKeyPatterns) meter.add(this.#readBytes - room.left)
+    else if (command.hasKeyPatterns) meter.add(this.#readBytes - room.left)
     if (room.isSpent && (this.#allowance ?? this.#memory) !== null) return readsTooMuch
     if (this.#allowance === null) return outcome
     const bytes = READ_BYTES_MAX - room.left
     if (bytes < LONG_REPLY_BYTES) return outcome
-    this.#meetKeys(this.#allowance, callee, argv, meter)
+    this.#meetKeys(this.#allowance, command, argv, meter)
     this.#allowance.read(bytes, meter)
     return outcome
   }
 
-  #write(callee: ResolvedCommand, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
+  #write(command: ResolvedCommand, args: unknown, argv: Argv, meter: Meter): Reply | Wait {
     assert(this.#at.kept, 'only a script of the log writes')
-    if (callee.prepared?.(args, argv, NO_CALENDAR, NO_CLOCK)) return needsLeader
-    const more = callee.expands ? this.#expansion(callee.spec, argv) : 0
-    if (this.#memory !== null) return this.#writeUndoably(callee, args, argv, meter, more)
+    if (command.prepared?.(args, argv, NO_CALENDAR, NO_CLOCK)) return needsLeader
+    const more = command.expands ? this.#expansion(command.spec, argv) : 0
+    if (this.#memory !== null) return this.#writeUndoably(command, args, argv, meter, more)
     const bytes = more + argv.end - argv.start
-    this.#allowance?.hold(bytes + callee.heldBytes(argv.count), meter)
+    this.#allowance?.hold(bytes + command.heldBytes(argv.count), meter)
     if (meter.left < 0) return notRun
     if (more * ADDED_BYTE > meter.left) return addsTooMuch
     meter.add(more * ADDED_BYTE)
     this.writes += 1
-    if (this.#extensions < EXTENSIONS_MAX && !callee.addsData) {
+    if (this.#extensions < EXTENSIONS_MAX && !command.addsData) {
       this.#extensions += 1
       meter.extend(REMOVAL_EXTENSION)
     }
@@ -339,10 +340,10 @@ export class ScriptCalls implements ScriptHost {
     const room = taking.left
     const { keyspace } = this.#runner
     const { nextNumber } = keyspace
-    const outcome = this.#runner.change(callee.spec, args, argv, this.#at)
+    const outcome = this.#runner.change(command.spec, args, argv, this.#at)
     const taken = room - taking.left
     // SORT may store what its patterns find, and has taken room for that.
-    const stored = callee.hasKeyPatterns ? taken : 0
+    const stored = command.hasKeyPatterns ? taken : 0
     this.addedBytes += bytes + stored
     // SWAPDB may lower the number.
     this.#allowance?.hold(stored + Math.max(keyspace.nextNumber - nextNumber, 0) * KEY_BYTES, meter)
@@ -352,7 +353,7 @@ export class ScriptCalls implements ScriptHost {
 
   /** @param more bytes that it may add beyond its arguments */
   #writeUndoably(
-    callee: ResolvedCommand,
+    command: ResolvedCommand,
     args: unknown,
     argv: Argv,
     meter: Meter,
@@ -360,16 +361,16 @@ export class ScriptCalls implements ScriptHost {
   ): Reply | Wait {
     const memory = this.#memory as AddedMemory
     const { keyspace } = this.#runner
-    const keys = memory.before(callee, argv, keyspace, meter)
+    const keys = memory.before(command, argv, keyspace, meter)
     if (memory.bytes + more > memory.bytesMax) meter.exceedMemory()
     if (meter.left < 0) return notRun
     this.writes += 1
     this.#checksum.add(argv)
     const { taking } = this.#at
     taking.begin(this.#readBytes)
-    const outcome = this.#runner.change(callee.spec, args, argv, this.#at)
-    if (keys !== null) memory.after(keys, callee.copies ? more : 0, keyspace, meter)
-    if (callee.isOfStreams) memory.add((this.#readBytes - taking.left) * PENDING_SHARE, meter)
+    const outcome = this.#runner.change(command.spec, args, argv, this.#at)
+    if (keys !== null) memory.after(keys, command.copies ? more : 0, keyspace, meter)
+    if (command.isOfStreams) memory.add((this.#readBytes - taking.left) * PENDING_SHARE, meter)
     this.addedBytes = Math.max(this.addedBytes, memory.bytes)
     return outcome
   }
@@ -394,7 +395,7 @@ export class ScriptCalls implements ScriptHost {
     if (argv.length(1) > limits.channelBytesMax) return channelTooLong
     this.#allowance?.hold(argv.end - argv.start + MESSAGE_BYTES, meter)
     this.#memory?.add(argv.end - argv.start + MESSAGE_BYTES, meter)
-    this.#conditions.audience?.published(argv, isSharded)
+    this.#conditions.observer?.published(argv, isSharded)
     return ZERO
   }
 }

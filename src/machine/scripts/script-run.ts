@@ -96,7 +96,7 @@ export function askedCommand(terms: number): CommandSpec {
   return evalCommands[terms & (TERMS.BY_SHA | TERMS.READ_ONLY)] as CommandSpec
 }
 
-/** The same with its arguments, for logs. A text that the shard had is shown as its SHA-1. Other commands stay. */
+/** The words that the client sent, for logs. A text that the shard had is shown as its SHA-1. Other commands stay. */
 export function askedWords(argv: Argv): Argv {
   if (!argv.is(0, 'SLOTCAST.SCRIPT')) return argv
   const terms = termsOf(argv)

@@ -45,7 +45,7 @@ const written = new WriteChecksum()
 
 type Watchers = {
   /** The client of the run is on this node. */
-  readonly isHeard: boolean
+  readonly hasClient: boolean
   readonly removal: ScriptRemoval | null
 }
 
@@ -148,7 +148,7 @@ export class ScriptRunner {
   evaluate(run: Argv, at: ApplyContext, mayPause: boolean): Reply | PausedScript {
     const script = { sha: run.key(WORD.SHA), text: run.bytes(WORD.TEXT) }
     const call = { script, run, at: { ...at, room: this.#room } }
-    return this.#run(call, { isHeard: true, removal: null }, mayPause, () => {})
+    return this.#run(call, { hasClient: true, removal: null }, mayPause, () => {})
   }
 
   /** @param done is called when the run has ended, or was refused */
@@ -177,7 +177,7 @@ export class ScriptRunner {
   /** @returns an error if the script must not begin */
   #conditionsOf(
     { script, run }: ScriptCall,
-    { isHeard, removal }: Watchers,
+    { hasClient, removal }: Watchers,
   ): RunConditions | ErrorReply {
     const terms = termsOf(run) | (this.#addedBytes > ENTRY_BYTES_MAX ? TERMS.MEMORY_FULL : 0)
     const shebang = parseShebang(script.text)
@@ -195,7 +195,7 @@ export class ScriptRunner {
       isReadOnly: (terms & TERMS.READ_ONLY) !== 0 || flags?.has('no-writes') === true,
       full,
       rights: this.#ports.rightsOf(run.key(WORD.RULES)),
-      audience: isHeard ? this.#ports.audience : null,
+      observer: hasClient ? this.#ports.observer : null,
       removal,
     }
   }
@@ -213,11 +213,11 @@ export class ScriptRunner {
     return { ...ended, reply: fail(`${reply.text}; ${rest}`) }
   }
 
-  #noteEnd({ script, run }: ScriptCall, { full, audience }: RunConditions, ended: EndedRun): void {
+  #noteEnd({ script, run }: ScriptCall, { full, observer }: RunConditions, ended: EndedRun): void {
     const { reply, work, isStopped, writes } = ended
     this.#runner.select(run.database)
     this.#addedBytes += ended.addedBytes
-    audience?.ran(work, isStopped)
+    observer?.ran(work, isStopped)
     // One that has failed at once, for a value that is too large, says nothing about the next.
     if (isStopped && work > FIRST_TRY_WORK)
       this.#stops.set(script.sha, (this.#stops.get(script.sha) ?? 0) + 1)

@@ -62,7 +62,7 @@ export class ScriptTable {
     return this.#loaded.scripts.get(sha) ?? this.#evaluated.scripts.get(sha) ?? null
   }
 
-  /** The same for a script that runs now: it will be forgotten last. */
+  /** Like `find`, for a script that runs now: it will be forgotten last. */
   use(sha: string): Script | null {
     const { scripts } = this.#evaluated
     const script = scripts.get(sha)

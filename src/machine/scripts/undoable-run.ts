@@ -26,7 +26,7 @@ export type ScriptCall = { readonly script: Script; readonly run: Argv; readonly
 
 export type EndedRun = ScriptOutcome & {
   readonly writes: number
-  /** Of these. */
+  /** CRC-32C of the writes. */
   readonly checksum: number
   readonly addedBytes: number
 }
@@ -51,7 +51,7 @@ export class UndoableRun {
   readonly #limits: RunLimits
   readonly #at: ApplyContext
   readonly #conditions: RunConditions
-  readonly #audience: BufferedObserver | null
+  readonly #observer: BufferedObserver | null
   readonly #marks: Marks
   /** Null: it cannot write. */
   #savepoint: Savepoint | null = null
@@ -74,8 +74,8 @@ export class UndoableRun {
     this.#input = inputOf(run)
     this.#limits = limitsOf(run)
     this.#at = at
-    this.#audience = conditions.audience === null ? null : new BufferedObserver(conditions.audience)
-    this.#conditions = { ...conditions, audience: this.#audience }
+    this.#observer = conditions.observer === null ? null : new BufferedObserver(conditions.observer)
+    this.#conditions = { ...conditions, observer: this.#observer }
     this.#marks = { digest: runner.digest, seed: at.prng.state, scriptTime, granted: growth.bytes }
     this.#memory = new AddedMemory(this.#limits.memoryBytes)
   }
@@ -85,7 +85,7 @@ export class UndoableRun {
     return this.#ports.longRuns.mustWait(this, this.#limits.memoryBytes)
   }
 
-  /** Its machine is not used any more. */
+  /** Gives up the run, because its machine is not used any more. */
   abandon(): void {
     this.#ports.longRuns.end(this)
   }
@@ -146,7 +146,7 @@ export class UndoableRun {
     this.#savepoint?.commit()
     shared.heldEvents?.release(shared.listener)
     shared.heldEvents = null
-    this.#audience?.release()
+    this.#observer?.release()
     return { reply, work, isStopped: false, writes, checksum: this.#checksum.value, addedBytes }
   }
 
@@ -157,7 +157,7 @@ export class UndoableRun {
     const savepoint = this.#savepoint
     this.#savepoint = null
     shared.heldEvents = null
-    this.#audience?.rewind()
+    this.#observer?.rewind()
     this.#conditions.removal?.rewind()
     runner.digest = digest
     this.#at.prng.seed(seed)

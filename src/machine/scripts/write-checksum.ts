@@ -10,7 +10,7 @@ const GATHERED_BYTES_MAX = 4096
 export class WriteChecksum {
   readonly #gathered = Buffer.allocUnsafeSlow(GATHERED_BYTES_MAX)
   #used = 0
-  /** Of all bytes before the gathered ones. */
+  /** Checksum of all bytes before the gathered ones. */
   #checksum = 0
 
   begin(): void {

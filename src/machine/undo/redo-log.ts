@@ -17,7 +17,7 @@ import { ReplyRoom } from '../replies/reply-room.ts'
 const WRITES_MAX = 1024
 const BYTES_MAX = 1024 * 1024
 
-/** Its bytes are those of an entry or of a script's command, which never change. */
+/** A write. Its bytes are those of an entry or of a script's command, which never change. */
 type Write = {
   readonly buffer: Buffer
   readonly start: number

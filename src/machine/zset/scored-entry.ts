@@ -136,7 +136,7 @@ export class Probe {
     return this.#length < 0 ? this.#tie : this.compareMember(bytes, memberFrom, end) || this.#tie
   }
 
-  /** The same for the member in bytes [from, to) alone. */
+  /** Like `compare`, for the member in bytes [from, to) alone. */
   compareMember(bytes: Buffer, from: number, to: number): number {
     const member = this.#member
     const own = this.#from

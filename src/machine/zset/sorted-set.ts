@@ -221,7 +221,7 @@ export class SortedSet implements Value {
     return this.#order.rank(probe.atScore(score, orEqual))
   }
 
-  /** The same by the bytes of members. It has a meaning only if all scores are equal. */
+  /** Like `countBelow`, by the bytes of members. It has a meaning only if all scores are equal. */
   countBefore(member: Buffer, orEqual: boolean): number {
     return this.#order.rank(probe.atMember(member, orEqual))
   }

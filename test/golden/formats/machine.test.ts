@@ -57,7 +57,7 @@ function speak(machine: Machine, now: number, index: number): void {
   machine.apply(payload, index, null)
   // The samples have the digest of this header, which is that of the first release, and the time that later ones keep.
   for (const producer of (machine.ownership as Ownership).sessions.producers())
-    producer.heardAt = now
+    producer.lastSeenAt = now
 }
 
 const EVERY_TYPE = `snapshot of version ${USUAL}, every type`

@@ -90,6 +90,6 @@ test('an entry that is applied in part is finished before a snapshot replaces th
 test('an error while an entry is applied names it as `slotcast recover` expects', () => {
   const { applying, applied, add } = rig([1, 0])
   add(1, 2)
-  assert.throws(() => applying.run(), { name: 'VitalFailure', message: /^entry 2\/2 .*cannot be/ })
+  assert.throws(() => applying.run(), { name: 'FatalError', message: /^entry 2\/2 .*cannot be/ })
   assert.deepEqual(applied, [1])
 })

@@ -12,7 +12,7 @@ import type { ReadPack, TakeWord } from './packs.ts'
 
 /** Redis 5 and all later versions read this one. */
 const VERSION_WRITTEN = 9
-/** That of Redis 7.4 to 8.4. */
+/** The RDB version of Redis 7.4 to 8.4. */
 const VERSION_MAX = 12
 const CHECKSUM_BYTES = 8
 const FOOT_BYTES = 2 + CHECKSUM_BYTES

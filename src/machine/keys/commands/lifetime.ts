@@ -37,7 +37,7 @@ export function expiryAt(value: number | bigint, lifetime: Lifetime, now: Ms): M
   return Number.isSafeInteger(Number(exact)) ? Number(exact) : clampToSafe(exact)
 }
 
-/** The same for the number in word i, which must be above 0. @param command its name, for errors */
+/** Like `expiryAt`, for the number in word i, which must be above 0. @param command its name, for errors */
 export function expiryOf(
   argv: Argv,
   i: number,

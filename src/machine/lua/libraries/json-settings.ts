@@ -10,7 +10,7 @@ export type JsonSettings = {
   decodeDepth: number
   /** Significant digits of a number. */
   precision: number
-  /** It has no effect here. */
+  /** `encode_keep_buffer`, which has no effect here. */
   keepsBuffer: number
   /** For NaN and infinity. 0: an error, 1: as C prints them, 2: `null`. */
   encodesInvalid: number

@@ -72,7 +72,7 @@ function isIdleHere(group: Group, minIdle: number | bigint, at: ApplyContext): b
   return minIdle <= 0 || group.ownerHere() === null || idleHere(group, at) >= minIdle
 }
 
-/** Whether the entry is idle enough for a claim. One that waits for its retry needs 0, so old loops keep the backoff. */
+/** Whether a claim may take the entry. One that awaits its retry needs `minIdle` 0, so old loops keep the backoff. */
 function mayClaimHere(group: Group, minIdle: number | bigint, at: ApplyContext): boolean {
   return minIdle <= 0 || (group.retryAtHere() <= at.now && isIdleHere(group, minIdle, at))
 }

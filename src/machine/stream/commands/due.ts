@@ -1,4 +1,4 @@
-// The commands that a leader proposes when the alarm of a stream rings (delivery/alarm-clock.ts).
+// The commands that a leader proposes when the alarm of a stream fires (delivery/alarm-clock.ts).
 //
 //   slotcast.due    key tasks [FULL]      ends leases and entries, and trims. FULL: recurring entries wait
 //   slotcast.plan   key id unix-ms        sets the next occurrence of a cron entry; -1: there is none

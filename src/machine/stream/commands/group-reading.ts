@@ -92,13 +92,13 @@ const SOME_ENTRIES: readonly Reply[] = [NULL_ARRAY]
  * Delivers entries that are new to the group.
  *
  * @param asClaim whether entries have the two numbers of claimed ones
- * @param sieve   decides for each entry; null: all are delivered
+ * @param filter  decides for each entry; null: all are delivered
  */
 export function deliverNew(
   reading: GroupRead,
   noAck: boolean,
   asClaim: boolean,
-  sieve: DeliveryFilter | null = null,
+  filter: DeliveryFilter | null = null,
 ): readonly Reply[] {
   const { stream, group, consumer, count, budget, growth, at } = reading
   const entries: Reply[] = []
@@ -121,7 +121,7 @@ export function deliverNew(
   stream.after(group.lastId, entry => {
     if (budget.isSpent) return false
     const id = { ms: entry.ms, seq: entry.seq }
-    const verdict = sieve === null ? 'deliver' : sieve.judge(id, entry)
+    const verdict = filter === null ? 'deliver' : filter.judge(id, entry)
     if (verdict === 'stop') return false
     if (isCounted) {
       group.entriesRead = increment(group.entriesRead ?? 0)
@@ -146,7 +146,7 @@ export function deliverNew(
     return delivered < most && !budget.isSpent
   })
   growth.take((group.referenceCount - known) * PENDING_BYTES + indexBytes(size, group.pending.size))
-  if (!noAck && (sieve === null || delivered > 0)) consumer.activeTime = now
+  if (!noAck && (filter === null || delivered > 0)) consumer.activeTime = now
   if (at.counters !== null) at.counters.deliveries.first += delivered
   return asked || delivered === 0 ? entries : SOME_ENTRIES
 }

@@ -35,7 +35,7 @@ export class ManagedRead {
   readonly entries: Reply[] = []
   /** There may be more for the reader at once, mostly because the budget for tasks was spent. */
   isCut = false
-  /** It has delivered a last attempt, which nothing may follow. */
+  /** Whether the read has delivered a last attempt, which nothing may follow. */
   isAlone = false
   readonly #step: DeliveryStep
   readonly #reading: GroupRead
@@ -63,12 +63,12 @@ export class ManagedRead {
     if (managed !== null) this.#deliverKnown(managed)
     else if (minIdle !== null) this.#add(claimIdle(reading, minIdle))
     const known = this.entries.length
-    const sieve = new DeliveryFilter(step, this.#options.group, group, noAck)
-    this.#add(deliverNew({ ...reading, count: this.#left }, noAck, minIdle !== null, sieve))
-    sieve.end()
+    const filter = new DeliveryFilter(step, this.#options.group, group, noAck)
+    this.#add(deliverNew({ ...reading, count: this.#left }, noAck, minIdle !== null, filter))
+    filter.end()
     if (managed !== null) {
       const { management } = managed
-      const count = known + sieve.count
+      const count = known + filter.count
       management.debt = afterDeliveries(management.debt, management.settings, at.now, count)
       // A consumer that has lost an entry to this one may wait for room.
       const hasTaken = management.limitsConsumers && group.leasedCount < leased + count
@@ -78,7 +78,7 @@ export class ManagedRead {
     const { length } = step.stream
     trimAndReschedule(step, group)
     // Dead letters may have taken the room for the reply, and DELREF may have freed a key or a place in flight.
-    this.isCut ||= sieve.isCut || at.taking.isSpent || step.stream.length < length
+    this.isCut ||= filter.isCut || at.taking.isSpent || step.stream.length < length
   }
 
   #add(entries: readonly Reply[]): void {

@@ -25,7 +25,7 @@ import type { StreamId } from '../stream-id.ts'
 import { parseBetween } from './delivery-options.ts'
 
 const ACKS_MAX = 100
-/** Of a recurring entry's name, and of its rule. */
+/** Most bytes of a recurring entry's name, and of its rule. */
 const TEXT_BYTES_MAX = 256
 
 const twice = fail(

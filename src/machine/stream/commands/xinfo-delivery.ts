@@ -140,10 +140,10 @@ function deliveryStateOf(
     const mayCome = stream.has(id) || compareIds(id, stream.lastId) > 0
     if (mayCome && stream.delivery?.redrives.isForOther(id, name) !== true) return { state: 'new' }
   }
-  const story = group.management?.attempts.finished.get(id)
-  const last = story?.attempts.at(-1)
-  if (story === undefined || last === undefined) return { state: 'done' }
-  return { state: 'done', consumer: last.consumer, deliveries: story.deliveries, since: last.at }
+  const history = group.management?.attempts.finished.get(id)
+  const last = history?.attempts.at(-1)
+  if (history === undefined || last === undefined) return { state: 'done' }
+  return { state: 'done', consumer: last.consumer, deliveries: history.deliveries, since: last.at }
 }
 
 function entryInGroup(
@@ -153,17 +153,17 @@ function entryInGroup(
   id: StreamId,
   at: ApplyContext,
 ): Reply {
-  const standing = deliveryStateOf(stream, name, group, id, at)
+  const delivery = deliveryStateOf(stream, name, group, id, at)
   const attempts = group.management?.attempts
-  const history = (standing.state === 'done' ? attempts?.finished : attempts?.failing)?.of(id) ?? []
+  const history = (delivery.state === 'done' ? attempts?.finished : attempts?.failing)?.of(id) ?? []
   at.room.item(GROUP_BYTES + name.length + history.length * ATTEMPT_BYTES)
   return mapOf({
     name: nameReply(name),
-    state: text(standing.state),
-    consumer: standing.consumer === undefined ? NULL : nameReply(standing.consumer),
-    deliveries: integer(standing.deliveries ?? 0),
-    since: timeReply(standing.since ?? FOR_EVER),
-    until: timeReply(standing.until ?? FOR_EVER),
+    state: text(delivery.state),
+    consumer: delivery.consumer === undefined ? NULL : nameReply(delivery.consumer),
+    deliveries: integer(delivery.deliveries ?? 0),
+    since: timeReply(delivery.since ?? FOR_EVER),
+    until: timeReply(delivery.until ?? FOR_EVER),
     history: array(
       history.map(({ consumer, at: time, reason }) =>
         array([nameReply(consumer), integer(time), nameReply(reason)]),

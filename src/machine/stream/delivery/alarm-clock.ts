@@ -1,4 +1,4 @@
-// The leader's look at the streams whose alarms have rung. It changes no replicated state.
+// The leader's pass over the streams whose alarms are due. It changes no replicated state.
 //
 // A stream with a task gets a command in the log (commands/due.ts). For any other stream the leader wakes the blocked
 // readers, which time may have served, and sets the alarm anew.
@@ -17,20 +17,20 @@ import { numberOf, readNotes } from './notes.ts'
 import { type Calendar, TIME_MAX } from './recurrence.ts'
 import { alarmAt, taskAt } from './reschedule.ts'
 
-/** Streams that one ring looks at. A managed group counts as one more. */
+/** Streams that one pass looks at. A managed group counts as one more. */
 const LOOKS_MAX = 500
 /** Streams with tasks in one log entry. The same for consumers that are forgotten. */
 const NAMED_MAX = 250
 /** Tasks that are later than this are a backlog. Its steps are small, because other clients wait for each. */
 const BACKLOG_MS: Ms = 250
 const BACKLOG_TASKS = 100
-/** Cron rules that one ring evaluates. One with a time zone takes up to a millisecond. */
+/** Cron rules that one pass evaluates. One with a time zone takes up to a millisecond. */
 const PLANS_MAX = 8
-/** Names of the consumers that one ring forgets. */
+/** Names of the consumers that one pass forgets. */
 const FORGOTTEN_BYTES_MAX = 64 * 1024
-/** An alarm rings again after this time if its command was lost. */
+/** An alarm fires again after this time if its command was lost. */
 const LOST_MS: Ms = 1_000
-/** The same for a stream whose slot is not owned. */
+/** The alarm of a stream whose slot is not owned is put off by this time. */
 const MOVING_MS: Ms = 100
 /** Consumers are searched at most this often. */
 const FORGET_EVERY_MS: Ms = 100
@@ -47,8 +47,8 @@ export interface AlarmEnv {
   readonly nextAlarm: Ms
 }
 
-/** What one ring has found, and may still do. */
-type Ring = {
+/** What one pass has found, and may still do. */
+type Pass = {
   readonly now: Ms
   readonly due: { readonly keyspace: Keyspace; readonly key: string }[]
   readonly commands: Argv[]
@@ -77,14 +77,14 @@ export class AlarmClock {
     return election.term !== 0 && election.term !== term && this.next !== Number.POSITIVE_INFINITY
   }
 
-  /** @returns the commands that the leader of `term` proposes, in one entry. It rings again when they are applied */
+  /** @returns the commands that the leader of `term` proposes, in one entry. Call it again once they are applied */
   fireDue(time: Ms, term: Term): readonly Argv[] {
     const { databases } = this.#machine.keyspace
     const first = earliest(databases)
     if (first.alarms.first !== null && this.awaitsEntryOf(term))
       return [commandIn(first, dueCommand(first.alarms.first.key, 0, false))]
     const now = Math.floor(time)
-    const ring: Ring = {
+    const pass: Pass = {
       now,
       due: [],
       commands: [],
@@ -93,28 +93,28 @@ export class AlarmClock {
       plans: 0,
       forgotten: 0,
     }
-    while (ring.looks < LOOKS_MAX && ring.due.length < NAMED_MAX) {
+    while (pass.looks < LOOKS_MAX && pass.due.length < NAMED_MAX) {
       const keyspace = earliest(databases)
       const alarm = keyspace.alarms.first
       if (alarm === null || alarm.expiry > now) break
-      ring.looks += 1
-      if (keyspace.states.of(alarm.slot) === 'owned') this.#fire(keyspace, alarm.key, ring)
+      pass.looks += 1
+      if (keyspace.states.of(alarm.slot) === 'owned') this.#fire(keyspace, alarm.key, pass)
       else keyspace.alarms.set(alarm.key, now + MOVING_MS)
     }
-    // Ends that were added since the last ring count too, so that the steps grow with the producers' rate.
+    // Ends that were added since the last pass count too, so that the steps grow with the producers' rate.
     const added = databases.reduce((sum, { alarms }) => sum + alarms.takeAdded(), 0)
-    const wanted = added + (ring.isPunctual ? limits.deliveryTasksMax : BACKLOG_TASKS)
-    const tasks = Math.floor(Math.min(wanted, limits.deliveryTasksMax) / ring.due.length) || 1
+    const wanted = added + (pass.isPunctual ? limits.deliveryTasksMax : BACKLOG_TASKS)
+    const tasks = Math.floor(Math.min(wanted, limits.deliveryTasksMax) / pass.due.length) || 1
     const { isFull } = this.#machine
-    const due = ring.due.map(({ keyspace, key }) =>
+    const due = pass.due.map(({ keyspace, key }) =>
       commandIn(keyspace, dueCommand(key, tasks, isFull())),
     )
-    return [...due, ...ring.commands]
+    return [...due, ...pass.commands]
   }
 
-  #fire(keyspace: Keyspace, key: string, ring: Ring): void {
+  #fire(keyspace: Keyspace, key: string, pass: Pass): void {
     const { election } = this.#machine
-    const { now, commands } = ring
+    const { now, commands } = pass
     const stream = keyspace.peek(key)
     keyspace.alarms.set(key, now + LOST_MS)
     // The key has expired, and its removal will remove the alarm.
@@ -124,30 +124,30 @@ export class AlarmClock {
       return
     }
     const known = commands.length
-    ring.looks += stream.groups.managed.length
-    this.#plan(keyspace, key, stream, ring)
+    pass.looks += stream.groups.managed.length
+    this.#plan(keyspace, key, stream, pass)
     for (const [name, group] of stream.groups.managed) {
-      const names = silentConsumers(group, group.management as Management, ring)
+      const names = silentConsumers(group, group.management as Management, pass)
       if (names.length > 0) commands.push(commandIn(keyspace, forgetCommand(key, name, names)))
     }
     const dueAt = taskAt(stream, now, election.at)
     if (dueAt <= now) {
-      ring.due.push({ keyspace, key })
-      ring.isPunctual ||= now - dueAt <= BACKLOG_MS
+      pass.due.push({ keyspace, key })
+      pass.isPunctual ||= now - dueAt <= BACKLOG_MS
     } else if (commands.length === known) {
-      // The next ring does the work that this one had no room for.
+      // The next pass does the work that this one had no room for.
       keyspace.alarms.set(key, Math.max(now + 1, alarmAt(stream, now, election.at)))
       keyspace.shared.changeNumber += 1
       keyspace.wake(key)
     }
   }
 
-  #plan(keyspace: Keyspace, key: string, stream: Stream, ring: Ring): void {
-    const ids = stream.delivery?.ends.unplanned(PLANS_MAX - ring.plans) ?? []
-    ring.plans += ids.length
+  #plan(keyspace: Keyspace, key: string, stream: Stream, pass: Pass): void {
+    const ids = stream.delivery?.ends.unplanned(PLANS_MAX - pass.plans) ?? []
+    pass.plans += ids.length
     for (const id of ids)
-      ring.commands.push(
-        commandIn(keyspace, planCommand(key, id, this.#nextOf(stream, id, ring.now))),
+      pass.commands.push(
+        commandIn(keyspace, planCommand(key, id, this.#nextOf(stream, id, pass.now))),
       )
   }
 
@@ -172,20 +172,20 @@ function commandIn({ number }: Keyspace, command: Argv): Argv {
 }
 
 /** Consumers that CONSUMERTTL lets the group forget. If there is none, notes when there may be one. */
-function silentConsumers(group: Group, management: Management, ring: Ring): string[] {
-  const { now } = ring
+function silentConsumers(group: Group, management: Management, pass: Pass): string[] {
+  const { now } = pass
   const { consumerTtl } = management.settings
   const names: string[] = []
   if (consumerTtl === 0 || management.forgetsAt > now) return names
   let next = now + consumerTtl
   for (const { name, seenTime, pendingCount } of group.consumers()) {
-    if (ring.forgotten >= FORGOTTEN_BYTES_MAX) return names
+    if (pass.forgotten >= FORGOTTEN_BYTES_MAX) return names
     const silentAt = seenTime + consumerTtl
     if (silentAt > now) next = Math.min(next, silentAt)
     else if (pendingCount > 0) next = Math.min(next, now + LOST_MS)
     else {
       names.push(name)
-      ring.forgotten += name.length + FORGOTTEN_BYTES_MAX / NAMED_MAX
+      pass.forgotten += name.length + FORGOTTEN_BYTES_MAX / NAMED_MAX
     }
   }
   // A search of many consumers takes long, so it is rarer.

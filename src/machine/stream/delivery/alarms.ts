@@ -14,7 +14,7 @@ type Alarm = {
   readonly key: string
   readonly number: number
   readonly slot: Slot
-  /** Unix ms at which it rings. */
+  /** Unix ms at which it fires. */
   expiry: Ms
   place: number
 }

@@ -1,5 +1,5 @@
 // How the deliveries of a managed group's entries ended: the last failures of entries that are still pending, and with
-// HISTORY the whole story of the last finished ones. An entry that succeeds at once costs nothing without HISTORY.
+// HISTORY all attempts of the last finished ones. An entry that succeeds at once costs nothing without HISTORY.
 
 import type { Reader, Writer } from '../../../base/bytes.ts'
 import { LinkedMap } from '../../../base/linked-map.ts'
@@ -11,11 +11,11 @@ import { formatId, type Half, type StreamId } from '../stream-id.ts'
 /** A consumer's name and a reason are cut at this length. */
 export const ATTEMPT_TEXT_MAX = 256
 const FAILURES_MAX = 8
-/** Of each of both lists. Beyond it further failures are not recorded, and the oldest finished entries are dropped. */
+/** Bytes of each of the two lists. Beyond it no failures are recorded, and the oldest finished entries are dropped. */
 const BYTES_MAX = 16 * 1024 * 1024
 /** Approximate memory besides the texts. */
 const ATTEMPT_BYTES = 64
-const STORY_BYTES = 192
+const HISTORY_BYTES = 192
 
 /** The end of one delivery. Texts are latin1. */
 export type DeliveryAttempt = {
@@ -48,13 +48,13 @@ export function attemptBytes(attempt: DeliveryAttempt): number {
 }
 
 function bytesOf({ attempts }: Pick<AttemptHistory, 'attempts'>): number {
-  let bytes = STORY_BYTES
+  let bytes = HISTORY_BYTES
   for (const { consumer, reason } of attempts)
     bytes += ATTEMPT_BYTES + consumer.length + reason.length
   return bytes
 }
 
-/** Stories by ID, in the order of their last change. */
+/** Histories by ID, in the order of their last change. */
 export class AttemptHistories {
   readonly #byId = new LinkedMap<string, AttemptHistory>()
   bytes = 0
@@ -71,20 +71,20 @@ export class AttemptHistories {
     return this.get(id)?.attempts ?? NONE
   }
 
-  set(story: AttemptHistory): void {
-    this.delete(story.id)
-    this.#byId.setLast(formatId(story.id), story)
-    this.bytes += bytesOf(story)
+  set(history: AttemptHistory): void {
+    this.delete(history.id)
+    this.#byId.setLast(formatId(history.id), history)
+    this.bytes += bytesOf(history)
   }
 
   delete(id: StreamId): void {
-    const story = this.get(id)
-    if (story === undefined) return
+    const history = this.get(id)
+    if (history === undefined) return
     this.#byId.delete(formatId(id))
-    this.bytes -= bytesOf(story)
+    this.bytes -= bytesOf(history)
   }
 
-  /** Drops the oldest stories beyond `count`. */
+  /** Drops the oldest histories beyond `count`. */
   keep(count: number): void {
     for (const { id } of this.#byId.values()) {
       if (this.size <= count && this.bytes <= BYTES_MAX) return
@@ -130,8 +130,8 @@ export class Attempts {
 
   copy(): Attempts {
     const copy = new Attempts()
-    for (const story of this.failing.all()) copy.failing.set(story)
-    for (const story of this.finished.all()) copy.finished.set(story)
+    for (const history of this.failing.all()) copy.failing.set(history)
+    for (const history of this.finished.all()) copy.finished.set(history)
     return copy
   }
 }
@@ -147,8 +147,8 @@ export function writeHistory(writer: Writer, { id, attempts, deliveries }: Attem
   }
 }
 
-/** Reads a story into `stories`. @returns what is wrong with it, or null */
-export function readHistory(reader: Reader, stories: AttemptHistories): string | null {
+/** Reads a history into `histories`. @returns what is wrong with it, or null */
+export function readHistory(reader: Reader, histories: AttemptHistories): string | null {
   const id = readId(reader)
   const deliveries = reader.varint()
   if (deliveries > DELIVERIES_MAX) return 'a delivery count is within its limit'
@@ -157,6 +157,6 @@ export function readHistory(reader: Reader, stories: AttemptHistories): string |
   const attempts = Array.from({ length: count }, () =>
     attemptOf(reader.latin1(), reader.count(), reader.latin1()),
   )
-  stories.set({ id, attempts, deliveries })
+  histories.set({ id, attempts, deliveries })
   return null
 }

@@ -37,7 +37,7 @@ export class Ends {
   #byId = new Rows(END_WORDS)
   #byTime = new Rows(TIMED_WORDS, true)
   readonly #byName = new Map<string, Recurring>()
-  /** The same by ID as text. */
+  /** The recurring entries by their ID as text. */
   readonly #recurring = new Map<string, Recurring>()
 
   get size(): number {

@@ -12,7 +12,7 @@ export type GroupSettings = {
   readonly backoffMax: Ms
   readonly maxInFlight: number
   readonly prefetch: number
-  /** So many deliveries in `rateMs`. */
+  /** Most deliveries within `rateMs`. */
   readonly rateCount: number
   readonly rateMs: Ms
   readonly consumerTtl: Ms

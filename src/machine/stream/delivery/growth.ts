@@ -54,7 +54,7 @@ export class Growth implements Grant {
     return bytes <= this.bytes
   }
 
-  /** The same for what no consumer needs to drain a queue: copies, and the history of entries. */
+  /** Whether `bytes` fit for what no consumer needs to drain a queue: copies, and the history of entries. */
   spares(bytes: number): boolean {
     return !this.isShort && bytes <= this.bytes
   }

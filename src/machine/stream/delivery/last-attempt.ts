@@ -35,7 +35,7 @@ export function isLastAttempt(group: Group, id: StreamId, at: ApplyContext): boo
   return isLast && hasLostLease(management, id)
 }
 
-/** The same for the entry that is first in line. */
+/** Whether the entry that is first in line must be delivered alone. */
 export function goesAlone(group: Group, at: ApplyContext): boolean {
   const first = managementOf(group, at) === null ? null : group.order.firstReady(at.now)
   return first !== null && isLastAttempt(group, first, at)
@@ -48,9 +48,9 @@ export function goesAlone(group: Group, at: ApplyContext): boolean {
  * @returns whether that is new
  */
 export function park({ attempts }: Management, id: StreamId, deliveries: Half): boolean {
-  const story = attempts.failing.get(id)
-  if (story === undefined || story.deliveries === deliveries) return false
-  attempts.failing.set({ ...story, deliveries })
+  const history = attempts.failing.get(id)
+  if (history === undefined || history.deliveries === deliveries) return false
+  attempts.failing.set({ ...history, deliveries })
   return true
 }
 

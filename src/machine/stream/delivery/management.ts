@@ -2,8 +2,8 @@
 //
 //   head     := 0, settings, pause, debt (amount, time), ID of the redrive, with ORDERBY: u32 secret x 2
 //   lanes    := 1, rows
-//   failing  := 2, stories
-//   finished := 3, stories
+//   failing  := 2, histories
+//   finished := 3, histories
 
 import type { Reader } from '../../../base/bytes.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -143,6 +143,6 @@ export function readManagement(
     return readRows(reader, LANE_WORDS, adopt) ?? before
   }
   if (tag !== FAILING && tag !== FINISHED) return `part ${tag} of a group is unknown here`
-  const stories = tag === FAILING ? attempts.failing : attempts.finished
-  return readList(reader, () => readHistory(reader, stories)) ?? before
+  const histories = tag === FAILING ? attempts.failing : attempts.finished
+  return readList(reader, () => readHistory(reader, histories)) ?? before
 }

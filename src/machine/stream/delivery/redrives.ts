@@ -75,7 +75,7 @@ export class Redrives {
         : countAfter(compareIds(after, id) > 0 ? after : id) - countAfter(last)
     /** At n: the entries of the last n redrives. It grows as far as a group lags. */
     const ofLast = [0]
-    /** Of those redrives, the newest first. */
+    /** The redrives that `ofLast` covers, by group, the newest first. */
     const byGroup = new Map<string, Redrive[]>()
     return (group, id) => {
       const i = this.#find(id)

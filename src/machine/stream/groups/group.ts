@@ -87,7 +87,7 @@ export class Group implements Referring {
   isAwaited = false
   /** The entries that it has delivered while this node led; null: none. Not part of the state. */
   deliveries: RateMeter | null = null
-  /** Its number in the stream's references (references.ts); 0: the stream keeps none. */
+  /** The group's number in the stream's references (references.ts); 0: the stream keeps none. */
   number = 0
   references: References | null = null
   /** null: the group is plain, and behaves as in Redis. To set it, use `Groups.manage`. */

@@ -56,11 +56,11 @@ export class Groups {
   /** The group of that name (latin1), which the caller may change. */
   get(name: string): Group | undefined {
     const group = this.#byName.get(name)
-    if (group !== undefined && this.#guards.size > 0) this.#tell(group)
+    if (group !== undefined && this.#guards.size > 0) this.#notifyGuards(group)
     return group
   }
 
-  #tell(group: Referring): void {
+  #notifyGuards(group: Referring): void {
     for (const guard of this.#guards) guard.beforeGroup(group)
   }
 
@@ -126,7 +126,7 @@ export class Groups {
   get references(): References {
     this.#references ??= new References(
       this.#byName.values(),
-      group => this.#tell(group),
+      group => this.#notifyGuards(group),
       () => this.memory.spareBytes,
     )
     return this.#references

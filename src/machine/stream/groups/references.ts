@@ -64,7 +64,7 @@ export class References {
   #alive = 0
   /** Number of rows of deleted groups. */
   #stale = 0
-  #laggard = new SlowestGroupHeap()
+  #slowest = new SlowestGroupHeap()
   /** Results of `#holdsEach` by block. */
   #holdings = new WeakMap<Span, Holding>()
   readonly #reach: (group: Referring) => void
@@ -89,7 +89,7 @@ export class References {
     group.references = this
     this.#groups.push(group)
     this.#alive += 1
-    this.#laggard.put(group, this.#alive)
+    this.#slowest.put(group, this.#alive)
     if (this.#rows !== null) group.eachReference(id => this.note(id, group.number))
   }
 
@@ -123,14 +123,14 @@ export class References {
     this.#groups = [null]
     this.#alive = 0
     this.#stale = 0
-    this.#laggard = new SlowestGroupHeap()
+    this.#slowest = new SlowestGroupHeap()
     this.#holdings = new WeakMap()
     for (const group of groups) if (group !== null) this.join(group)
   }
 
   /** The last delivered ID of `group` was set back. */
   wentBack(group: Referring): void {
-    this.#laggard.put(group, this.#alive)
+    this.#slowest.put(group, this.#alive)
   }
 
   /** The entry `id` has become pending in group `number`. */
@@ -147,7 +147,7 @@ export class References {
   /** The first group with a number from `from` on in which `id` is pending, or null. */
   #pendingIn(id: StreamId, from = 0): Referring | null {
     const rows = this.#rows
-    if (rows === null) return this.#ask(id, from)
+    if (rows === null) return this.#searchGroups(id, from)
     const high = highWord(id.ms)
     const low = lowWord(id.ms)
     rows.seekTimed(high, low, { ms: id.seq, seq: from })
@@ -162,7 +162,7 @@ export class References {
     return null
   }
 
-  #ask(id: StreamId, from: number): Referring | null {
+  #searchGroups(id: StreamId, from: number): Referring | null {
     const groups = this.#groups
     let number = from
     while (number < groups.length && groups[number]?.refersTo(id) !== true) number += 1
@@ -172,7 +172,7 @@ export class References {
 
   /** Whether a group has not reached `id` yet. Then it has not reached later entries either. */
   isAhead(id: StreamId): boolean {
-    const lowest = this.#laggard.lowest()
+    const lowest = this.#slowest.lowest()
     return lowest !== null && isBefore(lowest.ms, lowest.seq, id.ms, id.seq)
   }
 

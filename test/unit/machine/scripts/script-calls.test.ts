@@ -13,8 +13,8 @@ import { CALL, runOf, withScripts } from '../../../support/scripts.ts'
 import { entryAt } from '../run.ts'
 
 function found(line: string): string {
-  const callee = findCallable(Argv.from(line.split(' ')))
-  return isError(callee) ? callee.text : callee.name
+  const command = findCallable(Argv.from(line.split(' ')))
+  return isError(command) ? command.text : command.name
 }
 
 test('a command that was called before is still judged by its words', () => {

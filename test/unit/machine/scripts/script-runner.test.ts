@@ -176,10 +176,10 @@ test('a follower runs the reads of a script, and hears nothing of it', () => {
   const [leader, follower] = [withScripts(), withScripts()]
   const heard: string[] = []
   const nothing = () => {}
-  const audience = { ran: nothing, called: nothing, refused: nothing, logged: nothing }
+  const observer = { ran: nothing, called: nothing, refused: nothing, logged: nothing }
   for (const [name, machine] of Object.entries({ leader, follower })) {
     const ports = machine.scriptPorts as ScriptPorts
-    machine.scriptPorts = { ...ports, audience: { ...audience, published: () => heard.push(name) } }
+    machine.scriptPorts = { ...ports, observer: { ...observer, published: () => heard.push(name) } }
   }
   const text = `redis.call('RPUSH', 'l', 'a', 'b') redis.call('SADD', 's', 1, 2, 3, 4, 5, 6, 7, 8)
     redis.call('RPUSH', 'out', redis.call('LPOP', 'l'), redis.call('LINDEX', 'l', 0), math.random())

@@ -19,7 +19,7 @@ function shard(level = UNDO_LEVEL) {
   const runner = new Runner(level)
   const heard = []
   const hear = kind => () => heard.push(kind)
-  const audience = {
+  const observer = {
     ran() {},
     refused() {},
     called: hear('call'),
@@ -27,7 +27,7 @@ function shard(level = UNDO_LEVEL) {
     logged: hear('line'),
   }
   const { scriptPorts } = withScripts(runner.machine)
-  runner.machine.scriptPorts = { ...scriptPorts, longRuns: new LongRuns(), audience }
+  runner.machine.scriptPorts = { ...scriptPorts, longRuns: new LongRuns(), observer }
   runner.machine.keyspace.shared.listener = { classes: -1, onEvent: event => heard.push(event) }
   return Object.assign(runner, { heard })
 }
