@@ -17,7 +17,7 @@ function start(name: string) {
   const openAt = (node: NodeId): number => {
     const { outgoing = 0, incoming = 0 } =
       scenario.cluster.front(node)?.broker.forwarder.peers.open ?? {}
-    return asked + served
+    return outgoing + incoming
   }
   return { scenario, leader, follower, third, at, openAt }
 }
