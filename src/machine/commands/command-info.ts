@@ -68,10 +68,10 @@ export function keysFrom(index: number, ...flags: readonly string[]): readonly K
   return [keySpec('keys', index, flags)]
 }
 
-function readTraits(words: readonly string[]): CommandTraits {
+function readTraits(names: readonly string[]): CommandTraits {
   const known: readonly string[] = TRAITS
-  for (const word of words) assert(known.includes(word), () => `${word} is a trait`)
-  return Object.fromEntries(words.map(word => [word, true]))
+  for (const word of names) assert(known.includes(word), () => `${word} is a trait`)
+  return Object.fromEntries(names.map(word => [word, true]))
 }
 
 /** @param text the lines of one command */
