@@ -26,19 +26,22 @@ const FLAG_ACCESS: Readonly<Record<string, number>> = {
 export type AclKeys = {
   readonly spec: KeySpec
   readonly access: number
-  /** It reads the key only with some options: SET. */
+  /** The command reads the key only with some options, as SET does. */
   readonly readsIfAsked: boolean
 }
 
-/** The words from the first one to `last`. */
-type AclChannels = { readonly last: number; readonly arePatterns: boolean }
+/** The arguments that name channels: from the first one to `last`. */
+export type AclChannels = { readonly last: number; readonly arePatterns: boolean }
+
+/** A command of the machine, or one of the node (`NodeCommand`). */
+type AnySpec = CommandSpec & { readonly channels?: AclChannels }
 
 export type AclCommand = {
   /** Full name in lower case: `config|get`. */
   readonly name: string
-  /** Its place in bitsets. Not the same in other builds, so it is never stored. */
+  /** The command's place in bitsets. Not the same in other builds, so it is never stored. */
   readonly id: number
-  /** It needs no right, such as AUTH. */
+  /** The command needs no right, such as AUTH. */
   readonly isFree: boolean
   readonly isSubcommand: boolean
   readonly hasSubcommands: boolean
@@ -51,19 +54,8 @@ export type AclCommand = {
   readonly channels: AclChannels | null
 }
 
-const CHANNELS: ReadonlyMap<string, AclChannels> = new Map([
-  ['publish', { last: 1, arePatterns: false }],
-  ['spublish', { last: 1, arePatterns: false }],
-  ['subscribe', { last: Number.POSITIVE_INFINITY, arePatterns: false }],
-  ['ssubscribe', { last: Number.POSITIVE_INFINITY, arePatterns: false }],
-  ['psubscribe', { last: Number.POSITIVE_INFINITY, arePatterns: true }],
-])
-
-/** They return stored entries, although the flags that Redis gives their keys do not say so. */
-const READERS: ReadonlySet<string> = new Set(['xclaim', 'xautoclaim'])
-
-function keysOf({ name, keys }: CommandSpec): readonly AclKeys[] {
-  const more = READERS.has(name) ? READS : 0
+function keysOf({ keys, revealsData }: CommandSpec): readonly AclKeys[] {
+  const more = revealsData ? READS : 0
   return keys
     .filter(({ flags }) => !flags.includes('NOT_KEY'))
     .map(spec => ({
@@ -90,7 +82,7 @@ export class AclCommands {
     assert(this.#byName.size <= ACL_COMMANDS_MAX, 'every command has a bit')
   }
 
-  #add(spec: CommandSpec, isSubcommand: boolean): void {
+  #add(spec: AnySpec, isSubcommand: boolean): void {
     const command = {
       name: spec.name,
       id: this.#byName.size,
@@ -100,7 +92,7 @@ export class AclCommands {
       keys: keysOf(spec),
       moreKeys: spec.moreKeys,
       keyPatterns: spec.keyPatterns,
-      channels: CHANNELS.get(spec.name) ?? null,
+      channels: spec.channels ?? null,
     }
     this.#bySpec.set(spec, command)
     this.#byName.set(spec.name, command)

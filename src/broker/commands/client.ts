@@ -16,26 +16,25 @@ import {
   ZERO,
 } from '../../machine/replies/reply.ts'
 import { badSubcommand } from '../../machine/stream/commands/group-lookup.ts'
-import type { BrokerContext } from '../broker-context.ts'
 import type { RunCommand } from '../node-command.ts'
 import { record } from '../record.ts'
 import { unblockedByClient } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
-import { CLIENT_TYPES, kill, typeOf } from './client-kill.ts'
+import { CLIENT_TYPES, type ClientCommandContext, kill, typeOf } from './client-kill.ts'
 import { clientLine } from './client-line.ts'
 import { isPlain, setName } from './connection.ts'
 import { container } from './define.ts'
 
 const invalidId = fail('ERR Invalid client ID')
 
-function lines(context: BrokerContext, sessions: readonly Session[]): Reply {
+function lines(context: ClientCommandContext, sessions: readonly Session[]): Reply {
   return {
     kind: 'verbatim',
     text: sessions.map(session => `${clientLine(context, session)}\n`).join(''),
   }
 }
 
-const list: RunCommand = (context, _session, argv) => {
+const list: RunCommand<ClientCommandContext> = (context, _session, argv) => {
   const chosen = [...context.sessions.values()]
   if (argv.count === 2) return lines(context, chosen)
   if (argv.is(2, 'TYPE') && argv.count === 4) {
@@ -57,7 +56,7 @@ const list: RunCommand = (context, _session, argv) => {
   return lines(context, [...asked])
 }
 
-const setInfo: RunCommand = (_context, session, argv) => {
+const setInfo: RunCommand<ClientCommandContext> = (_context, session, argv) => {
   const isName = argv.is(2, 'LIB-NAME')
   if (!isName && !argv.is(2, 'LIB-VER')) return fail(`ERR Unrecognized option '${argv.latin1(2)}'`)
   if (!isPlain(argv, 3))
@@ -81,7 +80,7 @@ function endWaits(session: Session, withError: boolean): boolean {
   return ended
 }
 
-const unblock: RunCommand = (context, _session, argv) => {
+const unblock: RunCommand<ClientCommandContext> = (context, _session, argv) => {
   if (argv.count > 4) return badSubcommand('CLIENT', argv.latin1(1))
   const withError = argv.count === 4 && argv.is(3, 'ERROR')
   if (argv.count === 4 && !withError && !argv.is(3, 'TIMEOUT'))
@@ -92,7 +91,7 @@ const unblock: RunCommand = (context, _session, argv) => {
   return session !== undefined && endWaits(session, withError) ? ONE : ZERO
 }
 
-const reply: RunCommand = (_context, session, argv) => {
+const reply: RunCommand<ClientCommandContext> = (_context, session, argv) => {
   if (argv.is(2, 'ON')) {
     session.silence = 'none'
     return OK
@@ -104,10 +103,10 @@ const reply: RunCommand = (_context, session, argv) => {
 }
 
 /** An ON/OFF option of the session. */
-function toggle(set: (session: Session, on: boolean) => void): RunCommand {
+function toggle(option: 'noEvict' | 'noTouch'): RunCommand<ClientCommandContext> {
   return (_context, session, argv) => {
     if (!argv.is(2, 'ON') && !argv.is(2, 'OFF')) return syntaxError
-    set(session, argv.is(2, 'ON'))
+    session[option] = argv.is(2, 'ON')
     return OK
   }
 }
@@ -121,7 +120,7 @@ const notTracking = fail(
 const TRACKING_WORDS = ['BCAST', 'OPTIN', 'OPTOUT', 'NOLOOP']
 
 /** ON is refused, because the node sends no invalidation messages. */
-const tracking: RunCommand = (_context, _session, argv) => {
+const tracking: RunCommand<ClientCommandContext> = (_context, _session, argv) => {
   const on = argv.is(2, 'ON')
   if (!on && !argv.is(2, 'OFF')) return syntaxError
   for (let i = 3; i < argv.count; i += 1) {
@@ -132,7 +131,7 @@ const tracking: RunCommand = (_context, _session, argv) => {
   return on ? noTracking : OK
 }
 
-const pause: RunCommand = (context, _session, argv) => {
+const pause: RunCommand<ClientCommandContext> = (context, _session, argv) => {
   const all = argv.count === 3 || argv.is(3, 'ALL')
   if (argv.count > 4) return badSubcommand('CLIENT', argv.latin1(1))
   if (!all && !argv.is(3, 'WRITE')) return fail('ERR CLIENT PAUSE mode must be WRITE or ALL')
@@ -142,22 +141,18 @@ const pause: RunCommand = (context, _session, argv) => {
   return OK
 }
 
-export const CLIENT_COMMAND = container('client', {
+export const CLIENT_COMMAND = container<ClientCommandContext>('client', {
   id: (_context, session) => integer(session.id),
   setname: (_context, session, argv) => setName(session, argv, 2) ?? OK,
   getname: (_context, session) => (session.name === '' ? NULL : text(session.name)),
   setinfo: setInfo,
   info: (context, session) => lines(context, [session]),
   list,
-  kill: { argsMax: limits.costlyWordsMax, run: kill },
+  kill: { argsMax: limits.costlyWordsMax, auditedFrom: 3, run: kill },
   unblock,
-  reply: { barrier: true, heardInSilence: true, run: reply },
-  'no-evict': toggle((session, on) => {
-    session.noEvict = on
-  }),
-  'no-touch': toggle((session, on) => {
-    session.noTouch = on
-  }),
+  reply: { barrier: true, alwaysReplies: true, run: reply },
+  'no-evict': toggle('noEvict'),
+  'no-touch': toggle('noTouch'),
   tracking,
   caching: () => notTracking,
   pause,
@@ -166,10 +161,6 @@ export const CLIENT_COMMAND = container('client', {
     return OK
   },
   trackinginfo: () =>
-    record({
-      flags: { kind: 'set', items: [text('off')] },
-      redirect: -1,
-      prefixes: EMPTY_ARRAY,
-    }),
+    record({ flags: { kind: 'set', items: [text('off')] }, redirect: -1, prefixes: EMPTY_ARRAY }),
   getredir: () => integer(-1),
 })

@@ -10,9 +10,13 @@ import { blockEntriesWords } from '../../machine/stream/commands/block-entries.t
 import { BLOCK_BYTES_MAX, BLOCK_ENTRIES } from '../../machine/stream/stream.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
 import type { BrokerContext } from '../broker-context.ts'
+import type { ShardsContext } from '../ports.ts'
 import { readKeyEvents, showKeyEvents } from '../pubsub/keyspace-events.ts'
 import { LOG_LEVELS, type RuntimeSettings } from '../runtime-settings.ts'
 import { readOutputLimits, showOutputLimits } from '../sessions/output-limits.ts'
+
+/** For showing the value of a parameter. */
+export type ConfigRowContext = ShardsContext & Pick<BrokerContext, 'settings' | 'users'>
 
 /** New values of settings. */
 export type Changes = Partial<RuntimeSettings>
@@ -20,7 +24,7 @@ export type Changes = Partial<RuntimeSettings>
 export type ConfigRow = {
   readonly name: string
   /** The value for CONFIG GET. */
-  readonly show: (context: BrokerContext) => string
+  readonly show: (context: ConfigRowContext) => string
   /** Reads a new value. A string is the error, in Redis' words. `now` has the settings so far. */
   readonly read?: (
     value: string,
@@ -120,11 +124,11 @@ function idleFlag(name: string): ConfigRow {
   return idle(name, 'no', wrongFlag)
 }
 
-function fixed(name: string, value: string | ((context: BrokerContext) => string)): ConfigRow {
+function fixed(name: string, value: string | ((context: ConfigRowContext) => string)): ConfigRow {
   return { name, show: typeof value === 'string' ? () => value : value }
 }
 
-function ownNode(context: BrokerContext): { readonly host: string; readonly port: number } {
+function ownNode(context: ConfigRowContext): { readonly host: string; readonly port: number } {
   return context.ports.directory.map().nodes.get(context.ports.self)?.resp ?? { host: '', port: 0 }
 }
 
@@ -218,7 +222,7 @@ const OF_SHARDS: readonly ConfigRow[] = [
 ]
 
 /** What CONFIG GET shows in place of a password, which is not kept. */
-export const HIDDEN_PASSWORD = '(redacted)'
+const HIDDEN_PASSWORD = '(redacted)'
 
 /** The password of the default user, on all nodes. Empty: it needs none. */
 const PASSWORD: ConfigRow = {
@@ -238,9 +242,11 @@ const FIXED: readonly ConfigRow[] = [
   fixed('appendonly', 'yes'),
   fixed('bind', context => ownNode(context).host),
   fixed('client-query-buffer-limit', String(limits.commandBytesMax)),
-  fixed('cluster-enabled', context => (context.ports.options.clusterEnabled ? 'yes' : 'no')),
+  fixed('cluster-enabled', context => (context.ports.options.mode === 'cluster' ? 'yes' : 'no')),
   fixed('cluster-require-full-coverage', 'no'),
-  fixed('databases', context => String(context.ports.options.clusterEnabled ? 1 : DATABASE_COUNT)),
+  fixed('databases', context =>
+    String(context.ports.options.mode === 'cluster' ? 1 : DATABASE_COUNT),
+  ),
   fixed('enable-debug-command', context => context.ports.options.debugCommands ?? 'no'),
   fixed('maxmemory-policy', 'noeviction'),
   fixed('min-replicas-to-write', '0'),

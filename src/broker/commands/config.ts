@@ -12,13 +12,17 @@ import { FanOutReply, merge } from '../dispatch/fan-out-reply.ts'
 import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
 import { overloaded, readOnlyReplica } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
-import { editUsers, ruleEdit } from './acl.ts'
-import { type Changes, CONFIG_ROWS } from './config-rows.ts'
+import { editUsers, ruleEdit, type UserEditContext } from './acl.ts'
+import { type Changes, CONFIG_ROWS, type ConfigRowContext } from './config-rows.ts'
 import { container } from './define.ts'
+
+type ConfigContext = ConfigRowContext &
+  UserEditContext &
+  Pick<BrokerContext, 'tally' | 'meter' | 'errorCounts' | 'scripts'>
 
 const WILDCARDS = /[*?[]/
 
-const get: RunCommand = (context, _session, argv) => {
+const get: RunCommand<ConfigContext> = (context, _session, argv) => {
   const items: Reply[] = []
   const patterns: { readonly asked: string; readonly glob: Glob }[] = []
   for (let i = 2; i < argv.count; i += 1) {
@@ -50,7 +54,7 @@ function allButParameters(args: readonly string[]): (word: number) => boolean {
 }
 
 /** Changes all parameters or none: all values are read first. */
-const set: RunCommand = (context, session, argv, position) => {
+const set: RunCommand<ConfigContext> = (context, session, argv, position) => {
   if (argv.count % 2 !== 0) return syntaxError
   const { settings } = context
   const changes: Changes = {}
@@ -101,14 +105,13 @@ const set: RunCommand = (context, session, argv, position) => {
 
 /** Proposes `orders` to every shard that this node leads. */
 function order(
-  context: BrokerContext,
+  context: ConfigContext,
   session: Session,
   position: number,
   orders: readonly (readonly string[])[],
 ): Reply | typeof LATER {
   const led = context.ledShards()
-  if (led.length === 0)
-    return context.noSlots === null || orders.length === 0 ? OK : readOnlyReplica
+  if (led.length === 0) return context.ports.options.mode === 'no-slots' ? readOnlyReplica : OK
   const inTransaction = position === NO_POSITION
   const requester = inTransaction
     ? NOBODY
@@ -126,7 +129,7 @@ function order(
 /** Within a transaction, the reply is sent before the shards have applied the commands. */
 const NOBODY: Requester<Reply> = { closed: false, answer: () => {}, fail: () => {} }
 
-const resetStat: RunCommand = context => {
+const resetStat: RunCommand<ConfigContext> = context => {
   const { tally, meter, errorCounts } = context
   Object.assign(tally, newServerStats())
   // INFO adds the bytes of open connections. Those before the reset do not count.
@@ -137,13 +140,18 @@ const resetStat: RunCommand = context => {
   meter.stats.reset()
   errorCounts.reset()
   for (const table of context.scripts.texts.tables) table.evicted = 0
-  context.peak.bytes = 0
   return OK
 }
 
-export const CONFIG_COMMAND = container('config', {
+export const CONFIG_COMMAND = container<ConfigContext>('config', {
   get: { argsMax: limits.costlyWordsMax, run: get },
-  set: { barrier: true, hides: allButParameters, argsMax: limits.costlyWordsMax, run: set },
+  set: {
+    barrier: true,
+    auditedFrom: 4,
+    hides: allButParameters,
+    argsMax: limits.costlyWordsMax,
+    run: set,
+  },
   resetstat: resetStat,
   rewrite: () => fail('ERR The server is running without a config file'),
 })

@@ -21,15 +21,21 @@ import {
 import { Account } from '../acl/account.ts'
 import { NO_PASSWORD } from '../acl/user.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
+import type { BrokerContext } from '../broker-context.ts'
 import { shownLeader } from '../no-slots/replica-port.ts'
 import { withLeader } from '../no-slots/role.ts'
 import type { RunCommand } from '../node-command.ts'
+import type { ShardsContext } from '../ports.ts'
 import { record } from '../record.ts'
 import { LEADER_WORD } from '../redis-words.ts'
 import { clusterDisabled } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Behaviours } from './define.ts'
-import { checkLogin } from './login.ts'
+import { checkLogin, type LoginContext } from './login.ts'
+
+type ConnectionContext = ShardsContext &
+  LoginContext &
+  Pick<BrokerContext, 'users' | 'throttle' | 'pubsub' | 'monitors' | 'noSlots'>
 
 /** The Redis version that clients see. They choose their commands by it. */
 export const REDIS_VERSION = '7.4.0'
@@ -73,7 +79,7 @@ export function setName(session: Session, argv: Argv, i: number): ErrorReply | n
   return fault
 }
 
-const ping: RunCommand = (_context, session, argv) => {
+const ping: RunCommand<ConnectionContext> = (_context, session, argv) => {
   if (argv.count > 2) return tooManyArguments
   // A RESP2 client with subscriptions expects the shape of a message.
   if (session.protocol === 2 && session.subscribed)
@@ -88,7 +94,7 @@ function afterAuth(args: readonly string[]): (word: number) => boolean {
 }
 
 /** Reads all arguments of HELLO before it changes the session, so that an error changes nothing. */
-const hello: RunCommand = (context, session, argv, position) => {
+const hello: RunCommand<ConnectionContext> = (context, session, argv, position) => {
   let protocol: 2 | 3 = session.protocol
   if (argv.count > 1) {
     const asked = parseInteger(argv, 1)
@@ -130,7 +136,7 @@ const hello: RunCommand = (context, session, argv, position) => {
   const greeting = (leader: NodeId): Reply =>
     record({
       ...known,
-      mode: ports.options.clusterEnabled ? 'cluster' : 'standalone',
+      mode: ports.options.mode === 'cluster' ? 'cluster' : 'standalone',
       role: leader === ports.self ? LEADER_WORD : 'replica',
       modules: EMPTY_ARRAY,
     })
@@ -139,7 +145,7 @@ const hello: RunCommand = (context, session, argv, position) => {
     : withLeader(noSlots.view, session, position, greeting)
 }
 
-const auth: RunCommand = (context, session, argv, position) => {
+const auth: RunCommand<ConnectionContext> = (context, session, argv, position) => {
   if (argv.count > 3) return syntaxError
   const isOpen = context.users.find(DEFAULT_USER)?.isOpen && !context.sentinelLogin?.hasPassword
   if (argv.count === 2 && isOpen) return noPassword
@@ -150,17 +156,17 @@ const auth: RunCommand = (context, session, argv, position) => {
   return context.throttle.enter(session, found) ?? OK
 }
 
-const select: RunCommand = (context, session, argv) => {
-  const database = parseSelect(argv, context.ports.options.clusterEnabled)
+const select: RunCommand<ConnectionContext> = (context, session, argv) => {
+  const database = parseSelect(argv, context.ports.options.mode === 'cluster')
   if (isError(database)) return database
-  // Other doors run the commands of a client in several sessions.
+  // The gRPC and HTTP servers run the commands of a client in several sessions.
   const isResp = session.options.door === 'resp' || session.options.isPipeline === true
   if (!isResp && database !== session.database) return selectNeedsResp
   session.database = database
   return OK
 }
 
-const reset: RunCommand = (context, session) => {
+const reset: RunCommand<ConnectionContext> = (context, session) => {
   if (session.subscriptions !== null) context.pubsub.subscriptions.leave(session.subscriptions)
   context.monitors.remove(session)
   session.protocol = 2
@@ -178,16 +184,19 @@ const reset: RunCommand = (context, session) => {
   return RESET
 }
 
-/** Standalone nodes refuse it. */
-function inCluster(change: (session: Session) => void): RunCommand {
-  return (context, session) => {
-    if (!context.ports.options.clusterEnabled && context.noSlots === null) return clusterDisabled
+/** A command that changes the session in a cluster. Standalone nodes refuse it. */
+function inCluster(change: (session: Session) => void): RunCommand<ConnectionContext> {
+  return ({ ports }, session) => {
+    if (ports.options.mode === 'standalone') return clusterDisabled
     change(session)
     return OK
   }
 }
 
-export const CONNECTION_COMMANDS: Behaviours = {
+/** What QUIT and RESET share. */
+const ENDS_SESSION = { barrier: true, immediate: true, whileSubscribed: true } as const
+
+export const CONNECTION_COMMANDS: Behaviours<ConnectionContext> = {
   ping: { whileSubscribed: true, run: ping },
   echo: (_context, _session, argv) => bulk(Buffer.from(argv.bytes(1))),
   hello: { barrier: true, hides: afterAuth, run: hello },
@@ -195,15 +204,13 @@ export const CONNECTION_COMMANDS: Behaviours = {
   auth: { barrier: true, hides: () => i => i > 0, run: auth },
   select,
   quit: {
-    barrier: true,
-    immediate: true,
-    whileSubscribed: true,
+    ...ENDS_SESSION,
     run(_context, session) {
       session.closing = 'the client quit'
       return OK
     },
   },
-  reset: { barrier: true, immediate: true, whileSubscribed: true, run: reset },
+  reset: { ...ENDS_SESSION, run: reset },
   readonly: inCluster(session => {
     session.readonly = true
   }),

@@ -20,6 +20,7 @@ import {
   commandStats,
   cpu,
   errorStats,
+  type InfoContext,
   type InfoFields,
   latencyStats,
   memory,
@@ -28,10 +29,12 @@ import {
   stats,
 } from './info-sections.ts'
 
+type InfoCommandContext = InfoContext & Pick<BrokerContext, 'noSlots'>
+
 type Section = {
   readonly title: string
   /** @param leader this node, unless it follows in a cluster without slots or is asked at its replica port */
-  readonly fields: (context: BrokerContext, leader: NodeId) => InfoFields
+  readonly fields: (context: InfoContext, leader: NodeId) => InfoFields
   /** Only with ALL, EVERYTHING or its own name. */
   readonly onRequest?: true
 }
@@ -54,7 +57,7 @@ const SECTIONS: readonly Section[] = [
 ]
 
 /** Nodes that follow a shard that this node leads. */
-function followers(context: BrokerContext): ReadonlySet<NodeId> {
+function followers(context: InfoContext): ReadonlySet<NodeId> {
   const { directory, self } = context.ports
   const found = new Set<NodeId>()
   for (const { replica } of context.ledShards())
@@ -63,11 +66,11 @@ function followers(context: BrokerContext): ReadonlySet<NodeId> {
   return found
 }
 
-function replication(context: BrokerContext, leader: NodeId): InfoFields {
-  const { directory, self } = context.ports
+function replication(context: InfoContext, leader: NodeId): InfoFields {
+  const { directory, options, self } = context.ports
   const map = directory.map()
   const offset = offsetOf(context)
-  const isListed = (id: NodeId): boolean => context.noSlots === null || !directory.isDown?.(id)
+  const isListed = (id: NodeId): boolean => options.mode !== 'no-slots' || !directory.isDown?.(id)
   const listed = leader === self ? [...followers(context)].filter(isListed) : []
   const lines = leader === self ? [['role', LEADER_WORD] as const] : followerFields(context, leader)
   const rows: [string, string][] = []
@@ -75,7 +78,7 @@ function replication(context: BrokerContext, leader: NodeId): InfoFields {
     const node = map.nodes.get(id)
     if (node === undefined) continue
     const state = directory.isDown?.(id) === true ? 'offline' : 'online'
-    const progress = context.noSlots === null ? '' : `,offset=${offset},lag=0`
+    const progress = options.mode === 'no-slots' ? `,offset=${offset},lag=0` : ''
     rows.push([
       `${REPLICA_LINE_FIELD}${rows.length}`,
       `ip=${node.resp.host},port=${node.resp.port},state=${state}${progress}`,
@@ -92,7 +95,7 @@ function replication(context: BrokerContext, leader: NodeId): InfoFields {
 }
 
 /** A section that Redis does not have: the role and the progress of each replica. */
-function shards(context: BrokerContext): InfoFields {
+function shards(context: InfoContext): InfoFields {
   return context.shards().map(({ replica, machine }) => {
     const role = replica.isLeader ? 'leader' : 'follower'
     const { leader, commit, applied } = replica
@@ -103,13 +106,13 @@ function shards(context: BrokerContext): InfoFields {
   })
 }
 
-function cluster(context: BrokerContext): InfoFields {
-  return [['cluster_enabled', context.ports.options.clusterEnabled ? 1 : 0]]
+function cluster(context: InfoContext): InfoFields {
+  return [['cluster_enabled', context.ports.options.mode === 'cluster' ? 1 : 0]]
 }
 
-function keyspace(context: BrokerContext, leader: NodeId): InfoFields {
+function keyspace(context: InfoContext, leader: NodeId): InfoFields {
   const inRole = leader === context.ports.self ? context.ledShards() : followedShards(context)
-  const shown = context.noSlots === null ? inRole : context.shards()
+  const shown = context.ports.options.mode === 'no-slots' ? context.shards() : inRole
   const all = shown.flatMap(({ machine }) => machine.keyspace.databases)
   const lines: [string, string][] = []
   for (let database = 0; database < DATABASE_COUNT; database += 1) {
@@ -122,7 +125,7 @@ function keyspace(context: BrokerContext, leader: NodeId): InfoFields {
   return lines
 }
 
-export const info: RunCommand = (context, session, argv, position) => {
+export const info: RunCommand<InfoCommandContext> = (context, session, argv, position) => {
   const wanted = new Set<string>()
   for (let i = 1; i < argv.count; i += 1) wanted.add(argv.upper(i))
   const all = wanted.has('ALL') || wanted.has('EVERYTHING')

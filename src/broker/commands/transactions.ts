@@ -2,13 +2,13 @@
 //
 // EXEC and WATCH need a shard, so the dispatcher handles them (transaction-dispatcher.ts, dispatcher.ts).
 
-import { keysFrom } from '../../machine/commands/facts.ts'
+import { keysFrom } from '../../machine/commands/command-info.ts'
 import { OK } from '../../machine/replies/reply.ts'
 import { discardWithoutMulti, needsOrder, nestedMulti } from '../refusals.ts'
 import { Transaction } from '../transactions/transaction.ts'
 import type { Behaviours } from './define.ts'
 
-export const TRANSACTION_COMMANDS: Behaviours = {
+export const TRANSACTION_COMMANDS: Behaviours<unknown> = {
   multi: {
     immediate: true,
     run(_context, session) {
@@ -27,7 +27,7 @@ export const TRANSACTION_COMMANDS: Behaviours = {
       return OK
     },
   },
-  watch: { keys: keysFrom(1, 'RO'), immediate: true, shardWork: 'watch' },
+  watch: { keys: keysFrom(1, 'RO'), immediate: true, atLeader: 'read', shardWork: 'watch' },
   unwatch: (_context, session) => {
     session.watch = null
     return OK

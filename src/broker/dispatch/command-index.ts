@@ -8,7 +8,6 @@ import { limits } from '../../base/limits.ts'
 import { optionAt } from '../../base/read-options.ts'
 import { type CommandInfo, type CommandSpec, isError } from '../../machine/command.ts'
 import { CommandTable } from '../../machine/commands/table.ts'
-import { COPYING } from '../../machine/cost/work.ts'
 import { soleKey } from '../../machine/keys-of.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 import { isEval } from '../../machine/scripts/commands/scripts.ts'
@@ -16,47 +15,20 @@ import { type AclCommand, AclCommands } from '../acl/acl-commands.ts'
 import type { NodeCommand } from '../node-command.ts'
 import { type FanOut, fanOutOf } from './fan-out-reply.ts'
 
-/** Commands that the audit log tells of, with the least number of words with which they change something. */
+/** The machine's commands that the audit log records. See `NodeCommand.auditedFrom`. */
 const AUDITED: ReadonlyMap<string, number> = new Map([
-  ['acl|deluser', 3],
-  ['acl|quota', 4],
-  ['acl|setuser', 3],
-  ['client|kill', 3],
-  ['cluster|forget', 3],
-  ['cluster|migration', 4],
-  ['cluster|readmit', 3],
-  ['cluster|recovery', 3],
-  ['cluster|setslot', 5],
-  ['config|set', 4],
   ['flushall', 1],
   ['flushdb', 1],
-  ['monitor', 1],
-  ['sentinel|failover', 3],
-  ['shutdown', 1],
-  ['slotcast|activate', 3],
-  ['slotcast|cancel', 3],
-  ['slotcast|drain', 3],
-  ['slotcast|maintenance', 3],
-  ['slotcast|move-slots', 4],
-  ['slotcast|rebalance', 2],
-  ['slotcast|remove', 3],
-  ['slotcast|set', 4],
-  ['slotcast|token', 2],
-  ['slotcast|transfer', 4],
-  ['slotcast|upgrade', 3],
   ['swapdb', 3],
 ])
 
-/** They only give up what the client has. If they were refused, a pool would hand on a connection within MULTI. */
-const GIVE_UP = new Set(['discard', 'quit', 'reset', 'unwatch'])
-
 export type Command = {
   readonly spec: CommandSpec
-  /** The same command if the node answers it itself; null: it goes to a shard. */
+  /** `spec` if the node answers the command itself; null: it goes to a shard. */
   readonly nodeCommand: NodeCommand | null
   /** How the replies of all shards that this node leads become one; null: the command goes to one shard. */
   readonly fanOut: FanOut | null
-  /** It goes through the log. */
+  /** The command goes through the log. */
   readonly writes: boolean
   /** EVAL or its like. */
   readonly isScript: boolean
@@ -68,9 +40,9 @@ export type Command = {
   readonly barrier: boolean
   /** Adds about as many bytes as it reads. */
   readonly copies: boolean
-  /** Its keys are sharded channels. */
+  /** The keys are sharded channels. */
   readonly sharded: boolean
-  /** It may run before a login. */
+  /** The command may run before a login. */
   readonly needsNoLogin: boolean
   /** Quotas never refuse it. */
   readonly givesUp: boolean
@@ -78,19 +50,19 @@ export type Command = {
   readonly noMulti: boolean
   /** Most arguments of a command that the node answers, with its name. */
   readonly argsMax: number
-  /** It is answered although the client wants no replies. */
-  readonly heardInSilence: boolean
+  /** The command is answered although the client wants no replies. */
+  readonly alwaysReplies: boolean
   /** The index of the only key among the arguments; 0: use the key specs. */
   readonly soleKey: number
   /** The audit log tells of it if it has this many words. */
   readonly auditedFrom: number
-  /** The same command for the rights of users. */
+  /** The command as the rights of users see it. */
   readonly acl: AclCommand
 }
 
-function blocksOf(facts: CommandInfo): Command['blocks'] {
-  if (!facts.flags.includes('blocking')) return 'never'
-  return facts.group === 'stream' ? 'option' : 'always'
+function blocksOf(spec: CommandInfo): Command['blocks'] {
+  if (!spec.flags.includes('blocking')) return 'never'
+  return spec.group === 'stream' ? 'option' : 'always'
 }
 
 function commandOf(spec: CommandSpec, nodeCommand: NodeCommand | null, acl: AclCommands): Command {
@@ -102,17 +74,17 @@ function commandOf(spec: CommandSpec, nodeCommand: NodeCommand | null, acl: AclC
     writes: spec.apply !== undefined || isEval(spec),
     isScript: isEval(spec),
     grows: spec.flags.includes('denyoom'),
-    copies: COPYING.has(spec.name),
+    copies: spec.copies === true,
     blocks: blocksOf(spec),
     barrier: fanOut !== null || nodeCommand?.barrier === true,
     sharded: nodeCommand?.sharded === true,
     needsNoLogin: spec.flags.includes('no_auth'),
-    givesUp: GIVE_UP.has(spec.name),
+    givesUp: spec.givesUp === true,
     noMulti: spec.flags.includes('no_multi'),
     argsMax: nodeCommand?.argsMax ?? limits.nodeCommandArgsMax,
-    heardInSilence: nodeCommand?.heardInSilence === true,
+    alwaysReplies: nodeCommand?.alwaysReplies === true,
     soleKey: soleKey(spec),
-    auditedFrom: AUDITED.get(spec.name) ?? Number.POSITIVE_INFINITY,
+    auditedFrom: nodeCommand?.auditedFrom ?? AUDITED.get(spec.name) ?? Number.POSITIVE_INFINITY,
     acl: acl.of(spec),
   }
 }
@@ -154,7 +126,7 @@ export class CommandIndex {
     }
   }
 
-  /** The command with these facts, which are in `table`. */
+  /** The command with this spec, which is in `table`. */
   of(spec: CommandSpec): Command {
     const command = this.#commands.get(spec)
     assert(command !== undefined, () => `${spec.name} is in the table and not in the index`)

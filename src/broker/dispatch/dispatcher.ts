@@ -187,13 +187,13 @@ export class Dispatcher {
     this.#context.audit.begin(session, position, command.spec, argv)
   }
 
-  /** The command runs here, or goes to its shard now. */
+  /** Shows the monitors a command that runs here, or goes to its shard now. */
   #show({ session, command, argv }: Request): void {
     const { monitors } = this.#context
     if (monitors.isWatched) monitors.show(session, command.spec, argv)
   }
 
-  /** The same for a command that has run. A monitor gets the reply to its own command before the line. */
+  /** Shows a command that has run to the monitors. A monitor gets the reply to its own command before the line. */
   #showDone(request: Request, isAnswered: boolean): void {
     if (request.session.isMonitor && isAnswered) request.session.holdMessages()
     this.#show(request)
@@ -220,8 +220,8 @@ export class Dispatcher {
 
   /** The redirect of a command that may not run now, if another node leads its slot, or null. */
   #redirect({ session, argv, command }: Request): Reply | null {
-    const { clusterEnabled } = this.#context.ports.options
-    if (!clusterEnabled || command.nodeCommand !== null || command.fanOut !== null) return null
+    const { mode } = this.#context.ports.options
+    if (mode !== 'cluster' || command.nodeCommand !== null || command.fanOut !== null) return null
     return this.#router.refusalFor(this.#router.slotOf(command, argv), session, !command.writes)
   }
 
@@ -317,7 +317,7 @@ export class Dispatcher {
     const { session, argv, command, position } = request
     const slot = this.#router.slotOf(command, argv)
     if (slot === NO_KEYS && command.isScript) {
-      if (this.#context.ports.options.clusterEnabled) return this.#scriptHere(request)
+      if (this.#context.ports.options.mode === 'cluster') return this.#scriptHere(request)
     } else if (slot === NO_KEYS) {
       this.#show(request)
       return this.#keyless(session, argv, command)
@@ -495,7 +495,7 @@ function replyOfNode(
 ): Reply | null {
   if (reply === LATER) return null
   if (reply === null) session.replies.mark(position, SILENT)
-  else if (command.heardInSilence) session.replies.unmark(position, SILENT)
+  else if (command.alwaysReplies) session.replies.unmark(position, SILENT)
   return reply ?? OK
 }
 

@@ -1,11 +1,11 @@
 // What a node does for RESP clients in a cluster without slots: it acts as a Redis leader or replica, and as a Sentinel
-// (docs/no-slots.md). Clients of the other doors get redirects, as in every cluster.
+// (docs/no-slots.md). Clients of gRPC and HTTP get redirects, as in every cluster.
 
 import { Metrics } from '../../base/metrics.ts'
 import { NO_NODE, type NodeId } from '../../base/types.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 import type { PipelinePort } from '../forwarding/pipeline.ts'
-import type { BrokerOptions, BrokerPorts, SentinelAccess } from '../ports.ts'
+import type { BrokerPorts, NoSlotsOptions, SentinelAccess } from '../ports.ts'
 import { PubSub } from '../pubsub/pubsub.ts'
 import { inDoubt, leaderChanged, unblocked } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
@@ -33,14 +33,14 @@ export class NoSlots {
   readonly forwardsWrites: boolean
   readonly former: FormerClients
   readonly context: NoSlotsPorts
-  /** As of the end of the last turn. */
+  /** Whether this node leads, as of the end of the last turn. */
   leads = false
   /** Called when another node leads, or NO_NODE. */
   onLeader: (leader: NodeId) => void = () => {}
 
   constructor(
     context: NoSlotsPorts,
-    { sentinelName, sentinelAccess, forwardsWrites }: NonNullable<BrokerOptions['noSlots']>,
+    { sentinelName, sentinelAccess, forwardsWrites }: NoSlotsOptions,
   ) {
     const { ports, pubsub, kill } = context
     this.context = context

@@ -17,7 +17,7 @@ import { PausedScript } from '../../machine/scripts/paused-script.ts'
 import type { ScriptPorts } from '../../machine/scripts/ports.ts'
 import { runCommand, type ScriptRun, TERMS } from '../../machine/scripts/script-run.ts'
 import { SHA_DIGITS } from '../../machine/scripts/script-table.ts'
-import type { MachinePort, Shard } from '../ports.ts'
+import type { MachinePort, Shard, ShardsContext } from '../ports.ts'
 import { Slices } from '../queue-monitor/slices.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
 import type { Session } from '../sessions/session.ts'
@@ -26,7 +26,7 @@ import type { Transaction } from '../transactions/transaction.ts'
 import { type AllCommands, RulesReader, rulesOf } from './caller-rights.ts'
 import { ClientScriptObserver, type ScriptObserverContext } from './script-observer.ts'
 import { ScriptTimeBudget } from './script-time-budget.ts'
-import { Texts, type TextsContext } from './texts.ts'
+import { Texts } from './texts.ts'
 
 export const tooLongHere = fail('ERR the scripts of this transaction take too long')
 
@@ -38,27 +38,24 @@ export function shaAt(argv: Argv, i: number): string {
 /** The scripts that a transaction has given to its shard so far, and those that it loads. */
 type Given = { readonly kept: Set<string>; readonly loaded: Map<string, Script> }
 
-/** See request.ts. */
+/** The part of a `Request` (dispatch/request.ts) that scripts use. */
 type Asked = { readonly session: Session; readonly position: number; readonly argv: Argv }
 
-type WithSettings = { readonly settings: Pick<RuntimeSettings, 'scriptLimits'> }
+type ScriptsContext = ScriptObserverContext &
+  ShardsContext & { readonly settings: Pick<RuntimeSettings, 'scriptLimits'> }
 
 export class Scripts {
-  /** For the machines of this node. */
+  /** What the machines of this node need to run scripts. */
   readonly ports: ScriptPorts
   readonly texts: Texts
   readonly timeBudget: ScriptTimeBudget
   readonly observer: ClientScriptObserver
-  readonly #context: ScriptObserverContext & TextsContext & WithSettings
+  readonly #context: ScriptsContext
   /** The long scripts without keys. */
   readonly #slices: Slices
 
   /** @param wake lets a session try its held command again */
-  constructor(
-    context: ScriptObserverContext & TextsContext & WithSettings,
-    index: AllCommands,
-    wake: (session: Session) => void,
-  ) {
+  constructor(context: ScriptsContext, index: AllCommands, wake: (session: Session) => void) {
     const rules = new RulesReader(index)
     this.#context = context
     this.texts = new Texts(context)
@@ -69,7 +66,7 @@ export class Scripts {
       engine: new LuaEngine(context.ports.lua),
       longRuns: new LongRuns(),
       rightsOf: text => rules.rightsOf(text),
-      audience: this.observer,
+      observer: this.observer,
     }
   }
 
@@ -107,7 +104,7 @@ export class Scripts {
     return this.#proposal(session, spec, argv, shard, null)
   }
 
-  /** The same for the commands of a transaction. @returns null: it would be too large */
+  /** `transaction` with a `proposal` in place of each script. @returns null: it would be too large */
   runsOf(session: Session, transaction: Transaction, shard: Shard): Transaction | null {
     const given: Given = { kept: new Set(), loaded: new Map() }
     // The node's own commands run after those of the shard, but EVALSHA must find what SCRIPT LOAD brings.
@@ -139,7 +136,7 @@ export class Scripts {
     if (machine.scripts.find(sha) === null && given?.kept.has(sha) !== true) {
       // Without slots the shard has all scripts, or gets them from entries under way.
       const other =
-        own ?? given?.loaded.get(sha) ?? (options.clusterEnabled ? this.texts.find(sha) : null)
+        own ?? given?.loaded.get(sha) ?? (options.mode === 'cluster' ? this.texts.find(sha) : null)
       if (other !== null) {
         const wrong = own !== null && given === null ? this.#admit(own) : null
         if (wrong !== null) return wrong
@@ -150,7 +147,7 @@ export class Scripts {
       }
     } else if (own !== null && !cacheGuard.isValid) {
       text = own.text
-      // Other commands of the transaction may be among the doubts, and they are not proposed yet.
+      // Other commands of the transaction may have invalidated the guard, and they are not proposed yet.
       if (given === null || given.kept.size === 0) cacheGuard.revalidate()
     }
     if (memoryFull(replica.shard)) terms |= TERMS.MEMORY_FULL
@@ -174,7 +171,7 @@ export class Scripts {
     hasLimits: boolean,
   ): Argv | ErrorReply {
     const { user } = session.account
-    const terms = this.#context.ports.options.clusterEnabled ? own | TERMS.SLOTS : own
+    const terms = this.#context.ports.options.mode === 'cluster' ? own | TERMS.SLOTS : own
     const limits = hasLimits ? this.#context.settings.scriptLimits : undefined
     // Nobody has logged in only if the user was removed after the command was admitted.
     const rules = user === null ? 'nobody -@all' : rulesOf(user)

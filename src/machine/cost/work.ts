@@ -24,7 +24,7 @@ import type { FieldArgs } from '../string/commands/bit-fields.ts'
 import { LCS_CELLS_MAX } from '../string/commands/lcs.ts'
 import { bytesBefore } from '../string/commands/string-parts.ts'
 import { DIGITS_MAX, hasHugeNumber, isHugeNumber } from './huge-numbers.ts'
-import { type Amount, COMBINING, type Combination, combinationOf, STORES } from './zset-work.ts'
+import { type Amount, type Combination, combinationOf } from './zset-work.ts'
 
 // Approximate microseconds on one core of a cloud machine.
 /** To visit an element. */
@@ -42,7 +42,7 @@ const REDRIVE = 20_000
 /** To note the keys of two databases for WATCH. */
 const SWAP = 200
 /** To parse, add and print numbers with thousands of digits. */
-const VAST = 700
+const HUGE_NUMBER = 700
 /** To copy or clear a byte. */
 const BYTE = 0.0003
 /** To search a byte of a list. */
@@ -77,7 +77,7 @@ type Call = {
   /** Bytes of it: a few elements may be large. */
   readonly bytes: number
   /** Whether a word, or what is there, may be a number of very many digits. */
-  readonly isVast: boolean
+  readonly isHuge: boolean
   /** Keys of a database. */
   readonly keys: number
 }
@@ -95,7 +95,7 @@ const looked: Work = ({ size }) => size * LOOK
 const taken: Work = ({ size }) => size * TAKE
 const copied: Work = ({ size, bytes }) => Math.max(size, bytes / TEXT_BYTES) * TAKE
 const stepped: Work = ({ size }) => size * STEP
-const vast: Work = ({ isVast }) => (isVast ? VAST : 0)
+const hugeNumber: Work = ({ isHuge }) => (isHuge ? HUGE_NUMBER : 0)
 const fields: Work = ({ args }) => (args as FieldArgs).operations.length * FIELD
 const told: Work = ({ size }) => size * FIGURES
 const entries: Work = ({ args, size }) => Math.min(size, countOf(args)) * ENTRY
@@ -143,12 +143,12 @@ const WORK: Readonly<Record<string, Work>> = {
   copy: copied,
   dump: copied,
   hgetall: copied,
-  hincrbyfloat: vast,
+  hincrbyfloat: hugeNumber,
   hkeys: taken,
   hrandfield: members,
   hscan: members,
   hvals: copied,
-  incrbyfloat: vast,
+  incrbyfloat: hugeNumber,
   keys: ({ keys }) => keys * TAKE,
   lcs: () => LCS_CELLS_MAX * CELL,
   lindex: indexed,
@@ -186,32 +186,7 @@ const WORK: Readonly<Record<string, Work>> = {
   zscan: scanned,
 }
 
-/** These do tasks (delivery/step.ts) in a stream with settings, and can do the same ones again after each other. */
-const WITH_TASKS: ReadonlySet<string> = new Set([
-  'xcfgset',
-  'xclaim',
-  'xgroup|cfgset',
-  'xgroup|create',
-  'xgroup|delconsumer',
-  'xgroup|destroy',
-  'xgroup|setid',
-  'xreadgroup',
-])
-const GIVE_SETTINGS: ReadonlySet<string> = new Set(['restore', 'xcfgset', 'xgroup|cfgset'])
-
-/** Commands that stop when the reply to the whole transaction is full. */
-const RANGES: ReadonlySet<string> = new Set(['xrange', 'xread', 'xrevrange'])
-
-/** APPEND and its kin can make any number step by step. The arguments of RESTORE do not show what it restores. */
-const MAY_BE_VAST: ReadonlySet<string> = new Set([
-  'append',
-  'bitfield',
-  'restore',
-  'setbit',
-  'setrange',
-])
-
-/** These commands visit many elements only with this option. */
+/** The option without which a command visits few elements, by full name. */
 const ONLY_WITH: Readonly<Record<string, string>> = {
   xadd: 'ACKED',
   'xinfo|stream': 'FULL',
@@ -221,8 +196,9 @@ const ONLY_WITH: Readonly<Record<string, string>> = {
 const OPTION_WORDS_MAX = 16
 
 /** Whether the command may visit elements that it does not name. */
-export function isSearching({ name }: CommandSpec, argv: Argv): boolean {
-  if (WITH_TASKS.has(name) || COMBINING.has(name)) return true
+export function isSearching(spec: CommandSpec, argv: Argv): boolean {
+  if (spec.doesTasks || spec.combinesSets) return true
+  const { name } = spec
   if (WORK[name] === undefined) return false
   const only = ONLY_WITH[name]
   return only === undefined || hasOption(argv, only)
@@ -233,18 +209,14 @@ function hasOption(argv: Argv, upper: string): boolean {
   return false
 }
 
-/** The replies of these show how many elements they have visited. */
-const SHOWN =
-  /^(hgetall|hkeys|hvals|hrandfield|lrange|smembers|srandmember|x(rev)?range|xread|xreadgroup|xinfo\|.*)$/
-
-function searchWorkOf({ name }: CommandSpec): Work | null {
-  if (SHOWN.test(name)) return null
+function searchWorkOf({ name, replyShowsWork, doesTasks }: CommandSpec): Work | null {
+  if (replyShowsWork) return null
   if (/^l(insert|pos|rem)$/.test(name)) return call => looked(call) + call.bytes * SEARCHED_BYTE
   if (name === 'restore')
     return ({ argv }) => (argv.length(3) + expandedBytes(argv.bytes(3))) * RESTORED_BYTE
   if (name === 'xpending')
     return call => (call.argv.count > 3 && call.argv.is(3, 'IDLE') ? looked(call) : 0)
-  if (!WITH_TASKS.has(name)) return WORK[name] ?? null
+  if (!doesTasks) return WORK[name] ?? null
   return ({ size }) => Math.min(size, limits.deliveryTasksMax) * LOOK
 }
 
@@ -261,15 +233,17 @@ export function unseenWork(state: Keyspace, spec: CommandSpec, argv: Argv, args:
 /** Null: it is always 0. */
 export function estimateOf(spec: CommandSpec): Estimate | null {
   const { name } = spec
-  if (COMBINING.has(name))
+  if (spec.combinesSets)
     return (state, argv, args) => combinationOf(name, args, amountsOf(state, spec, argv)).micros
   const search = searchOf(spec)
   if (spec.group !== 'hash') return search
   return (state, argv, args) => {
     const hash = state.inspect(argv.key(1))
     if (hash?.type !== 'hash') return search?.(state, argv, args) ?? 0
-    const isVast = name === 'hincrbyfloat' && isHugeNumber(counterText(hash, argv))
-    return hash.packedBytes * PACKED_BYTE + (isVast ? VAST : (search?.(state, argv, args) ?? 0))
+    const isHuge = name === 'hincrbyfloat' && isHugeNumber(counterText(hash, argv))
+    return (
+      hash.packedBytes * PACKED_BYTE + (isHuge ? HUGE_NUMBER : (search?.(state, argv, args) ?? 0))
+    )
   }
 }
 
@@ -282,14 +256,14 @@ function searchOf(spec: CommandSpec): Estimate | null {
     if (option !== undefined && !hasOption(argv, option)) return 0
     let size = 0
     let bytes = 0
-    let isVast = isFloat && hasHugeNumber(argv)
+    let isHuge = isFloat && hasHugeNumber(argv)
     for (const word of keysOf(spec, argv)) {
       const value = state.inspect(argv.key(word))
       size += sizeOf(value)
       bytes += value?.memoryBytes(SAMPLES) ?? 0
-      isVast ||= value?.type === 'string' && value.length > DIGITS_MAX
+      isHuge ||= value?.type === 'string' && value.length > DIGITS_MAX
     }
-    return work({ argv, args, size, bytes, isVast, keys: state.size })
+    return work({ argv, args, size, bytes, isHuge, keys: state.size })
   }
 }
 
@@ -302,7 +276,7 @@ function amountsOf(state: Keyspace, spec: CommandSpec, argv: Argv): Amount[] {
 
 /** null: the command combines no sets, or its words are wrong. */
 function combinationBy(spec: CommandSpec, argv: Argv, keys: readonly Amount[]): Combination | null {
-  const args = COMBINING.has(spec.name) ? spec.parse?.(argv) : undefined
+  const args = spec.combinesSets ? spec.parse?.(argv) : undefined
   return args === undefined || isError(args) ? null : combinationOf(spec.name, args, keys)
 }
 
@@ -324,15 +298,9 @@ function storedBySort(argv: Argv, size: number): number {
   return isError(args) || args.destination === null ? 0 : sortReads(args, size)
 }
 
-/** These add about as many bytes as they read: the value of their first key, or the sets that they combine. */
-export const COPYING: ReadonlySet<string> = new Set(['copy', 'sort', ...STORES])
-
-/** Writes of a few bytes that may take as long as a script. */
-export const SLOW_WRITES: ReadonlySet<string> = new Set([...COPYING, 'restore'])
-
-/** Memory that one of COPYING adds. */
+/** Memory that a command with the trait `copies` adds. */
 export function copiedBytes(state: Keyspace, spec: CommandSpec, argv: Argv): number {
-  if (!COMBINING.has(spec.name)) return bytesOf(state.peek(argv.latin1(1)))
+  if (!spec.combinesSets) return bytesOf(state.peek(argv.latin1(1)))
   return combinationBy(spec, argv, amountsOf(state, spec, argv))?.bytes ?? 0
 }
 
@@ -383,14 +351,14 @@ type Known = {
   size: number
   bytes: number
   /** Whether it may be a number with very many digits. */
-  isVast: boolean
+  isHuge: boolean
   /** Whether it was a hash. Its fields are not searched for such numbers, so any copy of it may have one. */
   isHash: boolean
   /** Whether it may be a stream with settings. */
   hasSettings: boolean
 }
 
-const NOTHING: Known = { size: 0, bytes: 0, isVast: false, isHash: false, hasSettings: false }
+const NOTHING: Known = { size: 0, bytes: 0, isHuge: false, isHash: false, hasSettings: false }
 
 /** Adds up the time of the commands of one transaction. */
 export class WorkEstimate {
@@ -419,7 +387,7 @@ export class WorkEstimate {
     known = { ...NOTHING }
     for (const database of this.#state.databases) {
       const value = database.peek(key)
-      known.isVast ||=
+      known.isHuge ||=
         value?.type === 'string' && (value.length > DIGITS_MAX || isHugeNumber(value.latin1()))
       known.isHash ||= value?.type === 'hash'
       known.hasSettings ||= value?.type === 'stream' && !value.isPlain
@@ -430,7 +398,7 @@ export class WorkEstimate {
     return known
   }
 
-  #hasVastField(argv: Argv): boolean {
+  #hasHugeField(argv: Argv): boolean {
     return this.#state.databases.some(database => {
       const value = database.peek(argv.latin1(1))
       return value?.type === 'hash' && isHugeNumber(counterText(value, argv))
@@ -444,33 +412,32 @@ export class WorkEstimate {
     const { size, bytes } = combination ?? keys[0] ?? NOTHING
     this.total += combination?.micros ?? 0
     const expanded = spec.expands?.(argv) ?? 0
-    this.copied += expanded + (COPYING.has(spec.name) ? bytes : 0)
-    const isVast =
-      MAY_BE_VAST.has(spec.name) ||
-      (spec.name === 'hincrbyfloat' && this.#hasVastField(argv)) ||
+    this.copied += expanded + (spec.copies ? bytes : 0)
+    const isHuge =
+      spec.makesHugeNumbers ||
+      (spec.name === 'hincrbyfloat' && this.#hasHugeField(argv)) ||
       (keys.length > 1 && keys.some(each => each.isHash)) ||
       ((spec.group === 'string' || spec.group === 'hash' || keys.length > 1) &&
-        (keys.some(each => each.isVast) || hasHugeNumber(argv)))
+        (keys.some(each => each.isHuge) || hasHugeNumber(argv)))
     const work = isSearching(spec, argv) ? WORK[spec.name] : undefined
     if (work !== undefined) {
       const args = spec.parse?.(argv)
-      let more = isError(args) ? 0 : work({ argv, args, size, bytes, isVast, keys: this.#keys })
-      if (RANGES.has(spec.name)) {
+      let more = isError(args) ? 0 : work({ argv, args, size, bytes, isHuge, keys: this.#keys })
+      if (spec.stopsWhenFull) {
         more = Math.min(more, this.#rangesLeft)
         this.#rangesLeft -= more
       }
       this.total += more
     }
     if (spec.apply === undefined) return
-    const hasSettings = GIVE_SETTINGS.has(spec.name) || keys.some(each => each.hasSettings)
-    if (hasSettings && WITH_TASKS.has(spec.name))
-      this.total += Math.min(size, limits.deliveryTasksMax) * ENTRY
+    const hasSettings = spec.givesSettings || keys.some(each => each.hasSettings)
+    if (hasSettings && spec.doesTasks) this.total += Math.min(size, limits.deliveryTasksMax) * ENTRY
     const made = spec.name === 'sort' ? storedBySort(argv, size) : expanded / TEXT_BYTES
     // A move or copy can make the other key as large as this one, and every word may be a new element.
     for (const each of combination === null ? keys : keys.slice(0, 1)) {
       each.size = Math.max(size, each.size) + argv.count + made
       each.bytes = Math.max(bytes, each.bytes) + made * TEXT_BYTES + argv.end - argv.start
-      each.isVast ||= isVast
+      each.isHuge ||= isHuge
       each.hasSettings ||= hasSettings
     }
   }

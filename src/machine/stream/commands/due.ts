@@ -1,4 +1,4 @@
-// The commands that a leader proposes when the alarm of a stream rings (delivery/alarm-clock.ts).
+// The commands that a leader proposes when the alarm of a stream fires (delivery/alarm-clock.ts).
 //
 //   slotcast.due    key tasks [FULL]      ends leases and entries, and trims. FULL: recurring entries wait
 //   slotcast.plan   key id unix-ms        sets the next occurrence of a cron entry; -1: there is none
@@ -10,7 +10,7 @@
 import { Argv } from '../../../base/argv.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { CommandSpec } from '../../command.ts'
-import { asIs, command } from '../../commands/facts.ts'
+import { asIs, command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import { OK } from '../../replies/reply.ts'
