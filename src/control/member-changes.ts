@@ -8,14 +8,14 @@ import { Membership, type Wanted } from '../replica/membership.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { AskMeta } from '../topology/meta-command.ts'
 import type { Members, ShardRecord, SlotMap } from '../topology/slot-map.ts'
+import { type SuccessorPorts, successorsOf } from './leadership/successor.ts'
 
-export type MemberChangesPorts = {
+export type MemberChangesPorts = SuccessorPorts & {
   readonly clock: Clock
   readonly logger: Logger
-  readonly map: () => SlotMap
   readonly replicas: ReadonlyMap<
     ShardId,
-    Pick<Replica<unknown>, 'raft' | 'isStopped' | 'transferLeader'>
+    Pick<Replica<unknown>, 'shard' | 'raft' | 'isStopped' | 'transferLeader'>
   >
   readonly isUp: (peer: NodeId) => boolean
   readonly schedule: () => void
@@ -74,8 +74,9 @@ export class MemberChanges {
     const known = this.#led.get(shard)
     if (known?.term === replica.raft.term) return known
     const membership = new Membership(replica.raft, {
-      handOver: node => replica.transferLeader(node, 'replica-move'),
       ...this.#ports,
+      rank: eligible => successorsOf(this.#ports, replica, eligible),
+      handOver: node => replica.transferLeader(node, 'replica-move'),
       report: ({ voters, learners }, index, ended) =>
         this.#report(shard, { voters, learners, index }, ended),
     })

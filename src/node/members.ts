@@ -6,6 +6,7 @@ import type { Ms, NodeId } from '../base/types.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { MemberChanges } from '../control/member-changes.ts'
 import { ShardReports } from '../control/shard-reports.ts'
+import type { Conditions } from '../replica/conditions.ts'
 import type { Leaders } from '../replica/leaders.ts'
 import type { Turn } from '../replica/loop/turn.ts'
 import { Repairs } from '../replica/snapshots/repairs.ts'
@@ -24,6 +25,7 @@ export type MembersPorts = {
   readonly storage: Storage
   readonly turn: Turn
   readonly leaders: Leaders
+  readonly conditions: Conditions
   readonly replicas: NodeReplicas
   readonly ask: AskMeta
   /** Bytes. */

@@ -36,7 +36,6 @@ import { luaPort } from '../system/lua.ts'
 import { sha256 } from '../system/sha256.ts'
 import { stopRefusals } from '../topology/can-stop.ts'
 import type { ClusterView } from '../topology/cluster-view.ts'
-import { mayLead, stays } from '../topology/map-queries.ts'
 import type { NodeInfo, SlotMap } from '../topology/slot-map.ts'
 import { NodeControl } from './control.ts'
 import { deliveryMetrics } from './delivery-metrics.ts'
@@ -130,21 +129,22 @@ export class Node {
     const members = roster.founders
     this.#replicas.hostMeta(members, this.#peers.runs.isEmptied)
     this.#reconciler = this.#makeReconciler(members)
-    const leading = { clock, self: node.id, isUp: (peer: NodeId) => this.turn.isUp(peer) }
+    const leading = {
+      clock,
+      self: node.id,
+      isUp: (peer: NodeId) => this.turn.isUp(peer),
+      map: () => this.map(),
+      conditions: this.#conditions,
+    }
     this.#balancer = new Balancer({
       ...leading,
-      map: () => this.map(),
       replica: id => this.#replicas.all.get(id),
-      isWelcome: peer => this.#conditions.isWelcome(peer),
       isSteady: !cluster.enabled,
     })
     this.#handover = new Handover({
       ...leading,
       logger,
       replicas: () => this.replicas(),
-      mayLead: peer => mayLead(this.map(), peer),
-      stays: (shard, peer) => stays(this.map(), shard, peer),
-      conditions: this.#conditions,
       transferTimeoutMs: cluster.raft.electionTicks * cluster.raft.tickMs,
     })
     this.leaders.onChange(() => this.broker.topologyChanged())
@@ -404,7 +404,11 @@ export class Node {
     const announceMs = ANNOUNCE_TICKS * this.#config.cluster.raft.tickMs
     const ports = { clock, logger, storage, turn, leaders, announceMs, replicas: this.#replicas }
     const freeMemory = (): number => this.#memory.freeBytes
-    return joinMembers({ ...ports, freeMemory, ask: this.control.requestMeta }, this.#config)
+    const conditions = this.#conditions
+    return joinMembers(
+      { ...ports, conditions, freeMemory, ask: this.control.requestMeta },
+      this.#config,
+    )
   }
 
   #makeBroker(settings: RuntimeSettings): Broker {

@@ -37,6 +37,8 @@ export type MembershipPorts = {
   readonly clock: Pick<Clock, 'monotonic'>
   readonly isUp: (peer: NodeId) => boolean
   readonly schedule: () => void
+  /** Sorts the nodes that could lead next, best first (control/leadership/successor.ts). */
+  readonly rank: (eligible: readonly NodeId[]) => readonly NodeId[]
   /** Begins the transfer of the leadership to the replica on `node`. */
   readonly handOver: (node: NodeId) => void
   /** Is called again and again until the map shows it. @param ended the change that is over, or 0 */
@@ -61,9 +63,11 @@ export class Membership {
     readonly index: Index
     readonly at: Ms
     readonly good: number
+    /** The entry of the round before; 0: there was none. */
+    readonly previous: Index
   } | null = null
-  /** Attempts to hand over the leadership. */
-  #transfers = 0
+  /** The successor of the last attempt to hand over. It has failed if this term goes on. */
+  #tried: NodeId = NO_NODE
 
   constructor(raft: Raft, ports: MembershipPorts) {
     this.raft = raft
@@ -134,7 +138,8 @@ export class Membership {
   /**
    * Runs the rounds. A round ends when `added`, and majorities of the old and the new voters, have its entry.
    *
-   * @returns the members that have the entry of the last round; null: the rounds go on
+   * @returns the members that are at most one round behind, since a round ends with the fastest answers; null: the
+   *   rounds go on
    */
   #keptUp(
     change: number,
@@ -144,11 +149,13 @@ export class Membership {
     const at = this.#ports.clock.monotonic()
     const round = this.#round
     let good = 0
+    let previous = 0
     if (round?.change === change) {
       if (at - round.at < ROUND_MIN_MS && round.good < ROUNDS - 1) return null
       const { progress, conf } = this.raft.status()
-      const has = (id: ReplicaId): boolean =>
-        (progress.get(id)?.match ?? 0) >= round.index && this.#lives(id)
+      const reaches = (id: ReplicaId, index: Index): boolean =>
+        (progress.get(id)?.match ?? 0) >= index && this.#lives(id)
+      const has = (id: ReplicaId): boolean => reaches(id, round.index)
       const haveMost = (ids: readonly ReplicaId[]): boolean =>
         ids.filter(has).length > ids.length / 2
       if (!added.every(has) || !haveMost(conf.voters) || !haveMost([...staying, ...added]))
@@ -156,9 +163,11 @@ export class Membership {
       if (at - round.at <= ROUND_MAX_MS || round.index === this.raft.lastIndex)
         good = round.good + 1
       this.#round = null
-      if (good === ROUNDS) return [...progress.keys()].filter(has)
+      if (good === ROUNDS) return [...progress.keys()].filter(id => reaches(id, round.previous))
+      previous = round.index
     }
-    if (this.#proposeEmpty()) this.#round = { change, index: this.raft.lastIndex, at, good }
+    if (this.#proposeEmpty())
+      this.#round = { change, index: this.raft.lastIndex, at, good, previous }
     return null
   }
 
@@ -166,11 +175,13 @@ export class Membership {
     return id === this.raft.id || (this.#ports.isUp(nodeOf(id)) && this.raft.hears(id))
   }
 
-  #handOver(successors: readonly ReplicaId[]): void {
-    const successor = successors[(this.term + this.#transfers) % successors.length]
-    if (successor === undefined || this.raft.status().transferee !== NO_NODE) return
-    this.#transfers += 1
-    this.#ports.handOver(nodeOf(successor))
+  #handOver(eligible: readonly ReplicaId[]): void {
+    if (this.raft.status().transferee !== NO_NODE) return
+    const ranked = this.#ports.rank(eligible.map(nodeOf))
+    const successor = ranked.find(node => node !== this.#tried) ?? ranked[0]
+    if (successor === undefined) return
+    this.#tried = successor
+    this.#ports.handOver(successor)
   }
 
   /** Two steps go through a joint configuration, which Raft leaves by itself. */

@@ -141,6 +141,56 @@ for (const [name, replicas] of [
   })
 }
 
+/** Has n4 replace n1, which leads. @returns the node that leads right after n1 */
+function successorOfRemoved(s: Members): NodeId {
+  const leader = () => [2, 3, 4].find(id => s.replica(id, SHARD)?.isLeader)
+  s.begin(1, 4)
+  s.until('another node leads', () => leader() !== undefined)
+  return leader() as NodeId
+}
+
+for (const [spared, other] of [
+  [2, 3],
+  [3, 2],
+] as const) {
+  test(`blind-successor: a leader that is removed does not hand over to n${spared} in maintenance`, () => {
+    const s = new Members(`maintenance ${spared}`)
+    s.meta({ kind: 'STATE', node: spared, state: 'maintenance', reason: 'test' })
+    // The node in maintenance is the first to answer in each round.
+    s.cluster.machine(other).disk.faults.latency = () => 10
+    assert.equal(successorOfRemoved(s), other)
+    s.end()
+  })
+
+  test(`blind-successor: a leader that is removed does not hand over to n${spared} with a full disk`, () => {
+    const s = new Members(`full ${spared}`)
+    const { disk } = s.cluster.machine(spared)
+    disk.faults.quotaBytes = disk.usedBytes() + PLAIN_KNOBS.storage.diskReserveBytes / 2
+    s.until('the disk is full', () => s.node(spared).storage.full)
+    s.pass(500)
+    s.cluster.machine(other).disk.faults.latency = () => 10
+    assert.equal(successorOfRemoved(s), other)
+    disk.faults.quotaBytes = Number.POSITIVE_INFINITY
+    s.end()
+  })
+}
+
+test('a leader that is removed hands over to a node in maintenance if the better one does not take over', () => {
+  const s = new Members('second attempt')
+  s.meta({ kind: 'STATE', node: 2, state: 'maintenance', reason: 'test' })
+  let lost = 0
+  s.cluster.network.filters.push((_from, to, envelope) => {
+    const messages = envelope.messages.filter(
+      ({ shard, message }) => to !== 3 || shard !== SHARD || message.type !== 'timeout-now',
+    )
+    lost += envelope.messages.length - messages.length
+    return { ...envelope, messages }
+  })
+  assert.equal(successorOfRemoved(s), 2)
+  assert.ok(lost > 0, 'n3 was asked first')
+  s.end()
+})
+
 test('one-replica-changes-its-node: the new voter needs the old one no more once the map says so', () => {
   const s = new Members('alone', { replicas: 1 })
   s.begin(1, 4)

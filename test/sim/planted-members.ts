@@ -56,6 +56,18 @@ export const memberBugs: readonly Planted[] = [
     caughtBy: { tests: 'test/sim/operator-regressions.test.ts' },
   },
   {
+    name: 'blind-successor',
+    what: 'a leader that is removed hands over to any voter, also to an unfit one or one in maintenance',
+    edits: [
+      {
+        file: 'src/replica/membership.ts',
+        from: 'this.#ports.rank(eligible.map(nodeOf))',
+        to: 'eligible.map(nodeOf)',
+      },
+    ],
+    caughtBy: { tests: 'test/sim/members.test.ts' },
+  },
+  {
     name: 'live-voter-first',
     what: 'a live voter is removed while another is dead',
     edits: [{ file: 'src/replica/membership.ts', from: 'isMoving || isLiveFirst', to: 'isMoving' }],

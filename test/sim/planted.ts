@@ -34,8 +34,8 @@ const conditions: readonly Planted[] = [
     edits: [
       {
         file: 'src/control/leadership/balancer.ts',
-        from: 'return isWelcome(node)',
-        to: 'return isWelcome !== undefined',
+        from: 'return conditions.isWelcome(node)',
+        to: 'return conditions !== undefined',
       },
     ],
     caughtBy: { tests: 'test/sim/ill-leader.test.ts' },

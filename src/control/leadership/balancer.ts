@@ -8,12 +8,14 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Ms, NodeId, ShardId } from '../../base/types.ts'
+import type { Conditions } from '../../replica/conditions.ts'
 import type { HandoverReason, Takeover } from '../../replica/takeover.ts'
 import { homeOf, mayLead, plannedVoters } from '../../topology/map-queries.ts'
 import type { ShardRecord, SlotMap } from '../../topology/slot-map.ts'
+import { type RankingLeader, successorsOf } from './successor.ts'
 
 /** A replica as the balancer sees it. */
-export interface Led {
+export interface Led extends RankingLeader {
   readonly isLeader: boolean
   readonly takeover: Pick<Takeover, 'leadsSince'>
   /** Number of entries that `peer` is behind, or null when it is not replicating normally. */
@@ -28,8 +30,7 @@ export type BalancerPorts = {
   readonly replica: (shard: ShardId) => Led | undefined
   /** Whether the link to `peer` is up. */
   readonly isUp: (peer: NodeId) => boolean
-  /** Whether `peer` is at least as fit to lead as this node, and not slow. */
-  readonly isWelcome: (peer: NodeId) => boolean
+  readonly conditions: Pick<Conditions, 'isWelcome' | 'rankOf'>
   /** Only an operator moves a leader. Without slots a move spreads no load, and closes all connections. */
   readonly isSteady?: boolean
 }
@@ -88,18 +89,18 @@ export class Balancer {
   #giveAway(shard: ShardRecord): void {
     const led = this.#ports.replica(shard.id)
     if (led?.isLeader !== true) return
-    const able = shard.voters.filter(node => this.#canTake(shard, led, node))
-    const successor = able.includes(homeOf(shard)) ? homeOf(shard) : able[shard.id % able.length]
+    const eligible = shard.voters.filter(node => this.#canTake(shard, led, node))
+    const [successor] = successorsOf(this.#ports, led, eligible)
     if (successor !== undefined) led.transferLeader(successor, 'node-state')
   }
 
   #canTake(shard: ShardRecord, led: Led, node: NodeId): boolean {
-    const { self, map, isWelcome } = this.#ports
+    const { self, map, conditions } = this.#ports
     if (node === self || !mayLead(map(), node) || !plannedVoters(shard).includes(node)) return false
     const up = this.#upFor(node)
     const lag = led.lagOf(node)
     if (up === null || up < STEADY_MS || lag === null || lag > LAG_MAX) return false
-    return isWelcome(node)
+    return conditions.isWelcome(node)
   }
 
   /** How long the link to `peer` has been seen up, or null when it is down. */

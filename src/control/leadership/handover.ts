@@ -10,6 +10,9 @@ import { nodeOf, type ReplicaId } from '../../base/replica-id.ts'
 import { type Index, type Ms, NO_NODE, type NodeId, type ShardId } from '../../base/types.ts'
 import { CONDITIONS, type Conditions } from '../../replica/conditions.ts'
 import type { HandoverReason } from '../../replica/takeover.ts'
+import { stays } from '../../topology/map-queries.ts'
+import type { SlotMap } from '../../topology/slot-map.ts'
+import { successorsOf } from './successor.ts'
 
 type Follower = {
   readonly learner: boolean
@@ -25,6 +28,7 @@ export interface Leading {
   /** NO_NODE: none is known. */
   readonly leader: NodeId
   readonly raft: {
+    hears(id: ReplicaId): boolean
     status(): {
       /** The target of the current transfer, or NO_NODE. */
       readonly transferee: ReplicaId
@@ -40,20 +44,17 @@ export type HandoverPorts = {
   readonly self: NodeId
   readonly replicas: () => Iterable<Leading>
   readonly isUp: (peer: NodeId) => boolean
-  /** Whether the state of `peer` lets it lead. */
-  readonly mayLead: (peer: NodeId) => boolean
-  /** False: a change removes its replica, which would hand the shard back at once. */
-  readonly stays: (shard: ShardId, peer: NodeId) => boolean
+  readonly map: () => SlotMap
   readonly conditions: Pick<Conditions, 'own' | 'ownRank' | 'rankOf'>
   /** After this time an attempt has failed, and another successor is tried. */
   readonly transferTimeoutMs: Ms
 }
 
-/** Each failed attempt doubles the pause, up to `patience` times this, because a shard refuses writes meanwhile. */
+/** Each failed attempt doubles the pause, up to so many transfer timeouts: a shard refuses writes meanwhile. */
 const PAUSE_MAX = 32
 /** How long a stopping node waits for others to take its leaderships. */
 const STOP_MS: Ms = 2_000
-const STOP_LOOK_MS: Ms = 20
+const STOP_POLL_MS: Ms = 20
 const SLOW = CONDITIONS.indexOf('slow')
 /** Rank of a peer that has told nothing yet. */
 const UNKNOWN = CONDITIONS.length
@@ -72,7 +73,7 @@ export class Handover {
 
   /** If this node is not fit, hands over the shards that fitter nodes can lead. Runs every turn. */
   reconcile(): void {
-    const { conditions, replicas, clock, logger, transferTimeoutMs: patience, stays } = this.#ports
+    const { conditions, replicas, clock, logger, transferTimeoutMs } = this.#ports
     if (conditions.own === 'fit') {
       if (this.#tried.size > 0) this.#tried.clear()
       return
@@ -87,11 +88,13 @@ export class Handover {
       const tried = this.#tried.get(replica.shard)
       if (tried !== undefined && now - tried.at < tried.pause) continue
       if (!this.#isElectable(replica)) continue
-      const fitter = this.#successors(replica, conditions.ownRank - 1)
-      const others = fitter.filter(peer => stays(replica.shard, peer))
-      const successor = others.find(peer => peer !== tried?.successor) ?? others[0]
+      const ranked = successorsOf(this.#ports, replica, this.#fitterVoters(replica))
+      const successor = ranked.find(peer => peer !== tried?.successor) ?? ranked[0]
       if (successor === undefined) continue
-      const pause = tried === undefined ? patience : Math.min(tried.pause * 2, patience * PAUSE_MAX)
+      const pause =
+        tried === undefined
+          ? transferTimeoutMs
+          : Math.min(tried.pause * 2, transferTimeoutMs * PAUSE_MAX)
       this.#tried.set(replica.shard, { successor, at: now, pause })
       shards.push(replica.shard)
       replica.transferLeader(successor, 'unfit')
@@ -122,7 +125,7 @@ export class Handover {
   /** Whether this node leads a shard that another node could lead. */
   get isOpen(): boolean {
     for (const replica of this.#ports.replicas())
-      if (replica.isLeader && this.#successors(replica).length > 0) return true
+      if (replica.isLeader && this.#reachableVoters(replica).length > 0) return true
     return false
   }
 
@@ -133,19 +136,19 @@ export class Handover {
    * @param done called when all is handed over and nothing is open, at the latest after STOP_MS
    */
   stop(isBusy: () => boolean, done: () => void): void {
-    const { clock, replicas, transferTimeoutMs: patience } = this.#ports
+    const { clock, replicas, transferTimeoutMs } = this.#ports
     const since = clock.monotonic()
     const led = [...replicas()].filter(({ isLeader }) => isLeader)
-    const look = (): void => {
+    const poll = (): void => {
       this.handOverAll()
       const waited = clock.monotonic() - since
       // Blocked commands and subscribers can be redirected only once the next leader is known.
-      const isElecting = waited < patience && led.some(({ leader }) => leader === NO_NODE)
+      const isElecting = waited < transferTimeoutMs && led.some(({ leader }) => leader === NO_NODE)
       if ((this.isOpen || isElecting || isBusy()) && waited < STOP_MS)
-        clock.after(STOP_LOOK_MS, look)
+        clock.after(STOP_POLL_MS, poll)
       else done()
     }
-    look()
+    poll()
   }
 
   /** Hands over every shard that another node can lead. Idempotent. */
@@ -155,33 +158,28 @@ export class Handover {
       // A second successor would compete with the first one.
       const { transferee } = replica.raft.status()
       if (transferee !== NO_NODE && this.#ports.isUp(nodeOf(transferee))) continue
-      const successor = this.#successors(replica)[0]
+      // There is time for two attempts at most, so none goes to a voter that may have just hung.
+      const recent = this.#reachableVoters(replica, true)
+      const eligible = recent.length > 0 ? recent : this.#reachableVoters(replica)
+      const [successor] = successorsOf(this.#ports, replica, eligible)
       if (successor !== undefined) replica.transferLeader(successor, 'stop')
     }
   }
 
-  /**
-   * Reachable voters in order of preference: those whose replicas answer, then the fittest, then active nodes, then
-   * those with the longest log.
-   *
-   * @param rankMax if given, only voters that are at least this fit and whose replicas answer
-   */
-  #successors(replica: Leading, rankMax: number | null = null): readonly NodeId[] {
-    const { self, isUp, conditions, mayLead } = this.#ports
-    const successors: (Follower & { readonly peer: NodeId; readonly rank: number })[] = []
-    for (const [id, follower] of replica.raft.status().progress) {
-      const peer = nodeOf(id)
-      if (peer === self || follower.learner || !isUp(peer)) continue
-      const rank = conditions.rankOf(peer)
-      // A damaged replica does not answer, although its node may be fit.
-      if (rankMax !== null && (rank > rankMax || !follower.recentActive)) continue
-      successors.push({ peer, rank, ...follower })
-    }
-    const byOrder = (a: (typeof successors)[0], b: (typeof successors)[0]): number =>
-      Number(b.recentActive) - Number(a.recentActive) ||
-      a.rank - b.rank ||
-      Number(mayLead(b.peer)) - Number(mayLead(a.peer)) ||
-      b.match - a.match
-    return successors.sort(byOrder).map(({ peer }) => peer)
+  /** Voters that are fitter than this node. One that is being removed would hand the shard back at once. */
+  #fitterVoters(replica: Leading): readonly NodeId[] {
+    const { conditions, map } = this.#ports
+    return this.#reachableVoters(replica, true).filter(
+      peer => conditions.rankOf(peer) < conditions.ownRank && stays(map(), replica.shard, peer),
+    )
+  }
+
+  /** @param mustBeRecent leaves out those that have not answered since the last quorum check */
+  #reachableVoters(replica: Leading, mustBeRecent = false): readonly NodeId[] {
+    const { self, isUp } = this.#ports
+    return [...replica.raft.status().progress]
+      .filter(([, { learner, recentActive }]) => !learner && (recentActive || !mustBeRecent))
+      .map(([id]) => nodeOf(id))
+      .filter(peer => peer !== self && isUp(peer))
   }
 }

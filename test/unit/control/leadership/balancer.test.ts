@@ -26,11 +26,14 @@ function setUp(upFor: number | null, lag: number | null, isWelcome = true, pinne
   )
   const pin = { isPinned: pinnedAt !== undefined, changedAt: pinnedAt ?? 0 }
   const map = withShard(plain, { ...(plain.shard(1) as ShardRecord), ...pin })
+  const progress = new Map([1, 2, 3].map(id => [id, { match: 100 }]))
   const balancer = new Balancer({
     clock,
     self: 1,
     map: () => map,
-    replica: () => ({
+    replica: shard => ({
+      shard,
+      raft: { hears: () => true, status: () => ({ progress }) },
       isLeader: true,
       takeover: { leadsSince: 500 },
       lagOf: () => lag,
@@ -40,7 +43,7 @@ function setUp(upFor: number | null, lag: number | null, isWelcome = true, pinne
       },
     }),
     isUp: () => upFor !== null,
-    isWelcome: () => isWelcome,
+    conditions: { isWelcome: () => isWelcome, rankOf: () => 0 },
   })
   /** Lets the balancer look twice, `upFor` apart: it knows only how long it has seen a link up. */
   const pass = (): void => {
