@@ -1,5 +1,6 @@
 // A member answers a node that asks to join (docs/internals/membership.md).
 
+import { assert } from '../base/assert.ts'
 import type { Logger } from '../base/log.ts'
 import { modeOf } from '../base/mode.ts'
 import { isSameAddress, type JoinAnswer, type JoinRequest, removalOf } from '../base/roster.ts'
@@ -27,6 +28,7 @@ const OPEN_MAX = 8
 
 export class Admissions {
   readonly #ports: AdmissionsPorts
+  /** Requests that wait for the meta shard. Range: 0 to OPEN_MAX. */
   #open = 0
 
   constructor(ports: AdmissionsPorts) {
@@ -56,6 +58,7 @@ export class Admissions {
     const tokenHash = this.#hashOf(request)
     this.#open += 1
     this.#ports.ask({ kind: 'JOIN', tokenHash, wanted: request.node, levels, node }, outcome => {
+      assert(this.#open > 0, 'a request to join gets one outcome')
       this.#open -= 1
       if (outcome.kind !== 'done') {
         const kind = outcome.kind === 'refused' ? 'refused' : 'later'

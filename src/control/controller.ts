@@ -3,6 +3,7 @@
 // A controller lasts for one leadership. All work under way is in the map, so the next one goes on with it. Each step
 // names the version of the map that it rests on: a deposed controller, or one that lags, changes nothing.
 
+import { assert } from '../base/assert.ts'
 import type { Clock, Timer } from '../base/clock.ts'
 import type { Logger } from '../base/log.ts'
 import type { Counter } from '../base/metrics.ts'
@@ -44,6 +45,7 @@ export class Controller {
   #notUpgradedAt: Ms
   /** The map of the last decision. */
   #map: SlotMap | null = null
+  /** The next decision. Invariant: it is pending only in the state `ready`. */
   #timer: Timer | null = null
   #state: 'ready' | 'asking' | 'stopped' = 'ready'
   #obstacles: readonly Obstacle[] = []
@@ -72,6 +74,10 @@ export class Controller {
   }
 
   #decide(): void {
+    assert(
+      this.#state === 'ready',
+      'the controller takes one step at a time, and none after its stop',
+    )
     const { clock } = this.#ports
     const map = this.#ports.map()
     const now = clock.monotonic()

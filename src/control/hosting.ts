@@ -4,6 +4,7 @@
 // were made again, it would have forgotten its votes. So logs are made and dropped only by a *current* map: one that
 // is at least as new as any that this node has ever acted on.
 
+import { assert } from '../base/assert.ts'
 import { generationOf, nodeOf, type ReplicaId, replicaId } from '../base/replica-id.ts'
 import { type Index, META_SHARD, type NodeId, type ShardId } from '../base/types.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -98,6 +99,7 @@ export class Hosting {
 
   /** @param isNew it has promised nothing, whatever this node has lost */
   #make(shard: ShardRecord, id: ReplicaId, isNew: boolean): void {
+    assert(!this.#ports.replicas.has(shard.id), `shard ${shard.id} has one replica on a node`)
     const log = this.#ports.storage.shard(shard.id)
     if (generationOf(id) !== log.generation) log.setGeneration(generationOf(id))
     if (isNew && log.damage !== null) log.setDamaged(null)
@@ -105,7 +107,7 @@ export class Hosting {
   }
 
   #continueDropping(): void {
-    const { storage, forget, afterWrites } = this.#ports
+    const { storage, replicas, forget, afterWrites } = this.#ports
     for (const [shard, awaited] of this.#dropping) {
       if (awaited === 'record' && !storage.isDropping(shard)) {
         this.#dropping.delete(shard)
@@ -114,6 +116,10 @@ export class Hosting {
         this.#dropping.set(shard, 'writes')
         // A later write of the replica would make its log again. And the map may be from a snapshot that is queued.
         afterWrites(() => {
+          assert(
+            !replicas.has(shard),
+            `the log of shard ${shard} is dropped only while no replica runs on it`,
+          )
           storage.dropShard(shard)
           this.#dropping.set(shard, 'record')
         })

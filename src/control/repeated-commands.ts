@@ -4,6 +4,7 @@
 // must take effect once, however often it is in the log. This node finds the outcome in its own replica.
 
 import type { Argv } from '../base/argv.ts'
+import { assert } from '../base/assert.ts'
 import type { Clock, Timer } from '../base/clock.ts'
 import type { Random } from '../base/random.ts'
 import type { Ms } from '../base/types.ts'
@@ -33,7 +34,7 @@ const ID_BYTES = 16
 export class RepeatedCommands<Note, Outcome> {
   readonly #ports: RepeatPorts
   readonly #unanswered: (kind: 'in-doubt' | 'no-leader') => Outcome
-  /** By id. */
+  /** Commands without an outcome, by id. Invariant: no other command has a timer, so each gets one outcome. */
   readonly #open = new Map<string, Open<Note, Outcome>>()
   /** Tell outcomes. They wait for the end of the turn: a bug in what follows must not look like one in an entry. */
   #ended: (() => void)[] = []
@@ -83,6 +84,7 @@ export class RepeatedCommands<Note, Outcome> {
   }
 
   #try(id: string, open: Open<Note, Outcome>): void {
+    assert(this.#open.has(id), 'a command is repeated only until its outcome is known')
     if (open.attemptsLeft === 0) {
       this.#open.delete(id)
       open.done(this.#unanswered(open.wasSent ? 'in-doubt' : 'no-leader'))

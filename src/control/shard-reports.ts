@@ -1,5 +1,6 @@
 // What leaders announce of their shards. It gives each node a view of the cluster, without a request to any other.
 
+import { assert } from '../base/assert.ts'
 import type { Clock } from '../base/clock.ts'
 import { nodeOf } from '../base/replica-id.ts'
 import type { Index, Ms, NodeId, ShardId } from '../base/types.ts'
@@ -65,7 +66,8 @@ export class ShardReports implements Reports {
   /** @param shard one that this node leads */
   make(shard: ShardId): ShardReport {
     const { replicas, isUp, keysOf, copyOf } = this.#ports
-    const replica = replicas.get(shard) as Led
+    const replica = replicas.get(shard)
+    assert(replica !== undefined, 'only a node with a replica reports on its shard')
     const { raft } = replica
     const inSync: NodeId[] = []
     const learnersInSync: NodeId[] = []

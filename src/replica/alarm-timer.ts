@@ -4,6 +4,7 @@
 // entries that are due at once leave most of the time to clients. Lost commands are found again by the next leader.
 
 import type { Argv } from '../base/argv.ts'
+import { assert } from '../base/assert.ts'
 import type { Clock, Timer } from '../base/clock.ts'
 import type { Ms, Term } from '../base/types.ts'
 import type { MachineAlarms, Requester } from './ports.ts'
@@ -55,6 +56,7 @@ export class AlarmTimer<R> implements Requester<R> {
   }
 
   #fire(): void {
+    assert(this.#open === 0, 'alarms fire only when the commands of the last ones are answered')
     this.#timer = null
     this.#setFor = Number.POSITIVE_INFINITY
     const term = this.#host.leadsIn()
@@ -67,6 +69,7 @@ export class AlarmTimer<R> implements Requester<R> {
   }
 
   answer(): void {
+    assert(this.#open > 0, 'the command of an alarm is answered once')
     this.#open -= 1
     this.reschedule()
   }

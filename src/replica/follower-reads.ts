@@ -5,6 +5,7 @@
 //
 // Reads are served in the order in which they came.
 
+import { assert } from '../base/assert.ts'
 import type { Timer } from '../base/clock.ts'
 import type { Index, Ms } from '../base/types.ts'
 import type { Raft } from '../raft/raft.ts'
@@ -171,7 +172,11 @@ export class FollowerReads<R> {
 
   /** Removes the next read. Call it only if `hasServable`. */
   take(): PendingRead<R> {
-    const first = this.#rounds[0] as Round<R>
+    const first = this.#rounds[0]
+    assert(
+      first !== undefined && first.index !== null,
+      'a read is served only once it has an index',
+    )
     first.taken += 1
     if (first.taken === first.reads.length) this.#rounds.shift()
     this.size -= 1

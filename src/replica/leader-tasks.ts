@@ -3,6 +3,7 @@
 // One command is in flight at a time. The machine is asked once a tick, and again as soon as the command before is
 // applied. A command that is lost with the leadership is found again by the next leader.
 
+import { assert } from '../base/assert.ts'
 import type { Host } from './loop/host.ts'
 import type { Requester } from './ports.ts'
 
@@ -37,6 +38,7 @@ export class LeaderTasks<R> implements Requester<R> {
 
   /** A command is proposed. @returns its requester */
   begin(): Requester<R> {
+    assert(!this.#open, 'one task is in flight at a time')
     this.#open = true
     this.#mayBeDue = false
     this.hasMore = false

@@ -8,6 +8,7 @@
 // index with that entry, so it has the configuration also after a restart. Only then may a removed replica be dropped.
 // Otherwise the others could wait for its vote forever.
 
+import { assert } from '../base/assert.ts'
 import type { Clock } from '../base/clock.ts'
 import { nodeOf, type ReplicaId } from '../base/replica-id.ts'
 import { type Index, type Ms, NO_NODE, type NodeId, type Term } from '../base/types.ts'
@@ -77,6 +78,11 @@ export class Membership {
 
   /** Makes the next step, if one is due. Call it between two turns, while the replica leads in `term`. */
   reconcile(wanted: Wanted): void {
+    const { role, term } = this.raft
+    assert(
+      role === 'leader' && term === this.term,
+      'only the leader changes members, within one term',
+    )
     const index = this.#settle()
     if (index === null) return
     const { conf } = this.raft
@@ -179,7 +185,10 @@ export class Membership {
     if (this.raft.status().transferee !== NO_NODE) return
     const ranked = this.#ports.rank(eligible.map(nodeOf))
     const successor = ranked.find(node => node !== this.#tried) ?? ranked[0]
-    if (successor === undefined) return
+    assert(
+      successor !== undefined,
+      'a majority of the new voters has kept up, so one that stays has',
+    )
     this.#tried = successor
     this.#ports.handOver(successor)
   }

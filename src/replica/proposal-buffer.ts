@@ -6,6 +6,7 @@
 // requesters are redirected.
 
 import type { Argv } from '../base/argv.ts'
+import { assert } from '../base/assert.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Grants } from '../base/grant.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
@@ -115,7 +116,9 @@ export class ProposalBuffer<R> {
 
   /** Raft has taken the batch that `next` returned. */
   proposed(): void {
-    this.#sealedBytes -= this.#sealed.shift()?.payload.length ?? 0
+    const batch = this.#sealed.shift()
+    assert(batch !== undefined, 'only a sealed batch is proposed')
+    this.#sealedBytes -= batch.payload.length
   }
 
   /** Leadership was lost: the batches wait for `adopt`. */

@@ -1,6 +1,7 @@
 // A shard's part in moves, for one term in which this node leads it. All that a later leader needs is in the shard's
 // state and in the map.
 
+import { assert } from '../../base/assert.ts'
 import type { Index, Ms, NodeId, Term } from '../../base/types.ts'
 import type { Move, SlotMap } from '../../topology/slot-map.ts'
 import { judge } from './judge.ts'
@@ -47,6 +48,7 @@ export class LedShard {
   }
 
   reconcile(map: SlotMap, now: Ms): void {
+    assert(!this.isOver, 'only the leader of a shard takes steps of its moves, within one term')
     const { shard } = this.#shard.replica
     const { ownership } = this.#shard.machine
     const move = [...map.moves.values()].find(({ from, to }) => from === shard || to === shard)

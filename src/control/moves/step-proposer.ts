@@ -1,5 +1,6 @@
 // Proposes the steps that change what a shard owns, one at a time.
 
+import { assert } from '../../base/assert.ts'
 import type { Clock } from '../../base/clock.ts'
 import { type MoveStep, moveCommand } from '../../base/move-steps.ts'
 import type { Index, Ms } from '../../base/types.ts'
@@ -31,6 +32,7 @@ export class StepProposer {
     const { requests } = this.#shard.replica
     this.#notBefore = Number.POSITIVE_INFINITY
     const requester = requesterOf(isTaken => {
+      assert(this.#notBefore === Number.POSITIVE_INFINITY, 'a step of a move gets one outcome')
       this.#notBefore = isTaken ? 0 : this.#clock.monotonic() + AGAIN_MS
       done(isTaken)
     })

@@ -5,6 +5,7 @@
 // the element back at its end of the list (docs/internals/decisions/0004).
 
 import { Argv } from '../../base/argv.ts'
+import { assert } from '../../base/assert.ts'
 import { parseMarked } from '../../base/database.ts'
 import { PRODUCER_MARK } from '../../base/payload.ts'
 import { TRANSACTION_MARK } from '../../base/transaction.ts'
@@ -55,11 +56,12 @@ export class PutBacks<R> implements Requester<R> {
   }
 
   answer(): void {
+    assert(this.#proposed > 0, 'a put-back is answered once')
     this.#proposed -= 1
   }
 
   fail(): void {
-    this.#proposed -= 1
+    this.answer()
   }
 }
 

@@ -104,6 +104,7 @@ export class WaitQueue<W extends Queued> {
 
   /** `waiter` is not in flight any more. There was nothing for it, and it waits on in its place. */
   returned(waiter: W): void {
+    assert(this.#inFlight > 0, 'only a waiter in flight returns')
     const place = this.#placeOf(waiter)
     this.#inFlight -= 1
     this.#firstIdle = Math.min(this.#firstIdle, place)

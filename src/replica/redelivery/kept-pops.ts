@@ -1,6 +1,7 @@
 // The pops above a reply mark, in the order of the log.
 
 import type { Argv } from '../../base/argv.ts'
+import { assert } from '../../base/assert.ts'
 import type { Index, Term } from '../../base/types.ts'
 
 /** What one pop took, as the commands that put it back. */
@@ -16,7 +17,7 @@ const POPS_MAX = 100_000
 const BYTES_MAX = 64 * 1024 * 1024
 
 export class KeptPops {
-  /** Invariant: all are above `#mark`. */
+  /** Invariant: all are above `#mark`, and their indexes never fall. */
   readonly #pops: KeptPop[] = []
   #bytes = 0
   #mark: Index = 0
@@ -32,6 +33,7 @@ export class KeptPops {
 
   add(index: Index, term: Term, commands: readonly Argv[]): void {
     if (index <= this.#mark) return
+    assert(index >= (this.#pops.at(-1)?.index ?? 0), 'pops are kept in the order of the log')
     const bytes = commands.reduce((sum, { start, end }) => sum + end - start, 0)
     if (bytes > BYTES_MAX) return
     // A tenth goes at a time, so that a full list is not moved for each pop.

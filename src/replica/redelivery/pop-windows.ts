@@ -5,6 +5,7 @@
 // while the leader is cut off or hands over, and the worker's write cannot be committed.
 
 import type { Argv } from '../../base/argv.ts'
+import { assert } from '../../base/assert.ts'
 import type { Timer } from '../../base/clock.ts'
 import type { Pop } from '../../base/pop.ts'
 import type { Index, Ms } from '../../base/types.ts'
@@ -37,7 +38,9 @@ export class PopWindows {
 
   /** The entry of the oldest pop whose window is open; Infinity: none is. */
   get oldest(): Index {
-    return this.#windows[0]?.index ?? Number.POSITIVE_INFINITY
+    const first = this.#windows[0]
+    assert(first?.isOpen !== false, 'closed windows at the front are removed at once')
+    return first?.index ?? Number.POSITIVE_INFINITY
   }
 
   /** A window of 0 ms ends at once. */

@@ -4,6 +4,7 @@
 // Such a snapshot covers everything that the replica can ever have acknowledged. With an older one it could help to
 // elect a leader that lacks a committed entry. NATS lost data that way (nats#7549).
 
+import { assert } from '../../base/assert.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/log.ts'
 import type { ReplicaId } from '../../base/replica-id.ts'
@@ -144,6 +145,8 @@ export class Repairs {
   }
 
   #drop(request: Request): void {
-    this.#requests.splice(this.#requests.indexOf(request), 1)
+    const at = this.#requests.indexOf(request)
+    assert(at >= 0, 'a request for repair ends once')
+    this.#requests.splice(at, 1)
   }
 }

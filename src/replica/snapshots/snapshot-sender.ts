@@ -7,6 +7,7 @@
 // A transfer to a new replica is a *copy*. All copies of a node share a rate. Voters are never slowed by it.
 // The leader keeps its log while a copy lasts. So the rate ends for a copy whose log has grown long.
 
+import { assert } from '../../base/assert.ts'
 import type { Clock } from '../../base/clock.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { limits } from '../../base/limits.ts'
@@ -252,7 +253,9 @@ export class SnapshotSender {
   }
 
   #close(transfer: Transfer): void {
-    this.#transfers.splice(this.#transfers.indexOf(transfer), 1)
+    const at = this.#transfers.indexOf(transfer)
+    assert(at >= 0, 'a transfer ends once')
+    this.#transfers.splice(at, 1)
     transfer.file.close()
   }
 }
