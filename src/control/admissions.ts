@@ -23,7 +23,7 @@ export type AdmissionsPorts = {
   readonly token: string | undefined
 }
 
-/** Requests that wait for the meta shard. Each is an entry of its log, also with a wrong token. */
+/** Most requests that wait for the meta shard. Each is an entry of its log, also with a wrong token. */
 const OPEN_MAX = 8
 
 export class Admissions {

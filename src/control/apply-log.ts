@@ -10,7 +10,7 @@ type Lag = {
   readonly target: Index
   readonly since: Ms
   /** Time of the last report. Null: none was due so far. */
-  toldAt: Ms | null
+  reportedAt: Ms | null
 }
 
 type Replicas = ReadonlyMap<
@@ -18,16 +18,16 @@ type Replicas = ReadonlyMap<
   Pick<Replica<unknown>, 'shard' | 'applied' | 'commit' | 'isApplying'>
 >
 
-const LOOK_EVERY_MS: Ms = 1_000
+const SAMPLE_EVERY_MS: Ms = 1_000
 /** Delay before the first report, and the time between reports. */
-const TELL_EVERY_MS: Ms = 5_000
+const REPORT_EVERY_MS: Ms = 5_000
 
 export class ApplyLog {
   readonly #clock: Pick<Clock, 'monotonic'>
   readonly #logger: Pick<Logger, 'info'>
   readonly #replicas: Replicas
   readonly #lags = new Map<ShardId, Lag>()
-  #lookedAt: Ms = Number.NEGATIVE_INFINITY
+  #sampledAt: Ms = Number.NEGATIVE_INFINITY
 
   constructor(clock: Pick<Clock, 'monotonic'>, logger: Pick<Logger, 'info'>, replicas: Replicas) {
     this.#clock = clock
@@ -38,24 +38,24 @@ export class ApplyLog {
   /** One sentence for each shard that is behind now. */
   get sentences(): readonly string[] {
     return [...this.#replicas.values()]
-      .filter(({ shard }) => (this.#lags.get(shard)?.toldAt ?? null) !== null)
+      .filter(({ shard }) => (this.#lags.get(shard)?.reportedAt ?? null) !== null)
       .map(({ shard, applied, commit }) => `shard ${shard} applies entry ${applied} of ${commit}`)
   }
 
   /** Runs at the end of every turn. */
   flush(): void {
     const now = this.#clock.monotonic()
-    if (now - this.#lookedAt < LOOK_EVERY_MS) return
-    this.#lookedAt = now
+    if (now - this.#sampledAt < SAMPLE_EVERY_MS) return
+    this.#sampledAt = now
     for (const { shard, applied, commit, isApplying } of this.#replicas.values()) {
       // `applied` includes the entry that is being applied.
       const done = isApplying ? applied - 1 : applied
       const lag = this.#lags.get(shard)
       if (lag === undefined || done >= lag.target) {
         if (done >= commit) this.#lags.delete(shard)
-        else this.#lags.set(shard, { target: commit, since: now, toldAt: null })
-      } else if (now - (lag.toldAt ?? lag.since) >= TELL_EVERY_MS) {
-        lag.toldAt = now
+        else this.#lags.set(shard, { target: commit, since: now, reportedAt: null })
+      } else if (now - (lag.reportedAt ?? lag.since) >= REPORT_EVERY_MS) {
+        lag.reportedAt = now
         const seconds = Math.round((now - lag.since) / 1_000)
         this.#logger.info({ shard, entry: applied, of: commit, seconds }, 'applying the log')
       }

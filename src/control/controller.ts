@@ -29,7 +29,7 @@ export type ControllerPorts = {
 }
 
 const IDLE_MS: Ms = 1_000
-/** While a step waits for the view to change. */
+/** Pause between two decisions while a step waits for the view to change. */
 const WAITING_MS: Ms = 100
 /** The level rises when all nodes have known the next one for so long. Until then the old build can return. */
 export const RAISE_AFTER_MS: Ms = 600_000
@@ -58,7 +58,7 @@ export class Controller {
     this.#notUpgradedAt = this.#since
   }
 
-  /** As of the last time that there was no step. */
+  /** What kept placement from going on, as of the last decision without a step. */
   get obstacles(): readonly Obstacle[] {
     return this.#obstacles
   }

@@ -74,7 +74,7 @@ export class Health {
     return this.isShut ? OPEN_TO_NONE : null
   }
 
-  /** The same for the whole cluster, which a start waits for. */
+  /** Null when this node serves and every shard has a leader, otherwise what a start still waits for. */
   get awaited(): string | null {
     return this.refusal ?? this.#leaderless[0] ?? null
   }

@@ -30,11 +30,11 @@ export class MemberChanges {
   readonly #ports: MemberChangesPorts
   /** The map that `#wanted` was made from. */
   #map: SlotMap | null = null
-  /** The learners in the meta shard's own configuration at that time. */
+  /** The learners in the meta shard's own configuration when `#wanted` was made. */
   #learners: readonly NodeId[] = NONE
   /** The shards whose members are to change. Nearly always there is none. */
   readonly #wanted = new Map<ShardId, Wanted>()
-  /** Those of them that this node leads. */
+  /** The shards in `#wanted` that this node leads. */
   readonly #led = new Map<ShardId, Membership>()
   /** Shards whose report is under way. */
   readonly #reporting = new Set<ShardId>()

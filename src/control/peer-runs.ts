@@ -84,9 +84,9 @@ export class PeerRuns {
 
   knownOf(peer: NodeId): RunMark | null {
     const kept = this.#met.get(peer) ?? this.#storage.knownPeers.get(peer) ?? null
-    const facts = this.roster.nodes.get(peer)
-    if (facts === undefined) return this.#storage.knownPeers.get(peer) ?? null
-    const { incarnation, returns } = facts
+    const listed = this.roster.nodes.get(peer)
+    if (listed === undefined) return this.#storage.knownPeers.get(peer) ?? null
+    const { incarnation, returns } = listed
     if (kept?.incarnation === incarnation) return { ...kept, returns }
     return { incarnation, boot: 0, run: '', returns }
   }
@@ -176,8 +176,8 @@ export class PeerRuns {
     const { nodes } = this.roster
     const replaced: NodeId[] = []
     for (const [peer, { incarnation }] of this.#met) {
-      const facts = nodes.get(peer)
-      if (facts !== undefined && facts.incarnation !== incarnation) replaced.push(peer)
+      const listed = nodes.get(peer)
+      if (listed !== undefined && listed.incarnation !== incarnation) replaced.push(peer)
     }
     for (const peer of replaced) this.#met.delete(peer)
     return replaced

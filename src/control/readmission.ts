@@ -10,7 +10,7 @@ import { type MapPorts, mapLeaderElsewhere } from './map-leader.ts'
 /** The data directory with which a node asks to be let in. */
 export type Applicant = {
   readonly incarnation: string
-  /** It has entries of a log. */
+  /** The directory has entries of a log. */
   readonly holdsData: boolean
 }
 

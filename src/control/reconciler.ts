@@ -1,6 +1,6 @@
 // Makes this node match the map in the meta shard.
 //
-// The leader of the meta shard creates the cluster once all configured nodes have sent their facts, and it
+// The leader of the meta shard creates the cluster once all configured nodes have sent their info, and it
 // keeps the addresses and levels of the nodes in the map up to date.
 
 import type { Argv } from '../base/argv.ts'
@@ -34,26 +34,26 @@ export type ReconcilerPorts = {
 }
 
 const CLUSTER_ID_BYTES = 16
-/** Facts become part of the map on every node. */
-const FACTS_BYTES_MAX = 16 * 1024
+/** A node's info becomes part of the map on every node. */
+const INFO_BYTES_MAX = 16 * 1024
 
 export class Reconciler {
   readonly #ports: ReconcilerPorts
   readonly #known = new Map<NodeId, NodeInfo>()
   #proposing = false
-  /** The map, a node's facts or the leadership changed since the last check as leader. */
+  /** The map, a node's info or the leadership changed since the last check as leader. */
   #due = true
   #led = false
-  #toldEpoch = -1
+  #notifiedEpoch = -1
 
   constructor(ports: ReconcilerPorts) {
     this.#ports = ports
     this.#known.set(ports.self.id, ports.self)
   }
 
-  /** Handles the facts that a peer sent. */
-  onNodeInfo(facts: NodeInfo): void {
-    this.#known.set(facts.id, facts)
+  /** Handles the info that a peer sent. */
+  onNodeInfo(info: NodeInfo): void {
+    this.#known.set(info.id, info)
     this.#due = true
     this.reconcile()
   }
@@ -62,8 +62,8 @@ export class Reconciler {
   reconcile(): void {
     const { meta, mapChanged } = this.#ports
     if (meta.takeChanged()) {
-      if (meta.map.epoch !== this.#toldEpoch) mapChanged(meta.map)
-      this.#toldEpoch = meta.map.epoch
+      if (meta.map.epoch !== this.#notifiedEpoch) mapChanged(meta.map)
+      this.#notifiedEpoch = meta.map.epoch
       this.#due = true
     }
     // Nearly always there is nothing to compare.
@@ -79,30 +79,30 @@ export class Reconciler {
     if (map.epoch === 0) {
       const { members, levelsOf } = this.#ports
       const nodes = members.flatMap(id => this.#known.get(id) ?? [])
-      // The facts of a node may arrive before the link to it is up in both directions.
+      // The info of a node may arrive before the link to it is up in both directions.
       if (members.some(id => levelsOf(id) === null)) this.#due = true
       else if (nodes.length === members.length) this.#propose(this.#bootstrap(nodes))
       return
     }
-    for (const told of this.#known.values()) {
-      const facts = map.level < ELASTIC_LEVEL ? told : this.#withLevels(told)
-      const listed = map.nodes.get(facts.id)
+    for (const sent of this.#known.values()) {
+      const info = map.level < ELASTIC_LEVEL ? sent : this.#withLevels(sent)
+      const listed = map.nodes.get(info.id)
       if (
         listed === undefined ||
-        listed.incarnation !== facts.incarnation ||
-        isSameInfo(listed, facts)
+        listed.incarnation !== info.incarnation ||
+        isSameInfo(listed, info)
       )
         continue
       this.#propose(
-        registerCommand(listed.hold === undefined ? facts : { ...facts, hold: listed.hold }),
+        registerCommand(listed.hold === undefined ? info : { ...info, hold: listed.hold }),
       )
       return
     }
   }
 
-  #withLevels(facts: NodeInfo): NodeInfo {
-    const levels = this.#ports.levelsOf(facts.id)
-    return levels === null ? facts : { ...facts, levels }
+  #withLevels(info: NodeInfo): NodeInfo {
+    const levels = this.#ports.levelsOf(info.id)
+    return levels === null ? info : { ...info, levels }
   }
 
   #bootstrap(nodes: readonly NodeInfo[]): Argv {
@@ -131,25 +131,25 @@ export class Reconciler {
   }
 }
 
-function isSameInfo(listed: NodeInfo, told: NodeInfo): boolean {
+function isSameInfo(listed: NodeInfo, sent: NodeInfo): boolean {
   if (
-    told.levels !== undefined &&
-    levelsText(told.levels) !== (listed.levels && levelsText(listed.levels))
+    sent.levels !== undefined &&
+    levelsText(sent.levels) !== (listed.levels && levelsText(listed.levels))
   )
     return false
-  return encodeNodeInfo(listed).equals(encodeNodeInfo(told))
+  return encodeNodeInfo(listed).equals(encodeNodeInfo(sent))
 }
 
-/** The facts as nodes send them to each other: a JSON array in a fixed order. */
-export function encodeNodeInfo(facts: NodeInfo): Buffer {
-  const { id, name, incarnation, hostLabel, resp, grpc, peer, admin } = facts
+/** A node's info as it is sent to peers: a JSON array in a fixed order. */
+export function encodeNodeInfo(info: NodeInfo): Buffer {
+  const { id, name, incarnation, hostLabel, resp, grpc, peer, admin } = info
   const addresses = [resp, grpc, peer, admin].map(({ host, port }) => ({ host, port }))
   return Buffer.from(JSON.stringify([id, name, incarnation, hostLabel, ...addresses]))
 }
 
-/** @returns null when the bytes are no valid facts */
+/** @returns null when the bytes are no valid info */
 export function decodeNodeInfo(bytes: Uint8Array): NodeInfo | null {
-  if (bytes.length > FACTS_BYTES_MAX) return null
+  if (bytes.length > INFO_BYTES_MAX) return null
   let list: unknown
   try {
     list = JSON.parse(Buffer.from(bytes).toString('utf8'))

@@ -36,7 +36,7 @@ export class RepeatedCommands<Note, Outcome> {
   readonly #unanswered: (kind: 'in-doubt' | 'no-leader') => Outcome
   /** Commands without an outcome, by id. Invariant: no other command has a timer, so each gets one outcome. */
   readonly #open = new Map<string, Open<Note, Outcome>>()
-  /** Tell outcomes. They wait for the end of the turn: a bug in what follows must not look like one in an entry. */
+  /** Callbacks with outcomes. They wait for the end of the turn, so that a bug in one is not blamed on an entry. */
   #ended: (() => void)[] = []
 
   /** @param unanswered makes the outcome of a command after its last attempt */
@@ -80,7 +80,7 @@ export class RepeatedCommands<Note, Outcome> {
     if (this.#ended.length === 0) return
     const ended = this.#ended
     this.#ended = []
-    for (const tell of ended) tell()
+    for (const notify of ended) notify()
   }
 
   #try(id: string, open: Open<Note, Outcome>): void {

@@ -62,7 +62,7 @@ function votersOf({ raft }: Own): ReadonlySet<number> {
   return new Set(members.filter(([, { learner }]) => !learner).map(([id]) => id))
 }
 
-/** Of all shards, so that a shard is reported even if all nodes with its replicas are down. */
+/** A sample for every shard of the map, so that one is reported even if all nodes with its replicas are down. */
 function hasLeader(node: ShardSource): Samples {
   const announced = node.view().shards
   const own = new Map([...node.replicas()].map(replica => [replica.shard, replica]))

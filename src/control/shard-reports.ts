@@ -50,7 +50,7 @@ const FREE_BYTES_MAX = 2 ** 48
 export class ShardReports implements Reports {
   readonly #ports: ShardReportsPorts
   readonly #startedAt: Ms
-  readonly #heard = new Map<
+  readonly #announced = new Map<
     ShardId,
     { readonly from: NodeId; readonly lead: Lead; readonly at: Ms }
   >()
@@ -84,8 +84,8 @@ export class ShardReports implements Reports {
   onLead(from: NodeId, lead: Lead): void {
     const { clock, map } = this.#ports
     if (map().shard(lead.shard) === undefined) return
-    if ((this.#heard.get(lead.shard)?.lead.term ?? 0) > lead.term) return
-    this.#heard.set(lead.shard, { from, lead, at: clock.monotonic() })
+    if ((this.#announced.get(lead.shard)?.lead.term ?? 0) > lead.term) return
+    this.#announced.set(lead.shard, { from, lead, at: clock.monotonic() })
   }
 
   freeBytes(): number {
@@ -121,9 +121,12 @@ export class ShardReports implements Reports {
   #viewOf(shard: ShardRecord, now: Ms): ShardView | null {
     const { self, replicas, validMs } = this.#ports
     if (replicas.get(shard.id)?.isLeader === true) return { leader: self, ...this.make(shard.id) }
-    const heard = this.#heard.get(shard.id)
-    if (heard === undefined || now - heard.at > validMs) return null
-    return { leader: heard.from, ...(heard.lead.report ?? this.#guess(shard, heard.lead)) }
+    const announced = this.#announced.get(shard.id)
+    if (announced === undefined || now - announced.at > validMs) return null
+    return {
+      leader: announced.from,
+      ...(announced.lead.report ?? this.#guess(shard, announced.lead)),
+    }
   }
 
   /** The report for a leader whose build makes none. */

@@ -6,7 +6,7 @@ import type { ClusterView } from '../topology/cluster-view.ts'
 type Shards = ClusterView['shards']
 
 const SAMPLE_MS: Ms = 5_000
-/** One minute. */
+/** The samples of one minute. */
 const SAMPLES = 13
 
 export class SteadyLoads {

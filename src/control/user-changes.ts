@@ -15,7 +15,7 @@ import {
 import { RepeatedCommands, type RepeatPorts } from './repeated-commands.ts'
 
 export type UserChangePorts = RepeatPorts & {
-  /** As of the last entry that is applied here. */
+  /** The users as of the last entry that is applied here. */
   readonly users: () => UserTable
 }
 

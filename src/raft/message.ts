@@ -11,7 +11,7 @@ export type EntryKind = 'normal' | 'conf-change' | 'conf-change-v2'
 export type Entry = {
   /** The term of the leader that appended it. Never decreases from one entry to the next. */
   readonly term: Term
-  /** Its place in the log, from 1 on, without gaps. */
+  /** The entry's place in the log, from 1 on, without gaps. */
   readonly index: Index
   readonly kind: EntryKind
   /**

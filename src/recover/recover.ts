@@ -25,7 +25,7 @@ export type ApplyFlags = {
   readonly out: string
   readonly acceptLoss?: boolean
   readonly skip?: SkippedEntry | null
-  /** For a cluster into which nobody can log in any more. */
+  /** Drops all users, for a cluster into which nobody can log in any more. */
   readonly forgetUsers?: boolean
 }
 

@@ -25,7 +25,7 @@ export type StoppedDirectory = {
   readonly identity: Identity
   /** Null: its file is missing or damaged. */
   readonly roster: Roster | null
-  /** For reading. Writes stay in memory. */
+  /** The directory's storage, for reading. Writes stay in memory. */
   readonly storage: Storage
   /** Warnings of the start, one line each. */
   readonly faults: readonly string[]

@@ -47,7 +47,7 @@ export type ShardCopy = {
 
 export type ShardFinding = {
   readonly shard: ShardId
-  /** By the map. They get the shard in the new cluster. */
+  /** The shard's voters by the map. They get the shard in the new cluster. */
   readonly voters: readonly NodeId[]
   /** Nodes that have a vote by the best copy, and no copy. */
   readonly missing: readonly NodeId[]
@@ -66,7 +66,7 @@ export type ShardFinding = {
 export type RecoverySurvey = {
   /** Hash of the settings that all nodes agree on. */
   readonly cluster: string
-  /** Of any directory, for what never changes in it. Null: none has one. */
+  /** The roster of any directory, for what never changes in it. Null: none has one. */
   readonly roster: Roster | null
   /** The meta shard's state after the last entry of its best copy. */
   readonly meta: MetaMachine

@@ -1,6 +1,6 @@
-// Rings the machine's alarms on the leader, and proposes the commands that they bring.
+// Fires the machine's alarms on the leader, and proposes the commands that they yield.
 //
-// The commands of one ring are in flight at a time. A backlog is worked off in steps with pauses, so that a million
+// The commands of one firing are in flight at a time. A backlog is worked off in steps with pauses, so that a million
 // entries that are due at once leave most of the time to clients. Lost commands are found again by the next leader.
 
 import type { Argv } from '../base/argv.ts'
@@ -11,7 +11,7 @@ import type { MachineAlarms, Requester } from './ports.ts'
 
 /** The longest sleep: the cluster's time may jump meanwhile. */
 const SLEEP_MAX: Ms = 1_000
-/** The least time between the end of one ring and the next. */
+/** The least time between the end of one firing and the next. */
 const PAUSE_MS: Ms = 2
 
 /** What the timer needs of its replica. */
@@ -20,7 +20,7 @@ export interface AlarmHost<R> {
   leadsIn(): Term
   /** Whether an entry is applied in part, or memory has no room for the garbage of moving entries. */
   mustWait(): boolean
-  /** Proposes `commands`, which may be none, and tries the waiters that the ring has woken. */
+  /** Proposes `commands`, which may be none, and tries the waiters that the alarms have woken. */
   onFired(requester: Requester<R>, commands: readonly Argv[]): void
 }
 

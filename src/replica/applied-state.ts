@@ -26,7 +26,7 @@ type Ports<R> = {
 }
 
 export class AppliedState<R> {
-  /** Applied since the start. */
+  /** Commands that were applied since the start. */
   commands = 0
   readonly #ports: Ports<R>
   readonly #applier: Applier<R>
@@ -73,7 +73,7 @@ export class AppliedState<R> {
     return this.#bytesSinceSnapshot
   }
 
-  /** The time that those bytes took to apply. */
+  /** How long the entries since the last snapshot took to apply. */
   get msSinceSnapshot(): Ms {
     return this.#applier.spentMs - this.#spentAtSnapshot
   }

@@ -31,11 +31,11 @@ export type SealedBatch<R> = {
   readonly tags: readonly number[]
   /** Where each command begins in `payload`: at the mark of its database, or else at its wire form. */
   readonly starts: readonly number[]
-  /** Where its other marks begin (base/payload.ts); equal to its start if it has none. */
+  /** Where each command's other marks begin (base/payload.ts); equal to its start if it has none. */
   readonly marks: readonly number[]
   /** null: its memory has no bound. */
   readonly grant: OpenGrant | null
-  /** Its requesters are being told the outcome. */
+  /** The requesters are being told the outcome. */
   isClosed: boolean
 }
 

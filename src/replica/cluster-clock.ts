@@ -104,8 +104,8 @@ export class ClusterClock implements Clock, PeerClocks {
 
   /** The earlier of two clocks, or the later one if only the earlier is behind the log. */
   #ofTwo(own: Ms, peer: Ms): Ms {
-    const floor = this.#logTime() - BEHIND_MS
-    const isBehind = own < floor !== peer < floor
+    const oldest = this.#logTime() - BEHIND_MS
+    const isBehind = own < oldest !== peer < oldest
     // The peer's clock counts only as far as it differs by more than the tolerance.
     const other = Math.min(Math.max(own, peer - TOLERANCE_MS), peer + TOLERANCE_MS)
     return Math.floor(isBehind ? Math.max(own, other) : Math.min(own, other))

@@ -26,7 +26,7 @@ export type Signs = {
   /** Number of the log's write that is in flight; 0: none. */
   readonly writing: () => number
   readonly diskFull: () => boolean
-  /** It refuses all clients on other machines. */
+  /** This node refuses all clients on other machines. */
   readonly shut: () => boolean
 }
 
@@ -49,11 +49,11 @@ const WORDS: Readonly<Record<Problem, string>> = {
 
 /** The last time that this node had a problem. */
 type Episode = {
-  /** When it began, Unix ms. */
+  /** When the problem began, Unix ms. */
   readonly since: Ms
-  /** Its last sign. Monotonic. */
+  /** When the last sign of the problem was seen. Monotonic. */
   signAt: Ms
-  /** How long it counts after its last sign. Range: REST_MS to REST_MAX_MS. */
+  /** How long the problem counts after its last sign. Range: REST_MS to REST_MAX_MS. */
   readonly rest: Ms
   isOver: boolean
 }
@@ -67,13 +67,13 @@ export class Conditions {
   /** Ticks that a write may usually take. */
   readonly #usualTicks: number
   readonly #episodes = new Map<Problem, Episode>()
-  /** What peers told. */
+  /** The condition that each peer announced last. */
   readonly #peers = new Map<NodeId, Condition>()
   #own: Condition = 'fit'
   #announced: Condition = 'fit'
   /** Number of the write that was in flight at the last tick; 0: none. */
   #write = 0
-  /** Ticks in a row at which that write was in flight, but for the first. */
+  /** Ticks in a row at which `#write` was in flight, but for the first. */
   #writeTicks = 0
   /** Ticks that slow writes and stalls have cost lately. Range: 0 to `#limitTicks`. */
   #lost = 0
@@ -157,9 +157,9 @@ export class Conditions {
     this.#shut = Math.min(Math.max(shut, 0), this.#limitTicks)
     this.#own = CONDITIONS.findLast(each => this.#has(each)) ?? 'fit'
     const half = this.#limitTicks / 2
-    const told = this.#shut > half ? 'shut' : this.#lost > half ? 'slow' : this.#own
-    const isNews = told !== this.#announced
-    this.#announced = told
+    const announced = this.#shut > half ? 'shut' : this.#lost > half ? 'slow' : this.#own
+    const isNews = announced !== this.#announced
+    this.#announced = announced
     return isNews
   }
 

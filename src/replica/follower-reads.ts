@@ -16,11 +16,11 @@ import { contextOf, type PendingRead } from './reads.ts'
 type Round<R> = {
   readonly id: number
   readonly reads: readonly PendingRead<R>[]
-  /** How many of them have left. */
+  /** How many of `reads` are served. */
   taken: number
-  /** When its first read came. Monotonic. */
+  /** When the first of `reads` came. Monotonic. */
   readonly since: Ms
-  /** Its reads are served when this entry is applied; null: the leader has not answered. */
+  /** The reads are served when this entry is applied; null: the leader has not answered. */
   index: Index | null
 }
 
@@ -45,7 +45,7 @@ export class FollowerReads<R> {
   #rounds: Round<R>[] = []
   /** Reads without a round. */
   #fresh: PendingRead<R>[] = []
-  /** When the first of them came. Monotonic. */
+  /** When the first read in `#fresh` came. Monotonic. */
   #freshSince: Ms = 0
   /** Negative and falling, whereas the ids of a leader's own rounds (reads.ts) are positive. 0: there was none. */
   #lastId = 0

@@ -45,7 +45,7 @@ import { SlotGate } from './slot-gate.ts'
 export type WaitingCommand = {
   /** Null for a read. */
   readonly argv: Argv | null
-  /** As latin1 text. */
+  /** The keys on which the command waits, as latin1 text. */
   readonly keys: readonly string[]
 }
 

@@ -1,4 +1,4 @@
-// The ports of this room: the state machine, the requesters, and the network with its messages.
+// The ports of this folder: the state machine, the requesters, and the network with its messages.
 //
 // `R` is the state machine's reply. A replica passes replies on and does not read them.
 
@@ -125,7 +125,7 @@ export interface BlockingCommands<R> {
 
 /** What a command adds to a key, for commands that wait there. */
 export type Feed = {
-  /** As latin1 text. */
+  /** The key, as latin1 text. */
   readonly key: string
   /** How many that wait it may serve. */
   readonly count: number
@@ -165,7 +165,7 @@ export interface Requester<R> {
 
 /** A command that waits, on its way to another shard of this node. */
 export type MovedWait<R> = {
-  /** Its timeout is the time that is left. */
+  /** What the command waits for. The timeout is the time that is left. */
   readonly wait: Wait
   readonly work: Query<R> | { readonly argv: Argv; readonly producer: ProducerMark | null }
 }
@@ -249,9 +249,9 @@ export type ReplicaLogState = {
   readonly lastIndex: Index
   /** The last committed entry that the receiver of this has acknowledged, as the sender remembers; 0: none is known. */
   readonly yours: Index
-  /** Of the sender's replica. Absent: 0. */
+  /** Generation of the sender's replica. Absent: 0. */
   readonly generation?: number
-  /** Of the replica that `yours` speaks of. Absent: 0. */
+  /** Generation of the replica that `yours` speaks of. Absent: 0. */
   readonly yourGeneration?: number
   /** The voters of the replica's configuration, of both halves if it is joint. Absent: those of the receiver's. */
   readonly voters?: readonly ReplicaId[]
@@ -293,7 +293,7 @@ export type Envelope = {
   readonly moves?: readonly Uint8Array[] | null
   /** Forwarded commands and their replies, as the broker encodes them. Null or absent: none. */
   readonly forwarding?: Buffer | null
-  /** For the only shard of a cluster without slots. Absent: none. */
+  /** The reply mark of the only shard of a cluster without slots. Absent: none. */
   readonly replyMark?: ReplyMark
 }
 

@@ -118,7 +118,7 @@ export class ReplicaQueries<R> {
     return true
   }
 
-  /** The same for the reads of a follower. */
+  /** Answers a follower's reads whose index is applied. @returns false: some are left for the next turn */
   serveAtFollower(applied: Index): boolean {
     const reads = this.follower
     if (!reads.hasServable(applied)) return true

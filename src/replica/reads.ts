@@ -13,7 +13,7 @@ export type PendingRead<R> = {
   readonly requester: Requester<R>
   readonly tag: number
   readonly query: Query<R>
-  /** It has waited for all writes that were in the log when it was confirmed. */
+  /** The read has waited for all writes that were in the log when it was confirmed. */
   isPostponed?: boolean
 }
 

@@ -161,7 +161,7 @@ export class Replica<R> {
     return this.#state.bytesSinceSnapshot
   }
 
-  /** How long that log took to apply. */
+  /** How long the log since the last snapshot took to apply. */
   get msSinceSnapshot(): Ms {
     return this.#state.msSinceSnapshot
   }
@@ -240,13 +240,13 @@ export class Replica<R> {
     this.#host.schedule()
   }
 
-  /** It turns out that this replica cannot be trusted. A forked one is kept as it is, for the operator. */
+  /** Stops trusting this replica, and notes that on disk. A forked one is kept as it is, for the operator. */
   markDamaged(damage: Damage, reason: string): void {
     this.onDamaged(damage)
     this.#host.damaged(this.shard, reason, damage)
   }
 
-  /** The same, and the disk has a note of it already. */
+  /** Stops trusting this replica. The disk has a note of the damage already. */
   onDamaged(damage: Damage): void {
     this.repairState.begin(damage)
     this.requests.queries.follower.failAll()
@@ -380,7 +380,7 @@ export class Replica<R> {
     if (!this.isApplying && !this.requests.serveReads(this.applied)) this.#host.schedule()
   }
 
-  /** The same for reads after READONLY. */
+  /** Answers the reads after READONLY whose index is confirmed and applied. */
   serveFollowerReads(): void {
     if (!this.isApplying && !this.requests.queries.serveAtFollower(this.applied))
       this.#host.schedule()

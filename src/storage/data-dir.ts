@@ -103,8 +103,8 @@ export function drawId(random: Random): string {
 }
 
 /** Reads the identity, or makes one for a new directory, and counts this start. Does not write it. */
-export function openDataDir(disk: Disk, facts: DataDirOptions, random: Random): DataDir {
-  const { directory, nodeId, cluster } = facts
+export function openDataDir(disk: Disk, options: DataDirOptions, random: Random): DataDir {
+  const { directory, nodeId, cluster } = options
   const paths = {
     path: directory,
     walPath: `${directory}/wal`,
@@ -117,14 +117,14 @@ export function openDataDir(disk: Disk, facts: DataDirOptions, random: Random): 
   const text = disk.readFile(`${directory}/identity`)?.toString('utf8')
   if (text === undefined) {
     const mark = { incarnation: draw(), boot: 1, run: draw(), returns: 0 }
-    const facts = { format: IDENTITY_FORMAT, nodeId, cluster, adopted: 0, doubt: null }
-    return { ...paths, ...mark, ...facts, isNew: true }
+    const fields = { format: IDENTITY_FORMAT, nodeId, cluster, adopted: 0, doubt: null }
+    return { ...paths, ...mark, ...fields, isNew: true }
   }
   const identity = parseIdentity(text)
   if (identity === null) {
     throw unusable({ path: directory, nodeId }, `${directory}/identity is damaged`)
   }
-  refuseOthers(identity, facts)
+  refuseOthers(identity, options)
   const { incarnation, returns, adopted } = identity
   const mark = { incarnation, boot: identity.boot + 1, run: draw(), returns }
   const doubt = identity.doubt ?? doubtOf(disk, directory, identity)

@@ -118,14 +118,14 @@ export function parseIdentity(text: string): Identity | null {
   const head = HEAD.exec(body)
   if (head === null) return null
   const [whole, format, nodeId, incarnation = '', cluster = ''] = head
-  const facts = { format: Number(format), nodeId: Number(nodeId), incarnation, cluster }
-  if (facts.format !== IDENTITY_FORMAT && facts.format !== LEVELS_FORMAT)
-    return { ...facts, boot: 0, run: '', returns: 0, born: 0, home: 0, adopted: 0, doubt: null }
+  const fields = { format: Number(format), nodeId: Number(nodeId), incarnation, cluster }
+  if (fields.format !== IDENTITY_FORMAT && fields.format !== LEVELS_FORMAT)
+    return { ...fields, boot: 0, run: '', returns: 0, born: 0, home: 0, adopted: 0, doubt: null }
   const tail = TAIL.exec(body.slice(whole.length))
   if (tail === null) return null
   const [, boot, run = '', returns, born, home = '0', adopted, damage, reason = ''] = tail
   return {
-    ...facts,
+    ...fields,
     boot: Number(boot),
     run,
     returns: Number(returns),

@@ -158,9 +158,9 @@ type WriteDescriptor = { readonly descriptor: number; readonly direct: DirectWri
 class NodeFile implements DiskFile {
   readonly #path: string
   readonly #descriptor: number
-  /** For durable writes. Null also where O_DSYNC does not make them durable. */
+  /** The descriptor for durable writes. Null also where O_DSYNC does not make them durable. */
   #durable: WriteDescriptor | null = null
-  /** For writes that are synced later. */
+  /** The descriptor for writes that are synced later. */
   #later: WriteDescriptor | null = null
   /**
    * Operations in flight. The descriptors are closed after the last one: the system gives their numbers to other files.

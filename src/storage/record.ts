@@ -55,7 +55,7 @@ export const REPLACES_LOG = 8
 /** A flag of node records. */
 export const IS_OLD = 1
 
-/** By their number on disk. */
+/** The kinds of entries, by their number on disk. */
 const KINDS: readonly EntryKind[] = ['normal', 'conf-change', 'conf-change-v2']
 const SIZE_MASK = 0x0fff_ffff
 

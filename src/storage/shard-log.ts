@@ -103,7 +103,7 @@ export class ShardLog implements LogStorage {
     return this.#state.damage
   }
 
-  /** Of the replica that this log belongs to. */
+  /** Generation of the replica that this log belongs to. */
   get generation(): number {
     return this.#state.generation
   }
@@ -221,8 +221,8 @@ export class ShardLog implements LogStorage {
   /** Moves the commit index into the log, and up to the snapshot at least (raft.md 3.8). */
   clampCommit(): void {
     const { hardState, snapshot, start } = this.#state
-    const floor = Math.max(start.index, snapshot?.meta.index ?? 0)
-    const inside = Math.max(floor, Math.min(hardState.commit, this.stored.last))
+    const lowest = Math.max(start.index, snapshot?.meta.index ?? 0)
+    const inside = Math.max(lowest, Math.min(hardState.commit, this.stored.last))
     if (inside !== hardState.commit) this.setHardState({ ...hardState, commit: inside })
   }
 

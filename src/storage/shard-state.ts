@@ -29,7 +29,7 @@ import {
  * - `forked`: it has committed entries, or a state, that contradict its leader's. Nothing may overwrite it.
  */
 export type Damage = (typeof DAMAGES)[number]
-/** By their number in a state record, from 1 on. */
+/** The kinds of damage, by their number in a state record, from 1 on. */
 const DAMAGES = ['lost', 'old', 'forked'] as const
 /** The higher, the worse. */
 const WEIGHTS: Readonly<Record<Damage, number>> = { old: 1, lost: 2, forked: 3 }
@@ -44,7 +44,7 @@ export function worse(one: Damage | null, other: Damage): Damage {
 }
 
 export type StoredShardState = {
-  /** Of the replica that this log belongs to (base/replica-id.ts). */
+  /** Generation of the replica that this log belongs to (base/replica-id.ts). */
   readonly generation: number
   /** Raft's term, vote and commit index. The term never decreases. */
   readonly hardState: HardState

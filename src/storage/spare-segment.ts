@@ -30,7 +30,7 @@ export class SpareSegment {
   readonly #recycled: RecycledSegments
   /** Number of the segment that is being prepared. 0: none yet. */
   #number = 0
-  /** Its file. Null until the first slice is written. */
+  /** The spare segment's file. Null until the first slice is written. */
   #file: DiskFile | null = null
   /** Bytes of zeros that are synced. */
   #filled = 0

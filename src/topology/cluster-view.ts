@@ -14,7 +14,7 @@ export type ShardView = {
   readonly leader: NodeId
   /** Nodes of the voters that answer and have caught up, the leader among them. */
   readonly inSync: readonly NodeId[]
-  /** The same for learners. A joining node becomes active when the meta shard names it here. */
+  /** Nodes of the learners that have caught up. A joining node becomes active when the meta shard names it here. */
   readonly learnersInSync: readonly NodeId[]
   /** Estimated size of the data. */
   readonly bytes: number
@@ -25,7 +25,7 @@ export type ShardView = {
 }
 
 export type ClusterView = {
-  /** With the meta shard. A shard is absent if no leader has announced itself lately. */
+  /** All shards, the meta shard too. One is absent if no leader has announced itself lately. */
   readonly shards: ReadonlyMap<ShardId, ShardView>
   /** Nodes of the map that this node does not hear, and for how long. */
   readonly silent: ReadonlyMap<NodeId, Ms>

@@ -85,7 +85,7 @@ export type MetaCommand<K extends keyof MetaCommands = keyof MetaCommands> = {
 }[K]
 
 export type MetaOutcome =
-  /** It is applied, and this node's map shows it. `id`: what the command made, or 0. */
+  /** The command is applied, and this node's map shows it. `id`: what the command made, or 0. */
   | { readonly kind: 'done'; readonly id: number }
   /** `refused` and `no-leader`: it has no effect. `in-doubt`: it may take effect yet. `reason` is for operators. */
   | { readonly kind: 'refused' | 'no-leader' | 'in-doubt'; readonly reason: string }

@@ -300,9 +300,9 @@ export class MetaMachine {
       // A node that lost its disk may have forgotten votes and entries. Only an operator readmits it.
       return { refused: `node ${node.id} has another data directory than the one that is a member` }
     }
-    const { hold, ...facts } = node
+    const { hold, ...info } = node
     if (this.#map.level >= ELASTIC_LEVEL) {
-      if (hold === undefined) this.#replace({ ...known, ...facts })
+      if (hold === undefined) this.#replace({ ...known, ...info })
       else
         this.requestObserver?.answered(hold.id, {
           kind: 'refused',

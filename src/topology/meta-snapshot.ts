@@ -14,15 +14,15 @@ export type MetaState = {
 }
 
 const FIRST_VERSION = 1
-/** With users. Builds that do not know them refuse it: to them the cluster would be open to everybody. */
+/** The version with users. Builds without users refuse it: to them the cluster would be open to everybody. */
 const USERS_VERSION = 2
 /** From level 2 on: all records of the map, and the outcomes of requests. */
 const RECORDS_VERSION = 3
 
 /** The fields of a node that level 1 knows. */
 export function plainInfo(node: NodeRecord): NodeInfo {
-  const { state: _s, reason: _r, since: _t, stateBefore: _b, removeWhenEmpty: _e, ...facts } = node
-  return facts
+  const { state: _s, reason: _r, since: _t, stateBefore: _b, removeWhenEmpty: _e, ...info } = node
+  return info
 }
 
 export function encodeMetaState({ digest, map, users: table, outcomes }: MetaState): Buffer {

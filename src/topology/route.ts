@@ -8,7 +8,7 @@ import type { Slot } from '../base/types.ts'
 
 /** The command names no key. */
 export const NO_KEYS = -1
-/** Its keys belong to different slots. */
+/** A command's keys belong to different slots. */
 export const CROSS_SLOT = -2
 
 /** The slot of the key in argument `i`. */
@@ -33,5 +33,5 @@ export function joinSlots(a: number, b: number): number {
   return b === NO_KEYS ? a : CROSS_SLOT
 }
 
-/** Which of a node's doors a client came through: redirects name the same door elsewhere. */
+/** Which of a node's servers a client is connected to. Redirects name the same server of another node. */
 export type ClientProtocol = 'resp' | 'grpc' | 'admin'

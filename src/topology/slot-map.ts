@@ -92,7 +92,7 @@ export type MemberChange = {
 export type ShardRecord = ShardInfo & {
   /** The configuration before the first entry of the log. It never changes. */
   readonly founders: ReplicaSet
-  /** `voters` of the facts has the nodes of these voters. */
+  /** `ShardInfo.voters` has the nodes of these voters. */
   readonly members: Members
   readonly change: MemberChange | null
   /** Id of the newest change; 0: there was none. */
@@ -111,7 +111,7 @@ export type SlotRequest = {
   readonly to: ShardId
   /** The slots that `to` does not own yet. */
   readonly left: readonly SlotRange[]
-  /** It is `done` when its last move is finished in both shards. */
+  /** A request is `done` when its last move is finished in both shards. */
   readonly state: 'open' | 'done' | 'cancelled' | 'failed'
   /** Moves that were aborted since the last committed one. */
   readonly aborts: number
@@ -132,7 +132,7 @@ export type Move = {
   readonly state: 'copying' | 'committed' | 'aborted'
   /** Why it was aborted. Otherwise empty. */
   readonly reason: string
-  /** Those of the two shards that have carried out the decision. */
+  /** Which of the source and the target have carried out the decision. */
   readonly done: readonly ShardId[]
   /** Unix time at which it began. */
   readonly at: Ms
@@ -160,7 +160,7 @@ export type JoinToken = {
 
 /** A rebalance that an operator asked for. */
 export type Rebalance = {
-  /** Also makes a shard for each node beyond the number of shards, and evens out the slots of the shards. */
+  /** The rebalance also makes a shard for each node beyond the number of shards, and evens out their slots. */
   readonly movesSlots: boolean
   /** Slot requests with higher ids were made during the rebalance. */
   readonly afterRequest: number
@@ -204,7 +204,7 @@ export class SlotMap {
   readonly tokens: readonly JoinToken[] = []
   /** Without the removed ones. */
   readonly nodes: ReadonlyMap<NodeId, NodeRecord>
-  /** Their numbers are never given again. */
+  /** Nodes that were removed. Their numbers are never given again. */
   readonly removed: ReadonlyMap<NodeId, RemovedNode> = new Map()
   /** The meta shard. It has no slots, and its home has no meaning. */
   readonly meta: ShardRecord

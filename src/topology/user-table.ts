@@ -12,9 +12,9 @@ export const USER_BYTES_MAX = 4 * 1024 * 1024
 const SELECTOR_BYTES = 256
 
 export type UserRow = {
-  /** One character for each byte. */
+  /** The user's name, with one character for each byte. */
   readonly name: string
-  /** As in ACL LIST, without the name. */
+  /** The user's rules as in ACL LIST, without the name. */
   readonly rules: string
   /** The version in which the user was made. A later user of the same name has another one. */
   readonly since: number
@@ -33,15 +33,15 @@ export type UserChange = {
 
 /** What became of a change. */
 export type ChangeOutcome =
-  /** It is committed, and applied on this node. */
+  /** The change is committed, and applied on this node. */
   | { readonly kind: 'done' }
   /** Another change came first, and this one has no effect. */
   | { readonly kind: 'outdated' }
-  /** It has no effect, for a reason that concerns its content. */
+  /** The change has no effect, for a reason that concerns its content. */
   | { readonly kind: 'refused'; readonly reason: string }
   /** There was no leader that could take it. */
   | { readonly kind: 'no-leader' }
-  /** It may take effect yet. */
+  /** The change may take effect yet. */
   | { readonly kind: 'in-doubt' }
 
 /** Another change came first. */

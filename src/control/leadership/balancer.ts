@@ -45,7 +45,7 @@ export class Balancer {
   readonly #ports: BalancerPorts
   /** When the link to a peer was first seen up, in monotonic ms. Peers whose link is down are absent. */
   readonly #upSince = new Map<NodeId, Ms>()
-  /** Monotonic. */
+  /** When the shards are checked next. Monotonic. */
   #dueAt: Ms
   #stopped = false
 

@@ -27,7 +27,7 @@ export type LeaderLogPorts = {
   readonly self: NodeId
   /** Monotonic time of the last message from `peer`, or of the end of its process. Null: never heard. */
   readonly lastHeard: (peer: NodeId) => Ms | null
-  /** Of the shard's replica on this node. */
+  /** How the shard's replica on this node came to lead. Undefined: there is none. */
   readonly takeover: (
     shard: ShardId,
   ) => Pick<Takeover, 'startedAt' | 'isFirst' | 'handoverOf'> | undefined

@@ -15,7 +15,7 @@ const STALL_MS: Ms = 3_000
 /** The fence is asked for when at most so many bytes are left to apply. The bound doubles while more are left. */
 const QUIET_BYTES = 64 * 1024
 const QUIET_DOUBLES_MS: Ms = 1_000
-/** The slots must be whole so long after that, or within so many commits if those are slow. */
+/** The slots must be whole so long after the fence was first asked for, or within so many slow commits. */
 const FENCE_MS: Ms = 500
 const FENCE_COMMITS = 20
 const PROGRESS_MS: Ms = 250
@@ -160,7 +160,7 @@ export class CopyAttempt {
       kind: 'fence',
       ...this.#id,
       shard,
-      patienceMs: this.#fenceTimeoutMs,
+      timeoutMs: this.#fenceTimeoutMs,
     })
   }
 

@@ -5,7 +5,7 @@ import type { MovePorts } from './ports.ts'
 
 /** From so many commands a second on, a copy leaves time to clients. */
 const BUSY_LOAD = 2_000
-/** Then it rests so many times as long as its last fill took from the donor to the target's state. */
+/** Under load a copy rests so many times as long as its last fill took from the donor to the target's state. */
 const REST_FACTOR = 3
 const REST_MS_MAX: Ms = 100
 /** Timers are late. A copy may make up for so much time. */
@@ -13,7 +13,7 @@ const SLACK_MS: Ms = 5
 
 export class CopyThrottle {
   readonly #ports: MovePorts
-  /** Monotonic. */
+  /** When the next keys may be sent. Monotonic. */
   #notBefore: Ms = 0
   /** The copy rate that `#notBefore` rests on. */
   #rate = 0

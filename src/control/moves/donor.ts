@@ -31,7 +31,7 @@ export class Donor {
   /** Fills that the target has not applied, in order. */
   #open: Fill[] = []
   #sent = 0
-  /** Monotonic. */
+  /** When the target last pulled. Monotonic. */
   #pulledAt: Ms = 0
   #owesStatus = false
   #failure: string | null = null

@@ -44,7 +44,7 @@ export class LedShard {
   receive(from: NodeId, message: MoveMessage): void {
     if (this.#target?.move.id === message.move) this.#target.receive(from, message)
     else if (this.#source?.move.id === message.move && message.kind === 'fence')
-      this.#source.onFenceRequest(message.patienceMs)
+      this.#source.onFenceRequest(message.timeoutMs)
   }
 
   reconcile(map: SlotMap, now: Ms): void {

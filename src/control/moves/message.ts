@@ -13,7 +13,7 @@ const NUMBERS = {
   /** Donor to target: the attempt cannot go on. `bytes` are the reason. */
   failed: [],
   /** Target to the source's leader. The target gives up after `timeoutMs`. */
-  fence: ['shard', 'patienceMs'],
+  fence: ['shard', 'timeoutMs'],
   /** Target to all nodes. */
   progress: ['copied', 'perSecond'],
 } as const

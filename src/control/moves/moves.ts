@@ -1,7 +1,7 @@
 // This node's part in all slot moves (slot-moves.md): as the leader of a source or a target, and as a donor.
 //
-// `look` runs at the end of each turn, so each step follows the entry, message or map that allows it in the same turn.
-// A timer runs only during a move, for what was lost.
+// `reconcile` runs at the end of each turn, so each step follows the entry, message or map that allows it in the same
+// turn. A timer runs only during a move, for what was lost.
 
 import { getOrMake } from '../../base/get-or-make.ts'
 import { ELASTIC_LEVEL } from '../../base/level.ts'
@@ -27,9 +27,9 @@ export class Moves {
   readonly #context: MoveContext
   readonly #throttle: CopyThrottle
   readonly #led = new Map<ShardId, LedShard>()
-  /** By source. */
+  /** The donors on this node, by the shard that they read. */
   readonly #donors = new Map<ShardId, Donor>()
-  /** By move. Only for moves of the map. */
+  /** The last reported progress of each move that the map has. */
   readonly #progress = new Map<number, MoveProgress>()
   /** Requests to the meta shard that have no outcome yet, or were just refused. */
   readonly #asked = new Set<string>()

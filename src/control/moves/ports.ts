@@ -31,7 +31,7 @@ export type MovePorts = {
   readonly askMeta: AskMeta
   /** Sends messages to a peer at once. They may be lost. */
   readonly transmit: (peer: NodeId, messages: Uint8Array[]) => void
-  /** Asks for a turn, at whose end `Moves.look` runs. */
+  /** Asks for a turn, at whose end `Moves.reconcile` runs. */
   readonly schedule: () => void
 }
 

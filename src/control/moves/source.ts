@@ -45,7 +45,7 @@ export class MoveSource {
     return this.#state === 'fencing'
   }
 
-  /** The target asks for the fence, and gives up after `patience`. */
+  /** The target asks for the fence, and gives up after `targetTimeoutMs`. */
   onFenceRequest(targetTimeoutMs: Ms): void {
     this.#isAsked = true
     this.#fenceTimeoutMs = Math.max(FENCE_TIMEOUT_MS, 2 * targetTimeoutMs)

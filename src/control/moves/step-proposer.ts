@@ -14,7 +14,7 @@ const AGAIN_MS: Ms = 20
 export class StepProposer {
   readonly #clock: Clock
   readonly #shard: MovingShard
-  /** Monotonic. Infinity while a step is in flight. */
+  /** When the next step may be proposed. Monotonic; Infinity while a step is in flight. */
   #notBefore: Ms = 0
 
   constructor(clock: Clock, shard: MovingShard) {

@@ -10,7 +10,7 @@ import { assert } from '../../base/assert.ts'
 export type Queued = {
   /** Rises from waiter to waiter. */
   readonly arrival: number
-  /** Its write is proposed and not applied yet. */
+  /** The waiter's write is proposed and not applied yet. */
   readonly inFlight: boolean
   /** Changes up to this one are known to have brought it nothing (`Wait.seen`). */
   readonly seen: number

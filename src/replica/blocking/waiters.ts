@@ -42,15 +42,15 @@ export class Waiter<R> implements Requester<R> {
   seen: number
   /** Rises from waiter to waiter. */
   readonly arrival: number
-  /** One for each of its keys; none once it has left. */
+  /** The queue on each key; none once the waiter has left. */
   queues: readonly WaitQueue<Waiter<R>>[] = NO_QUEUES
-  /** Its time is over while its proposal is in flight: what applying answers next is final. */
+  /** The wait timed out while its proposal was in flight: what applying answers next is final. */
   expired = false
-  /** It has not run yet (`OpenRequests.propose`). When its time is over, it runs and may still find something. */
+  /** The command has not run yet (`OpenRequests.propose`). At its timeout it runs, and may still find something. */
   isUntried = false
   /** Ends the wait by its timeout. */
   timer: Timer | null = null
-  /** When that is, monotonic; 0: never. */
+  /** When the wait times out, monotonic; 0: never. */
   endsAt: Ms = 0
   /** Proposes the write at `Wait.dueAt`. */
   alarm: Timer | null = null
@@ -81,19 +81,19 @@ export class Waiter<R> implements Requester<R> {
     return this.requester.closed
   }
 
-  /** Its write is proposed and not applied yet. */
+  /** The write is proposed and not applied yet. */
   get inFlight(): boolean {
     return this.#inFlight
   }
 
-  /** Its write joins the batch. */
+  /** The write joins the batch. */
   proposed(): void {
     assert(!this.#inFlight, 'a waiter is proposed once at a time')
     this.#inFlight = true
     for (const queue of this.queues) queue.proposed()
   }
 
-  /** Its write was applied, or its read was run, with this reply. */
+  /** The write was applied, or the read was run, with this reply. */
   answer(_tag: number, reply: R): void {
     this.#table.remove(this)
     this.requester.answer(this.tag, reply)
@@ -104,7 +104,7 @@ export class Waiter<R> implements Requester<R> {
     this.requester.fail(this.tag, why)
   }
 
-  /** Its write was applied, and there was nothing for it. */
+  /** The write was applied, and there was nothing for it. */
   stillWaits(wait: Wait): void {
     // It left while its proposal was in flight.
     if (this.queues.length === 0) return
@@ -135,7 +135,7 @@ export class Waiters<R> {
   #told = 0
   /** Waits that ended with the leadership, until the next leader is known; null: none is awaited. */
   #orphans: Ended<R>['waiter'][] | null = null
-  /** What such waits are told otherwise. */
+  /** What a wait that ends with the leadership is told while no leader is awaited. */
   #deposedWhy: FailureReason = 'unblocked'
 
   /** @param serveDue is called when the time has come that may serve a write; it may be in flight already */

@@ -35,7 +35,7 @@ type Source = Pick<
 type Request = {
   readonly shard: ShardId
   readonly peer: NodeId
-  /** Its replica. */
+  /** The damaged replica on `peer`. */
   readonly to: ReplicaId
   /** The snapshot must be at or after this entry. */
   readonly beyond: Index

@@ -37,7 +37,7 @@ type Transfer = {
   /** Bytes of the entries after the snapshot, counted up to an index. */
   readonly kept: { bytes: number; upTo: Index }
   readonly isCopy: boolean
-  /** Monotonic. */
+  /** When the transfer began. Monotonic. */
   readonly begunAt: Ms
   readonly shard: ShardId
   readonly to: NodeId
@@ -50,9 +50,9 @@ type Transfer = {
   sent: number
   /** A read of the file is in flight. */
   reading: boolean
-  /** The last acknowledgement, or the beginning. Monotonic. */
+  /** When the last acknowledgement came, or the transfer began. Monotonic. */
   heardAt: Ms
-  /** The last chunk. Monotonic. */
+  /** When the last chunk was sent. Monotonic. */
   sentAt: Ms
 }
 

@@ -43,7 +43,7 @@ export type Subject = Pick<
 const RETRY_MS: Ms = 1_000
 /** A snapshot is also taken when a restart would replay for longer than this. A few bytes of script can take long. */
 const REPLAY_MS_MAX: Ms = 2_000
-/** That rule waits until the log has taken so many times as long as the last snapshot. */
+/** REPLAY_MS_MAX counts only once the log has taken so many times as long as the last snapshot. */
 const REPLAY_PER_SNAPSHOT = 5
 
 /** The size of a snapshot, and the time from its beginning until it was on disk. */
@@ -56,9 +56,9 @@ type Taking = {
   readonly meta: SnapshotMeta
   readonly reader: SnapshotReader
   readonly draft: SnapshotWriterFile
-  /** Monotonic. */
+  /** When the snapshot began. Monotonic. */
   readonly begunAt: Ms
-  /** Written so far. */
+  /** Bytes written so far. */
   bytes: number
 }
 
@@ -76,7 +76,7 @@ export class SnapshotTaker {
   readonly #wanted = new Set<ShardId>()
   /** No snapshot begins before this time: the last one failed, most often because the disk is full. Monotonic. */
   #notBefore: Ms = 0
-  /** Of the last snapshot of each shard. */
+  /** Size and duration of the last snapshot of each shard. */
   readonly #lastCosts = new Map<ShardId, Cost>()
   /** Configurations with which a snapshot was begun. A new member takes only a snapshot that names it. */
   readonly #confs = new WeakSet<ConfState>()

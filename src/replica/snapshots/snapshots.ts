@@ -1,6 +1,6 @@
 // All snapshot work of one node: taking, sending, receiving and repairs. A slice of each runs in every turn.
 
-import { type Index, META_SHARD, type NodeId, type ShardId } from '../../base/types.ts'
+import { META_SHARD, type NodeId, type ShardId } from '../../base/types.ts'
 import { isMember } from '../../raft/membership.ts'
 import type { Message } from '../../raft/message.ts'
 import type { SnapshotTraffic } from '../loop/traffic.ts'
@@ -48,7 +48,7 @@ export class Snapshots implements SnapshotTraffic {
   }
 
   slice(): void {
-    this.#taker.slice(this.#replicas.values(), shard => this.#neededFrom(shard))
+    this.#taker.slice(this.#replicas.values(), shard => this.#sender.neededFrom(shard))
     this.#sender.keepOnly(this.#isWanted)
     this.#sender.slice()
     this.#repairs.slice()
@@ -81,9 +81,5 @@ export class Snapshots implements SnapshotTraffic {
   /** The replica of `shard` was removed. @returns false: one of its files is being written, ask again */
   forget(shard: ShardId): boolean {
     return this.#taker.forget(shard) && this.#receiver.forget(shard)
-  }
-
-  #neededFrom(shard: ShardId): Index {
-    return this.#sender.neededFrom(shard)
   }
 }

@@ -30,10 +30,10 @@ function gain(from: number, to: number, amount: number): number {
 }
 
 /** The least gain that is worth a step, and the nodes that have enough for it, the fullest first. */
-function surplus({ targets }: Situation, sumOn: (node: NodeId) => number, floor: number) {
+function surplus({ targets }: Situation, sumOn: (node: NodeId) => number, least: number) {
   const nodes = targets.toSorted((a, b) => sumOn(b) - sumOn(a))
   const sums = nodes.map(sumOn)
-  const gainMin = Math.max(floor, (GAIN_MIN * sums.reduce((a, b) => a + b, 0)) / nodes.length)
+  const gainMin = Math.max(least, (GAIN_MIN * sums.reduce((a, b) => a + b, 0)) / nodes.length)
   return { gainMin, nodes: nodes.filter(node => sumOn(node) - (sums.at(-1) ?? 0) >= 2 * gainMin) }
 }
 

@@ -35,7 +35,7 @@ export class Situation {
   readonly now: Ms
   /** Nodes that are active and up. Only they get replicas and homes. */
   readonly targets: readonly NodeId[]
-  /** These two count the changes that are under way as done. */
+  /** `replicasOn` and `bytesOn` count the changes that are under way as done. */
   readonly replicasOn: (node: NodeId) => number
   readonly bytesOn: (node: NodeId) => number
   readonly homesOn: (node: NodeId) => number

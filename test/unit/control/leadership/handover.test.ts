@@ -54,12 +54,12 @@ function ill(own: Condition = 'slow', leaving: NodeId = 0) {
     conditions: { own, ownRank: CONDITIONS.indexOf(own), rankOf },
     transferTimeoutMs: TIMEOUT_MS,
   })
-  /** Looks every 20 ms, as turns do. */
-  const run = (ms: number, look = (): void => handover.reconcile()): void => {
+  /** Acts every 20 ms, as turns do. */
+  const run = (ms: number, act = (): void => handover.reconcile()): void => {
     for (const end = clock.time + ms; clock.time < end; clock.advance(20)) {
       const last = attempts.at(-1)
       if (last !== undefined && clock.time - last.at >= TIMEOUT_MS) transferee = 0
-      look()
+      act()
     }
   }
   return { clock, handover, attempts, peers, replica, run }

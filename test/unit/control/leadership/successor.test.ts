@@ -72,7 +72,7 @@ test('without an eligible node there is no successor', () => {
 })
 
 test('a leader ranks its members by the map, their conditions and what it has heard of them', () => {
-  const nodes = [2, 3, 4, 5, 6, 7]
+  const nodes = [2, 3, 4, 5, 6, 7] as const
   const [silent, unfit, leaving, lagging, plain, home] = nodes
   const founded = new SlotMap(1, 'c', [], [{ id: 1, voters: nodes.toReversed(), ranges: [] }])
   const change = { id: 1, add: null, remove: leaving, isCancelled: false }
