@@ -31,13 +31,42 @@ export const FIRST_LEVEL_ONLY: Build = {
   helloOf: (identity, to) => ({ ...helloOf(identity, to), levelMax: FIRST_LEVEL }),
 }
 
+/** Gives a build of the old layout the names by which the simulator drives and watches a node. */
+function addPresentNames(load: NodeJS.Require, directory: string): void {
+  const alias = (prototype: object, present: string, old: string): void => {
+    Object.defineProperty(prototype, present, {
+      configurable: true,
+      get() {
+        return this[old]
+      },
+    })
+  }
+  alias(load('./replica/replica.ts').Replica.prototype, 'isApplying', 'isAmid')
+  // A build of level 1 takes no requests for the meta shard.
+  if (existsSync(join(directory, 'src/node-control.ts')))
+    alias(load('./node-control.ts').NodeControl.prototype, 'requestMeta', 'ask')
+  const machines = [
+    load('./machine/machine.ts').Machine,
+    load('./topology/meta-machine.ts').MetaMachine,
+  ]
+  for (const { prototype } of machines) {
+    // The invariants wrap `resume`, so the build's own calls must pass through it. A build may be loaded twice.
+    prototype.resume ??= prototype.goOn
+    prototype.goOn = function (most: number): boolean {
+      return this.resume(most)
+    }
+  }
+}
+
 /** Loads the build whose `src` is in `directory`. */
 export function loadBuild(directory: string): Build {
   const load = createRequire(join(directory, 'src/'))
   // Builds before cluster version 7 have another layout.
-  const [transport, node] = existsSync(join(directory, 'src/doors'))
+  const isOldLayout = existsSync(join(directory, 'src/doors'))
+  const [transport, node] = isOldLayout
     ? ['./doors/peer', './node.ts']
     : ['./transport', './node/node.ts']
+  if (isOldLayout) addPresentNames(load, directory)
   const handshake = load(`${transport}/hello.ts`)
   const theirs: typeof Hello = load('./gen/slotcast/peer/v1/peer.ts').Hello
   const received = (hello?: Hello) => hello && theirs.decode(Hello.encode(hello).finish())
