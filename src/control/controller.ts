@@ -3,6 +3,7 @@
 // A controller lasts for one leadership. All work under way is in the map, so the next one goes on with it. Each step
 // names the version of the map that it rests on: a deposed controller, or one that lags, changes nothing.
 
+import { assert } from '../base/assert.ts'
 import type { Clock, Timer } from '../base/clock.ts'
 import type { Logger } from '../base/log.ts'
 import type { Counter } from '../base/metrics.ts'
@@ -28,7 +29,7 @@ export type ControllerPorts = {
 }
 
 const IDLE_MS: Ms = 1_000
-/** While a step waits for the view to change. */
+/** Pause between two decisions while a step waits for the view to change. */
 const WAITING_MS: Ms = 100
 /** The level rises when all nodes have known the next one for so long. Until then the old build can return. */
 export const RAISE_AFTER_MS: Ms = 600_000
@@ -44,6 +45,7 @@ export class Controller {
   #notUpgradedAt: Ms
   /** The map of the last decision. */
   #map: SlotMap | null = null
+  /** The next decision. Invariant: it is pending only in the state `ready`. */
   #timer: Timer | null = null
   #state: 'ready' | 'asking' | 'stopped' = 'ready'
   #obstacles: readonly Obstacle[] = []
@@ -56,7 +58,7 @@ export class Controller {
     this.#notUpgradedAt = this.#since
   }
 
-  /** As of the last time that there was no step. */
+  /** What kept placement from going on, as of the last decision without a step. */
   get obstacles(): readonly Obstacle[] {
     return this.#obstacles
   }
@@ -72,6 +74,10 @@ export class Controller {
   }
 
   #decide(): void {
+    assert(
+      this.#state === 'ready',
+      'the controller takes one step at a time, and none after its stop',
+    )
     const { clock } = this.#ports
     const map = this.#ports.map()
     const now = clock.monotonic()

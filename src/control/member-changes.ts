@@ -8,14 +8,14 @@ import { Membership, type Wanted } from '../replica/membership.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { AskMeta } from '../topology/meta-command.ts'
 import type { Members, ShardRecord, SlotMap } from '../topology/slot-map.ts'
+import { type SuccessorPorts, successorsOf } from './leadership/successor.ts'
 
-export type MemberChangesPorts = {
+export type MemberChangesPorts = SuccessorPorts & {
   readonly clock: Clock
   readonly logger: Logger
-  readonly map: () => SlotMap
   readonly replicas: ReadonlyMap<
     ShardId,
-    Pick<Replica<unknown>, 'raft' | 'isStopped' | 'transferLeader'>
+    Pick<Replica<unknown>, 'shard' | 'raft' | 'isStopped' | 'transferLeader'>
   >
   readonly isUp: (peer: NodeId) => boolean
   readonly schedule: () => void
@@ -30,11 +30,11 @@ export class MemberChanges {
   readonly #ports: MemberChangesPorts
   /** The map that `#wanted` was made from. */
   #map: SlotMap | null = null
-  /** The learners in the meta shard's own configuration at that time. */
+  /** The learners in the meta shard's own configuration when `#wanted` was made. */
   #learners: readonly NodeId[] = NONE
   /** The shards whose members are to change. Nearly always there is none. */
   readonly #wanted = new Map<ShardId, Wanted>()
-  /** Those of them that this node leads. */
+  /** The shards in `#wanted` that this node leads. */
   readonly #led = new Map<ShardId, Membership>()
   /** Shards whose report is under way. */
   readonly #reporting = new Set<ShardId>()
@@ -74,8 +74,9 @@ export class MemberChanges {
     const known = this.#led.get(shard)
     if (known?.term === replica.raft.term) return known
     const membership = new Membership(replica.raft, {
-      handOver: node => replica.transferLeader(node, 'replica-move'),
       ...this.#ports,
+      rank: eligible => successorsOf(this.#ports, replica, eligible),
+      handOver: node => replica.transferLeader(node, 'replica-move'),
       report: ({ voters, learners }, index, ended) =>
         this.#report(shard, { voters, learners, index }, ended),
     })

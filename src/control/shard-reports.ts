@@ -1,5 +1,6 @@
 // What leaders announce of their shards. It gives each node a view of the cluster, without a request to any other.
 
+import { assert } from '../base/assert.ts'
 import type { Clock } from '../base/clock.ts'
 import { nodeOf } from '../base/replica-id.ts'
 import type { Index, Ms, NodeId, ShardId } from '../base/types.ts'
@@ -49,7 +50,7 @@ const FREE_BYTES_MAX = 2 ** 48
 export class ShardReports implements Reports {
   readonly #ports: ShardReportsPorts
   readonly #startedAt: Ms
-  readonly #heard = new Map<
+  readonly #announced = new Map<
     ShardId,
     { readonly from: NodeId; readonly lead: Lead; readonly at: Ms }
   >()
@@ -65,7 +66,8 @@ export class ShardReports implements Reports {
   /** @param shard one that this node leads */
   make(shard: ShardId): ShardReport {
     const { replicas, isUp, keysOf, copyOf } = this.#ports
-    const replica = replicas.get(shard) as Led
+    const replica = replicas.get(shard)
+    assert(replica !== undefined, 'only a node with a replica reports on its shard')
     const { raft } = replica
     const inSync: NodeId[] = []
     const learnersInSync: NodeId[] = []
@@ -82,8 +84,8 @@ export class ShardReports implements Reports {
   onLead(from: NodeId, lead: Lead): void {
     const { clock, map } = this.#ports
     if (map().shard(lead.shard) === undefined) return
-    if ((this.#heard.get(lead.shard)?.lead.term ?? 0) > lead.term) return
-    this.#heard.set(lead.shard, { from, lead, at: clock.monotonic() })
+    if ((this.#announced.get(lead.shard)?.lead.term ?? 0) > lead.term) return
+    this.#announced.set(lead.shard, { from, lead, at: clock.monotonic() })
   }
 
   freeBytes(): number {
@@ -119,9 +121,12 @@ export class ShardReports implements Reports {
   #viewOf(shard: ShardRecord, now: Ms): ShardView | null {
     const { self, replicas, validMs } = this.#ports
     if (replicas.get(shard.id)?.isLeader === true) return { leader: self, ...this.make(shard.id) }
-    const heard = this.#heard.get(shard.id)
-    if (heard === undefined || now - heard.at > validMs) return null
-    return { leader: heard.from, ...(heard.lead.report ?? this.#guess(shard, heard.lead)) }
+    const announced = this.#announced.get(shard.id)
+    if (announced === undefined || now - announced.at > validMs) return null
+    return {
+      leader: announced.from,
+      ...(announced.lead.report ?? this.#guess(shard, announced.lead)),
+    }
   }
 
   /** The report for a leader whose build makes none. */

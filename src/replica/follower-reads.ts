@@ -5,6 +5,7 @@
 //
 // Reads are served in the order in which they came.
 
+import { assert } from '../base/assert.ts'
 import type { Timer } from '../base/clock.ts'
 import type { Index, Ms } from '../base/types.ts'
 import type { Raft } from '../raft/raft.ts'
@@ -15,11 +16,11 @@ import { contextOf, type PendingRead } from './reads.ts'
 type Round<R> = {
   readonly id: number
   readonly reads: readonly PendingRead<R>[]
-  /** How many of them have left. */
+  /** How many of `reads` are served. */
   taken: number
-  /** When its first read came. Monotonic. */
+  /** When the first of `reads` came. Monotonic. */
   readonly since: Ms
-  /** Its reads are served when this entry is applied; null: the leader has not answered. */
+  /** The reads are served when this entry is applied; null: the leader has not answered. */
   index: Index | null
 }
 
@@ -44,7 +45,7 @@ export class FollowerReads<R> {
   #rounds: Round<R>[] = []
   /** Reads without a round. */
   #fresh: PendingRead<R>[] = []
-  /** When the first of them came. Monotonic. */
+  /** When the first read in `#fresh` came. Monotonic. */
   #freshSince: Ms = 0
   /** Negative and falling, whereas the ids of a leader's own rounds (reads.ts) are positive. 0: there was none. */
   #lastId = 0
@@ -171,7 +172,11 @@ export class FollowerReads<R> {
 
   /** Removes the next read. Call it only if `hasServable`. */
   take(): PendingRead<R> {
-    const first = this.#rounds[0] as Round<R>
+    const first = this.#rounds[0]
+    assert(
+      first !== undefined && first.index !== null,
+      'a read is served only once it has an index',
+    )
     first.taken += 1
     if (first.taken === first.reads.length) this.#rounds.shift()
     this.size -= 1

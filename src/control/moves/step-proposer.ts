@@ -1,5 +1,6 @@
 // Proposes the steps that change what a shard owns, one at a time.
 
+import { assert } from '../../base/assert.ts'
 import type { Clock } from '../../base/clock.ts'
 import { type MoveStep, moveCommand } from '../../base/move-steps.ts'
 import type { Index, Ms } from '../../base/types.ts'
@@ -13,7 +14,7 @@ const AGAIN_MS: Ms = 20
 export class StepProposer {
   readonly #clock: Clock
   readonly #shard: MovingShard
-  /** Monotonic. Infinity while a step is in flight. */
+  /** When the next step may be proposed. Monotonic; Infinity while a step is in flight. */
   #notBefore: Ms = 0
 
   constructor(clock: Clock, shard: MovingShard) {
@@ -31,6 +32,7 @@ export class StepProposer {
     const { requests } = this.#shard.replica
     this.#notBefore = Number.POSITIVE_INFINITY
     const requester = requesterOf(isTaken => {
+      assert(this.#notBefore === Number.POSITIVE_INFINITY, 'a step of a move gets one outcome')
       this.#notBefore = isTaken ? 0 : this.#clock.monotonic() + AGAIN_MS
       done(isTaken)
     })

@@ -10,7 +10,7 @@ import { assert } from '../../base/assert.ts'
 export type Queued = {
   /** Rises from waiter to waiter. */
   readonly arrival: number
-  /** Its write is proposed and not applied yet. */
+  /** The waiter's write is proposed and not applied yet. */
   readonly inFlight: boolean
   /** Changes up to this one are known to have brought it nothing (`Wait.seen`). */
   readonly seen: number
@@ -104,6 +104,7 @@ export class WaitQueue<W extends Queued> {
 
   /** `waiter` is not in flight any more. There was nothing for it, and it waits on in its place. */
   returned(waiter: W): void {
+    assert(this.#inFlight > 0, 'only a waiter in flight returns')
     const place = this.#placeOf(waiter)
     this.#inFlight -= 1
     this.#firstIdle = Math.min(this.#firstIdle, place)
