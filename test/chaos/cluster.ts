@@ -30,6 +30,8 @@ const POLL_MS = 50
 /** Far over what is promised: machines that test are busy. */
 const READY_MS_MAX = 60_000
 const LOG_LINES_SHOWN = 30
+/** A new node fills its first segment with zeros. At the default size that takes a third of a cluster's start. */
+const SEGMENT_BYTES = 8 * 1024 * 1024
 /** Offset of the ports at which nodes listen whose peer ports the switchboard has. */
 const BEHIND_SWITCHBOARD = 400
 export const SENTINEL_PORT_OFFSET = 400
@@ -159,6 +161,7 @@ export class LocalCluster {
       name: 'chaos',
       ...(options.noSlots && { enabled: false }),
       ...options.settings,
+      storage: { segment_bytes: SEGMENT_BYTES, ...(options.settings?.['storage'] as object) },
     }
     writeFileSync(join(directory, 'cluster.yaml'), stringify({ cluster }))
     const numbers = Array.from({ length: options.nodes ?? 3 }, (_, i) => i + 1)

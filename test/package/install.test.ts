@@ -77,8 +77,7 @@ async function checkDev(slotcast: string, cwd: string): Promise<void> {
   await eventually(() => !pids.some(isAlive))
 }
 
-/** These share the global folder. */
-function asProgram(): void {
+function inProject(): void {
   test('from the tarball, in a folder that is read-only', async () => {
     const folder = await project('tarball', tarball)
     const installed = join(folder, 'node_modules/slotcast')
@@ -104,10 +103,19 @@ function asProgram(): void {
     assert.equal(await user.run('npx -c "node -v"', folder), await user.run('node -v', folder))
   })
 
-  test('globally, from the tarball', async () => {
-    const folder = user.folder('global tarball')
-    await user.run(`npm install -g ${tarball}`, folder)
-    await checkDev('slotcast', folder)
+  test('from a git URL', async () => {
+    const folder = await project('git', gitUrl)
+    await checkDev('npx slotcast', folder)
+    const imports = `node -e "import('slotcast/client').then(c => console.log(typeof c.connect))"`
+    assert.equal(await user.run(imports, folder), 'function\n')
+  })
+}
+
+function globally(): void {
+  before(() => user.run(`npm install -g ${tarball}`, user.home))
+
+  test('a cluster for development', async () => {
+    await checkDev('slotcast', user.folder('global tarball'))
   })
 
   test('the service runs the files of install.md', async () => {
@@ -126,7 +134,6 @@ function asProgram(): void {
       here(cluster).replace('per_shard: 3', 'per_shard: 1'),
     )
     writeFileSync(join(folder, 'node.yaml'), here(node))
-    await user.run(`npm install -g ${tarball}`, folder)
     await user.run('"$(npm root -g)/slotcast/cluster/make-secrets" .', folder)
     const service = user.start(`exec ${here(unit.match(/^ExecStart=(.*)/m)?.[1] ?? '')}`, folder)
     await service.prints(/"starting"/)
@@ -141,19 +148,16 @@ function asProgram(): void {
     service.child.kill('SIGTERM')
     assert.equal(await service.ended, 0)
   })
-
-  test('from a git URL', async () => {
-    const folder = await project('git', gitUrl)
-    await checkDev('npx slotcast', folder)
-    const imports = `node -e "import('slotcast/client').then(c => console.log(typeof c.connect))"`
-    assert.equal(await user.run(imports, folder), 'function\n')
-  })
 }
 
-/** These share the temporary folder. */
+/** These share the temporary folder, and the first two a project. */
 function asLibrary(): void {
+  let folder = ''
+  before(async () => {
+    folder = await project('library', `${tarball} ${TYPES}`, 'node-test')
+  })
+
   test('a project with node:test uses slotcast/testing, with types', async () => {
-    const folder = await project('node-test', `${tarball} ${TYPES}`, 'node-test')
     const tsc = 'npx tsc --strict --types node --target es2022 orders.ts'
     for (const how of ['esnext --moduleResolution bundler', 'node16', 'nodenext'])
       await user.run(`${tsc} --module ${how}`, folder)
@@ -161,7 +165,8 @@ function asLibrary(): void {
   })
 
   test('a project with Vitest uses slotcast/testing, with types', async () => {
-    const folder = await project('vitest', `${tarball} ${TYPES} vitest@4 ioredis@5`)
+    // Only now, or their dependencies could hide one that the package lacks.
+    await user.run('npm install vitest@4 ioredis@5', folder)
     const page = readFileSync(join(ROOT, 'docs/testing.md'), 'utf8')
     const [, sample = ''] = page.match(/```ts\n(import [^\n]* from 'vitest'.*?)```/s) ?? []
     for (const name of ['a', 'b']) writeFileSync(join(folder, `${name}.test.ts`), sample)
@@ -210,7 +215,8 @@ function asLibrary(): void {
   })
 }
 
-suite('the package is installed', { concurrency: true }, () => {
-  suite('as a program', { concurrency: 1 }, asProgram)
+suite('the package is installed', { concurrency: 2 }, () => {
+  suite('in a project', { concurrency: 1 }, inProject)
+  suite('globally, from the tarball', { concurrency: 1 }, globally)
   suite('as a library', { concurrency: 1 }, asLibrary)
 })
