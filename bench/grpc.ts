@@ -20,17 +20,17 @@ import {
 import type { Argv } from '../src/base/argv.ts'
 import { Faults } from '../src/base/faults.ts'
 import { Metrics } from '../src/base/metrics.ts'
-import { ByteBudget } from '../src/broker/byte-budget.ts'
-import { OUTPUT_LIMITS } from '../src/broker/output-limits.ts'
-import type { Client as BrokerClient } from '../src/broker/session-client.ts'
-import type { BrokerPort } from '../src/doors/broker-port.ts'
-import { GrpcDoor } from '../src/doors/grpc/server.ts'
+import { ByteBudget } from '../src/broker/sessions/byte-budget.ts'
+import { OUTPUT_LIMITS } from '../src/broker/sessions/output-limits.ts'
+import type { SessionClient as BrokerClient } from '../src/broker/sessions/session-client.ts'
 import { SessionRequest } from '../src/gen/slotcast/v1/command_service.ts'
 import { StreamServiceService } from '../src/gen/slotcast/v1/stream_service.ts'
-import { ONE, type Reply } from '../src/machine/reply.ts'
+import { ONE, type Reply } from '../src/machine/replies/reply.ts'
+import type { BrokerPort } from '../src/server/broker-port.ts'
+import { GrpcServer } from '../src/server/grpc/server.ts'
 import { systemClock } from '../src/system/ports.ts'
-import { quiet } from '../test/shared/logger.ts'
-import { openAccess } from '../test/shared/open-access.ts'
+import { quiet } from '../test/support/logger.ts'
+import { openAccess } from '../test/support/open-access.ts'
 
 const VALUE = Buffer.alloc(128, 0x78)
 const IN_FLIGHT_UNARY = 64
@@ -97,7 +97,7 @@ class InstantBroker implements BrokerPort<BrokerClient> {
   }
 
   disconnect(): void {}
-  leaves(): void {}
+  setUnreadBytes(): void {}
   onFlush(listener: () => void): void {
     this.#listeners.push(listener)
   }
@@ -121,7 +121,7 @@ class InstantBroker implements BrokerPort<BrokerClient> {
 
 /** The process under test: says its ports, and its CPU time when asked. */
 function serve(): void {
-  const door = new GrpcDoor(new InstantBroker(), {
+  const door = new GrpcServer(new InstantBroker(), {
     host: '127.0.0.1',
     port: 0,
     nodeName: 'n1',

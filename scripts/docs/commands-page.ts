@@ -1,11 +1,11 @@
 // Generates docs/reference/commands.md from the tables of commands.
 
 import { NODE_COMMANDS } from '../../src/broker/commands/table.ts'
+import { wrap } from '../../src/config/page.ts'
+import type { CommandInfo } from '../../src/machine/command.ts'
+import { COMMANDS } from '../../src/machine/commands/table.ts'
 import { DIFFERENCES } from './command-differences.ts'
 import { LIMITS_TEXT } from './command-limits.ts'
-import type { CommandFacts } from '../../src/machine/command.ts'
-import { wrap } from '../../src/config/page.ts'
-import { COMMANDS } from '../../src/machine/commands/table.ts'
 
 const INTRODUCTION = `# Commands
 
@@ -20,7 +20,10 @@ Any node answers commands without keys. Commands with keys go to the leader of t
 
 /** Commands that Redis does not have. `COMMAND DOCS` gives them a version all the same, because clients parse it. */
 const ORIGINS: readonly (readonly [RegExp, string])[] = [
-  [/^(slotcast\|.*|xgroup\|(cfgset|redrive)|xinfo\|(entry|settings)|acl\|quota|cluster\|(readmit|recovery))$/, 'Slotcast'],
+  [
+    /^(slotcast\|.*|xgroup\|(cfgset|redrive)|xinfo\|(entry|settings)|acl\|quota|cluster\|(readmit|recovery))$/,
+    'Slotcast',
+  ],
   [/^script\|show$/, 'Valkey'],
 ]
 
@@ -43,8 +46,8 @@ const TITLES: ReadonlyMap<string, string> = new Map([
 ])
 
 /** All commands by name, with subcommands instead of their containers. */
-export function documentedCommands(): readonly CommandFacts[] {
-  const all = [...COMMANDS, ...NODE_COMMANDS].flatMap((facts: CommandFacts) => {
+export function documentedCommands(): readonly CommandInfo[] {
+  const all = [...COMMANDS, ...NODE_COMMANDS].flatMap((facts: CommandInfo) => {
     const subs = [...(facts.subcommands?.values() ?? [])]
     // COMMAND is the only container that is also a command.
     return facts.subcommands === undefined || facts.arity === -1 ? [facts, ...subs] : subs
@@ -54,7 +57,7 @@ export function documentedCommands(): readonly CommandFacts[] {
 
 /** The text of docs/reference/commands.md. */
 export function commandsPage(): string {
-  const groups = new Map<string, CommandFacts[]>([...TITLES.keys()].map(group => [group, []]))
+  const groups = new Map<string, CommandInfo[]>([...TITLES.keys()].map(group => [group, []]))
   for (const facts of documentedCommands()) {
     const members = groups.get(facts.group)
     if (members === undefined) groups.set(facts.group, [facts])
@@ -66,13 +69,16 @@ export function commandsPage(): string {
   return parts.join('\n')
 }
 
-function groupText(title: string, members: readonly CommandFacts[]): string {
+function groupText(title: string, members: readonly CommandInfo[]): string {
   const rows = members.map(({ name, since, summary }) => {
     const origin = ORIGINS.find(([names]) => names.test(name))?.[1] ?? since
     return `| \`${shown(name)}\` | ${origin} | ${summary.replaceAll('|', '\\|')} |\n`
   })
-  const notes = DIFFERENCES.filter(({ names }) => members.some(({ name }) => name === names[0])).map(
-    ({ names, note }) => `${wrap(`- ${names.map(name => `\`${shown(name)}\``).join(', ')}: ${note}`, '  ')}\n`,
+  const notes = DIFFERENCES.filter(({ names }) =>
+    members.some(({ name }) => name === names[0]),
+  ).map(
+    ({ names, note }) =>
+      `${wrap(`- ${names.map(name => `\`${shown(name)}\``).join(', ')}: ${note}`, '  ')}\n`,
   )
   const table = `## ${title}\n\n| Command | Since | What it does |\n| --- | --- | --- |\n${rows.join('')}`
   return notes.length === 0 ? table : `${table}\n${notes.join('')}`

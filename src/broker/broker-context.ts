@@ -2,7 +2,7 @@
 
 import type { Ms } from '../base/types.ts'
 import type { CommandTable } from '../machine/commands/table.ts'
-import type { Lookups } from '../machine/keyspace-shared.ts'
+import type { Lookups } from '../machine/keys/keyspace-shared.ts'
 import type { AclCommands } from './acl/acl-commands.ts'
 import type { AclLog } from './acl/acl-log.ts'
 import type { Logins } from './acl/logins.ts'
@@ -11,26 +11,26 @@ import type { Throttle } from './acl/throttle.ts'
 import type { UserEditor } from './acl/user-editor.ts'
 import type { Users } from './acl/users.ts'
 import type { Audit } from './audit.ts'
+import type { Pause } from './dispatch/pause.ts'
 import type { ForwarderPort } from './forwarding/port.ts'
-import type { KeyspaceEvents } from './keyspace-events.ts'
-import type { Monitors } from './monitors.ts'
 import type { NoSlots } from './no-slots/no-slots.ts'
 import type { SentinelLogin } from './no-slots/sentinel-login.ts'
-import type { Pause } from './pause.ts'
 import type { BrokerPorts, Shard } from './ports.ts'
+import type { KeyspaceEvents } from './pubsub/keyspace-events.ts'
 import type { PubSub } from './pubsub/pubsub.ts'
-import type { Queues } from './queues/queues.ts'
+import type { Queues } from './queue-monitor/queues.ts'
 import type { RuntimeSettings } from './runtime-settings.ts'
 import type { Scripts } from './scripts/scripts.ts'
-import type { Session } from './session.ts'
+import type { Session } from './sessions/session.ts'
 import type { ArgumentRing } from './stats/argument-ring.ts'
 import type { ErrorCounts } from './stats/error-counts.ts'
+import type { Monitors } from './stats/monitors.ts'
 import type { Rate } from './stats/rates.ts'
 import type { ReplyTimes } from './stats/reply-times.ts'
 import type { WorkMeter } from './stats/work-meter.ts'
 
 /** Counts since the start or CONFIG RESETSTAT, for INFO. */
-export type Tally = Lookups & {
+export type ServerStats = Lookups & {
   connections: number
   commands: number
   errors: number
@@ -40,7 +40,7 @@ export type Tally = Lookups & {
   bytesOut: number
 }
 
-export function newTally(): Tally {
+export function newServerStats(): ServerStats {
   return {
     connections: 0,
     commands: 0,
@@ -61,7 +61,7 @@ export interface BrokerContext {
   readonly commands: CommandTable
   /** The same for the rights of users. */
   readonly aclCommands: AclCommands
-  readonly tally: Tally
+  readonly tally: ServerStats
   /** Error replies by their code, the first word. */
   readonly errorCounts: ErrorCounts
   readonly users: Users

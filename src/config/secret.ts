@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { UNDECODABLE } from '../base/text-encoding.ts'
-import { type Findings, PASSWORD } from './findings.ts'
+import { type ConfigFindings, PASSWORD } from './findings.ts'
 import { type SecretText, secretInFile, secretInText } from './secret-text.ts'
 import type { Written } from './sources.ts'
 import {
@@ -16,7 +16,7 @@ import {
   variablesIn,
 } from './written.ts'
 
-/** As in doors/peer/secret-lock.ts. */
+/** As in transport/secret-lock.ts. */
 const PEER_SECRET_LENGTH_MIN = 32
 /** What other tools would have replaced. */
 const PLACEHOLDER = /^(?:\$[A-Z_][A-Z\d_]*|\$\(.+\)|%\w+%|\{\{.+\}\}|SLOTCAST_\w+=.*)$/
@@ -27,7 +27,7 @@ export type SecretPlace = {
   /** For messages: the option with its file, or its variable. */
   readonly name: string
   readonly environment: Environment
-  readonly findings: Findings
+  readonly findings: ConfigFindings
 }
 
 /** Reads a secret that is the value of an option. */

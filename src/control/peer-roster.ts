@@ -36,7 +36,7 @@ type Claim = { readonly address: Address; readonly clusterId: string; readonly e
 /** Each takes a link. */
 const UNCONFIRMED_MAX = 128
 
-/** Implements `RosterView` of doors/peer/hello.ts. */
+/** Implements `RosterView` of transport/hello.ts. */
 export class PeerRoster {
   readonly address: Address
   readonly end: PeerRosterPorts['end']
@@ -105,7 +105,7 @@ export class PeerRoster {
   }
 
   /** Drops the unconfirmed peers once a member brings the map. Their epochs may be false. Runs after every turn. */
-  look(): void {
+  reconcile(): void {
     if (this.#unconfirmed.size === 0 || !this.nodes.has(this.#ports.metaLeader())) return
     this.#unconfirmed.clear()
     this.#derive()

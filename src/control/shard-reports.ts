@@ -3,9 +3,9 @@
 import type { Clock } from '../base/clock.ts'
 import { nodeOf } from '../base/replica-id.ts'
 import type { Index, Ms, NodeId, ShardId } from '../base/types.ts'
+import type { Reports } from '../replica/loop/status-exchange.ts'
 import type { Lead, ShardReport } from '../replica/ports.ts'
 import type { Replica } from '../replica/replica.ts'
-import type { Reports } from '../replica/status-exchange.ts'
 import type { ClusterView, ShardView } from '../topology/cluster-view.ts'
 import type { ShardRecord, SlotMap } from '../topology/slot-map.ts'
 
@@ -79,7 +79,7 @@ export class ShardReports implements Reports {
     return { inSync, learnersInSync, bytes, keys: keysOf(shard), load, copy: copyOf(shard) }
   }
 
-  heard(from: NodeId, lead: Lead): void {
+  onLead(from: NodeId, lead: Lead): void {
     const { clock, map } = this.#ports
     if (map().shard(lead.shard) === undefined) return
     if ((this.#heard.get(lead.shard)?.lead.term ?? 0) > lead.term) return
@@ -92,7 +92,7 @@ export class ShardReports implements Reports {
     return Math.ceil(Math.min(this.#ports.freeBytes(), FREE_BYTES_MAX))
   }
 
-  heardFreeBytes(from: NodeId, bytes: number): void {
+  onFreeBytes(from: NodeId, bytes: number): void {
     this.#freeBytes.set(from, bytes)
   }
 

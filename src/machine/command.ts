@@ -4,19 +4,19 @@
 //   1. write its facts in commands/facts-table.ts, and the command in the family it belongs to;
 //   2. give it `apply` or `query`, never both (neither: the broker answers it);
 //   3. if it can wait, return Wait when it finds nothing, also when it runs again;
-//   4. record its transcript under test/conformance/.
+//   4. record its transcript under test/compat/conformance/.
 
 import type { Argv } from '../base/argv.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Level } from '../base/level.ts'
 import type { Ms } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
-import type { DeliveryCounters } from './delivery/counters.ts'
-import type { Calendar } from './delivery/recurrence.ts'
-import type { Keyspace } from './keyspace.ts'
+import type { Keyspace } from './keys/keyspace.ts'
 import type { Prng } from './prng.ts'
-import type { ErrorReply, Reply } from './reply.ts'
-import type { ReplyRoom } from './reply-room.ts'
+import type { ErrorReply, Reply } from './replies/reply.ts'
+import type { ReplyRoom } from './replies/reply-room.ts'
+import type { DeliveryCounters } from './stream/delivery/counters.ts'
+import type { Calendar } from './stream/delivery/recurrence.ts'
 
 export type CommandFlag =
   | 'write'
@@ -97,7 +97,7 @@ export type Feed = {
 }
 
 /** Facts of a command for the table, COMMAND, the docs and the gate. */
-export type CommandFacts = {
+export type CommandInfo = {
   /** Full name in lower case; subcommands as `xgroup|create`. */
   readonly name: string
   /** Number of words, the name included; negative: at least that many. */
@@ -158,7 +158,7 @@ export const CATEGORIES = [
 ]
 
 /** Of the generic commands, those that read or write are in `keyspace`. */
-const GROUP_CATEGORIES: Readonly<Partial<Record<CommandFacts['group'], string>>> = {
+const GROUP_CATEGORIES: Readonly<Partial<Record<CommandInfo['group'], string>>> = {
   stream: 'stream',
   list: 'list',
   set: 'set',
@@ -179,7 +179,7 @@ const FLAG_CATEGORIES: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** The ACL categories of a command, in Redis' order. As in Redis, most follow from other facts. */
-export function categoriesOf(facts: CommandFacts): readonly string[] {
+export function categoriesOf(facts: CommandInfo): readonly string[] {
   const { flags, group, subcommands, categories = [] } = facts
   const all = new Set(categories)
   all.add(flags.includes('fast') ? 'fast' : 'slow')
@@ -255,7 +255,7 @@ export interface CommandFunctions<A> {
   query?(state: Keyspace, args: A, at: ApplyContext): Reply | Wait
 }
 
-export type CommandSpec<A = unknown> = CommandFacts & CommandFunctions<A>
+export type CommandSpec<A = unknown> = CommandInfo & CommandFunctions<A>
 
 export function isError(value: unknown): value is ErrorReply {
   return (

@@ -9,13 +9,13 @@ import { SLOT_COUNT } from '../base/slot.ts'
 import { rangesOfSlots, type SlotOwnership, slotsIn } from '../base/slot-ownership.ts'
 import { META_SHARD, type ShardId, type Slot } from '../base/types.ts'
 import { replayPorts } from '../broker/scripts/replay-ports.ts'
-import { setKeySecret } from '../machine/key-settings.ts'
+import { setKeySecret } from '../machine/keys/key-settings.ts'
 import { Machine } from '../machine/machine.ts'
 import { luaPort } from '../system/lua.ts'
 import { systemRandom } from '../system/ports.ts'
 import type { SlotOwners } from '../topology/meta-machine.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
-import { replay, type SkippedEntry, type Survey } from './survey.ts'
+import { type RecoverySurvey, replay, type SkippedEntry } from './survey.ts'
 
 /**
  * Builds the state of one shard after the other in memory, and compares their claims.
@@ -24,7 +24,7 @@ import { replay, type SkippedEntry, type Survey } from './survey.ts'
  * @throws OperationalError CORRUPT when an entry cannot be applied
  */
 export async function slotOwnersOf(
-  { meta: { map }, shards }: Survey,
+  { meta: { map }, shards }: RecoverySurvey,
   skipped: SkippedEntry | null,
 ): Promise<SlotOwners | null> {
   if (map.level < ELASTIC_LEVEL || (map.lastMove === 0 && shards[0]?.isServed === true)) return null

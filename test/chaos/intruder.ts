@@ -9,10 +9,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
 import type { RunMark } from '../../src/base/run-mark.ts'
 import { loadConfig } from '../../src/config/config.ts'
-import { helloOf } from '../../src/doors/peer/hello.ts'
-import type { Lock } from '../../src/doors/peer/lock.ts'
-import { legacyOpeningBytes, openingBytes } from '../shared/peer-call.ts'
-import { append, End } from '../unit/doors/peer/end.ts'
+import { helloOf } from '../../src/transport/hello.ts'
+import type { PeerAuth } from '../../src/transport/lock.ts'
+import { legacyOpeningBytes, openingBytes } from '../support/peer-call.ts'
+import { append, End } from '../unit/transport/end.ts'
 import type { LocalCluster } from './cluster.ts'
 
 /** Between two rounds of six connections to each node. More would keep the clients of this process from their work. */
@@ -30,7 +30,7 @@ function nextRunOf(dataDir: string): RunMark {
 export async function intrude(
   cluster: LocalCluster,
   id: number,
-  lock: Lock | null,
+  lock: PeerAuth | null,
   ms: number,
 ): Promise<readonly string[]> {
   const victim = cluster.node(id)

@@ -5,12 +5,12 @@ import { randomBytes, X509Certificate } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { CertificateLock } from '../../src/doors/peer/certificate-lock.ts'
-import type { Lock } from '../../src/doors/peer/lock.ts'
-import { keysIn, SecretLock } from '../../src/doors/peer/secret-lock.ts'
 import { parseCertificate } from '../../src/tls/certificate.ts'
-import { Authority, type CertificateAndKey } from '../shared/authority.ts'
-import { eventually } from '../shared/until.ts'
+import { CertificateLock } from '../../src/transport/certificate-lock.ts'
+import type { PeerAuth } from '../../src/transport/lock.ts'
+import { keysIn, SecretLock } from '../../src/transport/secret-lock.ts'
+import { Authority, type CertificateAndKey } from '../support/authority.ts'
+import { eventually } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { intrude } from './intruder.ts'
 import { Load } from './load.ts'
@@ -21,7 +21,7 @@ const secret = (): string => randomBytes(32).toString('hex')
 const [SECRET, NEXT, OTHER] = [secret(), secret(), secret()]
 
 /** Runs intruders beside the usual load. No client and no link may notice them. */
-async function resist(cluster: LocalCluster, locks: readonly (Lock | null)[]): Promise<void> {
+async function resist(cluster: LocalCluster, locks: readonly (PeerAuth | null)[]): Promise<void> {
   const load = new Load(cluster, await cluster.keyOfEach('orders'))
   await load.start()
   for (const lock of locks) {
@@ -87,7 +87,7 @@ test('an expired, a foreign, and a removed certificate open nothing', {
   const peer = (node: number): Record<string, unknown> => ({
     tls: { ...own[node - 1], ca: authority.ca, refused },
   })
-  const lockOf = (made: CertificateAndKey): Lock => {
+  const lockOf = (made: CertificateAndKey): PeerAuth => {
     const texts = {
       certificate: readFileSync(made.certificate),
       key: readFileSync(made.key),

@@ -17,7 +17,7 @@ import { Wait } from '../../src/base/wait.ts'
 import { isError } from '../../src/machine/command.ts'
 import { machineTable } from '../../src/machine/commands/table.ts'
 import { Machine } from '../../src/machine/machine.ts'
-import type { Reply } from '../../src/machine/reply.ts'
+import type { Reply } from '../../src/machine/replies/reply.ts'
 import { calendar } from '../../src/system/calendar.ts'
 import {
   markedBytes,
@@ -277,7 +277,7 @@ class Log {
     }
     if (next.kind !== 'entry') {
       if (next.kind === 'election') this.#term += 1
-      const all = this.leader.alarms.ring(this.now, this.#term)
+      const all = this.leader.alarms.fireDue(this.now, this.#term)
       return this.#apply(all.map(argv => markedBytes(argv)))
     }
     const played: Word[][] = []

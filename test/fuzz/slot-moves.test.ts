@@ -15,12 +15,12 @@ import { slotOfKey } from '../../src/base/slot.ts'
 import { type Watched, writeTransaction } from '../../src/base/transaction.ts'
 import { Wait } from '../../src/base/wait.ts'
 import { isError } from '../../src/machine/command.ts'
-import { blockEntriesWords } from '../../src/machine/commands/block-entries.ts'
 import { machineTable } from '../../src/machine/commands/table.ts'
 import { keysOf } from '../../src/machine/keys-of.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import { Prng as EntryPrng } from '../../src/machine/prng.ts'
-import { NULL_ARRAY, OK, type Reply } from '../../src/machine/reply.ts'
+import { NULL_ARRAY, OK, type Reply } from '../../src/machine/replies/reply.ts'
+import { blockEntriesWords } from '../../src/machine/stream/commands/block-entries.ts'
 import { Prng } from '../sim/prng.ts'
 import { markOf, plain, restored, snapshotBytes, type Word } from '../unit/machine/run.ts'
 import { Move, rangesOfTags, Shard, wire } from '../unit/machine/shard.ts'
@@ -67,7 +67,7 @@ class FollowedShard extends Shard {
   protected override applyPayload(payload: Buffer): (Reply | Wait)[] {
     this.#snapshot?.tail.push(payload)
     this.#follower.begin(payload, this.index, null)
-    while (!this.#follower.goOn(1));
+    while (!this.#follower.resume(1));
     return super.applyPayload(payload)
   }
 
@@ -260,7 +260,7 @@ class World {
   }
 
   #ring(shard: FollowedShard): void {
-    const commands = shard.machine.alarms.ring(shard.now, 1).map(argv => argv.buffer)
+    const commands = shard.machine.alarms.fireDue(shard.now, 1).map(argv => argv.buffer)
     if (commands.length === 0) return
     seen.add('alarm')
     shard.apply(commands, shard.machine.ownership.stamp)
@@ -274,7 +274,7 @@ class World {
   #catchUp(shard: FollowedShard): void {
     this.#passTime(2000)
     while (shard.machine.alarms.next <= shard.now) this.#ring(shard)
-    const missed = restored(snapshotBytes(this.#model.machine)).alarms.ring(shard.now, 1)
+    const missed = restored(snapshotBytes(this.#model.machine)).alarms.fireDue(shard.now, 1)
     // A consumer whose last lease has just ended is forgotten a second later.
     const keys = missed
       .filter(argv => argv.latin1(0) !== 'slotcast.forget')

@@ -11,12 +11,12 @@ import { LEVELS } from '../../src/base/level.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../src/base/payload.ts'
 import { slotOfKey } from '../../src/base/slot.ts'
 import { writeTransaction } from '../../src/base/transaction.ts'
-import { blockEntriesWords } from '../../src/machine/commands/block-entries.ts'
-import { NO_ELECTION } from '../../src/machine/delivery/election.ts'
 import { ScriptTable } from '../../src/machine/scripts/script-table.ts'
 import { SnapshotCut } from '../../src/machine/snapshot.ts'
-import { runOf, withScripts } from '../shared/scripts.ts'
+import { blockEntriesWords } from '../../src/machine/stream/commands/block-entries.ts'
+import { NO_ELECTION } from '../../src/machine/stream/delivery/election.ts'
 import { Prng } from '../sim/prng.ts'
+import { runOf, withScripts } from '../support/scripts.ts'
 import { markOf, plain, restored, snapshotBytes } from '../unit/machine/run.ts'
 import { Draw, FAMILIES } from './families.ts'
 
@@ -80,7 +80,7 @@ class Log {
       ...others.flatMap(make => Array(draw.of([0, 1, 1, 4])).fill(make)),
     ])
     if (this.#random.chance(0.3)) this.#deck.push(...OF_DATABASES.map(line => () => line))
-    this.#here.keyspace.shared.listener = { classes: -1, heard: () => this.#events++ }
+    this.#here.keyspace.shared.listener = { classes: -1, onEvent: () => this.#events++ }
     this.#apply(Argv.from(blockEntriesWords(draw.of([2, 100]))).buffer)
   }
 
@@ -118,7 +118,7 @@ class Log {
     this.#index += 1
     const [own, other] = [[], []]
     this.#here.begin(payload, this.#index, own)
-    while (!this.#here.goOn(10)) if (this.#random.chance(0.1)) this.#readCut()
+    while (!this.#here.resume(10)) if (this.#random.chance(0.1)) this.#readCut()
     this.#there.apply(payload, this.#index, other)
     assert.deepEqual(plain(own[0]), plain(other[0]), this.#scenario)
     return plain(own[0])

@@ -11,13 +11,13 @@ import { Metrics } from '../../src/base/metrics.ts'
 import { EXIT_REMOVED } from '../../src/base/roster.ts'
 import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId } from '../../src/base/types.ts'
-import type { Node } from '../../src/node.ts'
-import { type JoinPorts, joinCluster } from '../../src/node-join.ts'
-import type { NodePorts } from '../../src/node-ports.ts'
+import { type JoinPorts, joinCluster } from '../../src/node/join.ts'
+import type { Node } from '../../src/node/node.ts'
+import type { NodePorts } from '../../src/node/ports.ts'
 import type { MetaCommand, MetaOutcome } from '../../src/topology/meta-command.ts'
 import type { SlotMap } from '../../src/topology/slot-map.ts'
-import { idleProcess } from '../shared/idle-process.ts'
-import { strictFaults } from '../shared/strict-faults.ts'
+import { idleProcess } from '../support/idle-process.ts'
+import { strictFaults } from '../support/strict-faults.ts'
 import { type Build, PRESENT } from './build.ts'
 import type { World } from './client.ts'
 import type { ArgvBuilder, Front } from './connection.ts'
@@ -186,7 +186,7 @@ export class Cluster implements World {
   askMeta(id: NodeId, command: MetaCommand, done: (outcome: MetaOutcome) => void): void {
     const { process, node } = this.machine(id)
     process?.deliver(0, 'operator', () =>
-      node?.control.ask(command, outcome => {
+      node?.control.requestMeta(command, outcome => {
         this.scheduler.tell(id, `asked ${JSON.stringify(command)}: ${JSON.stringify(outcome)}`)
         done(outcome)
       }),

@@ -44,7 +44,7 @@ export const scriptBugs: readonly Planted[] = [
     what: 'a snapshot writes a key that an undo has put back, and also the one that was removed',
     edits: [
       {
-        file: 'src/machine/keys-cut.ts',
+        file: 'src/machine/keys/keys-cut.ts',
         from: 'removed.number <= number',
         to: 'removed.number < number',
       },
@@ -56,8 +56,8 @@ export const scriptBugs: readonly Planted[] = [
     what: 'EVAL is proposed without its text while an entry that removes it is under way (decisions/0026)',
     edits: [
       {
-        file: 'src/broker/scripts/certainty.ts',
-        from: 'return this.#certainIn === this.#replica.term',
+        file: 'src/broker/scripts/script-cache-guard.ts',
+        from: 'return this.#validIn === this.#replica.term',
         to: 'return true',
       },
     ],

@@ -6,9 +6,9 @@ import type { Argv } from '../../base/argv.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { Ms } from '../../base/types.ts'
-import { shown } from '../../machine/commands/group-lookup.ts'
-import { type ErrorReply, fail } from '../../machine/reply.ts'
-import type { Session } from '../session.ts'
+import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
+import { shown } from '../../machine/stream/commands/group-lookup.ts'
+import type { Session } from '../sessions/session.ts'
 import type { Account } from './account.ts'
 import { NO_QUOTAS, QUOTA_NAMES, QUOTA_UNITS, type QuotaName } from './quotas.ts'
 import type { Usage } from './usage.ts'
@@ -104,7 +104,7 @@ export class Throttle {
   }
 
   /** Counts a command of `bytes` that a door answers without a session, or refuses it. */
-  refuseVisit({ user, usage }: Account, bytes: number): ErrorReply | null {
+  refuseRequest({ user, usage }: Account, bytes: number): ErrorReply | null {
     if (user === null) return null
     const name = usage.exceeded(user.quotas, false, this.#ports.clock.monotonic())
     if (name !== null) return this.#refusal({ user, usage }, name)

@@ -1,11 +1,11 @@
 // Logs a session in, for AUTH and HELLO.
 
-import type { ErrorReply } from '../../machine/reply.ts'
+import type { ErrorReply } from '../../machine/replies/reply.ts'
 import type { Account } from '../acl/account.ts'
 import { wrongPassword } from '../acl/logins.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { LATER, NO_POSITION } from '../node-command.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import { clientLine } from './client-line.ts'
 
 /**
@@ -24,7 +24,7 @@ export function checkLogin(
   const { logins } = context
   const inTransaction = position === NO_POSITION
   // EXEC may have a million guesses, and answers at once. Only the first one is tried.
-  if (inTransaction && logins.isPunished(session)) return wrongPassword
+  if (inTransaction && logins.isPenalized(session)) return wrongPassword
   const found = logins.check(
     { name, password },
     {
@@ -38,7 +38,7 @@ export function checkLogin(
   )
   if (found !== wrongPassword) return found
   if (inTransaction) {
-    logins.punish(session)
+    logins.penalize(session)
     return wrongPassword
   }
   session.markWait(position, null)

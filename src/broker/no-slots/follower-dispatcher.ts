@@ -6,20 +6,20 @@
 import { DATABASE_MARK_BYTES, writeDatabaseMark } from '../../base/database.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { NO_NODE, type NodeId } from '../../base/types.ts'
-import { type ErrorReply, NULL_ARRAY, QUEUED, type Reply } from '../../machine/reply.ts'
+import { type ErrorReply, NULL_ARRAY, QUEUED, type Reply } from '../../machine/replies/reply.ts'
 import { NO_KEYS } from '../../topology/route.ts'
-import { type Command, mayWait } from '../command-index.ts'
-import type { Outcome } from '../forwarding/pipeline.ts'
+import { type Command, mayWait } from '../dispatch/command-index.ts'
+import type { Gate } from '../dispatch/gate.ts'
+import type { Request } from '../dispatch/request.ts'
+import type { Router } from '../dispatch/router.ts'
+import type { PipelineOutcome } from '../forwarding/pipeline.ts'
 import { notInPipeline } from '../forwarding/refusals.ts'
-import type { Gate } from '../gate.ts'
 import * as refusals from '../refusals.ts'
-import { EXECS } from '../reply-queue.ts'
-import type { Request } from '../request.ts'
-import type { Router } from '../router.ts'
 import type { Scripts } from '../scripts/scripts.ts'
-import type { Session } from '../session.ts'
-import type { Transaction } from '../transaction.ts'
-import { Watch } from '../watch.ts'
+import { EXECS } from '../sessions/reply-queue.ts'
+import type { Session } from '../sessions/session.ts'
+import type { Transaction } from '../transactions/transaction.ts'
+import { Watch } from '../transactions/watch.ts'
 import type { NoSlots } from './no-slots.ts'
 import { PipelineQueue, type QueuedCommand, type QueuePorts } from './pipeline-queue.ts'
 
@@ -183,12 +183,12 @@ export class FollowerDispatcher {
   }
 
   /** What WATCH has found holds on every replica, so EXEC may meet another leader. */
-  #watched(session: Session, { watched }: Outcome): void {
+  #watched(session: Session, { watched }: PipelineOutcome): void {
     const shard = this.#router.ownerOf(NO_KEYS)
     session.watch ??= new Watch()
-    session.watch.ask(0, shard)
+    session.watch.expect(0, shard)
     // With too many keys EXEC fails, as after a WATCH that was lost.
-    if (!session.watch.note(watched)) session.watch.ask(0, shard)
+    if (!session.watch.note(watched)) session.watch.expect(0, shard)
     session.recount()
   }
 

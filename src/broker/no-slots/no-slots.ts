@@ -3,12 +3,12 @@
 
 import { Metrics } from '../../base/metrics.ts'
 import { NO_NODE, type NodeId } from '../../base/types.ts'
-import type { ErrorReply } from '../../machine/reply.ts'
+import type { ErrorReply } from '../../machine/replies/reply.ts'
 import type { PipelinePort } from '../forwarding/pipeline.ts'
 import type { BrokerOptions, BrokerPorts, SentinelAccess } from '../ports.ts'
 import { PubSub } from '../pubsub/pubsub.ts'
 import { inDoubt, leaderChanged, unblocked } from '../refusals.ts'
-import type { Session } from '../session.ts'
+import type { Session } from '../sessions/session.ts'
 import { FormerClients } from './former-clients.ts'
 import { LeaderView } from './leader-view.ts'
 import { SentinelEvents, talksToSentinel } from './sentinel-events.ts'
@@ -54,9 +54,9 @@ export class NoSlots {
   }
 
   /** Runs at the end of every turn, before sessions go on. */
-  look(): void {
-    this.events.look()
-    if (!this.view.look()) return
+  followLeader(): void {
+    this.events.publishNodeChanges()
+    if (!this.view.refresh()) return
     const led = this.leads
     this.leads = this.view.leader === this.context.ports.self
     if (led) this.#deposed()

@@ -6,15 +6,15 @@
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import { type CommandSpec, isError } from '../../machine/command.ts'
-import { helpReply } from '../../machine/commands/group-lookup.ts'
 import { CommandTable, wrongArity } from '../../machine/commands/table.ts'
-import { type ErrorReply, fail } from '../../machine/reply.ts'
+import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
+import { helpReply } from '../../machine/stream/commands/group-lookup.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import type { Command, CommandIndex } from '../command-index.ts'
 import { summaries } from '../commands/define.ts'
-import type { Run } from '../node-command.ts'
+import type { Command, CommandIndex } from '../dispatch/command-index.ts'
+import type { Request } from '../dispatch/request.ts'
+import type { RunCommand } from '../node-command.ts'
 import { tooManyArguments } from '../refusals.ts'
-import type { Request } from '../request.ts'
 import type { NoSlots } from './no-slots.ts'
 import { sentinelInfo, sentinelRole } from './sentinel-identity.ts'
 import { SentinelLogin } from './sentinel-login.ts'
@@ -45,7 +45,7 @@ function tableOf(all: CommandTable): CommandTable {
 }
 
 /** HELP of a command, with only these subcommands. */
-function helpOf(name: string, subcommands: readonly string[]): [string, Run] {
+function helpOf(name: string, subcommands: readonly string[]): [string, RunCommand] {
   const behaviours = Object.fromEntries(subcommands.map(word => [word, {}]))
   return [`${name}|help`, () => helpReply(name.toUpperCase(), summaries(name, behaviours))]
 }
@@ -55,7 +55,7 @@ export class SentinelPort {
   readonly #index: CommandIndex
   readonly #context: BrokerContext
   /** The commands that answer differently here, by name. */
-  readonly #own: ReadonlyMap<string, Run>
+  readonly #own: ReadonlyMap<string, RunCommand>
 
   constructor(context: BrokerContext, noSlots: NoSlots, index: CommandIndex) {
     this.login = new SentinelLogin(context, noSlots.sentinelAccess)
@@ -69,7 +69,7 @@ export class SentinelPort {
         return new Map([...context.sessions].filter(([, { options }]) => options.isSentinel))
       },
     }
-    this.#own = new Map<string, Run>([
+    this.#own = new Map<string, RunCommand>([
       ['role', () => sentinelRole(noSlots)],
       ['info', sentinelInfo(noSlots)],
       ['publish', () => noPublishing],
@@ -84,7 +84,7 @@ export class SentinelPort {
   }
 
   /** Runs a command that `find` has returned. */
-  run({ session, argv, position, command }: Request): ReturnType<Run> {
+  run({ session, argv, position, command }: Request): ReturnType<RunCommand> {
     const { spec, nodeCommand, argsMax } = command
     if (argv.count > argsMax) return tooManyArguments(spec.name, argsMax)
     const run = this.#own.get(spec.name) ?? nodeCommand?.run

@@ -15,12 +15,16 @@ import {
 import type { Index, Ms, Slot } from '../../base/types.ts'
 import type { Wait } from '../../base/wait.ts'
 import type { ApplyContext, CommandSpec } from '../command.ts'
-import { activeExpireCommand, expireDueKeys } from '../commands/active-expire.ts'
-import { allFrames, type Frames, framesOf } from '../frames.ts'
-import type { Keyspace } from '../keyspace.ts'
-import { ProducersCut } from '../producers-cut.ts'
-import type { Reply } from '../reply.ts'
-import { PRODUCER_KEPT_MS, type ProducerSessions, type ProducerState } from '../sessions.ts'
+import { allFrames, type Frames, framesOf } from '../encoding/frames.ts'
+import { activeExpireCommand, expireDueKeys } from '../keys/commands/active-expire.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
+import { ProducersCut } from '../producers/producers-cut.ts'
+import {
+  PRODUCER_KEPT_MS,
+  type ProducerSessions,
+  type ProducerState,
+} from '../producers/sessions.ts'
+import type { Reply } from '../replies/reply.ts'
 import { noteOutcome, noteWrite } from './changes.ts'
 import { slotOfCommand } from './command-slot.ts'
 import { CHECKSUM_BYTES, FILL_HEAD_BYTES, FRAME, firstChecksum } from './fill-format.ts'
@@ -35,7 +39,7 @@ export const BACKLOG_BYTES_MAX = 64 * MiB
 export const SILENT_PRODUCERS_MAX = 256
 
 /** What an export needs of its machine. */
-export interface Source {
+export interface ExportSource {
   readonly keyspace: Keyspace
   readonly fence: Fence | null
   /** The export that gets the changes. It sets this to null when it ends. */
@@ -48,7 +52,7 @@ export class Exporter implements SlotExport {
   readonly slots: ReadonlySet<Slot>
   isDone = false
   failure: string | null = null
-  readonly #source: Source
+  readonly #source: ExportSource
   readonly #firstChecksum: number
   #checksum: number
   /** null: all of it is written. */
@@ -63,7 +67,7 @@ export class Exporter implements SlotExport {
   #newestCount = 0
 
   /** @param index the last applied entry, and `now` its time */
-  constructor(source: Source, { move, ranges }: Fence, index: Index, now: Ms) {
+  constructor(source: ExportSource, { move, ranges }: Fence, index: Index, now: Ms) {
     this.#source = source
     this.move = move
     this.slots = new Set(slotsIn(ranges))

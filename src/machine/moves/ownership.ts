@@ -6,12 +6,12 @@ import { STAMP_MAX } from '../../base/payload.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import type { Fence, Ranges, SlotOwnership, SlotState } from '../../base/slot-ownership.ts'
 import type { Index, Slot } from '../../base/types.ts'
-import { NO_SLOT } from '../key-record.ts'
-import type { Keyspace } from '../keyspace.ts'
-import { type ErrorReply, fail } from '../reply.ts'
-import { ProducerSessions } from '../sessions.ts'
+import { NO_SLOT } from '../keys/key-record.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
+import { ProducerSessions } from '../producers/sessions.ts'
+import { type ErrorReply, fail } from '../replies/reply.ts'
 import { EVERY_SLOT } from './command-slot.ts'
-import type { Exporter, Source } from './exporter.ts'
+import type { Exporter, ExportSource } from './exporter.ts'
 import type { Importer } from './importer.ts'
 import { Ledgers } from './ledgers.ts'
 
@@ -19,7 +19,7 @@ import { Ledgers } from './ledgers.ts'
 export const slotHeld = fail('TRYAGAIN the slot is moving to another shard')
 export const slotMoved = fail('TRYAGAIN the slot belongs to another shard')
 
-export class Ownership implements SlotOwnership, Source {
+export class Ownership implements SlotOwnership, ExportSource {
   readonly keyspace: Keyspace
   epoch = 0
   lastMove = 0

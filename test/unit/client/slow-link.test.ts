@@ -6,12 +6,12 @@ import { test } from 'node:test'
 import { Client } from '../../../src/client/client.ts'
 import { DeadlineError, InDoubtError } from '../../../src/client/errors.ts'
 import { settingsOf } from '../../../src/client/options.ts'
-import type { GrpcLimits } from '../../../src/doors/grpc/clients.ts'
-import { GrpcDoor } from '../../../src/doors/grpc/server.ts'
-import { bulk, OK } from '../../../src/machine/reply.ts'
-import { quiet } from '../../shared/logger.ts'
-import { until } from '../../shared/until.ts'
-import { FakeBroker } from '../doors/grpc/fake-broker.ts'
+import { bulk, OK } from '../../../src/machine/replies/reply.ts'
+import type { GrpcLimits } from '../../../src/server/grpc/clients.ts'
+import { GrpcServer } from '../../../src/server/grpc/server.ts'
+import { quiet } from '../../support/logger.ts'
+import { until } from '../../support/until.ts'
+import { FakeBroker } from '../server/grpc/fake-broker.ts'
 import { PlayedCluster } from './played-nodes.ts'
 import { SlowLink } from './slow-link.ts'
 
@@ -32,7 +32,7 @@ async function slowly(
   const broker = new FakeBroker()
   broker.script = ([name]) => (name === 'GET' ? bulk(LARGE) : OK)
   const options = { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet }
-  const door = new GrpcDoor(broker, limits === undefined ? options : { ...options, limits })
+  const door = new GrpcServer(broker, limits === undefined ? options : { ...options, limits })
   const port = await new Promise<number>(resolve => door.listen((_, bound) => resolve(bound)))
   const link = new SlowLink(port, bytesPerMs)
   const address = { host: '127.0.0.1', port: await link.listen() }

@@ -11,7 +11,7 @@ import {
   type UserEdits,
   UserTable,
 } from '../../../src/topology/user-table.ts'
-import { FakeClock } from '../../shared/clock.ts'
+import { FakeClock } from '../../support/clock.ts'
 
 const EDITS: UserEdits = [['ann', 'on']]
 
@@ -37,7 +37,12 @@ beforeEach(() => {
     if (hasLeader) told.push(JSON.parse(command.bytes(1).toString()))
     return hasLeader
   }
-  changes = new UserChanges({ clock, random: { bytes } as never, users: () => users, tell })
+  changes = new UserChanges({
+    clock,
+    random: { bytes } as never,
+    users: () => users,
+    sendToLeader: tell,
+  })
 })
 
 /** The leader's log brings a change to this node. */

@@ -7,17 +7,17 @@ import type { Index, NodeId, ShardId, Term } from '../../../src/base/types.ts'
 import { isError } from '../../../src/machine/command.ts'
 import { machineTable } from '../../../src/machine/commands/table.ts'
 import { Machine } from '../../../src/machine/machine.ts'
-import type { Reply } from '../../../src/machine/reply.ts'
+import type { Reply } from '../../../src/machine/replies/reply.ts'
 import type { ConfState, Message } from '../../../src/raft/message.ts'
-import type { Host, PersistWork } from '../../../src/replica/host.ts'
-import type { Query, Refusal } from '../../../src/replica/ports.ts'
+import type { Host, PersistWork } from '../../../src/replica/loop/host.ts'
+import type { Query, ReplicaRefusal } from '../../../src/replica/ports.ts'
 import { Replica } from '../../../src/replica/replica.ts'
 import type { ReplicaOptions } from '../../../src/replica/replica-options.ts'
 import type { Damage } from '../../../src/storage/shard-state.ts'
+import { MemoryLog } from '../../golden/traces/memory-log.ts'
 import { MachineClock, Process } from '../../sim/host.ts'
 import { Prng } from '../../sim/prng.ts'
 import { Scheduler } from '../../sim/scheduler.ts'
-import { MemoryLog } from '../../traces/memory-log.ts'
 import { OPTIONS as RAFT } from '../raft/host.ts'
 import { message } from '../raft/lone.ts'
 import { ReplyClient } from './client.ts'
@@ -171,17 +171,17 @@ export class ReplicaRig implements Host {
 
   // ── as its broker ───────────────────────────────────────────────────────────
 
-  write(...words: readonly string[]): Refusal | null {
+  write(...words: readonly string[]): ReplicaRefusal | null {
     this.#tag += 1
     return this.replica.requests.propose(this.client, this.#tag, Argv.of(...words), null, true)
   }
 
-  read(...words: readonly string[]): Refusal | null {
+  read(...words: readonly string[]): ReplicaRefusal | null {
     this.#tag += 1
     return this.replica.requests.read(this.client, this.#tag, this.#query(words), true)
   }
 
-  readStale(...words: readonly string[]): Refusal | null {
+  readStale(...words: readonly string[]): ReplicaRefusal | null {
     this.#tag += 1
     return this.replica.requests.readStale(this.client, this.#tag, this.#query(words))
   }
