@@ -42,6 +42,7 @@ test('each change of a leader is logged once, with its reason', { timeout: 300_0
       return line
     }
     await cluster.awaitHome()
+    const [, key = ''] = await cluster.keyOfEachShard('key')
     const firsts = linesOf(cluster).filter(({ reason }) => reason === 'first-election')
     assert.deepEqual(new Set(firsts.map(({ shard }) => shard)), new Set([0, 1, 2, 3]))
 
@@ -59,6 +60,10 @@ test('each change of a leader is logged once, with its reason', { timeout: 300_0
       connection.close()
     })
     assert.deepEqual([ordered.previous, ordered.leader], ['n2', 'n3'])
+    // A leader logs its line before its followers know it. After a write, each one who can be elected does.
+    const writer = await Connection.open(cluster.respPort(3))
+    assert.equal(await writer.ask(['SET', key, 'v'], PATIENCE_MS), 'OK')
+    writer.close()
     assert.equal((await expect('leader-gone', () => cluster.node(3).kill())).previous, 'n3')
 
     const lines = linesOf(cluster)
