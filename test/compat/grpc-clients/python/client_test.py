@@ -7,7 +7,7 @@ import types
 import unittest
 from pathlib import Path
 
-EXAMPLE = Path(__file__).parents[3] / "examples/python"
+EXAMPLE = Path(__file__).parents[4] / "examples/python"
 sys.path[:0] = [str(EXAMPLE), str(EXAMPLE / "gen")]
 
 import grpc  # noqa: E402

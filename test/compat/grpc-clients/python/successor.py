@@ -8,7 +8,7 @@ import json
 import sys
 from pathlib import Path
 
-EXAMPLE = Path(__file__).parents[3] / "examples/python"
+EXAMPLE = Path(__file__).parents[4] / "examples/python"
 sys.path[:0] = [str(EXAMPLE), str(EXAMPLE / "gen")]
 
 from slotcast_client import Consumer, Slotcast  # noqa: E402
