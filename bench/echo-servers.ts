@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { Server, ServerCredentials, type ServerUnaryCall, type sendUnaryData } from '@grpc/grpc-js'
 import { prefixed } from '../src/grpc/grpc-message.ts'
 import { type CallClient, oneRequest, ServerCall } from '../src/server/grpc/call.ts'
-import { GrpcPort } from '../src/server/grpc-port.ts'
+import { GrpcListener } from '../src/server/grpc-listener.ts'
 
 const IN_FLIGHT = 64
 const CALLS_EACH = 16
@@ -59,7 +59,7 @@ async function start(kind: string, message: Buffer) {
 function serveOurs(listening: (error: Error | null, port: number) => void): void {
   const handle = oneRequest<Buffer, Buffer>((call, request) => call.answer(request))
   const client = { share: { take: () => true }, messageBytesMax: 2 ** 20 }
-  new GrpcPort<CallClient>({
+  new GrpcListener<CallClient>({
     ...{ host: '127.0.0.1', port: 0, streamsMax: 10_000, pingMs: 20_000, silenceMs: 30_000 },
     admit: (_socket, end, liveness) => ({ ...client, end, liveness }) as unknown as CallClient,
     call: (stream, headers, from) => handle(new ServerCall(stream, headers, ECHO, from)),

@@ -173,7 +173,7 @@ function benchWhole(): void {
       close() {},
     }
     const session = broker.connect(client, {
-      door: 'resp',
+      server: 'resp',
       ordered: true,
       address: '127.0.0.1:1',
       localAddress: '127.0.0.1:2',

@@ -1,6 +1,6 @@
 // The layers of src/, and the lint rules that hold them.
 //
-// `npm run floors` writes the rules to layers.json, which biome.json extends. `--check` fails if that file is stale.
+// `npm run layers` writes the rules to layers.json, which biome.json extends. `--check` fails if that file is stale.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 
@@ -77,6 +77,6 @@ const path = new URL('layers.json', import.meta.url)
 
 if (!process.argv.includes('--check')) writeFileSync(path, text)
 else if (readFileSync(path, 'utf8') !== text) {
-  console.error('scripts/lint/layers.json is stale: run `npm run floors`')
+  console.error('scripts/lint/layers.json is stale: run `npm run layers`')
   process.exit(1)
 }

@@ -99,9 +99,9 @@ export class Audit {
    * @param user    null: there is none with the name that the client gave. It is not told: it may be a password
    * @param command or the protocol
    */
-  wrongLogin(user: string | null, command: string, address: string, door: ClientProtocol): void {
+  wrongLogin(user: string | null, command: string, address: string, server: ClientProtocol): void {
     const name = user === null ? UNKNOWN : shown(user)
-    const line = { user: name, address, door, command: [command] }
+    const line = { user: name, address, door: server, command: [command] }
     this.#fail({ origin: 'strangers', line }, 'WRONGPASS')
   }
 
@@ -152,7 +152,7 @@ function entryOf({ account, address, options }: Session, info: CommandInfo, argv
     line: {
       user: shown(account.user?.name ?? ''),
       address,
-      door: options.door,
+      door: options.server,
       ...(options.via !== undefined && { via: `n${options.via}` }),
       command: command.map(shown),
     },

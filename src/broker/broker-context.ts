@@ -30,7 +30,7 @@ import type { ArgumentRing } from './stats/argument-ring.ts'
 import type { ErrorCounts } from './stats/error-counts.ts'
 import type { Monitors } from './stats/monitors.ts'
 import type { Rate } from './stats/rates.ts'
-import type { ReplyTimes } from './stats/reply-times.ts'
+import type { ReplyTimeMetrics } from './stats/reply-time-metrics.ts'
 import type { WorkMeter } from './stats/work-meter.ts'
 
 /** Counts since the start or CONFIG RESETSTAT, for INFO. */
@@ -81,8 +81,8 @@ export interface BrokerContext extends ShardsContext {
   readonly aclLog: AclLog
   readonly settings: RuntimeSettings
   readonly meter: WorkMeter
-  readonly readTimes: ReplyTimes
-  readonly writeTimes: ReplyTimes
+  readonly readTimes: ReplyTimeMetrics
+  readonly writeTimes: ReplyTimeMetrics
   readonly args: ArgumentRing
   readonly pause: Pause
   readonly monitors: Monitors

@@ -61,7 +61,7 @@ import { exposeMetrics } from './stats/broker-metrics.ts'
 import { ErrorCounts } from './stats/error-counts.ts'
 import { Monitors } from './stats/monitors.ts'
 import { Rate } from './stats/rates.ts'
-import { ReplyTimes } from './stats/reply-times.ts'
+import { ReplyTimeMetrics } from './stats/reply-time-metrics.ts'
 import { Tracing } from './stats/tracing.ts'
 import { WorkMeter } from './stats/work-meter.ts'
 
@@ -155,7 +155,7 @@ export class Broker {
     const rights = new Rights(clock, metrics, users, aclLog, describe)
     this.#users = users
     this.access = new RequestAuth(users, logins, rights, throttle, index)
-    const counts = { tally: newServerStats(), writeTimes: new ReplyTimes(ports, 'write') }
+    const counts = { tally: newServerStats(), writeTimes: new ReplyTimeMetrics(ports, 'write') }
     this.queues = new Queues({ ...counts, ports, settings, faults, ledShards: this.#ledShards })
     const parts = {
       ...counts,
@@ -173,7 +173,7 @@ export class Broker {
       aclLog,
       settings: this.settings,
       meter: this.meter,
-      readTimes: new ReplyTimes(ports, 'read'),
+      readTimes: new ReplyTimeMetrics(ports, 'read'),
       args: new ArgumentRing(),
       pause: new Pause(clock, this.#wake),
       monitors: this.#makeMonitors(ports),

@@ -112,9 +112,9 @@ export function moved(
   epoch: Epoch,
   shard: ShardId,
   leader: NodeInfo,
-  door: ClientProtocol,
+  server: ClientProtocol,
 ): ErrorReply {
-  const { host, port } = leader[door]
+  const { host, port } = leader[server]
   const text = `MOVED ${slot} ${host}:${port}`
   return { kind: 'error', text, redirect: { kind: 'MOVED', slot, epoch, shard, leader: leader.id } }
 }

@@ -5,9 +5,9 @@ import { META_SHARD, NO_NODE, type NodeId, type ShardId } from '../base/types.ts
 import type { Conditions } from '../replica/conditions.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
-import type { ApplyLog } from './apply-log.ts'
 import type { PeerRuns } from './peer-runs.ts'
 import { noticeOf } from './recovery-mark.ts'
+import type { SlowApplyLogger } from './slow-apply-logger.ts'
 
 type ReplicaHealth = Pick<
   Replica<unknown>,
@@ -23,7 +23,7 @@ export type HealthPorts = {
   /** NO_NODE: none is known. */
   readonly leaderOf: (shard: ShardId) => NodeId
   readonly conditions: Pick<Conditions, 'warnings'>
-  readonly applyLog: Pick<ApplyLog, 'sentences'>
+  readonly slowApplies: Pick<SlowApplyLogger, 'sentences'>
   /** The node does not know its users, and lets nobody in. */
   readonly lacksUsers: () => boolean
   /** The clients that are served without a password. */
@@ -96,7 +96,7 @@ export class Health {
 
   /** Problems of a node that serves all the same, one sentence each. */
   get warnings(): readonly string[] {
-    const { conditions, applyLog, map, replicas } = this.#ports
+    const { conditions, slowApplies, map, replicas } = this.#ports
     const isCutOff = [...replicas()].some(
       ({ shard, leader }) => shard === META_SHARD && leader === NO_NODE,
     )
@@ -106,7 +106,7 @@ export class Health {
       ...own,
       ...(isCutOff ? [CUT_OFF] : []),
       ...this.#leaderless,
-      ...applyLog.sentences,
+      ...slowApplies.sentences,
       ...this.#access,
       ...(notice === null ? [] : [notice]),
     ]

@@ -6,14 +6,14 @@ import { NO_NODE } from '../base/types.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ClusterView } from '../topology/cluster-view.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
-import type { LeaderLog } from './leadership/leader-log.ts'
+import type { LeaderChangeLogger } from './leadership/leader-change-logger.ts'
 
 type Own = Replica<unknown>
 type Samples = (readonly [Labels, number])[]
 
 /** The parts of a node that know its shards. */
 export interface ShardSource {
-  readonly leaderLog: LeaderLog
+  readonly leaderChanges: LeaderChangeLogger
   replicas(): Iterable<Own>
   map(): SlotMap
   view(): ClusterView
@@ -45,7 +45,7 @@ export function measureShards(metrics: Metrics, node: ShardSource): void {
   )
   series('leader_changes_total', 'Times that this node became the leader of the shard.', () =>
     [...node.replicas()].flatMap(own =>
-      Object.entries(node.leaderLog.changesOf(own.shard)).map(
+      Object.entries(node.leaderChanges.changesOf(own.shard)).map(
         ([kind, count]) => [{ ...labelsOf(own), kind }, count] as const,
       ),
     ),

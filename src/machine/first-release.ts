@@ -3,10 +3,10 @@
 // Later builds changed some commands and still wrote level 1. But they put a limit for replies into each header, where
 // the first release wrote 0, so their entries can be told apart. An entry of the first release is applied at level 0:
 //
-//   SPOP and SRANDMEMBER   draw their members one by one (commands/members-picked.ts)
-//   SMOVE                  looks up its target also if its source has another type (commands/members.ts)
+//   SPOP and SRANDMEMBER   draw their members one by one (set/commands/members-picked.ts)
+//   SMOVE                  looks up its target also if its source has another type (set/commands/members.ts)
 //   pops and group reads   have no limit on their replies
-//   producers              have other limits (sessions.ts)
+//   producers              have other limits (producers/sessions.ts)
 //
 // Only old logs have such entries: nodes of that release cannot connect to later ones.
 

@@ -13,17 +13,17 @@ import { NodeMemory } from '../broker/memory/node-memory.ts'
 import type { RuntimeSettings } from '../broker/runtime-settings.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { exposedAddress, isOpenToNodes } from '../config/exposure.ts'
-import { ApplyLog } from '../control/apply-log.ts'
 import { Health } from '../control/health.ts'
 import { Balancer } from '../control/leadership/balancer.ts'
 import { Handover } from '../control/leadership/handover.ts'
-import { LeaderLog } from '../control/leadership/leader-log.ts'
+import { LeaderChangeLogger } from '../control/leadership/leader-change-logger.ts'
 import type { MapPorts } from '../control/map-leader.ts'
 import { Moves } from '../control/moves/moves.ts'
 import { type Applicant, readmit } from '../control/readmission.ts'
 import { encodeNodeInfo, Reconciler } from '../control/reconciler.ts'
 import { acknowledgeRecovery, noticeOf } from '../control/recovery-mark.ts'
 import { SentinelPorts } from '../control/sentinel-ports.ts'
+import { SlowApplyLogger } from '../control/slow-apply-logger.ts'
 import { ClusterClock } from '../replica/cluster-clock.ts'
 import { Conditions } from '../replica/conditions.ts'
 import { Leaders } from '../replica/leaders.ts'
@@ -64,7 +64,7 @@ export class Node {
   readonly storage: Storage
   readonly turn: Turn
   readonly leaders: Leaders
-  readonly leaderLog: LeaderLog
+  readonly leaderChanges: LeaderChangeLogger
   /** What other nodes and clients learn of this node. */
   readonly facts: NodeInfo
   readonly moves: Moves
@@ -113,12 +113,12 @@ export class Node {
     this.#peers = this.#makePeers({ config, roster })
 
     // The loop that drives the replicas, and what watches them.
-    this.leaderLog = this.#makeLeaderLog()
-    this.leaders = new Leaders(this.leaderLog.changed.bind(this.leaderLog))
+    this.leaderChanges = this.#makeLeaderChangeLogger()
+    this.leaders = new Leaders(this.leaderChanges.changed.bind(this.leaderChanges))
     this.#conditions = this.#makeConditions(ports)
     this.turn = this.#makeTurn()
-    const applyLog = new ApplyLog(clock, logger, this.#replicas.all)
-    this.#health = this.#makeHealth(applyLog)
+    const slowApplies = new SlowApplyLogger(clock, logger, this.#replicas.all)
+    this.#health = this.#makeHealth(slowApplies)
     this.#members = this.#joinMembers()
 
     // What serves clients.
@@ -157,7 +157,7 @@ export class Node {
     // Joins the parts with the turn, and starts the replicas that the stored map places here.
     this.leaders.onChange(() => this.broker.topologyChanged())
     this.leaders.onChange(() => this.moves.leadersChanged())
-    this.#parts = this.#listParts(applyLog)
+    this.#parts = this.#listParts(slowApplies)
     this.turn.useChannels(peerChannels(this.#parts))
     this.#replicas.reconcile()
     this.#reconciler.reconcile()
@@ -340,9 +340,9 @@ export class Node {
     )
   }
 
-  #makeLeaderLog(): LeaderLog {
+  #makeLeaderChangeLogger(): LeaderChangeLogger {
     const { clock, logger } = this.#ports
-    return new LeaderLog({
+    return new LeaderChangeLogger({
       clock,
       logger,
       self: this.facts.id,
@@ -391,7 +391,7 @@ export class Node {
     )
   }
 
-  #makeHealth(applyLog: ApplyLog): Health {
+  #makeHealth(slowApplies: SlowApplyLogger): Health {
     return new Health({
       isStopping: () => this.#stopping,
       peerRuns: this.#peers.runs,
@@ -399,7 +399,7 @@ export class Node {
       map: () => this.map(),
       leaderOf: shard => this.leaders.of(shard),
       conditions: this.#conditions,
-      applyLog,
+      slowApplies,
       lacksUsers: () => this.broker.access.isLoading,
       openTo: () => this.broker.access.openTo,
       isExposed: exposedAddress(this.#config) !== null,
@@ -517,7 +517,7 @@ export class Node {
     })
   }
 
-  #listParts(applyLog: ApplyLog): NodeParts {
+  #listParts(slowApplies: SlowApplyLogger): NodeParts {
     return {
       replicas: this.#replicas,
       memberChanges: this.#members.changes,
@@ -530,7 +530,7 @@ export class Node {
       replyMarks: this.#config.cluster.enabled ? null : this.#marks,
       network: this.#network,
       memory: this.#memory,
-      applyLog,
+      slowApplies,
       handover: this.#handover,
       balancer: this.#balancer,
     }

@@ -2,7 +2,6 @@
 
 import type { Broker } from '../broker/broker.ts'
 import type { NodeMemory } from '../broker/memory/node-memory.ts'
-import type { ApplyLog } from '../control/apply-log.ts'
 import type { Balancer } from '../control/leadership/balancer.ts'
 import type { Handover } from '../control/leadership/handover.ts'
 import type { MemberChanges } from '../control/member-changes.ts'
@@ -10,6 +9,7 @@ import type { Moves } from '../control/moves/moves.ts'
 import type { PeerRoster } from '../control/peer-roster.ts'
 import type { Reconciler } from '../control/reconciler.ts'
 import type { SentinelPorts } from '../control/sentinel-ports.ts'
+import type { SlowApplyLogger } from '../control/slow-apply-logger.ts'
 import type { Network } from '../replica/ports.ts'
 import type { NodeControl } from './control.ts'
 import type { NodeReplicas } from './replicas.ts'
@@ -28,7 +28,7 @@ export type NodeParts = {
   readonly replyMarks: NodeReplyMarks | null
   readonly network: Network | null
   readonly memory: NodeMemory
-  readonly applyLog: ApplyLog
+  readonly slowApplies: SlowApplyLogger
   readonly handover: Handover
   readonly balancer: Balancer
 }

@@ -33,5 +33,8 @@ export function joinSlots(a: number, b: number): number {
   return b === NO_KEYS ? a : CROSS_SLOT
 }
 
-/** Which of a node's servers a client is connected to. Redirects name the same server of another node. */
+/**
+ * Which of a node's servers a client is connected to; `admin` is HTTP, and commands that another node has forwarded.
+ * Redirects name the same server of another node. Logs call it `door`.
+ */
 export type ClientProtocol = 'resp' | 'grpc' | 'admin'

@@ -184,14 +184,14 @@ export class LocalCluster {
     const { dataDirs, flags = [], hasSwitchboard, heapMiB, peer, tls } = this.#options
     const number = this.nodes.length + 1
     const dataDir = dataDirs?.[number] ?? join(directory, `n${number}`)
-    const door = (offset: number) => ({ listen: `127.0.0.1:${this.#base + offset + number}` })
+    const server = (offset: number) => ({ listen: `127.0.0.1:${this.#base + offset + number}` })
     const node = {
       id: `n${number}`,
       data_dir: dataDir,
-      resp: door(0),
-      grpc: door(100),
-      peer: { ...door(hasSwitchboard ? BEHIND_SWITCHBOARD : 200), ...peer?.(number, directory) },
-      admin: door(300),
+      resp: server(0),
+      grpc: server(100),
+      peer: { ...server(hasSwitchboard ? BEHIND_SWITCHBOARD : 200), ...peer?.(number, directory) },
+      admin: server(300),
       ...membership,
       ...this.#options.node,
       ...(tls && { tls: tlsSettings(tls) }),

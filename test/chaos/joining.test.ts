@@ -24,8 +24,8 @@ async function start(
   options: Record<string, string>,
 ) {
   const port = (await freePortBase(1)) + 1
-  const listens = ['RESP', 'GRPC', 'PEER', 'ADMIN'].map((door, i) => [
-    `${door}_LISTEN`,
+  const listens = ['RESP', 'GRPC', 'PEER', 'ADMIN'].map((server, i) => [
+    `${server}_LISTEN`,
     `127.0.0.1:${port + 100 * i}`,
   ])
   const own = {

@@ -31,7 +31,7 @@ function occupy(port: number): Promise<Server> {
 async function nodeFile(dataDir: string, extra = ''): Promise<{ file: string; base: number }> {
   mkdirSync(dataDir, { recursive: true })
   const base = await freePortBase(1)
-  const door = (offset: number): string => `{ listen: 127.0.0.1:${base + offset + 1} }`
+  const listener = (offset: number): string => `{ listen: 127.0.0.1:${base + offset + 1} }`
   const file = join(dataDir, 'node.yaml')
   writeFileSync(
     file,
@@ -39,10 +39,10 @@ async function nodeFile(dataDir: string, extra = ''): Promise<{ file: string; ba
 node:
   id: n1
   data_dir: ${dataDir}/n1
-  resp: ${door(0)}
-  grpc: ${door(100)}
-  peer: ${door(200)}
-  admin: ${door(300)}
+  resp: ${listener(0)}
+  grpc: ${listener(100)}
+  peer: ${listener(200)}
+  admin: ${listener(300)}
 ${extra}`,
   )
   return { file, base }
@@ -61,9 +61,9 @@ test('a file that is not there', patience, async () => {
   assert.match(line, /no such file/)
 })
 
-for (const [door, offset] of Object.entries({ resp: 0, grpc: 100, peer: 200, admin: 300 })) {
-  test(`the ${door} port in use`, patience, async () => {
-    const { file, base } = await nodeFile(join(root, door))
+for (const [listener, offset] of Object.entries({ resp: 0, grpc: 100, peer: 200, admin: 300 })) {
+  test(`the ${listener} port in use`, patience, async () => {
+    const { file, base } = await nodeFile(join(root, listener))
     const port = base + offset + 1
     const server = await occupy(port)
     const { code, line } = await failure(['node', '--config', file])

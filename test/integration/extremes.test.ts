@@ -90,8 +90,8 @@ async function tryAll(cluster: LocalCluster, count: number): Promise<readonly st
 
 const skip = process.platform !== 'linux' && 'only /proc tells the time of a thread'
 
-/** The same through the other doors, as far as they take more than RESP's words. */
-async function tryOtherDoors(cluster: LocalCluster): Promise<void> {
+/** The same through the other servers, as far as they take more than RESP's words. */
+async function tryOtherServers(cluster: LocalCluster): Promise<void> {
   const streams = `http://127.0.0.1:${cluster.httpPort(1)}/v1/streams`
   const many = Array.from({ length: 200_000 }, (_, i) => `${i}-1`)
   const deep = '['.repeat(5_000_000)
@@ -124,7 +124,7 @@ async function tryOtherDoors(cluster: LocalCluster): Promise<void> {
 test('the most of everything ends no node and holds up no other client', { skip }, async () => {
   await LocalCluster.run({ nodes: 1, settings: STANDALONE, heapMiB: 300 }, async cluster => {
     const slow = await tryAll(cluster, Number(SLOTCAST_EXTREMES))
-    await tryOtherDoors(cluster)
+    await tryOtherServers(cluster)
     assert.deepEqual(slow, [])
   })
 })

@@ -21,7 +21,7 @@ import { quiet } from '../support/logger.ts'
 import { FakeBroker } from '../unit/server/grpc/fake-broker.ts'
 
 const broker = new FakeBroker()
-const door = new GrpcServer(broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })
+const server = new GrpcServer(broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })
 let address = ''
 const clients: Client[] = []
 
@@ -45,14 +45,14 @@ for (const name of [
 
 before(async () => {
   const port = await new Promise<number>((resolve, reject) => {
-    door.listen((error, bound) => (error === null ? resolve(bound) : reject(error)))
+    server.listen((error, bound) => (error === null ? resolve(bound) : reject(error)))
   })
   address = `127.0.0.1:${port}`
 })
 
 after(() => {
   for (const client of clients) client.close()
-  door.kill()
+  server.kill()
 })
 
 const same = (bytes: Buffer): Buffer => bytes
@@ -180,7 +180,7 @@ test('a port that is taken is told as a fault of the world', async () => {
   second.kill()
 })
 
-test('a door that stops ends sessions and watches, and then is closed', async () => {
+test('a server that stops ends sessions and watches, and then is closed', async () => {
   const other = new GrpcServer(broker, {
     host: '127.0.0.1',
     port: 0,
@@ -199,14 +199,14 @@ test('a door that stops ends sessions and watches, and then is closed', async ()
   )
   await once(watch, 'data')
   const ended = Promise.all([once(session.resume(), 'end'), once(watch.resume(), 'end')])
-  // The session is known to the door once it has answered.
+  // The session is known to the server once it has answered.
   session.write(Buffer.from([0x0a, 0x02, 0x08, 0x01]))
   await once(session, 'data')
   await new Promise<void>(resolve => other.stop(resolve))
   await ended
 })
 
-test('a door that stops answers what is under way, and does not wait for ever', async () => {
+test('a server that stops answers what is under way, and does not wait for ever', async () => {
   const slow = new FakeBroker()
   slow.script = () => null
   const options = { host: '127.0.0.1', port: 0, nodeName: 'n4', logger: quiet, stopMs: 50 }

@@ -22,7 +22,7 @@ const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'
 const SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0])
 
 const broker = new FakeBroker()
-const door = new GrpcServer(broker, {
+const server = new GrpcServer(broker, {
   host: '127.0.0.1',
   port: 0,
   nodeName: 'n1',
@@ -38,11 +38,11 @@ let port = 0
 
 before(async () => {
   port = await new Promise<number>((resolve, reject) => {
-    door.listen((error, bound) => (error === null ? resolve(bound) : reject(error)))
+    server.listen((error, bound) => (error === null ? resolve(bound) : reject(error)))
   })
 })
 
-after(() => door.kill())
+after(() => server.kill())
 
 test('a client that answers no ping is cut off, and one that answers stays', {
   timeout: 10_000,

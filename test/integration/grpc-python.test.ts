@@ -1,7 +1,7 @@
 // A client in another language, made from proto/ alone: test/integration/python/session.py.
 //
 // Needs a Python with grpcio: Debian's python3-grpcio and protobuf-compiler will do. Runs
-// against a cluster of its own, or one whose gRPC doors SLOTCAST_GRPC names
+// against a cluster of its own, or one whose gRPC servers SLOTCAST_GRPC names
 // (`host:port,host:port`).
 
 import assert from 'node:assert/strict'

@@ -51,9 +51,9 @@ class Line {
   }
 }
 
-type Doors = { readonly grpc: number; readonly http: number }
+type Listeners = { readonly grpc: number; readonly http: number }
 /** Begins to wait for what is pushed to `key`. @returns ends the wait; the node was told when it returns */
-type Call = (doors: Doors, key: string) => Promise<() => Promise<void> | void>
+type Call = (listeners: Listeners, key: string) => Promise<() => Promise<void> | void>
 
 const BLPOP = (key: string): Buffer[] => [b('BLPOP'), b(key), b('0')]
 
@@ -99,9 +99,12 @@ function events(port: number, key: string): () => void {
   return () => sent.destroy()
 }
 
-function cancelled(begin: (port: number, key: string) => () => void, door: keyof Doors): Call {
-  return async (doors, key) => {
-    const end = begin(doors[door], key)
+function cancelled(
+  begin: (port: number, key: string) => () => void,
+  listener: keyof Listeners,
+): Call {
+  return async (listeners, key) => {
+    const end = begin(listeners[listener], key)
     return async () => {
       end()
       await written()
@@ -109,9 +112,9 @@ function cancelled(begin: (port: number, key: string) => () => void, door: keyof
   }
 }
 
-function cutOff(begin: (port: number, key: string) => () => void, door: keyof Doors): Call {
-  return async (doors, key) => {
-    const line = await Line.open(doors[door])
+function cutOff(begin: (port: number, key: string) => () => void, listener: keyof Listeners): Call {
+  return async (listeners, key) => {
+    const line = await Line.open(listeners[listener])
     const end = begin(line.port, key)
     return () => {
       line.cut()
@@ -148,7 +151,7 @@ test('an element that is pushed right after a waiting call ended stays in the li
   await LocalCluster.run({}, async cluster => {
     const leader = await cluster.leaderOf('jobs')
     const port = cluster.respPort(leader)
-    const doors = { grpc: port + 100, http: cluster.httpPort(leader) }
+    const listeners = { grpc: port + 100, http: cluster.httpPort(leader) }
     const witness = await Connection.open(port)
     const pusher = connect({ port, host: '127.0.0.1', noDelay: true })
     pusher.on('data', () => {})
@@ -159,7 +162,7 @@ test('an element that is pushed right after a waiting call ended stays in the li
         for (let round = 0; round < ROUNDS; round += 1) {
           const key = `{jobs}:${name}:${round}`
           if (!isPop) await witness.ask(['XGROUP', 'CREATE', key, 'g', '$', 'MKSTREAM'])
-          const end = await call(doors, key)
+          const end = await call(listeners, key)
           // Also when nobody waits: a call that goes on would keep this process.
           await untilBlocked(witness).finally(end)
           pusher.write(encode(isPop ? ['RPUSH', key, 'job'] : ['XADD', key, '*', 'v', 'job']))

@@ -16,11 +16,14 @@ after(() => rmSync(directory, { recursive: true, force: true }))
 
 /** One node of three, the others of which are never there. */
 function start(base: number): SlotcastProcess {
-  const doors = Object.entries({ RESP: 0, GRPC: 100, PEER: 200, ADMIN: 300 })
+  const listeners = Object.entries({ RESP: 0, GRPC: 100, PEER: 200, ADMIN: 300 })
   const seeds = [1, 2, 3].map(i => `n${i}=127.0.0.1:${base + 200 + i}`).join()
   return new SlotcastProcess(['node'], {
     ...Object.fromEntries(
-      doors.map(([door, at]) => [`SLOTCAST_NODE_${door}_LISTEN`, `127.0.0.1:${base + at + 1}`]),
+      listeners.map(([listener, at]) => [
+        `SLOTCAST_NODE_${listener}_LISTEN`,
+        `127.0.0.1:${base + at + 1}`,
+      ]),
     ),
     SLOTCAST_NODE_ID: 'n1',
     SLOTCAST_NODE_SEEDS: seeds,

@@ -1,5 +1,5 @@
 // A cluster without slots as real processes: beside the real Sentinel, behind the real HAProxy, and through its other
-// doors. test/sim/no-slots.test.ts has the faults.
+// servers. test/sim/no-slots.test.ts has the faults.
 
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
@@ -150,7 +150,7 @@ async function behindHaproxy(cluster: LocalCluster): Promise<void> {
   }
 }
 
-async function otherDoors(cluster: LocalCluster): Promise<void> {
+async function otherServers(cluster: LocalCluster): Promise<void> {
   const at = (node: number, path: string) => `http://127.0.0.1:${cluster.httpPort(node)}${path}`
   await passes(async () => {
     const leader = await cluster.leaderOf('')
@@ -241,7 +241,7 @@ test('a cluster without slots', async t => {
     await t.test('HAProxy finds the leader, also when one hangs', { skip: missing(HAPROXY) }, () =>
       behindHaproxy(cluster),
     )
-    await t.test('gRPC, HTTP and ctl work at every node', () => otherDoors(cluster))
+    await t.test('gRPC, HTTP and ctl work at every node', () => otherServers(cluster))
     await t.test('applications may ask for the leader, and not change it', () =>
       loginsAndRights(cluster),
     )

@@ -127,7 +127,7 @@ test('the configured password is needed from the first moment on', options, asyn
   )
   assert.match(await say(far, 'PING'), /^-DENIED Slotcast is running in protected mode/)
   assert.match(await say(LOOPBACK, 'PING'), /^\+PONG/)
-  // The other doors say the same.
+  // The other servers say the same.
   for (const path of ['metrics', 'v1/topology', 'v1/streams/orders/events']) {
     const response = await fetch(`http://${far}:${base + 301}/${path}`)
     assert.equal(response.status, 403, path)

@@ -1,4 +1,4 @@
-// PubSubService on real nodes: across nodes and doors, patterns, sharded channels whose leader goes, slow readers.
+// PubSubService on real nodes: across nodes and servers, patterns, sharded channels whose leader goes, slow readers.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -72,7 +72,7 @@ class Publisher {
   }
 }
 
-test('messages reach gRPC subscribers of all nodes from both doors, and RESP ones from gRPC', {
+test('messages reach gRPC subscribers of all nodes from both servers, and RESP ones from gRPC', {
   timeout: 120_000,
 }, async () => {
   await LocalCluster.run({}, async cluster => {

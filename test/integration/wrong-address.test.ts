@@ -18,12 +18,12 @@ let base = 0
 /** One node of three: it listens, and is never ready. */
 before(async () => {
   base = await freePortBase(3)
-  const doors = Object.entries({ RESP: 0, GRPC: 100, PEER: 200, ADMIN: 300 }).map(
-    ([door, offset]) => [`SLOTCAST_NODE_${door}_LISTEN`, `127.0.0.1:${base + offset + 1}`],
+  const servers = Object.entries({ RESP: 0, GRPC: 100, PEER: 200, ADMIN: 300 }).map(
+    ([server, offset]) => [`SLOTCAST_NODE_${server}_LISTEN`, `127.0.0.1:${base + offset + 1}`],
   )
   const seeds = [1, 2, 3].map(i => `n${i}=127.0.0.1:${base + 200 + i}`).join()
   node = new SlotcastProcess(['node'], {
-    ...Object.fromEntries(doors),
+    ...Object.fromEntries(servers),
     SLOTCAST_NODE_ID: 'n1',
     SLOTCAST_NODE_SEEDS: seeds,
     SLOTCAST_NODE_DATA_DIR: directory,

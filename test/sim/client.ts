@@ -205,8 +205,8 @@ export class Client {
   }
 
   #connect(node: NodeId, { producer }: Task): Connection | null {
-    const door = producer !== null && this.#world.knobs.noSlots !== undefined ? 'grpc' : 'resp'
-    const place = door === 'resp' ? node : -node
+    const server = producer !== null && this.#world.knobs.noSlots !== undefined ? 'grpc' : 'resp'
+    const place = server === 'resp' ? node : -node
     const known = this.#connections.get(place)
     if (known?.open) return known
     const front = this.#world.front(node)
@@ -223,7 +223,7 @@ export class Client {
         reply: (tag, reply) => this.#reply(tag, reply),
         closed: () => this.#drop(connection),
       },
-      door,
+      server,
     )
     this.#connections.set(place, connection)
     return connection

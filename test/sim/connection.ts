@@ -52,7 +52,7 @@ export class Connection {
     client: number,
     front: Front,
     listener: ConnectionListener,
-    door: 'resp' | 'grpc' = 'resp',
+    server: 'resp' | 'grpc' = 'resp',
   ) {
     this.#scheduler = scheduler
     this.#links = links
@@ -62,12 +62,14 @@ export class Connection {
     this.node = front.process.node
     this.#toNode(64, () => {
       const address = `10.0.1.${client % 250}:${client}`
-      const options = { door, ordered: true, address, localAddress: '10.0.0.1:1' }
+      // Earlier builds call it `door`.
+      const named = { server, door: server }
+      const options = { ...named, ordered: true, address, localAddress: '10.0.0.1:1' }
       const { noSlots } = front.broker
       this.#session = front.broker.connect(
         {
           answer: (tag, reply) => {
-            if (door === 'resp' && reply.kind === 'error' && noSlots?.hangsUp(reply))
+            if (server === 'resp' && reply.kind === 'error' && noSlots?.hangsUp(reply))
               this.#dismiss()
             else this.#take(tag, plainOf(reply))
           },

@@ -25,7 +25,7 @@ export class DirectSession {
       resume: () => {},
       close: () => {},
     }
-    const options = { door: 'resp', ordered: true, address: 'a:1', localAddress: 'b:1' } as const
+    const options = { server: 'resp', ordered: true, address: 'a:1', localAddress: 'b:1' } as const
     const session = scenario.cluster.machine(node).node?.broker.connect(client, options)
     assert.ok(session !== undefined)
     this.session = session

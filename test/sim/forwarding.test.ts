@@ -30,7 +30,7 @@ function brokerOf(scenario: Scenario, id: NodeId) {
 
 function login(scenario: Scenario, node: NodeId, name?: string, password = ''): Account {
   const credentials = name === undefined ? null : { name, password: Buffer.from(password) }
-  const source = { address: ADDRESS, door: 'admin', object: 'HTTP', client: '' } as const
+  const source = { address: ADDRESS, server: 'admin', object: 'HTTP', client: '' } as const
   const visitor = { ...source, credentials, certificateUser: null }
   const found = brokerOf(scenario, node).access.identify(visitor, () => {})
   assert.ok(found instanceof Account)

@@ -116,7 +116,7 @@ export class MoveScenario extends ElasticScenario {
         push: () => {},
         moved: () => replies.push(`moved to n${broker.leaderOf(this.ownerOf(MOVING))}`),
       },
-      { door: 'resp', ordered, address: '10.0.1.1:1', localAddress: '10.0.0.1:1' },
+      { server: 'resp', ordered, address: '10.0.1.1:1', localAddress: '10.0.0.1:1' },
     )
     const send = (...args: string[]): void => {
       unsent.push(args)

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import type { Argv } from '../../src/base/argv.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../src/base/payload.ts'
 import { META_SHARD } from '../../src/base/types.ts'
-import { factsOf } from '../../src/node/options.ts'
+import { nodeInfoOf } from '../../src/node/options.ts'
 import { bootstrapCommand, MetaMachine, readmitCommand } from '../../src/topology/meta-machine.ts'
 import { ElasticScenario } from './elastic-scenario.ts'
 import { MOVING, MoveScenario, SOURCE } from './move-scenario.ts'
@@ -76,7 +76,7 @@ test('a node readmitted at level 1 has the same record, byte for byte, after a s
     writePayloadHeader(payload, 0, 1)
     applied.begin(payload, index, null)
   }
-  const nodes = [factsOf(configOf(PLAIN_KNOBS, 1, ''), 'old')]
+  const nodes = [nodeInfoOf(configOf(PLAIN_KNOBS, 1, ''), 'old')]
   apply(bootstrapCommand({ clusterId: 'c', nodes, shards: [] }), 1)
   apply(readmitCommand({ id: 1, incarnation: 'new', instead: 'old' }), 2)
   const writer = restored.restore()

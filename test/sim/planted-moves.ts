@@ -54,7 +54,7 @@ export const moveBugs: readonly Planted[] = [
     caughtBy: { tests: 'test/fuzz/slot-moves.test.ts' },
   },
   {
-    name: 'check-at-the-door',
+    name: 'check-at-admission',
     what: 'ownership is checked when a command comes, and not when it is applied',
     edits: [
       {

@@ -37,7 +37,7 @@ class QueueScenario extends MoveScenario {
     const replies: Reply[] = []
     const session = broker.connect(
       { answer: (_tag, reply) => replies.push(reply), resume: () => {}, close: () => {} },
-      { door: 'resp', ordered: true, address: '10.0.1.1:1', localAddress: '10.0.0.1:1' },
+      { server: 'resp', ordered: true, address: '10.0.1.1:1', localAddress: '10.0.0.1:1' },
     )
     const argv = Argv.from(['SLOTCAST', ...line.split(' ')])
     this.cluster.machine(id).process?.run(() => broker.execute(session, argv, 0, null))

@@ -45,7 +45,7 @@ export class RedisClient {
         },
         close: () => this.#end(),
       },
-      { door: 'resp', ordered: true, address: '10.0.0.9:1', localAddress: 'b:1' },
+      { server: 'resp', ordered: true, address: '10.0.0.9:1', localAddress: 'b:1' },
     )
   }
 

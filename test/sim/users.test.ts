@@ -22,7 +22,7 @@ class Guest implements SessionClient {
     this.#node = node
     const { broker } = this.#running
     const where = { address: '10.0.0.1:5000', localAddress: '10.0.0.2:7001' }
-    this.#session = broker.connect(this, { door: 'resp', ordered: true, ...where })
+    this.#session = broker.connect(this, { server: 'resp', ordered: true, ...where })
   }
 
   get #running() {

@@ -38,7 +38,7 @@ export type LoginSource = {
   readonly client: string
   /** The client's `host:port`. */
   readonly address: string
-  readonly door: ClientProtocol
+  readonly server: ClientProtocol
 }
 
 export class Logins {
@@ -82,7 +82,7 @@ export class Logins {
     const username = 'name' in credentials ? credentials.name : ''
     this.#log.add({ reason: 'auth', context, object, username }, this.#clock.now(), () => client)
     const known = this.#users.find(username) === null ? null : username
-    this.#audit.wrongLogin(known, object, source.address, source.door)
+    this.#audit.wrongLogin(known, object, source.address, source.server)
     return wrongPassword
   }
 

@@ -132,7 +132,7 @@ export class Throttle {
   enter(session: Session, account: Account): ErrorReply | null {
     const { user, usage } = account
     const isNew = usage !== session.account.usage || session.isSurplus
-    if (user !== null && isNew && session.options.door === 'resp' && isFull({ user, usage }))
+    if (user !== null && isNew && session.options.server === 'resp' && isFull({ user, usage }))
       return this.#close(session, { user, usage })
     session.become(account)
     return null
@@ -144,7 +144,7 @@ export class Throttle {
    */
   connected(session: Session): void {
     const { user, usage } = session.account
-    if (user === null || session.options.door !== 'resp') return
+    if (user === null || session.options.server !== 'resp') return
     session.setSurplus(true)
     if (!isFull({ user, usage })) session.setSurplus(false)
   }

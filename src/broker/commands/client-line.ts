@@ -40,9 +40,9 @@ export function isBlocked(context: ClientsContext, session: Session): boolean {
   return session.blocked.size > 0 || context.pause.has(session)
 }
 
-function protocolOf({ door, via }: Session['options']): string {
+function protocolOf({ server, via }: Session['options']): string {
   if (via !== undefined) return 'forwarded'
-  return door === 'admin' ? 'http' : door
+  return server === 'admin' ? 'http' : server
 }
 
 export function clientLine(context: ClientsContext, session: Session): string {
@@ -74,6 +74,6 @@ export function clientLine(context: ClientsContext, session: Session): string {
     `tot-cmds=${session.commandCount}`,
     'read-events=0 avg-pipeline-len-sum=0 avg-pipeline-len-cnt=0',
     // Some Redis clients refuse a field that they do not know in their own line.
-    ...(options.door === 'resp' ? [] : [`protocol=${protocolOf(options)}`]),
+    ...(options.server === 'resp' ? [] : [`protocol=${protocolOf(options)}`]),
   ].join(' ')
 }

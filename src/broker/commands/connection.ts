@@ -22,13 +22,13 @@ import { Account } from '../acl/account.ts'
 import { NO_PASSWORD } from '../acl/user.ts'
 import { DEFAULT_USER } from '../acl/users.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { shownLeader } from '../no-slots/replica-port.ts'
 import { withLeader } from '../no-slots/role.ts'
 import type { RunCommand } from '../node-command.ts'
 import type { ShardsContext } from '../ports.ts'
 import { record } from '../record.ts'
 import { LEADER_WORD } from '../redis-words.ts'
 import { clusterDisabled } from '../refusals.ts'
+import { shownLeader } from '../replica-port.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Behaviours } from './define.ts'
 import { checkLogin, type LoginContext } from './login.ts'
@@ -160,7 +160,7 @@ const select: RunCommand<ConnectionContext> = (context, session, argv) => {
   const database = parseSelect(argv, context.ports.options.mode === 'cluster')
   if (isError(database)) return database
   // The gRPC and HTTP servers run the commands of a client in several sessions.
-  const isResp = session.options.door === 'resp' || session.options.isPipeline === true
+  const isResp = session.options.server === 'resp' || session.options.isPipeline === true
   if (!isResp && database !== session.database) return selectNeedsResp
   session.database = database
   return OK
@@ -170,7 +170,7 @@ const reset: RunCommand<ConnectionContext> = (context, session) => {
   if (session.subscriptions !== null) context.pubsub.subscriptions.leave(session.subscriptions)
   context.monitors.remove(session)
   session.protocol = 2
-  session.database = session.options.door === 'resp' ? 0 : session.database
+  session.database = session.options.server === 'resp' ? 0 : session.database
   session.name = ''
   session.readonly = false
   session.noEvict = false

@@ -4,7 +4,6 @@ import { DATABASE_COUNT } from '../../base/database.ts'
 import type { NodeId } from '../../base/types.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { followedShards, shownLeader } from '../no-slots/replica-port.ts'
 import { followerFields, offsetOf, withLeader } from '../no-slots/role.ts'
 import type { RunCommand } from '../node-command.ts'
 import {
@@ -15,6 +14,7 @@ import {
   REPLICATION_ID_FIELD,
   REPLICATION_OFFSET_FIELD,
 } from '../redis-words.ts'
+import { followedShards, shownLeader } from '../replica-port.ts'
 import {
   clients,
   commandStats,

@@ -35,7 +35,7 @@ export function checkLogin(
       context: inTransaction ? 'multi' : 'toplevel',
       client: clientLine(context, session),
       address: session.address,
-      door: session.options.door,
+      server: session.options.server,
     },
     context.sentinelLogin,
   )

@@ -14,11 +14,11 @@ import {
 } from '../../machine/replies/reply.ts'
 import { microsAfter, timeReply } from '../../machine/replies/time-reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
-import { shownLeader } from '../no-slots/replica-port.ts'
 import { roleReply, withLeader } from '../no-slots/role.ts'
 import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
 import type { ShardsContext } from '../ports.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, REPLICAOF_OLD_WORD } from '../redis-words.ts'
+import { shownLeader } from '../replica-port.ts'
 import { MONITORS_MAX } from '../stats/monitors.ts'
 import type { Behaviours } from './define.ts'
 
@@ -114,7 +114,7 @@ const noReplication = fail(
 
 const monitor: RunCommand<ServerContext> = (context, session, _argv, position) => {
   if (position === NO_POSITION) return fail("ERR MONITOR isn't allowed for DENY BLOCKING client")
-  if (session.options.door !== 'resp') return fail('ERR MONITOR needs a RESP connection')
+  if (session.options.server !== 'resp') return fail('ERR MONITOR needs a RESP connection')
   // Redis does not answer a second one.
   if (session.isMonitor) return null
   return context.monitors.add(session)

@@ -259,11 +259,11 @@ export class Dispatcher {
     this.#audit(request)
     if (request.command.sharded) {
       const slot = this.#router.slotOf(request.command, argv)
-      const route = this.#router.routeChannel(slot, session.options.door)
+      const route = this.#router.routeChannel(slot, session.options.server)
       if (route?.kind === 'moving')
         return session.ordered
           ? this.#hold(request, slot)
-          : this.#router.redirect(slot, session.options.door)
+          : this.#router.redirect(slot, session.options.server)
       if (route !== null)
         return route.kind === 'refused' ? route.reply : this.#parking.park(request)
     }
@@ -333,7 +333,7 @@ export class Dispatcher {
     if (wrong !== null) return this.#badArguments(command, wrong)
     const tooNew = this.#gate.tooNew(request)
     if (tooNew !== null) return tooNew
-    if (route.kind === 'stale') {
+    if (route.kind === 'follower') {
       if (this.#gate.isPaused(request)) return null
       this.#show(request)
       return this.#read(request, shard, true)
@@ -366,7 +366,7 @@ export class Dispatcher {
     if (!command.isScript || !session.readonly) return false
     const slot = Math.max(0, this.#router.slotOf(command, argv))
     const route = this.#router.routeHere(slot, session, this.#mayLag(request, slot))
-    return route?.kind === 'stale'
+    return route?.kind === 'follower'
   }
 
   /** A script without keys, which runs outside the log. */

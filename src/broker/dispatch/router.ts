@@ -33,7 +33,7 @@ export type ShardRoute =
   /** This node leads the shard. */
   | { readonly kind: 'leader'; readonly shard: Shard }
   /** This node's follower serves a read (READONLY). It is stale if there is no leader. */
-  | { readonly kind: 'stale'; readonly shard: Shard }
+  | { readonly kind: 'follower'; readonly shard: Shard }
   /** No leader is known, or this node is about to lead. Elections are short, so the command waits. */
   | { readonly kind: 'wait' }
   /** The slot is changing its shard, which takes milliseconds. The command waits. */
@@ -50,7 +50,7 @@ export class Router {
   readonly #redirects: Counter
   /** The last routes, to be used again. */
   #leader: { readonly kind: 'leader'; readonly shard: Shard } | null = null
-  #stale: { readonly kind: 'stale'; readonly shard: Shard } | null = null
+  #follower: { readonly kind: 'follower'; readonly shard: Shard } | null = null
   /** The map in which `#onlyShard` looked last, and what it found there. */
   #soleMap: SlotMap | null = null
   #sole: ShardId = UNASSIGNED
@@ -88,7 +88,7 @@ export class Router {
   route(slot: number, session: Session, mayLag: boolean): ShardRoute {
     const misplaced = this.misplaced(slot)
     if (misplaced !== null) return refused(misplaced)
-    return this.routeHere(slot, session, mayLag) ?? this.#elsewhere(slot, session.options.door)
+    return this.routeHere(slot, session, mayLag) ?? this.#elsewhere(slot, session.options.server)
   }
 
   /** Like `route`, for a slot that is not misplaced. @returns null: no replica on this node serves it */
@@ -100,8 +100,8 @@ export class Router {
       return this.#leader
     }
     if (mayLag && session.readonly && isReadable(shard) && this.#hasKeys(shard, slot)) {
-      if (this.#stale?.shard !== shard) this.#stale = { kind: 'stale', shard }
-      return this.#stale
+      if (this.#follower?.shard !== shard) this.#follower = { kind: 'follower', shard }
+      return this.#follower
     }
     return null
   }
@@ -142,16 +142,16 @@ export class Router {
   }
 
   /** The reply for a command whose slot has left its shard. It never redirects to this node. */
-  afterMove(slot: number, door: ClientProtocol): ErrorReply {
+  afterMove(slot: number, server: ClientProtocol): ErrorReply {
     const { directory, self } = this.#ports
     const isHere = directory.leaderOf(directory.map().ownerOf(slot)) === self
-    return isHere ? refusals.slotIsMoving : this.redirect(slot, door)
+    return isHere ? refusals.slotIsMoving : this.redirect(slot, server)
   }
 
   /** The reply for a read that a follower has given up, because it lags. Clients that know MOVED go to the leader. */
-  pastFollower(slot: number, door: ClientProtocol): ErrorReply {
-    const knowsMoved = this.#mode === 'cluster' || door !== 'resp'
-    return knowsMoved ? this.redirect(slot, door) : refusals.followerLags
+  pastFollower(slot: number, server: ClientProtocol): ErrorReply {
+    const knowsMoved = this.#mode === 'cluster' || server !== 'resp'
+    return knowsMoved ? this.redirect(slot, server) : refusals.followerLags
   }
 
   /**
@@ -159,10 +159,10 @@ export class Router {
    *
    * @returns null: this node serves it
    */
-  routeChannel(slot: number, door: ClientProtocol): ShardRoute | null {
+  routeChannel(slot: number, server: ClientProtocol): ShardRoute | null {
     const misplaced = this.misplaced(slot)
     if (misplaced !== null) return refused(misplaced)
-    return slot === NO_KEYS || this.leads(slot) ? null : this.#elsewhere(slot, door)
+    return slot === NO_KEYS || this.leads(slot) ? null : this.#elsewhere(slot, server)
   }
 
   /** The refusal of a command for `slot` that is not to run yet, or null. This node may still refuse it later. */
@@ -181,7 +181,7 @@ export class Router {
   }
 
   /** This node does not serve `slot`. */
-  #elsewhere(slot: number, door: ClientProtocol): ShardRoute {
+  #elsewhere(slot: number, server: ClientProtocol): ShardRoute {
     if (this.#mode === 'standalone') return refused(refusals.loading)
     if (this.#mode === 'cluster' && this.isMoving(slot)) return MOVING
     const { directory, self } = this.#ports
@@ -189,7 +189,7 @@ export class Router {
     const leader = directory.leaderOf(owner)
     // If the directory names this node, which does not serve yet, no other node does.
     const mayServeSoon = leader === self || leader === NO_NODE
-    return owner !== UNASSIGNED && mayServeSoon ? WAIT : refused(this.redirect(slot, door))
+    return owner !== UNASSIGNED && mayServeSoon ? WAIT : refused(this.redirect(slot, server))
   }
 
   /**
@@ -197,11 +197,11 @@ export class Router {
    * clients know no MOVED.
    *
    * @param slot NO_KEYS: unknown
-   * @param door the client's protocol: MOVED names the leader's port for it
+   * @param server the client's protocol: MOVED names the leader's port for it
    */
-  redirect(slot: number, door: ClientProtocol): ErrorReply {
+  redirect(slot: number, server: ClientProtocol): ErrorReply {
     if (this.#mode === 'standalone') return refusals.loading
-    if (this.#mode === 'no-slots' && door === 'resp') return refusals.leaderChanged
+    if (this.#mode === 'no-slots' && server === 'resp') return refusals.leaderChanged
     if (this.#mode === 'cluster' && slot === NO_KEYS) return refusals.clusterDown
     const { directory } = this.#ports
     const map = directory.map()
@@ -210,13 +210,13 @@ export class Router {
     const leader = map.nodes.get(directory.leaderOf(shard))
     if (leader === undefined) return refusals.clusterDown
     this.#redirects.add()
-    return refusals.moved(Math.max(slot, 0), map.epoch, shard, leader, door)
+    return refusals.moved(Math.max(slot, 0), map.epoch, shard, leader, server)
   }
 
   /** The reply for a command that its replica did not take. */
   replicaRefusal({ session, position }: Request, refusal: ReplicaRefusal): ErrorReply {
     if (refusal === 'not-leader')
-      return this.redirect(session.replies.slot(position), session.options.door)
+      return this.redirect(session.replies.slot(position), session.options.server)
     if (refusal === 'too-large') return commandTooLarge
     return refusal === 'disk-full' ? diskFull : refusals.overloaded
   }
@@ -224,7 +224,7 @@ export class Router {
   /** Lets go of the last routes, which would keep the state of a dropped replica in memory. */
   forgetRoutes(): void {
     this.#leader = null
-    this.#stale = null
+    this.#follower = null
   }
 
   /** The only shard, if there are no slots. */

@@ -72,7 +72,7 @@ export class PipelineRun implements SessionClient {
     this.#end = end
     this.#isExecDue = pipeline.isTransaction
     const client = { address, localAddress: '', account, via, isPipeline: true }
-    this.#session = ports.broker.connect(this, { door: 'admin', ordered: true, ...client })
+    this.#session = ports.broker.connect(this, { server: 'admin', ordered: true, ...client })
     this.#session.protocol = pipeline.protocol
     // If MULTI were sent and refused, the commands would run one by one.
     if (pipeline.isTransaction) this.#session.transaction = new Transaction()

@@ -40,7 +40,14 @@ export function runForwarded(
     resume() {},
   }
   // An ordered session waits through an election or a slot move. Others are refused at once.
-  const options = { door: 'admin', ordered: true, address, localAddress: '', account, via } as const
+  const options = {
+    server: 'admin',
+    ordered: true,
+    address,
+    localAddress: '',
+    account,
+    via,
+  } as const
   const session = broker.connect(client, { ...options, traceparent, database: argv.database })
   broker.execute(session, argv, 0, null)
   return () => broker.disconnect(session)

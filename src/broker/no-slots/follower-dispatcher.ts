@@ -62,7 +62,7 @@ export class FollowerDispatcher {
 
   /** Whether the commands of `session` that need the shard are forwarded. After an election that may lead here. */
   #isForwarded(session: Session): boolean {
-    if (session.options.door !== 'resp') return false
+    if (session.options.server !== 'resp') return false
     return !this.#noSlots.leads || (this.#queues.size > 0 && this.#queues.has(session))
   }
 
@@ -87,7 +87,7 @@ export class FollowerDispatcher {
         this.#isForwarded(session) && (forwardsWrites || !this.#readsHere(session))
     // A follower's own copy runs no transaction with scripts.
     const writes = this.#isWrite(request) || (command.isScript && !transaction.isForwarded)
-    const isRefused = writes && !forwardsWrites && !leads && session.options.door === 'resp'
+    const isRefused = writes && !forwardsWrites && !leads && session.options.server === 'resp'
     let refusal = isRefused ? refusals.readOnlyReplica : null
     if (refusal === null) {
       if (!transaction.isForwarded) return HERE
@@ -129,7 +129,7 @@ export class FollowerDispatcher {
 
   /** For gRPC clients the router redirects commands with keys. Those about all keys would find none here. */
   #redirect({ session, command: { fanOut, spec } }: Request): ErrorReply | null {
-    if (this.#noSlots.leads || session.options.door !== 'grpc') return null
+    if (this.#noSlots.leads || session.options.server !== 'grpc') return null
     const isForLeader = fanOut !== null || spec.name.startsWith('script|')
     return isForLeader ? this.#router.redirect(NO_KEYS, 'grpc') : null
   }

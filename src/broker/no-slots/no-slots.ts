@@ -78,7 +78,7 @@ export class NoSlots {
 
   #dismiss(mustLeave: (session: Session) => boolean): void {
     const clients = [...this.context.sessions.values()].filter(
-      ({ options }) => options.door === 'resp' && !options.isSentinel,
+      ({ options }) => options.server === 'resp' && !options.isSentinel,
     )
     this.former.add(clients.filter(mustLeave))
   }

@@ -6,7 +6,7 @@ import type { ClientProtocol } from '../../topology/route.ts'
 import type { Account } from '../acl/account.ts'
 
 export type SessionOptions = {
-  readonly door: ClientProtocol
+  readonly server: ClientProtocol
   /** Replies come in the order of the commands. */
   readonly ordered: boolean
   /** Remote `host:port`. */

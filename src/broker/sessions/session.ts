@@ -176,7 +176,7 @@ export class Session implements Requester<Reply>, Subscriber {
   ) {
     this.id = id
     this.account = account
-    if (options.door === 'resp') account.usage.connections += 1
+    if (options.server === 'resp') account.usage.connections += 1
     this.client = client
     this.options = options
     this.address = options.address
@@ -207,7 +207,7 @@ export class Session implements Requester<Reply>, Subscriber {
   /** Changes what the user uses by what this session does. */
   #use(sign: 1 | -1): void {
     const { usage } = this.account
-    if (this.options.door === 'resp' && !this.isSurplus) usage.connections += sign
+    if (this.options.server === 'resp' && !this.isSurplus) usage.connections += sign
     for (const ender of this.waits.values()) if (ender !== null) usage.waits += sign
   }
 

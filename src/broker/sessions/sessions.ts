@@ -290,9 +290,9 @@ export class Sessions implements SessionOwner {
   }
 
   cut(session: Session, reason: string): void {
-    const { door } = session.options
+    const { server } = session.options
     const { address } = session
-    this.#context.ports.logger.warn({ address, door, reason }, 'client cut off')
+    this.#context.ports.logger.warn({ address, door: server, reason }, 'client cut off')
     session.withClient(client => {
       if (client.cut !== undefined) {
         client.cut(reason)
@@ -340,11 +340,11 @@ export class Sessions implements SessionOwner {
         this.#inDoubt.add()
         return inDoubt
       case 'moved':
-        return this.#router.redirect(session.replies.slot(position), session.options.door)
+        return this.#router.redirect(session.replies.slot(position), session.options.server)
       case 'lagging':
-        return this.#router.pastFollower(session.replies.slot(position), session.options.door)
+        return this.#router.pastFollower(session.replies.slot(position), session.options.server)
       case 'slot-moved':
-        return this.#router.afterMove(session.replies.slot(position), session.options.door)
+        return this.#router.afterMove(session.replies.slot(position), session.options.server)
     }
   }
 
@@ -352,12 +352,12 @@ export class Sessions implements SessionOwner {
   follows(session: Session, position: number, moved: MovedWait<Reply>): boolean {
     const read = moved.work instanceof ReadQuery ? moved.work : null
     const route = this.#router.routeHere(session.replies.slot(position), session, read !== null)
-    if (route?.kind !== 'leader' && route?.kind !== 'stale') return false
+    if (route?.kind !== 'leader' && route?.kind !== 'follower') return false
     const { requests } = route.shard.replica
     if (requests.adopt === undefined) return false
     read?.follow(route.shard.machine)
     session.waits.set(position, requests)
-    requests.adopt(session, position, moved, route.kind === 'stale')
+    requests.adopt(session, position, moved, route.kind === 'follower')
     return true
   }
 
@@ -384,7 +384,7 @@ export class Sessions implements SessionOwner {
       for (const session of [...this.#byId.values()]) {
         const listens = session.subscribed || session.isMonitor
         const isIdle = session.unanswered === 0 && !listens && session.lastAt < lastAt
-        if (isIdle && session.options.door === 'resp') this.kill(session, 'idle for too long')
+        if (isIdle && session.options.server === 'resp') this.kill(session, 'idle for too long')
       }
       this.#watchIdle()
     })

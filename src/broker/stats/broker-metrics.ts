@@ -1,4 +1,5 @@
-// The broker's gauges for Prometheus. Counters are beside the code that counts.
+// The broker's metrics that are read at each scrape. Prometheus gets those whose name ends in `_total` as counters.
+// Other counters are beside the code that counts, and the histogram of commands is in reply-time-metrics.ts.
 
 import type { BrokerContext } from '../broker-context.ts'
 import type { Gate } from '../dispatch/gate.ts'

@@ -108,14 +108,14 @@ function parentOf({ traceparent }: Session, argv: Argv): TraceParent | null {
 
 function attributesOf({ address, options }: Session, name: string): CommandRecord['attributes'] {
   const colon = address.lastIndexOf(':')
-  const { door, via } = options
+  const { server, via } = options
   return {
     'db.system.name': 'slotcast',
     'db.operation.name': name,
     'client.address': address.slice(0, colon).replace(/^\[|\]$/g, ''),
     'client.port': Number(address.slice(colon + 1)) || 0,
     ...(via === undefined
-      ? { 'network.protocol.name': PROTOCOLS[door] }
+      ? { 'network.protocol.name': PROTOCOLS[server] }
       : { 'slotcast.via': `n${via}` }),
   }
 }

@@ -189,7 +189,7 @@ export class TransactionDispatcher {
     const route =
       transaction.shardCount > 0 || watch !== null
         ? this.#router.route(slot, session, !transaction.writes)
-        : this.#router.routeChannel(slot, session.options.door)
+        : this.#router.routeChannel(slot, session.options.server)
     if (route === null) {
       this.#show(session, transaction)
       return new TransactionReply(session, transaction.steps, UNASSIGNED).complete(EMPTY_ARRAY)
@@ -201,7 +201,7 @@ export class TransactionDispatcher {
     const { shard } = route
     if (watch !== null && !watch.isOf(shard.replica.shard)) return NULL_ARRAY
     if (transaction.isTooLong(shard.machine)) return refusals.abortedBy(refusals.transactionTooLong)
-    if (route.kind === 'stale') return this.#toShard(request, transaction, watch, shard, true)
+    if (route.kind === 'follower') return this.#toShard(request, transaction, watch, shard, true)
     const full =
       this.#gate.memory(transaction.grows, shard.replica.shard) ??
       this.#gate.adds(

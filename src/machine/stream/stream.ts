@@ -335,7 +335,7 @@ export class Stream implements Value {
   /**
    * Removes the oldest entries with a policy for references. Otherwise as `trim`.
    *
-   * @param policy 'mind': referenced entries stay, and newer ones are removed instead; 'drop': removes the
+   * @param policy 'acked': referenced entries stay, and newer ones are removed instead; 'drop': removes the
    *               references as well
    */
   trimByReferences(
@@ -343,7 +343,7 @@ export class Stream implements Value {
     minId: StreamId | null,
     approximate: boolean,
     limit: number,
-    policy: 'drop' | 'mind',
+    policy: 'drop' | 'acked',
   ): number {
     const { references } = this.groups
     const before = this.#length
@@ -356,9 +356,9 @@ export class Stream implements Value {
       if (limit > 0 && before - this.#length + count > limit) break
       const whole = minId === null ? this.#length - count >= max : isLastBefore(block, minId)
       if (approximate && !whole) break
-      if (policy === 'mind' && references.isAhead(block.first)) break
+      if (policy === 'acked' && references.isAhead(block.first)) break
       more = whole
-      if (policy === 'mind' && references.holdsAll(block, () => idsOf(block))) {
+      if (policy === 'acked' && references.holdsAll(block, () => idsOf(block))) {
         kept.push(block)
         continue
       }

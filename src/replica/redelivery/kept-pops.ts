@@ -1,4 +1,4 @@
-// The pops above a reply mark, in the order of the log.
+// The pops whose replies the leader may not have sent yet, in the order of the log.
 
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'

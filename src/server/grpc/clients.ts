@@ -15,7 +15,7 @@ import type { BrokerPort } from '../broker-port.ts'
 import type { ClientLiveness } from '../client-liveness.ts'
 import type { Descriptors } from '../descriptors.ts'
 import { refuse } from '../grpc-connections.ts'
-import { GrpcPort } from '../grpc-port.ts'
+import { GrpcListener } from '../grpc-listener.ts'
 import { type CallClient, type Handler, ServerCall, type ServerMethod } from './call.ts'
 import { statusOf } from './status.ts'
 
@@ -65,7 +65,7 @@ type Client = CallClient & {
 export class Clients {
   readonly #broker: BrokerPort
   readonly #options: ClientsOptions
-  readonly #port: GrpcPort<Client>
+  readonly #port: GrpcListener<Client>
   /** The methods that are served, by the path of their calls. */
   readonly #methods = new Map<string, ServedMethod>()
   #isStopping = false
@@ -76,7 +76,7 @@ export class Clients {
     const { host, port, descriptors, logger, metrics, tls } = options
     const { keepaliveMs, keepaliveTimeoutMs, streamsMax } = options.limits
     const rejected = metrics.counter('grpc_rejected_total', 'Connections over the limit')
-    this.#port = new GrpcPort({
+    this.#port = new GrpcListener({
       ...{ host, port, streamsMax },
       ...(keepaliveMs > 0 && { pingMs: keepaliveMs, silenceMs: keepaliveMs + keepaliveTimeoutMs }),
       tls,
@@ -176,7 +176,7 @@ export class Clients {
   #identify(call: AnyCall, served: ServedMethod, client: Client, authorization?: string): void {
     const { address, certificateUser } = client
     const credentials = credentialsOf(authorization)
-    const source = { object: 'GRPC', client: `addr=${address}`, address, door: 'grpc' } as const
+    const source = { object: 'GRPC', client: `addr=${address}`, address, server: 'grpc' } as const
     const visitor = { credentials, certificateUser, ...source }
     const found = this.#broker.access.identify(visitor, later => {
       client.lateLogins -= 1

@@ -64,7 +64,7 @@ export class SessionStream implements SessionClient, ClientStream {
     this.#frame = new ProtobufWriter()
     const { address, account, certificateUser, database } = call
     const client = { address, localAddress, account, certificateUser, database }
-    this.#session = tools.broker.connect(this, { door: 'grpc', ordered: false, ...client })
+    this.#session = tools.broker.connect(this, { server: 'grpc', ordered: false, ...client })
     call.on('data', frame => this.#receive(frame))
     call.on('drain', () => this.#drained())
     call.on('end', () => {

@@ -143,7 +143,7 @@ class Lanes {
       traceparent,
       database,
     }
-    const lane = new Lane(this, this.#broker, { door: 'grpc', ordered: false, ...client })
+    const lane = new Lane(this, this.#broker, { server: 'grpc', ordered: false, ...client })
     lane.kept = kept
     return lane
   }

@@ -39,7 +39,7 @@ export class HttpSession implements SessionClient, CommandSession {
   ) {
     this.#broker = broker
     this.#response = response
-    this.#session = broker.connect(this, { door: 'admin', ordered: false, ...client })
+    this.#session = broker.connect(this, { server: 'admin', ordered: false, ...client })
   }
 
   execute(args: readonly Arg[], then: (reply: Reply) => void): void {

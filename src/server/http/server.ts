@@ -266,7 +266,7 @@ export class HttpServer {
     const visitor = {
       credentials: credentialsOf(request.headers.authorization),
       certificateUser: tls?.userOf(request.socket) ?? null,
-      ...{ object: 'HTTP', client: `addr=${address}`, address, door: 'admin' as const },
+      ...{ object: 'HTTP', client: `addr=${address}`, address, server: 'admin' as const },
     }
     const { access, faults } = broker
     const found = access.identify(visitor, later => {

@@ -115,7 +115,7 @@ export class RespConnection implements SessionClient {
     this.#onWritten = () => this.#try(written)
     this.#onPartsWritten = () => this.#try(partsWritten)
     this.#session = server.broker.connect(this, {
-      door: 'resp',
+      server: 'resp',
       ordered: true,
       address: `${socket.remoteAddress ?? ''}:${socket.remotePort ?? 0}`,
       localAddress: `${socket.localAddress ?? ''}:${socket.localPort ?? 0}`,

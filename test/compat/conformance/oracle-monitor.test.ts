@@ -94,25 +94,30 @@ function redisCli(port: number, args: readonly string[]) {
 suite('MONITOR', { skip: RedisServer.missing }, () => {
   const rig = new Rig({ mode: 'standalone', clock: systemClock })
   const { metrics } = rig
-  const door = new RespServer(rig.broker, { host: '127.0.0.1', port: 0, logger: quiet, metrics })
+  const listener = new RespServer(rig.broker, {
+    host: '127.0.0.1',
+    port: 0,
+    logger: quiet,
+    metrics,
+  })
 
-  before(() => new Promise(resolve => door.listen(resolve)))
-  after(() => new Promise<void>(resolve => door.stop(resolve)))
+  before(() => new Promise(resolve => listener.listen(resolve)))
+  after(() => new Promise<void>(resolve => listener.stop(resolve)))
 
   test('a monitor is sent the same bytes as by Redis, but for time and port', async () => {
     const server = await RedisServer.start()
     try {
       const theirs = await monitored(server.port)
       assert.ok(theirs.length > SCRIPT.length / 2)
-      assert.deepEqual(await monitored(door.port), theirs)
+      assert.deepEqual(await monitored(listener.port), theirs)
     } finally {
       await server.stop()
     }
   })
 
   test('redis-cli and ioredis show commands', async () => {
-    const cli = redisCli(door.port, ['monitor'])
-    const redis = new Redis(door.port, '127.0.0.1')
+    const cli = redisCli(listener.port, ['monitor'])
+    const redis = new Redis(listener.port, '127.0.0.1')
     const monitor = await redis.monitor()
     try {
       const seen: string[] = []
@@ -133,7 +138,7 @@ suite('MONITOR', { skip: RedisServer.missing }, () => {
     const flags = (): string => JSON.stringify(admin.ask('CLIENT', 'LIST'))
     await until(() => !flags().includes('flags=O'))
     admin.ask('CONFIG', 'SET', 'client-output-buffer-limit', 'pubsub 1mb 0 0')
-    const slow = rawClient(door.port)
+    const slow = rawClient(listener.port)
     slow.socket.write('MONITOR\r\n')
     await until(() => flags().includes('flags=O'))
     slow.socket.pause()
@@ -145,7 +150,7 @@ suite('MONITOR', { skip: RedisServer.missing }, () => {
 
   for (const args of [['--rdb', '-'], ['--functions-rdb', '-'], ['--replica']])
     test(`redis-cli ${args[0]} ends with advice`, async () => {
-      const cli = redisCli(door.port, args)
+      const cli = redisCli(listener.port, args)
       assert.deepEqual(await cli.ended, [1, null])
       assert.match(cli.text, /no RDB files.* copy their data directories.* DUMP and RESTORE/)
     })

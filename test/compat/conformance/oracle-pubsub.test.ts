@@ -129,30 +129,30 @@ suite('clients of pub/sub are sent what Redis 7.0 sends them', {
   skip: RedisServer.missing,
 }, () => {
   let server: RedisServer
-  let door: RespServer
+  let listener: RespServer
 
   before(async () => {
     server = await RedisServer.start()
     const rig = new Rig({ mode: 'standalone', clock: systemClock })
-    door = new RespServer(rig.broker, {
+    listener = new RespServer(rig.broker, {
       host: '127.0.0.1',
       port: 0,
       logger: quiet,
       metrics: rig.metrics,
     })
     await new Promise<void>((resolve, reject) => {
-      door.listen(error => (error === null ? resolve() : reject(error)))
+      listener.listen(error => (error === null ? resolve() : reject(error)))
     })
   })
   after(async () => {
-    await new Promise<void>(resolve => door.stop(resolve))
+    await new Promise<void>(resolve => listener.stop(resolve))
     await server.stop()
   })
 
   for (const protocol of [2, 3] as const)
     test(`in RESP${protocol}`, async () => {
       const redis = new Room(server.port, protocol)
-      const ours = new Room(door.port, protocol)
+      const ours = new Room(listener.port, protocol)
       await fc.assert(
         fc.asyncProperty(script, async said => {
           const theirs = await redis.play(said, protocol)

@@ -41,7 +41,7 @@ function pairs(items: readonly Wire[]): Wire[] {
   return out
 }
 
-/** What a door sends for `reply`. */
+/** What a server sends for `reply`. */
 export function toWire(reply: Reply, protocol: Protocol): Wire {
   const three = protocol === 3
   switch (reply.kind) {

@@ -86,10 +86,10 @@ test('the first pods found the cluster, and later ones join it', () => {
   for (const { node, cluster } of [configOf(replicas), configOf(0, '0')]) {
     assert.deepEqual(node.join?.addresses, [{ host: 'slotcast-join.shop.svc', port }])
     assert.deepEqual([node.id, cluster.joinToken?.length], [0, 32])
-    const doors = { resp: node.resp, grpc: node.grpc, peer: node.peer, http: node.admin }
-    const ports = Object.entries(doors).map(([name, door]) => ({
+    const servers = { resp: node.resp, grpc: node.grpc, peer: node.peer, http: node.admin }
+    const ports = Object.entries(servers).map(([name, server]) => ({
       name,
-      containerPort: door.listen.port,
+      containerPort: server.listen.port,
     }))
     assert.deepEqual(template.spec.containers[0].ports, ports)
   }

@@ -15,7 +15,7 @@ import { released } from './names.ts'
 
 test('each route of the API leads to an operation, and each page answers', async t => {
   const rig = new Rig({ clock: systemClock })
-  const door = new HttpServer({
+  const server = new HttpServer({
     listen: { host: '127.0.0.1', port: 0 },
     metrics: rig.metrics,
     logger: quiet,
@@ -25,15 +25,15 @@ test('each route of the API leads to an operation, and each page answers', async
     origins: { allowed: [], hosts: [] },
     secret: () => '',
   })
-  await new Promise(resolve => door.open(resolve))
-  t.after(() => new Promise<void>(resolve => door.close(resolve)))
+  await new Promise(resolve => server.open(resolve))
+  t.after(() => new Promise<void>(resolve => server.close(resolve)))
   for (const line of released('route')) {
     const [method, path = ''] = line.replace(/\{\w+\}/g, '1').split(' ')
     if (path.startsWith('/v1/')) {
       const match = route(method, path)
       assert.ok(match !== null && 'id' in match, line)
     } else {
-      const response = await fetch(`http://127.0.0.1:${door.port}${path}`)
+      const response = await fetch(`http://127.0.0.1:${server.port}${path}`)
       assert.doesNotMatch(await response.text(), /^nothing at/, line)
     }
   }

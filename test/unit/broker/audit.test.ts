@@ -137,7 +137,7 @@ test('a password in the place of a name is not told', () => {
   )
 })
 
-test('a wrong AUTH within a gRPC call is told with its door', () => {
+test('a wrong AUTH within a gRPC call is told with its server', () => {
   const { rig, lines } = audited()
   rig.client(false, 'grpc').await('AUTH', 'nobody', 'wrong')
   rig.client().await('AUTH', 'nobody', 'wrong')

@@ -150,7 +150,7 @@ test('CLIENT UNBLOCK ends a wait like a timeout or with an error', () => {
   }
 })
 
-test('a slot with another leader is answered with MOVED and the address of the same door', () => {
+test('a slot with another leader is answered with MOVED and the address of the same server', () => {
   const rig = new Rig()
   const slot = slotOf(Buffer.from(TWO))
   const resp = rig.client().ask('XADD', TWO, '*', 'f', 'v')
@@ -350,17 +350,18 @@ XREADGROUP GROUP g c COUNT 1 STREAMS x >`
 
 test('consumers can empty queues when memory is full, also in transactions', () => {
   const refused: string[] = []
-  for (const door of ['resp', 'grpc', 'multi']) {
+  for (const server of ['resp', 'grpc', 'multi']) {
     for (const line of DRAINS) {
       const rig = new Rig({ mode: 'standalone' })
-      const client = rig.client(door !== 'grpc')
+      const client = rig.client(server !== 'grpc')
       for (const step of SETUP) client.send(...step.split(' '))
       assert.ok(client.answers.every(({ reply }) => reply.kind !== 'error'))
       rig.memoryFull = true
-      if (door === 'multi') client.send('MULTI')
+      if (server === 'multi') client.send('MULTI')
       client.send(...line.split(' '))
-      if (door === 'multi') client.send('EXEC')
-      if (client.heard.some(text => /^(OOM|EXECABORT)/.test(text))) refused.push(`${door} ${line}`)
+      if (server === 'multi') client.send('EXEC')
+      if (client.heard.some(text => /^(OOM|EXECABORT)/.test(text)))
+        refused.push(`${server} ${line}`)
     }
   }
   assert.deepEqual(refused, [
@@ -433,7 +434,7 @@ test('wrong arguments cost no log entry', () => {
   assert.equal(rig.shard().applied, 0)
 })
 
-test('doors write once a turn, however many replies there are', () => {
+test('servers write once a turn, however many replies there are', () => {
   const rig = new Rig()
   let flushes = 0
   rig.broker.onFlush(() => {

@@ -362,11 +362,11 @@ export class Rig {
 
   client(
     ordered = true,
-    door: 'resp' | 'grpc' = 'resp',
+    server: 'resp' | 'grpc' = 'resp',
     address?: string,
     certificateUser?: string,
   ): RigClient {
-    return new RigClient(this.broker, ordered, door, this.clock, address, certificateUser)
+    return new RigClient(this.broker, ordered, server, this.clock, address, certificateUser)
   }
 }
 
@@ -382,7 +382,7 @@ export class RigClient implements SessionClient {
   constructor(
     broker: Broker,
     ordered: boolean,
-    door: 'resp' | 'grpc',
+    server: 'resp' | 'grpc',
     clock: FakeClock,
     address = '10.0.0.1:5000',
     certificateUser?: string,
@@ -390,7 +390,7 @@ export class RigClient implements SessionClient {
     this.#broker = broker
     this.#clock = clock
     this.session = broker.connect(this, {
-      door,
+      server,
       ordered,
       address,
       localAddress: '10.0.0.2:7001',

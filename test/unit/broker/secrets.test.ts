@@ -63,10 +63,10 @@ test('no secret is kept or shown, whatever command contains it', () => {
   setup.ask('CONFIG', 'SET', 'slowlog-max-len', '10000')
   // One of the commands closes the default user.
   const open = (): unknown => setup.ask('ACL', 'SETUSER', 'default', 'nopass')
-  for (const door of ['resp', 'grpc'] as const) {
+  for (const server of ['resp', 'grpc'] as const) {
     for (const args of SAID) {
       open()
-      rig.client(door === 'resp', door).await(...args)
+      rig.client(server === 'resp', server).await(...args)
     }
   }
   for (const args of SAID) {

@@ -20,9 +20,9 @@ test('a node on the loopback interface needs nothing', () => {
 })
 
 test('every port for clients that others can reach needs a password', () => {
-  for (const door of ['resp', 'grpc', 'admin']) {
-    const address = `${door}: { listen: "0.0.0.0:7009", advertise: "node-1:7009" }`
-    const reason = new RegExp(`node.${door}.listen 0.0.0.0:7009, and no password is set`)
+  for (const server of ['resp', 'grpc', 'admin']) {
+    const address = `${server}: { listen: "0.0.0.0:7009", advertise: "node-1:7009" }`
+    const reason = new RegExp(`node.${server}.listen 0.0.0.0:7009, and no password is set`)
     assert.throws(() => refuseExposedStart(load(address)), reason)
     refuseExposedStart(load(`${address}, security: { password: secret }`))
     refuseExposedStart(load(`${address}, security: { open: true }`))

@@ -41,7 +41,7 @@ function healthOf(
     map: () => new SlotMap(epoch, 'c', [], [SHARD]),
     leaderOf: () => leader,
     conditions: { warnings: [{ what: 'the disk is slow', since: 0 }] },
-    applyLog: { sentences: ['shard 1 applies entry 3 of 9'] },
+    slowApplies: { sentences: ['shard 1 applies entry 3 of 9'] },
     lacksUsers: () => facts.lacksUsers === true,
     openTo: () => facts.openTo ?? 'nobody',
     isExposed: facts.isExposed ?? true,

@@ -14,9 +14,9 @@ const NEW = 'b'.repeat(32)
 
 test('a peer whose directory was replaced in the map is reported once', () => {
   const address = { host: '127.0.0.1', port: 1 }
-  const doors = { resp: address, grpc: address, peer: address, admin: address }
+  const servers = { resp: address, grpc: address, peer: address, admin: address }
   const mapOf = (incarnation: string): SlotMap => {
-    const facts: NodeInfo = { id: 2, name: 'n2', incarnation, hostLabel: '', ...doors }
+    const facts: NodeInfo = { id: 2, name: 'n2', incarnation, hostLabel: '', ...servers }
     return new SlotMap(1, 'cluster', [facts], [])
   }
   const storage = new Rig().open()

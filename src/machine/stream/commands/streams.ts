@@ -1,4 +1,4 @@
-// The shorter stream commands: XLEN, XDEL, XTRIM, XSETID. The others have their own files.
+// The list of stream commands, and the short ones: XLEN, XDEL, XTRIM, XSETID. The others have their own files.
 
 import type { CommandSpec } from '../../command.ts'
 import { command, firstKey } from '../../commands/command-info.ts'

@@ -31,7 +31,7 @@ export function refPolicyAt(argv: Argv, i: number): RefPolicy | null {
   const length = argv.length(i)
   if (length === 7) return argv.is(i, 'KEEPREF') ? 'keep' : null
   if (length === 6) return argv.is(i, 'DELREF') ? 'drop' : null
-  return length === 5 && argv.is(i, 'ACKED') ? 'mind' : null
+  return length === 5 && argv.is(i, 'ACKED') ? 'acked' : null
 }
 
 /** The trimming options of one command. Reused for each XADD. */

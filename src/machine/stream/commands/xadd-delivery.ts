@@ -6,8 +6,8 @@ import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, invalidStreamId } from '../../replies/reply.ts'
+import { UNPLANNED } from '../delivery/deadlines.ts'
 import type { Delayed } from '../delivery/delaying.ts'
-import { UNPLANNED } from '../delivery/ends.ts'
 import { fieldsOf } from '../delivery/notes.ts'
 import {
   type Calendar,

@@ -19,7 +19,7 @@ import {
   syntaxError,
 } from '../../replies/reply.ts'
 import { ownDeadLetter } from '../delivery/companions.ts'
-import { deliveryOf } from '../delivery/ending.ts'
+import { deliveryOf } from '../delivery/due-entries.ts'
 import { HOLDER_BYTES } from '../delivery/growth.ts'
 import { groupsChanged } from '../delivery/reschedule.ts'
 import { stepOn } from '../delivery/step.ts'
@@ -126,7 +126,7 @@ function retentionOf(
   now: Ms,
 ): Retention | ErrorReply {
   const retention = { ...(stream.delivery?.retention ?? NO_RETENTION), ...given }
-  if (retention.maxLength === 0 && retention.policy !== 'mind') return deletesAll
+  if (retention.maxLength === 0 && retention.policy !== 'acked') return deletesAll
   if (key !== '' && given.deadLetter === key) return ownDeadLetter
   const { lastId } = stream
   const hasTimes = equalIds(lastId, MIN_ID) || (lastId.ms >= now / 2 && lastId.ms <= now + DAY_MS)

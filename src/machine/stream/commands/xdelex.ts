@@ -77,7 +77,7 @@ function allGone(count: number): Reply {
 
 /** Removes an entry if the policy allows it. @returns its item of the reply */
 function remove(stream: Stream, id: StreamId, policy: RefPolicy): Reply {
-  if (policy === 'mind' && stream.groups.references.has(id)) return KEPT
+  if (policy === 'acked' && stream.groups.references.has(id)) return KEPT
   if (policy === 'drop') stream.groups.references.drop(id)
   return stream.delete(id) ? ONE : GONE
 }

@@ -18,7 +18,7 @@ import {
   text,
 } from '../../replies/reply.ts'
 import { deadLetterKeyOf } from '../delivery/companions.ts'
-import { UNPLANNED } from '../delivery/ends.ts'
+import { UNPLANNED } from '../delivery/deadlines.ts'
 import { figuresOf } from '../delivery/figures.ts'
 import { DEFAULT_SETTINGS } from '../delivery/group-settings.ts'
 import { leaseEnd } from '../delivery/leases.ts'
@@ -35,7 +35,7 @@ import { nameReply, noSuchGroup } from './group-lookup.ts'
 /** Approximate size in a reply of what one group knows of an entry, and of one attempt. */
 const GROUP_BYTES = 1024
 const ATTEMPT_BYTES = 768
-const POLICY_NAMES = { keep: 'KEEPREF', drop: 'DELREF', mind: 'ACKED' } as const
+const POLICY_NAMES = { keep: 'KEEPREF', drop: 'DELREF', acked: 'ACKED' } as const
 const PLAIN_SETTINGS = { ...DEFAULT_SETTINGS, backoffMin: 0, backoffMax: 0 }
 
 const nameOrNull = (name: string | null): Reply =>

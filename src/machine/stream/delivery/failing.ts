@@ -1,27 +1,23 @@
 // What happens to an entry of a managed group whose delivery has failed: it waits for a retry, or becomes a dead
 // letter. XNACK and the end of a lease both come here.
 
-import { UNDO_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
 import { outOfMemory } from '../../replies/refusals.ts'
 import type { ErrorReply } from '../../replies/reply.ts'
 import type { Group } from '../groups/group.ts'
-import { PENDING_COUNT } from '../groups/pending.ts'
 import type { StreamEntry } from '../stream.ts'
 import { formatId, type Half, type StreamId } from '../stream-id.ts'
 import { attemptBytes, attemptOf, type DeliveryAttempt } from './attempts.ts'
 import { deadLetterKeyOf, noCompanion } from './companions.ts'
 import type { FailureCause } from './counters.ts'
 import { backoffAfter } from './group-settings.ts'
-import { park } from './last-attempt.ts'
-import { firstLease, futureLease } from './leases.ts'
 import type { Management } from './management.ts'
 import { bytesOfWords, withNotes } from './notes.ts'
 import { trimAndReschedule } from './reschedule.ts'
 import { settle } from './settle.ts'
 import type { DeliveryStep } from './step.ts'
-import { append, lacksMemory, targetBytes, targetOf } from './target.ts'
+import { append, targetBytes, targetOf } from './target.ts'
 
 /** An entry that its target has refused is tried again after this time. */
 export const REFUSED_RETRY_MS: Ms = 1_000
@@ -178,42 +174,8 @@ function lineOf({ consumer, at, reason }: DeliveryAttempt): string {
 }
 
 /** Lets the lease of `id` begin at `time`. */
-function restamp(group: Group, id: StreamId, time: Ms): void {
+export function restamp(group: Group, id: StreamId, time: Ms): void {
   group.pending.seek(id)
   const owner = group.ownerHere()
   if (owner !== null) group.claim(id, owner, time, null)
-}
-
-/**
- * Fails the entries whose leases have ended, as far as the budget goes.
- *
- * @param by a reader leaves a dead letter that does not fit to the alarm, which gets more memory
- */
-export function endLeases(step: DeliveryStep, managed: Managed, by: 'reader' | 'alarm'): void {
-  const { at, budget } = step
-  const { group, management } = managed
-  for (; !budget.isSpent; budget.spend()) {
-    const future = futureLease(group, management, at.now)
-    if (future !== null) {
-      restamp(group, future, at.now)
-      continue
-    }
-    const lease = firstLease(group, management, at.electedAt)
-    if (lease === null || lease.endsAt > at.now) return
-    const { id, endsAt } = lease
-    group.pending.seek(id)
-    const deliveries = group.pending.wide(PENDING_COUNT)
-    const failure = { cause: 'lease', at: endsAt, deliveries, reason: null, delay: null } as const
-    const refusal = failEntry(step, managed, id, failure)
-    if (refusal === null) {
-      at.counters?.late(at.now - endsAt)
-      continue
-    }
-    if (refusal === outOfMemory) {
-      if (by === 'reader') return
-      lacksMemory(step)
-    }
-    restamp(group, id, Math.max(0, at.now + REFUSED_RETRY_MS - management.settings.lease))
-    if (at.level >= UNDO_LEVEL && park(management, id, deliveries)) step.state.wake(step.key)
-  }
 }

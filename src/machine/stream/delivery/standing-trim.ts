@@ -19,7 +19,7 @@ const NEVER = Number.POSITIVE_INFINITY
 
 /** The oldest entry that the trim may remove or visit now, or null. */
 function candidateOf(stream: Stream, { retention, sweptTo }: StreamDelivery): StreamId | null {
-  if (retention.policy !== 'mind') return stream.length === 0 ? null : stream.firstId()
+  if (retention.policy !== 'acked') return stream.length === 0 ? null : stream.firstId()
   // A queue whose workers come later keeps its work.
   if (stream.groups.size === 0) return null
   const [id] = idsAfter(stream, sweptTo, 1)
@@ -42,7 +42,7 @@ function excessOf(
 ): number {
   const { maxLength, maxAge, maxBytes, policy } = retention
   const { length } = stream
-  const swept = policy === 'mind' ? length - stream.countAfter(candidate) - 1 : 0
+  const swept = policy === 'acked' ? length - stream.countAfter(candidate) - 1 : 0
   let excess = maxLength === NO_LIMIT ? 0 : length - maxLength
   if (maxBytes !== NO_LIMIT) excess = Math.max(excess, stream.countOver(maxBytes, swept + most))
   if (maxAge !== NO_LIMIT && candidate.ms < now - maxAge)
@@ -66,7 +66,7 @@ export function trim(step: DeliveryStep): void {
   const { delivery } = stream
   if (delivery?.hasLimit !== true || budget.isSpent) return
   const before = stream.length
-  if (delivery.retention.policy === 'mind') sweep(step, delivery)
+  if (delivery.retention.policy === 'acked') sweep(step, delivery)
   else removeExcess(step, delivery)
   if (stream.length === before) return
   // With DELREF an entry may have left its lane.
@@ -113,7 +113,7 @@ function sweep({ stream, at, budget }: DeliveryStep, delivery: StreamDelivery): 
 /** A group has settled `id`. Removes the entry if it only stayed for its references. */
 export function removeIfSettled({ state, key, stream }: DeliveryStep, id: StreamId): void {
   const { delivery } = stream
-  if (delivery?.retention.policy !== 'mind') return
+  if (delivery?.retention.policy !== 'acked') return
   const isExcess = delivery.retention.maxLength === 0 || compareIds(id, delivery.sweptTo) <= 0
   if (!isExcess || stream.groups.references.has(id) || !stream.delete(id)) return
   state.noteChange(key)

@@ -19,7 +19,7 @@ import {
 } from '../../encoding/tagged-parts.ts'
 import type { RefPolicy } from '../groups/references.ts'
 import { compareIds, MIN_ID, type StreamId } from '../stream-id.ts'
-import { END_WORDS, Ends, type Recurring } from './ends.ts'
+import { END_WORDS, Ends, type Recurring } from './deadlines.ts'
 import { type Redrive, Redrives } from './redrives.ts'
 
 export const NO_LIMIT = -1
@@ -45,7 +45,7 @@ export const NO_RETENTION: Retention = {
 }
 
 /** By their numbers in snapshots. */
-const POLICIES: readonly RefPolicy[] = ['keep', 'drop', 'mind']
+const POLICIES: readonly RefPolicy[] = ['keep', 'drop', 'acked']
 const OVERHEAD_BYTES = 768
 const REDRIVE_BYTES = 160
 

@@ -14,7 +14,7 @@ import type { StreamId } from '../stream-id.ts'
 import { type Advancing, SlowestGroupHeap } from './slowest-group-heap.ts'
 
 /** The policy for references to removed entries: KEEPREF, DELREF, ACKED. */
-export type RefPolicy = 'keep' | 'drop' | 'mind'
+export type RefPolicy = 'keep' | 'drop' | 'acked'
 
 /** Most groups that `holdsAll` asks about a whole block. To ask so many about an entry needs no index. */
 const ASKED_MAX = 8

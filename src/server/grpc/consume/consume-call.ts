@@ -93,7 +93,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
     this.#tools = tools
     const { address, account, certificateUser, database } = channel
     const client = { address, localAddress, account, certificateUser, database }
-    this.#options = { door: 'grpc', ordered: false, ...client }
+    this.#options = { server: 'grpc', ordered: false, ...client }
     this.#session = tools.broker.connect(this, this.#options)
     channel.on('data', frame => this.#receive(frame))
     channel.on('drain', () => {

@@ -52,7 +52,7 @@ class Batch implements SessionClient {
     this.#call = call
     const { address, account, certificateUser } = call
     const client = { address, localAddress, account, certificateUser }
-    this.#session = broker.connect(this, { door: 'grpc', ordered: false, ...client })
+    this.#session = broker.connect(this, { server: 'grpc', ordered: false, ...client })
   }
 
   /** Publishes until the broker takes no more. */

@@ -73,7 +73,7 @@ export class SubscribeCall implements SessionClient, ClientStream {
     this.#queue = new SubscriberQueue(channel, () => this.flush())
     const { address, account, certificateUser } = channel
     const client = { address, localAddress, account, certificateUser }
-    this.#session = tools.broker.connect(this, { door: 'grpc', ordered: false, ...client })
+    this.#session = tools.broker.connect(this, { server: 'grpc', ordered: false, ...client })
     channel.on('data', frame => this.#receive(frame))
     channel.on('end', () => {
       this.#halfClosed = true

@@ -1,4 +1,4 @@
-// Doors may call the broker from within its callbacks. The broker does the work at the end of the turn.
+// Servers may call the broker from within its callbacks. The broker does the work at the end of the turn.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { Argv } from '../../../../src/base/argv.ts'
 import type { Reply } from '../../../../src/machine/replies/reply.ts'
 import { Rig } from '../rig.ts'
 
-const OPTIONS = { door: 'grpc', ordered: false, address: '-', localAddress: '-' } as const
+const OPTIONS = { server: 'grpc', ordered: false, address: '-', localAddress: '-' } as const
 
 test('a command that is executed within a reply runs at the end of the turn', () => {
   const { broker } = new Rig()

@@ -23,7 +23,7 @@ test('a line begins with the time in microseconds and the address, in brackets f
   assert.equal(lineStart(1000, 0, '[::1]:5'), '1.000000 [0 [::1]:5] ')
 })
 
-test('commands of all doors are shown once, and those that go elsewhere are not', () => {
+test('commands of all servers are shown once, and those that go elsewhere are not', () => {
   const rig = new Rig()
   const { lines } = monitor(rig)
   rig.client(false, 'grpc').ask('SET', '{b}', '1')

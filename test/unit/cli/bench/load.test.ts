@@ -140,7 +140,7 @@ test('redirects are followed during the load, and errors are counted with their 
   assert.ok(result.commands >= COUNT)
 })
 
-test('the RESP door can read the generated commands', () => {
+test('the RESP server can read the generated commands', () => {
   const args = ['XADD', 'orders', '*', 'item', 'x'.repeat(128)].map(word => Buffer.from(word))
   const decoder = new Decoder(new ByteBudget('input', 1 << 20).open(() => {}))
   decoder.feed(respProtocol.encode(args))

@@ -16,7 +16,7 @@ import { StringServiceGetRequest } from '../../../../src/gen/slotcast/v1/string_
 import { MessageReader, PREFIX_BYTES, prefixed } from '../../../../src/grpc/grpc-message.ts'
 import { bulk, fail, OK } from '../../../../src/machine/replies/reply.ts'
 import { GrpcServer } from '../../../../src/server/grpc/server.ts'
-import { GrpcPort } from '../../../../src/server/grpc-port.ts'
+import { GrpcListener } from '../../../../src/server/grpc-listener.ts'
 import { quiet } from '../../../support/logger.ts'
 import { until } from '../../../support/until.ts'
 import { FakeBroker } from './fake-broker.ts'
@@ -471,7 +471,7 @@ test('a silent client is pinged before it is disconnected, however short the tim
 
 test('a client that is cut off while its bytes are read loses its socket after that', async t => {
   const seen: (boolean | undefined)[] = []
-  const own = new GrpcPort<() => void>({
+  const own = new GrpcListener<() => void>({
     ...{ host: '127.0.0.1', port: 0, streamsMax: 1 },
     ...{ admit: (_, end) => end, left: () => {}, failed: () => {} },
     call: (stream, _, end) => {

@@ -48,7 +48,7 @@ beforeEach(() => {
 function ask(...args: string[]): Reply {
   let found: Reply | null = null
   const client = { answer: (_: number, reply: Reply) => (found = reply), resume() {}, close() {} }
-  const options = { door: 'resp', ordered: true, address: 'c:1', localAddress: 's:1' } as const
+  const options = { server: 'resp', ordered: true, address: 'c:1', localAddress: 's:1' } as const
   const session = rig.broker.connect(client as never, options)
   rig.broker.execute(session, Argv.of(...args), 0, null)
   rig.broker.disconnect(session)

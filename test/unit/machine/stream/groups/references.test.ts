@@ -48,7 +48,7 @@ const scene = fc.record({
   minId: fc.option(fc.integer({ min: 0, max: 440 })),
   approximate: fc.boolean(),
   limit: fc.constantFrom(LIMIT_NONE, LIMIT_NONE, 150),
-  policy: fc.constantFrom('drop' as const, 'mind' as const),
+  policy: fc.constantFrom('drop' as const, 'acked' as const),
 })
 type Scene = typeof scene extends fc.Arbitrary<infer S> ? S : never
 
@@ -93,7 +93,7 @@ function expected(stream: Stream, s: Scene): { live: number[]; pending: number[]
   }
   return {
     live: before.filter(ms => !gone.has(ms)),
-    pending: s.policy === 'mind' ? pending : pending.map(ids => ids.filter(ms => !gone.has(ms))),
+    pending: s.policy === 'acked' ? pending : pending.map(ids => ids.filter(ms => !gone.has(ms))),
   }
 }
 
@@ -127,10 +127,10 @@ test('a cut does not change while trimming leaves only referenced entries', () =
     minId: null,
     approximate: false,
     limit: LIMIT_NONE,
-    policy: 'mind',
+    policy: 'acked',
   })
   const cut = stream.cut()
-  assert.equal(stream.trimByReferences(0, null, false, LIMIT_NONE, 'mind'), 249)
+  assert.equal(stream.trimByReferences(0, null, false, LIMIT_NONE, 'acked'), 249)
   assert.deepEqual(live(stream), [120])
   stream.append(id(251), words, 3, BLOCK_ENTRIES)
   assert.deepEqual(live(stream), [120, 251])
@@ -149,7 +149,7 @@ test('an entry is referenced while it is pending in a group or not delivered to 
     minId: null,
     approximate: false,
     limit: LIMIT_NONE,
-    policy: 'mind',
+    policy: 'acked',
   })
   const { references } = stream.groups
   const referenced = Array.from({ length: 12 }, (_, i) => i + 1).filter(ms =>

@@ -14,7 +14,7 @@ const STRIDE = 127
 const MS_PER_SECOND = 1e3
 
 /** The times of one kind of command. */
-export class ReplyTimes {
+export class ReplyTimeMetrics {
   readonly #clock: Clock
   readonly histogram: Histogram
   /** Commands that are still timed one by one in this turn. */

@@ -1,4 +1,4 @@
-// The gRPC door over loopback, with a broker that answers by a script: what only a
+// The gRPC server over loopback, with a broker that answers by a script: what only a
 // real client and a real HTTP/2 connection show.
 
 import assert from 'node:assert/strict'
@@ -31,7 +31,7 @@ import { quiet } from '../support/logger.ts'
 import { FakeBroker } from '../unit/server/grpc/fake-broker.ts'
 
 const broker = new FakeBroker()
-const door = new GrpcServer(broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })
+const server = new GrpcServer(broker, { host: '127.0.0.1', port: 0, nodeName: 'n1', logger: quiet })
 const clients: Client[] = []
 let address = ''
 
@@ -76,14 +76,14 @@ function failure(answer: object): ServiceError {
 
 before(async () => {
   const port = await new Promise<number>((resolve, reject) => {
-    door.listen((error, bound) => (error === null ? resolve(bound) : reject(error)))
+    server.listen((error, bound) => (error === null ? resolve(bound) : reject(error)))
   })
   address = `127.0.0.1:${port}`
 })
 
 after(() => {
   for (const client of clients) client.close()
-  door.kill()
+  server.kill()
 })
 
 test('a typed call is a command, with its producer mark, and its reply a message', async () => {
@@ -147,7 +147,7 @@ test('a request that is wrong in itself is INVALID_ARGUMENT and never reaches th
   assert.equal(broker.asked.length, before)
 })
 
-test('bytes that are no message, and a message over the limit, leave the door standing', async () => {
+test('bytes that are no message, and a message over the limit, leave the server standing', async () => {
   const raw = dial(Client)
   const same = (bytes: Buffer): Buffer => bytes
   const send = (path: string, bytes: Buffer): Promise<ServiceError | null> =>
@@ -209,7 +209,7 @@ test('a blocked read ends with its deadline or its cancellation, and the wait is
   }
 })
 
-/** Waits until the door has ended the session of what was asked last. */
+/** Waits until the server has ended the session of what was asked last. */
 async function lastEnded(): Promise<void> {
   const session = broker.asked.at(-1)?.session
   while (session?.ended !== true) await new Promise(resolve => setImmediate(resolve))
@@ -222,7 +222,7 @@ test('a large answer for a call that is over by then leaves no session behind', 
   const call = strings.get({ key: b('large') }, () => {})
   while (broker.asked.length === before) await new Promise(resolve => setImmediate(resolve))
   call.cancel()
-  // One connection: when another call is answered, the door has heard of the end of this one.
+  // One connection: when another call is answered, the server has heard of the end of this one.
   const asked = broker.asked.at(-1)
   broker.script = () => integer(1)
   for (let i = 0; i < 3; i += 1) await ask(strings, strings.length, { key: b('large') })
@@ -265,7 +265,7 @@ test('a call whose message comes after its deadline is never executed', async ()
   stream.resume()
   await once(stream, 'close')
   client.close()
-  // Another call says that the door has seen the first to its end.
+  // Another call says that the server has seen the first to its end.
   const commands = dial(CommandServiceClient)
   broker.script = () => integer(1)
   await ask(commands, commands.execute, { argv: [b('PING')], producer: undefined })

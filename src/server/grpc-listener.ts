@@ -26,7 +26,7 @@ const TLS_REQUIRED = Buffer.from(
   'latin1',
 )
 
-export class GrpcPort<C> {
+export class GrpcListener<C> {
   readonly connections: GrpcConnections<C>
   readonly #options: GrpcPortOptions<C>
   readonly #listener: NetServer

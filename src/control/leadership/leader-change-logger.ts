@@ -41,7 +41,7 @@ type Last = {
   loss: { readonly at: Ms; readonly reason: Reason } | null
 }
 
-export class LeaderLog {
+export class LeaderChangeLogger {
   readonly #ports: LeaderLogPorts
   readonly #last = new Map<ShardId, Last>()
   readonly #changes = new Map<ShardId, LeaderChanges>()

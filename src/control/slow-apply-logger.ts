@@ -22,7 +22,7 @@ const SAMPLE_EVERY_MS: Ms = 1_000
 /** Delay before the first report, and the time between reports. */
 const REPORT_EVERY_MS: Ms = 5_000
 
-export class ApplyLog {
+export class SlowApplyLogger {
   readonly #clock: Pick<Clock, 'monotonic'>
   readonly #logger: Pick<Logger, 'info'>
   readonly #replicas: Replicas

@@ -4,13 +4,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Histogram, Metrics } from '../../../../src/base/metrics.ts'
 import { ReplyQueue } from '../../../../src/broker/sessions/reply-queue.ts'
-import { ReplyTimes } from '../../../../src/broker/stats/reply-times.ts'
+import { ReplyTimeMetrics } from '../../../../src/broker/stats/reply-time-metrics.ts'
 import { FakeClock } from '../../../support/clock.ts'
 
 function setUp() {
   const clock = new FakeClock()
   const metrics = new Metrics()
-  const times = new ReplyTimes({ clock, metrics }, 'write')
+  const times = new ReplyTimeMetrics({ clock, metrics }, 'write')
   const replies = new ReplyQueue(true)
   /** A turn with so many commands, which are answered after `ms`. */
   const turn = (commands: number, ms: number, hasWaited = false): void => {

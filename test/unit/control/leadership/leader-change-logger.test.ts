@@ -5,7 +5,10 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { LogFields, Logger } from '../../../../src/base/log.ts'
 import { NO_NODE } from '../../../../src/base/types.ts'
-import { LEADER_REASONS, LeaderLog } from '../../../../src/control/leadership/leader-log.ts'
+import {
+  LEADER_REASONS,
+  LeaderChangeLogger,
+} from '../../../../src/control/leadership/leader-change-logger.ts'
 import { makeMessage } from '../../../../src/raft/core.ts'
 import { Takeover } from '../../../../src/replica/takeover.ts'
 import { FakeClock } from '../../../support/clock.ts'
@@ -17,7 +20,7 @@ function setUp(isFirst = true) {
   const lines: LogFields[] = []
   const keep = (fields: LogFields): number => lines.push(fields)
   const takeover = new Takeover(clock, isFirst)
-  const log = new LeaderLog({
+  const log = new LeaderChangeLogger({
     clock,
     logger: { info: keep, warn: keep } as unknown as Logger,
     self: 1,

@@ -1,7 +1,7 @@
 // The ends of a stream's entries: when an entry expires, or when a delayed one arrives in its stream.
 //
 // XDEL removes the end of its entry. Trimming does not, because it removes whole blocks at once. Those ends are dropped
-// later, in steps (delivery/ending.ts).
+// later, in steps (machine/stream/delivery/due-entries.ts).
 
 import type { Ms } from '../../../base/types.ts'
 import {

@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { LogFields } from '../../../src/base/log.ts'
-import { ApplyLog } from '../../../src/control/apply-log.ts'
+import { SlowApplyLogger } from '../../../src/control/slow-apply-logger.ts'
 
 function rig() {
   let now = 0
   const replica = { shard: 2, applied: 10, commit: 10, isApplying: false }
   const lines: LogFields[] = []
   const logger = { info: (fields: LogFields) => lines.push(fields) }
-  const log = new ApplyLog({ monotonic: () => now }, logger, new Map([[2, replica]]))
+  const log = new SlowApplyLogger({ monotonic: () => now }, logger, new Map([[2, replica]]))
   /** Lets time pass, with a turn every 10 ms. */
   const pass = (ms: number, turn: () => void = () => {}): void => {
     for (const end = now + ms; now < end; now += 10) {

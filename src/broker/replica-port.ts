@@ -3,9 +3,9 @@
 // CLUSTER NODES lists that one port as a replica of each node whose shards this node follows. INFO and ROLE can name
 // only one leader, and a command about all keys does not say whose keys it means.
 
-import { NO_NODE, type NodeId } from '../../base/types.ts'
-import type { Shard, ShardsContext } from '../ports.ts'
-import type { Session } from '../sessions/session.ts'
+import { NO_NODE, type NodeId } from '../base/types.ts'
+import type { Shard, ShardsContext } from './ports.ts'
+import type { Session } from './sessions/session.ts'
 
 export function followedShards(context: ShardsContext): readonly Shard[] {
   return context.shards().filter(({ replica }) => !replica.isLeader)
