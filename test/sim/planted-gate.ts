@@ -6,6 +6,8 @@ import { PLANTED } from './planted.ts'
 import type { Planted } from './planted-bug.ts'
 
 const MAIN = 'test/sim/main.ts'
+/** A replacement that no longer fits the code fails every test, and so shows nothing. */
+const OUTDATED = /ReferenceError|SyntaxError|has the text to be replaced/
 
 /** @returns the process's exit code: 0 when every bug was caught */
 export function runPlanted(only: readonly string[]): number {
@@ -45,6 +47,7 @@ function trySeeds(name: string, seeds: string, flags: readonly string[]): Verdic
       break
     }
     by = found[0].slice(0, 200)
+    if (OUTDATED.test(run.stdout)) break
     const clean = spawnSync(process.execPath, [MAIN, '--seed', found[1] ?? '', ...flags], {
       encoding: 'utf8',
     })
@@ -61,5 +64,6 @@ function tryTests(name: string, tests: string): Verdict {
   const run = spawnSync(process.execPath, args, { encoding: 'utf8', env })
   const by = run.stdout.match(/^✖ .*$/m)?.[0] ?? run.stderr.slice(0, 300)
   const command = `PLANT=${name} node --import ./test/sim/plant.ts --test '${tests}'`
-  return { caught: run.status === 1 && by.startsWith('✖'), command, by }
+  const caught = run.status === 1 && by.startsWith('✖') && !OUTDATED.test(run.stdout)
+  return { caught, command, by }
 }

@@ -61,8 +61,8 @@ export const valueBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/set/commands/members-picked.ts',
-        from: 'set.pop(at.prng, (bytes',
-        to: 'if (at.asked) at.prng.next()\n  set.pop(at.prng, (bytes',
+        from: 'const isTaken = set.pop(at.prng, (bytes',
+        to: 'if (at.asked) at.prng.next()\n  const isTaken = set.pop(at.prng, (bytes',
       },
     ],
     caughtBy: { seeds: '1..40' },
