@@ -27,7 +27,7 @@ test('a slot is routed by its leader, and after READONLY by the replica here', (
   assert.equal(route(LED, true), 'leader 1')
   assert.equal(route(FOLLOWED, true), MOVED)
   session.readonly = true
-  assert.equal(route(FOLLOWED, true), 'stale 2')
+  assert.equal(route(FOLLOWED, true), 'follower 2')
   assert.equal(route(FOLLOWED, false), MOVED, 'a write')
   rig.shard(2).isDamaged = true
   assert.equal(route(FOLLOWED, true), MOVED, 'a damaged replica')
