@@ -41,7 +41,7 @@ export class CommandRunner {
 
   /** Runs a write. @param args what `spec.parse` made of `argv` */
   change(spec: CommandSpec, args: unknown, argv: Argv, at: ApplyContext): Reply | Wait {
-    assert(spec.apply !== undefined, () => `${spec.name} changes nothing`)
+    assert(spec.apply !== undefined, 'the command is a write')
     const { keyspace } = this
     keyspace.pack()
     keyspace.shared.changeNumber += 1

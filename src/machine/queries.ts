@@ -50,7 +50,7 @@ export class Queries {
     at: ApplyContext,
     quiet = false,
   ): Reply | Wait {
-    assert(spec.query !== undefined, () => `${spec.name} is no query`)
+    assert(spec.query !== undefined, 'the command is a read')
     const { room } = at
     if (room.isSpent) return replyTooLarge
     keyspace.pack()

@@ -5,7 +5,6 @@
 // PUBLISH.
 
 import type { Argv } from '../../base/argv.ts'
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { Counter } from '../../base/metrics.ts'
 import type { Ms } from '../../base/types.ts'
 import type { CommandInfo } from '../../machine/command.ts'
@@ -91,8 +90,12 @@ export class ClientScriptObserver implements ScriptObserver {
   }
 
   #own(command: CommandInfo): CommandInfo {
-    const named = () => this.#context.commands.named(command.name) ?? command
-    return this.#commands.get(command) ?? getOrMake(this.#commands, command, named)
+    let own = this.#commands.get(command)
+    if (own === undefined) {
+      own = this.#context.commands.named(command.name) ?? command
+      this.#commands.set(command, own)
+    }
+    return own
   }
 
   published(argv: Argv, isSharded: boolean): void {

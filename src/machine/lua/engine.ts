@@ -5,8 +5,9 @@
 
 import { assert } from '../../base/assert.ts'
 import { type ErrorReply, fail, type Reply } from '../replies/reply.ts'
+import type { Image } from './image.ts'
 import { ImageCache } from './image-cache.ts'
-import type { Image, Instance } from './instance.ts'
+import type { Instance } from './instance.ts'
 import { Interpreter, type ScriptInput } from './interpreter.ts'
 import { MODULE_SHA1 } from './layout.ts'
 import {
@@ -117,7 +118,7 @@ export class LuaEngine {
     vm.begin(workMax)
     const reply = interpreter.resume() as Reply
     this.#fast.giveBack(interpreter)
-    return vm.left < 0 ? spent(vm) : { reply, work: vm.bound - vm.left, isStopped: false }
+    return vm.isSpent ? spent(vm) : { reply, work: vm.bound - vm.left, isStopped: false }
   }
 
   /** Does what `begin` does, faster, if the run is short. @returns null: it is not, and was broken off */
@@ -177,7 +178,7 @@ function spent(vm: Instance): ScriptOutcome {
 
 function outcomeOf(reply: Reply, vm: Instance, { memoryBytes }: RunLimits): ScriptOutcome {
   if (vm.isOutOfMemory) return stopped(`at ${memoryBytes} bytes of memory`, vm)
-  if (vm.left < 0) return spent(vm)
+  if (vm.isSpent) return spent(vm)
   if (vm.pauses?.isOverstretched === true)
     return stopped(`after ${STRETCH_WORK_MAX} units of work in one call of a library`, vm)
   return { reply, work: vm.bound - vm.left, isStopped: vm.hasMetLimit && reply.kind === 'error' }

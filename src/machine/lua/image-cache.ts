@@ -1,10 +1,8 @@
 // The images of the scripts that ran last. They are no state: a script without an image is compiled again.
 
-import type { Image } from './instance.ts'
+import type { Image } from './image.ts'
 
 type Entry = { readonly image: Image; isUsed: boolean }
-
-const sizeOf = ({ data, heap }: Image) => data.length + heap.length
 
 export class ImageCache {
   readonly #bytesMax: number
@@ -24,12 +22,12 @@ export class ImageCache {
 
   /** Drops the oldest images until it fits. One that was used since it was last the oldest gets a second chance. */
   add(sha: string, image: Image): void {
-    this.#bytes += sizeOf(image)
+    this.#bytes += image.size
     for (const [oldSha, entry] of this.#entries) {
       if (this.#bytes <= this.#bytesMax) break
       this.#entries.delete(oldSha)
       if (entry.isUsed) this.#entries.set(oldSha, { image: entry.image, isUsed: false })
-      else this.#bytes -= sizeOf(entry.image)
+      else this.#bytes -= entry.image.size
     }
     this.#entries.set(sha, { image, isUsed: false })
   }

@@ -1,14 +1,12 @@
 // One instance of Lua's module: its memory, its imports, its count of work, and images of its state.
 
+import { Image } from './image.ts'
 import { ADDRESS, PAGE_BYTES, STATE, VALUE } from './layout.ts'
 import { CODEC_DEPTH_MAX, COST, MEMORY_BYTES_MAX, WRITER_MEMORY_BYTES_MAX } from './limits.ts'
 import { MODE } from './pausable.ts'
 import { Pauses, SPENT } from './pauses.ts'
 import type { Meter } from './port.ts'
 import { type Exports, type Imports, type Module, type Native, wasm } from './webassembly.ts'
-
-/** All state of Lua between two runs. It fits every instance. */
-export type Image = { readonly data: Uint8Array; readonly heap: Uint8Array }
 
 /** What the patches of the module call. */
 export type Hooks = {
@@ -51,6 +49,9 @@ export class Instance implements Meter {
   #memoryBytesMax = MEMORY_BYTES_MAX
   /** Whether a run that gets no memory is stopped. Otherwise it gets an error of Lua. */
   #stopsForMemory = false
+  #restored: Image | null = null
+  /** The functions that `#protect` has called, by pointer. To ask the table is slow. */
+  readonly #protected: ((state: number, data: number) => unknown)[] = []
   readonly #adapter = new wasm.Module(ADAPTER)
 
   constructor(module: Module, hooks: Hooks) {
@@ -82,6 +83,10 @@ export class Instance implements Meter {
 
   get left(): number {
     return this.counter + this.#reserve
+  }
+
+  get isSpent(): boolean {
+    return this.counter + this.#reserve < 0
   }
 
   /** The work until the module stops, or asks the host. */
@@ -127,12 +132,12 @@ export class Instance implements Meter {
   }
 
   exceedMemory(): void {
-    this.isOutOfMemory ||= this.left >= 0
+    this.isOutOfMemory ||= !this.isSpent
     this.#count(Number.MAX_SAFE_INTEGER)
   }
 
   extend(work: number): void {
-    if (this.left < 0) return
+    if (this.isSpent) return
     this.bound += work
     this.ints[WORK_LEFT] = this.counter + work
   }
@@ -176,18 +181,17 @@ export class Instance implements Meter {
   }
 
   save(): Image {
-    return {
-      data: new Uint8Array(this.bytes.subarray(0, ADDRESS.dataEnd)),
-      heap: new Uint8Array(this.bytes.subarray(ADDRESS.heap, this.#heapEnd)),
-    }
+    return new Image(this.bytes, this.#heapEnd)
   }
 
-  /** Loads an image, and erases the heap of the run before, so that a fault of Lua cannot show it to another user. */
-  restore({ data, heap }: Image): void {
-    const end = ADDRESS.heap + heap.length
-    if (this.#heapEnd > end) Uint8Array.prototype.fill.call(this.bytes, 0, end, this.#heapEnd)
-    this.bytes.set(data, 0)
-    this.bytes.set(heap, ADDRESS.heap)
+  /** Loads an image. It erases the heap of another script's run, so that a fault of Lua cannot reveal it. */
+  restore(image: Image): void {
+    const { heapEnd } = image
+    if (this.#heapEnd > heapEnd)
+      Uint8Array.prototype.fill.call(this.bytes, 0, heapEnd, this.#heapEnd)
+    if (image === this.#restored) image.copyUsedTo(this.bytes)
+    else image.copyTo(this.bytes)
+    this.#restored = image
   }
 
   get #heapEnd(): number {
@@ -202,7 +206,8 @@ export class Instance implements Meter {
     const nested = kept?.nested ?? (this.bytes[state + STATE.nestedCalls] as number)
     const hostDepth = pauses?.hostDepth ?? 0
     try {
-      this.c.__indirect_function_table.get(f)(state, data)
+      this.#protected[f] ??= this.c.__indirect_function_table.get(f)
+      this.#protected[f](state, data)
       if (pauses?.mode === MODE.unwind) pauses.protectedCalls.push({ stack, nested })
     } catch (thrown) {
       if (thrown !== LONG_JUMP) throw thrown

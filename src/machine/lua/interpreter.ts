@@ -3,7 +3,8 @@
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import { type ErrorReply, fail, type Reply } from '../replies/reply.ts'
-import type { Image, Instance } from './instance.ts'
+import type { Image } from './image.ts'
+import type { Instance } from './instance.ts'
 import { pushCompiled } from './libraries/base.ts'
 import { RUN_WORK_MAX } from './limits.ts'
 import { SPENT } from './pauses.ts'
@@ -61,7 +62,7 @@ export class Interpreter {
       return lua.vm.save()
     } catch (thrown) {
       const failure = failureOf(thrown)
-      return lua.vm.left < 0
+      return lua.vm.isSpent
         ? notCompiled(`it takes more than ${RUN_WORK_MAX} units of work`)
         : failure
     }

@@ -33,6 +33,9 @@ export const ADDRESS = {
   workLeft: 16,
   /** How deep the matcher is nested. */
   patternDepth: 20,
+  /** Static data that never changes. */
+  constants: 1024,
+  constantsEnd: 25_968,
   /** `dummynode`, the hash part of a table that has none. */
   noNodes: 8704,
   /** Where `sbrk` keeps the end of the heap. */
@@ -48,6 +51,8 @@ export const ADDRESS = {
   heap: 1_048_576,
 } as const
 
+/** `Region` of emmalloc. Its first and its last word have its size. The head of a free one also links it to others. */
+export const REGION = { freeHeadBytes: 12, tailBytes: 4, freeBit: 1 } as const
 /** `lua_State` */
 export const STATE = { top: 8, base: 12, nestedCalls: 52 } as const
 /** `TValue` */

@@ -34,6 +34,8 @@ export interface ScriptHost {
 export interface Meter {
   /** Units of work that the run may still use. */
   readonly left: number
+  /** Whether `left` is negative. That number is too large for V8 to return without allocating. */
+  readonly isSpent: boolean
   /** Never throws. If nothing is left, the run stops when the command has returned. */
   add(work: number): void
   /** Raises the bound of the run by `work`, unless it has met the bound. */

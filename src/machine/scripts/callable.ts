@@ -85,8 +85,11 @@ const bySpec = new Map<CommandSpec, ResolvedCommand>()
 export function findCallable(argv: Argv): ResolvedCommand | ErrorReply {
   const hash = nameHash(argv, 0)
   const known = byHash.get(hash)
-  if (known !== undefined && argv.is(0, known.upperName) && fitsArity(known.arity, argv))
-    return known
+  const isKnown = known !== undefined && argv.is(0, known.upperName) && fitsArity(known.arity, argv)
+  return isKnown ? known : resolve(argv, hash)
+}
+
+function resolve(argv: Argv, hash: number): ResolvedCommand | ErrorReply {
   const spec = specOf(argv)
   if (isError(spec)) return spec
   const command = getOrMake(bySpec, spec, () => new ResolvedCommand(spec))

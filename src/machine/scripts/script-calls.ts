@@ -243,7 +243,7 @@ export class ScriptCalls implements ScriptHost {
     if (spec === time && this.#at.kept && this.#at.level >= BACKLOG_LEVEL) return this.#readTime()
     this.#allow(command, argv, meter)
     if (command.isScan) meter.add(patternWork(argv))
-    if (meter.left < 0) return notRun
+    if (meter.isSpent) return notRun
     const args = command.parse?.(argv)
     if (isError(args)) return args
     if (unseenWork !== null) {
@@ -251,7 +251,7 @@ export class ScriptCalls implements ScriptHost {
       meter.add(this.#memory === null ? counted(estimate) : estimate)
       this.#allowance?.withdraw(Math.ceil(estimate - counted(estimate)), meter)
     }
-    if (meter.left < 0) return notRun
+    if (meter.isSpent) return notRun
     const { removal } = this.#conditions
     removal?.before(this.#runner.keyspace, spec, argv)
     const outcome = command.isWrite
@@ -301,9 +301,10 @@ export class ScriptCalls implements ScriptHost {
     const { shared } = this.#runner.keyspace
     let outcome: Reply | Wait
     try {
-      shared.workLeft = meter.left
+      const { left } = meter
+      shared.workLeft = left
       outcome = this.#runner.query(command.spec, args, this.#at)
-      meter.add(meter.left - shared.workLeft)
+      meter.add(left - shared.workLeft)
     } finally {
       shared.workLeft = Number.POSITIVE_INFINITY
     }
@@ -327,7 +328,7 @@ export class ScriptCalls implements ScriptHost {
     if (this.#memory !== null) return this.#writeUndoably(command, args, argv, meter, more)
     const bytes = more + argv.end - argv.start
     this.#allowance?.hold(bytes + command.heldBytes(argv.count), meter)
-    if (meter.left < 0) return notRun
+    if (meter.isSpent) return notRun
     if (more * ADDED_BYTE > meter.left) return addsTooMuch
     meter.add(more * ADDED_BYTE)
     this.writes += 1
@@ -363,7 +364,7 @@ export class ScriptCalls implements ScriptHost {
     const { keyspace } = this.#runner
     const keys = memory.before(command, argv, keyspace, meter)
     if (memory.bytes + more > memory.bytesMax) meter.exceedMemory()
-    if (meter.left < 0) return notRun
+    if (meter.isSpent) return notRun
     this.writes += 1
     this.#checksum.add(argv)
     const { taking } = this.#at

@@ -7,6 +7,7 @@
 import { Argv } from '../../base/argv.ts'
 import { parseMultibulk } from '../../base/multibulk.ts'
 import type { CommandSpec } from '../command.ts'
+import { parseInteger } from '../integers.ts'
 import type { ScriptInput } from '../lua/interpreter.ts'
 import { type RunLimits, SCRIPT_MEMORY_BYTES, SCRIPT_WORK } from '../lua/limits.ts'
 import { evalCommands, runScript } from './commands/scripts.ts'
@@ -76,19 +77,23 @@ export function runCommand(run: ScriptRun, asked: Argv): Argv | null {
   return parseMultibulk(argv, bytes, 0, bytes.length) > 0 ? argv : null
 }
 
+export function keyCountOf(run: Argv): number {
+  return Number(parseInteger(run, WORD.KEY_COUNT))
+}
+
 export function termsOf(run: Argv): number {
-  return Number(run.key(WORD.TERMS)) & (WORK_FACTOR - 1)
+  return Number(parseInteger(run, WORD.TERMS)) & (WORK_FACTOR - 1)
 }
 
 export function limitsOf(run: Argv): RunLimits {
-  const all = Number(run.key(WORD.TERMS))
+  const all = Number(parseInteger(run, WORD.TERMS))
   const work = Math.floor((all % MEMORY_FACTOR) / WORK_FACTOR) * MILLION
   const memoryBytes = Math.floor(all / MEMORY_FACTOR) * MIB
   return { work: work || SCRIPT_WORK.usual, memoryBytes: memoryBytes || SCRIPT_MEMORY_BYTES.usual }
 }
 
 export function inputOf(run: Argv): ScriptInput {
-  return { argv: run, from: WORD.KEYS, keyCount: Number(run.key(WORD.KEY_COUNT)) }
+  return { argv: run, from: WORD.KEYS, keyCount: keyCountOf(run) }
 }
 
 /** The command that the client sent. */

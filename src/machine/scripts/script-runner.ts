@@ -17,7 +17,7 @@ import { PausedScript } from './paused-script.ts'
 import type { ScriptPorts } from './ports.ts'
 import { type RunConditions, ScriptCalls } from './script-calls.ts'
 import type { ScriptRemoval } from './script-removal.ts'
-import { inputOf, limitsOf, TERMS, termsOf, WORD } from './script-run.ts'
+import { inputOf, keyCountOf, limitsOf, TERMS, termsOf, WORD } from './script-run.ts'
 import { ScriptTable } from './script-table.ts'
 import { type SharedWork, transactionSpent } from './shared-work.ts'
 import { type EndedRun, type ScriptCall, UndoableRun } from './undoable-run.ts'
@@ -188,7 +188,7 @@ export class ScriptRunner {
     this.#lastFull = full
     const refusal = flags === null ? null : (refusalOf(terms, flags) ?? full)
     if (refusal !== null) return refusal
-    const hasKeys = Number(run.key(WORD.KEY_COUNT)) > 0
+    const hasKeys = keyCountOf(run) > 0
     return {
       hasSlots: (terms & TERMS.SLOTS) !== 0,
       slot: hasKeys ? slotOf(run.buffer, run.from(WORD.KEYS), run.to(WORD.KEYS)) : NO_SLOT,

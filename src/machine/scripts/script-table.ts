@@ -20,6 +20,8 @@ const SCRIPT_BYTES = 320
 class Shelf {
   readonly scripts = new Map<string, Script>()
   bytes = 0
+  /** Null: not known. */
+  #last: Script | null = null
 
   /** Copies the text. */
   add({ sha, text }: Script): void {
@@ -28,6 +30,14 @@ class Shelf {
     own.set(text)
     this.scripts.set(sha, { sha, text: own })
     this.bytes += bytesOf(text)
+    this.#last = null
+  }
+
+  moveToEnd(script: Script): void {
+    if (script === this.#last) return
+    this.scripts.delete(script.sha)
+    this.scripts.set(script.sha, script)
+    this.#last = script
   }
 
   remove(sha: string): void {
@@ -64,11 +74,9 @@ export class ScriptTable {
 
   /** Like `find`, for a script that runs now: it will be forgotten last. */
   use(sha: string): Script | null {
-    const { scripts } = this.#evaluated
-    const script = scripts.get(sha)
+    const script = this.#evaluated.scripts.get(sha)
     if (script === undefined) return this.#loaded.scripts.get(sha) ?? null
-    scripts.delete(sha)
-    scripts.set(sha, script)
+    this.#evaluated.moveToEnd(script)
     return script
   }
 

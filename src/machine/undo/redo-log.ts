@@ -17,11 +17,8 @@ import { ReplyRoom } from '../replies/reply-room.ts'
 const WRITES_MAX = 1024
 const BYTES_MAX = 1024 * 1024
 
-/** A write. Its bytes are those of an entry or of a script's command, which never change. */
-type Write = {
-  readonly buffer: Buffer
-  readonly start: number
-  readonly end: number
+/** What the effect of a write depends on beside its words and the keys. The writes of a script mostly share it. */
+type Conditions = {
   readonly database: Database
   readonly index: Index
   readonly now: Ms
@@ -38,6 +35,14 @@ type Write = {
   readonly isShort: boolean
 }
 
+/** Its bytes are those of an entry or of a script's command, which never change. */
+type Write = {
+  readonly buffer: Buffer
+  readonly start: number
+  readonly end: number
+  readonly conditions: Conditions
+}
+
 export class RedoLog {
   /** Whether it lacks a write. */
   isFull = false
@@ -49,27 +54,17 @@ export class RedoLog {
   }
 
   /** @returns false: it is full */
-  add({ buffer, start, end }: Argv, at: ApplyContext, { number, shared }: Keyspace): boolean {
+  add({ buffer, start, end }: Argv, at: ApplyContext, keyspace: Keyspace): boolean {
     this.#bytes += end - start
     this.isFull = this.#bytes > BYTES_MAX || this.#writes.length === WRITES_MAX
     if (this.isFull) return false
+    const last = this.#writes.at(-1)?.conditions
+    const isSame = last !== undefined && stillHold(last, at, keyspace)
     this.#writes.push({
       buffer,
       start,
       end,
-      database: number,
-      index: shared.index,
-      now: at.now,
-      level: at.level,
-      electedAt: at.electedAt,
-      blocks: at.blocks,
-      again: at.again,
-      kept: at.kept,
-      seed: at.prng.state | 0,
-      takingLeft: at.taking.left,
-      matchLeft: at.taking.matchLeft,
-      bytes: shared.growth.bytes,
-      isShort: shared.growth.isShort,
+      conditions: isSame ? last : conditionsOf(at, keyspace),
     })
     return true
   }
@@ -77,23 +72,59 @@ export class RedoLog {
   /** Applies the first `count` writes again. Nobody hears of them a second time. */
   *repeat(count: number, keyspace: Keyspace): Sliced {
     for (const write of this.#writes.slice(0, count)) {
-      repeatWrite(write, keyspace.database(write.database))
+      repeatWrite(write, keyspace.database(write.conditions.database))
       yield
     }
   }
 }
 
-function repeatWrite(write: Write, keyspace: Keyspace): void {
+function conditionsOf(at: ApplyContext, { number, shared }: Keyspace): Conditions {
+  return {
+    database: number,
+    index: shared.index,
+    now: at.now,
+    level: at.level,
+    electedAt: at.electedAt,
+    blocks: at.blocks,
+    again: at.again,
+    kept: at.kept,
+    seed: at.prng.state | 0,
+    takingLeft: at.taking.left,
+    matchLeft: at.taking.matchLeft,
+    bytes: shared.growth.bytes,
+    isShort: shared.growth.isShort,
+  }
+}
+
+function stillHold(last: Conditions, at: ApplyContext, { number, shared }: Keyspace): boolean {
+  return (
+    last.database === number &&
+    last.index === shared.index &&
+    last.now === at.now &&
+    last.level === at.level &&
+    last.electedAt === at.electedAt &&
+    last.blocks === at.blocks &&
+    last.again === at.again &&
+    last.kept === at.kept &&
+    last.seed === (at.prng.state | 0) &&
+    last.takingLeft === at.taking.left &&
+    last.matchLeft === at.taking.matchLeft &&
+    last.bytes === shared.growth.bytes &&
+    last.isShort === shared.growth.isShort
+  )
+}
+
+function repeatWrite({ buffer, start, end, conditions }: Write, keyspace: Keyspace): void {
   const argv = new Argv()
-  parseMultibulk(argv, write.buffer, write.start, write.end)
-  argv.database = write.database
+  parseMultibulk(argv, buffer, start, end)
+  argv.database = conditions.database
   const spec = machineTable.find(argv)
   assert(!isError(spec), 'a command that has run is known')
   const [prng, room, taking] = [new Prng(), new ReplyRoom(), new ReplyRoom()]
-  prng.seed(write.seed)
-  taking.begin(write.takingLeft)
-  taking.matchLeft = write.matchLeft
-  const at = { ...write, counters: null, asked: write.kept, prng, room, taking }
+  prng.seed(conditions.seed)
+  taking.begin(conditions.takingLeft)
+  taking.matchLeft = conditions.matchLeft
+  const at = { ...conditions, counters: null, asked: conditions.kept, prng, room, taking }
   keyspace.pack()
-  keyspace.shared.asBefore(write, () => spec.apply?.(keyspace, spec.parse?.(argv), at))
+  keyspace.shared.asBefore(conditions, () => spec.apply?.(keyspace, spec.parse?.(argv), at))
 }

@@ -9,7 +9,8 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { build } from 'esbuild'
 import { LuaEngine } from '../../../../src/machine/lua/engine.ts'
-import { type Image, Instance } from '../../../../src/machine/lua/instance.ts'
+import type { Image } from '../../../../src/machine/lua/image.ts'
+import { Instance } from '../../../../src/machine/lua/instance.ts'
 import { luaPort } from '../../../../src/system/lua.ts'
 import { SCRIPTS, sumOf } from './history.ts'
 import { engine, run } from './rig.ts'
@@ -27,6 +28,31 @@ test('runs are equal whatever was run, cached or grown before', () => {
   })
   const backwards = SCRIPTS.toReversed().map(source => sumOf(source, forgetful))
   assert.deepEqual(backwards.toReversed(), expected)
+})
+
+test('a script that runs again finds the same memory in use, whatever its last run has left in free memory', () => {
+  // The text and the parser leave large free regions in the image.
+  const padding = Array.from(
+    { length: 150 },
+    (_, i) => `do local f${i} = function() return ${i} end end`,
+  )
+  const source = `${padding.join('\n')}
+    local t = {}
+    for i = 1, ARGV[1] do t[i] = { ('\\255'):rep(i * ARGV[2]) } if i % 3 == 0 then collectgarbage() t[i - 1] = 0 end end
+    return { tostring(t), tostring(t[#t]), collectgarbage('count') * 1024 }`
+  for (const args of [
+    ['1', '1'],
+    ['200', '9'],
+    ['40', '700'],
+    ['2', '30000'],
+    ['20', '1'],
+  ]) {
+    const first = run(source, { args, engine: new LuaEngine(luaPort) })
+    assert.equal(first.reply.kind, 'array')
+    assert.deepEqual(run(source, { args }), first)
+  }
+  for (const [i, source] of SCRIPTS.entries())
+    assert.deepEqual([sumOf(source, engine), sumOf(source, engine)], [expected[i], expected[i]])
 })
 
 test('a planted fault is found: compilations do not begin with the image', t => {
