@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Cluster } from 'ioredis'
 import { eventually } from '../support/until.ts'
 import { composeCommand, noEngine, ROOT } from './engine.ts'
@@ -132,13 +133,17 @@ test(
 )
 
 test('a node that hangs is unhealthy, and healthy once it goes on', patience, async () => {
-  const signal = (name: string): unknown =>
-    spawnSync('docker', ['kill', '--signal', name, compose('ps', '-q', 'node-3').trim()])
-  const health = (): string => inspect('{{.State.Health.Status}}', 'node-3').trim()
-  signal('STOP')
-  await eventually(() => health() === 'unhealthy')
-  signal('CONT')
-  await eventually(() => health() === 'healthy')
+  // Asked once: each call of compose takes a core from the cluster of the other file.
+  const id = compose('ps', '-q', 'node-3').trim()
+  const docker = (...args: string[]): string =>
+    spawnSync('docker', [...args, id], { encoding: 'utf8' }).stdout.trim()
+  const becomes = async (health: string): Promise<void> => {
+    while (docker('inspect', '-f', '{{.State.Health.Status}}') !== health) await sleep(250)
+  }
+  docker('kill', '--signal', 'STOP')
+  await becomes('unhealthy')
+  docker('kill', '--signal', 'CONT')
+  await becomes('healthy')
 })
 
 test('a cluster client on the host follows redirects over all nodes', patience, async () => {
