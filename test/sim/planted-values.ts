@@ -149,7 +149,7 @@ export const valueBugs: readonly Planted[] = [
         to: 'this.#blocks.reduce((sum, { bytes }) => sum + BLOCK_OVERHEAD_BYTES + bytes.length, 0)',
       },
     ],
-    caughtBy: { seeds: '1..40' },
+    caughtBy: { seeds: '1..200' },
   },
   {
     name: 'dead-keys-choose',
@@ -172,6 +172,6 @@ export const valueBugs: readonly Planted[] = [
         to: 'this.#hasSlots && slot === NO_KEYS && fanOut === null',
       },
     ],
-    caughtBy: { seeds: '1..40' },
+    caughtBy: { seeds: '1..200' },
   },
 ]
