@@ -7,7 +7,7 @@ import type { NodeConfig } from '../config/config.ts'
 import { MemberChanges } from '../control/member-changes.ts'
 import { ShardReports } from '../control/shard-reports.ts'
 import type { Conditions } from '../replica/conditions.ts'
-import type { Leaders } from '../replica/leaders.ts'
+import type { KnownLeaders } from '../replica/known-leaders.ts'
 import type { Turn } from '../replica/loop/turn.ts'
 import { Repairs } from '../replica/snapshots/repairs.ts'
 import { SnapshotReceiver } from '../replica/snapshots/snapshot-receiver.ts'
@@ -24,7 +24,7 @@ export type MembersPorts = {
   readonly logger: Logger
   readonly storage: Storage
   readonly turn: Turn
-  readonly leaders: Leaders
+  readonly leaders: KnownLeaders
   readonly conditions: Conditions
   readonly replicas: NodeReplicas
   readonly ask: AskMeta

@@ -26,7 +26,7 @@ import { SentinelPorts } from '../control/sentinel-ports.ts'
 import { SlowApplyLogger } from '../control/slow-apply-logger.ts'
 import { ClusterClock } from '../replica/cluster-clock.ts'
 import { Conditions } from '../replica/conditions.ts'
-import { Leaders } from '../replica/leaders.ts'
+import { KnownLeaders } from '../replica/known-leaders.ts'
 import { EMPTY_ENVELOPE } from '../replica/loop/envelope.ts'
 import { Turn } from '../replica/loop/turn.ts'
 import type { Network } from '../replica/ports.ts'
@@ -63,7 +63,7 @@ export class Node {
   readonly broker: Broker
   readonly storage: Storage
   readonly turn: Turn
-  readonly leaders: Leaders
+  readonly leaders: KnownLeaders
   readonly leaderChanges: LeaderChangeLogger
   /** What other nodes and clients learn of this node. */
   readonly facts: NodeInfo
@@ -114,7 +114,7 @@ export class Node {
 
     // The loop that drives the replicas, and what watches them.
     this.leaderChanges = this.#makeLeaderChangeLogger()
-    this.leaders = new Leaders(this.leaderChanges.changed.bind(this.leaderChanges))
+    this.leaders = new KnownLeaders(this.leaderChanges.changed.bind(this.leaderChanges))
     this.#conditions = this.#makeConditions(ports)
     this.turn = this.#makeTurn()
     const slowApplies = new SlowApplyLogger(clock, logger, this.#replicas.all)

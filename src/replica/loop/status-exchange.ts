@@ -16,7 +16,7 @@ import { votersOf } from '../../raft/membership.ts'
 import type { Storage } from '../../storage/storage.ts'
 import type { PeerClocks } from '../cluster-clock.ts'
 import type { Conditions } from '../conditions.ts'
-import type { Leaders } from '../leaders.ts'
+import type { KnownLeaders } from '../known-leaders.ts'
 import type { Envelope, Lead, ReplicaLogState, ShardReport } from '../ports.ts'
 import type { Replica } from '../replica.ts'
 import { acknowledgedBy } from '../voter-logs.ts'
@@ -40,7 +40,7 @@ export type StatusPorts = {
   readonly clock: Clock
   readonly clocks: PeerClocks
   readonly storage: Storage
-  readonly leaders: Leaders
+  readonly leaders: KnownLeaders
   readonly conditions: Conditions
 }
 

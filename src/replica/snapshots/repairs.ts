@@ -18,7 +18,7 @@ import {
 } from '../../base/types.ts'
 import type { Message } from '../../raft/message.ts'
 import type { Storage } from '../../storage/storage.ts'
-import type { Leaders } from '../leaders.ts'
+import type { KnownLeaders } from '../known-leaders.ts'
 import type { Outbox } from '../loop/outbox.ts'
 import { REPAIR_CONTEXT, type SnapshotAck } from '../ports.ts'
 import type { Replica } from '../replica.ts'
@@ -47,7 +47,7 @@ export type RepairPorts = {
   readonly clock: Clock
   readonly storage: Storage
   readonly outbox: Outbox
-  readonly leaders: Leaders
+  readonly leaders: KnownLeaders
   readonly logger: Logger
   readonly taker: SnapshotTaker
   readonly sender: SnapshotSender

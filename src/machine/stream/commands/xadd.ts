@@ -32,7 +32,7 @@ import {
   type StreamId,
 } from '../stream-id.ts'
 import { isUpgraded } from './delivery-options.ts'
-import { Trim } from './trimming.ts'
+import { Trim } from './trim-options.ts'
 import { acknowledgeAll, deliveryOptionAt, XaddDelivery } from './xadd-delivery.ts'
 
 const arity = fail("ERR wrong number of arguments for 'xadd' command")

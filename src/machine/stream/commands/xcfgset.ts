@@ -34,7 +34,7 @@ import { DURATION_MAX, Idempotence, MAXSIZE_MAX } from '../idempotence.ts'
 import { Stream } from '../stream.ts'
 import { equalIds, MIN_ID } from '../stream-id.ts'
 import { isUpgraded, parseBetween } from './delivery-options.ts'
-import { refPolicyAt } from './trimming.ts'
+import { refPolicyAt } from './trim-options.ts'
 
 const noParameter = fail('ERR At least one parameter must be specified')
 const badDuration = fail(`ERR IDMP-DURATION must be between 1 and ${DURATION_MAX} seconds`)

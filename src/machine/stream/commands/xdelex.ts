@@ -26,7 +26,7 @@ import type { RefPolicy } from '../groups/references.ts'
 import { parseIds } from '../id-text.ts'
 import { Stream } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
-import { refPolicyAt } from './trimming.ts'
+import { refPolicyAt } from './trim-options.ts'
 
 const countNotPositive = fail('ERR Number of IDs must be a positive integer')
 const countMismatch = fail('ERR The `numids` parameter must match the number of arguments')

@@ -6,7 +6,7 @@ import { Machine } from '../../../../src/machine/machine.ts'
 import type { Reply } from '../../../../src/machine/replies/reply.ts'
 import { ClusterClock } from '../../../../src/replica/cluster-clock.ts'
 import { Conditions } from '../../../../src/replica/conditions.ts'
-import { Leaders } from '../../../../src/replica/leaders.ts'
+import { KnownLeaders } from '../../../../src/replica/known-leaders.ts'
 import { LogView, plainConf } from '../../../../src/replica/log-view.ts'
 import { Turn } from '../../../../src/replica/loop/turn.ts'
 import type { Envelope, Network } from '../../../../src/replica/ports.ts'
@@ -41,7 +41,7 @@ export class TurnRig implements Network {
   readonly clock = new Process(this.scheduler, 1, new MachineClock())
   readonly disk: FakeDisk
   readonly storage: Storage
-  readonly leaders = new Leaders()
+  readonly leaders = new KnownLeaders()
   readonly conditions: Conditions
   readonly turn: Turn
   readonly clusterClock: ClusterClock

@@ -8,7 +8,7 @@ import { NO_NODE, type NodeId, type ShardId, type Term } from '../base/types.ts'
 /** @param isGone the process of the former leader has ended */
 type Each = (shard: ShardId, leader: NodeId, term: Term, isGone: boolean) => void
 
-export class Leaders {
+export class KnownLeaders {
   readonly #known = new Map<ShardId, { leader: NodeId; term: Term }>()
   readonly #listeners = new Set<() => void>()
   readonly #each: Each

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Leaders } from '../../../src/replica/leaders.ts'
+import { KnownLeaders } from '../../../src/replica/known-leaders.ts'
 
 function rig() {
   const changes: string[] = []
-  const leaders = new Leaders((shard, leader, term) =>
+  const leaders = new KnownLeaders((shard, leader, term) =>
     changes.push(`${shard}: n${leader} in ${term}`),
   )
   return { leaders, changes }

@@ -1,0 +1,36 @@
+// XTRIM: removes the oldest entries.
+
+import { command } from '../../commands/command-info.ts'
+import { EVENT } from '../../keys/key-events.ts'
+import { fail, integer, syntaxError, ZERO } from '../../replies/reply.ts'
+import { entriesRemoved } from '../delivery/reschedule.ts'
+import { stepOn } from '../delivery/step.ts'
+import { Stream } from '../stream.ts'
+import { Trim } from './trim-options.ts'
+
+const trimRequired = fail('ERR syntax error, XTRIM must be called with a trimming strategy')
+
+export const xtrim = command('xtrim', {
+  parse(argv) {
+    const trim = new Trim()
+    let i = 2
+    while (i < argv.count) {
+      const next = trim.parse(argv, i)
+      if (typeof next !== 'number') return next
+      if (next === 0) return syntaxError
+      i = next
+    }
+    return trim.finish(trimRequired) ?? { key: argv.key(1), trim }
+  },
+  apply(state, args, at) {
+    const stream = state.stream(args.key)
+    if (!(stream instanceof Stream)) return stream ?? ZERO
+    const removed = args.trim.apply(stream, state.shared.blockEntries)
+    if (removed > 0) {
+      state.noteChange(args.key)
+      state.notify(EVENT.STREAM, 'xtrim', args.key)
+      entriesRemoved(stepOn(state, args.key, stream, at))
+    }
+    return integer(removed)
+  },
+})
