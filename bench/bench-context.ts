@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import { Cluster, type Leader } from './cluster.ts'
 import type { Contender, Driven, Plan } from './contender.ts'
-import { redisBenchmark } from './redis.ts'
+import { ask, redisBenchmark, xadd } from './redis.ts'
 import type { Row } from './report.ts'
 
 export const VALUE_BYTES = 128
@@ -42,6 +42,33 @@ export async function ourContender(
     hold: () => cluster.hold(),
     release: () => cluster.release(),
   }
+}
+
+/** Each round begins without the key, so that the faster contender does not pay for larger snapshots. */
+export async function emptyKeyContender(
+  cluster: Cluster,
+  key: string,
+  drive: (seconds: number, port: number) => Promise<Driven>,
+): Promise<Contender> {
+  const contender = await ourContender(cluster, key, (seconds, { resp }) => drive(seconds, resp))
+  return {
+    ...contender,
+    // After a pause the nodes would reconnect and elect within the round. Idle, they take little from the others.
+    hold: () => {},
+    prepare: async () => {
+      await contender.prepare?.()
+      await ask((await cluster.leaderOf(key)).resp, ['DEL', key])
+    },
+  }
+}
+
+export function xaddContender(
+  cluster: Cluster,
+  key: string,
+  clients: number,
+  pipeline: number,
+): Promise<Contender> {
+  return emptyKeyContender(cluster, key, redisDrive(xadd(key, VALUE_BYTES), clients, pipeline))
 }
 
 const COUNT_FIRST = 2_000

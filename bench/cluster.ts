@@ -69,7 +69,7 @@ export class Cluster {
   }
 
   async #untilReady(): Promise<void> {
-    await this.#service.until(() => /^ready/m.test(this.#service.args), READY_SECONDS)
+    await this.#service.until(() => /^ready/m.test(this.#service.output), READY_SECONDS)
   }
 
   /** Process ids of the nodes, n1 first. */

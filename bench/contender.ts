@@ -3,6 +3,7 @@
 // One has the machine while the others hold still, and rounds alternate, so that
 // what slows the machine down for a while slows them all.
 
+import { NODES } from './cluster.ts'
 import { cpuSeconds, pause } from './processes.ts'
 import { medianOf } from './statistics.ts'
 
@@ -97,6 +98,11 @@ export function cpuOf(rounds: readonly Round[], prefix = ''): Record<string, num
       medianOf(rounds.map(round => round.cpu[name] ?? Number.NaN)),
     ]),
   )
+}
+
+/** CPU microseconds of a leader and its followers together, for one command. */
+export function cpuOfNodes({ cpu }: Round): number {
+  return (cpu['leader'] ?? Number.NaN) + (NODES - 1) * (cpu['follower'] ?? Number.NaN)
 }
 
 export const perSecond = (rounds: readonly Round[]): number[] =>

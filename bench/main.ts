@@ -11,9 +11,12 @@ import type { Context } from './bench-context.ts'
 import { brokersPhase } from './phase-brokers.ts'
 import { bullmqPhase } from './phase-bullmq.ts'
 import { clientPhase } from './phase-client.ts'
+import { coldPhase } from './phase-cold.ts'
 import { consolePhase } from './phase-console.ts'
 import { duePhase } from './phase-due.ts'
+import { durablePhase } from './phase-durable.ts'
 import { elasticPhase } from './phase-elastic.ts'
+import { floorPhase } from './phase-floor.ts'
 import { groupsPhase } from './phase-groups.ts'
 import { growthPhase } from './phase-growth.ts'
 import { sessionPhase, unaryPhase } from './phase-grpc.ts'
@@ -48,6 +51,9 @@ type Flags = {
 }
 
 const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
+  durable: durablePhase,
+  floor: floorPhase,
+  cold: coldPhase,
   redis: redisPhase,
   latency: latencyPhase,
   release: releasePhase,

@@ -6,7 +6,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { freePortBase, isInstalled, pause, Service } from './processes.ts'
+import { freePortBase, isInstalled, pause, run, Service } from './processes.ts'
 
 const SERVERS = 3
 const START_SECONDS = 30
@@ -18,13 +18,19 @@ const CRLF = Buffer.from('\r\n')
 
 export const hasNats = (): boolean => isInstalled('nats-server')
 
+export async function canNatsSync(): Promise<boolean> {
+  const [, major, minor] = /v(\d+)\.(\d+)/.exec(await run('nats-server', ['--version'])) ?? []
+  return Number(major) > 2 || Number(minor) >= 10
+}
+
 export class NatsCluster {
   readonly #services: Service[] = []
   #portBase = 0
   /** Where the stream's leader is: publishing there saves a hop. */
   leader = 0
 
-  static async start(directory: string): Promise<NatsCluster> {
+  /** @param syncs whether it flushes each write before its acknowledgement, which needs NATS 2.10 */
+  static async start(directory: string, syncs: boolean): Promise<NatsCluster> {
     const cluster = new NatsCluster()
     cluster.#portBase = await freePortBase([0, 1, 2, 10, 11, 12])
     const routes = Array.from(
@@ -32,7 +38,7 @@ export class NatsCluster {
       (_, i) => `nats://127.0.0.1:${cluster.#portBase + 10 + i}`,
     )
     for (let i = 0; i < SERVERS; i += 1) {
-      const home = join(directory, `nats${i}`)
+      const home = join(directory, `nats-${cluster.#portBase + i}`)
       mkdirSync(home, { recursive: true })
       const file = join(home, 'server.conf')
       writeFileSync(
@@ -40,7 +46,7 @@ export class NatsCluster {
         [
           `server_name: s${i}`,
           `listen: 127.0.0.1:${cluster.#portBase + i}`,
-          `jetstream { store_dir: ${JSON.stringify(home)} }`,
+          `jetstream { store_dir: ${JSON.stringify(home)}${syncs ? ', sync_interval: always' : ''} }`,
           `cluster { name: bench, listen: 127.0.0.1:${cluster.#portBase + 10 + i}, routes: ${JSON.stringify(routes)} }`,
         ].join('\n'),
       )

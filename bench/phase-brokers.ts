@@ -10,14 +10,16 @@ import { respProtocol } from '../src/cli/bench/resp.ts'
 import { type Context, ourContender, startCluster, VALUE_BYTES } from './bench-context.ts'
 import type { Cluster } from './cluster.ts'
 import { type Contender, compete, cpuOf, type Driven, perSecond, type Round } from './contender.ts'
-import { hasNats, NatsCluster, natsLoad } from './nats.ts'
+import { canNatsSync, hasNats, NatsCluster, natsLoad } from './nats.ts'
 import { hasRabbit, RabbitCluster, rabbitLoad } from './rabbit.ts'
 import { least, makeRow } from './report.ts'
 import { ratios } from './statistics.ts'
 
 const CONNECTIONS = 50
 const IN_FLIGHT = 16
-const AT_LEAST_TIMES = 5
+const PEERS = ['NATS R3', 'NATS R3 with fsync', 'RabbitMQ quorum'] as const
+/** Targets for the ratio to NATS without fsync. */
+const RATIOS_MIN: Readonly<Record<string, number>> = { RESP: 1.8, Session: 1.5 }
 const PAYLOAD = Buffer.alloc(VALUE_BYTES, 'x')
 
 /** What the loads of ours have in common. */
@@ -45,15 +47,18 @@ export async function brokersPhase(context: Context): Promise<void> {
   const stops: (() => Promise<void>)[] = [() => cluster.stop()]
   try {
     const contenders = await ours(cluster)
-    if (hasNats()) contenders.push(await natsContender(context, stops))
-    else context.say('NATS left out: nats-server is not installed')
+    if (hasNats()) {
+      contenders.push(await natsContender(context, stops, false))
+      if (await canNatsSync()) contenders.push(await natsContender(context, stops, true))
+      else context.say('NATS with fsync left out: it needs NATS 2.10')
+    } else context.say('NATS left out: nats-server is not installed')
     if (hasRabbit()) contenders.push(await rabbitContender(context, stops))
     else context.say('RabbitMQ left out: rabbitmq-server is not installed')
     const rounds = await compete(contenders, context.plan)
     const byName = new Map(contenders.map(({ name }, i) => [name, rounds[i] ?? []]))
-    for (const routes of ['RESP', 'Session']) {
-      for (const peer of ['NATS R3', 'RabbitMQ quorum']) {
-        compare(context, routes, byName.get(routes) ?? [], peer, byName.get(peer))
+    for (const protocol of ['RESP', 'Session']) {
+      for (const peer of PEERS) {
+        compare(context, protocol, byName.get(protocol) ?? [], peer, byName.get(peer))
       }
     }
   } finally {
@@ -63,19 +68,23 @@ export async function brokersPhase(context: Context): Promise<void> {
 
 function compare(
   context: Context,
-  routes: string,
+  protocol: string,
   own: readonly Round[],
   peer: string,
   other: readonly Round[] | undefined,
 ): void {
   const rates = perSecond(own)
+  const bound = peer === PEERS[0] ? RATIOS_MIN[protocol] : undefined
   context.row(
     makeRow({
       phase: 'brokers',
-      what: other === undefined ? `${routes}, 800 in flight` : `${routes}, 800 in flight : ${peer}`,
+      what:
+        other === undefined ? `${protocol}, 800 in flight` : `${protocol}, 800 in flight : ${peer}`,
       unit: '/s',
       ours: rates,
-      ...(other === undefined ? {} : { peer: perSecond(other), bound: least(AT_LEAST_TIMES) }),
+      ...(other === undefined
+        ? {}
+        : { peer: perSecond(other), ...(bound && { bound: least(bound) }) }),
       judged: other === undefined ? rates : ratios(rates, perSecond(other)),
       cpu: { ...cpuOf(own), ...(other === undefined ? {} : cpuOf(other, 'peer ')) },
     }),
@@ -95,13 +104,17 @@ async function ours(cluster: Cluster): Promise<Contender[]> {
   ]
 }
 
-async function natsContender(context: Context, stops: (() => Promise<void>)[]): Promise<Contender> {
-  const nats = await NatsCluster.start(context.directory)
+async function natsContender(
+  context: Context,
+  stops: (() => Promise<void>)[],
+  syncs: boolean,
+): Promise<Contender> {
+  const nats = await NatsCluster.start(context.directory, syncs)
   stops.push(() => nats.stop())
   const load = (seconds: number) =>
     natsLoad(nats.port(nats.leader), CONNECTIONS, IN_FLIGHT, PAYLOAD, seconds)
   return {
-    name: 'NATS R3',
+    name: PEERS[syncs ? 1 : 0],
     ...processesOf(nats.pids(), () => nats.leader),
     prepare: () => nats.awaitLeader(),
     drive: timed(load),

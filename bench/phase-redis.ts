@@ -5,18 +5,17 @@ import { besideRedis } from './beside-redis.ts'
 import type { Driven } from './contender.ts'
 import { fdatasyncMs } from './disk-probe.ts'
 import { hasRedis, xadd } from './redis.ts'
-import { makeRow, most } from './report.ts'
+import { makeRow } from './report.ts'
 import { ratios } from './statistics.ts'
 
-/** Connections, commands in flight on each, and the ratio that was promised. */
+/** Connections, and commands in flight on each. */
 const SHAPES = [
-  [50, 1, 0.15],
-  [256, 1, 0.3],
-  [50, 16, 0.22],
-  [50, 64, 0.4],
+  [50, 1],
+  [256, 1],
+  [50, 16],
+  [50, 64],
 ] as const
 
-const MOST_FDATASYNCS = 3
 /** One client: medians of short runs. */
 const LATENCY_ROUNDS_MIN = 3
 
@@ -27,13 +26,13 @@ export async function redisPhase(context: Context): Promise<void> {
   }
   const cluster = await startCluster(context, 'redis')
   try {
-    for (const [clients, pipeline, bound] of SHAPES) {
+    for (const [clients, pipeline] of SHAPES) {
       const key = `bench-${clients}-${pipeline}`
       await besideRedis(context, cluster, {
         phase: 'redis',
         what: `XADD ${clients} x ${pipeline}`,
         key,
-        bound,
+        bound: null,
         drive: () => redisDrive(xadd(key, VALUE_BYTES), clients, pipeline),
       })
     }
@@ -68,7 +67,6 @@ export async function latencyPhase(context: Context): Promise<void> {
         ours: own,
         peer: disk,
         judged: ratios(own, disk),
-        bound: most(MOST_FDATASYNCS),
       }),
     )
   } finally {

@@ -4,10 +4,10 @@
 
 import { join } from 'node:path'
 import { earlierBuild, LAST_RELEASE } from '../test/support/earlier-build.ts'
-import { type Context, ourContender, redisDrive, VALUE_BYTES } from './bench-context.ts'
-import { Cluster, NODES } from './cluster.ts'
-import { type Contender, compete, cpuOf, perSecond, type Round } from './contender.ts'
-import { ask, hasRedis, xadd } from './redis.ts'
+import { type Context, xaddContender } from './bench-context.ts'
+import { Cluster } from './cluster.ts'
+import { type Contender, compete, cpuOf, cpuOfNodes, perSecond } from './contender.ts'
+import { hasRedis } from './redis.ts'
 import { makeRow, most } from './report.ts'
 import { medianOf, ratios } from './statistics.ts'
 
@@ -50,7 +50,8 @@ async function compare(
   const what = `XADD ${clients} x ${pipeline}, CPU of three nodes`
   context.say(what)
   const contenders: Contender[] = []
-  for (const cluster of clusters) contenders.push(await contenderOf(cluster, clients, pipeline))
+  for (const cluster of clusters)
+    contenders.push(await xaddContender(cluster, KEY, clients, pipeline))
   const [own = [], other = []] = await compete(contenders, {
     ...context.plan,
     rounds: context.plan.rounds * PARTS,
@@ -62,35 +63,12 @@ async function compare(
       phase: 'release',
       what,
       unit: 'us',
-      ours: own.map(cpuOfAll),
-      peer: other.map(cpuOfAll),
-      judged: ratios(own.map(cpuOfAll), other.map(cpuOfAll)),
+      ours: own.map(cpuOfNodes),
+      peer: other.map(cpuOfNodes),
+      judged: ratios(own.map(cpuOfNodes), other.map(cpuOfNodes)),
       bound: most(CPU_RATIO_MAX),
       cpu: cpuOf(own),
       note: `${rate.toFixed(2)} of the rate of ${LAST_RELEASE}`,
     }),
   )
-}
-
-/** Each round begins with an empty stream, so that a faster build does not pay for larger snapshots. */
-async function contenderOf(
-  cluster: Cluster,
-  clients: number,
-  pipeline: number,
-): Promise<Contender> {
-  const drive = redisDrive(xadd(KEY, VALUE_BYTES), clients, pipeline)
-  const contender = await ourContender(cluster, KEY, (seconds, { resp }) => drive(seconds, resp))
-  return {
-    ...contender,
-    // After a pause the nodes would reconnect and elect within the round. Idle, they take little from the others.
-    hold: () => {},
-    prepare: async () => {
-      await contender.prepare?.()
-      await ask((await cluster.leaderOf(KEY)).resp, ['DEL', KEY])
-    },
-  }
-}
-
-function cpuOfAll({ cpu }: Round): number {
-  return (cpu['leader'] ?? Number.NaN) + (NODES - 1) * (cpu['follower'] ?? Number.NaN)
 }

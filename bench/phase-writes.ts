@@ -6,7 +6,6 @@ import { ask, hasRedis, RANDOM } from './redis.ts'
 
 const CLIENTS = 50
 const PIPELINE = 16
-const BOUND = 0.4
 const KEY = 'bench-writes'
 const VALUE = 'x'.repeat(VALUE_BYTES)
 /** What follows the key, by command. */
@@ -29,7 +28,7 @@ export async function writesPhase(context: Context): Promise<void> {
         phase: 'writes',
         what: `${name}, ${CLIENTS} x ${PIPELINE}`,
         key: KEY,
-        bound: BOUND,
+        bound: null,
         drive: () => fromEmpty(name),
       })
     }

@@ -1,5 +1,4 @@
-// Child processes of a benchmark: started with their words kept for the moment they fail, measured by /proc, ended by
-// id.
+// Child processes of a benchmark: their output is kept for errors, and /proc has their CPU time and memory.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -8,7 +7,7 @@ import { connect, createServer } from 'node:net'
 /** Linux reports CPU time in this unit, whatever the kernel's own. */
 const CLOCK_TICKS_PER_SECOND = 100
 const STOP_MS = 8_000
-const WORDS_KEPT = 4_000
+const OUTPUT_KEPT = 4_000
 
 const running = new Set<Service>()
 
@@ -16,7 +15,7 @@ export class Service {
   readonly name: string
   readonly child: ChildProcess
   readonly ended: Promise<number | null>
-  #args = ''
+  #output = ''
 
   constructor(
     name: string,
@@ -28,7 +27,7 @@ export class Service {
     this.child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], ...options })
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream?.setEncoding('utf8').on('data', (text: string) => {
-        this.#args = (this.#args + text).slice(-WORDS_KEPT)
+        this.#output = (this.#output + text).slice(-OUTPUT_KEPT)
       })
     }
     running.add(this)
@@ -39,7 +38,7 @@ export class Service {
       }
       this.child.on('close', end)
       this.child.on('error', error => {
-        this.#args += error.message
+        this.#output += error.message
         end(null)
       })
     })
@@ -49,8 +48,8 @@ export class Service {
     return this.child.pid ?? 0
   }
 
-  get args(): string {
-    return this.#args
+  get output(): string {
+    return this.#output
   }
 
   /** Resolves when `holds` does; rejects when the process ended or the time is over. */
@@ -58,7 +57,7 @@ export class Service {
     const end = performance.now() + seconds * 1000
     while (!(await holds())) {
       if (this.child.exitCode !== null || performance.now() > end) {
-        throw new Error(`${this.name} does not come up:\n${this.#args}`)
+        throw new Error(`${this.name} does not come up:\n${this.#output}`)
       }
       await pause(50)
     }

@@ -33,6 +33,11 @@ export class RedisServer {
     return this.#service.pid
   }
 
+  untilInfoHas(text: string, seconds: number): Promise<void> {
+    const has = async () => (await ask(this.port, ['INFO', 'replication'])).includes(text)
+    return this.#service.until(has, seconds)
+  }
+
   async stop(): Promise<void> {
     process.kill(this.pid, 'SIGCONT')
     await this.#service.stop()
