@@ -2,7 +2,7 @@
 
 import { ADDRESS, REGION } from './layout.ts'
 
-/** A copy of its own costs more than a smaller gap saves. */
+/** Smaller free regions are copied, since each part costs a call. */
 const GAP_BYTES_MIN = 1024
 
 type Part = { readonly at: number; readonly bytes: Uint8Array }
@@ -10,7 +10,7 @@ type Part = { readonly at: number; readonly bytes: Uint8Array }
 export class Image {
   readonly #data: Uint8Array
   readonly #heap: Uint8Array
-  /** All but the module's constants and the inside of large free regions. That is about half of a long script's. */
+  /** The image without the module's constants and its large free regions: about half of it, for a long script. */
   readonly #inUse: Part[]
 
   constructor(memory: Uint8Array, heapEnd: number) {

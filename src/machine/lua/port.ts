@@ -34,7 +34,7 @@ export interface ScriptHost {
 export interface Meter {
   /** Units of work that the run may still use. */
   readonly left: number
-  /** Whether `left` is negative. That number is too large for V8 to return without allocating. */
+  /** Whether `left` is negative. Faster, because V8 allocates a number as large as `left`. */
   readonly isSpent: boolean
   /** Never throws. If nothing is left, the run stops when the command has returned. */
   add(work: number): void
