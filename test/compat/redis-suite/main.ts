@@ -31,8 +31,7 @@ function count(outcomes: readonly Outcome[], kind: Outcome['kind']): number {
   return outcomes.filter(outcome => outcome.kind === kind).length
 }
 
-function printUnits(source: Source, { outcomes, seconds }: SuiteRun): void {
-  console.log(`Redis ${source.full}`)
+function printUnits({ outcomes, seconds }: SuiteRun): void {
   for (const unit of new Set(outcomes.map(outcome => outcome.unit))) {
     const own = outcomes.filter(outcome => outcome.unit === unit)
     const failed = count(own, 'err') + count(own, 'exception')
@@ -42,6 +41,20 @@ function printUnits(source: Source, { outcomes, seconds }: SuiteRun): void {
       `  ${unit.padEnd(26)} ${String(count(own, 'ok')).padStart(4)} passed ${String(failed).padStart(3)} failed ${String(skipped).padStart(3)} skipped ${String(tagged).padStart(3)} by tag ${String(seconds.get(unit) ?? 0).padStart(4)} s`,
     )
   }
+}
+
+/** Most of the suite's time is waiting, so the files on data types have a node of their own beside the others. */
+async function runInHalves(
+  source: Source,
+  files: readonly string[],
+  number: number,
+  skips: readonly Skip[],
+  directory: string,
+): Promise<readonly SuiteRun[]> {
+  const halves = Map.groupBy(files, file => file.startsWith('unit/type/')).values()
+  return await Promise.all(
+    halves.map((half, i) => runSuite(source, half, 2 * number + i, skips, `${directory}-${i}`)),
+  )
 }
 
 /** @returns whether all is well */
@@ -54,17 +67,19 @@ async function runOne(
   // Without files the suite would run all that it has.
   if (own.length === 0) return true
   const skips = skipsOf(source.version)
-  const run = await runSuite(source, own, earlier.length, skips, directory)
-  const { outcomes, output } = run
-  printUnits(source, run)
+  const runs = await runInHalves(source, own, earlier.length, skips, directory)
+  console.log(`Redis ${source.full}`)
+  runs.forEach(printUnits)
+  const outcomes = runs.flatMap(run => run.outcomes)
   const wrong = outcomes.filter(({ kind }) => kind === 'err' || kind === 'exception')
   for (const { unit, test, text } of wrong) console.log(`FAILED ${unit}: ${test}\n${text}\n`)
   // Of some files alone, most of the list is about others.
   const unused = units === UNITS ? unusedSkips(skips, outcomes) : []
   for (const { pattern } of unused) console.log(`skipped.txt: no test is named ${pattern}`)
-  const ended = /The End/.test(output)
-  if (!ended) console.log(`the suite did not come to its end:\n${output.slice(-2_000)}`)
-  return ended && wrong.length === 0 && unused.length === 0 && count(outcomes, 'ok') > 0
+  const cut = runs.filter(run => !/The End/.test(run.output) || count(run.outcomes, 'ok') === 0)
+  for (const { output } of cut)
+    console.log(`the suite did not come to its end:\n${output.slice(-2_000)}`)
+  return cut.length === 0 && wrong.length === 0 && unused.length === 0
 }
 
 function printReasons(versions: readonly string[]): void {

@@ -14,7 +14,7 @@ const INLINE_DISK = `--import=${import.meta.resolve('./inline-disk.ts')}`
  * write and a read, which takes a minute on a busy machine.
  */
 const SILENCE_MAX = 600
-/** Where the suite's own processes begin to look for a free port; versions may run side by side. */
+/** Where the suite's own processes begin to look for a free port; several runs may be side by side. */
 const PORT_BASE = 19_000
 const PORTS_APART = 200
 
