@@ -25,7 +25,7 @@ const SUITES = {
   long: { files: withLongTests, minutes: 5, jobs: CORES, flags: ['--test-name-pattern=@long'] },
   unit: { files: within('unit'), minutes: 5, jobs: Math.max(1, CORES - 1) },
   simulated: { files: within('fuzz', 'sim'), minutes: 5, jobs: Math.max(1, CORES - 1) },
-  integration: { files: within('integration'), jobs: 3 },
+  integration: { files: within('integration'), jobs: 2 },
   chaos: { files: within('chaos'), jobs: 2 },
   compose: { files: within('compose'), jobs: 2 },
   package: { files: within('package'), jobs: 2 },

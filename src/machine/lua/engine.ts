@@ -4,6 +4,7 @@
 // before, on what is cached, on how far the memory has grown, or on whether the run can pause.
 
 import { assert } from '../../base/assert.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
 import { type ErrorReply, fail, type Reply } from '../replies/reply.ts'
 import type { Image } from './image.ts'
 import { ImageCache } from './image-cache.ts'
@@ -44,11 +45,13 @@ export type ScriptOutcome = {
 /** Yields the bytes of Lua's memory at each pause. */
 export type PausingRun = Generator<number, ScriptOutcome, void>
 
+/** By port, and by whether they can pause. Patching takes up to 0.2 s, and a simulated cluster has many engines. */
+const modules = new Map<LuaPort, Map<boolean, Module>>()
+
 /** The interpreters of one module. An idle one is kept, unless it has grown: its memory cannot shrink. */
 class Interpreters {
   readonly #port: LuaPort
   readonly #pauses: boolean
-  #module: Module | null = null
   #idle: Interpreter | null = null
 
   constructor(port: LuaPort, pauses: boolean) {
@@ -57,14 +60,18 @@ class Interpreters {
   }
 
   take(): Interpreter {
-    this.#module ??= this.#load()
-    const interpreter = this.#idle ?? new Interpreter(this.#module, this.#port)
+    const interpreter = this.#idle ?? new Interpreter(this.#module(), this.#port)
     this.#idle = null
     return interpreter
   }
 
   giveBack(interpreter: Interpreter): void {
     if (interpreter.vm.bytes.length <= IDLE_MEMORY_BYTES_MAX) this.#idle = interpreter
+  }
+
+  #module(): Module {
+    const ofPort = getOrMake(modules, this.#port, () => new Map())
+    return getOrMake(ofPort, this.#pauses, () => this.#load())
   }
 
   #load(): Module {
