@@ -78,7 +78,7 @@ test('a large set that changes during its move arrives whole', () => {
   story.say(line, 'ZADD', KEY, ...Array.from({ length: size * 2 }, (_, i) => `${i >> 1}`))
   story.begin()
   let popped = 0
-  for (; story.map.lastMove === 0; popped += 1) {
+  for (; story.ownerOf(KEY) === SOURCE; popped += 1) {
     assert.deepEqual(story.say(line, 'ZPOPMIN', KEY), [`${popped}`, `${popped}`])
     assert.equal(story.say(line, 'ZADD', KEY, `${size + popped}`, `${size + popped}`), 1)
   }
