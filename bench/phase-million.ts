@@ -1,7 +1,8 @@
 // One stream of a million entries: what it takes of memory, how long the loop stalls while it is written
-// as a snapshot, and how soon the cluster is back after all its processes were killed.
+// as a snapshot, and how soon the cluster is back after all its processes were killed, beside a Redis that loads its
+// append-only file.
 
-import { readdirSync } from 'node:fs'
+import { mkdtempSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { runLoad } from '../src/cli/bench/load.ts'
 import { respProtocol } from '../src/cli/bench/resp.ts'
@@ -11,11 +12,12 @@ import { OUR_LOAD } from './phase-brokers.ts'
 import { pause, settledMiB } from './processes.ts'
 import { ask, hasRedis, RedisServer, redisBenchmark, xadd } from './redis.ts'
 import { makeRow, most } from './report.ts'
+import { ratios } from './statistics.ts'
 
 const KEY = 'bench-million'
-const MOST_MEMORY = 1.3
+const MOST_MEMORY = 1.2
 const MOST_STALL_MS = 50
-const MOST_RESTART_SECONDS = 5
+const MOST_RESTART = 1
 const SETTLE_SECONDS = 30
 /** Writes a second while a snapshot is taken: enough to be load, and little enough to leave the nodes CPU. */
 const SNAPSHOT_RATE = 20_000
@@ -150,20 +152,39 @@ function unfinished(cluster: Cluster): boolean[] {
 
 async function restart(context: Context, cluster: Cluster): Promise<void> {
   const before = await entries(cluster)
-  await cluster.kill()
-  const seconds = await cluster.startAgain()
-  const after = await entries(cluster)
-  if (after !== before) throw new Error(`${before} entries before the restart, ${after} after it`)
+  const flags = ['--appendonly', 'yes', '--dir', mkdtempSync(join(context.directory, 'redis-'))]
+  const filled = await RedisServer.start(flags)
+  await load(filled.port, before)
+  await filled.stop()
+  const [ours, peer]: [number[], number[]] = [[], []]
+  for (let round = 0; round < context.plan.rounds; round += 1) {
+    await cluster.kill()
+    peer.push(await redisStartSeconds(flags, before))
+    ours.push(await cluster.startAgain())
+    const after = await entries(cluster)
+    if (after !== before) throw new Error(`${before} entries before the restart, ${after} after it`)
+  }
   context.row(
     makeRow({
       phase: 'restart',
       what: `all killed, ${before.toLocaleString('en')} entries, to ready`,
       unit: 's',
-      ours: [seconds],
-      judged: [seconds],
-      bound: most(MOST_RESTART_SECONDS),
+      ours,
+      peer,
+      judged: ratios(ours, peer),
+      bound: most(MOST_RESTART),
     }),
   )
+}
+
+async function redisStartSeconds(flags: readonly string[], count: number): Promise<number> {
+  const from = performance.now()
+  const server = await RedisServer.start(flags)
+  const seconds = (performance.now() - from) / 1000
+  const loaded = Number((await ask(server.port, ['XLEN', KEY])).slice(1))
+  await server.stop()
+  if (loaded < count) throw new Error(`Redis has loaded ${loaded} of ${count} entries`)
+  return seconds
 }
 
 async function entries(cluster: Cluster): Promise<number> {
