@@ -7,8 +7,6 @@ import { PROGRAM } from '../test/support/program.ts'
 import { freePortBase, pause, Service } from './processes.ts'
 import { ask } from './redis.ts'
 
-/** Under Node.js' tools, such as a profiler, which then name the sources. */
-const SOURCE = join(import.meta.dirname, '../src/main.ts')
 /** For a `LocalCluster` whose nodes run as those of `npm start` do. */
 export const AS_STARTED = { flags: flagsFor(machineMemory(), null) }
 const READY_SECONDS = 60
@@ -40,7 +38,7 @@ export class Cluster {
     this.dataDir = dataDir
     this.portBase = portBase
     this.#nodeOptions = options.nodeOptions ?? ''
-    this.#main = options.main ?? (this.#nodeOptions === '' ? PROGRAM : SOURCE)
+    this.#main = options.main ?? PROGRAM
     this.#hasSlots = options.hasSlots ?? true
     this.#service = this.#start()
   }

@@ -1,18 +1,9 @@
 // CPU time of three nodes for one XADD, beside that of the floor (floor/main.ts) on TCP and on gRPC.
 
-import { join } from 'node:path'
-import {
-  type Context,
-  redisDrive,
-  startCluster,
-  VALUE_BYTES,
-  xaddContender,
-} from './bench-context.ts'
-import { NODES } from './cluster.ts'
-import { type Contender, compete, cpuOf, cpuOfNodes } from './contender.ts'
-import type { LinkKind } from './floor/link.ts'
-import { freePortBase, Service } from './processes.ts'
-import { hasRedis, xadd } from './redis.ts'
+import { type Context, startCluster, xaddContender } from './bench-context.ts'
+import { compete, cpuOf, cpuOfNodes } from './contender.ts'
+import { floorContender, startFloor } from './floor/start.ts'
+import { hasRedis } from './redis.ts'
 import { makeRow, most } from './report.ts'
 import { medianOf, ratios } from './statistics.ts'
 
@@ -24,11 +15,6 @@ const SHAPES = [
   [50, 64, 2],
 ] as const
 const KEY = 'bench-floor'
-const PROGRAM = join(import.meta.dirname, 'floor/main.ts')
-const START_SECONDS = 20
-
-/** The leader is the first process. */
-type Floor = { readonly port: number; readonly services: readonly Service[] }
 
 export async function floorPhase(context: Context): Promise<void> {
   if (!hasRedis()) {
@@ -36,7 +22,10 @@ export async function floorPhase(context: Context): Promise<void> {
     return
   }
   const cluster = await startCluster(context, 'floor')
-  const floors = [await startFloor(context, 'tcp'), await startFloor(context, 'grpc')]
+  const floors = [
+    await startFloor(context.directory, 'tcp'),
+    await startFloor(context.directory, 'grpc'),
+  ]
   for (const [clients, pipeline, bound] of SHAPES) {
     const what = `XADD ${clients} x ${pipeline}, CPU of three nodes`
     context.say(what)
@@ -61,30 +50,4 @@ export async function floorPhase(context: Context): Promise<void> {
     )
   }
   await Promise.all([cluster, ...floors.flatMap(floor => floor.services)].map(each => each.stop()))
-}
-
-async function startFloor({ directory }: Context, kind: LinkKind): Promise<Floor> {
-  const offsets = Array.from({ length: NODES }, (_, i) => i)
-  const port = await freePortBase(offsets)
-  const start = async (...ports: number[]): Promise<Service> => {
-    const args = [PROGRAM, kind, join(directory, `floor-${ports[0]}.log`), ...ports.map(String)]
-    const service = new Service('the floor', process.execPath, args)
-    await service.until(() => service.output.includes('ready'), START_SECONDS)
-    return service
-  }
-  const ports = offsets.map(offset => port + offset)
-  const followers = await Promise.all(ports.slice(1).map(own => start(own)))
-  return { port, services: [await start(...ports), ...followers] }
-}
-
-function floorContender({ port, services }: Floor, clients: number, pipeline: number): Contender {
-  const drive = redisDrive(xadd(KEY, VALUE_BYTES), clients, pipeline)
-  return {
-    name: 'floor',
-    processes: () => services.map(({ pid }, i) => ({ name: i === 0 ? 'leader' : 'follower', pid })),
-    drive: seconds => drive(seconds, port),
-    // It has no timers, so it does nothing without a load.
-    hold: () => {},
-    release: () => {},
-  }
 }
