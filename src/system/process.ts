@@ -111,6 +111,15 @@ export function makeProcessPort(memoryBytes: number): ProcessPort {
 }
 
 /**
+ * Makes V8 optimize sooner. Much of a node's code runs only once for each batch, and each of its rare branches would
+ * put the compiler off by another 500 calls.
+ */
+export function tuneCompilers(): void {
+  setFlagsFromString('--invocation-count-for-maglev=200')
+  setFlagsFromString('--minimum-invocations-after-ic-update=20')
+}
+
+/**
  * Tunes V8 for a small heap with many short-lived buffers.
  *
  * By default every 64 MiB of new buffers start a full collection. At 120,000 XADD/s there were five per second, and
