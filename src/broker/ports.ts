@@ -173,7 +173,7 @@ export type BrokerPorts = {
   readonly settings?: RuntimeSettings
   /** Asks for a turn, which sends what waits for other nodes. Absent: there are no other nodes. */
   readonly schedule?: () => void
-  /** Tells all followers at once what is committed. Absent as `schedule` is. */
+  /** Sends all followers at once what is committed. Absent as `schedule` is. */
   readonly tellCommits?: () => void
   /** Absent: there is no disk. */
   readonly snapshots?: SnapshotsPort

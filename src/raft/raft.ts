@@ -185,11 +185,15 @@ export class Raft {
     return true
   }
 
+  /** For leaders: the last entry that `peer` has acknowledged. Null: it is probed, or gets a snapshot. */
+  matchOf(peer: NodeId): Index | null {
+    const progress = this.#core.tracker.get(peer)
+    return progress?.state === 'replicate' ? progress.match : null
+  }
+
   /** For leaders: whether `peer` has acknowledged all entries of this node. */
   hasAll(peer: NodeId): boolean {
-    const { tracker, log } = this.#core
-    const progress = tracker.get(peer)
-    return progress?.state === 'replicate' && progress.match === log.lastIndex
+    return this.matchOf(peer) === this.lastIndex
   }
 
   /** For leaders: whether `peer` has answered since the quorum check before the last one. */

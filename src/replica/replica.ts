@@ -26,6 +26,7 @@ import type { Damage } from '../storage/shard-state.ts'
 import type { ShardWrite } from '../storage/storage.ts'
 import { AppliedState } from './applied-state.ts'
 import { EagerElection } from './eager-election.ts'
+import { FastFollowers } from './fast-followers.ts'
 import { Leadership } from './leadership.ts'
 import type { Host } from './loop/host.ts'
 import { OpenRequests } from './open-requests.ts'
@@ -53,6 +54,7 @@ export class Replica<R> {
   readonly #state: AppliedState<R>
   readonly #persistence: Persistence
   readonly #eagerElection: EagerElection
+  readonly #fastFollowers: FastFollowers
   #isStopped = false
 
   /**
@@ -91,6 +93,7 @@ export class Replica<R> {
     const { hardState } = log.initialState()
     this.#persistence = new Persistence(host, shard, hardState, messages => this.#release(messages))
     this.#eagerElection = new EagerElection(host, this.raft, options)
+    this.#fastFollowers = new FastFollowers(raft, host.clock)
     const voteTicks = 2 * options.raft.electionTicks
     this.repairState = new RepairState(this.raft, damage, voteTicks, () => this.#foundSound())
   }
@@ -195,9 +198,8 @@ export class Replica<R> {
   /** Entries that `peer` lacks, as its leader knows; null: it does not follow closely. */
   lagOf(peer: NodeId): number | null {
     const id = this.memberOn(peer)
-    const progress = this.raft.status().progress.get(id)
-    if (progress?.state !== 'replicate' || !this.raft.hears(id)) return null
-    return this.raft.lastIndex - progress.match
+    const match = this.raft.matchOf(id)
+    return match === null || !this.raft.hears(id) ? null : this.raft.lastIndex - match
   }
 
   /** Campaigns after `delay` unless there is a leader by then. The delay decides which replica tries first. */
@@ -280,6 +282,7 @@ export class Replica<R> {
       return
     }
     if (message.type === 'timeout-now') this.takeover.onTimeoutNow(message)
+    this.#fastFollowers.note(message)
     const denied = this.raft.deniedBy(message)
     if (denied === null) this.raft.step(message)
     else
@@ -430,7 +433,8 @@ export class Replica<R> {
 
   #send(message: Message): void {
     const { type, context, to } = message
-    if (type === 'snapshot') this.#host.sendSnapshot(this.shard, message)
+    if (type === 'append') this.#host.send(this.shard, message, this.#fastFollowers.isSpare(to))
+    else if (type === 'snapshot') this.#host.sendSnapshot(this.shard, message)
     else if (type === 'timeout-now') this.#host.send(this.shard, this.takeover.explain(message))
     else if (type === 'heartbeat' && context === null && this.raft.hasAll(to))
       this.#host.sendHeartbeat(this.shard, message)

@@ -102,6 +102,8 @@ test('a script that waits runs with the rights of the user who sent it', () => {
 
 test('a read does not wait for the commit index that a busy leader delays', () => {
   const { story, writer, reader } = begin('busy', { links: { ...CALM, delayMean: 1 } })
+  // Until its first read the follower may be spare.
+  assert.equal(reader.ask(GET), 'old')
   for (let i = 0; i < 20; i += 1) {
     for (let k = 0; k <= i; k += 1) writer.ask(`SET ${KEY} ${i}`)
     const [value, ms] = story.timed(() => reader.ask(GET))

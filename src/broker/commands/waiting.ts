@@ -19,7 +19,8 @@ import type { ReplicaPort, ShardsContext } from '../ports.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Behaviours } from './define.ts'
 
-const POLL_EVERY_MS: Ms = 10
+/** The time between two polls doubles up to this. */
+const POLL_MS_MAX: Ms = 10
 const MANY = Number.MAX_SAFE_INTEGER
 
 type Mark = { readonly replica: ReplicaPort; readonly index: Index }
@@ -62,11 +63,11 @@ function waitFor(
     isOver = true
     session.answer(position, error ?? reply(countAt(context, marks)))
   }
-  const pollLater = (): void => {
-    clock.after(POLL_EVERY_MS, () => {
+  const pollLater = (delay: Ms): void => {
+    clock.after(delay, () => {
       if (isOver || session.closed) return
       if (countAt(context, marks) >= wanted || clock.monotonic() >= deadline) end()
-      else pollLater()
+      else pollLater(Math.min(2 * delay, POLL_MS_MAX))
     })
   }
   session.markWait(position, {
@@ -80,7 +81,9 @@ function waitFor(
     },
   })
   session.blocks(position)
-  pollLater()
+  // A spare follower would get the writes only after a delay.
+  context.ports.tellCommits?.()
+  pollLater(1)
   return LATER
 }
 

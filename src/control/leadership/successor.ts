@@ -3,6 +3,7 @@
 import { nodeOf, type ReplicaId } from '../../base/replica-id.ts'
 import type { Index, NodeId, ShardId } from '../../base/types.ts'
 import type { Conditions } from '../../replica/conditions.ts'
+import { DELAYED_ENTRIES_MAX } from '../../replica/loop/delayed-appends.ts'
 import { homeOf, mayLead, stays } from '../../topology/map-queries.ts'
 import type { SlotMap } from '../../topology/slot-map.ts'
 
@@ -35,10 +36,10 @@ export type RankingLeader = {
 }
 
 /**
- * A log that lacks no more entries than this counts as the longest. Under load one follower is always a write ahead,
- * and would otherwise get all shards.
+ * A log that lacks no more entries than this counts as the longest. Under load some are always on their way, or delayed
+ * for a spare follower, and the other follower would get all shards.
  */
-const IN_FLIGHT_MAX = 8
+const IN_FLIGHT_MAX = 8 + DELAYED_ENTRIES_MAX
 
 /**
  * Best first: answering, fit, active, longest log, the shard's home. The log comes before the home, because a shard

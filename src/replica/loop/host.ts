@@ -23,8 +23,8 @@ export interface Host {
   schedule(): void
   /** Queues a write for this turn's batch, or the next one's if the disk is busy. */
   persist(work: PersistWork): void
-  /** Puts a message into this turn's envelope. */
-  send(shard: ShardId, message: Message): void
+  /** Puts a message into this turn's envelope. @param isSpare it is an append that no commit waits for */
+  send(shard: ShardId, message: Message, isSpare?: boolean): void
   /** Sends a heartbeat to a follower that has all entries. Its answer may be late. */
   sendHeartbeat(shard: ShardId, message: Message): void
   /** Streams the state that `message` (a snapshot) speaks of, then delivers it. */

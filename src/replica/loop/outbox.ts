@@ -1,13 +1,12 @@
 // Gathers what leaves in this turn: one envelope for each peer, whatever the number of shards.
 //
-// An append without entries tells a follower the commit index only. It is delayed for a moment. Under load the next
-// append with entries tells the same, which saves a message and its answer. At rest a coalesced heartbeat tells it,
+// Some appends wait for a later envelope (delayed-appends.ts). At rest a coalesced heartbeat tells their commit index,
 // which needs no answer of its own (heartbeats.ts).
 
 import type { Clock } from '../../base/clock.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { nodeOf } from '../../base/replica-id.ts'
-import { META_SHARD, type Ms, type NodeId, type ShardId } from '../../base/types.ts'
+import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Message } from '../../raft/message.ts'
 import type { Condition } from '../conditions.ts'
 import type {
@@ -18,6 +17,7 @@ import type {
   SnapshotAck,
   SnapshotChunk,
 } from '../ports.ts'
+import { DelayedAppends } from './delayed-appends.ts'
 
 /** An envelope that is being filled. */
 type Draft = {
@@ -37,27 +37,18 @@ type Draft = {
 }
 
 const NONE = new Uint8Array(0)
-/** How long a commit index is delayed. While nothing else is sent, followers apply that much later. */
-const LINGER_MS: Ms = 2
-/** The delay of a commit index while entries keep coming. The next ones probably carry it, which saves messages. */
-const BUSY_LINGER_MS: Ms = 10
 
 export class Outbox {
   readonly #drafts = new Map<NodeId, Draft>()
-  /** By peer and shard: the newest append without entries, which is delayed. */
-  readonly #lingering = new Map<NodeId, Map<ShardId, Message>>()
+  readonly #delayed = new Map<NodeId, DelayedAppends>()
   readonly #network: Network
   readonly #clock: Clock
   readonly #lost: (peer: NodeId, envelope: Envelope) => void
   readonly #isToldByHeartbeat: (shard: ShardId, message: Message) => boolean
-  /** The timer for delayed appends is running. */
-  #timed = false
-  /** Entries have replaced a delayed append since that timer was last set. */
-  #isBusy = false
 
   /**
    * @param lost is called with each envelope that the network did not take
-   * @param isToldByHeartbeat gets each delayed append. If a heartbeat took its commit index, it is not sent
+   * @param isToldByHeartbeat gets each delayed commit index. If a heartbeat took it, its append is not sent
    */
   constructor(
     network: Network,
@@ -71,20 +62,12 @@ export class Outbox {
     this.#isToldByHeartbeat = isToldByHeartbeat
   }
 
-  message(shard: ShardId, message: Message): void {
-    if (message.type !== 'append') {
-      this.to(nodeOf(message.to)).messages.push({ shard, message })
-      return
-    }
-    if (message.entries.length === 0) {
-      this.#linger(shard, message)
-      return
-    }
-    // This append has a commit index itself, which is no older than that of the delayed one.
-    const isReplaced = this.#lingering.get(nodeOf(message.to))?.delete(shard)
-    // Each step of a move waits until other nodes have applied the map, so changes of the map are no load.
-    if (isReplaced && shard !== META_SHARD) this.#isBusy = true
-    this.to(nodeOf(message.to)).messages.push({ shard, message })
+  /** @param isSpare it is an append that no commit waits for */
+  message(shard: ShardId, message: Message, isSpare = false): void {
+    const peer = nodeOf(message.to)
+    if (message.type === 'append')
+      getOrMake(this.#delayed, peer, () => this.#newDelayed(peer)).add(shard, message, isSpare)
+    else this.to(peer).messages.push({ shard, message })
   }
 
   /** The envelope that the next `flush` sends to `peer`. */
@@ -104,9 +87,10 @@ export class Outbox {
     return this.#network.room?.(to) ?? Number.POSITIVE_INFINITY
   }
 
-  /** Sends all envelopes and the delayed commit indexes, and has them leave before this turn goes on. */
+  /** Sends all envelopes and the delayed appends, and has them leave before this turn goes on. */
   flushAll(): void {
-    this.#flushLingering()
+    for (const [peer, { byShard }] of this.#delayed) if (byShard.size > 0) this.to(peer)
+    this.flush()
     this.#network.flush?.()
   }
 
@@ -121,29 +105,24 @@ export class Outbox {
     }
   }
 
-  #linger(shard: ShardId, message: Message): void {
-    getOrMake(this.#lingering, nodeOf(message.to), () => new Map()).set(shard, message)
-    if (this.#timed) return
-    this.#timed = true
-    const delay = this.#isBusy ? BUSY_LINGER_MS : LINGER_MS
-    this.#isBusy = false
-    this.#clock.after(delay, () => {
-      this.#timed = false
-      this.#flushLingering()
+  #newDelayed(peer: NodeId): DelayedAppends {
+    return new DelayedAppends({
+      clock: this.#clock,
+      send: (shard, message) => this.to(peer).messages.push({ shard, message }),
+      flush: () => {
+        this.to(peer)
+        this.flush()
+      },
     })
   }
 
-  #flushLingering(): void {
-    for (const [peer, messages] of this.#lingering) if (messages.size > 0) this.to(peer)
-    this.flush()
-  }
-
   #join(peer: NodeId, draft: Draft): void {
-    const lingering = this.#lingering.get(peer)
-    if (lingering === undefined || lingering.size === 0) return
-    for (const [shard, message] of lingering)
-      if (!this.#isToldByHeartbeat(shard, message)) draft.messages.push({ shard, message })
-    lingering.clear()
+    const delayed = this.#delayed.get(peer)?.byShard
+    if (delayed === undefined || delayed.size === 0) return
+    for (const [shard, message] of delayed)
+      if (message.entries.length > 0 || !this.#isToldByHeartbeat(shard, message))
+        draft.messages.push({ shard, message })
+    delayed.clear()
   }
 }
 

@@ -283,8 +283,8 @@ export class Turn implements Host, NetworkListener {
     this.#timer = this.clock.after(this.#plan.wake(this.clock.monotonic()), () => this.#onTick())
   }
 
-  send(shard: ShardId, message: Message): void {
-    this.outbox.message(shard, message)
+  send(shard: ShardId, message: Message, isSpare = false): void {
+    this.outbox.message(shard, message, isSpare)
   }
 
   sendHeartbeat(shard: ShardId, message: Message): void {

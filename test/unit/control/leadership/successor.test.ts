@@ -47,8 +47,8 @@ test('among the unfit the least unfit comes first, and among those that lag the 
 test('the home comes first although a few entries are still on their way to it', () => {
   const rank = (lag: number) =>
     rankSuccessors([candidate(2, { isHome: false }), candidate(3, { match: LONGEST - lag })], 0)
-  assert.deepEqual(rank(8), [3, 2])
-  assert.deepEqual(rank(9), [2, 3])
+  assert.deepEqual(rank(24), [3, 2])
+  assert.deepEqual(rank(25), [2, 3])
 })
 
 test('those that tie for the first place take turns, also while one of them is a write ahead', () => {

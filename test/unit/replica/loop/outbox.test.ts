@@ -1,4 +1,4 @@
-// The outbox: one envelope for each peer, and commit indexes that wait for the next append.
+// The outbox: one envelope for each peer, and appends that wait for the next one.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -31,16 +31,18 @@ const ENTRY: Entry = { term: 1, index: 2, kind: 'normal', data: Buffer.from('x')
 
 function setUp(takes = true) {
   const sent: string[] = []
+  const envelopes: Envelope[] = []
   const lost: number[] = []
   const delays: number[] = []
-  let due: (() => void) | null = null
+  let now = 0
+  let timers = []
   const clock: Clock = {
     now: () => 0,
-    monotonic: () => 0,
+    monotonic: () => now,
     soon: () => {},
     after: (delay, callback) => {
       delays.push(delay)
-      due = callback
+      timers.push({ at: now + delay, callback })
       return { cancel() {} }
     },
   }
@@ -48,12 +50,19 @@ function setUp(takes = true) {
     `${to}: ${messages.map(({ shard, message }) => `${shard}@${message.commit}+${message.entries.length}`).join(' ')}`
   const network = {
     send: (to: number, envelope: Envelope): boolean => {
+      envelopes.push(envelope)
       if (takes) sent.push(show(to, envelope))
       return takes
     },
   }
   const outbox = new Outbox(network, clock, peer => lost.push(peer))
-  return { outbox, sent, lost, delays, wake: (): void => due?.() }
+  const wake = (ms = 10): void => {
+    now += ms
+    const due = timers.filter(({ at }) => at <= now)
+    timers = timers.filter(({ at }) => at > now)
+    for (const { callback } of due) callback()
+  }
+  return { outbox, sent, lost, delays, wake, envelopes }
 }
 
 test('all messages to one peer in a turn are one envelope', () => {
@@ -105,6 +114,67 @@ test('a commit index waits longer only while entries keep replacing it', () => {
     wake()
   }
   assert.deepEqual(delays, [2, 2, 10, 10, 2])
+})
+
+/** The append of entry `index`, with the one before as the commit index. */
+function entryAt(index: number, more = {}): Message {
+  return { ...append(3, index - 1, [{ ...ENTRY, index }]), index: index - 1, ...more }
+}
+
+test('the appends to a spare follower leave as one, with the newest commit index', () => {
+  const { outbox, sent, envelopes, wake } = setUp()
+  for (const index of [2, 3, 4]) outbox.message(1, entryAt(index), true)
+  outbox.message(1, { ...append(3, 4), index: 4 }, true)
+  outbox.flush()
+  assert.deepEqual(sent, [])
+  wake(2)
+  const entries = [2, 3, 4].map(index => ({ ...ENTRY, index }))
+  assert.deepEqual(envelopes[0].messages, [{ shard: 1, message: append(3, 4, entries) }])
+})
+
+test('an append that a commit waits for takes the delayed entries along', () => {
+  const { outbox, sent } = setUp()
+  outbox.message(1, entryAt(2), true)
+  outbox.message(1, entryAt(3))
+  outbox.flush()
+  assert.deepEqual(sent, ['3: 1@2+2'])
+})
+
+test('appends are not joined across a gap or a term, and keep their order', () => {
+  for (const next of [entryAt(9), entryAt(2), entryAt(3, { term: 2 })]) {
+    const { outbox, sent } = setUp()
+    outbox.message(1, entryAt(2), true)
+    outbox.message(1, next, true)
+    outbox.flush()
+    assert.deepEqual(sent, [`3: 1@1+1 1@${next.commit}+1`])
+  }
+})
+
+test('many entries, large ones and those of the map are not delayed', () => {
+  const { outbox, sent } = setUp()
+  const send = (shard, message) => {
+    outbox.message(shard, message, true)
+    outbox.flush()
+  }
+  for (let index = 2; index <= 18; index += 1) send(1, entryAt(index))
+  send(1, entryAt(19, { entries: [{ ...ENTRY, data: Buffer.alloc(300_000) }] }))
+  send(0, entryAt(2))
+  assert.deepEqual(sent, ['3: 1@17+17', '3: 1@18+1', '3: 0@1+1'])
+})
+
+test('the delay counts from the oldest append that still waits', () => {
+  const { outbox, sent, wake } = setUp()
+  outbox.message(1, append(3, 1))
+  outbox.message(1, entryAt(2))
+  outbox.flush()
+  wake(1)
+  outbox.message(1, entryAt(3), true)
+  wake(1)
+  outbox.message(1, entryAt(4), true)
+  wake(8)
+  assert.deepEqual(sent, ['3: 1@1+1'])
+  wake(1)
+  assert.deepEqual(sent, ['3: 1@1+1', '3: 1@3+2'])
 })
 
 test('an envelope that the network does not take is reported', () => {

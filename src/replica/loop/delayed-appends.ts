@@ -1,0 +1,95 @@
+// The appends to one peer that no commit waits for. They are delayed for a moment, and joined with the next ones.
+//
+// That saves messages, their answers, and writes. They are those to a spare follower (fast-followers.ts), and those
+// without entries, which tell the commit index only. Any envelope to the peer takes them along.
+
+import type { Clock } from '../../base/clock.ts'
+import { META_SHARD, type Ms, type ShardId } from '../../base/types.ts'
+import { payloadBytes } from '../../raft/entry-size.ts'
+import type { Entry, Message } from '../../raft/message.ts'
+
+/** While nothing else is sent, followers apply that much later. */
+const DELAY_MS: Ms = 2
+/** The delay while entries keep coming. So long a commit may wait when a fast follower stalls. */
+const BUSY_DELAY_MS: Ms = 10
+/** A larger append is not delayed, since that would save little more. */
+const DELAYED_BYTES_MAX = 256 * 1024
+export const DELAYED_ENTRIES_MAX = 16
+
+type Ports = {
+  readonly clock: Pick<Clock, 'after' | 'monotonic'>
+  /** Puts an append into the next envelope. */
+  send(shard: ShardId, append: Message): void
+  /** The delay is over, so an envelope has to leave. */
+  flush(): void
+}
+
+export class DelayedAppends {
+  readonly #ports: Ports
+  /** At most one for each shard. The outbox takes them out when it sends an envelope. */
+  readonly byShard = new Map<ShardId, Message>()
+  /** When the oldest of them is due. Monotonic. */
+  #dueAt: Ms = 0
+  #isTimed = false
+  /** Entries have joined an append since `#dueAt` was set. */
+  #isBusy = false
+
+  constructor(ports: Ports) {
+    this.#ports = ports
+  }
+
+  /** Delays `append` or sends it, in either case after the one before. @param isSpare no commit waits for it */
+  add(shard: ShardId, append: Message, isSpare: boolean): void {
+    // Each step of a move waits until other nodes have applied the map, so its entries are no load and never wait.
+    const isData = shard !== META_SHARD
+    if (isData && append.entries.length > 0 && this.byShard.has(shard)) this.#isBusy = true
+    const joined = this.#join(shard, append)
+    if (joined.entries.length === 0 || (isData && isSpare && isSmall(joined.entries))) {
+      if (this.byShard.size === 0) this.#begin()
+      this.byShard.set(shard, joined)
+    } else {
+      this.byShard.delete(shard)
+      this.#ports.send(shard, joined)
+    }
+  }
+
+  #join(shard: ShardId, append: Message): Message {
+    const before = this.byShard.get(shard)
+    // One without entries is replaced, since the new one has a commit index that is no older.
+    if (before === undefined || before.entries.length === 0) return append
+    if (continues(append, before))
+      return { ...before, entries: [...before.entries, ...append.entries], commit: append.commit }
+    this.#ports.send(shard, before)
+    return append
+  }
+
+  #begin(): void {
+    const delay = this.#isBusy ? BUSY_DELAY_MS : DELAY_MS
+    this.#isBusy = false
+    this.#dueAt = this.#ports.clock.monotonic() + delay
+    if (!this.#isTimed) this.#wake(delay)
+  }
+
+  #wake(delay: Ms): void {
+    const { clock, flush } = this.#ports
+    this.#isTimed = true
+    clock.after(delay, () => {
+      this.#isTimed = false
+      if (this.byShard.size === 0) return
+      // The timer may have been set for appends that have left.
+      const left = this.#dueAt - clock.monotonic()
+      if (left >= 1) this.#wake(left)
+      else flush()
+    })
+  }
+}
+
+/** Whether `append` begins where `before` ends, in the log of one leader. */
+function continues(append: Message, before: Message): boolean {
+  const isSameLink = append.term === before.term && append.to === before.to
+  return isSameLink && append.index === before.index + before.entries.length
+}
+
+function isSmall(entries: readonly Entry[]): boolean {
+  return entries.length <= DELAYED_ENTRIES_MAX && payloadBytes(entries) <= DELAYED_BYTES_MAX
+}
