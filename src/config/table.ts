@@ -129,7 +129,7 @@ export const OPTIONS = {
     kind: 'size',
     default: 1 * MiB,
     range: [4 * KiB, 8 * MiB],
-    doc: 'Size of one append. A larger entry is sent alone.',
+    doc: 'Size of one append. A larger entry is sent alone, and up to 256 KiB of delayed entries may join an append.',
   },
   'cluster.raft.uncommitted_bytes_max': {
     kind: 'size',

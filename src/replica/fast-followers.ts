@@ -9,7 +9,7 @@ import type { Ms } from '../base/types.ts'
 import type { ConfState, Message } from '../raft/message.ts'
 import type { Raft } from '../raft/raft.ts'
 
-/** So long a follower is not spare after a read, since its reads wait until it has written and applied all entries. */
+/** How long a follower is not spare after a read. Its reads would have to wait for the delayed entries. */
 const READER_MS: Ms = 10_000
 
 export class FastFollowers {

@@ -1,7 +1,7 @@
 // The appends to one peer that no commit waits for. They are delayed for a moment, and joined with the next ones.
 //
-// That saves messages, their answers, and writes. They are those to a spare follower (fast-followers.ts), and those
-// without entries, which tell the commit index only. Any envelope to the peer takes them along.
+// They are those to a spare follower (fast-followers.ts), and those without entries, which tell the commit index only.
+// Joining them saves messages, their answers, and writes. The outbox's next envelope to the peer takes them along.
 
 import type { Clock } from '../../base/clock.ts'
 import { META_SHARD, type Ms, type ShardId } from '../../base/types.ts'
@@ -10,7 +10,7 @@ import type { Entry, Message } from '../../raft/message.ts'
 
 /** While nothing else is sent, followers apply that much later. */
 const DELAY_MS: Ms = 2
-/** The delay while entries keep coming. So long a commit may wait when a fast follower stalls. */
+/** The delay while entries keep coming. A commit may wait that long when a fast follower stalls. */
 const BUSY_DELAY_MS: Ms = 10
 /** A larger append is not delayed, since that would save little more. */
 const DELAYED_BYTES_MAX = 256 * 1024
