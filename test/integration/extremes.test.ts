@@ -47,6 +47,8 @@ class Bystander {
 }
 
 async function fill(connection: Connection): Promise<void> {
+  // On a slow machine any command may reach the slow log, which must be quick too.
+  await connection.ask(['CONFIG', 'SET', 'slowlog-log-slower-than', '0'])
   await connection.ask(['SET', 'other', 'v'])
   await connection.ask(['SET', 'x', '1'])
   await connection.ask(['XGROUP', 'CREATE', 's', 'g', '0', 'MKSTREAM'])

@@ -5,6 +5,7 @@
 // The terms and the rules are all that a run depends on beside the shard's state.
 
 import { Argv } from '../../base/argv.ts'
+import { assert } from '../../base/assert.ts'
 import { parseMultibulk } from '../../base/multibulk.ts'
 import type { CommandSpec } from '../command.ts'
 import { parseInteger } from '../integers.ts'
@@ -50,10 +51,6 @@ export type ScriptRun = {
 
 const CRLF = '\r\n'
 
-function word(text: string): string {
-  return `$${text.length}${CRLF}${text}${CRLF}`
-}
-
 /**
  * @param asked EVAL or its like, whose number of keys is valid
  * @returns the command for the log; null: it has too many words or bytes
@@ -63,17 +60,31 @@ export function runCommand(run: ScriptRun, asked: Argv): Argv | null {
   const work = Math.ceil((limits?.work ?? 0) / MILLION) * WORK_FACTOR
   const memory = Math.ceil((limits?.memoryBytes ?? 0) / MIB) * MEMORY_FACTOR
   const all = String((text === null ? terms : terms | TERMS.HAS_TEXT) + work + memory)
-  const count = asked.count + WORD.KEY_COUNT - 2
-  const words = word(runScript.name) + word(all) + word(rules) + word(sha)
-  const head = `*${count}${CRLF}${words}$${text?.length ?? 0}${CRLF}`
-  // What follows the client's text or SHA-1 is copied as it is.
+  return withHead([runScript.name, all, rules, sha], text, asked, 2)
+}
+
+/**
+ * A command of `words`, `text`, and the words of `rest` from `first` on. These are copied in one piece, since there may
+ * be hundreds of thousands.
+ *
+ * @returns null: it has too many words or bytes
+ */
+function withHead(
+  words: readonly string[],
+  text: Buffer | null,
+  rest: Argv,
+  first: number,
+): Argv | null {
+  let head = `*${words.length + 1 + rest.count - first}${CRLF}`
+  for (const word of words) head += `$${word.length}${CRLF}${word}${CRLF}`
+  head += `$${text?.length ?? 0}${CRLF}`
   const restAt = head.length + (text?.length ?? 0)
-  const bytes = Buffer.allocUnsafe(restAt + asked.end - asked.to(1))
+  const bytes = Buffer.allocUnsafe(restAt + rest.end - rest.to(first - 1))
   bytes.write(head, 0, 'latin1')
   text?.copy(bytes, head.length)
-  asked.buffer.copy(bytes, restAt, asked.to(1), asked.end)
+  rest.buffer.copy(bytes, restAt, rest.to(first - 1), rest.end)
   const argv = new Argv()
-  argv.database = asked.database
+  argv.database = rest.database
   return parseMultibulk(argv, bytes, 0, bytes.length) > 0 ? argv : null
 }
 
@@ -106,7 +117,8 @@ export function askedWords(argv: Argv): Argv {
   if (!argv.is(0, 'SLOTCAST.SCRIPT')) return argv
   const terms = termsOf(argv)
   const hasText = (terms & (TERMS.BY_SHA | TERMS.HAS_TEXT)) === TERMS.HAS_TEXT
-  const words = [askedCommand(terms).name, argv.bytes(hasText ? WORD.TEXT : WORD.SHA)]
-  for (let i = WORD.KEY_COUNT; i < argv.count; i += 1) words.push(argv.bytes(i))
-  return Argv.from(words)
+  const script = argv.bytes(hasText ? WORD.TEXT : WORD.SHA)
+  const asked = withHead([askedCommand(terms).name], script, argv, WORD.KEY_COUNT)
+  assert(asked !== null, 'a command is shorter than its run')
+  return asked
 }
