@@ -34,6 +34,7 @@ export type ReplicaPort = Pick<
   | 'leader'
   | 'term'
   | 'isLeader'
+  | 'isCutOff'
   | 'isDamaged'
   | 'isVoter'
   | 'applied'

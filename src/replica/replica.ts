@@ -21,6 +21,7 @@ import {
 import { makeMessage } from '../raft/core.ts'
 import { isVoter, membersOf } from '../raft/membership.ts'
 import { APPEND_THREAD, APPLY_THREAD, type LogStorage, type Message } from '../raft/message.ts'
+import { voteResult } from '../raft/quorum.ts'
 import { Raft } from '../raft/raft.ts'
 import type { Damage } from '../storage/shard-state.ts'
 import type { ShardWrite } from '../storage/storage.ts'
@@ -35,6 +36,9 @@ import { REPAIR_CONTEXT, type StateMachine } from './ports.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import { provesLoss, RepairState } from './snapshots/repair-state.ts'
 import { type HandoverReason, Takeover } from './takeover.ts'
+
+/** In election timeouts. Idle nodes speak twice in each, and no follower campaigns before a whole one. */
+const CUT_OFF_AFTER = 0.75
 
 export class Replica<R> {
   readonly shard: ShardId
@@ -56,6 +60,7 @@ export class Replica<R> {
   readonly #eagerElection: EagerElection
   readonly #fastFollowers: FastFollowers
   #isStopped = false
+  #isCutOff = false
 
   /**
    * @param applied entry up to which `machine` has the state; 0: none
@@ -129,6 +134,14 @@ export class Replica<R> {
 
   get isLeader(): boolean {
     return this.#leadership.isOurs
+  }
+
+  /**
+   * Whether this leader has heard no majority for so long that another may be elected. Raft takes up to two election
+   * timeouts to notice, and longer on a busy node, which misses ticks.
+   */
+  get isCutOff(): boolean {
+    return this.#isCutOff
   }
 
   get term(): Term {
@@ -266,6 +279,7 @@ export class Replica<R> {
   /** @param isLast no further tick follows in this turn */
   tick(isLast = true): void {
     this.repairState.tick()
+    if (isLast) this.#isCutOff = this.isLeader && !this.#hearsMajority()
     if (this.isDamaged) return
     this.#eagerElection.tick(!this.#host.isFit, this.#persistence.holds, isLast)
     this.requests.tick()
@@ -424,6 +438,14 @@ export class Replica<R> {
   }
 
   // ── own steps ───────────────────────────────────────────────────────────────
+
+  #hearsMajority(): boolean {
+    const since = this.#host.clock.monotonic() - CUT_OFF_AFTER * this.#options.inDoubtAfter
+    const { voters, votersOutgoing } = this.raft.conf
+    const isHeard = (id: ReplicaId): boolean =>
+      id === this.id || (this.#host.lastHeard(nodeOf(id)) ?? since) > since
+    return voteResult(voters, votersOutgoing, isHeard) === 'won'
+  }
 
   /** Data that might have been old turned out to be as new as that of all voters. */
   #foundSound(): void {

@@ -9,7 +9,8 @@ import type { Publication } from '../../src/broker/pubsub/publication.ts'
 import type { PubSub } from '../../src/broker/pubsub/pubsub.ts'
 import { type Subscriber, Subscriptions } from '../../src/broker/pubsub/subscriber.ts'
 import { Prng } from './prng.ts'
-import { Scenario } from './scenario.ts'
+import { RedisClient } from './redis-client.ts'
+import { KEY, Scenario } from './scenario.ts'
 
 const SEEDS = 40
 const ROUNDS = 30
@@ -159,5 +160,35 @@ test('under cuts and kills messages come in order and once, and all come when li
     const scenario = new PubSubScenario(seed)
     for (let i = 0; i < ROUNDS; i += 1) scenario.round()
     scenario.finish()
+  }
+})
+
+test('a leader that is cut off serves no sharded channel once another node serves it', () => {
+  for (let seed = 1; seed <= 10; seed += 1) {
+    const scenario = new Scenario(`cut off ${seed}`)
+    const old = scenario.leader()
+    const others = scenario.followers()
+    const publish = `SPUBLISH ${KEY} m`
+    scenario.pass(137 * seed)
+    scenario.cluster.network.partition([old], others)
+    const leads = (node: NodeId): boolean =>
+      scenario.cluster.front(node)?.broker.leaderOf(1) === node
+    scenario.until('another node leads', () => others.some(leads))
+    assert.match(
+      String(new RedisClient(scenario, old).ask(publish)),
+      /^-CLUSTERDOWN/,
+      `seed ${seed}`,
+    )
+  }
+})
+
+test('an idle leader serves a sharded channel at once', () => {
+  const scenario = new Scenario('idle channel')
+  const client = new RedisClient(scenario, scenario.leader())
+  for (let i = 0; i < 100; i += 1) {
+    client.send(`SPUBLISH ${KEY} m`)
+    scenario.pass(1)
+    assert.equal(client.heardCount, i + 1)
+    scenario.pass(170)
   }
 })

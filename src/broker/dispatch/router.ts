@@ -155,14 +155,17 @@ export class Router {
   }
 
   /**
-   * Routes a sharded channel. No log confirms who leads it, so only the node that the directory names serves it.
+   * Routes a sharded channel. No log confirms who leads it, so only the node that the directory names serves it, and
+   * only while it hears a majority. Otherwise a subscriber could miss what a new leader publishes, and get what follows.
    *
    * @returns null: this node serves it
    */
   routeChannel(slot: number, server: ClientProtocol): ShardRoute | null {
     const misplaced = this.misplaced(slot)
     if (misplaced !== null) return refused(misplaced)
-    return slot === NO_KEYS || this.leads(slot) ? null : this.#elsewhere(slot, server)
+    if (slot === NO_KEYS) return null
+    if (!this.leads(slot)) return this.#elsewhere(slot, server)
+    return this.replicaOf(slot)?.replica.isCutOff === true ? WAIT : null
   }
 
   /** The refusal of a command for `slot` that is not to run yet, or null. This node may still refuse it later. */

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
-import type { Index, NodeId, ShardId, Term } from '../../base/types.ts'
+import type { Index, Ms, NodeId, ShardId, Term } from '../../base/types.ts'
 import type { Message } from '../../raft/message.ts'
 import type { Damage } from '../../storage/shard-state.ts'
 import type { ShardWrite } from '../../storage/storage.ts'
@@ -19,6 +19,8 @@ export interface Host {
   readonly diskBusy: boolean
   /** Ticks since the start. */
   readonly ticks: number
+  /** When `peer` last said something, or when its process was seen to end; null: never. Monotonic. */
+  lastHeard(peer: NodeId): Ms | null
   /** There is work: run a turn soon. */
   schedule(): void
   /** Queues a write for this turn's batch, or the next one's if the disk is busy. */

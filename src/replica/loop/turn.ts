@@ -191,7 +191,6 @@ export class Turn implements Host, NetworkListener {
     return this.#status.up.has(peer)
   }
 
-  /** When `peer` last said something, or when its process was seen to end; null: never. Monotonic. */
   lastHeard(peer: NodeId): Ms | null {
     return this.#status.lastHeard(peer)
   }

@@ -56,6 +56,7 @@ export class RigShard implements ReplicaPort {
   readonly machine = new Machine()
   readonly clock: Clock
   isLeader = true
+  isCutOff = false
   isDamaged = false
   isVoter = true
   leader: NodeId = 1

@@ -73,6 +73,10 @@ export class ReplicaRig implements Host {
 
   schedule(): void {}
 
+  lastHeard(): number {
+    return this.clock.monotonic()
+  }
+
   persist(work: PersistWork): void {
     this.works.push(work)
   }
