@@ -39,6 +39,7 @@ class AnswersLater implements ReplicaPort {
   readonly term = 1
   readonly isLeader = true
   readonly isDamaged = false
+  readonly isCutOff = false
   isVoter = true
   readonly applied = 0
   readonly commit = 0

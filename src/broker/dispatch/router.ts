@@ -156,7 +156,7 @@ export class Router {
 
   /**
    * Routes a sharded channel. No log confirms who leads it, so only the node that the directory names serves it, and
-   * only while it hears a majority. Otherwise a subscriber could miss what a new leader publishes, and get what follows.
+   * only while it hears a majority. Otherwise a subscriber could miss a new leader's messages, yet get later ones.
    *
    * @returns null: this node serves it
    */

@@ -64,19 +64,19 @@ export function runCommand(run: ScriptRun, asked: Argv): Argv | null {
 }
 
 /**
- * A command of `words`, `text`, and the words of `rest` from `first` on. These are copied in one piece, since there may
+ * A command of `args`, `text`, and the words of `rest` from `first` on. These are copied in one piece, since there may
  * be hundreds of thousands.
  *
  * @returns null: it has too many words or bytes
  */
 function withHead(
-  words: readonly string[],
+  args: readonly string[],
   text: Buffer | null,
   rest: Argv,
   first: number,
 ): Argv | null {
-  let head = `*${words.length + 1 + rest.count - first}${CRLF}`
-  for (const word of words) head += `$${word.length}${CRLF}${word}${CRLF}`
+  let head = `*${args.length + 1 + rest.count - first}${CRLF}`
+  for (const arg of args) head += `$${arg.length}${CRLF}${arg}${CRLF}`
   head += `$${text?.length ?? 0}${CRLF}`
   const restAt = head.length + (text?.length ?? 0)
   const bytes = Buffer.allocUnsafe(restAt + rest.end - rest.to(first - 1))
