@@ -11,7 +11,7 @@ import { ShardLog } from './shard-log.ts'
 import { stageCarried } from './staged-write.ts'
 
 /** A log whose entries begin so many segments back is copied into the new segment, if it is small. */
-const CARRY_SEGMENTS_MIN = 4
+export const CARRY_SEGMENTS_MIN = 4
 /** The part of a segment that one copied log may take. */
 const CARRY_PART = 1 / 16
 
@@ -158,7 +158,7 @@ export class Shards {
     const dropped = this.#dropped
     if (dropped.length > 0) this.#dropped = []
     this.#tellsDoubt = false
-    this.#changed.clear()
+    if (this.#changed.size > 0) this.#changed.clear()
     return dropped
   }
 

@@ -27,7 +27,7 @@ import { openStorage, type StorageOptions } from './open-storage.ts'
 import { writeRoster } from './roster-file.ts'
 import type { ShardLog } from './shard-log.ts'
 import type { Damage } from './shard-state.ts'
-import { Shards } from './shards.ts'
+import { CARRY_SEGMENTS_MIN, Shards } from './shards.ts'
 import type { SnapshotStore } from './snapshot-store.ts'
 import { type ShardWrite, type StagedWrite, showWrite, stageWrite } from './staged-write.ts'
 import { Wal } from './wal.ts'
@@ -340,6 +340,23 @@ export class Storage {
   /** Bytes of the log's segments and of the snapshots. */
   get usedBytes(): number {
     return this.#wal.bytes + this.snapshots.bytes
+  }
+
+  /** Bytes written to the log since the start. */
+  get writtenBytes(): number {
+    return this.#wal.bytesTotal
+  }
+
+  /** The number of the segment that is being written to. */
+  get currentSegment(): number {
+    return this.#wal.currentSegment
+  }
+
+  /** Bytes of the segments that stay because of a shard's oldest entry. 0: they are few, and it may still be copied. */
+  heldBytes(shard: ShardId): number {
+    const current = this.#wal.currentSegment
+    const segments = current - (this.shard(shard).stored.oldestSegment ?? current)
+    return segments > CARRY_SEGMENTS_MIN ? segments * this.#options.segmentBytes : 0
   }
 
   /** Updates `full`. Call it about once a second. */

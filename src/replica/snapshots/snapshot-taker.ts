@@ -80,6 +80,8 @@ export class SnapshotTaker {
   readonly #lastCosts = new Map<ShardId, Cost>()
   /** Configurations with which a snapshot was begun. A new member takes only a snapshot that names it. */
   readonly #confs = new WeakSet<ConfState>()
+  /** The segment of the log in which `#freeSegments` ran last. */
+  #segment = 0
   #onEnd: (shard: ShardId, ok: boolean) => void = () => {}
 
   constructor(
@@ -105,11 +107,12 @@ export class SnapshotTaker {
    *
    * @param busyUpTo the entries of a shard after this index must stay in the log
    */
-  slice(subjects: Iterable<Subject>, busyUpTo: (shard: ShardId) => Index): void {
+  slice(subjects: ReadonlyMap<ShardId, Subject>, busyUpTo: (shard: ShardId) => Index): void {
     if (this.#writing) return
     if (this.#taking === null) {
+      if (this.#segment !== this.#storage.currentSegment) this.#freeSegments(subjects, busyUpTo)
       if (this.#clock.monotonic() < this.#notBefore) return
-      for (const subject of subjects) {
+      for (const subject of subjects.values()) {
         if (!this.#due(subject)) continue
         this.#begin(subject)
         break
@@ -144,6 +147,32 @@ export class SnapshotTaker {
     if (this.#wanted.has(shard) || this.#taking?.subject.shard === shard) return
     this.#wanted.add(shard)
     this.#schedule()
+  }
+
+  /**
+   * All shards share the segments, so the old entries of a quiet shard would keep all that the others write later. Once
+   * that is more than its snapshot costs, the shard drops its tail, and takes a snapshot if that is not enough.
+   */
+  #freeSegments(
+    subjects: ReadonlyMap<ShardId, Subject>,
+    busyUpTo: (shard: ShardId) => Index,
+  ): void {
+    const storage = this.#storage
+    this.#segment = storage.currentSegment
+    let needed = this.#options.logBytes
+    for (const subject of subjects.values()) needed += subject.bytesSinceSnapshot
+    for (const { shard, applied, installed, isDamaged } of subjects.values()) {
+      const log = storage.shard(shard)
+      const meta = log.snapshot()
+      const { index } = typeof meta === 'string' ? { index: 0 } : meta
+      const allowed =
+        2 * needed + (typeof meta === 'string' ? 0 : storage.snapshots.size(shard, meta))
+      // A snapshot from the leader may be about to replace the log.
+      if (isDamaged || installed > index || storage.heldBytes(shard) <= allowed) continue
+      const upTo = Math.min(index, busyUpTo(shard))
+      if (upTo >= log.firstIndex()) storage.compact(shard, upTo)
+      if (applied > index && storage.heldBytes(shard) > allowed) this.want(shard)
+    }
   }
 
   #begin(subject: Subject): void {

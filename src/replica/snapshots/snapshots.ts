@@ -1,6 +1,6 @@
 // All snapshot work of one node: taking, sending, receiving and repairs. A slice of each runs in every turn.
 
-import { META_SHARD, type NodeId, type ShardId } from '../../base/types.ts'
+import { type Index, META_SHARD, type NodeId, type ShardId } from '../../base/types.ts'
 import { isMember } from '../../raft/membership.ts'
 import type { Message } from '../../raft/message.ts'
 import type { SnapshotTraffic } from '../loop/channels.ts'
@@ -19,6 +19,7 @@ export class Snapshots implements SnapshotTraffic {
   readonly #receiver: SnapshotReceiver
   readonly #repairs: Repairs
   readonly #replicas: ReadonlyMap<ShardId, Held>
+  readonly #neededFrom = (shard: ShardId): Index => this.#sender.neededFrom(shard)
   readonly #isWanted = (shard: ShardId, { from, to, term }: Message): boolean => {
     const raft = this.#replicas.get(shard)?.raft
     return raft?.id === from && raft.term === term && isMember(raft.conf, to)
@@ -48,7 +49,7 @@ export class Snapshots implements SnapshotTraffic {
   }
 
   slice(): void {
-    this.#taker.slice(this.#replicas.values(), shard => this.#sender.neededFrom(shard))
+    this.#taker.slice(this.#replicas, this.#neededFrom)
     this.#sender.keepOnly(this.#isWanted)
     this.#sender.slice()
     this.#repairs.slice()

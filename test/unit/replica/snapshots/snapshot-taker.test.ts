@@ -44,7 +44,7 @@ function rig({ bytes = 10, ms = 0 } = {}) {
     const before = begun
     Object.assign(replica, change, { applied: replica.applied + 1 })
     for (let turn = 0; turn < 3; turn += 1) {
-      taker.slice([replica as unknown as Subject], () => Number.POSITIVE_INFINITY)
+      taker.slice(new Map([[SHARD, replica as unknown as Subject]]), () => Number.POSITIVE_INFINITY)
       disk.loop.run()
     }
     return begun > before
