@@ -39,6 +39,8 @@ export interface ProcessPort {
   cpu(): ProcessCpu
   /** Collects garbage at once. Blocks the process: 300 ms for 100 MB of objects. */
   collect(): void
+  /** Collects young objects, and the buffers that only they refer to. */
+  collectYoung(): void
   /** Collects garbage in the background, which takes seconds, and then calls `done`. */
   collectSoon(done: () => void): void
   /** Whether used memory may grow threefold between two collections. If not, the engine chooses. */

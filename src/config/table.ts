@@ -237,7 +237,7 @@ export const OPTIONS = {
     kind: 'size',
     default: 4 * MiB,
     range: [64 * KiB, 64 * GiB],
-    doc: 'Newest log entries kept in memory, per shard.',
+    doc: 'The most bytes of new log entries kept in memory, per shard. Those that all replicas have leave sooner.',
   },
   'cluster.storage.disk_reserve_bytes': {
     kind: 'size',

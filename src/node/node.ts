@@ -10,6 +10,7 @@ import { META_SHARD, type NodeId } from '../base/types.ts'
 import { firstUserRules } from '../broker/acl/first-user.ts'
 import { Broker } from '../broker/broker.ts'
 import { NodeMemory } from '../broker/memory/node-memory.ts'
+import { YoungCollection } from '../broker/memory/young-collection.ts'
 import type { RuntimeSettings } from '../broker/runtime-settings.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { exposedAddress, isOpenToNodes } from '../config/exposure.ts'
@@ -530,6 +531,10 @@ export class Node {
       replyMarks: this.#config.cluster.enabled ? null : this.#marks,
       network: this.#network,
       memory: this.#memory,
+      youngCollection: new YoungCollection(this.#ports, {
+        writtenBytes: () => this.storage.writtenBytes,
+        releaseEntries: () => this.#replicas.releaseEntries(),
+      }),
       slowApplies,
       handover: this.#handover,
       balancer: this.#balancer,

@@ -2,6 +2,7 @@
 
 import type { Broker } from '../broker/broker.ts'
 import type { NodeMemory } from '../broker/memory/node-memory.ts'
+import type { YoungCollection } from '../broker/memory/young-collection.ts'
 import type { Balancer } from '../control/leadership/balancer.ts'
 import type { Handover } from '../control/leadership/handover.ts'
 import type { MemberChanges } from '../control/member-changes.ts'
@@ -28,6 +29,7 @@ export type NodeParts = {
   readonly replyMarks: NodeReplyMarks | null
   readonly network: Network | null
   readonly memory: NodeMemory
+  readonly youngCollection: YoungCollection
   readonly slowApplies: SlowApplyLogger
   readonly handover: Handover
   readonly balancer: Balancer

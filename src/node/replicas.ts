@@ -103,6 +103,12 @@ export class NodeReplicas {
     this.#hosting.reconcile()
   }
 
+  /** Lets the logs' caches drop the entries that are applied here, and that no follower lacks. */
+  releaseEntries(): void {
+    for (const { shard, applied, raft } of this.all.values())
+      this.#ports.storage.shard(shard).stored.release(Math.min(applied, raft.matchMin))
+  }
+
   #start(shard: ShardRecord, id: ReplicaId): void {
     const machine = new Machine()
     this.#ports.prepare(machine, shard.id)

@@ -191,6 +191,14 @@ export class Raft {
     return progress?.state === 'replicate' ? progress.match : null
   }
 
+  /** The last entry that this node need not send to any member. */
+  get matchMin(): Index {
+    let index = this.lastIndex
+    if (this.#core.role !== 'leader') return index
+    for (const { match } of this.#core.tracker.all) index = Math.min(index, match)
+    return index
+  }
+
   /** For leaders: whether `peer` has acknowledged all entries of this node. */
   hasAll(peer: NodeId): boolean {
     return this.matchOf(peer) === this.lastIndex

@@ -9,16 +9,16 @@ import type { Index, Ms, Term } from '../base/types.ts'
 import { closeBatch, type SealedBatch } from './batch.ts'
 import type { FailureReason } from './ports.ts'
 
-type Proposal<R> = { readonly term: Term; readonly batch: SealedBatch<R> }
+type Proposal<R> = { readonly index: Index; readonly term: Term; readonly batch: SealedBatch<R> }
 
 export class Proposals<R> {
-  /** Within a term the indexes rise in the order of insertion. A later term begins above them, or overwrites some. */
-  readonly #byIndex = new Map<Index, Proposal<R>>()
+  /** By rising index. A later term begins above those of earlier ones, or overwrites some. */
+  #open: Proposal<R>[] = []
   /** Payload bytes of all batches. */
   #bytes = 0
   /** Commands in all batches. */
   #commands = 0
-  /** The last entry that was applied here; 0: none since the start. Invariant: below every index in `#byIndex`. */
+  /** The last entry that was applied here; 0: none since the start. Invariant: below every index in `#open`. */
   #applied: Index = 0
   /** Term of the last proposal. Never falls. */
   #term: Term = 0
@@ -33,12 +33,12 @@ export class Proposals<R> {
   }
 
   get size(): number {
-    return this.#byIndex.size
+    return this.#open.length
   }
 
   /** The time in the first entry of `term` that is not applied; null: there is none. */
   firstTimeIn(term: Term): Ms | null {
-    for (const proposal of this.#byIndex.values())
+    for (const proposal of this.#open)
       if (proposal.term === term) return payloadNow(proposal.batch.payload)
     return null
   }
@@ -48,14 +48,18 @@ export class Proposals<R> {
     assert(index > this.#applied, () => `entry ${index} is proposed, ${this.#applied} is applied`)
     assert(term >= this.#term, () => `an entry of term ${term} is proposed after ${this.#term}`)
     this.#term = term
-    const old = this.#byIndex.get(index)
-    if (old !== undefined) {
-      assert(old.term < term, () => `entry ${index} of term ${term} is proposed twice`)
-      this.#end(index, old, 'moved')
-    }
-    this.#byIndex.set(index, { term, batch })
+    const open = this.#open
+    const at = open.findLastIndex(each => each.index < index) + 1
+    const old = open[at]?.index === index ? open[at] : undefined
+    assert(
+      old === undefined || old.term < term,
+      () => `entry ${index} of term ${term} is proposed twice`,
+    )
+    if (at === open.length) open.push({ index, term, batch })
+    else open.splice(at, old === undefined ? 0 : 1, { index, term, batch })
     this.#bytes += batch.payload.length
     this.#commands += batch.tags.length
+    if (old !== undefined) this.#fail(old, 'moved')
   }
 
   /**
@@ -65,40 +69,44 @@ export class Proposals<R> {
   take(index: Index, term: Term): SealedBatch<R> | null {
     assert(index > this.#applied, () => `entry ${index} is applied after ${this.#applied}`)
     this.#applied = index
-    const found = this.#byIndex.get(index)
-    if (found === undefined) return null
+    const found = this.#open[0]
+    if (found?.index !== index) return null
+    this.#open.shift()
     if (found.term !== term) {
-      this.#end(index, found, 'moved')
+      this.#fail(found, 'moved')
       return null
     }
-    this.#remove(index, found)
+    this.#uncount(found)
     return found.batch
   }
 
   failAll(why: FailureReason): void {
-    for (const [index, proposal] of this.#byIndex) this.#end(index, proposal, why)
+    this.#failWhere(() => true, why)
   }
 
   /** A snapshot at `upTo` replaced the state. Nobody here can say which of the entries before it were ours. */
   skip(upTo: Index): void {
     this.#applied = upTo
-    for (const [index, proposal] of this.#byIndex)
-      if (index <= upTo) this.#end(index, proposal, 'in-doubt')
+    this.#failWhere(({ index }) => index <= upTo, 'in-doubt')
   }
 
   /** Fails those of terms before `term`: their leader was deposed, and their fate stayed open. */
   failBefore(term: Term): void {
-    for (const [index, proposal] of this.#byIndex)
-      if (proposal.term < term) this.#end(index, proposal, 'in-doubt')
+    this.#failWhere(proposal => proposal.term < term, 'in-doubt')
   }
 
-  #end(index: Index, proposal: Proposal<R>, why: FailureReason): void {
-    this.#remove(index, proposal)
+  #failWhere(fails: (proposal: Proposal<R>) => boolean, why: FailureReason): void {
+    const failed = this.#open.filter(fails)
+    this.#open = this.#open.filter(proposal => !fails(proposal))
+    for (const proposal of failed) this.#fail(proposal, why)
+  }
+
+  #fail(proposal: Proposal<R>, why: FailureReason): void {
+    this.#uncount(proposal)
     failBatch(proposal.batch, why)
   }
 
-  #remove(index: Index, { batch }: Proposal<R>): void {
-    this.#byIndex.delete(index)
+  #uncount({ batch }: Proposal<R>): void {
     this.#bytes -= batch.payload.length
     this.#commands -= batch.tags.length
   }

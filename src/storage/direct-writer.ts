@@ -154,7 +154,7 @@ class Source {
     while (!this.isEmpty && to < target.length) {
       const part = this.#parts[this.#part] as Uint8Array
       const count = Math.min(part.length - this.#at, target.length - to)
-      target.set(part.subarray(this.#at, this.#at + count), to)
+      target.set(count === part.length ? part : part.subarray(this.#at, this.#at + count), to)
       to += count
       this.#at += count
       if (this.#at < part.length) break

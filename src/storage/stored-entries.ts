@@ -18,6 +18,9 @@ import { kindOf, packSize, sizeOf } from './record.ts'
 /** Bytes of entry data that recovery copies into one buffer. */
 const CHUNK_BYTES = 256 * 1024
 
+/** Bytes of the newest entries that `release` keeps. After a change of the leader a spare follower may lack them. */
+const TAIL_BYTES = 256 * 1024
+
 /** Longest range of a segment that one fetch reads, records of other shards included. */
 const FETCH_BYTES_MAX = 4 * 1024 * 1024
 
@@ -74,6 +77,12 @@ export class StoredEntries {
   /** Entries in [low, high) from memory: at least one, more as `bytesMax` allows. Null: `low` is only on disk. */
   cached(low: Index, high: Index, bytesMax: number): readonly Entry[] | null {
     return this.#cache.read(low, high, bytesMax)
+  }
+
+  /** Entries up to `index` will hardly be read again, so most leave the cache. A log that fits stays `whole`. */
+  release(index: Index): void {
+    if (this.#cache.has(this.first)) return
+    this.#cache.dropUpTo(Math.min(index, this.tailFrom(this.last, TAIL_BYTES) - 1))
   }
 
   /** Bytes that the newest entries take in memory. */

@@ -94,6 +94,7 @@ export function makeProcessPort(memoryBytes: number): ProcessPort {
       gc()
       freeBuffers()
     },
+    collectYoung: freeBuffers,
     collectSoon: done =>
       collectSoon(() => {
         freeBuffers()

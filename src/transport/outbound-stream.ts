@@ -22,8 +22,7 @@ export class OutboundStream {
   readonly #bufferBytesMax: number
   readonly #buffer = Buffer.allocUnsafeSlow(WRITE_BYTES)
   /** Envelopes that are not written yet, in order, and an upper bound of the bytes of each. */
-  readonly #waiting: Envelope[] = []
-  readonly #sizes: number[] = []
+  #waiting: { readonly envelope: Envelope; readonly bytes: number }[] = []
   /** Bytes of all envelopes that the connection has not taken. */
   #waitingBytes = 0
   /** The part of `#waitingBytes` that may be lost. It takes no room from Raft's messages. */
@@ -92,8 +91,7 @@ export class OutboundStream {
   #add(envelope: Envelope, bytes = envelopeBytesMax(envelope)): void {
     this.#waitingBytes += bytes
     this.#lossyBytes += envelope.pubsub.length
-    this.#waiting.push(envelope)
-    this.#sizes.push(bytes)
+    this.#waiting.push({ envelope, bytes })
     this.#writeSoon()
   }
 
@@ -122,8 +120,7 @@ export class OutboundStream {
     let buffer = this.#buffer
     let end = 0
     let count = 0
-    for (const envelope of this.#waiting) {
-      const bytes = this.#sizes[count] as number
+    for (const { envelope, bytes } of this.#waiting) {
       const start = end + PREFIX_BYTES
       if (start + bytes > buffer.length) {
         if (count > 0) break
@@ -137,8 +134,7 @@ export class OutboundStream {
       this.#writtenLossyBytes += envelope.pubsub.length
     }
     if (count > 0) {
-      this.#waiting.splice(0, count)
-      this.#sizes.splice(0, count)
+      this.#waiting = count === this.#waiting.length ? [] : this.#waiting.slice(count)
       this.#stream.writePrefixed(buffer.subarray(0, end), this.#written)
       return
     }

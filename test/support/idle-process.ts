@@ -14,6 +14,7 @@ export const idleProcess: ProcessPort = {
   memory: () => ({ resident: 4096, heap: 512, heapReserved: 2048, buffers: 512 }),
   cpu: () => ({ user: 0, system: 0 }),
   collect: () => {},
+  collectYoung: () => {},
   collectSoon: done => done(),
   growFreely: () => {},
   stall: () => {},

@@ -14,7 +14,6 @@ import type { ProcessPort } from '../../base/process.ts'
 import type { Ms, ShardId } from '../../base/types.ts'
 import { newGrowthTally } from '../../machine/stream/delivery/growth.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
-import { usedBytes } from './memory-limit.ts'
 
 /** Part of `maxmemory`, and the least size. */
 const RESERVE_SHARE = 1 / 16
@@ -29,6 +28,8 @@ const QUIET_MS: Ms = 60_000
 type Ports = { readonly clock: Clock; readonly process: ProcessPort; readonly logger: Logger }
 
 export type GrantNodes = {
+  /** Memory in use on this node. */
+  usedBytes(): number
   /** Whether a node that holds `shard` is full. */
   isFull(shard: ShardId): boolean
   isAnyFull(): boolean
@@ -72,7 +73,7 @@ export class MemoryGrants {
   #open(shard: ShardId, isCopying: boolean): OpenGrant | null {
     const limit = this.#settings.memoryBytesMax
     if (limit === 0) return null
-    const used = usedBytes(this.#ports.process)
+    const used = this.#nodes.usedBytes()
     const below = this.#nodes.isFull(shard) ? 0 : Math.max(0, limit - used)
     const reserve = Math.max(RESERVE_BYTES_MIN, limit * RESERVE_SHARE)
     const left = Math.max(0, reserve - this.#takenFromReserve(used, limit))

@@ -17,6 +17,8 @@ const CHECK_EVERY_MS: Ms = 100
 const NEAR_CHECK_EVERY_MS: Ms = 10
 /** Part of `maxmemory` from which memory is near the limit. */
 const NEAR_SHARE = 3 / 4
+/** More than a node can take between two checks. */
+const FAR_BYTES = 1024 * 1024 * 1024
 const COLLECT_EVERY_MS: Ms = 1_000
 /** After a collection that took t, the next one waits for this many times t. */
 const COLLECT_REST = 50
@@ -93,6 +95,13 @@ export class MemoryLimit {
   /** Whether memory is full, as of the last check. */
   get full(): boolean {
     return this.#full
+  }
+
+  /** Bytes in use. Far from the limit they are those of the last check, which saves asking the engine. */
+  get usedBytes(): number {
+    const { spareBytes } = this
+    const isFar = this.#bound > 0 && spareBytes > FAR_BYTES
+    return isFar ? this.#bound * NEAR_SHARE - spareBytes : usedBytes(this.#process)
   }
 
   /** Bytes left below `maxmemory`, where garbage counts as used. 0 only while memory is full. */

@@ -61,6 +61,7 @@ export class NodeMemory {
     this.#reviewKeys = keyReview({ clock, process }, settings)
     this.#idleCollection = new IdleCollection({ clock, process })
     this.#grants = new MemoryGrants({ clock, process, logger }, settings, {
+      usedBytes: () => this.#limit.usedBytes,
       isFull: shard => this.isFull(shard),
       isAnyFull: () => this.#limit.full || [...this.#fullPeers].some(peer => cluster.isUp(peer)),
       isFlooded: () =>

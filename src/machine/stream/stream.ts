@@ -1,8 +1,8 @@
 // A stream: blocks of packed entries, and its consumer groups.
 //
 // Only the last block grows. A new block begins when the last one has the most entries that the shard allows
-// (BLOCK_ENTRIES, or a setting) or when an entry would exceed BLOCK_BYTES_MAX. Then the full block is copied
-// to its exact size. Block boundaries are part of the replicated state, because `~` trims whole blocks. So
+// (BLOCK_ENTRIES, or a setting) or when an entry would exceed BLOCK_BYTES_MAX. Then the full block is cut
+// or copied to its size. Block boundaries are part of the replicated state, because `~` trims whole blocks. So
 // they depend only on the count and encoded bytes of existing entries, which snapshots preserve.
 
 import type { Argv } from '../../base/argv.ts'
@@ -34,8 +34,14 @@ import { compareIds, type Half, MIN_ID, type StreamId } from './stream-id.ts'
 
 /** Default of Redis' stream-node-max-entries: most entries of a block. 0: no limit. */
 export const BLOCK_ENTRIES = 100
-/** 100 entries of 128 bytes need 13.4 KiB. A million of them: 147 MiB resident here, 134 MiB in redis-server 7.0. */
+/** 100 entries of 128 bytes need 13.4 KiB. */
 export const BLOCK_BYTES_MAX = 16 * 1024
+/**
+ * The blocks of a long stream are cut from slabs. Among the buffers of sockets, single blocks would leave holes that
+ * waste half as much again. A slab stays as long as any of its blocks, so short streams do without.
+ */
+const SLAB_BYTES = 512 * 1024
+export const SLAB_BLOCKS_MIN = 512
 const CAPACITY_MIN = 128
 /** A full block keeps its buffer if at most 1 / UNUSED_SHARE of it is unused. */
 const UNUSED_SHARE = 32
@@ -149,15 +155,14 @@ export class Stream implements Value {
       const live = block.end - block.start
       const isFull = blockEntries > 0 && block.count >= blockEntries
       if (isFull || live + bytes > BLOCK_BYTES_MAX) {
-        this.#seal(block)
-        block = this.#begin(id, argv, first, block.namesEnd + live)
+        block = this.#begin(id, argv, first, block)
         sameNames = true
       } else if (block.end + bytes > block.bytes.length) {
         block = moved(block, Math.max(CAPACITY_MIN, (block.namesEnd + live + bytes) * 2))
         this.#blocks.setLast(block)
       }
     } else {
-      block = this.#begin(id, argv, first, 0)
+      block = this.#begin(id, argv, first, null)
     }
     appendEntry(block, id, argv, first, sameNames)
     this.#length += 1
@@ -165,22 +170,32 @@ export class Stream implements Value {
     this.entriesAdded = increment(this.entriesAdded)
   }
 
-  /** Begins a block. @param like bytes of the block before, as an estimate for this one */
-  #begin(id: StreamId, argv: Argv, first: number, like: number): Block {
+  /** Begins a block, which will probably be as large as the one `before`. */
+  #begin(id: StreamId, argv: Argv, first: number, before: Block | null): Block {
+    const like = before === null ? 0 : before.namesEnd + before.end - before.start
     const needed = namesBytesMax(argv, first) + entryBytesMax(argv, first, true)
     const capacity = Math.max(needed, CAPACITY_MIN, Math.min(like + (like >> 6), BLOCK_BYTES_MAX))
-    const bytes = Buffer.allocUnsafeSlow(capacity)
+    const bytes = before === null ? Buffer.allocUnsafeSlow(capacity) : this.#seal(before, capacity)
     const end = writeNames(bytes, argv, first)
     const block = new Block(bytes, id, end, end, end, 0, id, id)
     this.#blocks.push(block)
     return block
   }
 
-  /** Copies the last block to its exact size if it wastes too much. */
-  #seal(block: Block): void {
-    const bytes = block.namesEnd + block.end - block.start
-    if ((block.bytes.length - bytes) * UNUSED_SHARE > bytes)
-      this.#blocks.setLast(moved(block, bytes))
+  /** Ends the last block. @returns at least `capacity` bytes for the next one */
+  #seal(block: Block, capacity: number): Buffer {
+    const { bytes, namesEnd, start, end } = block
+    const isLong = this.#blocks.count >= SLAB_BLOCKS_MIN
+    if (isLong && bytes.length - end >= capacity) {
+      // It may become the last block again, and must not grow into the next one then.
+      block.bytes = bytes.subarray(0, end)
+      return bytes.subarray(end)
+    }
+    const used = namesEnd + end - start
+    const isInSlab = isLong && bytes.byteOffset > 0
+    if (!isInSlab && (bytes.length - used) * UNUSED_SHARE > used)
+      this.#blocks.setLast(moved(block, used))
+    return Buffer.allocUnsafeSlow(isLong && capacity <= BLOCK_BYTES_MAX ? SLAB_BYTES : capacity)
   }
 
   /** Puts the cursor on the entry `id`. @returns the index of its block, or -1 */

@@ -24,10 +24,12 @@ type Ports = {
   flush(): void
 }
 
+type Append = { readonly shard: ShardId; message: Message }
+
 export class DelayedAppends {
   readonly #ports: Ports
-  /** At most one for each shard. The outbox takes them out when it sends an envelope. */
-  readonly byShard = new Map<ShardId, Message>()
+  /** At most one for each shard. */
+  #appends: Append[] = []
   /** When the oldest of them is due. Monotonic. */
   #dueAt: Ms = 0
   #isTimed = false
@@ -38,27 +40,38 @@ export class DelayedAppends {
     this.#ports = ports
   }
 
+  get isEmpty(): boolean {
+    return this.#appends.length === 0
+  }
+
+  /** Removes all, for an envelope that leaves. */
+  take(): readonly Append[] {
+    const appends = this.#appends
+    this.#appends = []
+    return appends
+  }
+
   /** Delays `append` or sends it, in either case after the one before. @param isSpare no commit waits for it */
   add(shard: ShardId, append: Message, isSpare: boolean): void {
     // Each step of a move waits until other nodes have applied the map, so its entries are no load and never wait.
     const isData = shard !== META_SHARD
-    if (isData && append.entries.length > 0 && this.byShard.has(shard)) this.#isBusy = true
-    const joined = this.#join(shard, append)
-    if (joined.entries.length === 0 || (isData && isSpare && isSmall(joined.entries))) {
-      if (this.byShard.size === 0) this.#begin()
-      this.byShard.set(shard, joined)
-    } else {
-      this.byShard.delete(shard)
-      this.#ports.send(shard, joined)
-    }
+    const before = this.#appends.find(each => each.shard === shard)
+    if (isData && append.entries.length > 0 && before !== undefined) this.#isBusy = true
+    const message = before === undefined ? append : this.#join(before, append)
+    if (message.entries.length > 0 && !(isData && isSpare && isSmall(message.entries))) {
+      if (before !== undefined) this.#appends = this.#appends.filter(each => each !== before)
+      this.#ports.send(shard, message)
+    } else if (before === undefined) {
+      if (this.isEmpty) this.#begin()
+      this.#appends.push({ shard, message })
+    } else before.message = message
   }
 
-  #join(shard: ShardId, append: Message): Message {
-    const before = this.byShard.get(shard)
+  #join({ shard, message: before }: Append, append: Message): Message {
     // One without entries is replaced, since the new one has a commit index that is no older.
-    if (before === undefined || before.entries.length === 0) return append
+    if (before.entries.length === 0) return append
     if (continues(append, before))
-      return { ...before, entries: [...before.entries, ...append.entries], commit: append.commit }
+      return { ...before, entries: before.entries.concat(append.entries), commit: append.commit }
     this.#ports.send(shard, before)
     return append
   }
@@ -75,7 +88,7 @@ export class DelayedAppends {
     this.#isTimed = true
     clock.after(delay, () => {
       this.#isTimed = false
-      if (this.byShard.size === 0) return
+      if (this.isEmpty) return
       // The timer may have been set for appends that have left.
       const left = this.#dueAt - clock.monotonic()
       if (left >= 1) this.#wake(left)

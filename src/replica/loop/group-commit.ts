@@ -70,7 +70,8 @@ export class GroupCommit {
     if (this.#queued.length === 0 || storage.busy) return false
     const works = this.#queued
     this.#queued = []
-    const batch = works.flatMap(work => (work.write === null ? [] : [work.write]))
+    const batch: ShardWrite[] = []
+    for (const { write } of works) if (write !== null) batch.push(write)
     this.#isMarkDue = false
     if (batch.length === 0) {
       release(works)

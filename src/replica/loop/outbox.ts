@@ -4,7 +4,6 @@
 // which needs no answer of its own (heartbeats.ts).
 
 import type { Clock } from '../../base/clock.ts'
-import { getOrMake } from '../../base/get-or-make.ts'
 import { nodeOf } from '../../base/replica-id.ts'
 import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Message } from '../../raft/message.ts'
@@ -38,9 +37,14 @@ type Draft = {
 
 const NONE = new Uint8Array(0)
 
+/** What waits for one peer. */
+type Outgoing = { readonly peer: NodeId; readonly delayed: DelayedAppends; draft: Draft | null }
+
 export class Outbox {
-  readonly #drafts = new Map<NodeId, Draft>()
-  readonly #delayed = new Map<NodeId, DelayedAppends>()
+  /** Nothing is removed from it. The old tables of a Map would keep the entries in memory until a full collection. */
+  readonly #outgoing = new Map<NodeId, Outgoing>()
+  /** Those with a draft. */
+  #due: Outgoing[] = []
   readonly #network: Network
   readonly #clock: Clock
   readonly #lost: (peer: NodeId, envelope: Envelope) => void
@@ -65,14 +69,17 @@ export class Outbox {
   /** @param isSpare it is an append that no commit waits for */
   message(shard: ShardId, message: Message, isSpare = false): void {
     const peer = nodeOf(message.to)
-    if (message.type === 'append')
-      getOrMake(this.#delayed, peer, () => this.#newDelayed(peer)).add(shard, message, isSpare)
+    if (message.type === 'append') this.#of(peer).delayed.add(shard, message, isSpare)
     else this.to(peer).messages.push({ shard, message })
   }
 
   /** The envelope that the next `flush` sends to `peer`. */
   to(peer: NodeId): Draft {
-    return getOrMake(this.#drafts, peer, newDraft)
+    const outgoing = this.#of(peer)
+    if (outgoing.draft !== null) return outgoing.draft
+    outgoing.draft = newDraft()
+    this.#due.push(outgoing)
+    return outgoing.draft
   }
 
   /** The coalesced heartbeats in the envelope that the next `flush` sends to `peer`. */
@@ -89,24 +96,30 @@ export class Outbox {
 
   /** Sends all envelopes and the delayed appends, and has them leave before this turn goes on. */
   flushAll(): void {
-    for (const [peer, { byShard }] of this.#delayed) if (byShard.size > 0) this.to(peer)
+    for (const { peer, delayed } of this.#outgoing.values()) if (!delayed.isEmpty) this.to(peer)
     this.flush()
     this.#network.flush?.()
   }
 
   /** Sends all envelopes. They leave after this turn. */
   flush(): void {
-    if (this.#drafts.size === 0) return
-    for (const [peer, draft] of this.#drafts) this.#join(peer, draft)
-    const drafts = [...this.#drafts]
-    this.#drafts.clear()
-    for (const [peer, draft] of drafts) {
-      if (!this.#network.send(peer, draft)) this.#lost(peer, draft)
+    const due = this.#due
+    if (due.length === 0) return
+    this.#due = []
+    for (const outgoing of due) {
+      const draft = outgoing.draft as Draft
+      if (!outgoing.delayed.isEmpty) this.#join(outgoing.delayed, draft)
+      outgoing.draft = null
+      if (!this.#network.send(outgoing.peer, draft)) this.#lost(outgoing.peer, draft)
     }
   }
 
-  #newDelayed(peer: NodeId): DelayedAppends {
-    return new DelayedAppends({
+  #of(peer: NodeId): Outgoing {
+    return this.#outgoing.get(peer) ?? this.#add(peer)
+  }
+
+  #add(peer: NodeId): Outgoing {
+    const delayed = new DelayedAppends({
       clock: this.#clock,
       send: (shard, message) => this.to(peer).messages.push({ shard, message }),
       flush: () => {
@@ -114,15 +127,18 @@ export class Outbox {
         this.flush()
       },
     })
+    const outgoing = { peer, delayed, draft: null }
+    this.#outgoing.set(peer, outgoing)
+    return outgoing
   }
 
-  #join(peer: NodeId, draft: Draft): void {
-    const delayed = this.#delayed.get(peer)?.byShard
-    if (delayed === undefined || delayed.size === 0) return
-    for (const [shard, message] of delayed)
-      if (message.entries.length > 0 || !this.#isToldByHeartbeat(shard, message))
-        draft.messages.push({ shard, message })
-    delayed.clear()
+  #join(delayed: DelayedAppends, draft: Draft): void {
+    for (const append of delayed.take())
+      if (
+        append.message.entries.length > 0 ||
+        !this.#isToldByHeartbeat(append.shard, append.message)
+      )
+        draft.messages.push(append)
   }
 }
 

@@ -69,3 +69,26 @@ test('terms that decrease within a log are a broken invariant', () => {
   rig.write(append(1, [entry(1, 3)]))
   assert.throws(() => rig.write(append(1, [entry(2, 2)])), /terms of a log never decrease/)
 })
+
+test('released entries leave the cache, except the newest, and can still be fetched', () => {
+  const KiB = 1024
+  const rig = new Rig({ cacheBytesPerShard: 1024 * KiB, segmentBytes: 4096 * KiB })
+  rig.open()
+  const write = (from: number, to: number) => {
+    for (let i = from; i <= to; i += 1) rig.write(append(1, entries(i, 1, 1, 50 * KiB)))
+  }
+  write(1, 10)
+  const log = rig.storage.shard(1)
+  const firstCached = () =>
+    [...Array(31).keys()].find(i => i > 0 && Array.isArray(log.entries(i, i + 1, 1e6)))
+  log.stored.release(10)
+  assert.equal(firstCached(), 1, 'a log that fits stays whole')
+  write(11, 30)
+  log.stored.release(20)
+  assert.equal(firstCached(), 21)
+  log.stored.release(30)
+  assert.equal(firstCached(), 26)
+  log.stored.fetch(22, 23, 1e6, error => assert.equal(error, null))
+  rig.loop.run()
+  assert.equal(log.entries(22, 23, 1e6)[0].data[0], 22)
+})

@@ -16,7 +16,6 @@ function made(used: number) {
   const node = { used, collections: 0, logger: new LogLines() }
   const process = {
     ...idleProcess,
-    memory: () => ({ resident: 0, heap: 0, heapReserved: 0, buffers: node.used }),
     collectSoon: () => {
       node.collections += 1
     },
@@ -25,7 +24,13 @@ function made(used: number) {
   const grants = new MemoryGrants(
     { clock: new FakeClock(), process, logger: node.logger },
     { memoryBytesMax: LIMIT },
-    { isFull, isAnyFull: isFull, isFlooded: () => false, voterCount: () => 1 },
+    {
+      usedBytes: () => node.used,
+      isFull,
+      isAnyFull: isFull,
+      isFlooded: () => false,
+      voterCount: () => 1,
+    },
   )
   const open = (shard = 1, copies = false) => grants.of(shard).open(copies) as OpenGrant
   const next = (): [number, boolean] => {

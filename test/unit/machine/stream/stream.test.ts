@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../../../src/base/argv.ts'
 import { Writer } from '../../../../src/base/bytes.ts'
-import { BLOCK_ENTRIES, Stream } from '../../../../src/machine/stream/stream.ts'
+import { BLOCK_ENTRIES, SLAB_BLOCKS_MIN, Stream } from '../../../../src/machine/stream/stream.ts'
 import { StreamBuilder } from '../../../../src/machine/stream/stream-builder.ts'
 import {
   compareIds,
@@ -396,4 +396,38 @@ test('entries that were read and removed keep no memory', () => {
     assert.ok(kept < 1024 * 1024, `${kept} bytes after ${remove}`)
     assert.ok(stream.length < 2)
   }
+})
+
+test('blocks that share a slab never write over each other, nor over what a reply still refers to', () => {
+  const step = fc.oneof(
+    fc.record({
+      add: fc.integer({ min: 1, max: 9 }),
+      bytes: fc.constantFrom(1, 200, 7_000, 20_000),
+    }),
+    fc.record({ removeLast: fc.integer({ min: 1, max: 7 }) }),
+    fc.record({ removeFirst: fc.integer({ min: 1, max: 20 }) }),
+  )
+  const property = fc.property(fc.array(step, { minLength: 10, maxLength: 40 }), steps => {
+    const stream = new Stream()
+    const model: Row[] = []
+    const seen: { value: Uint8Array; text: string }[] = []
+    const add = (bytes: number) => {
+      const id = { ms: Number(stream.lastId.ms) + 1, seq: 0 }
+      const text = `${id.ms};`.repeat(bytes).slice(0, bytes)
+      stream.append(id, Argv.of('XADD', 'key', '*', 'f', text), 3, 3)
+      model.push({ id, words: ['f', text] })
+      const entry = stream.get(id)
+      seen.push({ value: entry.bytes.subarray(entry.bounds[2], entry.bounds[3]), text })
+    }
+    while (stream.blockCount < SLAB_BLOCKS_MIN + 10) add(20)
+    assert.equal(seen.at(-1).value.buffer, seen.at(-10).value.buffer, 'they share a buffer')
+    for (const { add: count = 0, bytes, removeLast = 0, removeFirst = 0 } of steps) {
+      for (let i = 0; i < count; i += 1) add(bytes)
+      for (let i = 0; i < removeLast; i += 1) stream.delete(model.pop().id)
+      for (let i = 0; i < removeFirst; i += 1) stream.delete(model.shift().id)
+    }
+    assert.deepEqual(rows(stream), model)
+    for (const { value, text } of seen) assert.equal(Buffer.from(value).toString(), text)
+  })
+  fc.assert(property, { numRuns: 25, seed: 31 })
 })
