@@ -13,6 +13,7 @@ import { bullmqPhase } from './phase-bullmq.ts'
 import { clientPhase } from './phase-client.ts'
 import { coldPhase } from './phase-cold.ts'
 import { consolePhase } from './phase-console.ts'
+import { consumePhase } from './phase-consume.ts'
 import { duePhase } from './phase-due.ts'
 import { durablePhase } from './phase-durable.ts'
 import { elasticPhase } from './phase-elastic.ts'
@@ -68,6 +69,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   handoff: handoffPhase,
   pubsub: pubsubPhase,
   groups: groupsPhase,
+  consume: consumePhase,
   bullmq: bullmqPhase,
   pending: pendingPhase,
   due: duePhase,

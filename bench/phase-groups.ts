@@ -8,12 +8,13 @@ import { besideRedis, type Drive } from './beside-redis.ts'
 import { command, Pipe } from './pipe.ts'
 import { hasRedis, redisBenchmark, xadd } from './redis.ts'
 
-const KEY = 'bench-groups'
-const GROUP = 'g'
+/** In the slot of the ledger's key. */
+export const KEY = '{bench-ledger}groups'
+export const GROUP = 'g'
 const CONNECTIONS = 50
 const PIPELINE = 16
 /** The group starts again at the first entry when it has seen so many. */
-const ENTRIES = 200_000
+export const ENTRIES = 200_000
 const BATCHES = [
   [10, 0.2],
   [1, null],
@@ -42,7 +43,7 @@ export async function groupsPhase(context: Context): Promise<void> {
   }
 }
 
-async function fillStream(port: number): Promise<void> {
+export async function fillStream(port: number): Promise<void> {
   const load = { clients: CONNECTIONS, pipeline: PIPELINE, count: ENTRIES }
   await redisBenchmark({ port, command: xadd(KEY, VALUE_BYTES), ...load })
   const pipe = await Pipe.open(port)
@@ -81,7 +82,7 @@ async function work(port: number, name: string, batch: number, until: number): P
 }
 
 /** The IDs of the entries as bulk strings: nothing else follows `*2`. */
-function idsIn(answers: Buffer): string[] {
+export function idsIn(answers: Buffer): string[] {
   const text = answers.latin1Slice()
   const ids: string[] = []
   for (let at = text.indexOf(ENTRY); at >= 0; at = text.indexOf(ENTRY, at)) {
@@ -97,7 +98,7 @@ function idsIn(answers: Buffer): string[] {
 const ENTRY = '*2\r\n$'
 const DIGIT_ONE = 0x31
 
-function acknowledge(ids: readonly string[], from: number, to: number): string {
+export function acknowledge(ids: readonly string[], from: number, to: number): string {
   const head = `*${3 + to - from}\r\n$4\r\nXACK\r\n$${KEY.length}\r\n${KEY}\r\n$${GROUP.length}\r\n${GROUP}\r\n`
   return head + ids.slice(from, to).join('')
 }

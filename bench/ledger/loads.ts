@@ -6,6 +6,7 @@ import { bullmqDrives } from '../bullmq.ts'
 import { type Cluster, type Leader, NODES } from '../cluster.ts'
 import type { Driven } from '../contender.ts'
 import { OUR_LOAD, ourLoad } from '../phase-brokers.ts'
+import { backlogDrive } from '../phase-consume.ts'
 import { Listener, publishDrive } from '../phase-pubsub.ts'
 import { redisBenchmark, xadd } from '../redis.ts'
 
@@ -29,6 +30,7 @@ const COMMANDS: Readonly<Record<string, { args: string[]; fill?: string[] }>> = 
 
 export function driveOf(what: string, cluster: Cluster, clients: number, pipeline: number): Drive {
   if (what === 'bullmq') return jobs
+  if (what === 'consume' || what === 'group') return backlogDrive(what)
   if (what === 'publish') return publishing(cluster, clients, pipeline)
   return what === 'session' ? sessions(clients, pipeline) : commands(what, clients, pipeline)
 }
@@ -36,7 +38,9 @@ export function driveOf(what: string, cluster: Cluster, clients: number, pipelin
 function commands(what: string, clients: number, pipeline: number): Drive {
   const { args, fill } = COMMANDS[what] ?? {}
   if (args === undefined)
-    throw new Error(`one of ${Object.keys(COMMANDS).join(', ')}, session, publish, bullmq`)
+    throw new Error(
+      `one of ${Object.keys(COMMANDS).join(', ')}, session, consume, group, publish, bullmq`,
+    )
   const drive = redisDrive(args, clients, pipeline)
   return async (seconds, { resp: port }) => {
     if (fill !== undefined)
