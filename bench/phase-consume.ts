@@ -72,14 +72,20 @@ async function consume(until: number, { grpc }: Leader): Promise<number> {
 }
 
 async function readGroup(until: number, { resp }: Leader): Promise<number> {
-  const pipe = await Pipe.open(resp)
+  const counts = await Promise.all([readHalf(until, resp), readHalf(until, resp)])
+  return counts[0] + counts[1]
+}
+
+/** Consume, too, has two halves of its credit in flight. */
+async function readHalf(until: number, port: number): Promise<number> {
+  const pipe = await Pipe.open(port)
   const read = command(
     'XREADGROUP',
     'GROUP',
     GROUP,
     CONSUMER,
     'COUNT',
-    IN_FLIGHT,
+    IN_FLIGHT / 2,
     'STREAMS',
     KEY,
     '>',

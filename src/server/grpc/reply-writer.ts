@@ -39,8 +39,9 @@ const FORESEEN_BYTES_MAX = 1024 * 1024
 export function lengthGuess(reply: Reply): number {
   switch (reply.kind) {
     case 'bulk':
-    case 'bulks':
       return reply.bytes.length + 4
+    case 'bulks':
+      return wordBytes(reply.bounds) + 2 * reply.bounds.length
     case 'array':
     case 'map':
     case 'pairs':
@@ -52,6 +53,14 @@ export function lengthGuess(reply: Reply): number {
     default:
       return 0
   }
+}
+
+/** Bytes of the strings in `bounds`. Their buffer may be far larger. */
+export function wordBytes(bounds: ArrayLike<number>): number {
+  let bytes = 0
+  for (let i = 0; i < bounds.length; i += 2)
+    bytes += (bounds[i + 1] as number) - (bounds[i] as number)
+  return bytes
 }
 
 /** Writes a field with a reply. */
@@ -91,7 +100,7 @@ function writeKind(frame: ProtobufWriter, reply: Reply): void {
       frame.bytes(BULK, reply.bytes, true)
       break
     case 'id':
-      writeId(frame, reply.id)
+      writeId(frame, BULK, reply.id)
       break
     case 'array':
       writeItems(frame, ARRAY, reply.items)
@@ -148,8 +157,9 @@ function writePairs(frame: ProtobufWriter, items: readonly Reply[]): void {
 }
 
 function writeBulks(frame: ProtobufWriter, { bytes, bounds, shape }: Bulks): void {
-  frame.reserve(bytes.length + (bounds.length / 2) * AROUND_WORD_BYTES + AROUND_BYTES)
-  const at = frame.open(shape === 'set' ? SET : ARRAY, bytes.length)
+  const size = wordBytes(bounds)
+  frame.reserve(size + (bounds.length / 2) * AROUND_WORD_BYTES + AROUND_BYTES)
+  const at = frame.open(shape === 'set' ? SET : ARRAY, size + 2 * bounds.length)
   for (let i = 0; i + 1 < bounds.length; i += 2) {
     const from = bounds[i] as number
     const to = bounds[i + 1] as number
@@ -160,16 +170,16 @@ function writeBulks(frame: ProtobufWriter, { bytes, bounds, shape }: Bulks): voi
   frame.close(at)
 }
 
-function writeId(frame: ProtobufWriter, id: StreamId): void {
+export function writeId(frame: ProtobufWriter, field: number, id: StreamId): void {
   const { ms, seq } = id
   if (typeof ms !== 'number' || typeof seq !== 'number') {
-    writeText(frame, BULK, formatId(id))
+    writeText(frame, field, formatId(id))
     return
   }
   const msDigits = digitsOf(ms)
   const seqDigits = digitsOf(seq)
   frame.reserve(msDigits + seqDigits + AROUND_BYTES)
-  frame.byte((BULK << 3) | BYTES)
+  frame.byte((field << 3) | BYTES)
   frame.varint(msDigits + 1 + seqDigits)
   writeDecimal(frame, ms, msDigits)
   frame.byte(MINUS)

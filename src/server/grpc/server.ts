@@ -14,7 +14,7 @@ import { HealthService } from '../../gen/grpc/health/v1/health.ts'
 import { AdminServiceService } from '../../gen/slotcast/v1/admin_service.ts'
 import { ClusterServiceService } from '../../gen/slotcast/v1/cluster_service.ts'
 import { CommandServiceService } from '../../gen/slotcast/v1/command_service.ts'
-import type { ConsumeRequest, ConsumeResponse } from '../../gen/slotcast/v1/consume.ts'
+import type { ConsumeRequest } from '../../gen/slotcast/v1/consume.ts'
 import { GroupServiceService } from '../../gen/slotcast/v1/group_service.ts'
 import { HashServiceService } from '../../gen/slotcast/v1/hash_service.ts'
 import { KeyServiceService } from '../../gen/slotcast/v1/key_service.ts'
@@ -74,10 +74,16 @@ const RAW_PUBSUB_SERVICE = {
   },
 }
 
+/** GroupService, whose frames to consumers are written by hand. */
+const RAW_GROUP_SERVICE = {
+  ...GroupServiceService,
+  consume: { ...GroupServiceService.consume, responseSerialize: (frame: Buffer): Buffer => frame },
+}
+
 /** The services whose calls are single commands. */
 const TYPED_SERVICES: readonly (readonly [object, Record<string, Mapping<never, unknown>>])[] = [
   [StreamServiceService, streamMappings],
-  [GroupServiceService, groupMappings],
+  [RAW_GROUP_SERVICE, groupMappings],
   [ListServiceService, listMappings],
   [StringServiceService, stringMappings],
   [HashServiceService, hashMappings],
@@ -241,7 +247,7 @@ export class GrpcServer {
       },
       now: () => performance.now(),
     }
-    const consume = this.#handler<ConsumeRequest, ConsumeResponse>(
+    const consume = this.#handler<ConsumeRequest, Buffer>(
       call => new ConsumeCall(call, tools, local),
     )
     const subscribe = this.#handler<SubscribeRequest, Buffer>(
@@ -255,7 +261,7 @@ export class GrpcServer {
       ])
       this.#clients.serve(bounded(definition), {
         ...Object.fromEntries(handlers),
-        ...(definition === GroupServiceService && { consume }),
+        ...(definition === RAW_GROUP_SERVICE && { consume }),
         ...(definition === RAW_PUBSUB_SERVICE && {
           publishBatch: publishBatch(this.#broker, local),
           subscribe,

@@ -5,15 +5,15 @@
 // or the client takes no answers.
 
 import { status as codes } from '@grpc/grpc-js'
+import { ProtobufWriter } from '../../../base/protobuf-writer.ts'
 import type { ManagedGroup } from '../../../broker/managed-group.ts'
 import type { SessionClient } from '../../../broker/sessions/session-client.ts'
 import type { SessionOptions } from '../../../broker/sessions/session-options.ts'
-import type {
-  ConsumedEntries,
-  ConsumeRequest,
+import {
+  type ConsumeRequest,
   ConsumeResponse,
-  ConsumeSettled,
-  ConsumeStream,
+  type ConsumeSettled,
+  type ConsumeStream,
 } from '../../../gen/slotcast/v1/consume.ts'
 import { type ErrorReply, internalError, type Reply } from '../../../machine/replies/reply.ts'
 import type { ServerCall } from '../call.ts'
@@ -42,6 +42,8 @@ const ROTATE_MS = 500
 const FRAME_BYTES_SOFT_MAX = 1024 * 1024
 /** Delay before a read or an ack in doubt is repeated. An election is over by then. */
 const IN_DOUBT_DELAY = { seconds: 0n, nanos: 100_000_000 }
+/** An empty frame. */
+const HEARTBEAT = Buffer.alloc(0)
 
 export type ConsumeTools = Pick<StreamTools, 'broker' | 'args' | 'nodeName' | 'gathered'>
 
@@ -53,7 +55,8 @@ type Unsettled = {
 }
 
 export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
-  readonly #channel: ServerCall<ConsumeRequest, ConsumeResponse>
+  readonly entries = new ProtobufWriter()
+  readonly #channel: ServerCall<ConsumeRequest, Buffer>
   readonly #tools: ConsumeTools
   readonly #options: SessionOptions
   /** The session for acks, nacks and claims. Each reader has its own. */
@@ -75,8 +78,8 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
   #full = false
   /** About how many bytes the client has not read. 0 again when it has read everything. */
   #unread = 0
+  /** The rest of the next frame. */
   #out: ConsumeResponse = emptyFrame()
-  #outBytes = 0
   #isGathered = false
   /** The broker has ended the session. */
   #isClosed = false
@@ -85,7 +88,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
   #ended = false
 
   constructor(
-    channel: ServerCall<ConsumeRequest, ConsumeResponse>,
+    channel: ServerCall<ConsumeRequest, Buffer>,
     tools: ConsumeTools,
     localAddress: string,
   ) {
@@ -198,19 +201,11 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
 
   // Entries from the readers.
 
-  onToken(found: ConsumedEntries): void {
-    this.#out.entries.push(found)
-  }
-
-  onEntries(reader: StreamReader, found: ConsumedEntries, bytes: number): void {
-    this.#credit.settle(reader.share, found.entries.length, bytes)
+  onEntries(reader: StreamReader, count: number, bytes: number): void {
+    this.#credit.settle(reader.share, count, bytes)
     reader.share = NO_SHARE
     this.#idle.push(reader)
-    if (found.entries.length > 0) {
-      this.#out.entries.push(found)
-      this.#outBytes += bytes
-      if (this.#outBytes >= FRAME_BYTES_SOFT_MAX) this.#send()
-    }
+    if (this.entries.length >= FRAME_BYTES_SOFT_MAX) this.#send()
     this.#gather()
   }
 
@@ -347,41 +342,46 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
         passed.push(reader)
         continue
       }
-      const share = reader.needsCredit ? this.#credit.take(this.#readers.size) : NO_SHARE
+      const { needsCredit, hasBacklog } = reader
+      const share = needsCredit ? this.#credit.take(this.#readers.size, hasBacklog) : NO_SHARE
       if (share === null) {
         passed = passed.concat(waiting.slice(i))
         break
       }
       const rest = passed.length + waiting.length - i - 1
       const waitMs = rest > this.#credit.entries ? ROTATE_MS : 0
-      reader.requestEntries(args, share, this.#priorities.mayWait(reader) ? waitMs : null)
+      const mayWait = !hasBacklog && this.#priorities.mayWait(reader)
+      reader.requestEntries(args, share, mayWait ? waitMs : null)
     }
     if (passed.length > 0) this.#idle = passed.concat(this.#idle)
   }
 
   #send(): void {
+    const { entries } = this
     const frame = this.#out
     const isEmpty =
-      frame.entries.length + frame.settled.length + frame.ended.length === 0 &&
+      entries.length + frame.settled.length + frame.ended.length === 0 &&
       frame.opened === undefined &&
       frame.goAway === undefined
     if (isEmpty) return
-    const bytes = this.#outBytes
     this.#out = emptyFrame()
-    this.#outBytes = 0
-    this.#write(frame, bytes)
+    // Two encoded messages, one after the other, are read as one.
+    const rest = ConsumeResponse.encode(frame).finish()
+    entries.reserve(rest.length)
+    entries.raw(rest)
+    this.#write(entries.take())
   }
 
-  #write(frame: ConsumeResponse, bytes = 0): void {
+  #write(frame: Buffer): void {
     this.#sent = true
     if (this.#channel.write(frame)) return
     this.#full = true
-    this.#unread += bytes
+    this.#unread += frame.length
     this.#tools.broker.setUnreadBytes(this.#session, this.#unread)
   }
 
   #beat(): void {
-    if (!this.#sent && !this.#full) this.#write(emptyFrame())
+    if (!this.#sent && !this.#full) this.#write(HEARTBEAT)
     this.#sent = false
   }
 

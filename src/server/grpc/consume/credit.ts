@@ -1,8 +1,8 @@
 // How much a consumer allows the node to send, and how the readers of its streams share that.
 //
 // A reader takes its share before it reads, so all readers together never return more than the consumer allowed. A
-// reader that waits for new entries keeps its share meanwhile. A share is small compared with the free credit, but at
-// least one entry.
+// reader that waits for new entries keeps its share meanwhile. So it gets only half of an even share, which leaves
+// credit for busy streams, but at least one entry. A reader with a backlog does not wait, and gets a whole one.
 
 /** Entries and bytes that a reader may return. */
 export type CreditShare = { readonly entries: number; readonly bytes: number }
@@ -34,12 +34,11 @@ export class Credit {
   }
 
   /** The share of one of `readers` readers; null while there is no free credit. */
-  take(readers: number): CreditShare | null {
+  take(readers: number, hasBacklog: boolean): CreditShare | null {
     if (this.#entries === 0 || (this.#countsBytes && this.#bytes <= 0)) return null
-    const entries = shareOf(this.#entries, readers, SHARE_ENTRIES_MAX)
-    const bytes = this.#countsBytes
-      ? shareOf(this.#bytes, readers, SHARE_BYTES_MAX)
-      : SHARE_BYTES_MAX
+    const parts = hasBacklog ? readers : 2 * readers
+    const entries = shareOf(this.#entries, parts, SHARE_ENTRIES_MAX)
+    const bytes = this.#countsBytes ? shareOf(this.#bytes, parts, SHARE_BYTES_MAX) : SHARE_BYTES_MAX
     this.#entries -= entries
     if (this.#countsBytes) this.#bytes -= bytes
     return { entries, bytes }
@@ -52,7 +51,6 @@ export class Credit {
   }
 }
 
-/** Half of an even share, which leaves credit for busy streams. */
-function shareOf(free: number, readers: number, most: number): number {
-  return Math.max(1, Math.min(Math.floor(free / (2 * readers)), most, free))
+function shareOf(free: number, parts: number, most: number): number {
+  return Math.max(1, Math.min(Math.floor(free / parts), most))
 }

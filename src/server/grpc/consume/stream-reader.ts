@@ -5,20 +5,17 @@
 // next read is sent at the end of the turn.
 
 import type { Database } from '../../../base/database.ts'
+import type { ProtobufWriter } from '../../../base/protobuf-writer.ts'
 import type { ManagedGroup } from '../../../broker/managed-group.ts'
 import type { SessionClient } from '../../../broker/sessions/session-client.ts'
 import type { SessionOptions } from '../../../broker/sessions/session-options.ts'
-import type {
-  ConsumedEntries,
-  ConsumedEntry,
-  ConsumeStream,
-} from '../../../gen/slotcast/v1/consume.ts'
-import { type ErrorReply, internalError, type Reply } from '../../../machine/replies/reply.ts'
+import type { ConsumeStream } from '../../../gen/slotcast/v1/consume.ts'
+import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
 import type { BrokerPort } from '../../broker-port.ts'
 import type { ArgvBuilder } from '../argv-builder.ts'
 import * as read from '../mapping/reading.ts'
 import { errorWord } from '../status.ts'
-import { consumedEntry } from './consumed-entry.ts'
+import { ConsumedEntries } from './consumed-entries.ts'
 import { type CreditShare, NO_SHARE } from './credit.ts'
 import type { PrioritizedStream } from './priorities.ts'
 
@@ -37,13 +34,15 @@ export type ConsumeSettings = {
 
 /** What a reader reports to its call. */
 export interface ReaderHost {
-  /** The client needs the token in `found`, which has no entries. */
-  onToken(found: ConsumedEntries): void
-  /** A read is done, and the reader is idle until `requestEntries`. `found` is empty if there was nothing. */
-  onEntries(reader: StreamReader, found: ConsumedEntries, bytes: number): void
+  /** The entries and tokens of the next frame. */
+  readonly entries: ProtobufWriter
+  /** A read is done, and the reader is idle until `requestEntries`. @param bytes what the entries cost of the credit */
+  onEntries(reader: StreamReader, count: number, bytes: number): void
   failed(reader: StreamReader, reply: ErrorReply): void
   /** The broker ends the session. */
   closed(reason: string): void
+  /** A bug may have left a part of an entry in the frame. */
+  broken(): void
 }
 
 /** `probe` reads nothing. Its answer proves that this node leads the stream, and that the client may read it. */
@@ -51,8 +50,11 @@ type Step = 'create' | 'probe' | 'replay' | 'live'
 
 /** Bytes of credit that an entry costs in addition to its fields. */
 const ENTRY_BYTES = 32
+const ENTRY_BYTES_GUESS = 200
 /** Upper bound of what MAXSIZE counts for a field beyond its name and value. An entry's own frame is below two. */
 const FRAME_BYTES = 32
+/** The end of a backlog costs a read that finds nothing, which only large reads make up for. */
+const BACKLOG_ENTRIES_MIN = 16
 const BUSY_GROUP = 'BUSYGROUP'
 /** No entry is idle for so long. The reply has the delivery counts all the same. */
 const CLAIM_NOTHING = Number.MAX_SAFE_INTEGER
@@ -66,6 +68,8 @@ export class StreamReader implements SessionClient, PrioritizedStream {
   readonly name: string
   readonly priority: number
   isDrained = false
+  /** Its last read was large, and took its whole share. */
+  hasBacklog = false
   /** The reader's share of the credit while it reads. */
   share: CreditShare = NO_SHARE
   readonly #host: ReaderHost
@@ -131,7 +135,7 @@ export class StreamReader implements SessionClient, PrioritizedStream {
     if (managed.leaseMs > 0) this.#step = 'live'
     // With a token the client gets the first entries again, if they are lost with the call.
     this.#token = FIRST_TOKEN
-    this.#host.onToken(this.#found([]))
+    new ConsumedEntries(this.#host.entries, this.key, 0).close(this.#token)
   }
 
   /**
@@ -185,46 +189,51 @@ export class StreamReader implements SessionClient, PrioritizedStream {
     }
     if (!this.needsCredit) {
       this.#begin()
-      this.#host.onEntries(this, this.#found([]), 0)
+      this.#host.onEntries(this, 0, 0)
       return
     }
+    const items = read.items(streamOf(reply))
+    if (items.length > 0) {
+      this.#write(items)
+      return
+    }
+    if (this.isLive) this.isDrained = true
+    this.hasBacklog = false
+    this.#step = 'live'
+    this.#host.onEntries(this, 0, 0)
+  }
+
+  #write(items: readonly Reply[]): void {
     // The settings may have changed while the read waited.
     const managed = this.#managed
     const how = { managed, isReplay: !this.isLive, claims: this.#settings.claimMinIdle !== null }
-    const entries = read.items(streamOf(reply)).map(item => consumedEntry(item, how))
-    const bytes = entries.reduce(addBytes, 0)
+    const entries = new ConsumedEntries(
+      this.#host.entries,
+      this.key,
+      items.length * ENTRY_BYTES_GUESS,
+    )
+    for (const item of items) entries.add(item, how)
+    if (entries.lastId !== undefined) this.#token = read.text(entries.lastId)
+    entries.close(this.#token)
+    const { count, fields } = entries
+    const bytes = entries.bytes + count * ENTRY_BYTES
     if (this.isLive) {
-      const newest = entries.findLast(({ redelivered }) => !redelivered)
-      this.#token = newest?.entry?.id ?? this.#token
-      this.isDrained = this.#isShort(entries, bytes)
-    } else {
-      const last = entries.at(-1)?.entry?.id
-      if (last === undefined) this.#step = 'live'
-      else this.#token = this.#replayed = last
-    }
-    this.#host.onEntries(this, this.#found(entries), bytes)
-  }
-
-  /** Whether a read has stopped before it can have reached a limit of its share. */
-  #isShort(entries: readonly ConsumedEntry[], bytes: number): boolean {
-    if (entries.length === 0) return true
-    let frames = FRAME_BYTES + this.key.length
-    for (const { entry } of entries) frames += FRAME_BYTES * (2 + (entry?.fields.length ?? 0))
-    return entries.length < this.share.entries && bytes + frames < this.share.bytes
+      // The read has stopped before it can have reached a limit of its share.
+      const frames = this.key.length + FRAME_BYTES * (1 + 2 * count + fields)
+      this.isDrained = count < this.share.entries && bytes + frames < this.share.bytes
+      this.hasBacklog = !this.isDrained && count >= BACKLOG_ENTRIES_MIN
+    } else this.#replayed = this.#token
+    this.#host.onEntries(this, count, bytes)
   }
 
   broken(): void {
-    this.#host.closed(internalError.text)
+    this.#host.broken()
   }
 
   resume(): void {}
 
   close(reason: string): void {
     this.#host.closed(reason)
-  }
-
-  #found(entries: ConsumedEntry[]): ConsumedEntries {
-    return { key: this.key, entries, resumeToken: Buffer.from(this.#token) }
   }
 }
 
@@ -234,10 +243,4 @@ function streamOf(reply: Reply): Reply | undefined {
   const [first, second] = read.items(reply)
   // Pairs are flat. An array of arrays is not.
   return reply.kind === 'pairs' || reply.kind === 'map' ? second : read.items(first)[1]
-}
-
-function addBytes(sum: number, { entry }: ConsumedEntry): number {
-  let bytes = sum + ENTRY_BYTES
-  for (const { name, value } of entry?.fields ?? []) bytes += name.length + value.length
-  return bytes
 }

@@ -21,8 +21,11 @@ type Frame = DeepPartial<ConsumeRequest>
 
 const b = (text: string): Buffer => Buffer.from(text)
 const open = { group: b('g'), consumer: b('me') }
-const row = (id: string, ...more: Reply[]): Reply =>
-  array([bulk(b(id)), array([bulk(b('item')), bulk(b('7'))]), ...more])
+const row = (id: string, ...more: Reply[]): Reply => {
+  const [ms, seq] = id.split('-').map(Number)
+  const fields = { kind: 'bulks', bytes: b('item7'), bounds: [0, 4, 4, 5] }
+  return array([{ kind: 'id', id: { ms, seq } }, fields, ...more])
+}
 
 /** What XREADGROUP answers of one key. */
 const entriesReply = (key: string, ...rows: Reply[]): Reply => ({
@@ -398,3 +401,25 @@ for (const [name, frames, expected] of WRONG) {
     assert.ok(broker.sessions.every(session => session.ended))
   })
 }
+
+test('a stream with a backlog reads with all the credit and does not wait, until the backlog ends', async () => {
+  const { send, broker, channel } = begin()
+  let [next, left] = [0, 200]
+  const reads: string[] = []
+  broker.script = args => {
+    const count = Number(args[args.indexOf('COUNT') + 1])
+    reads.push(`${count}${args.includes('BLOCK') ? ' waits' : ''}`)
+    if (left === 0) return args.includes('BLOCK') ? null : NULL_ARRAY
+    const rows = Array.from({ length: Math.min(count, left) }, () => row(`${++next}-0`))
+    left -= rows.length
+    return entriesReply('a', ...rows)
+  }
+  send({ open, add: [{ key: b('a'), onlyNew: true }], credit: { entries: 100n } })
+  await turns()
+  send({ credit: { entries: 100n } })
+  await turns()
+  send({ credit: { entries: 100n } })
+  await turns()
+  assert.deepEqual(reads, ['50 waits', '50', '100', '100', '50 waits'])
+  assert.equal(channel.entries.length, 200)
+})

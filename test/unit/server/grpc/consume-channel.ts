@@ -1,7 +1,7 @@
 // The client's side of a Consume call, for tests without a connection.
 
 import { EventEmitter } from 'node:events'
-import type { ConsumeResponse } from '../../../../src/gen/slotcast/v1/consume.ts'
+import { ConsumeResponse } from '../../../../src/gen/slotcast/v1/consume.ts'
 import type { GrpcFailure } from '../../../../src/grpc/grpc-message.ts'
 
 export class FakeChannel extends EventEmitter {
@@ -12,8 +12,8 @@ export class FakeChannel extends EventEmitter {
   ended = false
   failure: GrpcFailure | null = null
 
-  write(frame: ConsumeResponse): boolean {
-    this.frames.push(frame)
+  write(frame: Buffer): boolean {
+    this.frames.push(ConsumeResponse.decode(frame))
     return this.room
   }
 
