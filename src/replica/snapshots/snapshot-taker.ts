@@ -45,6 +45,9 @@ const RETRY_MS: Ms = 1_000
 const REPLAY_MS_MAX: Ms = 2_000
 /** REPLAY_MS_MAX counts only once the log has taken so many times as long as the last snapshot. */
 const REPLAY_PER_SNAPSHOT = 5
+/** A shard without writes for so long needs only this share of `logBytes`. No writer waits, and a restart is faster. */
+const REST_MS: Ms = 1_000
+const RESTING_SHARE = 1 / 4
 
 /** The size of a snapshot, and the time from its beginning until it was on disk. */
 type Cost = { readonly bytes: number; readonly ms: Ms }
@@ -78,6 +81,8 @@ export class SnapshotTaker {
   #notBefore: Ms = 0
   /** Size and duration of the last snapshot of each shard. */
   readonly #lastCosts = new Map<ShardId, Cost>()
+  /** Since when shards with a long log have applied nothing. Monotonic. */
+  readonly #rests = new Map<ShardId, { readonly applied: Index; readonly since: Ms }>()
   /** Configurations with which a snapshot was begun. A new member takes only a snapshot that names it. */
   readonly #confs = new WeakSet<ConfState>()
   /** The segment of the log in which `#freeSegments` ran last. */
@@ -132,6 +137,7 @@ export class SnapshotTaker {
       taking.draft.abort()
     }
     this.#lastCosts.delete(shard)
+    this.#rests.delete(shard)
     // A round of snapshots must not wait for it.
     if (this.#wanted.delete(shard) || taking !== null) this.#onEnd(shard, true)
     return true
@@ -202,10 +208,20 @@ export class SnapshotTaker {
     if (this.#wanted.has(subject.shard)) return true
     if (subject.raft.needsSnapshot && !this.#confs.has(subject.raft.conf)) return true
     const last = this.#lastCosts.get(subject.shard) ?? NO_COST
-    return (
-      subject.bytesSinceSnapshot >= Math.max(this.#options.logBytes, last.bytes) ||
-      subject.msSinceSnapshot >= Math.max(REPLAY_MS_MAX, last.ms * REPLAY_PER_SNAPSHOT)
-    )
+    if (subject.msSinceSnapshot >= Math.max(REPLAY_MS_MAX, last.ms * REPLAY_PER_SNAPSHOT))
+      return true
+    const bytes = subject.bytesSinceSnapshot
+    const { logBytes } = this.#options
+    if (bytes < Math.max(logBytes * RESTING_SHARE, last.bytes)) return false
+    return bytes >= logBytes || this.#isResting(subject)
+  }
+
+  #isResting({ shard, applied }: Subject): boolean {
+    const now = this.#clock.monotonic()
+    const rest = this.#rests.get(shard)
+    if (rest?.applied === applied) return now - rest.since >= REST_MS
+    this.#rests.set(shard, { applied, since: now })
+    return false
   }
 
   #step(taking: Taking, busyUpTo: (shard: ShardId) => Index): void {

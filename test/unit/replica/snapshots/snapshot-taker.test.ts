@@ -42,20 +42,31 @@ function rig({ bytes = 10, ms = 0 } = {}) {
   /** Applies an entry, changes the replica, and runs turns. @returns whether a snapshot was taken */
   const takesAt = (change: Partial<typeof replica>): boolean => {
     const before = begun
-    Object.assign(replica, change, { applied: replica.applied + 1 })
+    Object.assign(replica, { applied: replica.applied + 1 }, change)
     for (let turn = 0; turn < 3; turn += 1) {
       taker.slice(new Map([[SHARD, replica as unknown as Subject]]), () => Number.POSITIVE_INFINITY)
       disk.loop.run()
     }
     return begun > before
   }
-  return { taker, takesAt }
+  return { taker, takesAt, clock }
 }
 
 test('a snapshot is due when the log is as large as the setting, and as the last snapshot', () => {
   const { takesAt } = rig({ bytes: 3_000 })
   const taken = [999, 1_000, 2_999, 3_000].map(bytes => takesAt({ bytesSinceSnapshot: bytes }))
   assert.deepEqual(taken, [false, true, false, true])
+})
+
+test('a quarter of that log is enough after a second without writes', () => {
+  const { takesAt, clock } = rig()
+  const takesAfter = (ms: number, applied: number, bytesSinceSnapshot: number): boolean => {
+    clock.advance(ms)
+    return takesAt({ applied, bytesSinceSnapshot })
+  }
+  assert.deepEqual([takesAfter(0, 2, 249), takesAfter(5_000, 2, 249)], [false, false])
+  assert.deepEqual([takesAfter(0, 3, 250), takesAfter(5_000, 4, 251)], [false, false])
+  assert.deepEqual([takesAfter(999, 4, 251), takesAfter(1, 4, 251)], [false, true])
 })
 
 test('slow-replay: a short log that took long to apply gets a snapshot, unless snapshots take long too', () => {
