@@ -535,8 +535,8 @@ const broker: readonly Planted[] = [
     edits: [
       {
         file: 'src/replica/proposals.ts',
-        from: "if (proposal.term < term) this.#end(index, proposal, 'in-doubt')",
-        to: "if (proposal.term < term) this.#end(index, proposal, 'moved')",
+        from: "proposal.term < term, 'in-doubt')",
+        to: "proposal.term < term, 'moved')",
       },
     ],
     caughtBy: { seeds: '1..200' },
