@@ -1,6 +1,7 @@
 // Checks the arguments of a command. Invalid ones would break the connection, and with it other calls.
 
 import { limits } from '../base/limits.ts'
+import { nearest } from '../base/nearest.ts'
 import { UsageError } from './errors.ts'
 import type { Word } from './session/call.ts'
 
@@ -20,7 +21,7 @@ export function wrongWords(args: readonly Word[]): UsageError | null {
     else if (isBytes(word)) bytesAtMost += word.length
     else if (word === undefined || typeof word === 'object' || typeof word === 'function')
       return new UsageError(
-        `argument ${i + 1} of ${args[0]} is ${kindOf(word)}, not a string, a number or bytes`,
+        `${nameOf(args, i)} is ${kindOf(word)}, not a string, a number or bytes`,
       )
     else bytesAtMost += NUMBER_BYTES_MAX
   }
@@ -49,7 +50,9 @@ export function checkWhole(name: string, value: number | undefined, least = 0): 
 export function checkNames(given: object, known: readonly string[]): void {
   for (const name of Object.keys(given))
     if (!known.includes(name))
-      throw new UsageError(`there is no setting ${name}, only ${known.join(', ')}`)
+      throw new UsageError(
+        `there is no setting ${name}, only ${known.join(', ')}; did you mean ${nearest(name, known)}?`,
+      )
 }
 
 /** Recognizes byte arrays, even those of another realm, as in a test runner, where `instanceof` fails. */
@@ -59,6 +62,13 @@ function isBytes(word: unknown): word is Uint8Array {
 
 function bytesOf(word: Word): number {
   return typeof word === 'object' ? word.length : Buffer.byteLength(String(word))
+}
+
+/** XADD and HSET end with pairs of a field and its value. */
+function nameOf(args: readonly Word[], i: number): string {
+  const isValue = (args[0] === 'XADD' || args[0] === 'HSET') && i > 2 && (args.length - i) % 2 === 1
+  const field = isValue && typeof args[i - 1] === 'string' ? ` (after ${args[i - 1]})` : ''
+  return `argument ${i + 1} of ${args[0]}${field}`
 }
 
 function kindOf(word: unknown): string {

@@ -3,9 +3,10 @@
 import { wrongWords } from './arguments.ts'
 import { routingOf } from './command-routing.ts'
 import { type ConsumeOptions, Consumer } from './consume/consumer.ts'
-import type { Entry, Fields } from './entry.ts'
+import type { Entry, Fields, FieldsOf } from './entry.ts'
 import { DeadlineError } from './errors.ts'
 import type { CallOptions, ExecuteOptions, Executor } from './executor.ts'
+import { Queue, type QueueOptions, type WorkerWatch } from './jobs/queue.ts'
 import { slotOfKey } from './key-slot.ts'
 import { type ClientOptions, type ClientSettings, settingsOf } from './options.ts'
 import { Relay, type RelayOptions } from './relay.ts'
@@ -18,6 +19,7 @@ import type { Value } from './session/value.ts'
 import type { ChannelName, SubscribeOptions } from './subscribe/options.ts'
 import { Subscription } from './subscribe/subscription.ts'
 import { type TailEntry, type TailOptions, tail } from './tail.ts'
+import { warnOfUnknownOptions } from './typed/command-options.ts'
 import { Groups } from './typed/groups.ts'
 import { Hashes } from './typed/hashes.ts'
 import { Keys } from './typed/keys.ts'
@@ -33,6 +35,7 @@ import { Sets } from './typed/sets.ts'
 import { SortedSets } from './typed/sorted-sets.ts'
 import { Streams } from './typed/streams.ts'
 import { Strings } from './typed/strings.ts'
+import { optionsOfUrl } from './url.ts'
 
 const CONNECT_POLL_MS = 10
 const CONNECT_STALL_MS = 50
@@ -53,6 +56,15 @@ export class Client implements Executor {
   readonly #clusterMap: ClusterMap
   readonly #requests: Requests
   readonly #readers = new Set<{ stop(): Promise<void> }>()
+  readonly #workers = new Set<{ close(): Promise<void> }>()
+  readonly #workerWatch: WorkerWatch = {
+    started: worker => this.#workers.add(worker),
+    ended: worker => {
+      this.#workers.delete(worker)
+      // A process that has closed its worker expects to exit.
+      this.#dispatcher.disconnectWhenIdle()
+    },
+  }
 
   /** Made by `connect`. */
   constructor(settings: ClientSettings) {
@@ -126,6 +138,7 @@ export class Client implements Executor {
   }
 
   #execute(args: readonly Word[], options: ExecuteOptions, windowKey: string): Promise<Value> {
+    warnOfUnknownOptions(args[0], options)
     const wrong = wrongWords(args)
     if (wrong !== null) return Promise.reject(wrong)
     const routing = routingOf(args)
@@ -137,6 +150,14 @@ export class Client implements Executor {
     call.signal = options.signal ?? null
     call.windowKey = windowKey
     return this.#dispatcher.submit(call)
+  }
+
+  /** A queue of jobs with JSON data. It sends nothing until a job is added or a worker starts. */
+  queue<Data = unknown, Input = Data>(
+    name: string,
+    options: QueueOptions<Data, Input> = {},
+  ): Queue<Data, Input> {
+    return new Queue(this, this.#settings.propagator, this.#workerWatch, name, options)
   }
 
   /** A consumer of a group, for any streams. Each entry goes to one consumer of the group. */
@@ -154,8 +175,8 @@ export class Client implements Executor {
    * @returns the reply
    * @throws NoReplyError after `timeoutMs`; the errors of `streams.append`
    */
-  request(key: Word, fields: Fields, options: RequestOptions = {}): Promise<Entry> {
-    return this.#requests.send(key, fields, options)
+  request<F>(key: Word, fields: FieldsOf<F>, options: RequestOptions = {}): Promise<Entry> {
+    return this.#requests.send(key, fields as Fields, options)
   }
 
   /** Copies the entries of a stream to a stream in any slot, until it is stopped. */
@@ -198,17 +219,41 @@ export class Client implements Executor {
     return this.#dispatcher.stats
   }
 
-  /** Stops subscriptions, relays and consumers, which settles their acks. Calls and requests without an answer fail. */
+  /**
+   * Closes the workers, which waits for their jobs. Then stops subscriptions, relays and consumers, which settles their
+   * acks. Calls and requests without an answer fail.
+   */
   async close(): Promise<void> {
+    if (this.#workers.size > 0) await Promise.all([...this.#workers].map(worker => worker.close()))
     await Promise.all([...this.#readers].map(reader => reader.stop()))
     await this.#requests.close()
     this.#dispatcher.close()
   }
 }
 
+function withUrl(url: string, options: ClientOptions): ClientOptions {
+  const { tls, ...parts } = optionsOfUrl(url)
+  const given = Object.entries(options).filter(([, value]) => value !== undefined)
+  // `credentials` bring their own TLS.
+  const secure = tls === true && options.credentials === undefined ? { tls } : {}
+  return { ...parts, ...secure, ...Object.fromEntries(given) }
+}
+
 /** Makes a client, and waits until it has the slot map. */
-export async function connect(options: ClientOptions): Promise<Client> {
-  const client = new Client(settingsOf(options))
+export function connect(options?: ClientOptions): Promise<Client>
+/**
+ * @param url `slotcast://user:password@host:port,host:port/database`, in which only a host is needed. `slotcasts://`
+ *   connects with TLS. undefined: the default address.
+ * @param options these take precedence over the URL
+ */
+export function connect(url: string | URL | undefined, options?: ClientOptions): Promise<Client>
+export async function connect(
+  first?: ClientOptions | string | URL,
+  options: ClientOptions = {},
+): Promise<Client> {
+  const isUrl = typeof first === 'string' || first instanceof URL
+  const all = isUrl ? withUrl(String(first), options) : (first ?? options)
+  const client = new Client(settingsOf(all))
   try {
     await client.ready()
   } catch (error) {

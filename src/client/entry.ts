@@ -7,6 +7,9 @@ import { Pairs, type Value } from './session/value.ts'
 /** Fields of a new entry: an object, or pairs if names repeat or are bytes. */
 export type Fields = Readonly<Record<string, Word>> | readonly (readonly [Word, Word])[]
 
+/** `Fields`, or a value of an interface, which TypeScript does not accept as a `Record`. */
+export type FieldsOf<F> = Fields | (object & { readonly [Name in keyof F]: F[Name] & Word })
+
 export class Entry {
   readonly id: string
   /** Name, value, name, value, ... Empty if the entry is pending but was removed from the stream. */

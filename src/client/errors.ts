@@ -118,6 +118,11 @@ export class UsageError extends SlotcastError {
   }
 }
 
+/** Thrown by the handler of a job that another attempt would not help. The job becomes a dead letter at once. */
+export class UnrecoverableError extends Error {
+  override readonly name = 'UnrecoverableError'
+}
+
 /** The node violated the protocol. */
 export class ProtocolError extends SlotcastError {
   override readonly name = 'ProtocolError'

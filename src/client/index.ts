@@ -4,7 +4,7 @@
 export { Client, connect } from './client.ts'
 export { type ConsumeEvent, type ConsumeOptions, Consumer } from './consume/consumer.ts'
 export { Delivery, type NackMode, type NackOptions } from './consume/delivery.ts'
-export { Entry, type Fields } from './entry.ts'
+export { Entry, type Fields, type FieldsOf } from './entry.ts'
 export {
   AbortedError,
   ClosedError,
@@ -17,9 +17,15 @@ export {
   ReplyError,
   SlotcastError,
   SlowSubscriberError,
+  UnrecoverableError,
   UsageError,
 } from './errors.ts'
 export type { CallOptions, ExecuteOptions } from './executor.ts'
+export { Job, type JobHandler } from './jobs/job.ts'
+export type { Schema } from './jobs/payload.ts'
+export { type AddOptions, Queue, type QueueOptions } from './jobs/queue.ts'
+export type { WorkOptions } from './jobs/work-options.ts'
+export { type CloseOptions, Worker } from './jobs/worker.ts'
 export type { ClientOptions } from './options.ts'
 export type { Carrier, Propagator } from './propagator.ts'
 export { Relay, type RelayOptions } from './relay.ts'

@@ -4,11 +4,13 @@ import { randomBytes } from 'node:crypto'
 import { DATABASE_COUNT, DATABASE_METADATA, isDatabase } from '../base/database.ts'
 import { type AccessOptions, type Credentials, credentialsOf } from './credentials.ts'
 import { UsageError } from './errors.ts'
+import { OptionNames } from './option-names.ts'
 import type { Propagator } from './propagator.ts'
+import { DEFAULT_PORT } from './url.ts'
 
 export type ClientOptions = AccessOptions & {
-  /** gRPC addresses of some nodes, `host:port`. One that answers is enough. */
-  readonly seeds: readonly string[]
+  /** gRPC addresses of some nodes, `host:port`. One that answers is enough. Default: `127.0.0.1:7101`. */
+  readonly seeds?: readonly string[]
   /**
    * The idempotent producer. Default: a random id for this client only. `epoch` must be higher than at every earlier
    * start of this id. Writes under a lower epoch are refused from then on.
@@ -51,12 +53,19 @@ const PORT_MAX = 65_535
 const EPOCH_MAX = 0xffff_ffff
 const RANDOM_ID_BYTES = 16
 
+const NAMES = new OptionNames<ClientOptions>('connect', {
+  ...{ seeds: true, tls: true, credentials: true, username: true, password: true },
+  ...{ producer: true, database: true, connectMs: true, deadlineMs: true, maxQueued: true },
+  ...{ maxInFlight: true, silenceMs: true, retriesPerSecond: true },
+  ...{ replyPrefix: true, propagator: true },
+})
+
 export function settingsOf(options: ClientOptions): ClientSettings {
-  const { seeds, producer } = options
-  if (seeds.length === 0) throw new UsageError('seeds is empty')
-  for (const seed of seeds)
-    if (!(portOf(seed) >= 1 && portOf(seed) <= PORT_MAX))
-      throw new UsageError(`seed ${seed} is not host:port`)
+  // An unknown option may be meant as the address, and the default would lead to another cluster.
+  if (options?.seeds === undefined) NAMES.check(options)
+  else NAMES.warn(options)
+  const { seeds = [`127.0.0.1:${DEFAULT_PORT}`], producer } = options
+  checkSeeds(seeds)
   if (producer !== undefined) {
     if (!PRODUCER_ID.test(producer.id))
       throw new UsageError('producer.id must be 1 to 236 printable ASCII characters')
@@ -88,6 +97,17 @@ function inDatabase(given: Credentials, database: number): Credentials {
   return {
     ...given,
     metadata: () => ({ ...given.metadata(), [DATABASE_METADATA]: String(database) }),
+  }
+}
+
+function checkSeeds(seeds: readonly string[]): void {
+  if (!Array.isArray(seeds)) throw new UsageError('seeds must be an array of host:port')
+  if (seeds.length === 0) throw new UsageError('seeds is empty')
+  for (const seed of seeds) {
+    if (/^(?:slotcast|redis)s?:\/\//i.test(seed))
+      throw new UsageError('a seed is host:port; give a URL as the first argument of connect')
+    if (!(portOf(seed) >= 1 && portOf(seed) <= PORT_MAX))
+      throw new UsageError(`seed ${seed} is not host:port`)
   }
 }
 

@@ -3,6 +3,7 @@
 // OpenTelemetry's `propagation` fits with three lines (docs/typescript.md), so it is not a dependency.
 
 import type { Entry } from './entry.ts'
+import type { Word } from './session/call.ts'
 
 /** Text values by name, such as `traceparent`. */
 export type Carrier = Record<string, string>
@@ -14,6 +15,14 @@ export type Propagator = {
   inject(carrier: Carrier): void
   /** Returns the context that was written, in any form that the application wants. */
   extract(carrier: Carrier): unknown
+}
+
+/** Adds the active context to the fields that end `args`. */
+export function addContextWords(args: Word[], propagator: Propagator | null): void {
+  if (propagator === null) return
+  const carrier: Carrier = {}
+  propagator.inject(carrier)
+  for (const [name, value] of Object.entries(carrier)) args.push(name, value)
 }
 
 /** The context in an entry; undefined without a propagator. */

@@ -9,6 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Entry, entriesOf, namedOf, streamsOf } from './entry.ts'
 import { InDoubtError, ReplyError, SlotcastError, UsageError } from './errors.ts'
 import type { Executor } from './executor.ts'
+import { OptionNames } from './option-names.ts'
 import { fullJitter } from './routes/backoff.ts'
 import type { Word } from './session/call.ts'
 import type { Value } from './session/value.ts'
@@ -42,6 +43,11 @@ export type RelayOptions = {
   readonly onRetry?: (error: SlotcastError) => void
 }
 
+const NAMES = new OptionNames<RelayOptions>('relay', {
+  ...{ from: true, to: true, group: true },
+  ...{ keepIds: true, signal: true, onRetry: true },
+})
+
 export class Relay {
   /** Resolves when the relay was stopped. Rejects with an error that another attempt would meet too. */
   readonly done: Promise<void>
@@ -58,6 +64,7 @@ export class Relay {
 
   /** Made by `client.relay`. */
   constructor(executor: Executor, options: RelayOptions, ended: () => void) {
+    NAMES.warn(options)
     const { from, to, group = `relay:${to}`, signal } = options
     if (!from || !to || from === to || !group)
       throw new UsageError('a relay needs two different streams, and a group with a name')

@@ -6,6 +6,7 @@ import { type Entry, streamsOf } from './entry.ts'
 import { AbortedError, SlotcastError } from './errors.ts'
 import type { Executor } from './executor.ts'
 import { slotOfKey } from './key-slot.ts'
+import { OptionNames } from './option-names.ts'
 import { contextOf, type Propagator } from './propagator.ts'
 import type { Word } from './session/call.ts'
 
@@ -28,14 +29,18 @@ export type TailEntry = {
   readonly context: unknown
 }
 
+const NAMES = new OptionNames<TailOptions>('tail', { streams: true, from: true, signal: true })
+
 type Found = { readonly stream: string; readonly entry: Entry }
 
 /** One command reads all streams of a slot. Slots are read in parallel. */
 export async function* tail(
   executor: Executor,
   propagator: Propagator | null,
-  { streams, from = '$', signal }: TailOptions,
+  options: TailOptions,
 ): AsyncGenerator<TailEntry, void, void> {
+  NAMES.warn(options)
+  const { streams, from = '$', signal } = options
   checkList(streams)
   const stop = new AbortController()
   const end = (): void => stop.abort()

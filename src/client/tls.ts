@@ -2,6 +2,7 @@
 
 import { type ChannelCredentials, credentials } from '@grpc/grpc-js'
 import { UsageError } from './errors.ts'
+import { OptionNames } from './option-names.ts'
 
 /** PEM texts. */
 export type TlsOptions = {
@@ -12,8 +13,12 @@ export type TlsOptions = {
   readonly key?: string | Buffer
 }
 
+const NAMES = new OptionNames<TlsOptions>('tls', { ca: true, cert: true, key: true })
+
 /** @throws UsageError when a text is no PEM text, or a certificate has no key */
-export function tlsCredentials({ ca, cert, key }: TlsOptions): ChannelCredentials {
+export function tlsCredentials(options: TlsOptions): ChannelCredentials {
+  NAMES.warn(options)
+  const { ca, cert, key } = options
   try {
     return credentials.createSsl(bytesOf(ca), bytesOf(key), bytesOf(cert))
   } catch (error) {

@@ -1,6 +1,6 @@
 // Which SLOTCAST_ variables exist, and what to say about the others.
 
-import { nearest } from './nearest.ts'
+import { nearest } from '../base/nearest.ts'
 import { environmentName, OPTION_KEYS } from './table.ts'
 import { type Environment, quoted } from './written.ts'
 

@@ -15,8 +15,8 @@ import {
   type Scalar,
   type YAMLMap,
 } from 'yaml'
+import { nearest } from '../base/nearest.ts'
 import { UNDECODABLE } from '../base/text-encoding.ts'
-import { nearest } from './nearest.ts'
 import type { ConfigSource, Written } from './sources.ts'
 import { OPTION_KEYS, OPTIONS, type OptionKey } from './table.ts'
 import { quoted, tidied } from './written.ts'

@@ -23,8 +23,6 @@ import type { Stream } from './stream.ts'
 
 const AGAIN_BASE_MS = 50
 const AGAIN_CAP_MS = 1_000
-/** Least credit of a call for each of its streams, since an idle stream holds one entry. */
-const CREDIT_A_STREAM = 2
 
 export interface CallsHost {
   /** @param stream null: the call does not serve it any more, and its next call delivers the entries again */
@@ -130,7 +128,8 @@ export class Calls implements ConsumeCallHost {
     if (call.isLeaving || !this.#isReading) return
     const { credit, creditBytes } = this.#plan
     const part = call.streams.size / this.#streams.size
-    const share = Math.max(Math.ceil(credit * part), call.streams.size * CREDIT_A_STREAM)
+    // Each idle stream holds one entry of credit, and the others must still get theirs.
+    const share = Math.max(Math.ceil(credit * part), 2 * call.streams.size - 1)
     const missing = Math.max(0, share - call.granted)
     const missingBytes =
       creditBytes === 0 ? 0 : Math.max(0, Math.ceil(creditBytes * part) - call.grantedBytes)

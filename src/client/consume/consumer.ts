@@ -17,11 +17,11 @@ import type { AppendOptions } from '../typed/append-options.ts'
 import type { Streams } from '../typed/streams.ts'
 import { Calls } from './calls.ts'
 import { type AckAction, Delivery, type DeliveryHost, type Failure } from './delivery.ts'
+import { DeliveryQueue } from './delivery-queue.ts'
 import { msOf } from './duration.ts'
 import { Leases } from './leases.ts'
 import { Ledger } from './ledger.ts'
 import { type ConsumeOptions, type ConsumePlan, type LossReason, planOf } from './options.ts'
-import { Queue } from './queue.ts'
 import { giveBackStrays } from './strays.ts'
 import { type Held, Stream, type StreamCall } from './stream.ts'
 
@@ -51,7 +51,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
   readonly #ledger = new Ledger()
   readonly #calls: Calls
   readonly #leases: Leases
-  readonly #queue: Queue
+  readonly #queue: DeliveryQueue
   readonly #waiting = new Fifo<{ resolve(next: Next): void; reject(error: Error): void }>()
   readonly #timer: NodeJS.Timeout
   readonly #unlisten: () => void
@@ -79,7 +79,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     const streams = options.streams.map(name => new Stream(name, priorities.get(name) ?? 0))
     for (const stream of streams) this.#streams.set(stream.name, stream)
     setMaxListeners(streams.length, this.#closed.signal)
-    this.#queue = new Queue(streams.map(({ priority }) => priority))
+    this.#queue = new DeliveryQueue(streams.map(({ priority }) => priority))
     this.#calls = new Calls(clusterMap, settings, this.#plan, streams, this.#ledger, {
       deliver: (call, stream, entries) => this.#deliver(call, stream, entries),
       fail: error => this.#fail(error),
@@ -146,25 +146,21 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     this.#endReading(() => true)
     for (const { resolve } of this.#waiting.drain()) resolve({ done: true, value: undefined })
     const streams = [...this.#streams.values()]
-    await this.#until(() => streams.every(({ isManaged, held }) => !isManaged || held.size === 0))
+    const { stopMs } = this.#plan
+    await until(stopMs, () => streams.every(({ isManaged, held }) => !isManaged || held.size === 0))
     for (const stream of streams.filter(({ isManaged }) => isManaged)) {
       for (const id of stream.held.keys()) void this.#ledger.add(stream, 'nack-fail', id, STOPPED)
       this.#drop(stream, [...stream.held.values()], 'stop')
     }
-    await this.#until(() => this.#ledger.isEmpty && this.#sweeps === 0)
+    // The application may take for ever, but a cluster that is down may not.
+    const settleMs = stopMs === Infinity ? this.#settings.deadlineMs : stopMs
+    await until(settleMs, () => this.#ledger.isEmpty && this.#sweeps === 0)
     this.#closed.abort()
     clearInterval(this.#timer)
     this.#unlisten()
     this.#calls.close()
     this.#ledger.abandon(new ClosedError())
     this.#ended()
-  }
-
-  /** Waits until `holds`, for `stopMs` at most. */
-  async #until(holds: () => boolean): Promise<void> {
-    const end = performance.now() + this.#plan.stopMs
-    while (!holds() && performance.now() < end)
-      await new Promise(resolve => setTimeout(resolve, TICK_MS / 2))
   }
 
   #tick(): void {
@@ -274,12 +270,8 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
   // What the application does with an entry.
 
   settle(delivery: Delivery, action: AckAction, failure?: Failure): Promise<boolean> {
-    if (this.#closed.signal.aborted) {
-      const refused = Promise.reject(new ClosedError())
-      // The application need not wait for the promise.
-      refused.catch(() => {})
-      return refused
-    }
+    if (this.#closed.signal.aborted)
+      return action === 'ack' ? this.#ackLate(delivery) : Promise.resolve(false)
     const stream = this.#streamOf(delivery)
     const held = stream.held.get(delivery.id)
     // The node knows only the consumer's name, so it would apply this to the later delivery.
@@ -287,6 +279,14 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
       return Promise.resolve(false)
     if (action === 'touch' && held !== undefined) held.since = performance.now()
     return this.#ledger.add(stream, action, delivery.id, failure)
+  }
+
+  /** The consumer has stopped, but the work is done, and need not be repeated while the client is open. */
+  async #ackLate({ stream, id }: Delivery): Promise<boolean> {
+    const args = ['XACK', stream, this.#options.group, id]
+    const count = await this.#client.execute(args).catch(() => 0)
+    this.#ledger.acked += Number(count)
+    return count === 1
   }
 
   finished(delivery: Delivery): void {
@@ -328,4 +328,11 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     if (this.#plan.creditBytes === 0) return 0
     return fields.reduce((sum, bytes) => sum + bytes.length, ENTRY_BYTES)
   }
+}
+
+/** Waits until `holds`, for `limitMs` at most. */
+async function until(limitMs: number, holds: () => boolean): Promise<void> {
+  const end = performance.now() + limitMs
+  while (!holds() && performance.now() < end)
+    await new Promise(resolve => setTimeout(resolve, TICK_MS / 2))
 }

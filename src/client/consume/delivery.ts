@@ -1,9 +1,10 @@
 // An entry that was delivered to the application, until it is acknowledged or released.
 
 import { checkWhole } from '../arguments.ts'
-import type { Entry, Fields } from '../entry.ts'
+import type { Entry, Fields, FieldsOf } from '../entry.ts'
 import { UsageError } from '../errors.ts'
 import type { CallOptions } from '../executor.ts'
+import { OptionNames } from '../option-names.ts'
 import type { Word } from '../session/call.ts'
 import type { AppendOptions } from '../typed/append-options.ts'
 
@@ -43,6 +44,7 @@ export interface DeliveryHost {
   reply(delivery: Delivery, fields: Fields, options: CallOptions): Promise<boolean>
 }
 
+const NACK_NAMES = new OptionNames<NackOptions>('nack', { mode: true, delayMs: true, reason: true })
 const MODES: readonly string[] = ['silent', 'fail', 'fatal']
 /** The node keeps 256 bytes. */
 const REASON_LENGTH_MAX = 256
@@ -76,10 +78,15 @@ export class Delivery {
     this.context = context
   }
 
-  /** Aborts the signal of `delivery`. Only for its consumer. */
+  /** Aborts the signal of `delivery`. Only for its consumer or worker. */
   static abort(delivery: Delivery, reason: Error): void {
     delivery.#lost ??= new AbortController()
     delivery.#lost.abort(reason)
+  }
+
+  /** Whether its signal is aborted. It makes no signal, which is costly. Only for a worker. */
+  static isLost(delivery: Delivery): boolean {
+    return delivery.#lost?.signal.aborted === true
   }
 
   get id(): string {
@@ -97,7 +104,7 @@ export class Delivery {
 
   /**
    * Acknowledges the entry, so it is not delivered again. The ack is sent at the end of the turn, and repeated until it
-   * has a result.
+   * has a result. It also counts after the consumer has stopped, while the client is open.
    *
    * @returns whether this ack removed the entry from the pending list: true at most once for each entry
    */
@@ -113,6 +120,7 @@ export class Delivery {
    * @throws UsageError for an invalid option; the application then still has the entry
    */
   nack(options: NackMode | NackOptions = {}): Promise<boolean> {
+    if (typeof options !== 'string') NACK_NAMES.warn(options)
     const {
       mode = 'fail',
       delayMs,
@@ -137,8 +145,12 @@ export class Delivery {
    * @returns the new ID; null: the entry was not pending any more, and nothing was appended
    * @throws the errors of `streams.append`, such as ReplyError `CROSSSLOT`; the application then still has the entry
    */
-  async forward(key: Word, fields: Fields, options: AppendOptions = {}): Promise<string | null> {
-    const id = await this.#host.forward(this, key, fields, options)
+  async forward<F>(
+    key: Word,
+    fields: FieldsOf<F>,
+    options: AppendOptions = {},
+  ): Promise<string | null> {
+    const id = await this.#host.forward(this, key, fields as Fields, options)
     this.release()
     return id
   }
@@ -149,8 +161,8 @@ export class Delivery {
    * @returns false: the requester has gone
    * @throws UsageError if the entry is not a request; the application then still has the entry
    */
-  async reply(fields: Fields, options: CallOptions = {}): Promise<boolean> {
-    const isAwaited = await this.#host.reply(this, fields, options)
+  async reply<F>(fields: FieldsOf<F>, options: CallOptions = {}): Promise<boolean> {
+    const isAwaited = await this.#host.reply(this, fields as Fields, options)
     void this.ack()
     return isAwaited
   }

@@ -3,7 +3,7 @@
 
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { ConsumeSettled } from '../../gen/slotcast/v1/consume.ts'
-import { ReplyError } from '../errors.ts'
+import { ClosedError, ReplyError } from '../errors.ts'
 import type { AckAction, Failure } from './delivery.ts'
 import { msOf } from './duration.ts'
 import type { Stream } from './stream.ts'
@@ -64,7 +64,7 @@ export class Ledger {
     if (action !== 'touch' && stream.isManaged) stream.ending.add(id)
     const settled = new Promise<boolean>((done, failed) => {
       resolve.push(done)
-      reject.push(failed)
+      reject.push(error => (error instanceof ClosedError ? done(false) : failed(error)))
     })
     // The application need not wait for the promise.
     settled.catch(() => {})

@@ -3,6 +3,7 @@
 import type { ConsumeOpen } from '../../gen/slotcast/v1/consume.ts'
 import { checkList } from '../arguments.ts'
 import { UsageError } from '../errors.ts'
+import { OptionNames } from '../option-names.ts'
 import { durationOf } from './duration.ts'
 
 export type ConsumeEvent =
@@ -69,7 +70,14 @@ export type ConsumePlan = {
   readonly maxHoldMs: number | null
 }
 
+const NAMES = new OptionNames<ConsumeOptions>('consume', {
+  ...{ group: true, consumer: true, streams: true, priorities: true, maxHoldMs: true },
+  ...{ credit: true, creditBytes: true, claimMinIdleMs: true, noAck: true, createFrom: true },
+  ...{ heartbeatMs: true, stopMs: true, signal: true, onEvent: true },
+})
+
 export function planOf(options: ConsumeOptions): ConsumePlan {
+  NAMES.warn(options)
   const { group, consumer, streams, credit = 256, heartbeatMs = 1_000, claimMinIdleMs } = options
   if (group === '' || consumer === '') throw new UsageError('group and consumer must not be empty')
   checkList(streams)

@@ -13,6 +13,7 @@ import {
   UsageError,
 } from '../errors.ts'
 import type { Executor } from '../executor.ts'
+import { OptionNames } from '../option-names.ts'
 import type { ClientSettings } from '../options.ts'
 import type { Word } from '../session/call.ts'
 import type { Streams } from '../typed/streams.ts'
@@ -30,6 +31,8 @@ export type RequestOptions = {
   /** Ends the wait: with AbortedError before the request is sent, with InDoubtError afterwards. */
   readonly signal?: AbortSignal
 }
+
+const NAMES = new OptionNames<RequestOptions>('request', { timeoutMs: true, signal: true })
 
 type Open = {
   state: 'unsent' | 'sent' | 'appended'
@@ -56,6 +59,7 @@ export class Requests implements ReplyStreamHost {
   }
 
   async send(key: Word, fields: Fields, options: RequestOptions): Promise<Entry> {
+    NAMES.warn(options)
     const { timeoutMs = Math.min(Math.ceil(this.#settings.deadlineMs), TIMEOUT_MS_MAX) } = options
     const { signal } = options
     this.#check(timeoutMs, signal)

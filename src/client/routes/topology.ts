@@ -77,6 +77,7 @@ export class TopologyWatch {
   }
 
   start(): void {
+    this.#isClosed = false
     this.#watch(this.#pick(''))
   }
 
@@ -113,12 +114,15 @@ export class TopologyWatch {
       this.#lost(new Error('the node is suspected to be gone'))
   }
 
+  /** Ends the watch until the next `start`. */
   close(): void {
     this.#isClosed = true
+    this.#isPushed = false
     this.#watched?.end()
     this.#watched = null
     if (this.#watchTimer !== null) clearTimeout(this.#watchTimer)
     if (this.#askTimer !== null) clearTimeout(this.#askTimer)
+    this.#askTimer = null
   }
 
   #watch(address: string): void {

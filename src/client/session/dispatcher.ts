@@ -35,6 +35,8 @@ const TICK_MS = 10
 const REDIRECTS_AT_ONCE = 3
 /** Delay before the map is checked again for a missing leader. */
 const LOOK_MS = 50
+/** How long a client must be unused before `disconnectWhenIdle` acts, at least. */
+const IDLE_MS = 100
 const BULKY = '/b'
 const FORGOTTEN = 'no longer remembered'
 const STALE_EPOCH = 'ERR producer epoch is older'
@@ -77,6 +79,8 @@ export class Dispatcher implements NodeHost {
   #sequence = 0
   #isReleasing = false
   #isClosed = false
+  #idleTimer: NodeJS.Timeout | undefined
+  #isDisconnected = false
 
   constructor(settings: ClientSettings, chance: Chance = Math.random) {
     this.#settings = settings
@@ -99,6 +103,7 @@ export class Dispatcher implements NodeHost {
 
   /** Calls `listener` after each change of the map. @returns ends that */
   onTopology(listener: () => void): () => void {
+    this.#reconnect()
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
@@ -111,9 +116,30 @@ export class Dispatcher implements NodeHost {
     })
   }
 
+  /** From now on, an unused client closes its connections, so that they do not keep the process alive. */
+  disconnectWhenIdle(): void {
+    if (this.#isClosed || this.#idleTimer !== undefined) return
+    let lastOrder = this.#order
+    this.#idleTimer = setInterval(() => {
+      const isIdle = this.#order === lastOrder && this.#open === 0 && this.#listeners.size === 0
+      lastOrder = this.#order
+      if (!isIdle || this.#isDisconnected) return
+      this.#isDisconnected = true
+      this.topology.close()
+      for (const node of this.#nodes.values()) node.close()
+    }, IDLE_MS).unref()
+  }
+
+  #reconnect(): void {
+    if (!this.#isDisconnected || this.#isClosed) return
+    this.#isDisconnected = false
+    this.topology.start()
+  }
+
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
+    clearInterval(this.#idleTimer)
     this.topology.close()
     const calls = [...this.#nodes.values()].flatMap(node => node.close())
     for (const call of calls) this.#fail(call, this.#unproven(call) ?? new ClosedError())
@@ -128,6 +154,7 @@ export class Dispatcher implements NodeHost {
       call.reject(refusal)
       return
     }
+    this.#reconnect()
     const now = performance.now()
     this.#order += 1
     call.order = this.#order

@@ -1,6 +1,7 @@
 // Options and events of a subscription. Times are in milliseconds.
 
 import { UsageError } from '../errors.ts'
+import { OptionNames } from '../option-names.ts'
 import type { ChannelKind } from './message.ts'
 
 /** A channel or pattern. Text is sent in UTF-8. */
@@ -59,6 +60,11 @@ const CHANNEL_BYTES_MAX = 65_600
 const PATTERN_BYTES_MAX = 1_024
 export const NAMES_MAX = 262_144
 
+const NAMES = new OptionNames<SubscribeOptions>('subscribe', {
+  ...{ channels: true, patterns: true, sharded: true, maxQueuedBytes: true },
+  ...{ whenFull: true, heartbeatMs: true, signal: true, onEvent: true },
+})
+
 export function subscribePlanOf(options: SubscribeOptions): SubscribePlan {
   const { maxQueuedBytes = QUEUED_BYTES, whenFull = 'wait', heartbeatMs = 1_000 } = options
   if (!(maxQueuedBytes >= 1)) throw new UsageError('maxQueuedBytes must be at least 1')
@@ -69,6 +75,7 @@ export function subscribePlanOf(options: SubscribeOptions): SubscribePlan {
 
 /** All names, each with its kind. */
 export function namesOf(channels: Channels): { kind: ChannelKind; bytes: Buffer }[] {
+  NAMES.warn(channels)
   const named = (kind: ChannelKind, names: readonly ChannelName[] = []) =>
     names.map(name => ({ kind, bytes: bytesOf(kind, name) }))
   return [

@@ -31,12 +31,12 @@ export type AppendOptions = CallOptions & {
 /** A pending entry that an append acknowledges. */
 export type Ack = { readonly key: Word; readonly group: Word; readonly id: string }
 
-const HASH_TAG = /^[^{]*\{[^}]+\}/
+type Loose<T> = { readonly [K in keyof T]?: T[K] | undefined }
 
 /** Adds the arguments for `ttlMs`, `delayMs`, `at`, `every` and `acks`. @throws UsageError */
 export function addDeliveryWords(
   args: Word[],
-  options: AppendOptions & { readonly acks?: readonly Ack[] },
+  options: Loose<AppendOptions & { readonly acks: readonly Ack[] }>,
 ): void {
   const { ttlMs, acks } = options
   checkWhole('ttlMs', ttlMs, 1)
@@ -47,7 +47,7 @@ export function addDeliveryWords(
 
 function addArrival(
   args: Word[],
-  { delayMs, at, every, id = '*', maxLength }: AppendOptions,
+  { delayMs, at, every, id = '*', maxLength }: Loose<AppendOptions>,
 ): void {
   if ([delayMs, at, every].filter(option => option !== undefined).length > 1)
     throw new UsageError('only one of delayMs, at and every can be given')
@@ -61,10 +61,4 @@ function addArrival(
     checkWhole('at', Number(at))
     args.push('AT', Number(at))
   }
-}
-
-/** The key of the stream in which the delayed entries of `key` wait. */
-export function laterKeyOf(key: Word): Buffer {
-  const text = Buffer.from(typeof key === 'object' ? key : String(key)).toString('latin1')
-  return Buffer.from(HASH_TAG.test(text) ? `${text}:later` : `{${text}}:later`, 'latin1')
 }

@@ -12,12 +12,12 @@ export class Hashes {
   }
 
   /** @returns how many fields were new */
-  set(
+  set<F extends object & { readonly [Name in keyof F]: Word }>(
     key: Word,
-    fields: Readonly<Record<string, Word>>,
+    fields: F,
     options: CallOptions = {},
   ): Promise<number> {
-    const args = ['HSET', key, ...Object.entries(fields).flat()]
+    const args = ['HSET', key, ...Object.entries<Word>(fields).flat()]
     return this.#executor.execute(args, options) as Promise<number>
   }
 

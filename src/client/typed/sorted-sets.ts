@@ -3,6 +3,7 @@
 import { doubleOfText, doubleText } from '../../base/double-text.ts'
 import { itemsOf } from '../entry.ts'
 import type { CallOptions, Executor } from '../executor.ts'
+import { OptionNames } from '../option-names.ts'
 import type { Word } from '../session/call.ts'
 import type { Value } from '../session/value.ts'
 import { waitOf } from './lists.ts'
@@ -18,7 +19,15 @@ function scoredOf([member, score]: readonly Value[]): ScoredMember {
   return { member: member as Buffer, score: doubleOfText(String(score)) }
 }
 
-function endsOf({ min, max }: ScoreRange): string[] {
+const RANGE_NAMES = new OptionNames<ScoreRange & { readonly limit?: number }>('a range of scores', {
+  min: true,
+  max: true,
+  limit: true,
+})
+
+function endsOf(range: ScoreRange): string[] {
+  RANGE_NAMES.warn(range)
+  const { min, max } = range
   return [min === undefined ? '-inf' : doubleText(min), max === undefined ? 'inf' : doubleText(max)]
 }
 

@@ -1,12 +1,13 @@
 // Streams: append, read, trim, retention.
 
-import { type Entry, entriesOf, type Fields, wordsOf } from '../entry.ts'
+import { type Entry, entriesOf, type Fields, type FieldsOf, wordsOf } from '../entry.ts'
 import { UsageError } from '../errors.ts'
 import type { CallOptions, ExecuteOptions, Executor } from '../executor.ts'
-import type { Propagator } from '../propagator.ts'
+import { addContextWords, type Propagator } from '../propagator.ts'
 import type { Word } from '../session/call.ts'
 import type { Value } from '../session/value.ts'
-import { type Ack, type AppendOptions, addDeliveryWords, laterKeyOf } from './append-options.ts'
+import { type Ack, type AppendOptions, addDeliveryWords } from './append-options.ts'
+import { companionKeyOf } from './companion-key.ts'
 import { type EntryLife, lifeOf } from './entry-life.ts'
 import {
   type StreamDescription,
@@ -44,16 +45,20 @@ export class Streams {
    *
    * @returns its ID. With `delayMs`, `at` or `every` it is the ID under which the entry waits, for `cancel`.
    */
-  append(key: Word, fields: Fields, options?: AppendOptions & { acks?: never }): Promise<string>
+  append<F>(
+    key: Word,
+    fields: FieldsOf<F>,
+    options?: AppendOptions & { acks?: never },
+  ): Promise<string>
   /**
    * Appends an entry and acknowledges `acks` in one step, if all of them are pending. Their streams must be in the slot
    * of `key` (ReplyError `CROSSSLOT`).
    *
    * @returns the ID; null: one of them was not pending, and nothing was done
    */
-  append(
+  append<F>(
     key: Word,
-    fields: Fields,
+    fields: FieldsOf<F>,
     options: AppendOptions & { readonly acks: readonly Ack[] },
   ): Promise<string | null>
   append(
@@ -74,11 +79,7 @@ export class Streams {
     args.push(options.id ?? '*')
     if (Array.isArray(fields)) for (const word of wordsOf(fields)) args.push(word)
     else for (const name in fields) args.push(name, (fields as Record<string, Word>)[name] as Word)
-    if (this.#propagator !== null) {
-      const carrier: Record<string, string> = {}
-      this.#propagator.inject(carrier)
-      for (const word of wordsOf(carrier)) args.push(word)
-    }
+    addContextWords(args, this.#propagator)
     const done =
       options.dedupe === undefined
         ? this.#executor.execute(args, options)
@@ -93,7 +94,7 @@ export class Streams {
    * @returns false: it does not wait any more
    */
   async cancel(key: Word, id: string, options: CallOptions = {}): Promise<boolean> {
-    return (await this.delete(laterKeyOf(key), [id], options)) === 1
+    return (await this.delete(companionKeyOf(key, 'later'), [id], options)) === 1
   }
 
   /** Changes the retention of a stream, which must exist. Settings that are absent stay as they are. */

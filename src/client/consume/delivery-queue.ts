@@ -3,7 +3,7 @@
 import { Fifo } from '../session/fifo.ts'
 import type { Held } from './stream.ts'
 
-export class Queue {
+export class DeliveryQueue {
   /** One queue for each priority, the highest first. */
   readonly #levels = new Map<number, Fifo<Held>>()
 

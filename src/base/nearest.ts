@@ -2,7 +2,8 @@
 
 /** The shortest known name that has all words of `name`, or else the one with the smallest edit distance. */
 export function nearest(name: string, known: readonly string[]): string {
-  const wordsOf = (text: string): string[] => text.toLowerCase().split(/[._-]+/)
+  const wordsOf = (text: string): string[] =>
+    text.split(/[._-]+|(?<=[a-z])(?=[A-Z])/).map(word => word.toLowerCase())
   const words = wordsOf(name)
   const containing = known.filter(each => words.every(word => wordsOf(each).includes(word)))
   let best = ''
