@@ -60,7 +60,9 @@ export class Replica<R> {
   readonly #eagerElection: EagerElection
   readonly #fastFollowers: FastFollowers
   #isStopped = false
-  #isCutOff = false
+  /** Monotonic. Each tick of a leader that hears a majority moves it on, so it also passes while the process is paused. */
+  #cutOffAt: Ms = Infinity
+  #tickedAt: Ms = Infinity
 
   /**
    * @param applied entry up to which `machine` has the state; 0: none
@@ -141,7 +143,7 @@ export class Replica<R> {
    * timeouts to notice, and longer on a busy node, which misses ticks.
    */
   get isCutOff(): boolean {
-    return this.#isCutOff
+    return this.#host.clock.monotonic() >= this.#cutOffAt
   }
 
   get term(): Term {
@@ -279,7 +281,7 @@ export class Replica<R> {
   /** @param isLast no further tick follows in this turn */
   tick(isLast = true): void {
     this.repairState.tick()
-    if (isLast) this.#isCutOff = this.isLeader && !this.#hearsMajority()
+    if (isLast) this.#renewContact()
     if (this.isDamaged) return
     this.#eagerElection.tick(!this.#host.isFit, this.#persistence.holds, isLast)
     this.requests.tick()
@@ -439,8 +441,17 @@ export class Replica<R> {
 
   // ── own steps ───────────────────────────────────────────────────────────────
 
-  #hearsMajority(): boolean {
-    const since = this.#host.clock.monotonic() - CUT_OFF_AFTER * this.#options.inDoubtAfter
+  #renewContact(): void {
+    const now = this.#host.clock.monotonic()
+    const limit = CUT_OFF_AFTER * this.#options.inDoubtAfter
+    // What a process reads first after a pause was sent long ago.
+    const wasPaused = now - this.#tickedAt > limit
+    const isInDoubt = this.isLeader && (wasPaused || !this.#hearsMajority(now - limit))
+    this.#tickedAt = now
+    this.#cutOffAt = isInDoubt ? now : now + limit
+  }
+
+  #hearsMajority(since: Ms): boolean {
     const { voters, votersOutgoing } = this.raft.conf
     const isHeard = (id: ReplicaId): boolean =>
       id === this.id || (this.#host.lastHeard(nodeOf(id)) ?? since) > since

@@ -182,6 +182,20 @@ test('a leader that is cut off serves no sharded channel once another node serve
   }
 })
 
+test('a leader that was paused and replaced serves no sharded channel as it wakes', () => {
+  const scenario = new Scenario('paused channel')
+  const old = scenario.leader()
+  const others = scenario.followers()
+  const client = new RedisClient(scenario, old)
+  const { process } = scenario.cluster.machine(old)
+  process?.pause()
+  client.send(`SPUBLISH ${KEY} m`)
+  const leads = (node: NodeId): boolean => scenario.cluster.front(node)?.broker.leaderOf(1) === node
+  scenario.until('another node leads', () => others.some(leads))
+  process?.resume()
+  assert.match(String(client.hear()), /^-MOVED/)
+})
+
 test('an idle leader serves a sharded channel at once', () => {
   const scenario = new Scenario('idle channel')
   const client = new RedisClient(scenario, scenario.leader())
