@@ -24,7 +24,7 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
       [
         'health',
         'what is wrong with the cluster or its groups, and what to do; exit code 0, 10 or 11',
-        ['--cluster', 'check only nodes and shards, not at groups'],
+        ['--cluster', 'check only nodes and shards, not groups'],
         ['--wait', 'wait until the cluster is healthy; ignores groups'],
         TIMEOUT,
       ],

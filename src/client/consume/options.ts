@@ -70,6 +70,10 @@ export type ConsumePlan = {
   readonly maxHoldMs: number | null
 }
 
+/** Larger values, such as `Infinity`, mean these. */
+const CREDIT_MAX = 2 ** 31 - 1
+const CREDIT_BYTES_MAX = 2 ** 40
+
 const NAMES = new OptionNames<ConsumeOptions>('consume', {
   ...{ group: true, consumer: true, streams: true, priorities: true, maxHoldMs: true },
   ...{ credit: true, creditBytes: true, claimMinIdleMs: true, noAck: true, createFrom: true },
@@ -79,11 +83,17 @@ const NAMES = new OptionNames<ConsumeOptions>('consume', {
 export function planOf(options: ConsumeOptions): ConsumePlan {
   NAMES.warn(options)
   const { group, consumer, streams, credit = 256, heartbeatMs = 1_000, claimMinIdleMs } = options
-  if (group === '' || consumer === '') throw new UsageError('group and consumer must not be empty')
+  for (const [name, value] of Object.entries({ group, consumer }))
+    if (value === undefined || value === null || value.length === 0)
+      throw new UsageError(`${name} must not be empty`)
   checkList(streams)
   if (streams.length === 0 || new Set(streams).size < streams.length)
     throw new UsageError('streams must name at least one stream, without duplicates')
   if (!(credit >= 1)) throw new UsageError('credit must be at least 1')
+  if (claimMinIdleMs !== undefined && !(claimMinIdleMs >= 0 && claimMinIdleMs <= 2 ** 53))
+    throw new UsageError('claimMinIdleMs must be 0 to 2^53')
+  if (!(heartbeatMs > 0 && Number.isFinite(heartbeatMs)))
+    throw new UsageError('heartbeatMs must be 100 to 60000')
   const { createFrom = '0', creditBytes } = options
   if (creditBytes !== undefined && !(creditBytes >= 1))
     throw new UsageError('creditBytes must be at least 1')
@@ -103,8 +113,8 @@ export function planOf(options: ConsumeOptions): ConsumePlan {
       createFrom: createFrom ?? undefined,
       heartbeat: durationOf(heartbeatMs),
     },
-    credit,
-    creditBytes: Math.floor(creditBytes ?? 0),
+    credit: Math.min(credit, CREDIT_MAX),
+    creditBytes: Math.floor(Math.min(creditBytes ?? 0, CREDIT_BYTES_MAX)),
     heartbeatMs,
     stopMs: options.stopMs ?? 5_000,
     maxHoldMs,

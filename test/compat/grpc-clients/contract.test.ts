@@ -1,6 +1,6 @@
-// What every client promises, proved of each in turn: the program of the language appends to streams of all shards and
-// consumes them, publishes on channels of all shards and listens to them, while the leaders it talks to are
-// killed, paused and stopped one after the other.
+// What every client promises, proved of all at once: the program of each language appends to streams of all shards and
+// consumes them, publishes on channels of all shards and listens to them, while the leaders are killed, paused and
+// stopped one after the other.
 //
 // SLOTCAST_CONTRACT_KILLS and SLOTCAST_CONTRACT_RATE (entries a second) make it large, SLOTCAST_CONTRACT_ONLY names
 // one language.
@@ -15,16 +15,13 @@ import { checkTlsWasUsed } from '../../support/tls-clients.ts'
 import { checkChannels, checkStreams } from './check.ts'
 import { type Fault, KILLED, PAUSED, STOPPED } from './fault.ts'
 import type { Language } from './languages/language.ts'
-import { LANGUAGES } from './languages.ts'
+import { chosenLanguages } from './languages.ts'
 import { checkLeases } from './leases.ts'
 import { namesOfShards } from './names.ts'
 import { Program } from './program.ts'
 
-const {
-  SLOTCAST_CONTRACT_KILLS: KILLS_WANTED = '1',
-  SLOTCAST_CONTRACT_RATE: RATE_WANTED = '300',
-  SLOTCAST_CONTRACT_ONLY: ONLY,
-} = process.env
+const { SLOTCAST_CONTRACT_KILLS: KILLS_WANTED = '1', SLOTCAST_CONTRACT_RATE: RATE_WANTED = '100' } =
+  process.env
 const RATE = Number(RATE_WANTED)
 const FAULTS: readonly Fault[] = [
   ...Array.from({ length: Number(KILLS_WANTED) }, () => KILLED),
@@ -45,65 +42,76 @@ const RECOVERY_MS_MAX = 20_000
 const HOME_MS_MAX = 30_000
 const DRAIN_MS_MAX = 60_000
 const MESSAGE_MS_MAX = 5_000
-const SCENARIO_MS_MAX = 120_000 + FAULTS.length * 60_000
+/** It includes building the programs. */
+const SCENARIO_MS_MAX = 480_000 + FAULTS.length * 60_000
 
 const CERTIFICATES = await makeCertificates()
 // The programs read them.
 Object.assign(process.env, { SLOTCAST_CACERT: CERTIFICATES.ca }, LOGIN)
 
-for (const language of LANGUAGES) {
-  const isOther = ONLY !== undefined && ONLY !== language.name
-  test(`a client in ${language.name} gets on while leaders are killed, paused and stopped`, {
-    timeout: SCENARIO_MS_MAX,
-    skip: isOther ? 'another was asked for' : language.missing(),
-  }, async t => {
-    language.build()
-    await LocalCluster.run({ tls: CERTIFICATES }, async cluster => {
-      // Only a shard's home leads it again after a fault.
-      await cluster.awaitHome()
-      await withUser(cluster, () => scenario(cluster, language, line => t.diagnostic(line)))
-      await checkTlsWasUsed(cluster)
-    })
+test('every client gets on while leaders are killed, paused and stopped', {
+  timeout: SCENARIO_MS_MAX,
+}, async t => {
+  const languages = chosenLanguages(t)
+  for (const language of languages) language.build()
+  await LocalCluster.run({ tls: CERTIFICATES }, async cluster => {
+    // Only a shard's home leads it again after a fault.
+    await cluster.awaitHome()
+    const programs: Program[] = []
+    try {
+      await withUser(cluster, async () => {
+        for (const language of languages) programs.push(await start(cluster, language))
+        await scenario(cluster, programs, line => t.diagnostic(line))
+      })
+    } finally {
+      for (const program of programs) program.kill()
+    }
+    await checkTlsWasUsed(cluster)
   })
+})
+
+async function start(cluster: LocalCluster, { name, command }: Language): Promise<Program> {
+  const streams = await namesOfShards(cluster, `${name}-stream`, NAMES_A_SHARD)
+  const channels = await namesOfShards(cluster, `${name}-channel`, NAMES_A_SHARD)
+  const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join(',')
+  const args = [addresses, streams.join(','), channels.join(','), GROUP, String(RATE)]
+  return new Program(name, [...command, ...args], streams, channels)
 }
 
 async function scenario(
   cluster: LocalCluster,
-  language: Language,
+  programs: readonly Program[],
   note: (line: string) => void,
 ): Promise<void> {
-  const streams = await namesOfShards(cluster, 'stream', NAMES_A_SHARD)
-  const channels = await namesOfShards(cluster, 'channel', NAMES_A_SHARD)
-  const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join(',')
-  const args = [addresses, streams.join(','), channels.join(','), GROUP, String(RATE)]
-  const program = new Program(language.name, [...language.command, ...args], streams, channels)
-  try {
-    await program.until('work on everything', RECOVERY_MS_MAX, movedOn(program))
-    await checkLeases(cluster, program, GROUP, RECOVERY_MS_MAX)
-    const since = performance.now()
-    for (const [i, fault] of FAULTS.entries()) {
-      const key = streams[(i * NAMES_A_SHARD) % streams.length] ?? ''
-      note(await happen(cluster, program, fault, key))
-      await sleep(REST_MS)
-    }
-    program.say('stop')
-    const seconds = (performance.now() - since) / 1_000
+  await moveOn(programs, 'work on everything')
+  await Promise.all(programs.map(program => checkLeases(cluster, program, GROUP, RECOVERY_MS_MAX)))
+  const since = performance.now()
+  const keys = await namesOfShards(cluster, 'key', 1)
+  for (const [i, fault] of FAULTS.entries()) {
+    note(await happen(cluster, programs, fault, keys[i % keys.length] ?? ''))
+    await sleep(REST_MS)
+  }
+  for (const program of programs) program.say('stop')
+  const seconds = (performance.now() - since) / 1_000
+  for (const program of programs) {
     await program.until('the end of appending', DRAIN_MS_MAX, () => program.hasStopped)
     await checkChannels(program, MESSAGE_MS_MAX)
     await checkStreams(cluster, program, GROUP, DRAIN_MS_MAX)
     await program.ends(DRAIN_MS_MAX)
     assert.deepEqual(program.faults, [])
-    assert.ok((program.redirects ?? 0) > 0, 'redirects were followed')
-    note(summary(program, seconds))
-  } finally {
-    program.kill()
+    assert.ok((program.redirects ?? 0) > 0, `${program.name} followed redirects`)
+    note(`${program.name}: ${summary(program, seconds)}`)
   }
+}
+
+async function moveOn(programs: readonly Program[], what: string): Promise<void> {
+  await Promise.all(programs.map(each => each.until(what, RECOVERY_MS_MAX, movedOn(each))))
 }
 
 /** A fault of the leader of `key`, until it leads again: then another has stepped down for it, and lives. */
 async function happen(
   cluster: LocalCluster,
-  program: Program,
+  programs: readonly Program[],
   fault: Fault,
   key: string,
 ): Promise<string> {
@@ -112,7 +120,7 @@ async function happen(
   const what = `n${number} ${fault.name}`
   const since = performance.now()
   await fault.strike(node)
-  await program.until(`${what}: everything goes on`, RECOVERY_MS_MAX, movedOn(program))
+  await moveOn(programs, `${what}: everything goes on`)
   const wentOnMs = performance.now() - since
   fault.heal(node)
   await cluster.awaitReady([number])
@@ -122,7 +130,7 @@ async function happen(
     await sleep(50)
   }
   const back = performance.now()
-  await program.until(`${what}: all goes on when it is back`, RECOVERY_MS_MAX, movedOn(program))
+  await moveOn(programs, `${what}: all goes on when it is back`)
   const backMs = performance.now() - back
   return `${what}: all went on ${Math.round(wentOnMs)} ms later, and ${Math.round(backMs)} ms after it led again`
 }

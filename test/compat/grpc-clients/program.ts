@@ -26,7 +26,7 @@ type Told = {
 }
 
 export class Program {
-  readonly #name: string
+  readonly name: string
   readonly #child: ChildProcessWithoutNullStreams
   readonly #errors: string[] = []
   readonly streams = new Map<string, StreamScenario>()
@@ -44,7 +44,7 @@ export class Program {
     streams: readonly string[],
     channels: readonly string[],
   ) {
-    this.#name = name
+    this.name = name
     const [file = '', ...args] = command
     for (const key of streams) this.streams.set(key, new StreamScenario())
     for (const key of channels) this.channels.set(key, new ChannelScenario())
@@ -147,7 +147,7 @@ export class Program {
     }
     // Messages go round robin over the channels, so that one on another's channel shows.
     const [name, text = ''] = value.split('-')
-    const number = name === this.#name ? Number.parseInt(text, 10) : Number.NaN
+    const number = name === this.name ? Number.parseInt(text, 10) : Number.NaN
     const turn = [...this.channels.keys()][number % this.channels.size]
     if (turn !== key) return 'never published on this channel'
     return event === 'published'
@@ -156,6 +156,6 @@ export class Program {
   }
 
   #failure(text: string): Error {
-    return new Error([text, ...this.faults, ...this.#errors].join('\n  '))
+    return new Error([`${this.name}: ${text}`, ...this.faults, ...this.#errors].join('\n  '))
   }
 }

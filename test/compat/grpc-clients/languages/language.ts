@@ -15,6 +15,8 @@ export type Language = {
   build(): void
   /** The program before its arguments. */
   readonly command: readonly string[]
+  /** Builds the programs that job-program.ts runs, one for each flavour of the client. @returns them by name */
+  jobCommands?(): Record<string, readonly string[]>
 }
 
 /** With a slash at the end. */

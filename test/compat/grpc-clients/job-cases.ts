@@ -1,0 +1,200 @@
+// The cases of the contract for jobs. Each gets a client's `program`, those of `all` clients, a `queue` of its own, an
+// `admin` to look at the cluster, and a function that starts `another` program of the same client.
+
+import assert from 'node:assert/strict'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { until } from '../../support/until.ts'
+
+const GROUP = 'workers'
+const HOUR_MS = 3_600_000
+const TRACE = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01'
+const PAYLOADS = [
+  { to: 'Zoë 🎉 <a&b>', tags: ['"', '\\', '\n\0'], n: -1.5, none: null },
+  'x'.repeat(200_000),
+  [],
+  null,
+]
+
+const soon = (what, holds) => until(holds, what, 30_000, 100)
+
+/** Waits until every job is acknowledged and deleted. */
+const drained = (admin, queue) =>
+  soon(`${queue} is empty`, async () => (await admin.streams.length(queue)) === 0)
+
+async function deadLetters(admin, queue, count) {
+  const list = () => admin.queue(queue).deadLetters()
+  await soon(`${count} dead letters`, async () => (await list()).length >= count)
+  return list()
+}
+
+export const CASES = {
+  async 'does the jobs of every client, with their data and traces'({
+    program,
+    all,
+    admin,
+    queue,
+  }) {
+    const added = new Map()
+    for (const adder of all)
+      for (const data of PAYLOADS)
+        added.set(await adder.add(queue, data, { traceparent: TRACE }), data)
+    program.work(queue)
+    await program.until('finished', queue, added.size)
+    const started = program.told('started', queue)
+    assert.deepEqual(
+      started.map(job => [job.entryId, job.data]),
+      [...added],
+    )
+    for (const { id, entryId, delivery, traceparent } of started)
+      assert.deepEqual([id, delivery, traceparent], [entryId, 1, TRACE])
+    await drained(admin, queue)
+  },
+
+  async 'an id is added once, by whichever client'({ program, all, admin, queue }) {
+    const tagged = `{é}${queue}`
+    for (const [name, options] of [
+      [queue, { id: 'für-ann' }],
+      [tagged, { id: 'later', delayMs: HOUR_MS }],
+    ]) {
+      const first = await program.add(name, 1, options)
+      for (const adder of all) assert.equal(await adder.add(name, 2, options), first)
+    }
+    assert.equal(await admin.streams.length(`${tagged}:later`), 1)
+    program.work(queue)
+    await drained(admin, queue)
+    await program.add(queue, 3, { id: 'für-ann' })
+    await program.add(queue, 4, { id: 'bob' })
+    await program.until('finished', queue, 2)
+    assert.deepEqual(
+      program.told('started', queue).map(job => [job.id, job.data]),
+      [
+        ['für-ann', 1],
+        ['bob', 4],
+      ],
+    )
+  },
+
+  async 'a failure is retried with backoff, and its text reaches the dead letter'(scene) {
+    const { program, admin, queue } = scene
+    program.work(queue, { maxDeliveries: 3, backoffMs: [400, 5_000] })
+    await program.add(queue, { fail: `HTTP 503 ${'é'.repeat(300)}` })
+    const [letter] = await deadLetters(admin, queue, 1)
+    assert.match(letter.reason, /HTTP 503 éé/)
+    const started = await program.until('started', queue, 3)
+    assert.deepEqual(
+      started.map(job => job.delivery),
+      [1, 2, 3],
+    )
+    const failedAt = letter.history.split('\n').map(line => Number(line.split(' ')[1]))
+    assert.ok(failedAt[2] - failedAt[0] >= 400 + 800, letter.history)
+  },
+
+  async 'an unreadable or rejected job is a dead letter at once'({ program, admin, queue }) {
+    await admin.streams.append(queue, { item: 'book' })
+    for (const data of ['{"to":', 'NaN', '1 2', Buffer.from('"\xff"', 'latin1')])
+      await admin.streams.append(queue, { data })
+    await program.add(queue, { reject: 'no such user' })
+    await program.add(queue, 'fine')
+    program.work(queue)
+    await program.until('finished', queue)
+    const letters = await deadLetters(admin, queue, 6)
+    const reasons = [/data/, /JSON/, /JSON/, /JSON/, /JSON|UTF-8/, /no such user/]
+    for (const [i, { reason }] of letters.entries()) assert.match(reason, reasons[i])
+    assert.equal(program.told('started', queue).length, 2)
+  },
+
+  async 'takes as many jobs as its concurrency, and no more'({ program, admin, queue }) {
+    for (const concurrency of [1, 3]) {
+      const name = `${queue}-${concurrency}`
+      for (let i = 0; i < 5; i += 1) await program.add(name, { sleepMs: 3_000 })
+      program.work(name, { concurrency })
+      await program.until('started', name, concurrency)
+      await sleep(300)
+      assert.equal((await admin.groups.describe(name, GROUP)).leased, concurrency)
+    }
+  },
+
+  async 'jobs with one order run one at a time'({ program, queue }) {
+    const ids = []
+    for (const sleepMs of [300, 100, 0])
+      ids.push(await program.add(queue, { sleepMs }, { order: 'ann' }))
+    program.work(queue, { concurrency: 3 })
+    await program.until('finished', queue, 3)
+    assert.deepEqual(
+      program.events.filter(each => each.queue === queue).map(each => [each.event, each.entryId]),
+      ids.flatMap(id => [
+        ['started', id],
+        ['finished', id],
+      ]),
+    )
+  },
+
+  async 'a job can be delayed, recur, and be limited in rate'({ program, admin, queue }) {
+    program.work(queue, { rate: { count: 7, perMs: 900 } })
+    const timeOf = id => Number.parseInt(id, 10)
+    const waiting = await program.add(queue, 'once', { delayMs: 700 })
+    const [once] = await program.until('started', queue)
+    assert.ok(timeOf(once.entryId) - timeOf(waiting) >= 700)
+    const every = { name: 'report', rule: 300 }
+    const schedule = await program.add(queue, 'again', { every, traceparent: TRACE })
+    assert.equal(await program.add(queue, 'again', { every }), schedule)
+    await program.until('finished', queue, 3)
+    assert.ok(await admin.queue(queue).cancel(schedule))
+    const { settings } = await admin.groups.describe(queue, GROUP)
+    assert.deepEqual(settings.rate, { count: 7, perMs: 900 })
+  },
+
+  async 'a lease renews itself, and the handler learns when it is lost'({ program, admin, queue }) {
+    program.work(queue, { leaseMs: 4_000, concurrency: 2 })
+    const id = await program.add(queue, { sleepMs: 60_000 })
+    await program.until('started', queue)
+    await sleep(6_000)
+    assert.equal(program.told('started', queue).length, 1)
+    assert.deepEqual(program.told('lost', queue), [])
+    await admin.command('XGROUP', 'CFGSET', queue, GROUP, 'PAUSE', -1)
+    await admin.command('XCLAIM', queue, GROUP, 'other', 0, id)
+    await program.until('lost', queue)
+    assert.equal(await admin.groups.ack(queue, GROUP, [id]), 1)
+  },
+
+  async 'a worker outlasts the deletion of its queue'({ program, admin, queue }) {
+    program.work(queue)
+    await program.add(queue, 1)
+    await drained(admin, queue)
+    await admin.command('DEL', queue)
+    await program.add(queue, 2)
+    await program.until('finished', queue, 2)
+  },
+
+  async 'SIGTERM lets a job of 10 s end, and takes no other'({ admin, queue, another }) {
+    const program = await another()
+    await program.add(queue, { sleepMs: 10_000 })
+    const next = await program.add(queue, 'next')
+    program.work(queue, { leaseMs: 6_000 })
+    await program.until('started', queue)
+    program.signal('SIGTERM')
+    assert.equal(await program.ended, 0)
+    assert.equal(program.told('started', queue).length, 1)
+    assert.equal(program.told('finished', queue).length, 1)
+    assert.deepEqual(await admin.groups.pending(queue, GROUP), [])
+    const left = await admin.streams.range(queue)
+    assert.deepEqual(
+      left.map(entry => entry.id),
+      [next],
+    )
+  },
+
+  async 'after SIGKILL another client gets the job'({ program, all, admin, queue, another }) {
+    const options = { leaseMs: 3_000, backoffMs: [0, 0] }
+    const doomed = await another()
+    doomed.work(queue, options)
+    const id = await doomed.add(queue, { sleepMs: 3_000 })
+    await doomed.until('started', queue)
+    doomed.signal('SIGKILL')
+    const heir = all[(all.indexOf(program) + 1) % all.length]
+    heir.work(queue, options)
+    const [job] = await heir.until('started', queue)
+    assert.deepEqual([job.entryId, job.delivery], [id, 2])
+    await drained(admin, queue)
+  },
+}

@@ -1,0 +1,89 @@
+// All clients add to the same queues and work on them, while leaders are killed and paused, and a slot moves.
+
+import assert from 'node:assert/strict'
+import { slotOf } from '../../../src/base/slot.ts'
+import { namedOf } from '../../../src/client/entry.ts'
+import { until } from '../../support/until.ts'
+import { KILLED, PAUSED } from './fault.ts'
+import { namesOfShards } from './names.ts'
+
+const ADD_EVERY_MS = 20
+/** An election and two heartbeats take less than 5 s. */
+const RECOVERY_MS_MAX = 30_000
+/** Longer than a lease, after which jobs that were in transit to a worker run again. */
+const DRAIN_MS_MAX = 60_000
+
+export async function outlastFaults(cluster, admin, programs) {
+  const queues = await namesOfShards(cluster, 'shared', 1)
+  for (const queue of queues) {
+    // A group that reads nothing keeps every entry in the stream.
+    await admin.groups.create(queue, 'audit')
+    for (const program of programs) program.work(queue, { concurrency: 4, leaseMs: 10_000 })
+  }
+  const added = new Map(queues.map(queue => [queue, new Map()]))
+  const adds = []
+  const errors = []
+  const adding = setInterval(() => {
+    for (const program of programs) {
+      const number = adds.length
+      const queue = queues[Math.floor(number / programs.length) % queues.length]
+      const options = number % 5 === 0 ? { id: `job-${number}` } : {}
+      const note = id => added.get(queue).set(id, number)
+      adds.push(program.add(queue, number, options).then(note, error => errors.push(error.message)))
+    }
+  }, ADD_EVERY_MS)
+  const goOn = () =>
+    Promise.all(
+      programs.flatMap(program =>
+        queues.map(queue =>
+          program.until('finished', queue, program.told('finished', queue).length + 3),
+        ),
+      ),
+    )
+  try {
+    await goOn()
+    for (const [i, fault] of [KILLED, PAUSED].entries()) {
+      const node = cluster.node(await cluster.leaderOf(queues[i]))
+      await fault.strike(node)
+      await goOn()
+      fault.heal(node)
+      await cluster.awaitReady()
+      await goOn()
+    }
+    await moveSlot(cluster, admin, queues[0])
+    await goOn()
+  } finally {
+    clearInterval(adding)
+  }
+  await Promise.all(adds)
+  assert.deepEqual(errors, [])
+  for (const queue of queues) await checkQueue(admin, programs, queue, added.get(queue))
+}
+
+/** Moves the slot of `key` to another shard. */
+async function moveSlot(cluster, admin, key) {
+  await cluster.awaitHome()
+  const node = `n${((await cluster.leaderOf(key)) % 3) + 1}`
+  const request = await admin.command('SLOTCAST', 'MOVE-SLOTS', slotOf(Buffer.from(key)), node)
+  const status = ['CLUSTER', 'MIGRATION', 'STATUS', 'ID', namedOf(request).get('request_id')]
+  const isMoved = async () => {
+    const [move] = await admin.command(...status)
+    return move !== undefined && namedOf(move).get('state') === 'completed'
+  }
+  await until(isMoved, 'the slot has moved', RECOVERY_MS_MAX, 100)
+  assert.equal(`n${await cluster.leaderOf(key)}`, node)
+}
+
+async function checkQueue(admin, programs, queue, added) {
+  const entries = await admin.streams.range(queue)
+  const stored = new Map(entries.map(entry => [entry.id, Number(entry.get('data'))]))
+  assert.deepEqual(stored, added, `${queue} has each job once`)
+  const isDone = async () => {
+    const finished = programs.flatMap(program => program.told('finished', queue))
+    const ids = new Set(finished.map(({ entryId }) => entryId))
+    const pending = await admin.groups.pending(queue, 'workers')
+    return pending.length === 0 && [...added.keys()].every(id => ids.has(id))
+  }
+  await until(isDone, `every job of ${queue} is finished and acknowledged`, DRAIN_MS_MAX, 200)
+  assert.deepEqual(await admin.queue(queue).deadLetters(), [])
+}

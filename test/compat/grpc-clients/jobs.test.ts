@@ -1,0 +1,62 @@
+// What docs/jobs.md promises, proved of the clients in TypeScript, Python and Go. They are installed outside the
+// checkout, log in over TLS, and share one cluster. SLOTCAST_CONTRACT_ONLY names one language.
+
+import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
+import { test } from 'node:test'
+import { connect } from '../../../src/client/index.ts'
+import { LocalCluster } from '../../chaos/cluster.ts'
+import { LOGIN, withUser } from '../../support/application-user.ts'
+import { makeCertificates } from '../../support/certificates.ts'
+import { CASES } from './job-cases.ts'
+import { outlastFaults } from './job-faults.ts'
+import { JobProgram } from './job-program.ts'
+import { chosenLanguages } from './languages.ts'
+
+const CERTIFICATES = await makeCertificates()
+// The programs read them.
+Object.assign(process.env, { SLOTCAST_CACERT: CERTIFICATES.ca }, LOGIN)
+
+test('queues and workers', { timeout: 600_000, concurrency: true }, async t => {
+  const commands = chosenLanguages(t).flatMap(({ jobCommands }) =>
+    Object.entries(jobCommands?.() ?? {}),
+  )
+  await LocalCluster.run({ tls: CERTIFICATES }, async cluster => {
+    await cluster.awaitHome()
+    await withUser(cluster, async () => {
+      const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join(',')
+      const { SLOTCAST_USER: username, SLOTCAST_PASSWORD: password } = LOGIN
+      const tls = { ca: await readFile(CERTIFICATES.ca) }
+      const admin = await connect(addresses, { tls, username, password, connectMs: 10_000 })
+      const started = []
+      const start = async ([name, command]) => {
+        const program = await JobProgram.start(name, [...command, addresses])
+        started.push(program)
+        return program
+      }
+      try {
+        const all = await Promise.all(commands.map(start))
+        const runs = Object.entries(CASES).flatMap(([title, run], number) =>
+          all.map((program, i) =>
+            t.test(`${program.name}: ${title}`, () => {
+              const queue = `${program.name}-${number}`
+              return run({ program, all, admin, queue, another: () => start(commands[i]) })
+            }),
+          ),
+        )
+        await Promise.all(runs)
+        await t.test('no job is lost or stored twice while leaders fail and a slot moves', () =>
+          outlastFaults(cluster, admin, all),
+        )
+        for (const program of all) program.signal('SIGTERM')
+        for (const program of all) {
+          assert.equal(await program.ended, 0, program.name)
+          assert.deepEqual(program.told('failed'), [], program.name)
+        }
+      } finally {
+        for (const program of started) program.signal('SIGKILL')
+        await admin.close()
+      }
+    })
+  })
+})

@@ -1,0 +1,187 @@
+// What the TypeScript client adds to the contract for jobs in compat/grpc-clients: schemas, closing, and how it treats
+// wrong options and late acks.
+
+import assert from 'node:assert/strict'
+import { after, describe, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { z } from 'zod'
+import { connect } from '../../src/client/index.ts'
+import { startCluster } from '../../src/testing/cluster.ts'
+import { eventually } from '../support/until.ts'
+
+const cluster = await startCluster({ nodes: 1 })
+const url = `slotcast://${cluster.seeds[0]}`
+const client = await connect(url, { connectMs: 30_000 })
+after(async () => {
+  await client.close()
+  await cluster.stop()
+})
+
+const usage = message => ({ code: 'USAGE', message })
+
+async function deadLetters(queue, count) {
+  await eventually(async () => (await queue.deadLetters()).length >= count)
+  return (await queue.deadLetters()).map(({ reason }) => reason)
+}
+
+describe('jobs', { concurrency: true, timeout: 60_000 }, () => {
+  test('a schema refuses wrong data at both ends, and gives workers its output', async () => {
+    const fields = { to: z.string(), at: z.coerce.date() }
+    const schemas = { sync: z.object(fields), async: z.object(fields).refine(async () => true) }
+    for (const [name, schema] of Object.entries(schemas)) {
+      const queue = client.queue(name, { schema })
+      await assert.rejects(queue.add({ to: 5, at: 0 }), usage(/^invalid data\.to: .*string/))
+      await client.queue(name).add({ at: 0 })
+      await queue.add({ to: 'ann', at: new Date(7) })
+      const { promise, resolve } = Promise.withResolvers()
+      queue.work(resolve)
+      assert.deepEqual((await promise).data, { to: 'ann', at: new Date(7) })
+      assert.match((await deadLetters(queue, 1))[0], /^invalid data\.to: /)
+    }
+  })
+
+  test('whatever a handler throws becomes a reason, and a redrive runs the job again', async () => {
+    const queue = client.queue('thrown')
+    assert.deepEqual([await queue.deadLetters(), await queue.redrive()], [[], 0])
+    const thrown = ['text', undefined, Object.create(null), new RangeError(), new Error('\ud800!')]
+    const seen = []
+    for (const i of thrown.keys()) await queue.add(i)
+    const onFailure = (error, job) => seen.push([error, job.data])
+    const fail = ({ data }) => Promise.reject(thrown[data])
+    const worker = queue.work(fail, { maxDeliveries: 1, onFailure })
+    const reasons = ['text', 'undefined', '[Object: null prototype] {}', 'RangeError', '\ufffd!']
+    assert.deepEqual(await deadLetters(queue, 5), reasons)
+    assert.deepEqual(
+      seen,
+      thrown.map((error, i) => [error, i]),
+    )
+    await worker.close()
+    const done = []
+    queue.work(({ data }) => done.push(data), { keepFinished: Infinity })
+    assert.equal(await queue.redrive(), 5)
+    await eventually(() => done.length === 5)
+  })
+
+  test('close with a timeout hands a job over, although its handler then returns', async () => {
+    const queue = client.queue('slow')
+    await queue.add('slow')
+    const started = Promise.withResolvers()
+    const worker = queue.work(({ signal }) => {
+      started.resolve(signal)
+      return sleep(60_000, null, { signal }).catch(() => {})
+    })
+    const signal = await started.promise
+    await worker.close({ timeoutMs: 50 })
+    assert.ok(signal.aborted)
+    await worker.done
+    const next = Promise.withResolvers()
+    queue.work(next.resolve)
+    assert.equal((await next.promise).delivery, 2)
+  })
+
+  test('closing the client finishes running jobs, and a worker closes before it has begun', async () => {
+    const own = await connect(url, { connectMs: 30_000 })
+    await own.queue('unbegun').work(assert.fail).close()
+    // By now it has let go of its connections.
+    await sleep(500)
+    await own.queue('closing').add(1)
+    const started = Promise.withResolvers()
+    own.queue('closing').work(() => sleep(300, started.resolve()))
+    await started.promise
+    await own.close()
+    assert.equal(await client.streams.length('closing'), 0)
+    assert.equal(own.stats.watches, 2)
+  })
+
+  test('a worker ends on an error that will not pass', async () => {
+    await client.strings.set('text', 'x')
+    await assert.rejects(client.queue('text').work(assert.fail).done, { code: 'WRONGTYPE' })
+    await client.command('ACL', 'SETUSER', 'noack', 'on', '>pw', '~*', '+@all', '-xack')
+    const own = await connect(url.replace('//', '//noack:pw@'), { connectMs: 30_000 })
+    await own.queue('unacked').add(1)
+    await assert.rejects(own.queue('unacked').work(() => {}).done, { code: 'NOPERM' })
+    await own.close()
+  })
+
+  test('wrong arguments are refused before anything is stored', async () => {
+    const queue = client.queue('wrong')
+    const cycle = {}
+    cycle.self = cycle
+    const every = { name: 'n', rule: 1_000 }
+    for (const [data, options, message] of [
+      [1, { delay: 60_000 }, /add has no option delay; did you mean delayMs\?/],
+      [1, 60_000, /options of add must be an object/],
+      [1, { delayMs: -1 }, /delayMs must be/],
+      [1, { at: new Date('never') }, /at must be/],
+      [1, { delayMs: 1, every }, /only one of/],
+      [1, { every: 1_000 }, /options of every/],
+      [1, { id: 'a', every }, /cannot have an id/],
+      [1, { id: '' }, /id must be a string/],
+      [undefined, {}, /undefined, not JSON/],
+      [cycle, {}, /circular/],
+      [1n, {}, /BigInt/],
+    ])
+      await assert.rejects(queue.add(data, options), usage(message))
+    for (const [options, message] of [
+      [{ concurency: 2 }, /did you mean concurrency\?/],
+      [{ concurrency: 0 }, /concurrency must be/],
+      [{ backoffMs: 100 }, /\[min, max\]/],
+      [{ rate: { count: 1, per: 5 } }, /did you mean perMs\?/],
+    ])
+      assert.throws(() => queue.work(assert.fail, options), usage(message))
+    for (const name of ['', 'a}b', undefined])
+      assert.throws(() => client.queue(name), usage(/name/))
+    assert.throws(() => client.queue('q', { schema: JSON.parse }), usage(/Standard Schema/))
+    assert.equal(await client.command('EXISTS', 'wrong', '{wrong}:later'), 0)
+  })
+
+  test('released functions warn once of an unknown option, and go on', async () => {
+    const warnings = []
+    process.on('warning', ({ code, message }) => {
+      if (code === 'SLOTCAST_UNKNOWN_OPTION') warnings.push(message.replace(/ It has .*/, ''))
+    })
+    for (let i = 0; i < 2; i += 1) await client.streams.append('warned', { a: 1 }, { ttl: 5 })
+    await client.strings.set('warned-text', 'x', { expire: 5 })
+    await client.streams.range('warned', '-', '+', { count: 1, deadlineMs: 9_000 })
+    await (await connect({ seeds: cluster.seeds, pasword: 'x', connectMs: 30_000 })).close()
+    await client.consume({ group: 'g', consumer: 'c', streams: ['other'], noack: true }).stop()
+    assert.deepEqual(warnings, [
+      'XADD has no option ttl; did you mean ttlMs?',
+      'SET has no option expire; did you mean expireMs?',
+      'connect has no option pasword; did you mean password?',
+      'consume has no option noack; did you mean noAck?',
+    ])
+    assert.equal(await client.streams.length('warned'), 2)
+  })
+
+  test('a consumer takes unlimited credit, and names an option that is wrong', async () => {
+    const options = { group: 'g', consumer: 'c', streams: ['unlimited'] }
+    for (const wrong of [{ group: undefined }, { claimMinIdleMs: -1 }, { heartbeatMs: Infinity }])
+      assert.throws(
+        () => client.consume({ ...options, ...wrong }),
+        usage(new RegExp(`^${Object.keys(wrong)} must`)),
+      )
+    const id = await client.streams.append('unlimited', { a: 1 })
+    const consumer = client.consume({ ...options, credit: Infinity, creditBytes: Infinity })
+    assert.equal((await consumer.next()).value.id, id)
+    await consumer.stop()
+  })
+
+  test('an ack after the stop of its consumer counts while the client is open', async () => {
+    const own = await connect(url, { connectMs: 30_000 })
+    await own.groups.configure('late', 'g', { leaseMs: 60_000 })
+    for (const n of [1, 2]) await own.streams.append('late', { n })
+    const consumer = own.consume({ group: 'g', consumer: 'c', streams: ['late'], stopMs: 50 })
+    const [first, second] = [(await consumer.next()).value, (await consumer.next()).value]
+    await consumer.stop()
+    assert.deepEqual([await first.touch(), await first.nack()], [false, false])
+    assert.equal(await first.ack(), true)
+    await own.close()
+    assert.equal(await second.ack(), false)
+    const pending = await client.groups.pending('late', 'g')
+    assert.deepEqual(
+      pending.map(({ id }) => id),
+      [second.id],
+    )
+  })
+})
