@@ -23,6 +23,7 @@ import { growthPhase } from './phase-growth.ts'
 import { sessionPhase, unaryPhase } from './phase-grpc.ts'
 import { handoffPhase } from './phase-handoff.ts'
 import { idlePhase } from './phase-idle.ts'
+import { jobsPhase } from './phase-jobs.ts'
 import { MILLION_PHASES, millionPhase } from './phase-million.ts'
 import { movePhase } from './phase-move.ts'
 import { packagesPhase } from './phase-packages.ts'
@@ -70,6 +71,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   pubsub: pubsubPhase,
   groups: groupsPhase,
   consume: consumePhase,
+  jobs: jobsPhase,
   bullmq: bullmqPhase,
   pending: pendingPhase,
   due: duePhase,

@@ -17,6 +17,7 @@ after(async () => {
   await cluster.stop()
 })
 
+const TOGETHER = { concurrency: true, timeout: 60_000 }
 const usage = message => ({ code: 'USAGE', message })
 
 async function deadLetters(queue, count) {
@@ -24,7 +25,7 @@ async function deadLetters(queue, count) {
   return (await queue.deadLetters()).map(({ reason }) => reason)
 }
 
-describe('jobs', { concurrency: true, timeout: 60_000 }, () => {
+describe('the data of jobs', TOGETHER, () => {
   test('a schema refuses wrong data at both ends, and gives workers its output', async () => {
     const fields = { to: z.string(), at: z.coerce.date() }
     const schemas = { sync: z.object(fields), async: z.object(fields).refine(async () => true) }
@@ -61,7 +62,9 @@ describe('jobs', { concurrency: true, timeout: 60_000 }, () => {
     assert.equal(await queue.redrive(), 5)
     await eventually(() => done.length === 5)
   })
+})
 
+describe('the end of a worker', TOGETHER, () => {
   test('close with a timeout hands a job over, although its handler then returns', async () => {
     const queue = client.queue('slow')
     await queue.add('slow')
@@ -102,7 +105,9 @@ describe('jobs', { concurrency: true, timeout: 60_000 }, () => {
     await assert.rejects(own.queue('unacked').work(() => {}).done, { code: 'NOPERM' })
     await own.close()
   })
+})
 
+describe('wrong options', TOGETHER, () => {
   test('wrong arguments are refused before anything is stored', async () => {
     const queue = client.queue('wrong')
     const cycle = {}
@@ -153,7 +158,9 @@ describe('jobs', { concurrency: true, timeout: 60_000 }, () => {
     ])
     assert.equal(await client.streams.length('warned'), 2)
   })
+})
 
+describe('consumers', TOGETHER, () => {
   test('a consumer takes unlimited credit, and names an option that is wrong', async () => {
     const options = { group: 'g', consumer: 'c', streams: ['unlimited'] }
     for (const wrong of [{ group: undefined }, { claimMinIdleMs: -1 }, { heartbeatMs: Infinity }])

@@ -183,7 +183,7 @@ function asLibrary(): void {
     assert.deepEqual(readdirSync(user.temporary).filter(isCluster), [])
   })
 
-  test('the client alone is small, and runs the worker of start.md', async () => {
+  test('the client alone is small, and runs the worker of first-worker.md', async () => {
     const folder = await project(
       'client',
       `'${join(user.clone, `slotcast-client-${version}.tgz`)}'`,
@@ -199,7 +199,7 @@ function asLibrary(): void {
       user.clone,
     )
     await dev.prints(/^ready/m)
-    const page = readFileSync(join(ROOT, 'docs/start.md'), 'utf8')
+    const page = readFileSync(join(ROOT, 'docs/first-worker.md'), 'utf8')
     for (const [, text = '', name = ''] of page.matchAll(/```js\n(\/\/ (\S+)\n.*?)```/gs)) {
       const moved = text.replaceAll('7101', `${base + 101}`)
       writeFileSync(join(folder, name), moved.replace('slotcast/client', 'slotcast-client'))
@@ -209,7 +209,7 @@ function asLibrary(): void {
     await worker.prints(/ann@example\.com/)
     worker.child.kill('SIGTERM')
     assert.equal(await worker.ended, 0, worker.output)
-    const pending = `bin/slotcast ctl --address 127.0.0.1:${base + 101} exec -- XPENDING mail senders`
+    const pending = `bin/slotcast ctl --address 127.0.0.1:${base + 101} exec -- XPENDING mail workers`
     assert.doesNotMatch(await user.run(pending, user.clone), /\d+-\d+/)
     await dev.interrupt()
   })

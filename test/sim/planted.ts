@@ -380,7 +380,7 @@ const storage: readonly Planted[] = [
     name: 'vote-after-amnesia',
     what: 'a replica with a damaged log goes on voting and acknowledging (raft.md 4.2)',
     edits: [{ file: 'src/node/replicas.ts', from: 'log.damage,', to: 'null,' }],
-    caughtBy: { seeds: '1..200' },
+    caughtBy: { tests: 'test/sim/old-copies.test.ts' },
   },
 ]
 
