@@ -8,7 +8,9 @@ import { Pairs, type Value } from './session/value.ts'
 export type Fields = Readonly<Record<string, Word>> | readonly (readonly [Word, Word])[]
 
 /** `Fields`, or a value of an interface, which TypeScript does not accept as a `Record`. */
-export type FieldsOf<F> = Fields | (object & { readonly [Name in keyof F]: F[Name] & Word })
+export type FieldsOf<F> = Fields | (NoList & { readonly [Name in keyof F]: F[Name] & Word })
+
+type NoList = object & { readonly [Symbol.iterator]?: never }
 
 export class Entry {
   readonly id: string

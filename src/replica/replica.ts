@@ -60,7 +60,7 @@ export class Replica<R> {
   readonly #eagerElection: EagerElection
   readonly #fastFollowers: FastFollowers
   #isStopped = false
-  /** Monotonic. Each tick of a leader that hears a majority moves it on, so it also passes while the process is paused. */
+  /** Monotonic. Ticks move it on while a majority is heard, so it passes if the process is paused. */
   #cutOffAt: Ms = Infinity
   #tickedAt: Ms = Infinity
 

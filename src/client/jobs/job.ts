@@ -27,7 +27,7 @@ export class Job<Data> {
     this.#source = source
   }
 
-  /** Fires when the worker has lost the job's lease, or `close` has run out of time. Another worker may then have it. */
+  /** Fires when the lease is lost, or `close` has run out of time. The handler's result then does not count. */
   get signal(): AbortSignal {
     return this.#source.signal
   }

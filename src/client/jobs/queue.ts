@@ -133,11 +133,10 @@ export class Queue<Data = unknown, Input = Data> {
   }
 
   /** Starts a worker, which calls `handler` for each job until it is closed. */
-  work(handler: JobHandler<Data>, options: WorkOptions<Data> = {}): Worker<Data> {
+  work(handler: JobHandler<Data>, options: WorkOptions<Data> = {}): Worker {
     const source = { host: this.#host, name: this.name, schema: this.#schema }
-    const worker: Worker<Data> = new Worker(source, handler, options, () =>
-      this.#watch.ended(worker),
-    )
+    const ended = (): void => this.#watch.ended(worker)
+    const worker = new Worker(source, handler as JobHandler<unknown>, options as WorkOptions, ended)
     this.#watch.started(worker)
     return worker
   }

@@ -23,7 +23,7 @@ export type WorkOptions<Data = unknown> = {
   readonly leaseMs?: number
   /** A job that fails this often becomes a dead letter. 0: never. Default: 5. */
   readonly maxDeliveries?: number
-  /** The wait after the first failure, which doubles with each further one, and the longest wait. Default: 1 s, 60 s. */
+  /** The wait after the first failure, which then doubles, and the longest wait. Default: 1,000 and 60,000. */
   readonly backoffMs?: readonly [min: number, max: number]
   /** All workers together begin on average `count` jobs in `perMs`. Default: no limit. */
   readonly rate?: Rate
@@ -39,14 +39,14 @@ export type WorkPlan = {
   readonly retention: StreamSettings
 }
 
-const NAMES = new OptionNames<WorkOptions<never>>('work', {
+const NAMES = new OptionNames<WorkOptions>('work', {
   ...{ concurrency: true, onFailure: true, leaseMs: true, maxDeliveries: true },
   ...{ backoffMs: true, rate: true, keepFinished: true },
 })
 const RATE_NAMES = new OptionNames<Rate>('rate', { count: true, perMs: true })
 
 /** @throws UsageError */
-export function workPlanOf(options: WorkOptions<never>): WorkPlan {
+export function workPlanOf(options: WorkOptions): WorkPlan {
   NAMES.check(options)
   const { concurrency = 1, leaseMs = 30_000, maxDeliveries = 5, keepFinished = 0 } = options
   const { backoffMs = [1_000, 60_000], rate, onFailure } = options

@@ -37,18 +37,18 @@ export interface WorkerHost {
   consume(options: ConsumeOptions): Consumer
 }
 
-export type WorkSource<Data> = {
+export type WorkSource = {
   readonly host: WorkerHost
   readonly name: string
-  readonly schema: Schema<Data, unknown> | null
+  readonly schema: Schema<unknown> | null
 }
 
-export class Worker<Data = unknown> {
+export class Worker {
   /** Resolves when the worker has closed. Rejects with an error that another attempt would meet too. */
   readonly done: Promise<void>
-  readonly #source: WorkSource<Data>
-  readonly #handler: JobHandler<Data>
-  readonly #onFailure: WorkOptions<Data>['onFailure']
+  readonly #source: WorkSource
+  readonly #handler: JobHandler<unknown>
+  readonly #onFailure: WorkOptions['onFailure']
   readonly #plan: WorkPlan
   readonly #closing = new AbortController()
   readonly #running = new Set<Delivery>()
@@ -62,9 +62,9 @@ export class Worker<Data = unknown> {
 
   /** Made by `queue.work`. */
   constructor(
-    source: WorkSource<Data>,
-    handler: JobHandler<Data>,
-    options: WorkOptions<Data>,
+    source: WorkSource,
+    handler: JobHandler<unknown>,
+    options: WorkOptions,
     ended: () => void,
   ) {
     if (typeof handler !== 'function') throw new UsageError('the handler must be a function')
@@ -148,7 +148,7 @@ export class Worker<Data = unknown> {
 
   async #process(delivery: Delivery): Promise<void> {
     this.#running.add(delivery)
-    let job: Job<Data> | null = null
+    let job: Job<unknown> | null = null
     let settled: Promise<boolean> | null = null
     try {
       job = new Job(delivery, await decode(delivery.entry, this.#source.schema))

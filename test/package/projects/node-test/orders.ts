@@ -6,13 +6,20 @@ import { test } from 'node:test'
 import { type Client, connect } from 'slotcast/client'
 import { startCluster, type TestNode } from 'slotcast/testing'
 
+interface Order {
+  item: string
+}
+
 test('an order survives the death of its leader', async () => {
   let dataDir = ''
   {
     await using cluster = await startCluster()
     dataDir = cluster.dataDir
     const client: Client = await cluster.connect()
-    await client.streams.append('orders', { item: 'book' })
+    const order: Order = { item: 'book' }
+    await client.streams.append('orders', order)
+    // @ts-expect-error: a queue knows its data
+    await client.queue<Order>('invoices').add({ item: 1 })
     const killed: TestNode = await cluster.killLeader('orders')
     assert.ok(cluster.nodes.includes(killed))
     assert.equal(await client.command('XLEN', 'orders'), 1)
