@@ -10,35 +10,24 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"context"
-	"encoding/base64"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/durationpb"
-
-	pb "example.com/slotcast/gen/slotcastv1"
-	"example.com/slotcast/slotcast"
+	"slotcast"
 )
 
 const (
-	atOnce          = 256 // appends
-	credit          = 512 // entries of a node
+	atOnce          = 256 // appends, and entries of a stream
 	messagesASecond = 20
-	messageBytesMax = 64 << 20
 	callTimeout     = 30 * time.Second
 	firstAnswer     = 5 * time.Second
 	drain           = 5 * time.Second
@@ -71,88 +60,27 @@ func count(name string) int {
 	return told[name]
 }
 
-func fail(err error) {
-	tell("failed", event{"text": err.Error()})
-	os.Exit(1)
-}
-
-// findCluster ends the program with one line when no node answers.
-func findCluster(addresses []string, conn func(address string) *grpc.ClientConn) {
-	ctx, cancel := context.WithTimeout(context.Background(), firstAnswer)
-	defer cancel()
-	answers := make(chan error, len(addresses))
-	for _, address := range addresses {
-		go func() {
-			_, err := pb.NewClusterServiceClient(conn(address)).GetTopology(ctx, &pb.GetTopologyRequest{})
-			if err != nil {
-				err = fmt.Errorf("%s: %s", address, status.Convert(err).Message())
-			}
-			answers <- err
-		}()
-	}
-	var silent []string
-	for range addresses {
-		err := <-answers
-		if err == nil {
-			return
-		}
-		silent = append(silent, err.Error())
-	}
-	fmt.Fprintln(os.Stderr, "no cluster answers:", strings.Join(silent, "; "))
-	os.Exit(1)
-}
-
-// transport is TLS if SLOTCAST_CACERT names the file with the authority that signs the nodes' certificates.
-func transport() credentials.TransportCredentials {
-	file := os.Getenv("SLOTCAST_CACERT")
-	if file == "" {
-		return insecure.NewCredentials()
-	}
-	secure, err := credentials.NewClientTLSFromFile(file, "")
+func check(err error) {
 	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
+		tell("failed", event{"text": err.Error()})
 		os.Exit(1)
 	}
-	return secure
 }
 
-// login names the user in each call.
-type login string
-
-func (l login) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
-	return map[string]string{"authorization": "Basic " + base64.StdEncoding.EncodeToString([]byte(l))}, nil
-}
-
-func (login) RequireTransportSecurity() bool { return false }
-
-// connections makes one to each address. gRPC would let two minutes pass before it dials a node again that was
-// away for long.
-func connections() func(address string) *grpc.ClientConn {
-	retry := backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 2, MaxDelay: time.Second}
-	params := grpc.ConnectParams{Backoff: retry, MinConnectTimeout: time.Second}
-	options := []grpc.DialOption{
-		grpc.WithTransportCredentials(transport()),
-		grpc.WithConnectParams(params),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytesMax)),
-	}
-	if password := os.Getenv("SLOTCAST_PASSWORD"); password != "" {
-		user := cmp.Or(os.Getenv("SLOTCAST_USER"), "default")
-		options = append(options, grpc.WithPerRPCCredentials(login(user+":"+password)))
-	}
-	var mu sync.Mutex
-	conns := map[string]*grpc.ClientConn{}
-	return func(address string) *grpc.ClientConn {
-		mu.Lock()
-		defer mu.Unlock()
-		if conns[address] == nil {
-			conn, err := grpc.NewClient(address, options...)
-			if err != nil {
-				panic(err) // it is no address
-			}
-			conns[address] = conn
+// connect uses TLS if SLOTCAST_CACERT names the file with the authority that signs the nodes' certificates.
+func connect(addresses string) (*slotcast.Client, error) {
+	options := &slotcast.Options{User: os.Getenv("SLOTCAST_USER"), Password: os.Getenv("SLOTCAST_PASSWORD")}
+	if file := os.Getenv("SLOTCAST_CACERT"); file != "" {
+		authority, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
 		}
-		return conns[address]
+		options.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
+		options.TLS.RootCAs.AppendCertsFromPEM(authority)
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), firstAnswer)
+	defer cancel()
+	return slotcast.Connect(ctx, addresses, options)
 }
 
 // appendAll appends rate entries a second until stop is closed, and waits for their answers.
@@ -174,14 +102,9 @@ func appendAll(client *slotcast.Client, keys []string, rate float64, stop <-chan
 			defer func() { <-room }()
 			ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 			defer cancel()
-			fields := []*pb.Field{{Name: []byte("value"), Value: []byte(value)}}
-			request := &pb.StreamServiceAppendRequest{Key: []byte(key), Fields: fields}
-			answer := &pb.StreamServiceAppendResponse{}
-			if err := client.Call(ctx, key, pb.StreamService_Append_FullMethodName, request, answer); err != nil {
-				fail(err)
-				return
-			}
-			tell("appended", event{"key": key, "id": answer.Id, "value": value})
+			id, err := client.Append(ctx, key, "value", value)
+			check(err)
+			tell("appended", event{"key": key, "id": id, "value": value})
 		})
 	}
 }
@@ -209,60 +132,62 @@ func publishAll(client *slotcast.Client, channels []string, stop <-chan struct{}
 func publish(client *slotcast.Client, channel, value string) {
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
-	publication := &pb.Publication{Channel: []byte(channel), Payload: []byte(value), Sharded: true}
-	request, answer := &pb.PublishRequest{Publication: publication}, &pb.PublishResponse{}
-	err := client.Call(ctx, channel, pb.PubSubService_Publish_FullMethodName, request, answer)
-	if err == nil {
-		tell("published", event{"key": channel, "value": value, "count": answer.Receivers})
-	} else if !slices.Contains(slotcast.InDoubt, status.Code(err)) {
-		fail(err)
+	receivers, err := client.SPublish(ctx, channel, value)
+	if !errors.Is(err, slotcast.ErrInDoubt) {
+		check(err)
+		tell("published", event{"key": channel, "value": value, "count": receivers})
 	}
 }
 
 // configure lets the broker deliver an entry again if its consumer dies or nacks it. After the third failure it is
 // a dead letter.
-func configure(client *slotcast.Client, keys []string, group string) {
+func configure(client *slotcast.Client, key, group string) {
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
-	wait := &pb.Backoff{Min: durationpb.New(100 * time.Millisecond), Max: durationpb.New(5 * time.Second)}
-	settings := &pb.GroupSettings{Lease: durationpb.New(10 * time.Second), MaxDeliveries: proto.Uint32(3), Backoff: wait}
-	for _, key := range keys {
-		if err := client.Configure(ctx, key, group, settings); err != nil {
-			fail(err)
-		}
+	_, err := client.Do(ctx, "XGROUP", "CREATE", key, group, 0, "MKSTREAM")
+	if reply, ok := errors.AsType[*slotcast.ReplyError](err); !ok || reply.Code != "BUSYGROUP" {
+		check(err)
 	}
+	_, err = client.Do(ctx, "XGROUP", "CFGSET", key, group, "RESET",
+		"LEASE", 10_000, "MAXDELIVERIES", 3, "BACKOFF", 100, 5_000)
+	check(err)
 }
 
-func handle(d *slotcast.Delivery) {
-	fields := map[string]string{}
-	for _, field := range d.Entry.Fields {
-		fields[string(field.Name)] = string(field.Value)
-	}
-	key, id, deliveries := d.Key, d.Entry.Id, d.GetDeliveriesBefore()+1
-	value, hasValue := fields["value"]
-	if !hasValue {
-		if _, err := d.Nack("it has no value"); err != nil {
-			fail(err)
+func consume(ctx context.Context, client *slotcast.Client, key, group string) {
+	check(client.Consume(ctx, func(ctx context.Context, d *slotcast.Delivery) {
+		value, hasValue := d.Get("value")
+		if !hasValue {
+			_, err := d.Nack(ctx, "it has no value")
+			check(err)
+			tell("nacked", event{"key": key, "id": d.ID, "deliveries": d.Deliveries})
+			return
 		}
-		tell("nacked", event{"key": key, "id": id, "deliveries": deliveries})
-		return
-	}
-	tell("entry", event{"key": key, "id": id, "deliveries": deliveries, "value": value, "redelivered": d.Redelivered})
-	workMs, _ := strconv.Atoi(fields["work_ms"])
-	time.Sleep(time.Duration(workMs) * time.Millisecond)
-	count, err := d.Ack()
-	if err != nil {
-		fail(err)
-	}
-	tell("settled", event{"key": key, "id": id, "deliveries": deliveries, "count": count})
+		tell("entry", event{
+			"key": key, "id": d.ID, "deliveries": d.Deliveries, "value": value, "redelivered": d.Redelivered,
+		})
+		work, _ := d.Get("work_ms")
+		workMs, _ := strconv.Atoi(work)
+		time.Sleep(time.Duration(workMs) * time.Millisecond)
+		// An ack counts even if the lease was lost meanwhile.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+		defer cancel()
+		wasPending, err := d.Ack(ctx)
+		check(err)
+		count := 0
+		if wasPending {
+			count = 1
+		}
+		tell("settled", event{"key": key, "id": d.ID, "deliveries": d.Deliveries, "count": count})
+	}, slotcast.ConsumeOptions{Stream: key, Group: group, Consumer: "go", Concurrency: atOnce}))
 }
 
-func hear(heard *pb.SubscribeEvent) {
-	if message := heard.GetMessage(); message != nil {
-		tell("message", event{"key": string(message.Channel), "value": string(message.Payload)})
-	} else if started := heard.GetStarted(); started != nil {
-		tell("subscribed", event{"key": string(started.Name)})
-	}
+func listen(ctx context.Context, client *slotcast.Client, channels []string) {
+	check(client.Subscribe(ctx, func(message slotcast.Message) {
+		tell("message", event{"key": message.Channel, "value": string(message.Payload)})
+	}, slotcast.SubscribeOptions{
+		Sharded:      channels,
+		OnSubscribed: func(channel string) { tell("subscribed", event{"key": channel}) },
+	}))
 }
 
 func main() {
@@ -276,25 +201,20 @@ func main() {
 		os.Exit(2)
 	}
 	keys, channels := strings.Split(os.Args[2], ","), strings.Split(os.Args[3], ",")
-	producer := fmt.Sprintf("go-%d-%d", os.Getpid(), time.Now().UnixNano())
-	addresses, conn := strings.Split(os.Args[1], ","), connections()
-	findCluster(addresses, conn)
-	client := slotcast.NewClient(producer, addresses, conn)
-	configure(client, keys, os.Args[4])
+	client, err := connect(os.Args[1])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, strings.TrimPrefix(err.Error(), "slotcast: "))
+		os.Exit(1)
+	}
+	defer client.Close()
 
 	ctx, end := context.WithCancel(context.Background())
 	var listening, working sync.WaitGroup
-	listening.Go(func() {
-		open := &pb.ConsumeOpen{Group: []byte(os.Args[4]), Consumer: []byte("go")}
-		if err := client.Consume(ctx, keys, open, credit, handle); err != context.Canceled {
-			fail(err)
-		}
-	})
-	listening.Go(func() {
-		if err := client.Subscribe(ctx, channels, hear); err != context.Canceled {
-			fail(err)
-		}
-	})
+	for _, key := range keys {
+		configure(client, key, os.Args[4])
+		listening.Go(func() { consume(ctx, client, key, os.Args[4]) })
+	}
+	listening.Go(func() { listen(ctx, client, channels) })
 	stop := make(chan struct{})
 	working.Go(func() { appendAll(client, keys, rate, stop) })
 	working.Go(func() { publishAll(client, channels, stop) })
@@ -316,7 +236,7 @@ func main() {
 	}
 	end()
 	listening.Wait()
-	counts := event{"redirects": client.Redirects.Load()}
+	counts := event{"redirects": client.Redirects()}
 	for _, name := range []string{"appended", "settled", "published", "message"} {
 		counts[name] = count(name)
 	}

@@ -1,0 +1,103 @@
+// Package slotcast is the client of Slotcast, a message broker with the streams of Redis.
+//
+// [Connect] returns a [Client], which runs commands, consumes streams and subscribes to channels. A [Queue] holds
+// jobs for workers. All of them follow the leaders of the cluster, and may be used by any number of goroutines.
+package slotcast
+
+//go:generate ./generate.sh
+
+import (
+	"context"
+	"crypto/tls"
+	"sync"
+	"time"
+)
+
+// defaultTimeout limits an operation whose context has no deadline.
+const defaultTimeout = 10 * time.Second
+
+// Options are those of [Connect]. Each takes precedence over its part of a URL.
+type Options struct {
+	TLS        *tls.Config // nil means no TLS, or the system's authorities with slotcasts://
+	User       string      // "default" if there is only a password
+	Password   string
+	Database   int        // 0 to 15, in a cluster without slots
+	Propagator Propagator // carries trace contexts from producers to handlers
+}
+
+// Client is the connection to a cluster.
+type Client struct {
+	cluster    *cluster
+	producers  *producers
+	propagator Propagator
+
+	mu        sync.Mutex // orders the start of a consumer and Close
+	closing   context.Context
+	stop      context.CancelFunc
+	consumers sync.WaitGroup
+}
+
+// Connect waits until a node answers. The target is a list of gRPC addresses such as "a:7101,b:7101", or a URL such as
+// "slotcast://user:password@a,b:7102/0", with slotcasts:// for TLS. An empty one means 127.0.0.1:7101. The options may
+// be nil. The context limits only the wait.
+func Connect(ctx context.Context, target string, options *Options) (*Client, error) {
+	seeds, settings, err := parseTarget(target, orZero(options))
+	if err != nil {
+		return nil, err
+	}
+	c := &Client{cluster: newCluster(seeds, settings), producers: newProducers(), propagator: settings.Propagator}
+	c.closing, c.stop = context.WithCancel(context.Background())
+	ctx, cancel := withDefaultTimeout(ctx)
+	defer cancel()
+	if err := c.cluster.discover(ctx); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// Close shuts the workers and consumers down, waits for them, and disconnects. So a handler must not call it.
+// Commands that still wait fail with [ErrClosed].
+func (c *Client) Close() error {
+	c.mu.Lock()
+	c.stop()
+	c.mu.Unlock()
+	c.consumers.Wait()
+	c.cluster.close(ErrClosed)
+	return nil
+}
+
+// Redirects counts how often a node has named another one as the leader.
+func (c *Client) Redirects() int64 { return c.cluster.redirects.Load() }
+
+// untilClose returns a context that Close ends too.
+func (c *Client) untilClose(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	detach := context.AfterFunc(c.closing, cancel)
+	return ctx, func() { detach(); cancel() }
+}
+
+// addConsumer makes Close wait for a call of c.consumers.Done.
+func (c *Client) addConsumer() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closing.Err() != nil {
+		return ErrClosed
+	}
+	c.consumers.Add(1)
+	return nil
+}
+
+func withDefaultTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, defaultTimeout)
+}
+
+func orZero[T any](options *T) (value T) {
+	if options != nil {
+		value = *options
+	}
+	return value
+}

@@ -1,0 +1,175 @@
+package slotcast
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"slotcast/internal/pb"
+)
+
+const (
+	// A node that failed is asked for directions only if no other is left.
+	shunTime = 5 * time.Second
+	// A slot map outranks older ones only for a while, since a cluster that is set up anew counts from the start.
+	epochTime = 3 * time.Second
+)
+
+// cluster knows the nodes, and who leads which slot.
+type cluster struct {
+	ctx       context.Context
+	close     context.CancelCauseFunc
+	seeds     []string
+	dial      []grpc.DialOption
+	redirects atomic.Int64
+
+	mu      sync.Mutex
+	nodes   map[string]*node
+	guides  []guide // the first that is not shunned gets what has no known leader
+	shards  [slotCount]uint32
+	leaders map[uint32]string // addresses by shard
+	epoch   uint64
+	epochAt time.Time
+}
+
+type guide struct {
+	address  string
+	failedAt time.Time
+}
+
+func newCluster(seeds []string, options Options) *cluster {
+	c := &cluster{seeds: seeds, dial: dialOptions(options), nodes: map[string]*node{}, leaders: map[uint32]string{}}
+	c.ctx, c.close = context.WithCancelCause(context.Background())
+	return c
+}
+
+func (c *cluster) learnMembers(topology *pb.Topology) {
+	addresses := slices.Clone(c.seeds)
+	for _, member := range topology.GetNodes() {
+		if member.Grpc != nil {
+			addresses = append(addresses, addressOf(member.Grpc))
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.guides = slices.DeleteFunc(c.guides, func(g guide) bool { return !slices.Contains(addresses, g.address) })
+	for _, address := range addresses {
+		c.addGuide(address)
+	}
+}
+
+// learnLeader takes a redirect, and tells whether it leads anywhere.
+func (c *cluster) learnLeader(moved *pb.SlotMoved, teller string) bool {
+	c.redirects.Add(1)
+	leader := addressOf(moved.GetLeader())
+	if leader == "" {
+		c.avoid(teller, false)
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if moved.ConfigEpoch < c.epoch && time.Since(c.epochAt) < epochTime {
+		return false
+	}
+	c.epoch, c.epochAt = moved.ConfigEpoch, time.Now()
+	c.shards[moved.Slot%slotCount], c.leaders[moved.ShardId] = moved.ShardId, leader
+	c.assign(moved.Range, moved.ShardId)
+	c.addGuide(leader)
+	return true
+}
+
+// avoid sends the next attempts to another node, which will name the leader.
+func (c *cluster) avoid(address string, failed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for shard, leader := range c.leaders {
+		if leader == address {
+			delete(c.leaders, shard)
+		}
+	}
+	if i := c.findGuide(address); i >= 0 {
+		last := c.guides[i]
+		if failed {
+			last.failedAt = time.Now()
+		}
+		c.guides = append(slices.Delete(c.guides, i, i+1), last)
+	}
+}
+
+func (c *cluster) shardOf(slot int) uint32 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.shards[slot]
+}
+
+// leaderOf returns the address of a slot's leader, or of a node that may know it.
+func (c *cluster) leaderOf(slot int) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if slot != noSlot && c.leaders[c.shards[slot]] != "" {
+		return c.leaders[c.shards[slot]]
+	}
+	i := slices.IndexFunc(c.guides, func(g guide) bool { return time.Since(g.failedAt) > shunTime })
+	return c.guides[max(i, 0)].address
+}
+
+func (c *cluster) node(address string) (*node, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ctx.Err() != nil {
+		return nil, ErrClosed
+	}
+	if n := c.nodes[address]; n != nil && n.ctx.Err() == nil {
+		return n, nil
+	}
+	// With passthrough each dial resolves the name anew.
+	conn, err := grpc.NewClient("passthrough:///"+strings.ReplaceAll(address, "%", "%25"), c.dial...)
+	if err != nil {
+		return nil, invalid("%s: %w", address, err)
+	}
+	n := &node{address: address, conn: conn}
+	n.ctx, n.giveUp = context.WithCancelCause(c.ctx)
+	c.nodes[address] = n
+	go func() {
+		n.watch(c.learnMembers)
+		conn.Close()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.nodes[address] == n {
+			delete(c.nodes, address)
+		}
+	}()
+	return n, nil
+}
+
+// The next three need c.mu.
+
+func (c *cluster) assign(slots *pb.SlotRange, shard uint32) {
+	for slot := slots.GetFirst(); slots != nil && slot <= min(slots.Last, slotCount-1); slot++ {
+		c.shards[slot] = shard
+	}
+}
+
+func (c *cluster) findGuide(address string) int {
+	return slices.IndexFunc(c.guides, func(g guide) bool { return g.address == address })
+}
+
+func (c *cluster) addGuide(address string) {
+	if c.findGuide(address) < 0 {
+		c.guides = append(c.guides, guide{address: address})
+	}
+}
+
+func addressOf(endpoint *pb.Endpoint) string {
+	if endpoint == nil {
+		return ""
+	}
+	return net.JoinHostPort(endpoint.Host, fmt.Sprint(endpoint.Port))
+}

@@ -1,0 +1,123 @@
+package slotcast
+
+import (
+	"bytes"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"slotcast/internal/commands"
+)
+
+// The limits of nodes. They are checked here because an oversized frame would end the session of other commands too.
+const argumentBytesMax, commandBytesMax, argumentsMax = 16 << 20, 32 << 20, 1 << 20
+
+// stateful commands would change or end the session that all goroutines share.
+var stateful = strings.Fields(`AUTH HELLO SELECT RESET QUIT READONLY READWRITE ASKING MONITOR MULTI EXEC DISCARD WATCH
+	UNWATCH SUBSCRIBE PSUBSCRIBE SSUBSCRIBE UNSUBSCRIBE PUNSUBSCRIBE SUNSUBSCRIBE`)
+
+// command is ready to be sent.
+type command struct {
+	argv       [][]byte
+	slot       int
+	repeatable bool // doing it twice does no harm
+	marked     bool // a shard recognizes it by its producer's mark
+	blocks     bool
+	small      bool // its reply has a few bytes
+}
+
+func newCommand(args []any) (command, error) {
+	argv, err := encode(args)
+	if err != nil {
+		return command{}, err
+	}
+	name := strings.ToUpper(string(argv[0]))
+	if slices.Contains(stateful, name) {
+		return command{}, invalid("%s needs a connection of its own: use Options, Subscribe or a script instead", name)
+	}
+	row := commands.Lookup(name)
+	cmd := command{argv: argv, slot: noSlot, repeatable: row.Reads, blocks: row.Blocks}
+	key := row.Key
+	if row.Streams {
+		key, cmd.blocks = readOptions(argv)
+	}
+	if key > 0 && key < len(argv) && !(row.Counted && string(argv[key-1]) == "0") {
+		cmd.slot = slotOf(string(argv[key]))
+		cmd.marked = !row.Reads && name != "SPUBLISH" // messages bypass the log that keeps the marks
+	}
+	return cmd, nil
+}
+
+// readOptions finds the first key of XREAD or XREADGROUP.
+func readOptions(argv [][]byte) (key int, blocks bool) {
+	for i := 1; i < len(argv); i++ {
+		switch strings.ToUpper(string(argv[i])) {
+		case "GROUP":
+			i += 2
+		case "BLOCK":
+			blocks = true
+		case "STREAMS":
+			return i + 1, blocks
+		}
+	}
+	return 0, blocks
+}
+
+func encode(args []any) ([][]byte, error) {
+	if len(args) == 0 || len(args) > argumentsMax {
+		return nil, invalid("a command needs a name, and at most %d arguments", argumentsMax)
+	}
+	argv := make([][]byte, len(args))
+	for i, arg := range args {
+		var ok bool
+		if argv[i], ok = encodeOne(arg); !ok {
+			return nil, invalid("argument %d is of type %T, not a string, []byte or plain number", i, arg)
+		}
+		if len(argv[i]) > argumentBytesMax {
+			return nil, invalid("a value of %d bytes exceeds the limit of 16 MiB", len(argv[i]))
+		}
+	}
+	if sizeOf(argv) > commandBytesMax {
+		return nil, invalid("a command of %d bytes exceeds the limit of 32 MiB", sizeOf(argv))
+	}
+	return argv, nil
+}
+
+func encodeOne(arg any) ([]byte, bool) {
+	if _, ok := arg.(time.Duration); ok {
+		return nil, false // some commands take seconds, and others milliseconds
+	}
+	switch value := reflect.ValueOf(arg); {
+	case value.Kind() == reflect.String:
+		return []byte(value.String()), true
+	case value.Kind() == reflect.Slice && value.Type().Elem().Kind() == reflect.Uint8:
+		return bytes.Clone(value.Bytes()), true // it may still be on its way when a cancelled call has returned
+	case value.CanInt():
+		return strconv.AppendInt(nil, value.Int(), 10), true
+	case value.CanUint():
+		return fmt.Append(nil, value.Uint()), true
+	case value.CanFloat():
+		return strconv.AppendFloat(nil, value.Float(), 'f', -1, value.Type().Bits()), true
+	}
+	return nil, false
+}
+
+// sizeOf includes the tags and lengths of the encoding.
+func sizeOf(argv [][]byte) (size int) {
+	for _, arg := range argv {
+		size += len(arg) + 5
+	}
+	return size
+}
+
+// milliseconds rounds up, since 0 often turns a setting off.
+func milliseconds(duration time.Duration) int64 {
+	ms := duration.Milliseconds()
+	if duration%time.Millisecond > 0 {
+		ms++
+	}
+	return ms
+}

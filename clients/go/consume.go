@@ -1,0 +1,134 @@
+package slotcast
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+)
+
+// ConsumeOptions are those of [Client.Consume]. The three names are required.
+type ConsumeOptions struct {
+	Stream, Group string
+	Consumer      string // must differ from those of the group's other running consumers
+
+	Concurrency     int           // how many entries it holds and handles at a time; 1 by default
+	CreateFrom      string        // creates a missing group, which reads after this ID: "0" for all, "$" for new entries
+	ClaimMinIdle    time.Duration // in a plain group, takes over entries that have been pending for this long
+	ShutdownTimeout time.Duration // how long a shutdown waits for handlers; without a limit by default
+}
+
+// Consume reads a stream as a consumer of a group, and calls the handler for each entry in a goroutine of its own. The
+// entry's lease is renewed until the handler returns, so the handler must settle the entry before that.
+//
+// When the context ends or the client closes, Consume waits for the handlers and returns nil. That does not cancel
+// their contexts: only [ErrLeaseLost] does. It returns an error only if that will not pass, such as NOGROUP.
+func (c *Client) Consume(ctx context.Context, handler func(context.Context, *Delivery), options ConsumeOptions) error {
+	if handler == nil {
+		return invalid("the handler is nil")
+	}
+	return (&consumer{client: c, ConsumeOptions: options, handler: handler}).run(ctx)
+}
+
+// consumer lives from the start of Consume or Work to its end. receive.go has its calls, and leases.go what it holds.
+type consumer struct {
+	ConsumeOptions
+	client  *Client
+	handler func(context.Context, *Delivery)
+	prepare func(context.Context) error // creates the group at the start and whenever it is missing; may be nil
+
+	reading     context.Context // ends when the shutdown begins
+	stopReading context.CancelFunc
+	token       []byte // where the next call resumes
+	// Each wakes the one goroutine that waits for a change of the state below.
+	wakeGrant, wakeRenew, wakeDrain signal
+
+	mu       sync.Mutex
+	err      error // why it ends
+	managed  bool
+	lease    time.Duration
+	credit   int // entries that the node may still send on the present call
+	running  int // handlers
+	held     map[string]*Delivery
+	finished recent
+	unwanted []string // entries that arrived during the shutdown
+}
+
+func (c *consumer) run(ctx context.Context) error {
+	switch {
+	case c.Stream == "" || c.Group == "" || c.Consumer == "":
+		return invalid("Stream, Group and Consumer must not be empty")
+	case c.Concurrency < 0:
+		return invalid("Concurrency is negative")
+	case c.ClaimMinIdle < 0:
+		return invalid("ClaimMinIdle is negative")
+	case c.ShutdownTimeout < 0:
+		return invalid("ShutdownTimeout is negative")
+	}
+	if err := c.client.addConsumer(); err != nil {
+		return err
+	}
+	defer c.client.consumers.Done()
+	c.Concurrency = cmp.Or(c.Concurrency, 1)
+	c.held, c.finished = map[string]*Delivery{}, recent{size: max(c.Concurrency, 1024)}
+	c.wakeGrant, c.wakeRenew, c.wakeDrain = newSignal(), newSignal(), newSignal()
+	c.reading, c.stopReading = c.client.untilClose(ctx)
+	defer c.stopReading()
+
+	var background sync.WaitGroup
+	renewing, stopRenewing := context.WithCancel(context.Background())
+	background.Go(func() { c.renewLeases(renewing) })
+	background.Go(func() {
+		c.fail(c.read())
+		c.giveBack()
+	})
+	<-c.reading.Done()
+	c.drain()
+	stopRenewing()
+	background.Wait()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.err
+}
+
+// fail begins the shutdown.
+func (c *consumer) fail(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.err = cmp.Or(c.err, err)
+	c.stopReading()
+}
+
+// drain waits for the handlers. After the timeout it waits only for the acks and nacks that are under way.
+func (c *consumer) drain() {
+	var timeout <-chan time.Time
+	if c.ShutdownTimeout > 0 {
+		timeout = time.After(c.ShutdownTimeout)
+	}
+	for abandoned := false; ; {
+		c.mu.Lock()
+		done := c.running == 0 || abandoned && len(c.held) == 0
+		c.mu.Unlock()
+		if done {
+			return
+		}
+		select {
+		case <-c.wakeDrain:
+		case <-timeout:
+			c.abandon()
+			abandoned = true
+		}
+	}
+}
+
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}

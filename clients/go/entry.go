@@ -1,0 +1,80 @@
+package slotcast
+
+import (
+	"context"
+	"maps"
+	"regexp"
+	"slices"
+)
+
+// Entry is an entry of a stream.
+type Entry struct {
+	ID     string
+	Fields []string // names and values in turn
+}
+
+// Get returns the value of the first field with a name.
+func (e Entry) Get(name string) (value string, ok bool) {
+	for i := 0; i+1 < len(e.Fields); i += 2 {
+		if e.Fields[i] == name {
+			return e.Fields[i+1], true
+		}
+	}
+	return "", false
+}
+
+var entryIDPattern = regexp.MustCompile(`^\d+-\d+$`)
+
+func checkEntryID(id string) error {
+	if !entryIDPattern.MatchString(id) {
+		return invalid("%q is not the ID of an entry", id)
+	}
+	return nil
+}
+
+// Append adds an entry to a stream exactly once, and returns its ID. The fields are names and values in turn, of the
+// types that [Client.Do] takes.
+func (c *Client) Append(ctx context.Context, stream string, fields ...any) (string, error) {
+	if stream == "" {
+		return "", invalid("the name of the stream is empty")
+	}
+	if len(fields) == 0 || len(fields)%2 != 0 {
+		return "", invalid("an entry needs pairs of a name and a value, not %d arguments", len(fields))
+	}
+	id, err := c.write(ctx, slices.Concat([]any{"XADD", stream, "*"}, fields, c.traceFields(ctx, fields))...)
+	return as[string](id), err
+}
+
+// Propagator moves a trace context into the fields of an entry, and out of them. One of OpenTelemetry fits if the
+// fields are converted to a propagation.MapCarrier.
+type Propagator interface {
+	Inject(ctx context.Context, fields map[string]string)
+	Extract(ctx context.Context, fields map[string]string) context.Context
+}
+
+// traceFields leaves out the names that the entry has already.
+func (c *Client) traceFields(ctx context.Context, own []any) (fields []any) {
+	if c.propagator == nil {
+		return nil
+	}
+	carrier := map[string]string{}
+	c.propagator.Inject(ctx, carrier)
+	for pair := range slices.Chunk(own, 2) {
+		delete(carrier, as[string](pair[0]))
+	}
+	for _, name := range slices.Sorted(maps.Keys(carrier)) {
+		fields = append(fields, name, carrier[name])
+	}
+	return fields
+}
+
+func (c *Client) withTrace(ctx context.Context, entry Entry) context.Context {
+	if c.propagator == nil {
+		return ctx
+	}
+	carrier := map[string]string{}
+	for i := len(entry.Fields) - 2; i >= 0; i -= 2 {
+		carrier[entry.Fields[i]] = entry.Fields[i+1]
+	}
+	return c.propagator.Extract(ctx, carrier)
+}

@@ -1,0 +1,114 @@
+package slotcast
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"slotcast/internal/pb"
+)
+
+var (
+	// ErrInDoubt means that a write may or may not have happened. Check for it before the error that it comes with.
+	ErrInDoubt = errors.New("slotcast: the outcome is unknown")
+	// ErrClosed means that the client was closed.
+	ErrClosed = errors.New("slotcast: the client is closed")
+	// ErrInvalid means that an argument is wrong, and nothing was sent.
+	ErrInvalid = errors.New("slotcast: invalid argument")
+	// ErrLeaseLost is the [context.Cause] of a handler's context when another consumer may have its entry.
+	ErrLeaseLost = errors.New("slotcast: the lease is lost")
+)
+
+// ReplyError is an error that a node answered.
+type ReplyError struct {
+	Code string // such as WRONGTYPE
+	Text string // the code and the message
+
+	retryDelay time.Duration // 0 if waiting does not help
+}
+
+func (e *ReplyError) Error() string { return e.Text }
+
+func (e *ReplyError) is(codes ...string) bool { return slices.Contains(codes, e.Code) }
+
+func (e *ReplyError) refusesLogin() bool { return e.is("NOAUTH", "WRONGPASS", "DENIED") }
+
+// passes tells whether a later attempt, or one at another node, may succeed.
+func (e *ReplyError) passes() bool {
+	return e.retryDelay > 0 || e.is("INDOUBT", "LOADING", "READONLY", "MASTERDOWN")
+}
+
+// redirect means that another node leads the slot, and that nothing was done.
+type redirect struct{ moved *pb.SlotMoved }
+
+func (r redirect) Error() string {
+	return fmt.Sprintf("MOVED %d %s", r.moved.GetSlot(), addressOf(r.moved.GetLeader()))
+}
+
+// linkError means that a node cannot be reached, or has ended a call.
+type linkError struct{ address, reason string }
+
+func (e linkError) Error() string { return e.address + ": " + e.reason }
+
+func invalid(format string, args ...any) error {
+	return fmt.Errorf("%w: %w", ErrInvalid, fmt.Errorf(format, args...))
+}
+
+func replyError(failure *pb.Error) *ReplyError {
+	err := &ReplyError{Code: failure.GetCode(), Text: failure.GetText()}
+	if delay := failure.GetRetryDelay(); delay != nil {
+		err.retryDelay = max(delay.AsDuration(), time.Millisecond)
+	}
+	return err
+}
+
+// failure is the error of a message that has either a redirect or an error.
+func failure(message interface {
+	GetRedirect() *pb.Redirect
+	GetError() *pb.Error
+}) error {
+	if message.GetRedirect() != nil {
+		return redirect{message.GetRedirect().GetMoved()}
+	}
+	return replyError(message.GetError())
+}
+
+// callError translates the end of a gRPC call. It is a ReplyError if the node did not let the call begin.
+func callError(address string, err error) error {
+	if err == io.EOF {
+		return linkError{address, "the node ended the call"}
+	}
+	text := status.Convert(err).Message()
+	code, _, _ := strings.Cut(text, " ")
+	if refusal := (&ReplyError{Code: code, Text: text}); refusal.refusesLogin() || refusal.is("NOPERM", "LOADING") {
+		return refusal
+	}
+	if status.Code(err) == codes.InvalidArgument {
+		return &ReplyError{Code: "ERR", Text: text}
+	}
+	return linkError{address, text}
+}
+
+func hasCode(err error, codes ...string) bool {
+	reply, ok := errors.AsType[*ReplyError](err)
+	return ok && reply.is(codes...)
+}
+
+// isPermanent tells whether trying again is useless.
+func isPermanent(err error) bool {
+	reply, ok := errors.AsType[*ReplyError](err)
+	return ok && !reply.passes() || errors.Is(err, ErrClosed) || errors.Is(err, ErrInvalid)
+}
+
+// isMissing tells whether a stream or its group does not exist.
+func isMissing(err error) bool {
+	reply, ok := errors.AsType[*ReplyError](err)
+	return ok && (reply.is("NOGROUP") || strings.HasPrefix(reply.Text, "ERR no such key") ||
+		strings.HasPrefix(reply.Text, "ERR The XGROUP subcommand requires the key to exist"))
+}

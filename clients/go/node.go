@@ -1,0 +1,134 @@
+package slotcast
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"math"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+
+	"slotcast/internal/pb"
+)
+
+const (
+	probeInterval = time.Second
+	probeTimeout  = 2 * time.Second
+)
+
+// node is one connection. After a failure it is replaced, which also avoids gRPC's long waits between dials.
+type node struct {
+	address string
+	conn    *grpc.ClientConn
+	ctx     context.Context // of all its calls
+	giveUp  context.CancelCauseFunc
+	waiting atomic.Int64 // commands and streams that expect something
+	heard   atomic.Bool  // since the last check
+
+	mu     sync.Mutex
+	shared *session
+}
+
+// watch gives the node up if it hangs. It asks the node instead of timing calls out, because a call is also silent
+// while it blocks or carries a large message.
+func (n *node) watch(learn func(*pb.Topology)) {
+	for sleep(n.ctx, probeInterval) {
+		if n.heard.Swap(false) || n.waiting.Load() == 0 {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(n.ctx, probeTimeout)
+		topology, err := n.topology(ctx)
+		cancel()
+		if err == nil {
+			learn(topology)
+		} else if status.Code(err) == codes.DeadlineExceeded && !n.heard.Load() {
+			n.giveUp(linkError{n.address, "the node does not answer"})
+		}
+	}
+}
+
+func (n *node) topology(ctx context.Context) (*pb.Topology, error) {
+	var response pb.GetTopologyResponse
+	err := n.conn.Invoke(ctx, "/slotcast.v1.ClusterService/GetTopology", &pb.GetTopologyRequest{}, &response)
+	return response.Topology, err
+}
+
+// stream is a call with frames in both directions.
+type stream struct {
+	grpc.ClientStream
+	node *node
+}
+
+// open starts a call. The context must derive from n.ctx.
+func (n *node) open(ctx context.Context, method string) (stream, error) {
+	call, err := n.conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
+	if err != nil && ctx.Err() == nil {
+		n.giveUp(callError(n.address, err))
+	}
+	return stream{call, n}, n.explain(err)
+}
+
+// send ignores errors, since they end the call and receive reports them.
+func (s stream) send(frame any) { _ = s.SendMsg(frame) }
+
+func (s stream) receive(frame any) error {
+	err := s.RecvMsg(frame)
+	if err == nil {
+		s.node.heard.Store(true)
+	}
+	return s.node.explain(err)
+}
+
+func (n *node) explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	return cmp.Or(context.Cause(n.ctx), callError(n.address, err))
+}
+
+func dialOptions(options Options) []grpc.DialOption {
+	transport := insecure.NewCredentials()
+	if options.TLS != nil {
+		transport = credentials.NewTLS(options.TLS)
+	}
+	metadata := headers{}
+	if options.User != "" || options.Password != "" {
+		login := cmp.Or(options.User, "default") + ":" + options.Password
+		metadata["authorization"] = "Basic " + base64.StdEncoding.EncodeToString([]byte(login))
+	}
+	if options.Database != 0 {
+		metadata["slotcast-database"] = strconv.Itoa(options.Database)
+	}
+	return []grpc.DialOption{
+		grpc.WithTransportCredentials(transport),
+		grpc.WithPerRPCCredentials(metadata),
+		// Nodes limit their replies. A lower limit here would break a call each time that a large entry is delivered.
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
+	}
+}
+
+// headers go with every call.
+type headers map[string]string
+
+func (h headers) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return h, nil
+}
+
+func (headers) RequireTransportSecurity() bool { return false }
+
+// sleep returns false if the context ends first.
+func sleep(ctx context.Context, duration time.Duration) bool {
+	select {
+	case <-time.After(duration):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
