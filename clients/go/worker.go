@@ -157,14 +157,19 @@ func (w *worker[T]) handle(ctx context.Context, d *Delivery) {
 }
 
 func report(ctx context.Context, d *Delivery, outcome error) (err error) {
-	// Unlike Error, Sprint bears an error that is a nil pointer.
 	if outcome == nil {
 		_, err = d.Ack(ctx)
-	} else if errors.As(outcome, new(unrecoverable)) {
-		_, err = d.Reject(ctx, fmt.Sprint(outcome))
-	} else {
-		_, err = d.Nack(ctx, fmt.Sprint(outcome))
+		return err
 	}
+	// The methods of an error that is a nil pointer may panic. Sprint catches that itself.
+	nack := d.Nack
+	_ = catch(func() error {
+		if errors.As(outcome, new(unrecoverable)) {
+			nack = d.Reject
+		}
+		return nil
+	})
+	_, err = nack(ctx, fmt.Sprint(outcome))
 	return err
 }
 

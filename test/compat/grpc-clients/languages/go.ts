@@ -62,8 +62,9 @@ export function goModule(main: string): string {
 /** Runs a tool, which finds this Node.js first. @returns its output */
 export function runIn(cwd: string, command: readonly string[]): string {
   const [file = '', ...args] = command
-  const PATH = `${dirname(process.execPath)}${delimiter}${process.env['PATH']}`
-  const env = { ...process.env, PATH, GOTOOLCHAIN: 'local', GOWORK: 'off' }
+  const { PATH } = process.env
+  const path = `${dirname(process.execPath)}${delimiter}${PATH}`
+  const env = { ...process.env, PATH: path, GOTOOLCHAIN: 'local', GOWORK: 'off' }
   const ran = spawnSync(file, args, { cwd, env, encoding: 'utf8', timeout: RUN_MS_MAX })
   if (ran.status === 0) return ran.stdout
   throw new Error(`${command.join(' ')} in ${cwd}: ${ran.error ?? ran.stdout + ran.stderr}`)
