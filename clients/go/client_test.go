@@ -42,7 +42,7 @@ func TestWrongArgumentsAreNamedBeforeAnythingIsSent(t *testing.T) {
 		"Backoff":           work(WorkOptions{Backoff: &Backoff{Min: time.Second}}),
 		"Rate":              work(WorkOptions{Rate: Rate{Count: 1}}),
 		"handler":           q.Work(ctx, nil, nil),
-		"Consumer":          c.Consume(ctx, func(context.Context, *Delivery) {}, ConsumeOptions{Stream: "a", Group: "g"}),
+		"Consumer":          c.Consume(ctx, func(context.Context, *Delivery) {}, ConsumeOptions{Stream: "a"}),
 		"no channel":        c.Subscribe(ctx, func(Message) {}, SubscribeOptions{}),
 	} {
 		if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
@@ -147,7 +147,8 @@ func TestPubSub(t *testing.T) {
 	c, name := live(t, nil)
 	heard := make(chan string, 9)
 	_, ended := begin(t, func(ctx context.Context) error {
-		return c.Subscribe(ctx, func(m Message) { heard <- m.Channel + m.Pattern + string(m.Payload) }, SubscribeOptions{
+		hear := func(m Message) { heard <- m.Channel + m.Pattern + string(m.Payload) }
+		return c.Subscribe(ctx, hear, SubscribeOptions{
 			Channels:     []string{name},
 			Patterns:     []string{name + ".*"},
 			Sharded:      []string{name},

@@ -13,7 +13,7 @@ type ConsumeOptions struct {
 	Consumer      string // must differ from those of the group's other running consumers
 
 	Concurrency     int           // how many entries it holds and handles at a time; 1 by default
-	CreateFrom      string        // creates a missing group, which reads after this ID: "0" for all, "$" for new entries
+	CreateFrom      string        // creates a missing group, to read after this ID: "0" for all, "$" for new entries
 	ClaimMinIdle    time.Duration // in a plain group, takes over entries that have been pending for this long
 	ShutdownTimeout time.Duration // how long a shutdown waits for handlers; without a limit by default
 }
@@ -40,7 +40,7 @@ type consumer struct {
 	reading     context.Context // ends when the shutdown begins
 	stopReading context.CancelFunc
 	token       []byte // where the next call resumes
-	// Each wakes the one goroutine that waits for a change of the state below.
+
 	wakeGrant, wakeRenew, wakeDrain signal
 
 	mu       sync.Mutex
@@ -106,13 +106,7 @@ func (c *consumer) drain() {
 	if c.ShutdownTimeout > 0 {
 		timeout = time.After(c.ShutdownTimeout)
 	}
-	for abandoned := false; ; {
-		c.mu.Lock()
-		done := c.running == 0 || abandoned && len(c.held) == 0
-		c.mu.Unlock()
-		if done {
-			return
-		}
+	for abandoned := false; !c.isDrained(abandoned); {
 		select {
 		case <-c.wakeDrain:
 		case <-timeout:
@@ -122,6 +116,21 @@ func (c *consumer) drain() {
 	}
 }
 
+func (c *consumer) isDrained(abandoned bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !abandoned {
+		return c.running == 0
+	}
+	for _, d := range c.held {
+		if d.settling {
+			return false
+		}
+	}
+	return true
+}
+
+// signal wakes one goroutine, even if that is not waiting yet.
 type signal chan struct{}
 
 func newSignal() signal { return make(signal, 1) }

@@ -69,7 +69,8 @@ func (q *Queue[T]) Redrive(ctx context.Context) (int, error) {
 	// A command also returns 0 if its part of a shared stream has only the dead letters of other groups.
 	for searches := dead/redriveSearched + 1; err == nil && done < dead && searches > 0; {
 		var count any
-		count, err = q.client.write(ctx, "XGROUP", "REDRIVE", q.name, workersGroup, "COUNT", min(redriveCount, dead-done))
+		most := min(redriveCount, dead-done)
+		count, err = q.client.write(ctx, "XGROUP", "REDRIVE", q.name, workersGroup, "COUNT", most)
 		if done += int(as[int64](count)); count == int64(0) {
 			searches--
 		}

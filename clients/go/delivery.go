@@ -71,6 +71,8 @@ func (d *Delivery) settle(ctx context.Context, args ...any) (bool, error) {
 	if err == nil {
 		c.release(d)
 	}
+	d.settling = false
+	c.wakeDrain.raise()
 	return as[int64](count) > 0, err
 }
 

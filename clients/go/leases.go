@@ -85,7 +85,6 @@ func (c *consumer) release(d *Delivery) {
 	if c.held[d.ID] == d {
 		delete(c.held, d.ID)
 		c.finished.add(d.ID, d.counted)
-		c.wakeDrain.raise()
 	}
 }
 

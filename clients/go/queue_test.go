@@ -2,6 +2,7 @@ package slotcast
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"strings"
@@ -16,8 +17,10 @@ func add[T any](t *testing.T, q *Queue[T], data T, options *AddOptions) string {
 	return id
 }
 
-func work[T any](t *testing.T, q *Queue[T], o *WorkOptions, f func(context.Context, Job[T]) error) (func(), chan error) {
-	return begin(t, func(ctx context.Context) error { return q.Work(ctx, f, o) })
+type handler[T any] = func(context.Context, Job[T]) error
+
+func work[T any](t *testing.T, q *Queue[T], options *WorkOptions, f handler[T]) (stop func(), ended chan error) {
+	return begin(t, func(ctx context.Context) error { return q.Work(ctx, f, options) })
 }
 
 // collect runs a worker that only passes its jobs on.
@@ -96,7 +99,7 @@ func TestFailuresBecomeDeadLettersAndComeBack(t *testing.T) {
 		raw("data", ""):          {"the data is not JSON: unexpected end of JSON input", 1},
 		raw("data", "\"\xff\""):  {"the data is not JSON: it is not UTF-8", 1},
 		raw("data", `""`):        {"the data is not valid: empty", 1},
-		raw("data", 1):           {"the data is not valid: json: cannot unmarshal number into Go value of type string", 1},
+		raw("data", 1):           {"the data is not valid: " + json.Unmarshal([]byte("1"), new("")).Error(), 1},
 	}
 	failures := make(chan error, 99)
 	options := &WorkOptions{Concurrency: 3, MaxDeliveries: 2, Backoff: &Backoff{}}
@@ -148,7 +151,8 @@ func TestAShutdownFinishesTheRunningJobs(t *testing.T) {
 		add(t, q, i, nil)
 	}
 	started, proceed := make(chan int, 9), make(chan struct{})
-	_, ended := work(t, q, &WorkOptions{Concurrency: 2, Lease: time.Second}, func(ctx context.Context, job Job[int]) error {
+	options := &WorkOptions{Concurrency: 2, Lease: time.Second}
+	_, ended := work(t, q, options, func(ctx context.Context, job Job[int]) error {
 		started <- job.Data
 		<-proceed
 		_, err := c.Do(ctx, "PING")

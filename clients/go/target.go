@@ -47,7 +47,7 @@ func parseURL(scheme, rest string, options *Options) (hosts string, err error) {
 	case "slotcasts":
 		options.TLS = cmp.Or(options.TLS, &tls.Config{})
 	case "redis", "rediss":
-		return "", invalid("this client speaks gRPC, not RESP: use slotcast:// and the gRPC port, %s by default", defaultPort)
+		return "", invalid("this is no Redis client: use slotcast:// and the gRPC port, %s by default", defaultPort)
 	default:
 		return "", invalid("a URL must begin with slotcast:// or slotcasts://")
 	}

@@ -1,7 +1,6 @@
 package slotcast
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -37,7 +36,8 @@ func TestWrongTargetsAreExplainedWithoutThePassword(t *testing.T) {
 		"slotcast://a?password=secre": "query",
 	} {
 		_, _, err := parseTarget(target, Options{})
-		if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secre") {
+		is(t, err, ErrInvalid)
+		if !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secre") {
 			t.Errorf("%s: %v", target, err)
 		}
 	}
