@@ -154,14 +154,18 @@ func TestAShutdownFinishesTheRunningJobs(t *testing.T) {
 	options := &WorkOptions{Concurrency: 2, Lease: time.Second}
 	_, ended := work(t, q, options, func(ctx context.Context, job Job[int]) error {
 		started <- job.Data
-		<-proceed
+		select {
+		case <-proceed:
+		case <-t.Context().Done():
+		}
 		_, err := c.Do(ctx, "PING")
 		return err
 	})
 	equal(t, next(t, started)+next(t, started), 0+1)
+	go c.Close()
+	time.Sleep(1500 * time.Millisecond) // longer than the lease
 	equal(t, groupFact(t, other, name, "leased"), any(int64(2)))
-	time.AfterFunc(1500*time.Millisecond, func() { close(proceed) }) // longer than the lease
-	c.Close()
+	close(proceed)
 	check(t, next(t, ended))
 	equal(t, do(t, other, "XLEN", name), any(int64(3)))
 	equal(t, len(started), 0)
