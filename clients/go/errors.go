@@ -92,6 +92,9 @@ func callError(address string, err error) error {
 	if status.Code(err) == codes.InvalidArgument {
 		return &ReplyError{Code: "ERR", Text: text}
 	}
+	if strings.Contains(text, "server preface") {
+		text += " (is this the gRPC port, and does it need TLS?)"
+	}
 	return linkError{address, text}
 }
 
