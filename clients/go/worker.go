@@ -140,7 +140,10 @@ func (w *worker[T]) prepare(ctx context.Context) error {
 
 func (w *worker[T]) handle(ctx context.Context, d *Delivery) {
 	outcome := w.run(ctx, d)
-	ctx = context.WithoutCancel(ctx) // an ack counts even if the lease is lost
+	if ctx.Err() != nil {
+		return // the handler may have returned early because of that, with the work undone
+	}
+	ctx = context.WithoutCancel(ctx)
 	for failures := 0; ; failures++ {
 		err := report(ctx, d, outcome)
 		// The group may be gone, or so new that it is not managed yet.

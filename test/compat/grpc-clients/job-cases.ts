@@ -154,7 +154,8 @@ export const CASES = {
     await admin.command('XGROUP', 'CFGSET', queue, GROUP, 'PAUSE', -1)
     await admin.command('XCLAIM', queue, GROUP, 'other', 0, id)
     await program.until('lost', queue)
-    assert.equal(await admin.groups.ack(queue, GROUP, [id]), 1)
+    await sleep(1_000)
+    assert.equal(await admin.groups.ack(queue, GROUP, [id]), 1, 'its return acknowledged nothing')
   },
 
   async 'a worker outlasts the deletion of its queue'({ program, admin, queue }) {

@@ -1,7 +1,7 @@
 // A program that adds jobs and runs workers with one of the clients. It reads and prints lines of JSON.
 //
-// Its handler tells `started`. It sleeps for the `sleepMs` of the job's data, unless it is `lost` meanwhile. It throws
-// an error with the text `fail`, or an unrecoverable one with the text `reject`. Otherwise it tells `finished`.
+// Its handler tells `started`. It sleeps for the `sleepMs` of the job's data, and returns if it is `lost` meanwhile. It
+// throws an error with the text `fail`, or an unrecoverable one with the text `reject`. Otherwise it tells `finished`.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -32,6 +32,7 @@ export const go: Language = {
   get command() {
     return [join(moduleOf(EXAMPLE), 'main')]
   },
+  jobCommands: () => ({ go: [buildGo(join(import.meta.dirname, '../go/jobs/main.go'))] }),
 }
 
 /** Builds the program with this one source file. @returns the path of the executable */

@@ -27,11 +27,8 @@ function add({ tag, queue, data, traceparent, ...options }) {
 
 async function handle(queue, { id, entryId, delivery, data, context, signal }) {
   tell('started', { queue, id, entryId, delivery, data, traceparent: context })
-  if (data?.sleepMs)
-    await sleep(data.sleepMs, null, { signal }).catch(error => {
-      tell('lost', { queue, entryId })
-      throw error
-    })
+  if (data?.sleepMs) await sleep(data.sleepMs, null, { signal }).catch(() => {})
+  if (signal.aborted) return tell('lost', { queue, entryId })
   if (data?.fail) throw new Error(data.fail)
   if (data?.reject) throw new UnrecoverableError(data.reject)
   tell('finished', { queue, entryId })

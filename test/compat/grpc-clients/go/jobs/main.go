@@ -127,7 +127,7 @@ func handle(ctx context.Context, queue string, job slotcast.Job[json.RawMessage]
 		case <-time.After(ms(wish.SleepMs)):
 		case <-ctx.Done():
 			tell(event{"event": "lost", "queue": queue, "entryId": job.EntryID})
-			return context.Cause(ctx)
+			return nil
 		}
 	}
 	if wish.Fail != nil {
