@@ -1,6 +1,7 @@
 """The contract that every client keeps (test/compat/grpc-clients): appends and consumes, publishes and subscribes.
 
-    main.py ADDRESS[,ADDRESS...] STREAM[,STREAM...] CHANNEL[,CHANNEL...] GROUP RATE
+    pip install ./clients/python
+    python examples/python/main.py ADDRESS[,ADDRESS...] STREAM[,STREAM...] CHANNEL[,CHANNEL...] GROUP RATE
 
 Appends RATE entries a second and publishes until a line `stop` comes in; consumes and listens until `end` or
 the end of the input. Tells what happens as lines of JSON; the last one counts them. Without a cluster, and when
@@ -8,36 +9,24 @@ something fails for good, it ends with status 1.
 """
 
 import asyncio
-import base64
+import contextlib
 import io
 import itertools
 import json
 import os
-import pathlib
 import sys
 import threading
 import time
 from collections import Counter
 
-import grpc
-
-sys.path.insert(0, str(pathlib.Path(__file__).parent / "gen"))
-
-from slotcast.v1.cluster_service_pb2 import GetTopologyRequest  # noqa: E402
-from slotcast.v1.cluster_service_pb2_grpc import ClusterServiceStub  # noqa: E402
-from slotcast.v1.consume_pb2 import ConsumedEntry  # noqa: E402
-from slotcast_client import IN_DOUBT, Consumer, Slotcast, Subscriber  # noqa: E402
+import slotcast
+from slotcast.aio import Client, Consumer, Delivery, Subscription
 
 AT_ONCE = 256
 MESSAGES_A_SECOND = 20
-FIRST_ANSWER_S = 5
 DRAIN_S = 5
 # The broker delivers an entry again if its consumer dies or nacks it. After the third failure it is a dead letter.
-SETTINGS = {
-    "lease": {"seconds": 10},
-    "max_deliveries": 3,
-    "backoff": {"min": {"nanos": 100_000_000}, "max": {"seconds": 5}},
-}
+SETTINGS: list[str | int] = ["LEASE", 10_000, "MAXDELIVERIES", 3, "BACKOFF", 100, 5000]
 COUNTED = ("appended", "settled", "published", "message")
 told: Counter[str] = Counter()
 
@@ -47,157 +36,121 @@ def tell(event: str, **values: object) -> None:
     print(json.dumps({"event": event, **values}), flush=event != "entry")
 
 
-def credentials() -> grpc.ChannelCredentials | None:
-    """For TLS, SLOTCAST_CACERT names the file with the authority that signs the nodes' certificates."""
-    path = os.environ.get("SLOTCAST_CACERT")
-    return grpc.ssl_channel_credentials(pathlib.Path(path).read_bytes()) if path else None
+async def configure(client: Client, key: str, group: str) -> None:
+    try:
+        await client.command("XGROUP", "CREATE", key, group, 0, "MKSTREAM")
+    except slotcast.ReplyError as error:
+        if error.code != "BUSYGROUP":
+            raise
+    await client.command("XGROUP", "CFGSET", key, group, "RESET", *SETTINGS)
 
 
-def login() -> list[tuple[str, str]]:
-    """Names the user SLOTCAST_USER in each call, if there is a SLOTCAST_PASSWORD."""
-    user, password = os.environ.get("SLOTCAST_USER", "default"), os.environ.get("SLOTCAST_PASSWORD")
-    token = base64.b64encode(f"{user}:{password}".encode()).decode()
-    return [("authorization", f"Basic {token}")] if password else []
-
-
-async def find_cluster(client: Slotcast, addresses: list[str]) -> None:
-    """Ends the program with one line when no node answers."""
-
-    async def ask(address: str) -> str | None:
-        stub = ClusterServiceStub(client.channel(address))
-        try:
-            await stub.GetTopology(GetTopologyRequest(), timeout=FIRST_ANSWER_S, metadata=client.metadata)
-        except grpc.aio.AioRpcError as error:
-            return f"{address}: {error.details()}"
-
-    silent = await asyncio.gather(*map(ask, addresses))
-    if all(silent):
-        sys.exit(f"no cluster answers: {'; '.join(silent)}")
-
-
-async def append_all(client: Slotcast, keys: list[bytes], rate: float, stop: asyncio.Event) -> None:
+async def append_all(client: Client, keys: list[str], rate: float, stop: asyncio.Event) -> None:
     room = asyncio.Semaphore(AT_ONCE)
     begin = time.monotonic()
 
-    async def append(key: bytes, value: str) -> None:
-        try:
-            entry_id = await client.append(key, {b"value": value.encode()})
-            tell("appended", key=key.decode(), id=entry_id, value=value)
-        finally:
-            room.release()
+    async def append(key: str, value: str) -> None:
+        tell("appended", key=key, id=await client.append(key, {"value": value}), value=value)
+        room.release()
 
     async with asyncio.TaskGroup() as tasks:
-        for number in itertools.count():
-            if stop.is_set():
-                break
+        for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
             await room.acquire()
             tasks.create_task(append(keys[number % len(keys)], f"python-{number}"))
             await asyncio.sleep(max(0.0, begin + number / rate - time.monotonic()))
 
 
-async def publish_all(client: Slotcast, channels: list[bytes], stop: asyncio.Event) -> None:
-    async def publish(turn: int) -> None:
-        """The messages of one channel, one after the other: each waits for what became of the one before."""
-        for number in itertools.count(turn, len(channels)):
-            await asyncio.sleep(len(channels) / MESSAGES_A_SECOND)
-            if stop.is_set():
-                break
-            channel, value = channels[turn], f"python-{number}"
-            try:
-                count = await client.publish(channel, value.encode())
-                tell("published", key=channel.decode(), value=value, count=count)
-            except grpc.aio.AioRpcError as error:
-                if error.code().name not in IN_DOUBT:
-                    raise
+async def publish_all(client: Client, channels: list[str], turn: int, stop: asyncio.Event) -> None:
+    """The messages of one channel, one after the other: each waits for what became of the one before."""
+    for number in itertools.count(turn, len(channels)):
+        await asyncio.sleep(len(channels) / MESSAGES_A_SECOND)
+        if stop.is_set():
+            break
+        channel, value = channels[turn], f"python-{number}"
+        with contextlib.suppress(slotcast.InDoubtError):
+            tell("published", key=channel, value=value, count=await client.publish(channel, value, sharded=True))
 
-    async with asyncio.TaskGroup() as tasks:
-        for turn in range(len(channels)):
-            tasks.create_task(publish(turn))
+
+async def handle(entry: Delivery) -> None:
+    about = {"key": entry.stream, "id": entry.id, "deliveries": entry.delivery}
+    if "value" not in entry.fields:
+        await entry.nack("it has no value")
+        return tell("nacked", **about)
+    tell("entry", **about, value=entry.fields["value"].decode(), redelivered=entry.redelivered)
+    work_ms = entry.fields.get("work_ms", b"")
+    await asyncio.sleep(int(work_ms) / 1000 if work_ms.isdigit() else 0)
+    tell("settled", **about, count=int(await entry.ack()))
 
 
 async def consume_all(consumer: Consumer) -> None:
-    room = asyncio.Semaphore(AT_ONCE)
-
-    async def handle(key: bytes, consumed: ConsumedEntry) -> None:
-        fields = {field.name: field.value for field in consumed.entry.fields}
-        about = {"key": key.decode(), "id": consumed.entry.id, "deliveries": consumed.deliveries_before + 1}
-        try:
-            if b"value" not in fields:
-                await consumer.nack(key, consumed.entry.id, "it has no value")
-                return tell("nacked", **about)
-            tell("entry", **about, value=fields[b"value"].decode(), redelivered=consumed.redelivered)
-            work_ms = fields.get(b"work_ms", b"")
-            await asyncio.sleep(int(work_ms) / 1000 if work_ms.isdigit() else 0)
-            tell("settled", **about, count=await consumer.ack(key, consumed.entry.id))
-        finally:
-            room.release()
-
     async with asyncio.TaskGroup() as tasks:
-        async for key, consumed in consumer:
-            await room.acquire()
-            tasks.create_task(handle(key, consumed))
+        async for entry in consumer:
+            tasks.create_task(handle(entry))
 
 
-async def hear_all(subscriber: Subscriber) -> None:
-    async for event in subscriber:
-        if event.HasField("started"):
-            tell("subscribed", key=event.started.name.decode())
-        else:
-            tell("message", key=event.message.channel.decode(), value=event.message.payload.decode())
+async def hear_all(subscription: Subscription) -> None:
+    async for message in subscription:
+        tell("message", key=message.channel, value=message.payload.decode())
 
 
-async def main(addresses: str, streams: str, channels: str, group: str, rate: str) -> None:
-    keys = [key.encode() for key in streams.split(",")]
-    names = [name.encode() for name in channels.split(",")]
+def read_lines() -> asyncio.Queue[bytes]:
+    """In a thread, since asyncio cannot read from files and /dev/null."""
     lines: asyncio.Queue[bytes] = asyncio.Queue()
     loop = asyncio.get_running_loop()
-    stop = asyncio.Event()
 
     def read() -> None:
-        """In a thread, since asyncio cannot read from files and /dev/null."""
         for line in itertools.chain(io.FileIO(0, closefd=False), [b"end"]):
             loop.call_soon_threadsafe(lines.put_nowait, line.strip())
 
-    def complain(task: asyncio.Task) -> None:
-        if not task.cancelled() and task.exception():
-            tell("failed", text=repr(task.exception()))
-            lines.put_nowait(b"end")
+    threading.Thread(target=read, daemon=True).start()
+    return lines
 
-    def start(work) -> asyncio.Task:
-        task = asyncio.create_task(work)
-        task.add_done_callback(complain)
-        return task
 
-    options = {"group": group.encode(), "consumer": b"python"}
-    async with Slotcast(addresses.split(","), credentials(), login()) as client:
-        await find_cluster(client, addresses.split(","))
-        await asyncio.gather(*(client.configure(key, group.encode(), **SETTINGS) for key in keys))
-        async with Consumer(client, keys, **options) as consumer, Subscriber(client, names) as subscriber:
-            listening = [start(consume_all(consumer)), start(hear_all(subscriber))]
-            working = [
-                start(append_all(client, keys, float(rate), stop)),
-                start(publish_all(client, names, stop)),
-            ]
+async def work(client: Client, keys: list[str], channels: list[str], group: str, rate: float) -> None:
+    await asyncio.gather(*(configure(client, key, group) for key in keys))
+    async with (
+        asyncio.TaskGroup() as readers,
+        client.consume(keys, group, "python", prefetch=AT_ONCE) as consumer,
+        client.subscribe(sharded=channels, on_subscribed=lambda name: tell("subscribed", key=name)) as subscription,
+    ):
+        readers.create_task(consume_all(consumer))
+        readers.create_task(hear_all(subscription))
+        lines, stop = read_lines(), asyncio.Event()
+        async with asyncio.TaskGroup() as writers:
+            writers.create_task(append_all(client, keys, rate, stop))
+            for turn in range(len(channels)):
+                writers.create_task(publish_all(client, channels, turn, stop))
+            while (line := await lines.get()) not in (b"stop", b"end"):
+                pass
+            stop.set()
+        tell("stopped")
+        while line != b"end":
+            line = await lines.get()
+        end = time.monotonic() + DRAIN_S  # others of the group may have some of it
+        while told["settled"] < told["appended"] and time.monotonic() < end:
+            await asyncio.sleep(0.05)
 
-            async def stop_working() -> None:
-                if not stop.is_set():
-                    stop.set()
-                    await asyncio.wait(working)
-                    tell("stopped")
 
-            threading.Thread(target=read, daemon=True).start()
-            while (line := await lines.get()) != b"end":
-                if line == b"stop":
-                    await stop_working()
-            if told["failed"]:
-                sys.exit(1)
-            await stop_working()
-            end = time.monotonic() + DRAIN_S  # others of the group may have some of it
-            while told["settled"] < told["appended"] and time.monotonic() < end:
-                await asyncio.sleep(0.05)
-            for task in listening:
-                task.cancel()
-        tell("done", redirects=client.redirects, **{event: told[event] for event in COUNTED})
+async def main(addresses: str, streams: str, channels: str, group: str, rate: str) -> None:
+    ca = os.environ.get("SLOTCAST_CACERT")
+    try:
+        client = await slotcast.aio.connect(
+            addresses,
+            user=os.environ.get("SLOTCAST_USER"),
+            password=os.environ.get("SLOTCAST_PASSWORD"),
+            tls=slotcast.Tls(ca=ca) if ca else None,
+            deadline=30,
+            connect_timeout=3,
+        )
+    except slotcast.SlotcastError as error:
+        sys.exit(str(error))
+    async with client:
+        try:
+            await work(client, streams.split(","), channels.split(","), group, float(rate))
+        except Exception as error:
+            tell("failed", text=repr(error))
+            raise
+    tell("done", redirects=client.redirects, **{event: told[event] for event in COUNTED})
 
 
 if __name__ == "__main__":

@@ -1,19 +1,61 @@
-// examples/python: on asyncio and grpcio.
+// examples/python, on the package in clients/python. pip installs that as a user would, outside the checkout.
 
-import { directory, has, type Language, make } from './language.ts'
+import { execFileSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { existsSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { directory, has, type Language } from './language.ts'
 
-/** Debian's, which has grpcio from Debian, unless another is named. */
-export const { SLOTCAST_PYTHON: PYTHON = '/usr/bin/python3' } = process.env
+/** Debian's, unless another is named. */
+const { SLOTCAST_PYTHON: BASE = '/usr/bin/python3' } = process.env
+const INSTALL_MS_MAX = 240_000
+const SOURCES = ['pyproject.toml', 'requirements-dev.txt', 'src/**/*.{py,pyi,typed}']
+
+export const PACKAGE = fileURLToPath(new URL('../../../../clients/python', import.meta.url))
+
+/** A virtual environment with the package and whatever else `pip install` gets from `more`. */
+export function environment(...more: readonly string[]): { python: string; build(): void } {
+  const hash = createHash('sha256').update(JSON.stringify([BASE, process.getuid?.(), more]))
+  for (const file of globSync(SOURCES, { cwd: PACKAGE }).sort())
+    hash.update(file).update(readFileSync(join(PACKAGE, file)))
+  const folder = join(tmpdir(), `slotcast-python-${hash.digest('hex').slice(0, 16)}`)
+  return { python: join(folder, 'bin/python'), build: () => install(folder, [PACKAGE, ...more]) }
+}
+
+/** The folder gets its name only when it is complete, so several processes may install at once. */
+function install(folder: string, requirements: readonly string[]): void {
+  if (existsSync(folder)) return
+  const half = mkdtempSync(`${folder}-half-`)
+  const run = (...args: string[]) =>
+    execFileSync(BASE, args, { cwd: PACKAGE, encoding: 'utf8', timeout: INSTALL_MS_MAX })
+  try {
+    // Debian has ensurepip in a package of its own, so the outer pip does the work.
+    run('-m', 'venv', '--without-pip', half)
+    const pip = ['-m', 'pip', '--python', join(half, 'bin/python'), '--disable-pip-version-check']
+    run(...pip, 'install', '--quiet', '--no-compile', ...requirements)
+    renameSync(half, folder)
+  } catch (error) {
+    if (!existsSync(folder)) throw error
+  } finally {
+    rmSync(half, { recursive: true, force: true })
+  }
+}
+
+const plain = environment()
+
+/** Has the package after `python.build()`. */
+export const PYTHON = plain.python
 
 export const python: Language = {
   name: 'python',
   missing() {
-    if (!has('make', '--version')) return 'there is no make'
-    if (!has(PYTHON, '-c', 'import asyncio, grpc.aio, google.protobuf; asyncio.TaskGroup'))
-      return `${PYTHON} is not there, is older than 3.11, or has no grpcio`
-    const canMake = has(PYTHON, '-c', 'import grpc_tools') || has('which', 'grpc_python_plugin')
-    return canMake ? false : 'neither grpcio-tools nor protoc with grpc_python_plugin is here'
+    if (!has(BASE, '-c', 'import asyncio, venv; asyncio.TaskGroup'))
+      return `${BASE} is not there, or is older than 3.11`
+    const hasPip = has(BASE, '-c', 'import pip; assert int(pip.__version__.split(".")[0]) >= 23')
+    return hasPip ? false : `${BASE} has no pip 23 or newer`
   },
-  build: () => make('python', `PYTHON=${PYTHON}`, 'gen'),
+  build: plain.build,
   command: [PYTHON, `${directory('python')}main.py`],
 }

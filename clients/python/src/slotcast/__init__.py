@@ -1,0 +1,45 @@
+"""The client of Slotcast: job queues, streams and pub/sub. `slotcast.aio` has the same for asyncio."""
+
+from . import aio
+from ._errors import (
+    ClosedError,
+    ConnectError,
+    DeadlineError,
+    InDoubtError,
+    ReplyError,
+    SlotcastError,
+    UnrecoverableError,
+)
+from ._job import DeadLetter, Propagator
+from ._settings import Every, QueueSettings, Rate
+from ._subscription import Message
+from ._sync.client import Client, connect
+from ._sync.jobs import Job, Queue, Worker
+from ._sync.readers import Consumer, Delivery, Subscription
+from ._target import Tls
+
+__all__ = [
+    "Client",
+    "ClosedError",
+    "ConnectError",
+    "Consumer",
+    "DeadLetter",
+    "DeadlineError",
+    "Delivery",
+    "Every",
+    "InDoubtError",
+    "Job",
+    "Message",
+    "Propagator",
+    "Queue",
+    "QueueSettings",
+    "Rate",
+    "ReplyError",
+    "SlotcastError",
+    "Subscription",
+    "Tls",
+    "UnrecoverableError",
+    "Worker",
+    "aio",
+    "connect",
+]

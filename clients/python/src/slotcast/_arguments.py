@@ -1,0 +1,77 @@
+"""Checks the caller's arguments, and converts them to what nodes expect."""
+
+import math
+from collections.abc import Iterable
+from datetime import timedelta
+
+Word = str | bytes | int | float
+Name = str | bytes
+Duration = float | timedelta
+
+_SECONDS_MAX = 100 * 365 * 86_400
+
+
+def encode(word: Word, what: str = "an argument") -> bytes:
+    if isinstance(word, bytes):
+        return word
+    if isinstance(word, bool) or not isinstance(word, str | int | float):
+        raise TypeError(f"{what} must be str, bytes or a number, not {type(word).__name__}")
+    try:
+        return (word if isinstance(word, str) else str(word)).encode(errors="surrogateescape")
+    except UnicodeEncodeError:
+        raise ValueError(f"{what} has a lone surrogate, which UTF-8 cannot hold") from None
+
+
+def decode(word: bytes) -> str:
+    """Loses nothing: `encode` restores bytes that are not UTF-8."""
+    return word.decode(errors="surrogateescape")
+
+
+def name_of(name: Name, what: str) -> bytes:
+    if not isinstance(name, str | bytes):
+        raise TypeError(f"{what} must be str or bytes, not {type(name).__name__}")
+    if not name:
+        raise ValueError(f"{what} must not be empty")
+    return encode(name, what)
+
+
+def names_of(names: Name | Iterable[Name], what: str) -> list[bytes]:
+    """One name or many, each once."""
+    many = names if isinstance(names, Iterable) and not isinstance(names, str | bytes) else [names]
+    return list(dict.fromkeys(name_of(name, what) for name in many))
+
+
+def whole(number: int, what: str, least: int = 0) -> int:
+    if isinstance(number, bool) or not isinstance(number, int):
+        raise TypeError(f"{what} must be an int, not {type(number).__name__}")
+    if not least <= number < 2**53:
+        raise ValueError(f"{what} must be at least {least} and below 2**53, not {number}")
+    return number
+
+
+def seconds(duration: Duration, what: str, least: float = 0) -> float:
+    if isinstance(duration, timedelta):
+        duration = duration.total_seconds()
+    if isinstance(duration, bool) or not isinstance(duration, int | float):
+        raise TypeError(f"{what} must be seconds or a timedelta, not {type(duration).__name__}")
+    if not duration >= least:
+        raise ValueError(f"{what} must be at least {least} s, not {duration}")
+    return duration
+
+
+def time_limit(duration: Duration, what: str) -> float | None:
+    """For `asyncio.timeout`, which has None for no limit."""
+    limit = seconds(duration, what, 0.001)
+    return None if limit == math.inf else limit
+
+
+def milliseconds(duration: Duration, what: str, least: float = 0) -> int:
+    time = seconds(duration, what, least)
+    if time > _SECONDS_MAX:
+        raise ValueError(f"{what} must be at most 100 years, not {time} s")
+    return round(time * 1000)
+
+
+def check_callable(function: object, what: str) -> None:
+    if not callable(function):
+        raise TypeError(f"{what} must be callable, not {type(function).__name__}")

@@ -1,0 +1,176 @@
+"""The client, on asyncio."""
+
+import asyncio
+from collections.abc import Callable, Iterable, Mapping
+from datetime import timedelta
+from typing import Any, Self, overload
+
+from ._arguments import Duration, Name, Word, check_callable, encode, milliseconds, name_of, names_of, time_limit, whole
+from ._cluster import Cluster
+from ._command import Command, value_of
+from ._consumer import Consumer, unique_name
+from ._duplex import HEARTBEAT
+from ._generated.consume_pb2 import ConsumeOpen
+from ._job import Data, Format, Propagator
+from ._link import Link
+from ._opening import Opening
+from ._queue import Queue
+from ._signals import on_signals
+from ._subscription import Subscription
+from ._target import DEFAULT_ADDRESS, Tls, target_of
+from ._worker import Shift, Worker
+
+ONE_DAY = timedelta(days=1)
+
+
+class Client:
+    """A connection to a cluster, made by `connect`."""
+
+    def __init__(self, link: Link, propagator: Propagator | None) -> None:
+        self._link = link
+        self._propagator = propagator
+        self._closing: asyncio.Task[None] | None = None
+
+    @property
+    def redirects(self) -> int:
+        """How often a node has pointed to another."""
+        return self._link.cluster.slots.redirects
+
+    async def command(self, *words: Word, binary: bool = False, deadline: Duration | None = None) -> Any:
+        """Sends any command. Strings in the reply are str, or bytes with `binary`."""
+        limit = self._link.deadline if deadline is None else time_limit(deadline, "deadline")
+        return value_of(await self._link.dispatcher.execute(Command(words), limit), binary)
+
+    async def append(self, stream: Name, fields: Mapping[str, Word], *, maxlen: int | None = None) -> str:
+        """Appends an entry exactly once, and returns its ID. `maxlen` trims the stream to about that length."""
+        if not isinstance(fields, Mapping):
+            raise TypeError(f"fields must be a mapping, not {type(fields).__name__}")
+        if not fields:
+            raise ValueError("an entry needs at least one field")
+        trim: list[Word] = [] if maxlen is None else ["MAXLEN", "~", whole(maxlen, "maxlen")]
+        words = [encode(word, f"the field {field[0]!r}") for field in fields.items() for word in field]
+        return str(await self._link.ask("XADD", name_of(stream, "the name of a stream"), *trim, "*", *words))
+
+    @overload
+    def queue(self, name: Name, *, remember_ids: Duration = ...) -> Queue[Any]: ...
+    @overload
+    def queue(self, name: Name, *, validator: Callable[[Any], Data], remember_ids: Duration = ...) -> Queue[Data]: ...
+    def queue(
+        self, name: Name, *, validator: Callable[[Any], Any] | None = None, remember_ids: Duration = ONE_DAY
+    ) -> Queue[Any]:
+        """A queue of jobs. `add` refuses data for which `validator` raises, and workers get what it returns."""
+        if validator is not None:
+            check_callable(validator, "validator")
+        return Queue(self._link, name, Format(validator, self._propagator), remember_ids)
+
+    def consume(
+        self,
+        streams: Name | Iterable[Name],
+        group: Name,
+        consumer: Name | None = None,
+        *,
+        prefetch: int = 32,
+        create_from: str | None = None,
+        claim_min_idle: Duration | None = None,
+    ) -> Consumer:
+        """Reads streams as a consumer of a group, with at most `prefetch` unfinished entries of each.
+
+        `create_from` creates a missing group, which then reads from `"0"` or `"$"`. In a plain group,
+        `claim_min_idle` takes over the entries that others have left pending for so long.
+        """
+        if not (keys := names_of(streams, "the name of a stream")):
+            raise ValueError("consume needs at least one stream")
+        name = name_of(unique_name() if consumer is None else consumer, "consumer")
+        opening = ConsumeOpen(group=name_of(group, "group"), consumer=name, heartbeat=HEARTBEAT)
+        if create_from is not None:
+            opening.create_from = name_of(create_from, "create_from").decode()
+        if claim_min_idle is not None:
+            opening.claim_min_idle.FromMilliseconds(milliseconds(claim_min_idle, "claim_min_idle"))
+        return Consumer(self._link, keys, opening, whole(prefetch, "prefetch", 1))
+
+    async def publish(self, channel: Name, payload: Word, *, sharded: bool = False) -> int:
+        """Publishes at most once. Returns how many subscriptions on the publishing node got the message."""
+        words = name_of(channel, "channel"), encode(payload, "payload")
+        return int(await self._link.ask("SPUBLISH" if sharded else "PUBLISH", *words))
+
+    def subscribe(
+        self,
+        channels: Name | Iterable[Name] = (),
+        *,
+        patterns: Name | Iterable[Name] = (),
+        sharded: Name | Iterable[Name] = (),
+        on_subscribed: Callable[[str], object] | None = None,
+    ) -> Opening[Subscription]:
+        """Subscribes, and waits until nodes have confirmed that.
+
+        The iteration calls `on_subscribed` with a name whenever its subscription has begun, at first and after each
+        failover. Messages before that may be missing.
+        """
+        names = names_of(channels, "a channel"), names_of(patterns, "a pattern"), names_of(sharded, "a channel")
+        if not any(names):
+            raise ValueError("subscribe needs at least one channel or pattern")
+        if on_subscribed is not None:
+            check_callable(on_subscribed, "on_subscribed")
+        return Opening(lambda: Subscription(self._link, on_subscribed)._start(*names))
+
+    async def run(self, timeout: Duration | None = None) -> None:
+        """Like `Worker.run`, for all running workers of this client. If one of them ends, the others are closed."""
+        with on_signals(asyncio.get_running_loop(), (shift := self._shift(timeout)).interrupt):
+            await shift.wait()
+
+    async def close(self) -> None:
+        """Closes workers first, whose running jobs can still use the client, and then all else."""
+        self._closing = self._closing or asyncio.create_task(self._close())
+        await asyncio.shield(self._closing)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    def _workers(self) -> list[Worker]:
+        return [reader for reader in self._link.readers if isinstance(reader, Worker)]
+
+    def _shift(self, timeout: Duration | None) -> Shift:
+        return Shift(self._workers(), timeout)
+
+    async def _close(self) -> None:
+        await asyncio.gather(*(worker.close() for worker in self._workers()))
+        self._link.is_closing = True
+        await asyncio.gather(*(reader.close() for reader in self._link.readers))
+        await self._link.dispatcher.close()
+        await self._link.cluster.close()
+
+
+def connect(
+    addresses: str | Iterable[str] = DEFAULT_ADDRESS,
+    *,
+    user: str | None = None,
+    password: str | None = None,
+    database: int | None = None,
+    tls: Tls | bool | None = None,
+    deadline: Duration = 10,
+    connect_timeout: Duration = 10,
+    propagator: Propagator | None = None,
+) -> Opening[Client]:
+    """Connects to gRPC addresses, or to a URL: `slotcast://user:password@host:port,host:port/database`.
+
+    `deadline` limits each call, with all its retries.
+    """
+    target = target_of(addresses, user, password, database, tls)
+    limit, patience = time_limit(deadline, "deadline"), time_limit(connect_timeout, "connect_timeout")
+    if propagator is not None:
+        for method in ("inject", "extract"):
+            check_callable(getattr(propagator, method, None), f"propagator.{method}")
+
+    async def open() -> Client:
+        cluster = Cluster(target)
+        try:
+            await cluster.discover(patience)
+        except BaseException:
+            await cluster.close()
+            raise
+        return Client(Link(cluster, limit), propagator)
+
+    return Opening(open)

@@ -1,0 +1,87 @@
+"""The channels to the nodes, and the first contact."""
+
+import asyncio
+from typing import Any
+
+import grpc
+from google.protobuf.message import Message
+
+from ._errors import ConnectError, ReplyError
+from ._generated.cluster_service_pb2 import GetTopologyResponse
+from ._retry import Backoff, failure_of_status
+from ._slots import SlotMap
+from ._target import DEFAULT_PORT, Target
+
+_REDIS_PORTS = (":6379", ":7001", ":7002", ":7003")
+_OPTIONS = (
+    ("grpc.max_receive_message_length", -1),
+    # By default, a node that was away for long is dialled only every two minutes.
+    ("grpc.initial_reconnect_backoff_ms", 100),
+    ("grpc.max_reconnect_backoff_ms", 1000),
+    # Replaces a connection that the network has dropped without a word.
+    ("grpc.keepalive_time_ms", 10_000),
+    ("grpc.keepalive_timeout_ms", 10_000),
+    ("grpc.http2.max_pings_without_data", 0),
+    ("grpc.use_local_subchannel_pool", 1),
+)
+
+
+class Cluster:
+    def __init__(self, target: Target) -> None:
+        self.slots = SlotMap(target.addresses)
+        self._seeds = target.addresses
+        self._metadata = target.metadata()
+        self._credentials = target.tls.credentials() if target.tls else None
+        self._channels: dict[str, grpc.aio.Channel] = {}
+
+    async def discover(self, timeout: float | None) -> None:
+        """Asks all seeds at once, so that a hung one costs no time."""
+        reasons = dict.fromkeys(self._seeds, "no answer")
+        asking = [asyncio.create_task(self._ask(seed, reasons)) for seed in self._seeds]
+        try:
+            done, _ = await asyncio.wait(asking, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            for task in asking:
+                task.cancel()
+            await asyncio.gather(*asking, return_exceptions=True)
+        if done:
+            return done.pop().result()
+        text = "; ".join(f"{seed}: {reason}" for seed, reason in reasons.items())
+        if any(seed.endswith(_REDIS_PORTS) for seed in self._seeds):
+            text += f" (that looks like a Redis port; the gRPC port is {DEFAULT_PORT} by default)"
+        raise ConnectError(f"no cluster answers: {text}")
+
+    def call(self, address: str, method: str, response: type[Message]) -> "grpc.aio.StreamStreamCall[Any, Any]":
+        begin = self._channel(address).stream_stream(f"/slotcast.v1.{method}", _serialize, response.FromString)
+        return begin(metadata=self._metadata)
+
+    async def close(self) -> None:
+        await asyncio.gather(*(channel.close(None) for channel in self._channels.values()))
+
+    async def _ask(self, seed: str, reasons: dict[str, str]) -> None:
+        method = "/slotcast.v1.ClusterService/GetTopology"
+        ask = self._channel(seed).unary_unary(method, bytes, GetTopologyResponse.FromString)
+        backoff = Backoff()
+        task = asyncio.current_task()
+        # A call that fails just as it is cancelled swallows the cancellation.
+        while task and not task.cancelling():
+            await backoff.wait()
+            try:
+                return self.slots.load((await ask(b"", metadata=self._metadata)).topology, seed)
+            except grpc.aio.AioRpcError as error:
+                if isinstance(failure := failure_of_status(error, seed), ReplyError):
+                    raise failure from None
+                reasons[seed] = error.details() or error.code().name
+
+    def _channel(self, address: str) -> grpc.aio.Channel:
+        if address not in self._channels:
+            self._channels[address] = (
+                grpc.aio.secure_channel(address, self._credentials, _OPTIONS)
+                if self._credentials
+                else grpc.aio.insecure_channel(address, _OPTIONS)
+            )
+        return self._channels[address]
+
+
+def _serialize(frame: Message) -> bytes:
+    return frame.SerializeToString()

@@ -1,0 +1,132 @@
+"""A consumer of a group, for any streams."""
+
+import asyncio
+import os
+import secrets
+import socket
+from collections import deque
+from typing import Self
+
+from ._arguments import Duration, decode, milliseconds
+from ._errors import InDoubtError, SlotcastError
+from ._feed import Feed
+from ._generated.consume_pb2 import ConsumeOpen
+from ._holdings import Held
+from ._link import Link
+
+
+def unique_name() -> str:
+    return f"{socket.gethostname()}-{os.getpid()}-{secrets.token_hex(4)}"
+
+
+class Entry:
+    """An entry as a group delivered it."""
+
+    def __init__(self, held: Held) -> None:
+        self.stream = decode(held.holdings.key)
+        self.id = held.id
+        self.fields = held.fields
+        self.redelivered = held.redelivered
+        self.delivery = held.delivery
+        """1 at first. None in a plain group without `claim_min_idle`."""
+
+    def __repr__(self) -> str:
+        return f"<Delivery {self.id} of {self.stream!r}>"
+
+
+class Delivery(Entry):
+    """Takes up `prefetch` until its `ack`, `nack` or `reject`. They return whether the entry was still pending."""
+
+    def __init__(self, held: Held, deadline: float | None) -> None:
+        super().__init__(held)
+        self.lost = held.lost
+        """Set when the lease is lost: another consumer may have the entry."""
+        self._held = held
+        self._deadline = deadline
+
+    async def ack(self) -> bool:
+        """The entry is done."""
+        self._held.ack()
+        return await self._outcome()
+
+    async def nack(self, reason: str = "", *, delay: Duration | None = None) -> bool:
+        """The entry has failed. A managed group delivers it again after its backoff, or after `delay`."""
+        if delay is not None and self._held.holdings.lease is None:
+            raise ValueError("a delay needs a managed group")
+        self._held.nack(str(reason), None if delay is None else milliseconds(delay, "delay"))
+        return await self._outcome()
+
+    async def reject(self, reason: str = "") -> bool:
+        """The entry cannot succeed. A managed group makes it a dead letter."""
+        self._held.reject(str(reason))
+        return await self._outcome()
+
+    async def _outcome(self) -> bool:
+        await asyncio.wait([self._held.outcome], timeout=self._deadline)
+        if not self._held.outcome.done():
+            raise InDoubtError("no answer came before the deadline; the consumer keeps trying")
+        if isinstance(outcome := self._held.outcome.result(), SlotcastError):
+            raise type(outcome)(*outcome.args)
+        return outcome
+
+
+class Consumer:
+    """Iterates over deliveries until it is closed. Several tasks may iterate at once."""
+
+    def __init__(self, link: Link, keys: list[bytes], opening: ConsumeOpen, prefetch: int) -> None:
+        link.register(self)
+        self.name = decode(opening.consumer)
+        self._link = link
+        self._arrived: deque[Held] = deque()
+        self._changed = asyncio.Event()
+        self._error: Exception | None = None
+        self._closing: asyncio.Task[None] | None = None
+        self._feeds = [Feed(link, key, opening, prefetch, self._deliver) for key in keys]
+        for feed in self._feeds:
+            feed.task.add_done_callback(self._feed_ended)
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> Delivery:
+        while not self._error and not self._closing:
+            while self._arrived:
+                held = self._arrived.popleft()
+                if not held.lost.is_set():
+                    return Delivery(held, self._link.deadline)
+                held.give_back()
+            self._changed.clear()
+            await self._changed.wait()
+        if self._error:
+            await self.close()
+            raise self._error
+        raise StopAsyncIteration
+
+    async def close(self) -> None:
+        """Gives back the entries that were not taken, fails those that were not finished, and waits for all acks."""
+        self._closing = self._closing or asyncio.create_task(self._close())
+        await asyncio.shield(self._closing)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def _close(self) -> None:
+        self._changed.set()
+        for feed in self._feeds:
+            feed.stop_reading()
+        while self._arrived:
+            self._arrived.popleft().give_back()
+        await asyncio.gather(*(feed.close() for feed in self._feeds))
+        self._link.readers.discard(self)
+
+    def _deliver(self, held: Held) -> None:
+        self._arrived.append(held)
+        self._changed.set()
+
+    def _feed_ended(self, task: asyncio.Task[Exception]) -> None:
+        if not task.cancelled() and not self._closing:
+            self._error = self._error or task.result()
+            self._changed.set()

@@ -1,0 +1,32 @@
+"""What queues, consumers and subscriptions need of their client."""
+
+from typing import Any, Protocol
+
+from ._arguments import Word
+from ._cluster import Cluster
+from ._command import Command, value_of
+from ._dispatcher import Dispatcher
+from ._errors import ClosedError
+
+
+class Reader(Protocol):
+    async def close(self) -> None: ...
+
+
+class Link:
+    def __init__(self, cluster: Cluster, deadline: float | None) -> None:
+        self.cluster = cluster
+        self.dispatcher = Dispatcher(cluster)
+        self.deadline = deadline
+        self.readers: set[Reader] = set()
+        self.is_closing = False
+
+    async def ask(self, *words: Word, small_reply: bool = True) -> Any:
+        """Strings in the reply are text."""
+        return value_of(await self.dispatcher.execute(Command(words), self.deadline, small_reply=small_reply), False)
+
+    def register(self, reader: Reader) -> None:
+        """The client closes its readers first."""
+        if self.is_closing:
+            raise ClosedError("the client is closed")
+        self.readers.add(reader)

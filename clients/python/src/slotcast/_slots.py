@@ -1,0 +1,76 @@
+"""Which node leads which slot."""
+
+import binascii
+import re
+from collections.abc import Iterable
+
+from ._generated.topology_pb2 import Endpoint, SlotMoved, SlotRange, Topology
+
+SLOTS = 16384
+HASH_TAG = re.compile(rb"[^{]*\{([^}]+)\}")
+
+
+def slot_of(key: bytes) -> int:
+    tag = HASH_TAG.match(key)
+    return binascii.crc_hqx(tag[1] if tag else key, 0) % SLOTS
+
+
+class SlotMap:
+    """Begins with one node's topology, and learns all changes from redirects."""
+
+    def __init__(self, seeds: Iterable[str]) -> None:
+        self.redirects = 0
+        self._addresses = list(seeds)  # the one that failed last comes last
+        self._shards = [0] * SLOTS
+        self._leaders: dict[int, str] = {}
+        self._epoch = 0
+
+    def shard_of(self, slot: int) -> int:
+        return self._shards[slot]
+
+    def address_for(self, slot: int | None) -> str:
+        """The slot's leader, or else a node that can name it."""
+        leader = None if slot is None else self._leaders.get(self._shards[slot])
+        return leader or self._addresses[0]
+
+    def load(self, topology: Topology, teller: str) -> None:
+        nodes = {node.node_id: self._meet(node.grpc) for node in topology.nodes if node.grpc.host}
+        self._addresses.sort(key=lambda address: address != teller)
+        self._epoch = topology.config_epoch
+        for shard in topology.shards:
+            for slots in shard.ranges:
+                self._assign(slots, shard.shard_id)
+            if shard.leader_node_id in nodes:
+                self._leaders[shard.shard_id] = nodes[shard.leader_node_id]
+
+    def redirect(self, moved: SlotMoved, teller: str) -> None:
+        self.redirects += 1
+        if not moved.leader.host or moved.config_epoch < self._epoch:
+            # It knows no better, so another node is asked next.
+            self._leaders.pop(self._shards[moved.slot], None)
+            self._ask_last(teller)
+            return
+        self._epoch = moved.config_epoch
+        self._assign(
+            moved.range if moved.HasField("range") else SlotRange(first=moved.slot, last=moved.slot), moved.shard_id
+        )
+        self._leaders[moved.shard_id] = self._meet(moved.leader)
+        for replica in moved.replicas:
+            self._meet(replica)
+
+    def suspect(self, address: str) -> None:
+        """The node leads nothing until a redirect says so."""
+        self._leaders = {shard: leader for shard, leader in self._leaders.items() if leader != address}
+        self._ask_last(address)
+
+    def _ask_last(self, address: str) -> None:
+        self._addresses.sort(key=lambda other: other == address)
+
+    def _assign(self, slots: SlotRange, shard: int) -> None:
+        self._shards[slots.first : slots.last + 1] = [shard] * (slots.last + 1 - slots.first)
+
+    def _meet(self, node: Endpoint) -> str:
+        address = f"[{node.host}]:{node.port}" if ":" in node.host else f"{node.host}:{node.port}"
+        if address not in self._addresses:
+            self._addresses.append(address)
+        return address

@@ -1,0 +1,42 @@
+"""The client, for threads."""
+
+from collections.abc import Callable
+from typing import Any, overload
+
+from .. import _client
+from .._arguments import Duration, Name
+from .._job import Data
+from .jobs import Queue, run_shift
+from .loop import Closing, blocking, call, facing, facing_function
+from .readers import Consumer, Subscription
+
+
+class Client(Closing[_client.Client]):
+    """A connection to a cluster, made by `connect`. Any number of threads may share it."""
+
+    command = blocking(_client.Client.command)
+    append = blocking(_client.Client.append)
+    consume = facing(_client.Client.consume, Consumer)
+    publish = blocking(_client.Client.publish)
+    subscribe = facing(_client.Client.subscribe, Subscription)
+    close = blocking(_client.Client.close)
+
+    @property
+    def redirects(self) -> int:
+        """How often a node has pointed to another."""
+        return self._core.redirects
+
+    @overload
+    def queue(self, name: Name, *, remember_ids: Duration = ...) -> Queue[Any]: ...
+    @overload
+    def queue(self, name: Name, *, validator: Callable[[Any], Data], remember_ids: Duration = ...) -> Queue[Data]: ...
+    def queue(self, name: Name, **options: Any) -> Queue[Any]:
+        """A queue of jobs. `add` refuses data for which `validator` raises, and workers get what it returns."""
+        return Queue(self._core.queue(name, **options))
+
+    def run(self, timeout: Duration | None = None) -> None:
+        """Like `Worker.run`, for all running workers of this client. If one of them ends, the others are closed."""
+        run_shift(call(self._core._shift, timeout))
+
+
+connect = facing_function(_client.connect, Client)

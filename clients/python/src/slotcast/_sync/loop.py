@@ -1,0 +1,96 @@
+"""The background loop, and the means to give asyncio's methods a blocking face."""
+
+import asyncio
+import concurrent.futures
+import functools
+import inspect
+import os
+import threading
+from collections.abc import Awaitable, Callable
+from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
+
+from .._link import Reader
+
+Core = TypeVar("Core")
+ClosableCore = TypeVar("ClosableCore", bound=Reader)
+Result = TypeVar("Result")
+Params = ParamSpec("Params")
+
+_lock = threading.Lock()
+
+
+@functools.cache
+def _start() -> tuple[asyncio.AbstractEventLoop, threading.Thread, int]:
+    loop = asyncio.new_event_loop()
+    thread = threading.Thread(target=loop.run_forever, name="slotcast", daemon=True)
+    thread.start()
+    return loop, thread, os.getpid()
+
+
+def background_loop() -> asyncio.AbstractEventLoop:
+    """All clients share one, because grpcio's loops disturb each other."""
+    with _lock:
+        loop, thread, process = _start()
+    if process != os.getpid():
+        raise RuntimeError("gRPC does not survive a fork: connect only after it, or use the start method 'spawn'")
+    if thread is threading.current_thread():
+        raise RuntimeError("a validator or propagator cannot use the client")
+    return loop
+
+
+def call(function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
+    """Calls `function` on the loop, with the caller's context variables, and awaits its result if it can be awaited."""
+
+    async def complete() -> Any:
+        result = function(*args, **options)
+        return await result if inspect.isawaitable(result) else result
+
+    loop = background_loop()
+    future = asyncio.run_coroutine_threadsafe(complete(), loop)
+    try:
+        # An endless wait would miss a signal that the system gives to another thread.
+        while not future.done():
+            concurrent.futures.wait([future], 0.5)
+        return future.result()
+    finally:
+        future.cancel()  # after KeyboardInterrupt
+
+
+class Face(Generic[Core]):
+    def __init__(self, core: Core) -> None:
+        self._core = core
+
+
+class Closing(Face[ClosableCore]):
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        call(self._core.close)
+
+
+def blocking(
+    method: Callable[Concatenate[Core, Params], Awaitable[Result]],
+) -> Callable[Concatenate[Face[Core], Params], Result]:
+    """A method of a face that waits for this method of its core."""
+    return facing(method, lambda result: result)
+
+
+def facing(
+    method: Callable[Concatenate[Core, Params], object], face: Callable[[Any], Result]
+) -> Callable[Concatenate[Face[Core], Params], Result]:
+    """Like `blocking`, for a method whose result needs a face too."""
+
+    @functools.wraps(method)
+    def wait(self: Face[Core], /, *args: Params.args, **options: Params.kwargs) -> Result:
+        return face(call(method, self._core, *args, **options))
+
+    return wait
+
+
+def facing_function(function: Callable[Params, object], face: Callable[[Any], Result]) -> Callable[Params, Result]:
+    @functools.wraps(function)
+    def wait(*args: Params.args, **options: Params.kwargs) -> Result:
+        return face(call(function, *args, **options))
+
+    return wait
