@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { dirname, join } from 'node:path'
-import { test } from 'node:test'
+import { describe, test } from 'node:test'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { directory } from './languages/language.ts'
 import { environment, PACKAGE, python } from './languages/python.ts'
@@ -22,23 +22,32 @@ async function run(args: readonly string[], variables: object = {}): Promise<voi
   if (failure !== null) assert.fail(failure)
 }
 
-test('the generated files of the Python client match their sources', options, () =>
-  run(['generate.py', '--check']),
-)
+// The tests mostly wait, so the linters run beside them.
+describe('the Python client', { concurrency: true }, () => {
+  test('has generated files that match their sources', options, () =>
+    run(['generate.py', '--check']),
+  )
 
-test('the Python sources pass ruff and mypy', options, async () => {
-  const ruff = ['--no-cache', '--config', 'ruff.toml', ...SOURCES]
-  await run(['-m', 'ruff', 'check', ...ruff])
-  await run(['-m', 'ruff', 'format', '--diff', ...ruff])
-  await run(['-m', 'mypy', '--cache-dir', join(dirname(tools.python), '../mypy-cache'), ...SOURCES])
-})
+  test('passes ruff and mypy', options, async () => {
+    const ruff = ['--no-cache', '--config', 'ruff.toml', ...SOURCES]
+    await run(['-m', 'ruff', 'check', ...ruff])
+    await run(['-m', 'ruff', 'format', '--diff', ...ruff])
+    await run([
+      '-m',
+      'mypy',
+      '--cache-dir',
+      join(dirname(tools.python), '../mypy-cache'),
+      ...SOURCES,
+    ])
+  })
 
-test('the Python client passes its own tests', options, async () => {
-  tools.build()
-  await LocalCluster.run({}, async cluster => {
-    const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join(',')
-    await run(['-m', 'pytest', '--quiet', '-p', 'no:cacheprovider'], {
-      CLUSTER_ADDRESSES: addresses,
+  test('passes its own tests', options, async () => {
+    tools.build()
+    await LocalCluster.run({}, async cluster => {
+      const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join(',')
+      await run(['-m', 'pytest', '--quiet', '-p', 'no:cacheprovider'], {
+        CLUSTER_ADDRESSES: addresses,
+      })
     })
   })
 })

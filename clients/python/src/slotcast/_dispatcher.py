@@ -24,7 +24,7 @@ _SLOWEST_BYTES_A_SECOND = 2**20
 # A shard may forget a producer after ten minutes, and would then execute its write again.
 _DOUBT_SECONDS_MAX = 9 * 60
 # Given before the shard looks for the reply to an earlier attempt, so they do not end a doubt.
-_UNASKED = {"NOAUTH", "NOPERM", "WRONGPASS"}
+_UNASKED = {"DENIED", "NOAUTH", "NOPERM", "WRONGPASS"}
 
 
 @dataclass(slots=True)

@@ -21,9 +21,9 @@ class Link:
         self.readers: set[Reader] = set()
         self.is_closing = False
 
-    async def ask(self, *words: Word, small_reply: bool = True) -> Any:
-        """Strings in the reply are text."""
-        return value_of(await self.dispatcher.execute(Command(words), self.deadline, small_reply=small_reply), False)
+    async def ask(self, *words: Word) -> Any:
+        """For reads, and for writes with small replies. Strings in the reply are text."""
+        return value_of(await self.dispatcher.execute(Command(words), self.deadline, small_reply=True), False)
 
     def register(self, reader: Reader) -> None:
         """The client closes its readers first."""

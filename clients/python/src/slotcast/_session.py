@@ -6,9 +6,10 @@ from collections import OrderedDict
 
 from ._cluster import Cluster
 from ._duplex import PATIENCE, Duplex
-from ._errors import ClosedError
+from ._errors import ClosedError, ReplyError
 from ._generated.command_service_pb2 import Call, CallResult, SessionRequest, SessionResponse
 from ._generated.producer_pb2 import Producer
+from ._retry import Retry
 
 _CALLS_A_FRAME = 64
 # Sessions have no heartbeat. A ping after this many seconds tells a slow command from a hung node.
@@ -31,6 +32,7 @@ class Session:
         self._tags = itertools.count(1)
         self._attempts: dict[int, Attempt] = {}
         self._unsent: OrderedDict[int, Call] = OrderedDict()
+        self._was_served = False
         self.task = asyncio.create_task(self._run())
 
     def send(self, argv: list[bytes], mark: Producer | None) -> Attempt:
@@ -51,6 +53,9 @@ class Session:
     async def _run(self) -> None:
         try:
             await self._duplex.run(self._next_frame, self._receive, self._expects_frame)
+        except ReplyError as refusal:
+            # Only a session that was refused from the start has certainly executed nothing.
+            self._fail(Retry(str(refusal)) if self._was_served else refusal)
         except Exception as error:
             self._fail(error)
 
@@ -62,16 +67,17 @@ class Session:
         return SessionRequest(calls=calls) if calls else None
 
     async def _receive(self, frame: SessionResponse) -> None:
+        self._was_served = True
         for result in frame.results:
             attempt = self._attempts.pop(result.tag, None)
             if attempt and not attempt.outcome.done():
                 attempt.outcome.set_result(result)
 
     def _expects_frame(self, quiet: float) -> bool:
-        # Once begun, the count goes on, so that calls with short deadlines also find a hung node.
         if quiet == _PING_AFTER:
             self._unsent[_PING.tag] = _PING
             self._duplex.wake()
+        # Once begun, the count goes on, so that calls with short deadlines also find a hung node.
         return bool(self._attempts) or quiet > 0
 
     def _fail(self, error: Exception) -> None:

@@ -156,9 +156,9 @@ class Subscription:
                 self._unread.append(event)
                 self._unread_bytes += len(event.message.payload)
             # Nobody reads before all is confirmed, so a call must get through its confirmations.
-            while (len(self._unread) > _UNREAD_MAX or self._unread_bytes > _UNREAD_BYTES_MAX) and any(
-                event.HasField("message") for event in frame.events
-            ):
+            if self._unconfirmed and not any(event.HasField("message") for event in frame.events):
+                return
+            while len(self._unread) > _UNREAD_MAX or self._unread_bytes > _UNREAD_BYTES_MAX:
                 self._has_room.clear()
                 await self._has_room.wait()
 

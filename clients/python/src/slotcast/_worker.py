@@ -109,10 +109,15 @@ class Worker:
                 raise
 
     def _begin(self, held: Held) -> None:
+        def ended(task: asyncio.Task[None]) -> None:
+            if held.request is None:  # or its lease would be renewed for ever
+                held.nack("the handler was cancelled")
+            self._running.discard(task)
+            self._changed.set()
+
         task = asyncio.create_task(self._work(held))
         self._running.add(task)
-        task.add_done_callback(self._running.discard)
-        task.add_done_callback(lambda _: self._changed.set())
+        task.add_done_callback(ended)
 
     async def _work(self, held: Held) -> None:
         error = await self._attempt(held)

@@ -1,0 +1,194 @@
+"""Queues and workers on real nodes."""
+
+import asyncio
+import gc
+import math
+import signal
+import subprocess
+import sys
+import threading
+import time
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from queue import SimpleQueue
+from typing import Any
+
+import pytest
+from support import soon, until
+
+import slotcast
+from slotcast import Client, Job
+from slotcast._holdings import Held
+
+
+@dataclass
+class Mail:
+    to: str
+
+
+def test_data_goes_through_the_validator(client: Client, name: str) -> None:
+    queue = client.queue(name, validator=lambda data: Mail(**data))
+    with pytest.raises(TypeError, match="from"):
+        queue.add({"from": "ann"})
+    entry_id = queue.add(Mail("änn 😀 \ud800"), id="welcome")
+    assert queue.add({"to": "bob"}, id="welcome") == entry_id
+    jobs: SimpleQueue[Job[Mail]] = SimpleQueue()
+    with queue.work(jobs.put):
+        job = jobs.get(timeout=10)
+    assert (job.data, job.id, job.entry_id, job.delivery) == (Mail("änn 😀 \ud800"), "welcome", entry_id, 1)
+    assert client.command("XLEN", name) == 0
+
+
+def test_unreadable_data_becomes_a_dead_letter_with_the_reason(client: Client, name: str) -> None:
+    queue = client.queue(name, validator=int)
+    bad: list[str | bytes] = ["NaN", "1e999", b'"\xff"', "[" * 100_000, "", '"text"']
+    for data in bad:
+        client.append(name, {"data": data})
+    client.append(name, {"other": 1})
+    assert (queue.dead_letters(), queue.redrive()) == ([], 0)
+    with queue.work(print):
+        until(lambda: len(queue.dead_letters()) == 7)
+    reasons = [letter.reason.partition(":")[0] for letter in queue.dead_letters()]
+    assert reasons == [*["the data is not JSON"] * 5, "the data is not valid", "the entry has no field data"]
+    assert len(queue.dead_letters(2, after=queue.dead_letters(6)[-1].id)) == 1
+
+
+@pytest.mark.parametrize("error", [ValueError("\ud800" + "€" * 999), SystemExit(), StopIteration()], ids=type)
+def test_any_error_fails_only_its_job(client: Client, name: str, error: BaseException) -> None:
+    def fail(*_: object) -> None:
+        raise error
+
+    queue = client.queue(name)
+    entry_id = queue.add({"a": 1})
+    with queue.work(fail, on_failure=fail, max_deliveries=2, backoff=(0, 0)):
+        until(queue.dead_letters)
+    [letter] = queue.dead_letters()
+    assert (letter.job_id, letter.data, letter.deliveries) == (entry_id, {"a": 1}, 2)
+    assert letter.reason in ("\\ud800" + "€" * 83, type(error).__name__)
+    assert (queue.redrive(), queue.dead_letters()) == (1, [])
+
+
+def test_later_jobs_can_be_cancelled(client: Client, name: str) -> None:
+    queue = client.queue(f"{{{name}}}:tagged")
+    every = slotcast.Every("report", timedelta(hours=1))
+    ids = [queue.add(1, delay=60, id="a"), queue.add(2, at=datetime.now(UTC) + timedelta(1)), queue.add(3, every=every)]
+    assert queue.add(3, every=every) == ids[2]
+    assert [queue.cancel(id) for id in [*ids, ids[0]]] == [True, True, True, False]
+    assert client.command("GET", f"{queue.name}:id:a") == ids[0]
+
+
+def test_a_worker_takes_no_more_than_its_concurrency_and_keeps_its_leases(client: Client, name: str) -> None:
+    queue, go = client.queue(name), threading.Event()
+    jobs: list[Job[int]] = []
+
+    def handle(job: Job[int]) -> None:
+        jobs.append(job)
+        go.wait(10)
+
+    for number in range(5):
+        queue.add(number)
+    with queue.work(handle, concurrency=3, lease=0.9, keep_finished=math.inf):
+        time.sleep(1.2)
+        assert client.command("XPENDING", name, "workers")[0] == len(jobs) == 3
+        go.set()
+        until(lambda: len(jobs) == 5)
+    assert [(job.delivery, job.lost.is_set()) for job in jobs] == [(1, False)] * 5
+    assert client.command("XLEN", name) == 5
+
+
+def test_a_handler_learns_that_its_lease_is_lost(client: Client, name: str) -> None:
+    queue = client.queue(name)
+    lost: SimpleQueue[bool] = SimpleQueue()
+
+    def handle(job: Job[Any]) -> None:
+        client.command("XCLAIM", name, "workers", "another", 0, job.entry_id)
+        lost.put(job.lost.wait(10))
+
+    queue.add(None)
+    with queue.work(handle, lease=0.6):
+        assert lost.get(timeout=20)
+
+
+def test_after_the_timeout_of_close_another_worker_gets_the_job_at_once(client: Client, name: str) -> None:
+    queue = client.queue(name)
+    jobs: SimpleQueue[Job[Any]] = SimpleQueue()
+
+    def handle(job: Job[Any]) -> None:
+        jobs.put(job)
+        time.sleep(60)
+
+    queue.add(None)
+    worker = queue.work(handle, backoff=(60, 60))
+    first = jobs.get(timeout=10)
+    worker.close(timeout=0.05)
+    assert first.lost.is_set()
+    with queue.work(jobs.put, backoff=(60, 60)):
+        assert jobs.get(timeout=10).delivery == 2
+
+
+def test_a_worker_outlasts_its_queue_but_not_a_key_of_another_type(client: Client, name: str) -> None:
+    queue = client.queue(name)
+    jobs: SimpleQueue[Job[int]] = SimpleQueue()
+    worker = queue.work(jobs.put)
+    for number in range(3):
+        queue.add(number)
+        assert jobs.get(timeout=10).data == number
+        client.command("DEL", name)
+    client.command("SET", name, "text")
+    with pytest.raises(slotcast.ReplyError, match="WRONGTYPE"):
+        worker.wait()
+
+
+async def test_asyncio_handlers_fail_alone_and_leave_nothing_behind(addresses: str, name: str) -> None:
+    done: list[int] = []
+    failures: list[BaseException] = []
+
+    async def handle(job: slotcast.aio.Job[int]) -> None:
+        if job.data == 0 and job.delivery == 1:
+            raise asyncio.CancelledError
+        if job.data == 1 and job.delivery == 1 and (task := asyncio.current_task()):
+            task.cancel()
+            await asyncio.sleep(1)
+        done.append(job.data)
+
+    def held() -> int:
+        gc.collect()
+        return sum(isinstance(thing, Held) for thing in gc.get_objects())
+
+    before = held()
+    async with slotcast.aio.connect(addresses) as client:
+        queue = client.queue(name)
+        await asyncio.gather(*map(queue.add, range(600)))
+        queue.work(handle, concurrency=50, backoff=(0, 0), on_failure=lambda error, _: failures.append(error))
+        await soon(lambda: len(done) == 600)
+        assert held() - before <= 100
+    assert (sorted(done), len(failures)) == (list(range(600)), 1)
+
+
+PROGRAM = """
+import sys, time, slotcast
+def handle(job):
+    print("started", flush=True)
+    time.sleep(job.data)
+    print("finished", flush=True)
+with slotcast.connect(sys.argv[1]) as client:
+    client.queue(sys.argv[2]).work(handle).run()
+"""
+
+
+@pytest.mark.parametrize(("seconds", "signals", "left"), [(0.3, 1, 0), (60, 2, 1)])
+def test_run_ends_at_a_signal(
+    client: Client, addresses: str, name: str, seconds: float, signals: int, left: int
+) -> None:
+    client.queue(name).add(seconds)
+    command = [sys.executable, "-c", PROGRAM, addresses, name]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as program:
+        try:
+            assert program.stdout and program.stdout.readline() == "started\n"
+            for number in (signal.SIGTERM, signal.SIGINT)[:signals]:
+                program.send_signal(number)
+            output = program.communicate(timeout=10)
+        finally:
+            program.kill()
+    assert (program.returncode, output) == (0, ("" if left else "finished\n", ""))
+    assert client.command("XLEN", name) == left
