@@ -60,7 +60,7 @@ def test_a_login(client: Client, addresses: str, name: str) -> None:
         (lambda client: client.queue("a}"), "hash tag"),
         (lambda client: client.queue("q").add(float("nan")), "cannot be JSON"),
         (lambda client: client.queue("q").add({1, 2}), "type set"),
-        (lambda client: client.queue("q").add("x" * 2**25), "32 MiB"),
+        (lambda client: client.queue("q").add("x" * 2**24), "16 MiB"),
         (lambda client: client.queue("q").add(1, delay=-1), "delay must be at least 0"),
         (lambda client: client.queue("q").add(1, delay=1, at=1), "only one of"),
         (lambda client: client.queue("q").add(1, id="a", every=("n", 1)), "cannot have an id"),

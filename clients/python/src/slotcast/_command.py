@@ -10,6 +10,7 @@ from ._generated.reply_pb2 import Reply
 from ._slots import slot_of
 
 _BYTES_MAX = 32 * 2**20
+_ARGUMENT_BYTES_MAX = 16 * 2**20
 # An argument costs a node more than its bytes, and a frame may have only so many.
 _BYTES_AN_ARGUMENT = 64
 # They have a key's position, but no shard remembers their replies.
@@ -30,6 +31,8 @@ class Command:
             raise ValueError("a command needs a name")
         self.argv = [encode(word) for word in words]
         self.size = sum(map(len, self.argv)) + _BYTES_AN_ARGUMENT * len(words)
+        if (longest := max(map(len, self.argv))) > _ARGUMENT_BYTES_MAX:
+            raise ValueError(f"a value may have 16 MiB, and this one has {longest:,} bytes")
         if self.size > _BYTES_MAX:
             raise ValueError(f"a command may have 32 MiB, and this one has {self.size:,} bytes")
         name = self.argv[0].upper()
