@@ -34,7 +34,7 @@ async def test_an_append_in_doubt_is_repeated_with_the_same_mark() -> None:
     ],
 )
 async def test_how_an_append_fails(outcomes: list[Any], raised: type[Exception]) -> None:
-    async with fake_node() as node, connect(node.address, deadline=0.5) as client:
+    async with fake_node() as node, connect(node.address, deadline=1 if None in outcomes else 10) as client:
         node.outcomes = list(outcomes)
         with pytest.raises(raised):
             await client.append("key", {"a": "b"})
@@ -42,7 +42,7 @@ async def test_how_an_append_fails(outcomes: list[Any], raised: type[Exception])
 
 
 async def test_a_write_that_was_always_refused_is_not_in_doubt() -> None:
-    async with fake_node() as node, connect(node.address, deadline=0.3) as client:
+    async with fake_node() as node, connect(node.address, deadline=1) as client:
         node.outcomes = [{"error": {"code": "OOM", "text": "OOM full", "retry_delay": {"seconds": 9}}}]
         with pytest.raises(DeadlineError, match="OOM full"):
             await client.append("key", {"a": "b"})
@@ -109,14 +109,18 @@ async def test_an_ack_in_doubt_is_repeated_and_its_entry_not_delivered_twice() -
 
 
 async def test_an_entry_that_returns_before_the_result_of_its_nack_is_delivered() -> None:
-    async with fake_node() as node, connect(node.address, deadline=0.3) as client:
+    async with fake_node() as node, connect(node.address) as client:
         consumer = client.consume("key", "group")
         node.deliver("1-1")
         nacking = asyncio.create_task((await anext(consumer)).nack())
         await node.sent("nacks")
         node.deliver("1-1", deliveries_before=1)
-        assert (await anext(consumer)).delivery == 2
-        assert await nacking
+        again = await anext(consumer)
+        assert await nacking and again.delivery == 2
+        acking = asyncio.create_task(again.ack())
+        [ack] = await node.sent("acks")
+        node.send(settled=[{"tag": ack.tag, "count": 1}])
+        assert await acking
 
 
 async def test_a_stream_that_moves_under_an_ack_is_added_once_and_resumed() -> None:

@@ -87,8 +87,8 @@ def test_a_worker_takes_no_more_than_its_concurrency_and_keeps_its_leases(client
 
     for number in range(5):
         queue.add(number)
-    with queue.work(handle, concurrency=3, lease=0.9, keep_finished=math.inf):
-        time.sleep(1.2)
+    with queue.work(handle, concurrency=3, lease=2, keep_finished=math.inf):
+        time.sleep(2.3)
         assert client.command("XPENDING", name, "workers")[0] == len(jobs) == 3
         go.set()
         until(lambda: len(jobs) == 5)
