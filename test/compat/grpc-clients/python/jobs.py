@@ -123,7 +123,8 @@ def with_threads(addresses: str) -> None:
             end(order["queue"], job, sleep > 0 and job.lost.wait(sleep))
 
         with telling_failure():
-            client.queue(order["queue"]).work(handle, **work_options(order)).wait()
+            worker = client.queue(order["queue"]).work(handle, **work_options(order))
+            threading.Thread(target=telling_failure()(worker.wait)).start()
 
     orders: queue.SimpleQueue[Order | None] = queue.SimpleQueue()
     with slotcast.connect(addresses, **connect_options()) as client, ThreadPoolExecutor(ADDS_AT_ONCE) as adding:
@@ -132,7 +133,7 @@ def with_threads(addresses: str) -> None:
             if order["do"] == "add":
                 adding.submit(add, order)
             else:
-                threading.Thread(target=work, args=[order]).start()
+                work(order)
 
 
 async def with_asyncio(addresses: str) -> None:
