@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url'
 import { directory, has, type Language } from './language.ts'
 
 /** Debian's, unless another is named. */
-const { SLOTCAST_PYTHON: BASE = '/usr/bin/python3' } = process.env
+export const { SLOTCAST_PYTHON: PYTHON = '/usr/bin/python3' } = process.env
 const INSTALL_MS_MAX = 240_000
 const SOURCES = ['pyproject.toml', 'requirements-dev.txt', 'src/**/*.{py,pyi,typed}']
 
@@ -17,7 +17,7 @@ export const PACKAGE = fileURLToPath(new URL('../../../../clients/python', impor
 
 /** A virtual environment with the package and whatever else `pip install` gets from `more`. */
 export function environment(...more: readonly string[]): { python: string; build(): void } {
-  const hash = createHash('sha256').update(JSON.stringify([BASE, process.getuid?.(), more]))
+  const hash = createHash('sha256').update(JSON.stringify([PYTHON, process.getuid?.(), more]))
   for (const file of globSync(SOURCES, { cwd: PACKAGE }).sort())
     hash.update(file).update(readFileSync(join(PACKAGE, file)))
   const folder = join(tmpdir(), `slotcast-python-${hash.digest('hex').slice(0, 16)}`)
@@ -29,7 +29,7 @@ function install(folder: string, requirements: readonly string[]): void {
   if (existsSync(folder)) return
   const half = mkdtempSync(`${folder}-half-`)
   const run = (...args: string[]) =>
-    execFileSync(BASE, args, { cwd: PACKAGE, encoding: 'utf8', timeout: INSTALL_MS_MAX })
+    execFileSync(PYTHON, args, { cwd: PACKAGE, encoding: 'utf8', timeout: INSTALL_MS_MAX })
   try {
     // Debian has ensurepip in a package of its own, so the outer pip does the work.
     run('-m', 'venv', '--without-pip', half)
@@ -46,16 +46,16 @@ function install(folder: string, requirements: readonly string[]): void {
 const plain = environment()
 
 /** Has the package after `python.build()`. */
-export const PYTHON = plain.python
+export const CLIENT_PYTHON = plain.python
 
 export const python: Language = {
   name: 'python',
   missing() {
-    if (!has(BASE, '-c', 'import asyncio, venv; asyncio.TaskGroup'))
-      return `${BASE} is not there, or is older than 3.11`
-    const hasPip = has(BASE, '-c', 'import pip; assert int(pip.__version__.split(".")[0]) >= 23')
-    return hasPip ? false : `${BASE} has no pip 23 or newer`
+    if (!has(PYTHON, '-c', 'import asyncio, venv; asyncio.TaskGroup'))
+      return `${PYTHON} is not there, or is older than 3.11`
+    const hasPip = has(PYTHON, '-c', 'import pip; assert int(pip.__version__.split(".")[0]) >= 23')
+    return hasPip ? false : `${PYTHON} has no pip 23 or newer`
   },
   build: plain.build,
-  command: [PYTHON, `${directory('python')}main.py`],
+  command: [CLIENT_PYTHON, `${directory('python')}main.py`],
 }
