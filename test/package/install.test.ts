@@ -23,8 +23,8 @@ before(async () => {
   const commit = 'git -c user.name=test -c user.email=test@example.com commit -qm all'
   await user.run(`git init -q && git add -A && ${commit}`, user.clone)
   // What a checkout that is in use has besides.
-  await user.run('mkdir data cluster/kubernetes/secrets examples/go/gen', user.clone)
-  await user.run('touch data/x cluster/kubernetes/secrets/x examples/go/gen/x', user.clone)
+  await user.run('mkdir data cluster/kubernetes/secrets examples/java/target', user.clone)
+  await user.run('touch data/x cluster/kubernetes/secrets/x examples/java/target/x', user.clone)
   await user.run('npm pack && npm run pack:client', user.clone)
 })
 after(() => user.leave())
@@ -202,7 +202,7 @@ function asLibrary(): void {
     const page = readFileSync(join(ROOT, 'docs/first-worker.md'), 'utf8')
     for (const [, text = '', name = ''] of page.matchAll(/```js\n(\/\/ (\S+)\n.*?)```/gs)) {
       const moved = text.replaceAll('7101', `${base + 101}`)
-      writeFileSync(join(folder, name), moved.replace('slotcast/client', 'slotcast-client'))
+      writeFileSync(join(folder, name), moved)
     }
     const worker = user.start('exec node worker.mjs', folder)
     await user.run('node producer.mjs', folder)

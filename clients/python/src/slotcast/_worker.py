@@ -121,6 +121,8 @@ class Worker:
 
     async def _work(self, held: Held) -> None:
         error = await self._attempt(held)
+        if held.lost.is_set():
+            return  # the handler may have returned early because of that, with the work undone
         if error is None:
             held.ack()
         elif isinstance(error, UnrecoverableError):

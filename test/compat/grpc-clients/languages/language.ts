@@ -1,11 +1,7 @@
 // What the contract asks of a language: whether its client can be built here, how, and how it is run.
 
-import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-
-/** Compilers on a busy machine, with packages that may have to be fetched. */
-const BUILD_MS_MAX = 240_000
 
 export type Language = {
   /** The folder in examples/, the consumer's name, and how the values of its program begin. */
@@ -24,16 +20,6 @@ export function directory(language: string): string {
   return fileURLToPath(new URL(`../../../../examples/${language}/`, import.meta.url))
 }
 
-export function exists(language: string, file: string): boolean {
-  return existsSync(directory(language) + file)
-}
-
 export function has(file: string, ...args: readonly string[]): boolean {
   return spawnSync(file, args).status === 0
-}
-
-export function make(language: string, ...args: readonly string[]): void {
-  const cwd = directory(language)
-  const options = { cwd, stdio: 'pipe', encoding: 'utf8', timeout: BUILD_MS_MAX } as const
-  execFileSync('make', [...args], options)
 }

@@ -58,4 +58,9 @@ export const python: Language = {
   },
   build: plain.build,
   command: [CLIENT_PYTHON, `${directory('python')}main.py`],
+  jobCommands() {
+    plain.build()
+    const program = [CLIENT_PYTHON, join(import.meta.dirname, '../python/jobs.py')]
+    return { 'python-sync': [...program, 'sync'], 'python-asyncio': [...program, 'asyncio'] }
+  },
 }

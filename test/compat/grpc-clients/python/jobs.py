@@ -102,7 +102,7 @@ def begin(name: str, job: AnyJob) -> float:
 def end(name: str, job: AnyJob, is_lost: bool) -> None:
     if is_lost:
         tell("lost", queue=name, entryId=job.entry_id)
-        raise RuntimeError("the lease is lost")
+        return
     if isinstance(job.data, dict) and "fail" in job.data:
         raise RuntimeError(job.data["fail"])
     if isinstance(job.data, dict) and "reject" in job.data:

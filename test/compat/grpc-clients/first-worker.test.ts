@@ -1,0 +1,60 @@
+// The programs of docs/first-worker.md: the worker of each language does the jobs of all producers.
+
+import assert from 'node:assert/strict'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { startCluster } from '../../../src/testing/cluster.ts'
+import { until } from '../../support/until.ts'
+import { buildGo } from './languages/go.ts'
+import { CLIENT_PYTHON, python } from './languages/python.ts'
+import { installTypescript } from './languages/typescript.ts'
+import { chosenLanguages } from './languages.ts'
+
+const PAGE = readFileSync(join(import.meta.dirname, '../../../docs/first-worker.md'), 'utf8')
+const FILES = [...PAGE.matchAll(/```\w+\n((?:\/\/|#) (\S+)\n.*?)```/gs)]
+
+/** Each makes a command of a file of the page. */
+const RUNNERS = {
+  typescript: { extension: 'mjs', commandOf: path => [process.execPath, path] },
+  python: { extension: 'py', commandOf: path => [CLIENT_PYTHON, path] },
+  go: { extension: 'go', commandOf: path => [buildGo(path)] },
+}
+
+test('the programs of the page work together', { timeout: 600_000 }, async t => {
+  const names = chosenLanguages(t)
+    .map(({ name }) => name)
+    .filter(name => name in RUNNERS)
+  if (names.includes('python')) python.build()
+  await using cluster = await startCluster({ nodes: 1 })
+  const scratch = mkdtempSync(join(tmpdir(), 'slotcast-first-worker-'))
+  t.after(() => rmSync(scratch, { recursive: true }))
+  const programOf = (language, role) => {
+    const { extension, commandOf } = RUNNERS[language]
+    const [, text, name] = FILES.find(file => file[2] === `${role}.${extension}`)
+    const path = join(language === 'typescript' ? installTypescript() : scratch, name)
+    writeFileSync(path, text.replace('127.0.0.1:7101', cluster.seeds[0]))
+    return { command: commandOf(path), mail: /\w+@example\.com/.exec(text)?.[0] }
+  }
+  const producers = names.map(name => programOf(name, 'producer'))
+  const client = await cluster.connect()
+  for (const name of names) {
+    for (const { command } of producers) execFileSync(command[0], command.slice(1))
+    const [file, ...args] = programOf(name, 'worker').command
+    const worker = spawn(file, args)
+    t.after(() => worker.kill('SIGKILL'))
+    let output = ''
+    for (const stream of [worker.stdout, worker.stderr])
+      stream.on('data', text => {
+        output += text
+      })
+    const hasAll = () => producers.every(({ mail }) => output.includes(mail))
+    await until(hasAll, `${name} sends every mail`, 30_000)
+    worker.kill('SIGTERM')
+    assert.deepEqual(await once(worker, 'close'), [0, null], output)
+    assert.equal(await client.streams.length('mail'), 0)
+  }
+})
