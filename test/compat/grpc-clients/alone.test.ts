@@ -39,7 +39,7 @@ for (const language of LANGUAGES) {
     skip,
   }, async () => {
     language.build()
-    await LocalCluster.run({}, async cluster => {
+    await LocalCluster.run({ nodes: 1 }, async cluster => {
       const port = cluster.respPort(1)
       const { SLOTCAST_USER: user, SLOTCAST_PASSWORD: password } = LOGIN
       await ask(port, ['ACL', 'SETUSER', user, 'on', `>${password}`, '~*', '&*', '+@all'])

@@ -55,8 +55,6 @@ test('every client gets on while leaders are killed, paused and stopped', {
   const languages = chosenLanguages(t)
   for (const language of languages) language.build()
   await LocalCluster.run({ tls: CERTIFICATES }, async cluster => {
-    // Only a shard's home leads it again after a fault.
-    await cluster.awaitHome()
     const programs: Program[] = []
     try {
       await withUser(cluster, async () => {
@@ -115,6 +113,8 @@ async function happen(
   fault: Fault,
   key: string,
 ): Promise<string> {
+  // Only a shard's home leads it again after a fault.
+  await cluster.awaitHome()
   const number = await cluster.leaderOf(key)
   const node = cluster.node(number)
   const what = `n${number} ${fault.name}`
