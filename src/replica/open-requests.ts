@@ -352,7 +352,7 @@ export class OpenRequests<R> {
   serveReads(applied: Index): boolean {
     const isDone = this.queries.serve(applied, this.#writesEarlierThan)
     // A late pop is answered by a read, and its client may have left.
-    if (this.#putBacks.isOpen) this.applied()
+    if (this.#putBacks.hasNew) this.applied()
     return isDone
   }
 

@@ -30,6 +30,11 @@ export class PutBacks<R> implements Requester<R> {
     return this.#taken.length + this.#proposed > 0
   }
 
+  /** Whether `take` has commands. */
+  get hasNew(): boolean {
+    return this.#taken.length > 0
+  }
+
   /** Command `i` of `batch` was applied, and its requester is gone. */
   note({ payload, starts, marks }: SealedBatch<R>, i: number, reply: R): void {
     if (this.#blocking === null) return

@@ -176,3 +176,22 @@ test('a full entry does not wait for the answers to others', () => {
   rig.incr(1)
   assert.equal(rig.entries, 2)
 })
+
+test('an element that cannot be put back during a handover keeps no turns running', t => {
+  const rig = new Rig()
+  rig.write(rig.leader, 'BLPOP', 'list', '0')
+  rig.pass(0.5)
+  rig.write(rig.leader, 'RPUSH', 'list', 'a')
+  rig.pass(0.5)
+  rig.client.closed = true
+  rig.leader.transferLeader(2)
+  const { entries } = rig
+  const { mock } = t.mock.method(rig.leader, 'serveReads', function (...args) {
+    assert.ok(mock.callCount() < 100, 'the turns end')
+    return Object.getPrototypeOf(this).serveReads.apply(this, args)
+  })
+  rig.acknowledge()
+  rig.pass(5)
+  assert.equal(rig.entries, entries, 'Raft takes no entry')
+  assert.ok(mock.callCount() > 0)
+})
