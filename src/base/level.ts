@@ -16,6 +16,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'hashes, sorted sets, scripts, sixteen databases',
   'scripts move large backlogs and see microseconds, WATCH ignores the removal of other keys',
   'a script that is stopped changes nothing, dead letters and patterns have bounds, a last attempt is made alone',
+  'hash fields expire, functions, HyperLogLog, more commands on strings',
 ]
 
 /** The only level of builds that name none. */
@@ -38,6 +39,8 @@ export const BACKLOG_LEVEL: Level = 6
  * delivery and patterns ask before they take memory or time.
  */
 export const UNDO_LEVEL: Level = 7
+/** From this level on hash fields expire, and there are functions and the other commands of docs/upgrading.md. */
+export const REDIS_8_LEVEL: Level = 8
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

@@ -22,7 +22,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
-import { SCRIPTING_LEVEL } from '../../base/level.ts'
+import { REDIS_8_LEVEL, SCRIPTING_LEVEL } from '../../base/level.ts'
 import type {
   CommandFlag,
   CommandFunctions,
@@ -129,6 +129,14 @@ export function scriptingLevelCommand<A>(
   functions: CommandFunctions<A>,
 ): CommandSpec<A> {
   return command(name, { ...functions, level: () => SCRIPTING_LEVEL })
+}
+
+/** Like `command`, for one that builds below REDIS_8_LEVEL do not know. */
+export function redis8LevelCommand<A>(
+  name: string,
+  functions: CommandFunctions<A>,
+): CommandSpec<A> {
+  return command(name, { ...functions, level: () => REDIS_8_LEVEL })
 }
 
 /** Parses a command whose `apply` reads the words. */
