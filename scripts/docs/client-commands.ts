@@ -29,7 +29,8 @@ function rowOf(facts: CommandInfo): string {
   const parts: string[] = []
   if (keys === undefined) parts.push('key: 0')
   else if ('keyword' in keys.begin) parts.push(`key: '${keys.begin.keyword}'`)
-  else if (keys.find === 'counted') parts.push(`key: ${keys.begin.index + 1}, isCounted: true`)
+  else if (typeof keys.find === 'string')
+    parts.push(`key: ${keys.begin.index + 1}, isCounted: true`)
   else if (keys.begin.index !== 1) parts.push(`key: ${keys.begin.index}`)
   if (forms.every(isRepeatable)) parts.push('reads: true')
   const hasOption = keys !== undefined && 'keyword' in keys.begin

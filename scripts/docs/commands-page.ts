@@ -24,7 +24,7 @@ const ORIGINS: readonly (readonly [RegExp, string])[] = [
     /^(slotcast\|.*|xgroup\|(cfgset|redrive)|xinfo\|(entry|settings)|acl\|quota|cluster\|(readmit|recovery))$/,
     'Slotcast',
   ],
-  [/^script\|show$/, 'Valkey'],
+  [/^(script\|show|delifeq)$/, 'Valkey'],
 ]
 
 /** Headings in the order of the page. Other groups follow at the end, under their own names. */
@@ -33,6 +33,7 @@ const TITLES: ReadonlyMap<string, string> = new Map([
   ['list', 'Lists'],
   ['string', 'Strings'],
   ['bitmap', 'Bits'],
+  ['hyperloglog', 'HyperLogLog'],
   ['hash', 'Hashes'],
   ['set', 'Sets'],
   ['sorted-set', 'Sorted sets'],

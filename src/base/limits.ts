@@ -43,7 +43,7 @@ export const limits = {
    * as long as the longest transaction. Replicas refuse by it, so it changes only with a level.
    */
   combinedMembersMax: 500_000,
-  /** The bytes of these members. */
+  /** The bytes of these members, or of the strings that one command combines. */
   combinedBytesMax: 64 * MiB,
   /** Keys that one SUNION, SINTER or SDIFF names. 200,000 of them held a node for over 100 ms. */
   combinedSetsMax: 50_000,

@@ -4,8 +4,9 @@
 //
 //   1. Write its row in the commands/info-table.ts of its type, such as stream/commands/, or of keys/ for any type.
 //      commands/command-info.ts explains the format.
-//   2. Name its traits in that row (commands/traits.ts): combinesSets, copies, doesTasks, replyShowsWork,
-//      writesInPlace, isScan, addsObjects, givesSettings, stopsWhenFull, makesHugeNumbers, isSlowWrite, revealsData.
+//   2. Name its traits in that row (commands/traits.ts): combinesSets, combinesStrings, copies, doesTasks,
+//      replyShowsWork, writesInPlace, isScan, addsObjects, givesSettings, stopsWhenFull, makesHugeNumbers,
+//      isSlowWrite, revealsData.
 //   3. Write it in the same folder with `command()`, and see that commands/table.ts lists it. Give it `apply` or
 //      `query`, never both, and a `level`: released builds do not know it.
 //   4. If it can wait, return Wait when it finds nothing, also when it runs again.
@@ -63,6 +64,8 @@ export type KeySpec = {
     | { readonly last: number; readonly step: number; readonly limit: number }
     /** The first word is the number of keys that follow. */
     | 'counted'
+    /** The same, but a value follows each key. */
+    | 'counted-pairs'
 }
 
 /** The circumstances in which a command runs. */
@@ -121,6 +124,7 @@ export type CommandInfo = CommandTraits & {
     | 'set'
     | 'string'
     | 'bitmap'
+    | 'hyperloglog'
     | 'hash'
     | 'sorted-set'
     | 'generic'
@@ -172,6 +176,7 @@ const GROUP_CATEGORIES: Readonly<Partial<Record<CommandInfo['group'], string>>> 
   set: 'set',
   string: 'string',
   bitmap: 'bitmap',
+  hyperloglog: 'hyperloglog',
   hash: 'hash',
   'sorted-set': 'sortedset',
   connection: 'connection',

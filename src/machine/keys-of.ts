@@ -12,7 +12,7 @@ import { parseInteger } from './integers.ts'
 export function soleKey(spec: CommandInfo): number {
   const keys = spec.keys[0]
   if (keys === undefined || spec.keys.length !== 1) return 0
-  return keys.find !== 'counted' && keys.find.last === 0 && 'index' in keys.begin
+  return typeof keys.find !== 'string' && keys.find.last === 0 && 'index' in keys.begin
     ? keys.begin.index
     : 0
 }
@@ -26,7 +26,7 @@ function beginOf(keys: KeySpec, argv: Argv): number {
 }
 
 /** The position of the last key among `count` words, where the first one is at `first`. */
-function lastOf(find: Exclude<KeySpec['find'], 'counted'>, first: number, count: number): number {
+function lastOf(find: Exclude<KeySpec['find'], string>, first: number, count: number): number {
   const { last, limit } = find
   if (last >= 0) return first + last
   if (limit <= 1) return count + last
@@ -44,12 +44,13 @@ export class KeyRange {
     const { find } = keys
     const first = beginOf(keys, argv)
     if (first === 0) return false
-    if (find === 'counted') {
+    if (typeof find === 'string') {
       const count = parseInteger(argv, first)
-      if (typeof count !== 'number' || count < 1 || count >= argv.count - first) return false
+      const step = find === 'counted' ? 1 : 2
+      if (typeof count !== 'number' || count < 1 || count * step >= argv.count - first) return false
       this.first = first + 1
-      this.last = first + count
-      this.step = 1
+      this.last = this.first + (count - 1) * step
+      this.step = step
       return true
     }
     this.first = first

@@ -4,6 +4,7 @@ import fc from 'fast-check'
 import { keyOf, maybe, words } from './words.ts'
 
 const string = keyOf('x', 'y')
+const counter = keyOf('p', 'q')
 const offset = fc.constantFrom('0', '3', '40', '2000')
 const end = fc.constantFrom('-3', '0', '5')
 const overflow = fc.constantFrom('WRAP', 'SAT', 'FAIL')
@@ -17,6 +18,12 @@ const order = words(
 
 export const SORT_WRITES = {
   bitfield: words(string, 'OVERFLOW', overflow, 'INCRBY', 'u4', offset, end),
+  bitop: words(fc.constantFrom('AND', 'OR', 'XOR', 'DIFF', 'ONE'), string, string, string),
+  delex: words(string, maybe(fc.constantFrom('IFEQ', 'IFNE'), '7')),
+  delifeq: words(string, '7'),
+  msetex: words('2', string, '7', string, 'word', maybe('NX'), maybe('PX', '2000')),
+  pfadd: words(counter, offset, end),
+  pfmerge: words(counter, counter),
   setbit: words(string, offset, fc.constantFrom('0', '1')),
   setrange: words(string, offset, fc.constantFrom('', '7', 'word')),
   sort: words(order, maybe('STORE', keyOf('l', 'm'))),
@@ -25,6 +32,8 @@ export const SORT_WRITES = {
 export const SORT_READS = {
   bitcount: words(string, maybe(end, end)),
   bitfield_ro: words(string, 'GET', 'i9', offset),
+  bitpos: words(string, '1', maybe(end)),
+  pfcount: words(counter, maybe(counter)),
   getbit: words(string, offset),
   getrange: words(string, end, end),
   lcs: words(string, string, maybe('IDX')),

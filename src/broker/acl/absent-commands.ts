@@ -19,12 +19,12 @@ const SUBCOMMANDS: Readonly<Record<string, string>> = {
 const COMMANDS = `
   arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring
   arscan arseek arset
-  bitop bitpos delex digest increx msetex
+  digest increx
   fcall fcall_ro
   geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
   hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl
   hotkeys lolwut migrate module restore-asking trimslots
-  pfadd pfcount pfdebug pfmerge pfselftest
+  pfdebug pfselftest
   vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim`
 
 /** What the rules need to know of a command's name. */

@@ -43,7 +43,7 @@ function map(items: readonly Reply[]): Reply {
 function legacyKeys(command: CommandInfo): readonly [number, number, number] {
   let keys: readonly [number, number, number] = [0, 0, 0]
   for (const { begin, find } of command.keys) {
-    if (!('index' in begin) || find === 'counted' || find.limit > 1) continue
+    if (!('index' in begin) || typeof find === 'string' || find.limit > 1) continue
     const last = find.last >= 0 ? begin.index + find.last : find.last
     // Adjacent ranges are joined.
     if (keys[0] === 0) keys = [begin.index, last, find.step]
@@ -63,8 +63,11 @@ function keySpec({ flags, begin, find }: KeySpec): Reply {
       ? { type: 'index', spec: record({ index: begin.index }) }
       : { type: 'keyword', spec: record({ keyword: begin.keyword, startfrom: begin.startFrom }) }
   const keys =
-    find === 'counted'
-      ? { type: 'keynum', spec: record({ keynumidx: 0, firstkey: 1, keystep: 1 }) }
+    typeof find === 'string'
+      ? {
+          type: 'keynum',
+          spec: record({ keynumidx: 0, firstkey: 1, keystep: find === 'counted' ? 1 : 2 }),
+        }
       : {
           type: 'range',
           spec: record({ lastkey: find.last, keystep: find.step, limit: find.limit }),

@@ -15,6 +15,7 @@
 //   keys-but-last 1   the same without the last word
 //   pairs 1           every second word
 //   counted 1         as many as word 1 says, which are after it
+//   counted-pairs 1   the same, with a value after each key
 //   streams 1         the first half of the words after STREAMS, which is word 1 or a later one
 //
 // `categories` names those that do not follow from the flags and the group (`categoriesOf`). traits.ts explains
@@ -48,6 +49,7 @@ const FORMS: Readonly<Record<string, KeySpec['find']>> = {
   'keys-but-last': { last: -2, step: 1, limit: 0 },
   pairs: { last: -1, step: 2, limit: 0 },
   counted: 'counted',
+  'counted-pairs': 'counted-pairs',
   streams: { last: -1, step: 1, limit: 2 },
 }
 

@@ -33,7 +33,10 @@ import { streamCommands } from '../stream/commands/streams.ts'
 import { groupCommands } from '../stream/commands/xgroup.ts'
 import { xinfoCommands } from '../stream/commands/xinfo.ts'
 import { bitFieldCommands } from '../string/commands/bit-fields.ts'
+import { bitmapCommands } from '../string/commands/bitmaps.ts'
+import { conditionalCommands } from '../string/commands/conditional.ts'
 import { counterCommands } from '../string/commands/counters.ts'
+import { hyperLogLogCommands } from '../string/commands/hyperloglogs.ts'
 import { lcs } from '../string/commands/lcs.ts'
 import { setCommands } from '../string/commands/set.ts'
 import { stringPartCommands } from '../string/commands/string-parts.ts'
@@ -183,6 +186,9 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...stringCommands,
   ...stringPartCommands,
   ...bitFieldCommands,
+  ...bitmapCommands,
+  ...hyperLogLogCommands,
+  ...conditionalCommands,
   lcs,
   ...sortCommands,
   ...counterCommands,

@@ -7,7 +7,9 @@ export const TRAITS = [
   // For estimates of work and memory (cost/work.ts).
   /** Replicated. Makes a set or a sorted set out of others (cost/zset-work.ts). */
   'combinesSets',
-  /** Replicated. Adds about as many bytes as it reads: the value of its first key, or the sets that it combines. */
+  /** Replicated. Reads the strings of all its keys, and writes at most to the first. */
+  'combinesStrings',
+  /** Replicated. Adds about as many bytes as it reads: the value of its first key, or what it combines. */
   'copies',
   /** Replicated. Does delivery tasks in a stream with settings, and may do the same ones each time it is repeated. */
   'doesTasks',

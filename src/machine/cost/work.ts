@@ -23,6 +23,7 @@ import { ENTRY_BYTES } from '../replies/reply-room.ts'
 import type { FieldArgs } from '../string/commands/bit-fields.ts'
 import { LCS_CELLS_MAX } from '../string/commands/lcs.ts'
 import { bytesBefore } from '../string/commands/string-parts.ts'
+import { DENSE_BYTES } from '../string/hyperloglog.ts'
 import { DIGITS_MAX, hasHugeNumber, isHugeNumber } from './huge-numbers.ts'
 import { type Amount, type Combination, combinationOf } from './zset-work.ts'
 
@@ -53,6 +54,12 @@ const RESTORED_BYTE = 0.15
 const PACKED_BYTE = 0.0005
 /** To count the bits of a byte. */
 const COUNTED_BYTE = 0.002
+/** To read a byte of a HyperLogLog, and to visit all registers of one. */
+const REGISTER_BYTE = 0.01
+const ALL_REGISTERS = 60
+/** To change a register in the runs of a sparse HyperLogLog, and how many it has at most. */
+const RUN_CHANGE = 5
+const RUNS_MAX = 3_000
 /** To read and write a field of BITFIELD. */
 const FIELD = 3
 /** To fill a cell of the table of LCS. */
@@ -123,6 +130,11 @@ function overwritten(perByte: number): Work {
   return ({ argv, bytes }) => (bytes + bytesBefore(argv, perByte)) * BYTE
 }
 
+/** To read `count` HyperLogLogs in strings of `bytes` in all. A much longer string is refused unread. */
+function registers(bytes: number, count: number): number {
+  return Math.min(bytes, count * DENSE_BYTES) * REGISTER_BYTE
+}
+
 /** Elements and keys that a SORT reads. If it would read more, it is refused. */
 function sortReads(args: unknown, size: number): number {
   return Math.min(readsOf(args as SortArgs, size), limits.sortReadsMax)
@@ -140,6 +152,8 @@ const WORK: Readonly<Record<string, Work>> = {
   bitcount: ({ bytes }) => bytes * COUNTED_BYTE,
   bitfield: call => fields(call) + (call.bytes + (call.args as FieldArgs).length) * BYTE,
   bitfield_ro: fields,
+  bitop: ({ bytes }) => 2 * bytes * COUNTED_BYTE,
+  bitpos: ({ bytes }) => bytes * COUNTED_BYTE,
   copy: copied,
   dump: copied,
   hgetall: copied,
@@ -158,6 +172,10 @@ const WORK: Readonly<Record<string, Work>> = {
   lrem: looked,
   lset: indexed,
   'memory|usage': stepped,
+  pfadd: ({ argv, bytes }) => registers(bytes, 1) + Math.min(argv.count, RUNS_MAX) * RUN_CHANGE,
+  pfcount: ({ argv, bytes }) => ALL_REGISTERS + registers(bytes, argv.count),
+  pfmerge: ({ argv, bytes }) =>
+    2 * ALL_REGISTERS + registers(bytes, argv.count) + Math.min(bytes, RUNS_MAX) * RUN_CHANGE,
   restore: ({ argv }) => expandedBytes(argv.bytes(3)) * LOOK,
   scan: ({ args, keys }) => Math.min(keys, countOf(args)) * TAKE,
   setbit: overwritten(8),
@@ -300,6 +318,11 @@ function storedBySort(argv: Argv, size: number): number {
 
 /** Memory that a command with the trait `copies` adds. */
 export function copiedBytes(state: Keyspace, spec: CommandSpec, argv: Argv): number {
+  if (spec.combinesStrings) {
+    const sources = keysOf(spec, argv).slice(1)
+    const values = sources.map(word => state.inspect(argv.key(word)))
+    return values.reduce((most, value) => Math.max(most, value?.memoryBytes(SAMPLES) ?? 0), 0)
+  }
   if (!spec.combinesSets) return bytesOf(state.peek(argv.latin1(1)))
   return combinationBy(spec, argv, amountsOf(state, spec, argv))?.bytes ?? 0
 }
@@ -311,6 +334,7 @@ function bytesOf(value: AnyValue | null): number {
 /** About how much memory a new key takes beside its arguments, by the group of the command that creates it. */
 const KEY_BYTES: Readonly<Record<string, number>> = {
   string: 256,
+  hyperloglog: 256,
   hash: 1024,
   list: 1024,
   set: 1024,
@@ -359,6 +383,10 @@ type Known = {
 }
 
 const NOTHING: Known = { size: 0, bytes: 0, isHuge: false, isHash: false, hasSettings: false }
+
+function largestOf(keys: readonly Known[]): number {
+  return keys.reduce((most, { bytes }) => Math.max(most, bytes), 0)
+}
 
 /** Adds up the time of the commands of one transaction. */
 export class WorkEstimate {
@@ -410,9 +438,11 @@ export class WorkEstimate {
     const keys = keysOf(spec, argv).map(word => this.#at(argv.latin1(word)))
     const combination = combinationBy(spec, argv, keys)
     const { size, bytes } = combination ?? keys[0] ?? NOTHING
+    const read = spec.combinesStrings ? keys.reduce((sum, each) => sum + each.bytes, 0) : bytes
+    const kept = spec.combinesStrings ? largestOf(keys) : bytes
     this.total += combination?.micros ?? 0
     const expanded = spec.expands?.(argv) ?? 0
-    this.copied += expanded + (spec.copies ? bytes : 0)
+    this.copied += expanded + (spec.copies ? kept : 0)
     const isHuge =
       spec.makesHugeNumbers ||
       (spec.name === 'hincrbyfloat' && this.#hasHugeField(argv)) ||
@@ -422,7 +452,9 @@ export class WorkEstimate {
     const work = isSearching(spec, argv) ? WORK[spec.name] : undefined
     if (work !== undefined) {
       const args = spec.parse?.(argv)
-      let more = isError(args) ? 0 : work({ argv, args, size, bytes, isHuge, keys: this.#keys })
+      let more = isError(args)
+        ? 0
+        : work({ argv, args, size, bytes: read, isHuge, keys: this.#keys })
       if (spec.stopsWhenFull) {
         more = Math.min(more, this.#rangesLeft)
         this.#rangesLeft -= more
@@ -434,9 +466,9 @@ export class WorkEstimate {
     if (hasSettings && spec.doesTasks) this.total += Math.min(size, limits.deliveryTasksMax) * ENTRY
     const made = spec.name === 'sort' ? storedBySort(argv, size) : expanded / TEXT_BYTES
     // A move or copy can make the other key as large as this one, and every word may be a new element.
-    for (const each of combination === null ? keys : keys.slice(0, 1)) {
+    for (const each of combination !== null || spec.combinesStrings ? keys.slice(0, 1) : keys) {
       each.size = Math.max(size, each.size) + argv.count + made
-      each.bytes = Math.max(bytes, each.bytes) + made * TEXT_BYTES + argv.end - argv.start
+      each.bytes = Math.max(kept, each.bytes) + made * TEXT_BYTES + argv.end - argv.start
       each.isHuge ||= isHuge
       each.hasSettings ||= hasSettings
     }

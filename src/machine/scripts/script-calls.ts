@@ -380,7 +380,7 @@ export class ScriptCalls implements ScriptHost {
   #expansion(spec: CommandSpec, argv: Argv): number {
     if (spec.expands !== undefined) return spec.expands(argv)
     const { keyspace } = this.#runner
-    if (spec.combinesSets) return copiedBytes(keyspace, spec, argv)
+    if (spec.combinesSets || spec.combinesStrings) return copiedBytes(keyspace, spec, argv)
     return keyspace.inspect(argv.key(1))?.memoryBytes(SAMPLES) ?? 0
   }
 

@@ -97,11 +97,11 @@ export class Text implements Value {
   /** The bytes. The caller must not change them, and later changes do not affect them. */
   bytes(): Buffer {
     this.#isShared = true
-    return this.#view()
+    return this.view()
   }
 
-  /** The bytes, valid until the next change. */
-  #view(): Buffer {
+  /** The bytes, valid until the next change. The caller must not change them. */
+  view(): Buffer {
     const content = this.#content
     if (typeof content === 'object') return content.subarray(0, this.#used)
     return Buffer.from(String(content), 'latin1')
@@ -115,17 +115,17 @@ export class Text implements Value {
 
   /** A copy of the bytes [from, to), which must exist. */
   slice(from: number, to: number): Buffer {
-    return Buffer.from(this.#view().subarray(from, to))
+    return Buffer.from(this.view().subarray(from, to))
   }
 
   /** Byte i, or 0 behind the end. */
   byteAt(i: number): number {
-    return this.#view()[i] ?? 0
+    return this.view()[i] ?? 0
   }
 
   /** Writes `bytes` at `offset`. Zeros fill the gap, if the string ends before it. */
   overwrite(offset: number, bytes: Buffer): void {
-    const old = this.#view()
+    const old = this.view()
     const used = Math.max(old.length, offset + bytes.length)
     let buffer = this.#content
     if (typeof buffer !== 'object' || this.#isShared || buffer.length < used) {
@@ -161,7 +161,7 @@ export class Text implements Value {
 
   /** Whether the value equals word i. */
   equals(argv: Argv, i: number): boolean {
-    return this.length === argv.length(i) && this.#view().equals(argv.bytes(i))
+    return this.length === argv.length(i) && this.view().equals(argv.bytes(i))
   }
 
   /** Adds word i at the end. */
@@ -174,7 +174,7 @@ export class Text implements Value {
       buffer = old
     } else {
       buffer = Buffer.allocUnsafeSlow((used + length) * 2)
-      this.#view().copy(buffer)
+      this.view().copy(buffer)
     }
     argv.buffer.copy(buffer, used, argv.from(i), argv.to(i))
     this.#content = buffer
@@ -191,7 +191,7 @@ export class Text implements Value {
 
   copy(): Text {
     const content = this.#content
-    return new Text(typeof content === 'object' ? Buffer.from(this.#view()) : content)
+    return new Text(typeof content === 'object' ? Buffer.from(this.view()) : content)
   }
 
   /** See value.ts. */

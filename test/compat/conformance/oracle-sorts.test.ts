@@ -7,7 +7,7 @@ import { Argv } from '../../../src/base/argv.ts'
 import { limits } from '../../../src/base/limits.ts'
 import { Wait } from '../../../src/base/wait.ts'
 import { MachineTarget } from './machine-target.ts'
-import { onSorts, onStringParts } from './random-sorts.ts'
+import { onHyperLogLogs, onSorts, onStringParts } from './random-sorts.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
 import { toWire } from './wire.ts'
 
@@ -37,6 +37,9 @@ suite('replies are those of Redis 7.0', { skip: RedisServer.missing }, () => {
   }
 
   test('of SORT', () => fc.assert(fc.asyncProperty(onSorts, compare), { seed: 1, numRuns: 300 }))
+
+  test('of HyperLogLogs, with their bytes', () =>
+    fc.assert(fc.asyncProperty(onHyperLogLogs, compare), { seed: 3, numRuns: 40 }))
 
   test('of parts of strings', () =>
     fc.assert(fc.asyncProperty(onStringParts, compare), { seed: 2, numRuns: 150 }))

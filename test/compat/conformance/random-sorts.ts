@@ -58,6 +58,8 @@ const lcsOption = fc.oneof(
 /** Redis 7.0 looks for the key of BITCOUNT before it parses the range, so these are valid. */
 const place = fc.integer({ min: -20, max: 40 }).map(String)
 const unit = fc.constantFrom('BIT', 'BIT', 'byte')
+const bit = fc.constantFrom('0', '1')
+const bitOperation = fc.constantFrom('AND', 'or', 'XOR', 'NOT', 'NAND')
 const field = command(
   fc.oneof(
     { weight: 20, arbitrary: fc.constantFrom('u1', 'u4', 'i5', 'u16', 'i32', 'u63', 'i64') },
@@ -91,6 +93,9 @@ export const onStringParts = fc.array(
     { weight: 8, arbitrary: command('BITFIELD', key, fieldOperations) },
     { weight: 1, arbitrary: command('BITFIELD_RO', key, fieldOperations) },
     { weight: 2, arbitrary: command('GETBIT', key, offset) },
+    { weight: 3, arbitrary: command('BITPOS', key, bit, place, place, maybe(unit)) },
+    { weight: 1, arbitrary: command('BITPOS', key, bit, maybe(place)) },
+    { weight: 3, arbitrary: command('BITOP', bitOperation, key, key, maybe(key), maybe(key)) },
     {
       weight: 3,
       arbitrary: command(fc.constantFrom('GET', 'GET', 'STRLEN', 'BITCOUNT', 'INCR', 'DEL'), key),
@@ -107,4 +112,23 @@ export const onStringParts = fc.array(
     { weight: 1, arbitrary: command('RPUSH', 'l', 'x') },
   ),
   { minLength: 10, maxLength: 40 },
+)
+
+const counter = fc.constantFrom('p', 'p', 'p', 'q', 'q', 'r', 'a', 'l')
+/** Enough of them make a HyperLogLog dense. Their lengths cover each remainder of the hash's blocks. */
+const counted = fc
+  .tuple(fc.nat(9_000), fc.constantFrom(0, 1, 5, 60, 700))
+  .map(([from, length]) => Array.from({ length }, (_, i) => `${'element-'.repeat(3).slice(i % 24)}${from + i}`))
+
+/** PFCOUNT has two keys, since with one Redis stores the count in the string. */
+export const onHyperLogLogs = fc.array(
+  fc.oneof(
+    { weight: 8, arbitrary: command('PFADD', counter, counted) },
+    { weight: 3, arbitrary: command('PFMERGE', counter, maybe(counter), maybe(counter)) },
+    { weight: 3, arbitrary: command('PFCOUNT', counter, counter) },
+    { weight: 5, arbitrary: command('GET', counter) },
+    { weight: 1, arbitrary: command('SET', 'a', fc.constantFrom('text', `HYLL${'x'.repeat(20)}`)) },
+    { weight: 1, arbitrary: command('RPUSH', 'l', 'x') },
+  ),
+  { minLength: 20, maxLength: 40 },
 )

@@ -31,6 +31,8 @@ export const UNITS: readonly string[] = [
   'unit/type/zset',
   'unit/type/hash',
   'unit/sort',
+  'unit/bitops',
+  'unit/hyperloglog',
   'unit/expire',
   'unit/multi',
   'unit/keyspace',

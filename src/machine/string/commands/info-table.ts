@@ -9,6 +9,10 @@ decr 2 1.0.0 write denyoom fast, key 1 RW ACCESS UPDATE
   Decrements the integer value of a key by one. Uses 0 as initial value if the key doesn't exist.
 decrby 3 1.0.0 write denyoom fast, key 1 RW ACCESS UPDATE
   Decrements a number from the integer value of a key. Uses 0 as initial value if the key doesn't exist.
+delex -2 8.4.0 write fast, key 1 RW DELETE VARIABLE_FLAGS
+  Deletes a key, or deletes it only if its string equals a value or differs from it.
+delifeq 3 9.0.0 write fast, key 1 RM DELETE
+  Deletes a key if its string equals a value.
 get 2 1.0.0 readonly fast, key 1 RO ACCESS
   Returns the string value of a key.
 getdel 2 6.2.0 write fast, key 1 RW ACCESS DELETE
@@ -35,6 +39,9 @@ mget -2 1.0.0 readonly fast, keys 1 RO ACCESS, tips request_policy:multi_shard
 mset -3 1.0.1 write denyoom, pairs 1 OW UPDATE, tips request_policy:multi_shard response_policy:all_succeeded
   Atomically creates or modifies the string values of one or more keys.
   O(N) where N is the number of keys to set.
+msetex -4 8.4.0 write denyoom movablekeys, counted-pairs 1 OW UPDATE, tips request_policy:multi_shard response_policy:all_succeeded
+  Sets several strings with one expiry, if asked only when none or all of them exist.
+  O(N) for N keys.
 msetnx -3 1.0.1 write denyoom, pairs 1 OW INSERT
   Atomically modifies the string values of one or more keys only when all keys don't exist.
   O(N) where N is the number of keys to set.
@@ -65,10 +72,27 @@ bitfield -2 3.2.0 write denyoom, key 1 RW ACCESS UPDATE, traits makesHugeNumbers
 bitfield_ro -2 6.0.0 readonly fast, key 1 RO ACCESS
   Reads integers of any width in a string.
   O(1) for each operation.
+bitop -4 2.6.0 write denyoom, key 2 OW UPDATE, keys 3 RO ACCESS, traits combinesStrings copies makesHugeNumbers isSlowWrite
+  Stores the result of a bitwise operation on strings.
+  O(N) for N bytes of all sources.
+bitpos -3 2.8.7 readonly, key 1 RO ACCESS
+  Finds the first bit of a string that is set, or the first that is not.
+  O(N) for N bytes.
 getbit 3 2.2.0 readonly fast, key 1 RO ACCESS
   Returns a bit value by offset.
 setbit 4 2.2.0 write denyoom, key 1 RW ACCESS UPDATE, traits makesHugeNumbers writesInPlace
   Sets or clears the bit at offset of the string value. Creates the key if it doesn't exist.
   As SETRANGE.
+`,
+  hyperloglog: `
+pfadd -2 2.8.9 write denyoom fast, key 1 RW INSERT
+  Adds elements to a HyperLogLog, which is created if it is missing.
+  O(1) for each element.
+pfcount -2 2.8.9 readonly, keys 1 RW ACCESS, traits combinesStrings
+  Estimates how many distinct elements the HyperLogLogs have together.
+  O(N) for N keys.
+pfmerge -2 2.8.9 write denyoom, key 1 RW ACCESS INSERT, keys 2 RO ACCESS, traits combinesStrings isSlowWrite
+  Adds the elements of HyperLogLogs to the first one.
+  O(N) for N keys.
 `,
 }

@@ -32,6 +32,23 @@ export function store(state: Keyspace, key: string, content: Content, expiry: Ms
   state.notify(EVENT.STRING, 'set', key)
 }
 
+/** Like `store`, for a new expiry. If that has passed, it is as if the key had been set and had expired. */
+export function storeUntil(
+  state: Keyspace,
+  key: string,
+  content: Content,
+  expiry: Ms,
+  now: Ms,
+): void {
+  if (expiry > now) store(state, key, content, expiry)
+  else {
+    state.delete(key)
+    state.notify(EVENT.STRING, 'set', key)
+  }
+  state.notify(EVENT.GENERIC, 'expire', key)
+  if (expiry <= now) state.notify(EVENT.EXPIRED, 'expired', key)
+}
+
 /** When SET sets the key: IFEQ and IFNE compare its value with the next word. */
 type Condition = 'always' | 'NX' | 'XX' | 'IFEQ' | 'IFNE'
 
@@ -132,16 +149,9 @@ function applySet(
   const reply = given?.reply() ?? NULL
   if (!isMet(condition, old, comparand)) return reply
   if (keepsExpiry) expiry = state.expiry(key)
-  // Expired already: as if the key had been set and had expired.
-  if (expiry !== 0 && expiry <= at.now) {
-    state.delete(key)
-    state.notify(EVENT.STRING, 'set', key)
-    state.notify(EVENT.GENERIC, 'expire', key)
-    state.notify(EVENT.EXPIRED, 'expired', key)
-  } else {
-    store(state, key, contentOf(argv, 2), expiry)
-    if (lifetime !== null) state.notify(EVENT.GENERIC, 'expire', key)
-  }
+  if (expiry !== 0 && (lifetime !== null || expiry <= at.now))
+    storeUntil(state, key, contentOf(argv, 2), expiry, at.now)
+  else store(state, key, contentOf(argv, 2), expiry)
   return returnsOld ? reply : OK
 }
 

@@ -12,7 +12,8 @@ const STORES = 'sdiffstore sinterstore sunionstore zdiffstore zinterstore zrange
 
 const EXPECTED: Readonly<Record<Trait, string>> = {
   combinesSets: `${STORES} sdiff sinter sintercard sunion zdiff zinter zintercard zunion`,
-  copies: `copy sort ${STORES}`,
+  combinesStrings: 'bitop pfcount pfmerge',
+  copies: `bitop copy sort ${STORES}`,
   doesTasks: `xcfgset xclaim xgroup|cfgset xgroup|create xgroup|delconsumer xgroup|destroy xgroup|setid
     xreadgroup`,
   replyShowsWork: `hgetall hkeys hvals hrandfield lrange smembers srandmember xrange xrevrange xread xreadgroup
@@ -23,8 +24,8 @@ const EXPECTED: Readonly<Record<Trait, string>> = {
     xgroup|delconsumer xgroup|destroy xgroup|redrive xgroup|setid`,
   givesSettings: 'restore xcfgset xgroup|cfgset',
   stopsWhenFull: 'xrange xread xrevrange',
-  makesHugeNumbers: 'append bitfield restore setbit setrange',
-  isSlowWrite: `copy sort restore ${STORES}`,
+  makesHugeNumbers: 'append bitfield bitop restore setbit setrange',
+  isSlowWrite: `bitop copy pfmerge sort restore ${STORES}`,
   revealsData: 'xclaim xautoclaim',
   publishes: 'publish spublish',
   givesUp: 'discard quit reset unwatch',
