@@ -70,6 +70,8 @@ const range = new KeyRange()
 export function keysOf(spec: CommandInfo, argv: Argv): readonly number[] {
   const words: number[] = []
   for (const keys of spec.keys) {
+    // PFMERGE needs no sources.
+    if (words.length > 0 && 'index' in keys.begin && keys.begin.index === argv.count) break
     if (!range.find(keys, argv)) return NONE
     for (let i = range.first; i <= range.last; i += range.step) words.push(i)
   }

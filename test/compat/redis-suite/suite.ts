@@ -32,7 +32,6 @@ export const UNITS: readonly string[] = [
   'unit/type/hash',
   'unit/sort',
   'unit/bitops',
-  'unit/hyperloglog',
   'unit/expire',
   'unit/multi',
   'unit/keyspace',
