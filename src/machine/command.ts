@@ -252,8 +252,12 @@ export interface CommandFunctions<A> {
   waits?(state: Keyspace, args: A): Wait | null
   /** Positions of patterns that name keys to read. A user needs the right to read all keys for them. */
   keyPatterns?(argv: Argv): readonly number[]
-  /** Most bytes that it adds although they are not among its words, such as the zeros before an offset. */
-  expands?(argv: Argv): number
+  /**
+   * Most bytes that it adds although they are not among its words, such as the zeros before an offset.
+   *
+   * @param level of its entry; absent: the first
+   */
+  expands?(argv: Argv, level?: Level): number
   /** Whether what it adds exists already: then it is allowed when memory or disk is full. Changes nothing. */
   isThere?(state: Keyspace, argv: Argv): boolean
   /** The keys to which it adds data unless it fails. Commands that wait for them run right after it. */

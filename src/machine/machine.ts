@@ -245,6 +245,7 @@ export class Machine implements MachineEnv, AlarmEnv {
     for (const { store } of this.#keyspace.databases) {
       const { first } = store.expiries
       if (first !== null && store.expiryOf(first) <= now) return true
+      if (store.fieldAlarms.next <= now) return true
     }
     return false
   }

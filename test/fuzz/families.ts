@@ -177,6 +177,32 @@ const HASHES: Family = {
   ],
 }
 
+/** `FIELDS`, a count and the fields; `value`: each has this one. */
+function fieldsOf(draw: Draw, value = ''): string {
+  const fields = Array.from({ length: draw.of([1, 1, 1, 5]) }, () => draw.values.split(' ')).flat()
+  return `FIELDS ${fields.length} ${fields.map(field => `${field} ${value}`.trim()).join(' ')}`
+}
+
+const EXPIRING_FIELDS: Family = {
+  basics: [
+    ...HASHES.basics,
+    d => `HSETEX ${d.of(['h', 'i'])} ${d.of(['PX 1', 'PX 4', 'EX 9'])} ${fieldsOf(d, '1')}`,
+    d => `HPEXPIRE h ${d.of(['0', '1', '3', '9'])} ${d.of(['NX', 'GT', 'LT'])} ${fieldsOf(d)}`,
+  ],
+  others: [
+    ...HASHES.others,
+    d => `HSETEX h ${d.of(['KEEPTTL', 'FNX', 'FXX PX 2', 'PX 0'])} ${fieldsOf(d, '2')}`,
+    d => `HGETEX h ${d.of(['PERSIST', 'PX 2', 'PX 0'])} ${fieldsOf(d)}`,
+    d => `${d.of(['HPERSIST', 'HGETDEL'])} h ${fieldsOf(d)}`,
+    d => d.of(['slotcast.bury h', 'slotcast.bury h h i', 'PEXPIRE h 3', 'SET i 1', 'DEL i']),
+  ],
+  reads: [
+    ...HASHES.reads,
+    d => `HPTTL h ${fieldsOf(d)}`,
+    d => d.of(['HLEN h', 'EXISTS h i', 'KEYS *']),
+  ],
+}
+
 const SORTED_SETS: Family = {
   basics: [
     d =>
@@ -237,6 +263,7 @@ export const FAMILIES = [
   DELIVERY,
   LISTS_AND_SETS,
   HASHES,
+  EXPIRING_FIELDS,
   SORTED_SETS,
   STRINGS,
 ]

@@ -52,7 +52,8 @@ function indexesOf({ keyspace }) {
   return [0, 1, 2].map(number => {
     const database = keyspace.database(number)
     const due = database.due(Number.POSITIVE_INFINITY, 1e6).toSorted()
-    return [database.size, due, database.keysInSlot(slotOfKey('x'), 1e6)]
+    const fields = database.dueFields(Number.MAX_SAFE_INTEGER, 1e6).toSorted()
+    return [database.size, due, fields, database.store.fieldAlarms.next, database.keysInSlot(slotOfKey('x'), 1e6)]
   })
 }
 

@@ -22,7 +22,6 @@ const COMMANDS = `
   bitop bitpos delex digest increx msetex
   fcall fcall_ro
   geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
-  hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl
   hotkeys lolwut migrate module restore-asking trimslots
   pfadd pfcount pfdebug pfmerge pfselftest
   vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim`

@@ -6,6 +6,7 @@
 import { type Argv, lowerByte } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import type { CommandSpec } from '../command.ts'
+import { fieldExpiryCommands } from '../hash/commands/field-expiry.ts'
 import { hashReadCommands } from '../hash/commands/hash-reads.ts'
 import { hashWriteCommands } from '../hash/commands/hash-writes.ts'
 import { expireDueKeys } from '../keys/commands/active-expire.ts'
@@ -179,6 +180,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...setAlgebraCommands,
   ...hashReadCommands,
   ...hashWriteCommands,
+  ...fieldExpiryCommands,
   ...setCommands,
   ...stringCommands,
   ...stringPartCommands,

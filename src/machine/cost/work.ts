@@ -7,12 +7,14 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { qualifiedKey } from '../../base/database.ts'
+import { LEVELS, type Level } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { type CommandSpec, isError } from '../command.ts'
 import type { MemberScan } from '../commands/scan-options.ts'
 import { PAGE_MEMBERS_MAX } from '../encoding/member-page.ts'
 import { expandedBytes } from '../encoding/rdb/values.ts'
 import { counterText } from '../hash/commands/hash-writes.ts'
+import { ExpiringHash } from '../hash/expiring-hash.ts'
 import { parseInteger } from '../integers.ts'
 import { readsOf } from '../keys/commands/sort.ts'
 import { parseSort, type SortArgs } from '../keys/commands/sort-options.ts'
@@ -80,6 +82,7 @@ type Call = {
   readonly isHuge: boolean
   /** Keys of a database. */
   readonly keys: number
+  readonly level: Level
 }
 
 /** @returns microseconds */
@@ -158,7 +161,7 @@ const WORK: Readonly<Record<string, Work>> = {
   lrem: looked,
   lset: indexed,
   'memory|usage': stepped,
-  restore: ({ argv }) => expandedBytes(argv.bytes(3)) * LOOK,
+  restore: ({ argv, level }) => expandedBytes(argv.bytes(3), level) * LOOK,
   scan: ({ args, keys }) => Math.min(keys, countOf(args)) * TAKE,
   setbit: overwritten(8),
   setrange: overwritten(1),
@@ -213,7 +216,7 @@ function searchWorkOf({ name, replyShowsWork, doesTasks }: CommandSpec): Work | 
   if (replyShowsWork) return null
   if (/^l(insert|pos|rem)$/.test(name)) return call => looked(call) + call.bytes * SEARCHED_BYTE
   if (name === 'restore')
-    return ({ argv }) => (argv.length(3) + expandedBytes(argv.bytes(3))) * RESTORED_BYTE
+    return ({ argv, level }) => (argv.length(3) + expandedBytes(argv.bytes(3), level)) * RESTORED_BYTE
   if (name === 'xpending')
     return call => (call.argv.count > 3 && call.argv.is(3, 'IDLE') ? looked(call) : 0)
   if (!doesTasks) return WORK[name] ?? null
@@ -263,7 +266,7 @@ function searchOf(spec: CommandSpec): Estimate | null {
       bytes += value?.memoryBytes(SAMPLES) ?? 0
       isHuge ||= value?.type === 'string' && value.length > DIGITS_MAX
     }
-    return work({ argv, args, size, bytes, isHuge, keys: state.size })
+    return work({ argv, args, size, bytes, isHuge, keys: state.size, level: state.shared.level })
   }
 }
 
@@ -366,6 +369,8 @@ export class WorkEstimate {
   readonly #known = new Map<string, Known>()
   /** Keys of the largest database. */
   readonly #keys: number
+  /** Most fields with an expiry in any hash so far. HRANDFIELD may have to pass them all. */
+  #expiringMax = 0
   /** Bytes that commands add beyond their words, such as those of COPY. */
   copied = 0
   /** Microseconds so far, beyond what every command takes. */
@@ -390,6 +395,7 @@ export class WorkEstimate {
       known.isHuge ||=
         value?.type === 'string' && (value.length > DIGITS_MAX || isHugeNumber(value.latin1()))
       known.isHash ||= value?.type === 'hash'
+      if (value instanceof ExpiringHash) this.#expiringMax = Math.max(this.#expiringMax, value.expiring)
       known.hasSettings ||= value?.type === 'stream' && !value.isPlain
       known.size = Math.max(known.size, sizeOf(value))
       known.bytes = Math.max(known.bytes, bytesOf(value))
@@ -411,7 +417,7 @@ export class WorkEstimate {
     const combination = combinationBy(spec, argv, keys)
     const { size, bytes } = combination ?? keys[0] ?? NOTHING
     this.total += combination?.micros ?? 0
-    const expanded = spec.expands?.(argv) ?? 0
+    const expanded = spec.expands?.(argv, LEVELS.max) ?? 0
     this.copied += expanded + (spec.copies ? bytes : 0)
     const isHuge =
       spec.makesHugeNumbers ||
@@ -422,7 +428,9 @@ export class WorkEstimate {
     const work = isSearching(spec, argv) ? WORK[spec.name] : undefined
     if (work !== undefined) {
       const args = spec.parse?.(argv)
-      let more = isError(args) ? 0 : work({ argv, args, size, bytes, isHuge, keys: this.#keys })
+      const call = { argv, args, size, bytes, isHuge, keys: this.#keys, level: LEVELS.max }
+      let more = isError(args) ? 0 : work(call)
+      if (spec.name === 'hrandfield') more += this.#expiringMax * TAKE
       if (spec.stopsWhenFull) {
         more = Math.min(more, this.#rangesLeft)
         this.#rangesLeft -= more

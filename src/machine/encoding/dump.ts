@@ -15,6 +15,7 @@
 import { unreachable } from '../../base/assert.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
+import type { Ms } from '../../base/types.ts'
 import { Hash } from '../hash/hash.ts'
 import { VALUE_TYPES, type Value, type ValueType } from '../keys/value.ts'
 import type { AnyValue } from '../keys/value-types.ts'
@@ -36,9 +37,9 @@ const PART_BYTES = 64 * 1024
 const WORD_BYTES_MIN = 1
 const PART_HEAD_BYTES = 4
 
-/** `value` as bytes, or null if they are more than `bytesMax`. */
-export function dump(value: Value, bytesMax: number): Buffer | null {
-  if (value instanceof Hash) return payloadOfHash(value, bytesMax)
+/** `value` at the time `now` as bytes, or null if they are more than `bytesMax`. */
+export function dump(value: Value, bytesMax: number, now: Ms = 0): Buffer | null {
+  if (value instanceof Hash) return payloadOfHash(value, bytesMax, now)
   if (value instanceof SortedSet) return payloadOfSortedSet(value, bytesMax)
   const writer = new Writer()
   writer.raw(MAGIC)

@@ -3,9 +3,12 @@
 //
 //   first part of a snapshot := u8 0, varint length, fields, varint length, values
 //                             | u8 1, first part of the table                        (member-table-cut.ts)
+//
+// expiring-hash.ts has the hash in which fields expire.
 
 import type { Argv } from '../../base/argv.ts'
 import type { Reader } from '../../base/bytes.ts'
+import type { Ms } from '../../base/types.ts'
 import type { VisitMember } from '../encoding/member-page.ts'
 import { MemberTable } from '../encoding/member-table.ts'
 import { MemberTableBuilder } from '../encoding/member-table-builder.ts'
@@ -23,7 +26,13 @@ const HASH_BYTES = 72
 const SEARCHES_MAX = 256
 
 /** Lookups of fields. After a hit, `found` (member-page.ts) is the value. */
-export type FieldLookup = Pick<MemberTable, 'get'>
+export type FieldLookup = { get(bytes: Buffer, from: number, to: number): boolean }
+
+/** What a read needs of a hash. */
+export type HashView = Pick<
+  Hash,
+  'size' | 'hidden' | 'bytesOf' | 'expiryOf' | 'fieldsFor' | 'each' | 'scan' | 'choose' | 'drawer'
+> & { get(bytes: Buffer, from?: number, to?: number): boolean }
 
 /** The unpacked fields as a table with a new hash key. */
 function tableOfPacked(prng: Prng): MemberTable {
@@ -84,6 +93,26 @@ export class Hash implements Value {
   /** Null: the hash is a table. */
   get keptValues(): string | null {
     return typeof this.#values === 'string' ? this.#values : null
+  }
+
+  /** With `keptFields`, what the constructor takes for any hash. */
+  get content(): string | MemberTable {
+    return this.#values
+  }
+
+  /** The fields that have not expired at the given time. */
+  at(_now: Ms): HashView {
+    return this
+  }
+
+  /** Number of fields that a walk passes without a visit. */
+  get hidden(): number {
+    return 0
+  }
+
+  /** Unix ms at which the field in bytes [from, to) expires; 0: never, or there is no such field. */
+  expiryOf(_bytes: Buffer, _from?: number, _to?: number): Ms {
+    return 0
   }
 
   /** Bytes that a lookup has to unpack. */
@@ -154,14 +183,14 @@ export class Hash implements Value {
     return this.size > size
   }
 
-  /** Sets the fields and values that are the words from `first` on. @returns how many fields are new */
-  setAll(argv: Argv, first: number, prng: Prng): number {
+  /** Sets the fields and values that are the words [first, end). @returns how many fields are new */
+  setAll(argv: Argv, first: number, prng: Prng, end: number = argv.count): number {
     const { size } = this
     let table = this.open()
     // As in Redis since 7.2, repeated fields count here. So the time for searching is bounded.
-    if (argv.count - first > LISTPACK_MAX * 2) table ??= tableOfPacked(prng)
+    if (end - first > LISTPACK_MAX * 2) table ??= tableOfPacked(prng)
     const { buffer } = argv
-    for (let i = first; i < argv.count; i += 2) {
+    for (let i = first; i < end; i += 2) {
       const valueFrom = argv.from(i + 1)
       table = put(table, buffer, argv.from(i), argv.to(i), buffer, valueFrom, argv.to(i + 1), prng)
     }
@@ -182,6 +211,13 @@ export class Hash implements Value {
     }
     if (removed > 0) this.close(table)
     return removed
+  }
+
+  /** Removes `fields`, which must exist and differ. */
+  removeFields(fields: readonly Buffer[]): void {
+    const table = this.open()
+    for (const field of fields) (table ?? packed).remove(field, 0, field.length)
+    this.close(table)
   }
 
   each(visit: VisitMember): void {
@@ -269,12 +305,14 @@ export class HashBuilder implements Builder<Hash> {
 
   read(reader: Reader): string | null {
     if (this.#made instanceof Hash) return 'a packed hash has one part'
-    if (this.#made === null) {
-      const form = reader.u8()
-      if (form === PACKED) return this.#readPacked(reader)
-      if (form !== TABLE) return `a hash of form ${form} is unknown`
-      this.#made = new MemberTableBuilder(true)
-    }
+    return this.#made === null ? this.readFirst(reader.u8(), reader) : this.#made.read(reader)
+  }
+
+  /** Reads the first part after its first byte, which is `form`. */
+  readFirst(form: number, reader: Reader): string | null {
+    if (form === PACKED) return this.#readPacked(reader)
+    if (form !== TABLE) return `a hash of form ${form} is unknown`
+    this.#made = new MemberTableBuilder(true)
     return this.#made.read(reader)
   }
 

@@ -1,4 +1,4 @@
-// Finds the expired keys whose removal a leader proposes (commands/active-expire.ts).
+// Finds the expired keys and hash fields whose removal a leader proposes (commands/active-expire.ts).
 
 import { Argv } from '../../base/argv.ts'
 import type { Ms } from '../../base/types.ts'
@@ -8,6 +8,8 @@ import type { Keyspace } from './keyspace.ts'
 /** Keys that one entry removes because they expired, and the approximate bytes of their names. */
 const EXPIRED_KEYS_MAX = 500
 const EXPIRED_BYTES_MAX = 64 * 1024
+/** Steps in which one entry removes expired fields (`Keyspace.expireDue`). */
+const FIELD_STEPS_MAX = 64
 
 export class ActiveExpiry {
   readonly #databases: readonly Keyspace[]
@@ -24,7 +26,7 @@ export class ActiveExpiry {
     for (let left = this.#databases.length; left > 0; left -= 1) {
       this.#turn = (this.#turn + 1) % this.#databases.length
       const keyspace = this.#databases[this.#turn] as Keyspace
-      const keys = keyspace.due(now, EXPIRED_KEYS_MAX)
+      const keys = keyspace.due(now, EXPIRED_KEYS_MAX).concat(keyspace.dueFields(now, FIELD_STEPS_MAX))
       if (keys.length === 0) continue
       let bytes = 0
       const few = keys.filter(key => {

@@ -2,6 +2,7 @@
 
 import type { Index, Ms, Slot } from '../../base/types.ts'
 import type { Cut } from '../encoding/part.ts'
+import { ExpiringHash } from '../hash/expiring-hash.ts'
 import type { Value, ValueType } from './value.ts'
 
 /** In place of a slot: there is none, or it is not known. */
@@ -35,10 +36,11 @@ export type KeyRecord = {
 }
 
 /** What WATCH needs to know of a key that is removed. */
-export type KeyFacts = Pick<KeyRecord, 'key' | 'expiry' | 'changed'>
+export type KeyFacts = Pick<KeyRecord, 'key' | 'expiry' | 'changed'> & { readonly value?: Value }
 
-export function isDeadAt({ expiry }: KeyFacts, now: Ms): boolean {
-  return expiry !== 0 && expiry <= now
+/** Whether the key has expired, or all fields of its hash have. */
+export function isDeadAt({ expiry, value }: KeyFacts, now: Ms): boolean {
+  return (expiry !== 0 && expiry <= now) || (value instanceof ExpiringHash && value.isOverAt(now))
 }
 
 /** Must see a key's value and expiry before they change: a cut. */

@@ -9,7 +9,9 @@
 import { assert } from '../../base/assert.ts'
 import { slotOf, slotOfKey } from '../../base/slot.ts'
 import type { Index, Ms, Slot } from '../../base/types.ts'
+import { ExpiringHash } from '../hash/expiring-hash.ts'
 import { NO_PLACE } from '../heap.ts'
+import { Alarms } from '../stream/delivery/alarms.ts'
 import { BusyKeys } from './busy-keys.ts'
 import { Expiries, type Expiring } from './expiries.ts'
 import { KeyIndex } from './key-index.ts'
@@ -56,6 +58,8 @@ export class KeyStore implements Expiring<Location> {
   readonly order = new KeyOrder((from, to) => this.#move(from, to))
   readonly slots = new SlotKeys(this.order)
   readonly expiries = new Expiries<Location>(this)
+  /** The earliest expiry of a field, for each hash that has one. Derived from the values by `noteFields`. */
+  readonly fieldAlarms = new Alarms()
   readonly #index = new KeyIndex(this)
   /** The records that were found or added since the last `pack`; null: the key was removed. */
   #recent: (KeyRecord | null)[] = []
@@ -165,6 +169,7 @@ export class KeyStore implements Expiring<Location> {
     this.order.push(record)
     this.#index.add(this.#missingHash, record.location)
     this.slots.add(record.slot, record.location)
+    if (value instanceof ExpiringHash) this.noteFields(record)
     return this.#use(record)
   }
 
@@ -192,6 +197,17 @@ export class KeyStore implements Expiring<Location> {
     else this.expiries.put(location)
   }
 
+  /** To be called after `record` has got another value, or its ExpiringHash has changed. */
+  noteFields(record: KeyRecord): void {
+    const { key, value } = record
+    if (value instanceof ExpiringHash && value.expiring > 0) {
+      this.fieldAlarms.set(key, value.nextExpiry)
+      return
+    }
+    this.fieldAlarms.remove(key)
+    if (value instanceof ExpiringHash) record.value = value.plain()
+  }
+
   /** @param record from `get` or `add` */
   remove(record: KeyRecord): void {
     const { location } = record
@@ -199,6 +215,7 @@ export class KeyStore implements Expiring<Location> {
     this.#index.remove(this.#index.hashOf(record.key), location)
     this.slots.remove(record.slot, location)
     this.expiries.remove(location)
+    this.fieldAlarms.remove(record.key)
     if (record.recent !== NO_PLACE) this.#recent[record.recent] = null
     if (this.#repeated.size > 0) this.#repeated.delete(record.key)
     this.#busy.remove(record)

@@ -17,13 +17,15 @@
 //
 // A key whose expiry has come is dead: `shared.begin` sets the time, and no lookup finds the key from then
 // on. While an entry is applied, the first lookup removes it. The leader proposes the removal of the
-// others (`due`, `expireDue`). Queries remove nothing.
+// others (`due`, `expireDue`). Queries remove nothing. A hash whose fields have all expired is dead too. Of other
+// hashes `expireDue` removes the expired fields, a few at a time.
 //
 // Keys of slots that are imported or swept are hidden from counts and scans. Lookups do not check the slot.
 
 import { assert } from '../../base/assert.ts'
 import { type Database, isDatabase, qualifiedKey } from '../../base/database.ts'
 import type { Index, Ms, Slot } from '../../base/types.ts'
+import { ExpiringHash } from '../hash/expiring-hash.ts'
 import type { Prng } from '../prng.ts'
 import type { QueueChanges } from '../queue-monitor/queue-changes.ts'
 import { type ErrorReply, wrongType } from '../replies/reply.ts'
@@ -43,6 +45,8 @@ import type { AnyValue, ValueByType } from './value-types.ts'
 
 /** With more keys than this, practically every bucket in removals.ts has one. */
 const CLEARED_SINGLY_MAX = 1 << 16
+/** Expired fields that one `expireDue` removes. It decides the state, so it changes only with a level. */
+const EXPIRED_FIELDS_STEP = 64
 
 export class Keyspace {
   readonly number: Database
@@ -159,7 +163,8 @@ export class Keyspace {
     const record = this.store.get(key)
     if (record === null) return null
     this.lastSlot = record.slot
-    return record.expiry !== 0 && this.#isDead(record) ? null : record
+    const mayDie = record.expiry !== 0 || record.value instanceof ExpiringHash
+    return mayDie && this.#isDead(record) ? null : record
   }
 
   #isDead(record: KeyRecord): boolean {
@@ -168,9 +173,18 @@ export class Keyspace {
       this.shared.expired += 1
       this.history.noteRemoval(record, this.shared)
       this.#remove(record)
-      this.notify(EVENT.EXPIRED, 'expired', record.key)
+      this.#notifyDeath(record)
     }
     return true
+  }
+
+  #notifyDeath({ key, expiry }: KeyRecord): void {
+    if (expiry !== 0 && expiry <= this.shared.now) {
+      this.notify(EVENT.EXPIRED, 'expired', key)
+      return
+    }
+    this.notify(EVENT.HASH, 'hexpired', key)
+    this.notify(EVENT.GENERIC, 'del', key)
   }
 
   /** The record of `key` for a command that may change it or its value. */
@@ -255,10 +269,35 @@ export class Keyspace {
     return due.map(location => this.store.keyAt(location))
   }
 
-  /** Removes `key` if it has expired and its slot is owned, and ends the waits on it. */
-  expireDue(key: string): void {
+  /** Hashes of owned slots with expired fields, each as often as it needs `expireDue`; at most `count` in all. */
+  dueFields(now: Ms, count: number): readonly string[] {
+    const { fieldAlarms } = this.store
+    const steps: string[] = []
+    if (fieldAlarms.next > now) return steps
+    for (const key of fieldAlarms.due(now, count, slot => this.states.of(slot) !== 'owned')) {
+      const hash = this.inspect(key)
+      assert(hash instanceof ExpiringHash, 'an alarm for fields has its hash')
+      const needed = hash.isOverAt(now) ? 1 : hash.countExpired(now) / EXPIRED_FIELDS_STEP
+      for (let i = 0; i < needed && steps.length < count; i += 1) steps.push(key)
+    }
+    return steps
+  }
+
+  /**
+   * If the slot of `key` is owned: removes the key if it is dead, and ends the waits on it, or else some expired fields.
+   *
+   * @returns whether it has removed fields. The caller sends their event
+   */
+  expireDue(key: string): boolean {
     const slot = this.store.get(key)?.slot ?? NO_SLOT
-    if (this.shared.isAsSource || this.states.of(slot) === 'owned') this.#find(key)
+    if (!this.shared.isAsSource && this.states.of(slot) !== 'owned') return false
+    const record = this.#find(key)
+    const { now } = this.shared
+    if (!(record?.value instanceof ExpiringHash) || record.value.nextExpiry > now) return false
+    this.#keys.beforeChange(record)
+    record.value.removeExpired(now, EXPIRED_FIELDS_STEP)
+    this.noteChange(key)
+    return true
   }
 
   /** Ms since the last access to the value at `key`; null: there is no such key. */
@@ -303,6 +342,7 @@ export class Keyspace {
     if (record.value.type !== value.type) this.wake(key)
     this.queues?.keys.count(record, -1)
     record.value = value
+    this.store.noteFields(record)
     this.queues?.keys.count(record, 1)
     record.changed = this.shared.index
   }
@@ -381,7 +421,9 @@ export class Keyspace {
   /** Reports a change of `key`, which must exist: transactions that watch it fail. */
   noteChange(key: string): void {
     const record = this.#find(key)
-    if (record === null || record.changed === this.shared.index) return
+    if (record === null) return
+    if (record.value instanceof ExpiringHash) this.store.noteFields(record)
+    if (record.changed === this.shared.index) return
     this.#keys.beforeChange(record)
     record.changed = this.shared.index
   }
@@ -413,10 +455,12 @@ export class Keyspace {
   }
 
   readonly #isSeen = (location: Location): boolean => {
-    const expiry = this.store.expiryOf(location)
-    return (
-      (expiry === 0 || expiry > this.shared.now) && !this.states.hides(this.store.slotOf(location))
-    )
+    const { store } = this
+    const { now } = this.shared
+    const expiry = store.expiryOf(location)
+    if ((expiry !== 0 && expiry <= now) || this.states.hides(store.slotOf(location))) return false
+    const record = store.fieldAlarms.next > now ? null : store.openAt(location)
+    return record === null || !isDeadAt(record, now)
   }
 
   /** A random key, or null if there is none. @param alike as for `KeyOrder.draw` */

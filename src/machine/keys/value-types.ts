@@ -1,7 +1,8 @@
 // The class of each value type, and how a snapshot's parts become a value again.
 
 import type { Builder } from '../encoding/part.ts'
-import { type Hash, HashBuilder } from '../hash/hash.ts'
+import { AnyHashBuilder } from '../hash/expiring-hash.ts'
+import type { Hash } from '../hash/hash.ts'
 import type { List } from '../list/list.ts'
 import { ListBuilder } from '../list/list-builder.ts'
 import { type MemberSet, MemberSetBuilder } from '../set/member-set.ts'
@@ -29,7 +30,7 @@ const BUILDERS: { readonly [T in ValueType]: () => Builder<ValueByType[T]> } = {
   list: () => new ListBuilder(),
   set: () => new MemberSetBuilder(),
   string: () => new TextBuilder(),
-  hash: () => new HashBuilder(),
+  hash: () => new AnyHashBuilder(),
   zset: () => new SortedSetBuilder(),
 }
 

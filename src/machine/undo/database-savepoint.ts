@@ -140,6 +140,7 @@ export class DatabaseSavepoint {
 
   #finish(record: KeyRecord, { key, expiry }: SavedKey): void {
     this.#store.setExpiry(record, expiry)
+    this.#store.noteFields(record)
     if (record.value instanceof Stream && !record.value.isPlain) this.#alarms.adopt(key)
     else this.#alarms.remove(key)
     this.#keyspace.queues?.keys.count(record, 1)

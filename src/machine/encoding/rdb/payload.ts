@@ -5,6 +5,7 @@
 //   string  := length, bytes | 0xc0, i8 | 0xc1, i16 | 0xc2, i32 | 0xc3, length of LZF, length, LZF
 
 import { Reader, Writer } from '../../../base/bytes.ts'
+import { FIRST_LEVEL, type Level, REDIS_8_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import { crc64 } from './crc64.ts'
 import { expandLzf, LZF_RATIO_MAX } from './lzf.ts'
@@ -14,6 +15,9 @@ import type { ReadPack, TakeWord } from './packs.ts'
 const VERSION_WRITTEN = 9
 /** The RDB version of Redis 7.4 to 8.4. */
 const VERSION_MAX = 12
+/** From REDIS_8_LEVEL on: that of Redis 8.8. */
+const NEWER_VERSION_MAX = 14
+const TWO_32 = 2 ** 32
 const CHECKSUM_BYTES = 8
 const FOOT_BYTES = 2 + CHECKSUM_BYTES
 const LENGTH_32 = 0x80
@@ -35,10 +39,18 @@ export class PayloadWriter extends Writer {
     } else if (value < 0x4000) {
       this.u8(0x40 | (value >> 8))
       this.u8(value & 0xff)
-    } else {
+    } else if (value < TWO_32) {
       this.u8(LENGTH_32)
-      for (let shift = 24; shift >= 0; shift -= 8) this.u8((value >>> shift) & 0xff)
+      this.#bigEndian(value)
+    } else {
+      this.u8(LENGTH_64)
+      this.#bigEndian(Math.floor(value / TWO_32))
+      this.#bigEndian(value % TWO_32)
     }
+  }
+
+  #bigEndian(value: number): void {
+    for (let shift = 24; shift >= 0; shift -= 8) this.u8((value >>> shift) & 0xff)
   }
 
   /** Writes bytes [from, to) as a string. */
@@ -48,9 +60,9 @@ export class PayloadWriter extends Writer {
   }
 
   /** The whole payload, or null if it has more than `bytesMax` bytes. */
-  finish(bytesMax: number): Buffer | null {
+  finish(bytesMax: number, version = VERSION_WRITTEN): Buffer | null {
     if (this.length + FOOT_BYTES > bytesMax) return null
-    this.u8(VERSION_WRITTEN)
+    this.u8(version)
     this.u8(0)
     this.raw(crc64(this.view(0, this.length)))
     return this.take()
@@ -58,9 +70,10 @@ export class PayloadWriter extends Writer {
 }
 
 /** Whether `bytes` end with a known version and their checksum. */
-export function isPayload(bytes: Buffer): boolean {
+export function isPayload(bytes: Buffer, level: Level = FIRST_LEVEL): boolean {
+  const versionMax = level >= REDIS_8_LEVEL ? NEWER_VERSION_MAX : VERSION_MAX
   const end = bytes.length - CHECKSUM_BYTES
-  if (bytes.length < FOOT_BYTES || bytes.readUInt16LE(end - 2) > VERSION_MAX) return false
+  if (bytes.length < FOOT_BYTES || bytes.readUInt16LE(end - 2) > versionMax) return false
   return crc64(bytes.subarray(0, end)).equals(bytes.subarray(end))
 }
 

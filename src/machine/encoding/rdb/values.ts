@@ -1,9 +1,12 @@
 // Values in Redis' dump format. Each of Redis' types is a way to store the words of one of ours.
 //
 // Clients can forge payloads with a valid checksum, so a value is built anew from its words. Empty values and
-// repeated members or fields are refused. Streams, modules and hashes with expiring fields are not read.
+// repeated members or fields are refused. Streams and modules are not read.
 
 import { doubleText } from '../../../base/double-text.ts'
+import { FIRST_LEVEL, type Level, REDIS_8_LEVEL } from '../../../base/level.ts'
+import type { Ms } from '../../../base/types.ts'
+import { ExpiringHash } from '../../hash/expiring-hash.ts'
 import { Hash } from '../../hash/hash.ts'
 import type { AnyValue } from '../../keys/value-types.ts'
 import { List } from '../../list/list.ts'
@@ -12,6 +15,7 @@ import { MemberSet } from '../../set/member-set.ts'
 import { contentFrom, Text } from '../../string/text.ts'
 import { scoreOfText } from '../../zset/score-text.ts'
 import { SortedSet } from '../../zset/sorted-set.ts'
+import { EXPIRING_PACK_TYPE, EXPIRING_TABLE_TYPE, earliestExpiry, expiringPack, expiringTable, makeExpiringHash, payloadWithExpiries } from './expiring-hashes.ts'
 import { type ReadPack, readIntset, readListpack, readZiplist, type TakeWord } from './packs.ts'
 import { PayloadReader, PayloadWriter } from './payload.ts'
 
@@ -131,14 +135,24 @@ const TYPES: Readonly<Record<number, readonly [Maker, Layout]>> = {
   20: [makeSet, pack(readListpack)],
 }
 
+const REDIS_8_TYPES: typeof TYPES = {
+  ...TYPES,
+  [EXPIRING_TABLE_TYPE]: [makeExpiringHash, expiringTable],
+  [EXPIRING_PACK_TYPE]: [makeExpiringHash, expiringPack],
+}
+
+function typesAt(level: Level): typeof TYPES {
+  return level >= REDIS_8_LEVEL ? REDIS_8_TYPES : TYPES
+}
+
 /**
  * The value of a payload, with its own memory; null: it is invalid, or of a type that is not read.
  *
  * @param prng source of hash keys
  */
-export function valueOfPayload(bytes: Buffer, prng: Prng): AnyValue | null {
+export function valueOfPayload(bytes: Buffer, prng: Prng, level: Level = FIRST_LEVEL): AnyValue | null {
   const reader = new PayloadReader(bytes)
-  const type = TYPES[reader.u8()]
+  const type = typesAt(level)[reader.u8()]
   if (type === undefined) return null
   const { take, finish } = type[0](prng)
   type[1](reader, take)
@@ -146,16 +160,19 @@ export function valueOfPayload(bytes: Buffer, prng: Prng): AnyValue | null {
 }
 
 /** Bytes that the compressed strings of a payload stand for. Nothing is expanded for this. */
-export function expandedBytes(bytes: Buffer): number {
+export function expandedBytes(bytes: Buffer, level: Level = FIRST_LEVEL): number {
   const reader = new PayloadReader(bytes, true)
-  TYPES[reader.u8()]?.[1](reader, () => true)
+  typesAt(level)[reader.u8()]?.[1](reader, () => true)
   return reader.expanded
 }
 
-/** `hash` as a payload, or null if that has more than `bytesMax` bytes. */
-export function payloadOfHash(hash: Hash, bytesMax: number): Buffer | null {
+/** The fields that live at `now` as a payload, or null if that has more than `bytesMax` bytes. */
+export function payloadOfHash(whole: Hash, bytesMax: number, now: Ms = 0): Buffer | null {
   // No hash has twice as many bytes in memory as in its payload.
-  if (hash.bytesOf(hash.size) > bytesMax * 2) return null
+  if (whole.bytesOf(whole.size) > bytesMax * 2) return null
+  const hash = whole.at(now)
+  const earliest = whole instanceof ExpiringHash ? earliestExpiry(hash) : Number.POSITIVE_INFINITY
+  if (Number.isFinite(earliest)) return payloadWithExpiries(hash, earliest, bytesMax)
   const writer = new PayloadWriter(HASH_TYPE)
   writer.count(hash.size)
   hash.each((bytes, from, to, value, valueFrom, valueTo) => {

@@ -24,10 +24,13 @@ import {
   ZERO,
 } from '../../replies/reply.ts'
 import { type ReplyRoom, replyTooLarge } from '../../replies/reply-room.ts'
-import { Hash } from '../hash.ts'
+import type { HashView } from '../hash.ts'
+import { hashToRead } from './hash-access.ts'
 
 /** A script's work for a byte of a buffer that is not filled. */
 const RESERVED_BYTE = 0.03
+/** A script's work for an expired field that a read passes. */
+const HIDDEN_FIELD = 300
 const EMPTY_MAP: Reply = { kind: 'map', items: [] }
 const tooMany = fail('ERR value is out of range')
 
@@ -44,19 +47,25 @@ function collector(words: BulksBuilder, part: Part, room: ReplyRoom): VisitMembe
 }
 
 /** A builder for `part` of `count` fields; null: so many words cannot fit. */
-function wordsFor(hash: Hash, count: number, part: Part, room: ReplyRoom): BulksBuilder | null {
+function wordsFor(hash: HashView, count: number, part: Part, room: ReplyRoom): BulksBuilder | null {
   const words = part === 'both' ? count * 2 : count
   return room.mayHave(words)
     ? BulksBuilder.for({ bytesOf: () => hash.bytesOf(count) }, words)
     : null
 }
 
+/** The reply does not show expired fields, so a script pays for them here. @returns false: it is stopped */
+function mayPass(state: Keyspace, hidden: number): boolean {
+  return hidden === 0 || state.shared.spend(hidden * HIDDEN_FIELD)
+}
+
 function listing(name: string, part: Part): CommandSpec {
   return command(name, {
     parse: firstKey,
     query(state, key, { room }) {
-      const hash = state.typed(key, 'hash')
-      if (!(hash instanceof Hash)) return hash ?? (part === 'both' ? EMPTY_MAP : EMPTY_ARRAY)
+      const hash = hashToRead(state, key)
+      if (hash === null || isError(hash)) return hash ?? (part === 'both' ? EMPTY_MAP : EMPTY_ARRAY)
+      if (!mayPass(state, hash.hidden)) return EMPTY_ARRAY
       // Its buffer has room for the values too.
       if (part === 'field') state.shared.spend(hash.bytesOf(hash.size) * RESERVED_BYTE)
       const words = wordsFor(hash, hash.size, part, room)
@@ -76,8 +85,8 @@ function lookup(name: string, missing: Reply, answer: () => Reply): CommandSpec 
       return { key: argv.key(1), field }
     },
     query(state, { key, field }) {
-      const hash = state.typed(key, 'hash')
-      if (!(hash instanceof Hash)) return hash ?? missing
+      const hash = hashToRead(state, key)
+      if (hash === null || isError(hash)) return hash ?? missing
       return hash.get(field) ? answer() : missing
     },
   })
@@ -86,17 +95,18 @@ function lookup(name: string, missing: Reply, answer: () => Reply): CommandSpec 
 /** Field i is in `bytes` from bounds[2i] to bounds[2i + 1]. */
 type ManyFields = { readonly key: string; readonly bytes: Buffer; readonly bounds: number[] }
 
-function parseHmget(argv: Argv): ManyFields {
-  const first = argv.from(2)
+/** The key, and the fields from word `firstWord` on, in memory of their own. */
+export function copyFields(argv: Argv, firstWord: number): ManyFields {
+  const first = argv.from(firstWord)
   const bytes = Buffer.allocUnsafe(argv.to(argv.count - 1) - first)
   copyBytes(bytes, 0, argv.buffer, first, first + bytes.length)
   const bounds: number[] = []
-  for (let i = 2; i < argv.count; i += 1) bounds.push(argv.from(i) - first, argv.to(i) - first)
+  for (let i = firstWord; i < argv.count; i += 1) bounds.push(argv.from(i) - first, argv.to(i) - first)
   return { key: argv.key(1), bytes, bounds }
 }
 
 function queryHmget(state: Keyspace, { key, bytes, bounds }: ManyFields, at: ApplyContext): Reply {
-  const hash = state.typed(key, 'hash')
+  const hash = hashToRead(state, key)
   if (isError(hash)) return hash
   const fields = hash?.fieldsFor(bounds.length / 2, at.prng)
   const replies: Reply[] = []
@@ -125,8 +135,9 @@ function parseHrandfield(argv: Argv): PickArgs | ErrorReply {
 
 function queryHrandfield(state: Keyspace, args: PickArgs, { room, prng }: ApplyContext): Reply {
   const { key, count, part } = args
-  const hash = state.typed(key, 'hash')
-  if (!(hash instanceof Hash)) return hash ?? (count === null ? NULL : EMPTY_ARRAY)
+  const hash = hashToRead(state, key)
+  if (hash === null || isError(hash)) return hash ?? (count === null ? NULL : EMPTY_ARRAY)
+  if (!mayPass(state, hash.hidden)) return EMPTY_ARRAY
   const wanted = count ?? -1
   const words = wordsFor(hash, wanted < 0 ? -wanted : Math.min(wanted, hash.size), part, room)
   if (words === null) return replyTooLarge
@@ -154,19 +165,20 @@ export const hashReadCommands: readonly CommandSpec[] = [
   command('hlen', {
     parse: firstKey,
     query(state, key) {
-      const hash = state.typed(key, 'hash')
-      return hash instanceof Hash ? integer(hash.size) : (hash ?? ZERO)
+      const hash = hashToRead(state, key)
+      return hash === null || isError(hash) ? (hash ?? ZERO) : integer(hash.size)
     },
   }),
-  command('hmget', { parse: parseHmget, query: queryHmget }),
+  command('hmget', { parse: argv => copyFields(argv, 2), query: queryHmget }),
   command('hrandfield', { parse: parseHrandfield, query: queryHrandfield }),
   command('hscan', {
     parse: argv => parseMemberScan(argv, 'NOVALUES'),
     query(state, { key, cursor, options }, at) {
-      const hash = state.typed(key, 'hash')
-      if (!(hash instanceof Hash)) return hash ?? SCANNED_NONE
+      const hash = hashToRead(state, key)
+      if (hash === null || isError(hash)) return hash ?? SCANNED_NONE
       if (isError(options)) return options
       const { count, pattern, isBare } = options
+      if (!mayPass(state, Math.min(count, hash.hidden))) return SCANNED_NONE
       const words = BulksBuilder.for(hash, Math.min(count, hash.size))
       const take = collector(words, isBare ? 'field' : 'both', at.room)
       const matcher = new Matcher(state, pattern, at)

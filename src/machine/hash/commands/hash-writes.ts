@@ -26,28 +26,14 @@ import { replyTooLarge } from '../../replies/reply-room.ts'
 import { notFinite, notFloat, overflow } from '../../string/commands/counters.ts'
 import { addLongDoubles, parseLongDouble, printLongDouble } from '../../string/long-double.ts'
 import { Hash } from '../hash.ts'
+import { FIRST_FIELD, parseFieldsOnly } from './field-options.ts'
+import { createHash, hashToChange, noteSet, persistPairs } from './hash-access.ts'
 
 const valueNotInteger = fail('ERR hash value is not an integer')
 const valueNotFloat = fail('ERR hash value is not a float')
 const stepNotFinite = fail('ERR value is NaN or Infinity')
-const noFieldsWord = fail('ERR Mandatory argument FIELDS is missing or not at the right position')
-const countNotPositive = fail('ERR Number of fields must be a positive integer')
-const wrongCount = fail('ERR The `numfields` parameter must match the number of arguments')
-/** In HGETDEL. */
-const FIRST_FIELD = 4
 /** No longer text is a number. Without this bound, a long value would be decoded only to be refused. */
 const NUMBER_BYTES_MAX = 8192
-
-function create(state: Keyspace, key: string): Hash {
-  const hash = new Hash()
-  state.put(key, hash)
-  return hash
-}
-
-function noteSet(state: Keyspace, event: string, key: string): void {
-  state.noteChange(key)
-  state.notify(EVENT.HASH, event, key)
-}
 
 function pairsOf(name: string) {
   const arity = fail(`ERR wrong number of arguments for '${name}' command`)
@@ -57,9 +43,10 @@ function pairsOf(name: string) {
 /** @returns how many fields are new */
 function setPairs(state: Keyspace, argv: Argv, at: ApplyContext): number | ErrorReply {
   const key = argv.key(1)
-  const hash = state.typed(key, 'hash') ?? create(state, key)
+  const hash = hashToChange(state, argv, 2, argv.count, 2) ?? createHash(state, key)
   if (!(hash instanceof Hash)) return hash
   const added = hash.setAll(argv, 2, at.prng)
+  persistPairs(hash, argv, 2, argv.count)
   noteSet(state, 'hset', key)
   return added
 }
@@ -82,28 +69,21 @@ function applyHincrbyfloat(state: Keyspace, argv: Argv, at: ApplyContext): Reply
   if (by === null) return notFloat
   if (by === 'infinite') return stepNotFinite
   const key = argv.key(1)
-  const hash = state.typed(key, 'hash')
+  const hash = hashToChange(state, argv, 2, 3)
   if (isError(hash)) return hash
   const old = parseLongDouble(counterText(hash, argv))
   if (old === null) return valueNotFloat
   const sum = old === 'infinite' ? old : addLongDoubles(old, by)
   if (sum === 'infinite') return notFinite
   const shown = printLongDouble(sum)
-  setCounter(hash ?? create(state, key), argv, shown, at)
+  setCounter(hash ?? createHash(state, key), argv, shown, at)
   noteSet(state, 'hincrbyfloat', key)
   return text(shown)
 }
 
-function parseHgetdel(argv: Argv): Argv | ErrorReply {
-  if (!argv.is(2, 'FIELDS')) return noFieldsWord
-  const count = parseInteger(argv, 3)
-  if (count === null || count < 1) return countNotPositive
-  return count === argv.count - FIRST_FIELD ? argv : wrongCount
-}
-
 function applyHgetdel(state: Keyspace, argv: Argv, { prng, taking }: ApplyContext): Reply {
   const key = argv.key(1)
-  const hash = state.typed(key, 'hash')
+  const hash = hashToChange(state, argv, FIRST_FIELD, argv.count)
   if (isError(hash)) return hash
   const fields = hash?.fieldsFor(argv.count - FIRST_FIELD, prng)
   // A field that is named twice is gone the second time.
@@ -126,14 +106,14 @@ export const hashWriteCommands: readonly CommandSpec[] = [
     parse: asIs,
     apply(state, argv, at) {
       const key = argv.key(1)
-      const hash = state.typed(key, 'hash')
+      const hash = hashToChange(state, argv, 2, argv.count)
       if (!(hash instanceof Hash)) return hash ?? ZERO
       const removed = hash.removeAll(argv, 2, at.prng)
       if (removed > 0) noteTaken(state, EVENT.HASH, 'hdel', key, hash.size)
       return integer(removed)
     },
   }),
-  command('hgetdel', { parse: parseHgetdel, apply: applyHgetdel }),
+  command('hgetdel', { parse: parseFieldsOnly, apply: applyHgetdel }),
   command('hincrby', {
     parse(argv) {
       const by = parseInteger(argv, 3)
@@ -141,13 +121,13 @@ export const hashWriteCommands: readonly CommandSpec[] = [
     },
     apply(state, { argv, by }, at) {
       const key = argv.key(1)
-      const hash = state.typed(key, 'hash')
+      const hash = hashToChange(state, argv, 2, 3)
       if (isError(hash)) return hash
       const old = integerOf(counterText(hash, argv))
       if (old === null) return valueNotInteger
       const sum = addIntegers(old, by)
       if (sum === null) return overflow
-      setCounter(hash ?? create(state, key), argv, String(sum), at)
+      setCounter(hash ?? createHash(state, key), argv, String(sum), at)
       noteSet(state, 'hincrby', key)
       return integer(sum)
     },
@@ -170,7 +150,7 @@ export const hashWriteCommands: readonly CommandSpec[] = [
   command('hsetnx', {
     parse: asIs,
     apply(state, argv, at) {
-      const hash = state.typed(argv.key(1), 'hash')
+      const hash = hashToChange(state, argv, 2, 3)
       if (isError(hash)) return hash
       if (hash?.get(argv.buffer, argv.from(2), argv.to(2)) === true) return ZERO
       setPairs(state, argv, at)

@@ -7,6 +7,15 @@ hdel -3 2.0.0 write fast, key 1 RW DELETE
   O(N) where N is the number of fields to be removed.
 hexists 3 2.0.0 readonly fast, key 1 RO
   Determines whether a field exists in a hash.
+hexpire -6 7.4.0 write fast, key 1 RW UPDATE
+  Sets when fields of a hash expire, in seconds from now.
+  O(N) where N is the number of fields.
+hexpireat -6 7.4.0 write fast, key 1 RW UPDATE
+  Sets when fields of a hash expire, as a Unix time in seconds.
+  O(N) where N is the number of fields.
+hexpiretime -5 7.4.0 readonly fast, key 1 RO ACCESS
+  Returns when fields of a hash expire, as a Unix time in seconds.
+  O(N) where N is the number of fields.
 hget 3 2.0.0 readonly fast, key 1 RO ACCESS
   Returns the value of a field in a hash.
 hgetall 2 2.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order, traits replyShowsWork
@@ -14,6 +23,9 @@ hgetall 2 2.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order, t
   O(N) where N is the size of the hash.
 hgetdel -5 8.0.0 write fast, key 1 RW ACCESS DELETE
   Returns the values of fields and deletes them from the hash.
+  O(N) where N is the number of fields.
+hgetex -5 8.0.0 write fast, key 1 RW ACCESS UPDATE
+  Returns the values of fields, and can set or remove their expiry.
   O(N) where N is the number of fields.
 hincrby 4 2.0.0 write denyoom fast, key 1 RW ACCESS UPDATE
   Increments the integer value of a field in a hash by a number. Uses 0 as initial value if the field doesn't exist.
@@ -30,6 +42,21 @@ hmget -3 2.0.0 readonly fast, key 1 RO ACCESS
 hmset -4 2.0.0 write denyoom fast, key 1 RW UPDATE
   Sets the values of multiple fields.
   O(N) where N is the number of fields being set.
+hpersist -5 7.4.0 write fast, key 1 RW UPDATE
+  Removes the expiry of fields of a hash.
+  O(N) where N is the number of fields.
+hpexpire -6 7.4.0 write fast, key 1 RW UPDATE
+  Sets when fields of a hash expire, in milliseconds from now.
+  O(N) where N is the number of fields.
+hpexpireat -6 7.4.0 write fast, key 1 RW UPDATE
+  Sets when fields of a hash expire, as a Unix time in milliseconds.
+  O(N) where N is the number of fields.
+hpexpiretime -5 7.4.0 readonly fast, key 1 RO ACCESS
+  Returns when fields of a hash expire, as a Unix time in milliseconds.
+  O(N) where N is the number of fields.
+hpttl -5 7.4.0 readonly fast, key 1 RO ACCESS, tips nondeterministic_output
+  Returns the milliseconds until fields of a hash expire.
+  O(N) where N is the number of fields.
 hrandfield -2 6.2.0 readonly, key 1 RO ACCESS, tips nondeterministic_output, traits replyShowsWork
   Returns one or more random fields from a hash.
   O(N) where N is the number of fields returned.
@@ -39,10 +66,16 @@ hscan -3 2.8.0 readonly, key 1 RO ACCESS, tips nondeterministic_output, traits i
 hset -4 2.0.0 write denyoom fast, key 1 RW UPDATE
   Creates or modifies the value of a field in a hash.
   O(N) where N is the number of fields being set.
+hsetex -6 8.0.0 write denyoom fast, key 1 RW UPDATE
+  Sets the values of fields, and can set or keep their expiry.
+  O(N) where N is the number of fields.
 hsetnx 4 2.0.0 write denyoom fast, key 1 RW INSERT
   Sets the value of a field in a hash only when the field doesn't exist.
 hstrlen 3 3.2.0 readonly fast, key 1 RO
   Returns the length of the value of a field.
+httl -5 7.4.0 readonly fast, key 1 RO ACCESS, tips nondeterministic_output
+  Returns the seconds until fields of a hash expire.
+  O(N) where N is the number of fields.
 hvals 2 2.0.0 readonly, key 1 RO ACCESS, tips nondeterministic_output_order, traits replyShowsWork
   Returns all values in a hash.
   O(N) where N is the size of the hash.

@@ -1,11 +1,12 @@
 // The command that removes expired keys. Only leaders propose it.
 //
 // It names keys, and removes those that have expired at the time of its entry. So a key whose expiry was
-// extended in the meantime stays.
+// extended in the meantime stays. Each time that it names a hash, it removes some of its expired fields.
 
 import type { Argv } from '../../../base/argv.ts'
 import { asIs, command } from '../../commands/command-info.ts'
 import { OK } from '../../replies/reply.ts'
+import { EVENT } from '../key-events.ts'
 
 /** Logs contain this name, so it cannot change. */
 const NAME = 'slotcast.bury'
@@ -13,7 +14,13 @@ const NAME = 'slotcast.bury'
 export const expireDueKeys = command(NAME, {
   parse: asIs,
   apply(state, argv) {
-    for (let i = 1; i < argv.count; i += 1) state.expireDue(argv.latin1(i))
+    let told: string | null = null
+    for (let i = 1; i < argv.count; i += 1) {
+      const key = argv.latin1(i)
+      if (!state.expireDue(key) || key === told) continue
+      state.notify(EVENT.HASH, 'hexpired', key)
+      told = key
+    }
     return OK
   },
 })

@@ -23,6 +23,7 @@ import { isUpgraded } from '../../stream/commands/delivery-options.ts'
 import { confineDeadLetters, noCompanion } from '../../stream/delivery/companions.ts'
 import { Stream } from '../../stream/stream.ts'
 import { EVENT } from '../key-events.ts'
+import { isDeadAt } from '../key-record.ts'
 import type { Keyspace } from '../keyspace.ts'
 import { deleteKey } from './deletion.ts'
 import { expiryAt, invalidExpireTime } from './lifetime.ts'
@@ -103,8 +104,8 @@ function applyRestore(state: Keyspace, args: RestoreArgs, at: ApplyContext): Rep
   if (ttl < 0) return negativeTtl
   const bytes = argv.bytes(3)
   const isOwn = isDump(bytes)
-  if (!isOwn && !(at.level >= SCRIPTING_LEVEL && isPayload(bytes))) return notADump
-  const value = isOwn ? undump(bytes, at.prng) : valueOfPayload(bytes, at.prng)
+  if (!isOwn && !(at.level >= SCRIPTING_LEVEL && isPayload(bytes, at.level))) return notADump
+  const value = isOwn ? undump(bytes, at.prng) : valueOfPayload(bytes, at.prng, at.level)
   if (value === null) return badFormat
   if (value instanceof Stream && !value.isPlain) {
     if (!isUpgraded(at)) return badFormat
@@ -113,7 +114,7 @@ function applyRestore(state: Keyspace, args: RestoreArgs, at: ApplyContext): Rep
   const expiry = ttl === 0 ? 0 : expiryAt(ttl, isAbsolute ? 'PXAT' : 'PX', at.now)
   if (expiry === null) return badExpiry
   // Expired already: as if the key had been restored and had expired.
-  if (expiry !== 0 && expiry <= at.now) {
+  if (isDeadAt({ key, value, expiry, changed: 0 }, at.now)) {
     deleteKey(state, key)
     return OK
   }
@@ -129,13 +130,13 @@ export const dumpCommands: readonly CommandSpec[] = [
     query(state, key) {
       const value = state.value(key)
       if (value === null) return NULL
-      const bytes = dump(value, limits.valueBytesMax)
+      const bytes = dump(value, limits.valueBytesMax, state.shared.now)
       return bytes === null ? tooLarge : bulk(bytes)
     },
   }),
   command('restore', {
     parse: parseRestore,
-    expands: argv => expandedBytes(argv.bytes(3)),
+    expands: (argv, level) => expandedBytes(argv.bytes(3), level),
     apply: applyRestore,
   }),
 ]

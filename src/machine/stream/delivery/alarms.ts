@@ -2,6 +2,8 @@
 //
 // Alarms are derived from the state, so snapshots leave them out, and replicas may differ in them. An alarm that is too
 // early costs the leader one look (alarm-clock.ts). No entry and no lease has a timer of its own.
+//
+// A second set of alarms has the hashes whose fields expire (keys/key-store.ts).
 
 import { slotOfKey } from '../../../base/slot.ts'
 import type { Ms, Slot } from '../../../base/types.ts'
@@ -43,6 +45,11 @@ export class Alarms {
   /** The stream with the earliest alarm, or null. */
   get first(): Alarm | null {
     return this.#heap.first
+  }
+
+  /** At most `count` keys whose alarms have fired at `now`, except in slots that it `spares`. */
+  due(now: Ms, count: number, spares: (slot: Slot) => boolean): string[] {
+    return this.#heap.due(now, count, spares).map(({ key }) => key)
   }
 
   /** A stream with settings has appeared under `key`: it needs a look at once. */
