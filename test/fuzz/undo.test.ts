@@ -53,7 +53,13 @@ function indexesOf({ keyspace }) {
     const database = keyspace.database(number)
     const due = database.due(Number.POSITIVE_INFINITY, 1e6).toSorted()
     const fields = database.dueFields(Number.MAX_SAFE_INTEGER, 1e6).toSorted()
-    return [database.size, due, fields, database.store.fieldAlarms.next, database.keysInSlot(slotOfKey('x'), 1e6)]
+    return [
+      database.size,
+      due,
+      fields,
+      database.store.fieldAlarms.next,
+      database.keysInSlot(slotOfKey('x'), 1e6),
+    ]
   })
 }
 

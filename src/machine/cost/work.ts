@@ -216,7 +216,8 @@ function searchWorkOf({ name, replyShowsWork, doesTasks }: CommandSpec): Work | 
   if (replyShowsWork) return null
   if (/^l(insert|pos|rem)$/.test(name)) return call => looked(call) + call.bytes * SEARCHED_BYTE
   if (name === 'restore')
-    return ({ argv, level }) => (argv.length(3) + expandedBytes(argv.bytes(3), level)) * RESTORED_BYTE
+    return ({ argv, level }) =>
+      (argv.length(3) + expandedBytes(argv.bytes(3), level)) * RESTORED_BYTE
   if (name === 'xpending')
     return call => (call.argv.count > 3 && call.argv.is(3, 'IDLE') ? looked(call) : 0)
   if (!doesTasks) return WORK[name] ?? null
@@ -395,7 +396,8 @@ export class WorkEstimate {
       known.isHuge ||=
         value?.type === 'string' && (value.length > DIGITS_MAX || isHugeNumber(value.latin1()))
       known.isHash ||= value?.type === 'hash'
-      if (value instanceof ExpiringHash) this.#expiringMax = Math.max(this.#expiringMax, value.expiring)
+      if (value instanceof ExpiringHash)
+        this.#expiringMax = Math.max(this.#expiringMax, value.expiring)
       known.hasSettings ||= value?.type === 'stream' && !value.isPlain
       known.size = Math.max(known.size, sizeOf(value))
       known.bytes = Math.max(known.bytes, bytesOf(value))

@@ -26,7 +26,9 @@ export class ActiveExpiry {
     for (let left = this.#databases.length; left > 0; left -= 1) {
       this.#turn = (this.#turn + 1) % this.#databases.length
       const keyspace = this.#databases[this.#turn] as Keyspace
-      const keys = keyspace.due(now, EXPIRED_KEYS_MAX).concat(keyspace.dueFields(now, FIELD_STEPS_MAX))
+      const keys = keyspace
+        .due(now, EXPIRED_KEYS_MAX)
+        .concat(keyspace.dueFields(now, FIELD_STEPS_MAX))
       if (keys.length === 0) continue
       let bytes = 0
       const few = keys.filter(key => {

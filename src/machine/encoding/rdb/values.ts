@@ -15,7 +15,15 @@ import { MemberSet } from '../../set/member-set.ts'
 import { contentFrom, Text } from '../../string/text.ts'
 import { scoreOfText } from '../../zset/score-text.ts'
 import { SortedSet } from '../../zset/sorted-set.ts'
-import { EXPIRING_PACK_TYPE, EXPIRING_TABLE_TYPE, earliestExpiry, expiringPack, expiringTable, makeExpiringHash, payloadWithExpiries } from './expiring-hashes.ts'
+import {
+  EXPIRING_PACK_TYPE,
+  EXPIRING_TABLE_TYPE,
+  earliestExpiry,
+  expiringPack,
+  expiringTable,
+  makeExpiringHash,
+  payloadWithExpiries,
+} from './expiring-hashes.ts'
 import { type ReadPack, readIntset, readListpack, readZiplist, type TakeWord } from './packs.ts'
 import { PayloadReader, PayloadWriter } from './payload.ts'
 
@@ -150,7 +158,11 @@ function typesAt(level: Level): typeof TYPES {
  *
  * @param prng source of hash keys
  */
-export function valueOfPayload(bytes: Buffer, prng: Prng, level: Level = FIRST_LEVEL): AnyValue | null {
+export function valueOfPayload(
+  bytes: Buffer,
+  prng: Prng,
+  level: Level = FIRST_LEVEL,
+): AnyValue | null {
   const reader = new PayloadReader(bytes)
   const type = typesAt(level)[reader.u8()]
   if (type === undefined) return null

@@ -101,7 +101,8 @@ export function copyFields(argv: Argv, firstWord: number): ManyFields {
   const bytes = Buffer.allocUnsafe(argv.to(argv.count - 1) - first)
   copyBytes(bytes, 0, argv.buffer, first, first + bytes.length)
   const bounds: number[] = []
-  for (let i = firstWord; i < argv.count; i += 1) bounds.push(argv.from(i) - first, argv.to(i) - first)
+  for (let i = firstWord; i < argv.count; i += 1)
+    bounds.push(argv.from(i) - first, argv.to(i) - first)
   return { key: argv.key(1), bytes, bounds }
 }
 
