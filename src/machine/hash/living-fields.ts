@@ -3,7 +3,6 @@
 import type { Ms } from '../../base/types.ts'
 import type { VisitMember } from '../encoding/member-page.ts'
 import type { Prng } from '../prng.ts'
-import type { ExpiringHash } from './expiring-hash.ts'
 import type { FieldLookup, HashView } from './hash.ts'
 
 /** Draws for one field while at least half of them live. No sequence of the generator fails so often. */
@@ -11,13 +10,23 @@ const DRAWS_MAX = 128
 
 type Field = Parameters<VisitMember>
 
+/** All fields, the expired ones included (expiring-hash.ts). */
+type AllFields = HashView & {
+  countExpired(now: Ms): number
+  hasExpired(now: Ms, bytes: Buffer, from: number, to: number): boolean
+}
+
+function show([bytes, from, to, value, valueFrom, valueTo]: Field, visit: VisitMember): void {
+  visit(bytes, from, to, value, valueFrom, valueTo)
+}
+
 export class LivingFields implements HashView {
   readonly size: number
   readonly hidden: number
-  readonly #hash: ExpiringHash
+  readonly #hash: AllFields
   readonly #now: Ms
 
-  constructor(hash: ExpiringHash, now: Ms) {
+  constructor(hash: AllFields, now: Ms) {
     this.#hash = hash
     this.#now = now
     this.hidden = hash.countExpired(now)
@@ -71,7 +80,7 @@ export class LivingFields implements HashView {
       seen += 1
     })
     this.#hash.choose(count + this.hidden, prng, keep)
-    for (const field of kept) visit(...field)
+    for (const field of kept) show(field, visit)
   }
 
   drawer(count: number, prng: Prng, visit: VisitMember): () => void {
@@ -79,7 +88,7 @@ export class LivingFields implements HashView {
     let isDrawn = false
     const take = this.#living((...field) => {
       isDrawn = true
-      visit(...field)
+      show(field, visit)
     })
     const draw = this.#hash.drawer(count, prng, take)
     return () => {
@@ -97,6 +106,6 @@ export class LivingFields implements HashView {
       if (drawn.has(place)) drawn.set(place, field)
       place += 1
     })
-    return () => visit(...(drawn.get(places.pop() as number) as Field))
+    return () => show(drawn.get(places.pop() as number) as Field, visit)
   }
 }
