@@ -274,7 +274,8 @@ export class Keyspace {
     const { fieldAlarms } = this.store
     const steps: string[] = []
     if (fieldAlarms.next > now) return steps
-    for (const key of fieldAlarms.due(now, count, slot => this.states.of(slot) !== 'owned')) {
+    const spares = (slot: Slot): boolean => this.states.of(slot) !== 'owned'
+    for (const key of fieldAlarms.due(now, count, spares)) {
       const hash = this.inspect(key)
       assert(hash instanceof ExpiringHash, 'an alarm for fields has its hash')
       const needed = hash.isOverAt(now) ? 1 : hash.countExpired(now) / EXPIRED_FIELDS_STEP
@@ -284,14 +285,14 @@ export class Keyspace {
   }
 
   /**
-   * If the slot of `key` is owned: removes the key if it is dead, and ends the waits on it, or else some expired fields.
+   * In an owned slot, removes `key` if it is dead and ends the waits on it, or else removes some expired fields.
    *
    * @returns whether it has removed fields. The caller sends their event
    */
   expireDue(key: string): boolean {
     const slot = this.store.get(key)?.slot ?? NO_SLOT
-    if (!this.shared.isAsSource && this.states.of(slot) !== 'owned') return false
-    const record = this.#find(key)
+    const isOurs = this.shared.isAsSource || this.states.of(slot) === 'owned'
+    const record = isOurs ? this.#find(key) : null
     const { now } = this.shared
     if (!(record?.value instanceof ExpiringHash) || record.value.nextExpiry > now) return false
     this.#keys.beforeChange(record)

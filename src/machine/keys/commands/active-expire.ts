@@ -16,9 +16,9 @@ export const expireDueKeys = command(NAME, {
   apply(state, argv) {
     let told: string | null = null
     for (let i = 1; i < argv.count; i += 1) {
+      if (!state.expireDue(argv.latin1(i))) continue
       const key = argv.latin1(i)
-      if (!state.expireDue(key) || key === told) continue
-      state.notify(EVENT.HASH, 'hexpired', key)
+      if (key !== told) state.notify(EVENT.HASH, 'hexpired', key)
       told = key
     }
     return OK
