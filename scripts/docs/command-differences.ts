@@ -40,6 +40,9 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
   ['sscan', SCAN_CURSOR],
 
   ['bzpopmin bzpopmax bzmpop', `${PUT_BACK}, unless it was added again.`],
+  ['delex', 'IFDEQ and IFDNE are refused.'],
+  ['bitop pfmerge', `Refused if the strings have over ${limits.combinedBytesMax} bytes together.`],
+  ['pfcount', 'Has the limit of PFMERGE, and does not store the count in the string.'],
   ['zadd', 'A score of -0 is stored as 0.'],
   ['zunion zunionstore zinter zinterstore zintercard zdiff zdiffstore zrangestore', COMBINED],
   ['zrandmember', 'A negative count returns at most 1048576 members.'],
@@ -54,7 +57,7 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
   ],
   [
     'restore',
-    'Accepts dumps from Slotcast, and from Redis up to 8.4 for strings, lists, sets, sorted sets and hashes without expiring fields. Compressed strings must fit the limit for a value when expanded. FREQ is ignored, and an expiry time beyond 64 bits is refused.',
+    'Accepts dumps from Slotcast, and from Redis up to 8.8 for strings, lists, sets, sorted sets and hashes. Compressed strings must fit the limit for a value when expanded. FREQ is ignored, and an expiry time beyond 64 bits is refused.',
   ],
   [
     'keys randomkey scan',

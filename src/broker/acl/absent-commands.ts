@@ -22,7 +22,6 @@ const COMMANDS = `
   digest increx
   fcall fcall_ro
   geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
-  hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl
   hotkeys lolwut migrate module restore-asking trimslots
   pfdebug pfselftest
   vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim`

@@ -6,6 +6,7 @@
 // The order of refusals is that of semantics.md 1. For a write with one key, only its `parse` allocates.
 
 import type { Argv } from '../../base/argv.ts'
+import { LEVELS } from '../../base/level.ts'
 import type { Counter } from '../../base/metrics.ts'
 import { Wait } from '../../base/wait.ts'
 import { type CommandInfo, isError } from '../../machine/command.ts'
@@ -345,7 +346,8 @@ export class Dispatcher {
     if (command.isScript && this.#context.scripts.timeBudget.holds(request)) return null
     if (command.copies || command.spec.expands !== undefined) {
       const bytes =
-        command.spec.expands?.(argv) ?? copiedBytes(keyspaceOf(shard, argv), command.spec, argv)
+        command.spec.expands?.(argv, LEVELS.max) ??
+        copiedBytes(keyspaceOf(shard, argv), command.spec, argv)
       const refusal = this.#gate.adds(session, position, bytes)
       if (refusal !== null) return refusal
     }

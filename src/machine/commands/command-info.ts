@@ -133,11 +133,19 @@ export function scriptingLevelCommand<A>(
   return command(name, { ...functions, level: () => SCRIPTING_LEVEL })
 }
 
+const redis8Names = new Set<string>()
+
+/** Whether builds below REDIS_8_LEVEL have no command of this name, which is in lower case. */
+export function isRedis8Name(name: string): boolean {
+  return redis8Names.has(name)
+}
+
 /** Like `command`, for one that builds below REDIS_8_LEVEL do not know. */
 export function redis8LevelCommand<A>(
   name: string,
   functions: CommandFunctions<A>,
 ): CommandSpec<A> {
+  redis8Names.add(name)
   return command(name, { ...functions, level: () => REDIS_8_LEVEL })
 }
 

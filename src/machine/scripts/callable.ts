@@ -2,9 +2,10 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
+import { LEVELS, type Level, REDIS_8_LEVEL } from '../../base/level.ts'
 import { slotOf } from '../../base/slot.ts'
 import { type CommandInfo, type CommandSpec, isError } from '../command.ts'
-import { readTable } from '../commands/command-info.ts'
+import { isRedis8Name, readTable } from '../commands/command-info.ts'
 import { COMMANDS, CommandTable, fitsArity, nameHash, wrongArity } from '../commands/table.ts'
 import { memoryInTransactions } from '../keys/commands/memory.ts'
 import { array, bulk, type ErrorReply, fail, integer, ONE, ZERO } from '../replies/reply.ts'
@@ -81,8 +82,15 @@ const table = new CommandTable([
 const byHash = new Map<number, ResolvedCommand>()
 const bySpec = new Map<CommandSpec, ResolvedCommand>()
 
-/** The command in `argv`, or why no script can call it. */
-export function findCallable(argv: Argv): ResolvedCommand | ErrorReply {
+/** Whether `argv` names a command that came after `level`. To a script of that level it must stay unknown. */
+export function isLater(argv: Argv, level: Level): boolean {
+  if (level >= REDIS_8_LEVEL || argv.length(0) > NAME_BYTES_MAX) return false
+  return isRedis8Name(argv.latin1(0).toLowerCase())
+}
+
+/** The command in `argv`, or why no script of `level` can call it. */
+export function findCallable(argv: Argv, level: Level = LEVELS.max): ResolvedCommand | ErrorReply {
+  if (isLater(argv, level)) return unknown
   const hash = nameHash(argv, 0)
   const known = byHash.get(hash)
   const isKnown = known !== undefined && argv.is(0, known.upperName) && fitsArity(known.arity, argv)

@@ -31,7 +31,7 @@ import {
 import { type Micros, microsAfter, timeReply } from '../replies/time-reply.ts'
 import { notUpgraded } from '../stream/commands/delivery-options.ts'
 import type { AddedMemory } from './added-memory.ts'
-import { findCallable, publish, select, spublish, time } from './callable.ts'
+import { findCallable, isLater, publish, select, spublish, time } from './callable.ts'
 import type { ScriptObserver, ScriptRights } from './ports.ts'
 import { ResolvedCommand } from './resolved-command.ts'
 import type { ScriptRemoval } from './script-removal.ts'
@@ -156,7 +156,7 @@ export class ScriptCalls implements ScriptHost {
   }
 
   call(argv: Argv, meter: Meter): Reply {
-    const command = findCallable(argv)
+    const command = findCallable(argv, this.#at.level)
     if (!(command instanceof ResolvedCommand)) return command
     const { rights, observer } = this.#conditions
     argv.database = this.#runner.keyspace.number
@@ -177,6 +177,7 @@ export class ScriptCalls implements ScriptHost {
   mayCall(argv: Argv, meter: Meter): boolean | null {
     const { rights } = this.#conditions
     if (this.#memory !== null) rights.rewind()
+    if (isLater(argv, this.#at.level)) return null
     const allows = rights.allows(argv)
     meter.add(Math.ceil(rights.steps) * RIGHTS_STEP)
     return allows
@@ -378,7 +379,7 @@ export class ScriptCalls implements ScriptHost {
 
   /** Bytes that a write may add beyond its arguments. */
   #expansion(spec: CommandSpec, argv: Argv): number {
-    if (spec.expands !== undefined) return spec.expands(argv)
+    if (spec.expands !== undefined) return spec.expands(argv, this.#at.level)
     const { keyspace } = this.#runner
     if (spec.combinesSets || spec.combinesStrings) return copiedBytes(keyspace, spec, argv)
     return keyspace.inspect(argv.key(1))?.memoryBytes(SAMPLES) ?? 0

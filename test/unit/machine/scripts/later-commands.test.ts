@@ -1,0 +1,25 @@
+// A script in an entry below cluster version 8 gets the answers that builds without its commands have given.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type Level, REDIS_8_LEVEL, UNDO_LEVEL } from '../../../../src/base/level.ts'
+import { CALL, runOf, withScripts } from '../../../support/scripts.ts'
+import { Runner } from '../run.ts'
+
+function run(level: Level, text: string, words: readonly string[]): unknown {
+  const runner = new Runner(level)
+  withScripts(runner.machine)
+  const argv = runOf(text, ['0', ...words])
+  return runner.run(...Array.from({ length: argv.count }, (_, i) => argv.bytes(i)))
+}
+
+test('a later command is as unknown as one that never existed', () => {
+  const mayCall = 'return {pcall(redis.acl_check_cmd, unpack(ARGV))}'
+  for (const text of [CALL, mayCall])
+    for (const words of [['h', 'FIELDS', '1', 'a'], []])
+      assert.deepEqual(
+        run(UNDO_LEVEL, text, ['HTTL', ...words]),
+        run(UNDO_LEVEL, text, ['NONE', ...words]),
+      )
+  assert.deepEqual(run(REDIS_8_LEVEL, CALL, ['HTTL', 'h', 'FIELDS', '1', 'a']), [-2])
+})
