@@ -14,9 +14,12 @@ import (
 // The clients of all languages share this script.
 const addOnceScript = `local first = redis.call('GET', KEYS[2])
 if first then return first end
-local added = redis.call('XADD', KEYS[1], unpack(ARGV, 2))
+local added = ARGV[2] .. redis.call('XADD', KEYS[1], unpack(ARGV, 3))
 redis.call('SET', KEYS[2], added, 'PX', ARGV[1])
 return added`
+
+// Jobs wait in another stream, whose IDs may equal those of the queue.
+const laterPrefix = "later:"
 
 // Queue holds jobs whose data is a T, stored as JSON.
 type Queue[T any] struct {
@@ -66,7 +69,8 @@ type Schedule struct {
 	Cron     string        // five fields and an optional time zone, such as "0 9 * * 1-5 Europe/Berlin"
 }
 
-// Add stores a job exactly once, and returns the ID of its entry. The options may be nil.
+// Add stores a job exactly once, and returns the ID of its entry. For a job that waits, that begins with "later:", and
+// is only for [Queue.Cancel]. The options may be nil.
 func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string, error) {
 	o := orZero(options)
 	arrival, err := o.arrival()
@@ -88,18 +92,25 @@ func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (string
 	if o.Every == (Schedule{}) {
 		fields = append(fields, q.client.traceFields(ctx, fields)...)
 	}
-	head := []any{"XADD", q.name}
+	head, prefix := []any{"XADD", q.name}, ""
+	if arrival != nil {
+		prefix = laterPrefix
+	}
 	if o.ID != "" {
 		remember := milliseconds(cmp.Or(q.options.RememberIDs, 24*time.Hour))
-		head = []any{"EVAL", addOnceScript, 2, q.name, companion(q.name, "id:"+o.ID), remember}
+		head = []any{"EVAL", addOnceScript, 2, q.name, companion(q.name, "id:"+o.ID), remember, prefix}
 	}
 	id, err := q.client.write(ctx, slices.Concat(head, arrival, []any{"*"}, fields)...)
-	return as[string](id), err
+	if err != nil || o.ID != "" {
+		return as[string](id), err
+	}
+	return prefix + as[string](id), nil
 }
 
 // Cancel removes a delayed job that has not arrived, or ends a recurring one. It returns false if there is none.
-func (q *Queue[T]) Cancel(ctx context.Context, entryID string) (bool, error) {
-	if err := cmp.Or(q.err, checkEntryID(entryID)); err != nil {
+func (q *Queue[T]) Cancel(ctx context.Context, added string) (bool, error) {
+	entryID, waits := strings.CutPrefix(added, laterPrefix)
+	if err := cmp.Or(q.err, checkEntryID(entryID)); err != nil || !waits {
 		return false, err
 	}
 	count, err := q.client.write(ctx, "XDEL", companion(q.name, "later"), entryID)

@@ -43,10 +43,10 @@ func TestJobsForLaterCanBeCancelled(t *testing.T) {
 	c, name := live(t, nil)
 	q := NewQueue[int](c, "{tag}"+name, nil)
 	later := add(t, q, 1, &AddOptions{ID: "a", At: time.Now().Add(time.Hour)})
-	for _, want := range []bool{true, false} {
-		cancelled, err := q.Cancel(t.Context(), later)
+	for i, id := range []string{later[len(laterPrefix):], later, later} {
+		cancelled, err := q.Cancel(t.Context(), id)
 		check(t, err)
-		equal(t, cancelled, want)
+		equal(t, cancelled, i == 1)
 	}
 	equal(t, add(t, q, 2, &AddOptions{ID: "a"}), later)
 	equal(t, do(t, c, "GET", "{tag}"+name+":id:a"), any(later))

@@ -41,13 +41,23 @@ describe('the data of jobs', TOGETHER, () => {
     }
   })
 
+  test('the ID of a job that does not wait cancels no other', async () => {
+    const queue = client.queue('cancelled')
+    const later = await queue.add('later', { delayMs: 60_000 })
+    assert.equal(await queue.cancel(later.replace('later:', '')), false)
+    await assert.rejects(queue.cancel('welcome'), usage(/the ID that add has returned/))
+    assert.deepEqual([await queue.cancel(later), await queue.cancel(later)], [true, false])
+  })
+
   test('whatever a handler throws becomes a reason, and a redrive runs the job again', async () => {
     const queue = client.queue('thrown')
     assert.deepEqual([await queue.deadLetters(), await queue.redrive()], [[], 0])
     const thrown = ['text', undefined, Object.create(null), new RangeError(), new Error('\ud800!')]
     const seen = []
     for (const i of thrown.keys()) await queue.add(i)
-    const onFailure = (error, job) => seen.push([error, job.data])
+    const onFailure = (error, job) => {
+      if (seen.push([error, job.data]) === 1) throw new Error('the log is broken')
+    }
     const fail = ({ data }) => Promise.reject(thrown[data])
     const worker = queue.work(fail, { maxDeliveries: 1, onFailure })
     const reasons = ['text', 'undefined', '[Object: null prototype] {}', 'RangeError', '\ufffd!']
@@ -125,6 +135,8 @@ describe('wrong options', TOGETHER, () => {
       [undefined, {}, /undefined, not JSON/],
       [cycle, {}, /circular/],
       [1n, {}, /BigInt/],
+      [{ price: Number.NaN }, {}, /price is NaN/],
+      [{ tags: new Set([1]) }, {}, /tags is a Map or a Set/],
     ])
       await assert.rejects(queue.add(data, options), usage(message))
     for (const [options, message] of [

@@ -39,6 +39,13 @@ def test_data_goes_through_the_validator(client: Client, name: str) -> None:
     assert client.command("XLEN", name) == 0
 
 
+def test_functions_that_a_call_would_not_run_are_refused(client: Client, name: str) -> None:
+    with pytest.raises(TypeError, match="async"):
+        client.queue(name, validator=asyncio.sleep)
+    with pytest.raises(TypeError, match="generator"):
+        client.queue(name).work(lambda job: (yield job))
+
+
 def test_unreadable_data_becomes_a_dead_letter_with_the_reason(client: Client, name: str) -> None:
     queue = client.queue(name, validator=int)
     bad: list[str | bytes] = ["NaN", "1e999", b'"\xff"', "[" * 100_000, "", '"text"']
@@ -73,6 +80,7 @@ def test_later_jobs_can_be_cancelled(client: Client, name: str) -> None:
     every = slotcast.Every("report", timedelta(hours=1))
     ids = [queue.add(1, delay=60, id="a"), queue.add(2, at=datetime.now(UTC) + timedelta(1)), queue.add(3, every=every)]
     assert queue.add(3, every=every) == ids[2]
+    assert not queue.cancel(ids[0].removeprefix("later:"))
     assert [queue.cancel(id) for id in [*ids, ids[0]]] == [True, True, True, False]
     assert client.command("GET", f"{queue.name}:id:a") == ids[0]
 

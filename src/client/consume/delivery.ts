@@ -46,8 +46,7 @@ export interface DeliveryHost {
 
 const NACK_NAMES = new OptionNames<NackOptions>('nack', { mode: true, delayMs: true, reason: true })
 const MODES: readonly string[] = ['silent', 'fail', 'fatal']
-/** The node keeps 256 bytes. */
-const REASON_LENGTH_MAX = 256
+const REASON_BYTES_MAX = 256
 
 export class Delivery {
   readonly stream: string
@@ -129,7 +128,7 @@ export class Delivery {
     if (!MODES.includes(mode))
       throw new UsageError(`the mode of a nack must be silent, fail or fatal, not ${mode}`)
     checkWhole('delayMs', delayMs)
-    const short = reason === undefined ? undefined : String(reason).slice(0, REASON_LENGTH_MAX)
+    const short = reason === undefined ? undefined : shortened(String(reason))
     return this.#end(`nack-${mode}`, { delayMs, reason: short })
   }
 
@@ -184,4 +183,10 @@ export class Delivery {
     this.release()
     return settled
   }
+}
+
+/** The node would cut a reason within a character. */
+function shortened(reason: string): string {
+  const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(REASON_BYTES_MAX))
+  return reason.slice(0, read)
 }

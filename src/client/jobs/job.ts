@@ -20,7 +20,7 @@ export class Job<Data> {
   /** Made by a worker. */
   constructor(source: Delivery, data: Data) {
     this.data = data
-    this.id = source.entry.get('id') ?? source.id
+    this.id = source.entry.get('id') || source.id
     this.entryId = source.id
     this.delivery = (source.deliveriesBefore ?? 0) + 1
     this.context = source.context

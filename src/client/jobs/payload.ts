@@ -1,7 +1,7 @@
 // The data of a job: JSON in the field `data`, and the schema that checks it.
 
 import { isUtf8 } from 'node:buffer'
-import { inspect } from 'node:util'
+import { inspect, types } from 'node:util'
 import type { Entry } from '../entry.ts'
 import { UnrecoverableError, UsageError } from '../errors.ts'
 
@@ -33,6 +33,8 @@ export function encode(data: unknown, schema: Schema<unknown> | null): string | 
   let json: string | undefined
   try {
     json = JSON.stringify(data)
+    // A replacer is slow, and what it refuses leaves one of these.
+    if (json?.includes('null') || json?.includes('{}')) JSON.stringify(data, refuseLosses)
   } catch (error) {
     throw new UsageError(`the data of a job cannot be written as JSON: ${reasonOf(error)}`)
   }
@@ -44,6 +46,13 @@ export function encode(data: unknown, schema: Schema<unknown> | null): string | 
   }
   const verdict = schema['~standard'].validate(JSON.parse(json))
   return 'then' in verdict ? verdict.then(judge) : judge(verdict)
+}
+
+/** JSON would silently turn these into `null` and `{}`. */
+function refuseLosses(name: string, value: unknown): unknown {
+  const isOddNumber = typeof value === 'number' && !Number.isFinite(value)
+  if (!isOddNumber && !types.isMap(value) && !types.isSet(value)) return value
+  throw new Error(`${name || 'it'} is ${isOddNumber ? value : 'a Map or a Set'}`)
 }
 
 /** @throws UnrecoverableError if the entry is no valid job; whatever the schema throws */

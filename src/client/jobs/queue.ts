@@ -15,10 +15,12 @@ import type { WorkOptions } from './work-options.ts'
 import { Worker, type WorkerHost } from './worker.ts'
 
 const DAY_MS = 86_400_000
+/** Jobs wait in another stream, whose IDs may equal those of the queue. */
+const LATER = 'later:'
 /** A stream's own idempotent IDs are too few for jobs, and are kept apart for delayed entries. */
 const ADD_ONCE = `local first = redis.call('GET', KEYS[2])
 if first then return first end
-local added = redis.call('XADD', KEYS[1], unpack(ARGV, 2))
+local added = ARGV[2] .. redis.call('XADD', KEYS[1], unpack(ARGV, 3))
 redis.call('SET', KEYS[2], added, 'PX', ARGV[1])
 return added`
 
@@ -101,16 +103,18 @@ export class Queue<Data = unknown, Input = Data> {
   /**
    * Adds a job, exactly once.
    *
-   * @returns the ID of its entry, or that of the first job with its `id`. For a delayed job it is the ID for `cancel`.
+   * @returns the ID of its entry, or that of the first job with its `id`. For a job that waits, it begins with
+   *   `later:`, and is only for `cancel`.
    */
   async add(data: Input, options: AddOptions = {}): Promise<string> {
     checkAddOptions(options)
     const { id, order, delayMs, at, every, ...call } = options
     const { name } = this
+    const prefix = (delayMs ?? at ?? every) === undefined ? '' : LATER
     const args: Word[] =
       id === undefined
         ? ['XADD', name]
-        : ['EVAL', ADD_ONCE, 2, name, companionKeyOf(name, `id:${id}`), this.#rememberIdsMs]
+        : ['EVAL', ADD_ONCE, 2, name, companionKeyOf(name, `id:${id}`), this.#rememberIdsMs, prefix]
     addDeliveryWords(args, { delayMs, at, every })
     const json = encode(data, this.#schema)
     args.push('*', 'data', typeof json === 'string' ? json : await json)
@@ -118,18 +122,22 @@ export class Queue<Data = unknown, Input = Data> {
     if (order !== undefined) args.push('order', order)
     // Another context would be other fields, which replace the schedule.
     if (every === undefined) addContextWords(args, this.#propagator)
-    return (await this.#host.execute(args, call)) as string
+    const added = (await this.#host.execute(args, call)) as string
+    return id === undefined ? prefix + added : added
   }
 
   /**
    * Removes a delayed job, or ends a recurring one.
    *
-   * @param entryId what `add` returned
-   * @returns false: it does not wait any more
+   * @param added what `add` returned
+   * @returns false: it does not wait
    */
-  async cancel(entryId: string, options: CallOptions = {}): Promise<boolean> {
+  async cancel(added: string, options: CallOptions = {}): Promise<boolean> {
     CANCEL_NAMES.check(options)
-    return await this.#host.streams.cancel(this.name, entryId, options)
+    if (!/^(?:later:)?\d+-\d+$/.test(added))
+      throw new UsageError('cancel takes the ID that add has returned')
+    if (!added.startsWith(LATER)) return false
+    return await this.#host.streams.cancel(this.name, added.slice(LATER.length), options)
   }
 
   /** Starts a worker, which calls `handler` for each job until it is closed. */

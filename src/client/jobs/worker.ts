@@ -158,13 +158,20 @@ export class Worker {
     } catch (error) {
       const mode = error instanceof UnrecoverableError ? 'fatal' : 'fail'
       if (!Delivery.isLost(delivery)) settled = delivery.nack({ mode, reason: reasonOf(error) })
-      const failed = job
-      // In a task of its own, so that its errors are uncaught like those of any listener.
-      if (failed !== null) queueMicrotask(() => this.#onFailure?.(error, failed))
+      if (job !== null) void this.#report(error, job)
     }
     settled?.catch(error => this.#failUnlessPassing(error))
     this.#running.delete(delivery)
     this.#wake()
+  }
+
+  /** A broken log must not end the other jobs. */
+  async #report(error: unknown, job: Job<unknown>): Promise<void> {
+    try {
+      await this.#onFailure?.(error, job)
+    } catch (second) {
+      process.emitWarning(`onFailure has thrown: ${reasonOf(second)}`)
+    }
   }
 
   /** Gives the running jobs to other workers, without waiting for their handlers. */

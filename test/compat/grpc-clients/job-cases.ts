@@ -1,5 +1,5 @@
 // The cases of the contract for jobs. Each gets a client's `program`, those of `all` clients, a `queue` of its own, an
-// `admin` to look at the cluster, and a function that starts `another` program of the same client.
+// `admin` to look at the cluster, and `another`, which returns a program of the same client for it to end.
 
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -60,6 +60,7 @@ export const CASES = {
       for (const adder of all) assert.equal(await adder.add(name, 2, options), first)
     }
     assert.equal(await admin.streams.length(`${tagged}:later`), 1)
+    assert.ok(await admin.queue(tagged).cancel(await program.add(tagged, 3, { id: 'later' })))
     program.work(queue)
     await drained(admin, queue)
     await program.add(queue, 3, { id: 'für-ann' })
@@ -79,7 +80,7 @@ export const CASES = {
     program.work(queue, { maxDeliveries: 3, backoffMs: [400, 5_000] })
     await program.add(queue, { fail: `HTTP 503 ${'é'.repeat(300)}` })
     const [letter] = await deadLetters(admin, queue, 1)
-    assert.match(letter.reason, /HTTP 503 éé/)
+    assert.match(letter.reason, /^HTTP 503 é+$/)
     const started = await program.until('started', queue, 3)
     assert.deepEqual(
       started.map(job => job.delivery),
@@ -131,7 +132,7 @@ export const CASES = {
 
   async 'a job can be delayed, recur, and be limited in rate'({ program, admin, queue }) {
     program.work(queue, { rate: { count: 7, perMs: 900 } })
-    const timeOf = id => Number.parseInt(id, 10)
+    const timeOf = id => Number.parseInt(id.replace('later:', ''), 10)
     const waiting = await program.add(queue, 'once', { delayMs: 700 })
     const [once] = await program.until('started', queue)
     assert.ok(timeOf(once.entryId) - timeOf(waiting) >= 700)
@@ -168,7 +169,7 @@ export const CASES = {
   },
 
   async 'SIGTERM lets a job of 10 s end, and takes no other'({ admin, queue, another }) {
-    const program = await another()
+    const program = another()
     await program.add(queue, { sleepMs: 10_000 })
     const next = await program.add(queue, 'next')
     program.work(queue, { leaseMs: 6_000 })
@@ -187,7 +188,7 @@ export const CASES = {
 
   async 'after SIGKILL another client gets the job'({ program, all, admin, queue, another }) {
     const options = { leaseMs: 3_000, backoffMs: [0, 0] }
-    const doomed = await another()
+    const doomed = another()
     doomed.work(queue, options)
     const id = await doomed.add(queue, { sleepMs: 3_000 })
     await doomed.until('started', queue)

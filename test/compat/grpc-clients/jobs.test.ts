@@ -35,12 +35,18 @@ test('queues and workers', { timeout: 600_000, concurrency: true }, async t => {
         return program
       }
       try {
+        // A dozen programs that start at once would take the CPU from the nodes.
         const all = await Promise.all(commands.map(start))
+        const spares = [
+          await Promise.all(commands.map(start)),
+          await Promise.all(commands.map(start)),
+        ]
+        const own = all.map((_, i) => spares.map(round => round[i]))
         const runs = Object.entries(CASES).flatMap(([title, run], number) =>
           all.map((program, i) =>
             t.test(`${program.name}: ${title}`, () => {
               const queue = `${program.name}-${number}`
-              return run({ program, all, admin, queue, another: () => start(commands[i]) })
+              return run({ program, all, admin, queue, another: () => own[i].pop() })
             }),
           ),
         )

@@ -1,5 +1,6 @@
 """Checks the caller's arguments, and converts them to what nodes expect."""
 
+import inspect
 import math
 from collections.abc import Iterable
 from datetime import timedelta
@@ -75,3 +76,5 @@ def milliseconds(duration: Duration, what: str, least: float = 0) -> int:
 def check_callable(function: object, what: str) -> None:
     if not callable(function):
         raise TypeError(f"{what} must be callable, not {type(function).__name__}")
+    if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+        raise TypeError(f"{what} must not be a generator, since calling one runs nothing")

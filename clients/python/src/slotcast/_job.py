@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import inspect
 import logging
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -66,6 +67,8 @@ class Format(Generic[Data]):
     """Writes and reads the fields of a queue's entries."""
 
     def __init__(self, validator: Callable[[Any], Data] | None, propagator: Propagator | None) -> None:
+        if inspect.iscoroutinefunction(validator):
+            raise TypeError("the validator cannot be async")
         self._validator = validator
         self._propagator = propagator
 

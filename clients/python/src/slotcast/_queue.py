@@ -3,6 +3,7 @@
 import asyncio
 import inspect
 import math
+import re
 from collections.abc import Awaitable, Callable
 from datetime import datetime
 from typing import Any, Generic, Unpack
@@ -18,9 +19,11 @@ from ._worker import Attempt, Worker, is_missing
 
 _ADD_ONCE = """local first = redis.call('GET', KEYS[2])
 if first then return first end
-local added = redis.call('XADD', KEYS[1], unpack(ARGV, 2))
+local added = ARGV[2] .. redis.call('XADD', KEYS[1], unpack(ARGV, 3))
 redis.call('SET', KEYS[2], added, 'PX', ARGV[1])
 return added"""
+# Jobs wait in another stream, whose IDs may equal those of the queue.
+_LATER = "later:"
 # One XGROUP REDRIVE moves and searches at most so many entries.
 _REDRIVE_MOVES = 1000
 _REDRIVE_SEARCHES = 10_000
@@ -51,25 +54,33 @@ class Queue(Generic[Data]):
         """Adds a job exactly once, and returns the ID of its entry.
 
         A job with an `id` that the queue remembers is not added again. Jobs with the same `order` run one at a time.
-        A job arrives after `delay`, `at` a time, or again and again by the `Every` in `every`.
+        A job arrives after `delay`, `at` a time, or again and again by the `Every` in `every`. Its ID then begins with
+        `later:`, and is only for `cancel`.
         """
         words: list[Word] = [*arrival(delay, at, every), "*", "data", self._format.write_data(data)]
         command: list[Word] = ["XADD", self._key]
+        prefix = "" if (delay, at, every) == (None, None, None) else _LATER
         if id is not None:
             if every is not None:
                 raise ValueError("a recurring job cannot have an id")
             words += ["id", job_id := name_of(id, "id")]
-            command = ["EVAL", _ADD_ONCE, 2, self._key, b"%b:id:%b" % (self._prefix, job_id), self._remember_ms]
+            marker = b"%b:id:%b" % (self._prefix, job_id)
+            command = ["EVAL", _ADD_ONCE, 2, self._key, marker, self._remember_ms, prefix]
         if order is not None:
             words += ["order", name_of(order, "order")]
         # Other fields would replace a schedule, which adding it again must not do.
         if every is None:
             words += self._format.write_context()
-        return str(await self._link.ask(*command, *words))
+        added = str(await self._link.ask(*command, *words))
+        return prefix + added if id is None else added
 
     async def cancel(self, entry_id: str) -> bool:
         """Removes a delayed job that has not arrived, or ends a recurring one. Returns whether there was one."""
-        return bool(await self._link.ask("XDEL", self._prefix + b":later", name_of(entry_id, "entry_id")))
+        if not re.fullmatch(rb"(later:)?\d+-\d+", name_of(entry_id, "entry_id")):
+            raise ValueError("cancel takes the ID that add has returned")
+        if not entry_id.startswith(_LATER):
+            return False
+        return bool(await self._link.ask("XDEL", self._prefix + b":later", entry_id.removeprefix(_LATER)))
 
     async def dead_letters(self, count: int = 100, *, after: str | None = None) -> list[DeadLetter]:
         """The oldest dead letters, or those after the one with the `id` in `after`."""

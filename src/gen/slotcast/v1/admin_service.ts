@@ -825,10 +825,10 @@ export const AdminServiceInfoRequest: MessageFns<AdminServiceInfoRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceInfoRequest>, I>>(base?: I): AdminServiceInfoRequest {
-    return AdminServiceInfoRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceInfoRequest>): AdminServiceInfoRequest {
+    return AdminServiceInfoRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceInfoRequest>, I>>(object: I): AdminServiceInfoRequest {
+  fromPartial(object: DeepPartial<AdminServiceInfoRequest>): AdminServiceInfoRequest {
     const message = createBaseAdminServiceInfoRequest();
     message.sections = object.sections?.map((e) => e) || [];
     return message;
@@ -896,10 +896,10 @@ export const AdminServiceInfoResponse: MessageFns<AdminServiceInfoResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceInfoResponse>, I>>(base?: I): AdminServiceInfoResponse {
-    return AdminServiceInfoResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceInfoResponse>): AdminServiceInfoResponse {
+    return AdminServiceInfoResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceInfoResponse>, I>>(object: I): AdminServiceInfoResponse {
+  fromPartial(object: DeepPartial<AdminServiceInfoResponse>): AdminServiceInfoResponse {
     const message = createBaseAdminServiceInfoResponse();
     message.sections = object.sections?.map((e) => InfoSection.fromPartial(e)) || [];
     return message;
@@ -1002,10 +1002,10 @@ export const InfoSection: MessageFns<InfoSection> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<InfoSection>, I>>(base?: I): InfoSection {
-    return InfoSection.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<InfoSection>): InfoSection {
+    return InfoSection.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<InfoSection>, I>>(object: I): InfoSection {
+  fromPartial(object: DeepPartial<InfoSection>): InfoSection {
     const message = createBaseInfoSection();
     message.name = object.name ?? "";
     message.fields = (globalThis.Object.entries(object.fields ?? {}) as [string, string][]).reduce(
@@ -1095,10 +1095,10 @@ export const InfoSection_FieldsEntry: MessageFns<InfoSection_FieldsEntry> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<InfoSection_FieldsEntry>, I>>(base?: I): InfoSection_FieldsEntry {
-    return InfoSection_FieldsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<InfoSection_FieldsEntry>): InfoSection_FieldsEntry {
+    return InfoSection_FieldsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<InfoSection_FieldsEntry>, I>>(object: I): InfoSection_FieldsEntry {
+  fromPartial(object: DeepPartial<InfoSection_FieldsEntry>): InfoSection_FieldsEntry {
     const message = createBaseInfoSection_FieldsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -1149,10 +1149,10 @@ export const AdminServiceClusterInfoRequest: MessageFns<AdminServiceClusterInfoR
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceClusterInfoRequest>, I>>(base?: I): AdminServiceClusterInfoRequest {
-    return AdminServiceClusterInfoRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceClusterInfoRequest>): AdminServiceClusterInfoRequest {
+    return AdminServiceClusterInfoRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceClusterInfoRequest>, I>>(_: I): AdminServiceClusterInfoRequest {
+  fromPartial(_: DeepPartial<AdminServiceClusterInfoRequest>): AdminServiceClusterInfoRequest {
     const message = createBaseAdminServiceClusterInfoRequest();
     return message;
   },
@@ -1348,12 +1348,10 @@ export const AdminServiceClusterInfoResponse: MessageFns<AdminServiceClusterInfo
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceClusterInfoResponse>, I>>(base?: I): AdminServiceClusterInfoResponse {
-    return AdminServiceClusterInfoResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceClusterInfoResponse>): AdminServiceClusterInfoResponse {
+    return AdminServiceClusterInfoResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceClusterInfoResponse>, I>>(
-    object: I,
-  ): AdminServiceClusterInfoResponse {
+  fromPartial(object: DeepPartial<AdminServiceClusterInfoResponse>): AdminServiceClusterInfoResponse {
     const message = createBaseAdminServiceClusterInfoResponse();
     message.ok = object.ok ?? false;
     message.slotsAssigned = object.slotsAssigned ?? 0;
@@ -1453,13 +1451,11 @@ export const AdminServiceClusterInfoResponse_FieldsEntry: MessageFns<AdminServic
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceClusterInfoResponse_FieldsEntry>, I>>(
-    base?: I,
-  ): AdminServiceClusterInfoResponse_FieldsEntry {
-    return AdminServiceClusterInfoResponse_FieldsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceClusterInfoResponse_FieldsEntry>): AdminServiceClusterInfoResponse_FieldsEntry {
+    return AdminServiceClusterInfoResponse_FieldsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceClusterInfoResponse_FieldsEntry>, I>>(
-    object: I,
+  fromPartial(
+    object: DeepPartial<AdminServiceClusterInfoResponse_FieldsEntry>,
   ): AdminServiceClusterInfoResponse_FieldsEntry {
     const message = createBaseAdminServiceClusterInfoResponse_FieldsEntry();
     message.key = object.key ?? "";
@@ -1527,10 +1523,10 @@ export const AdminServiceGetConfigRequest: MessageFns<AdminServiceGetConfigReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetConfigRequest>, I>>(base?: I): AdminServiceGetConfigRequest {
-    return AdminServiceGetConfigRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetConfigRequest>): AdminServiceGetConfigRequest {
+    return AdminServiceGetConfigRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetConfigRequest>, I>>(object: I): AdminServiceGetConfigRequest {
+  fromPartial(object: DeepPartial<AdminServiceGetConfigRequest>): AdminServiceGetConfigRequest {
     const message = createBaseAdminServiceGetConfigRequest();
     message.patterns = object.patterns?.map((e) => e) || [];
     return message;
@@ -1618,12 +1614,10 @@ export const AdminServiceGetConfigResponse: MessageFns<AdminServiceGetConfigResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetConfigResponse>, I>>(base?: I): AdminServiceGetConfigResponse {
-    return AdminServiceGetConfigResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetConfigResponse>): AdminServiceGetConfigResponse {
+    return AdminServiceGetConfigResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetConfigResponse>, I>>(
-    object: I,
-  ): AdminServiceGetConfigResponse {
+  fromPartial(object: DeepPartial<AdminServiceGetConfigResponse>): AdminServiceGetConfigResponse {
     const message = createBaseAdminServiceGetConfigResponse();
     message.settings = (globalThis.Object.entries(object.settings ?? {}) as [string, string][]).reduce(
       (acc: { [key: string]: string }, [key, value]: [string, string]) => {
@@ -1715,13 +1709,11 @@ export const AdminServiceGetConfigResponse_SettingsEntry: MessageFns<AdminServic
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetConfigResponse_SettingsEntry>, I>>(
-    base?: I,
-  ): AdminServiceGetConfigResponse_SettingsEntry {
-    return AdminServiceGetConfigResponse_SettingsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetConfigResponse_SettingsEntry>): AdminServiceGetConfigResponse_SettingsEntry {
+    return AdminServiceGetConfigResponse_SettingsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetConfigResponse_SettingsEntry>, I>>(
-    object: I,
+  fromPartial(
+    object: DeepPartial<AdminServiceGetConfigResponse_SettingsEntry>,
   ): AdminServiceGetConfigResponse_SettingsEntry {
     const message = createBaseAdminServiceGetConfigResponse_SettingsEntry();
     message.key = object.key ?? "";
@@ -1811,10 +1803,10 @@ export const AdminServiceSetConfigRequest: MessageFns<AdminServiceSetConfigReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSetConfigRequest>, I>>(base?: I): AdminServiceSetConfigRequest {
-    return AdminServiceSetConfigRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSetConfigRequest>): AdminServiceSetConfigRequest {
+    return AdminServiceSetConfigRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSetConfigRequest>, I>>(object: I): AdminServiceSetConfigRequest {
+  fromPartial(object: DeepPartial<AdminServiceSetConfigRequest>): AdminServiceSetConfigRequest {
     const message = createBaseAdminServiceSetConfigRequest();
     message.settings = (globalThis.Object.entries(object.settings ?? {}) as [string, string][]).reduce(
       (acc: { [key: string]: string }, [key, value]: [string, string]) => {
@@ -1903,13 +1895,11 @@ export const AdminServiceSetConfigRequest_SettingsEntry: MessageFns<AdminService
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSetConfigRequest_SettingsEntry>, I>>(
-    base?: I,
-  ): AdminServiceSetConfigRequest_SettingsEntry {
-    return AdminServiceSetConfigRequest_SettingsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSetConfigRequest_SettingsEntry>): AdminServiceSetConfigRequest_SettingsEntry {
+    return AdminServiceSetConfigRequest_SettingsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSetConfigRequest_SettingsEntry>, I>>(
-    object: I,
+  fromPartial(
+    object: DeepPartial<AdminServiceSetConfigRequest_SettingsEntry>,
   ): AdminServiceSetConfigRequest_SettingsEntry {
     const message = createBaseAdminServiceSetConfigRequest_SettingsEntry();
     message.key = object.key ?? "";
@@ -1961,10 +1951,10 @@ export const AdminServiceSetConfigResponse: MessageFns<AdminServiceSetConfigResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSetConfigResponse>, I>>(base?: I): AdminServiceSetConfigResponse {
-    return AdminServiceSetConfigResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSetConfigResponse>): AdminServiceSetConfigResponse {
+    return AdminServiceSetConfigResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSetConfigResponse>, I>>(_: I): AdminServiceSetConfigResponse {
+  fromPartial(_: DeepPartial<AdminServiceSetConfigResponse>): AdminServiceSetConfigResponse {
     const message = createBaseAdminServiceSetConfigResponse();
     return message;
   },
@@ -2013,10 +2003,10 @@ export const AdminServiceResetStatsRequest: MessageFns<AdminServiceResetStatsReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceResetStatsRequest>, I>>(base?: I): AdminServiceResetStatsRequest {
-    return AdminServiceResetStatsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceResetStatsRequest>): AdminServiceResetStatsRequest {
+    return AdminServiceResetStatsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceResetStatsRequest>, I>>(_: I): AdminServiceResetStatsRequest {
+  fromPartial(_: DeepPartial<AdminServiceResetStatsRequest>): AdminServiceResetStatsRequest {
     const message = createBaseAdminServiceResetStatsRequest();
     return message;
   },
@@ -2065,10 +2055,10 @@ export const AdminServiceResetStatsResponse: MessageFns<AdminServiceResetStatsRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceResetStatsResponse>, I>>(base?: I): AdminServiceResetStatsResponse {
-    return AdminServiceResetStatsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceResetStatsResponse>): AdminServiceResetStatsResponse {
+    return AdminServiceResetStatsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceResetStatsResponse>, I>>(_: I): AdminServiceResetStatsResponse {
+  fromPartial(_: DeepPartial<AdminServiceResetStatsResponse>): AdminServiceResetStatsResponse {
     const message = createBaseAdminServiceResetStatsResponse();
     return message;
   },
@@ -2134,10 +2124,10 @@ export const AdminServiceSlowLogRequest: MessageFns<AdminServiceSlowLogRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSlowLogRequest>, I>>(base?: I): AdminServiceSlowLogRequest {
-    return AdminServiceSlowLogRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSlowLogRequest>): AdminServiceSlowLogRequest {
+    return AdminServiceSlowLogRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSlowLogRequest>, I>>(object: I): AdminServiceSlowLogRequest {
+  fromPartial(object: DeepPartial<AdminServiceSlowLogRequest>): AdminServiceSlowLogRequest {
     const message = createBaseAdminServiceSlowLogRequest();
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : undefined;
     return message;
@@ -2205,10 +2195,10 @@ export const AdminServiceSlowLogResponse: MessageFns<AdminServiceSlowLogResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSlowLogResponse>, I>>(base?: I): AdminServiceSlowLogResponse {
-    return AdminServiceSlowLogResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSlowLogResponse>): AdminServiceSlowLogResponse {
+    return AdminServiceSlowLogResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSlowLogResponse>, I>>(object: I): AdminServiceSlowLogResponse {
+  fromPartial(object: DeepPartial<AdminServiceSlowLogResponse>): AdminServiceSlowLogResponse {
     const message = createBaseAdminServiceSlowLogResponse();
     message.commands = object.commands?.map((e) => SlowCommand.fromPartial(e)) || [];
     return message;
@@ -2360,10 +2350,10 @@ export const SlowCommand: MessageFns<SlowCommand> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SlowCommand>, I>>(base?: I): SlowCommand {
-    return SlowCommand.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SlowCommand>): SlowCommand {
+    return SlowCommand.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SlowCommand>, I>>(object: I): SlowCommand {
+  fromPartial(object: DeepPartial<SlowCommand>): SlowCommand {
     const message = createBaseSlowCommand();
     message.id = (object.id !== undefined && object.id !== null) ? BigInt(object.id) : 0n;
     message.time = (object.time !== undefined && object.time !== null) ? Timestamp.fromPartial(object.time) : undefined;
@@ -2420,10 +2410,10 @@ export const AdminServiceResetSlowLogRequest: MessageFns<AdminServiceResetSlowLo
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceResetSlowLogRequest>, I>>(base?: I): AdminServiceResetSlowLogRequest {
-    return AdminServiceResetSlowLogRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceResetSlowLogRequest>): AdminServiceResetSlowLogRequest {
+    return AdminServiceResetSlowLogRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceResetSlowLogRequest>, I>>(_: I): AdminServiceResetSlowLogRequest {
+  fromPartial(_: DeepPartial<AdminServiceResetSlowLogRequest>): AdminServiceResetSlowLogRequest {
     const message = createBaseAdminServiceResetSlowLogRequest();
     return message;
   },
@@ -2472,14 +2462,10 @@ export const AdminServiceResetSlowLogResponse: MessageFns<AdminServiceResetSlowL
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceResetSlowLogResponse>, I>>(
-    base?: I,
-  ): AdminServiceResetSlowLogResponse {
-    return AdminServiceResetSlowLogResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceResetSlowLogResponse>): AdminServiceResetSlowLogResponse {
+    return AdminServiceResetSlowLogResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceResetSlowLogResponse>, I>>(
-    _: I,
-  ): AdminServiceResetSlowLogResponse {
+  fromPartial(_: DeepPartial<AdminServiceResetSlowLogResponse>): AdminServiceResetSlowLogResponse {
     const message = createBaseAdminServiceResetSlowLogResponse();
     return message;
   },
@@ -2528,10 +2514,10 @@ export const AdminServiceLatencyRequest: MessageFns<AdminServiceLatencyRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceLatencyRequest>, I>>(base?: I): AdminServiceLatencyRequest {
-    return AdminServiceLatencyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceLatencyRequest>): AdminServiceLatencyRequest {
+    return AdminServiceLatencyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceLatencyRequest>, I>>(_: I): AdminServiceLatencyRequest {
+  fromPartial(_: DeepPartial<AdminServiceLatencyRequest>): AdminServiceLatencyRequest {
     const message = createBaseAdminServiceLatencyRequest();
     return message;
   },
@@ -2596,10 +2582,10 @@ export const AdminServiceLatencyResponse: MessageFns<AdminServiceLatencyResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceLatencyResponse>, I>>(base?: I): AdminServiceLatencyResponse {
-    return AdminServiceLatencyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceLatencyResponse>): AdminServiceLatencyResponse {
+    return AdminServiceLatencyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceLatencyResponse>, I>>(object: I): AdminServiceLatencyResponse {
+  fromPartial(object: DeepPartial<AdminServiceLatencyResponse>): AdminServiceLatencyResponse {
     const message = createBaseAdminServiceLatencyResponse();
     message.events = object.events?.map((e) => LatencyEvent.fromPartial(e)) || [];
     return message;
@@ -2714,10 +2700,10 @@ export const LatencyEvent: MessageFns<LatencyEvent> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<LatencyEvent>, I>>(base?: I): LatencyEvent {
-    return LatencyEvent.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<LatencyEvent>): LatencyEvent {
+    return LatencyEvent.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<LatencyEvent>, I>>(object: I): LatencyEvent {
+  fromPartial(object: DeepPartial<LatencyEvent>): LatencyEvent {
     const message = createBaseLatencyEvent();
     message.event = object.event ?? "";
     message.lastTime = (object.lastTime !== undefined && object.lastTime !== null)
@@ -2790,14 +2776,10 @@ export const AdminServiceCommandLatencyRequest: MessageFns<AdminServiceCommandLa
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceCommandLatencyRequest>, I>>(
-    base?: I,
-  ): AdminServiceCommandLatencyRequest {
-    return AdminServiceCommandLatencyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceCommandLatencyRequest>): AdminServiceCommandLatencyRequest {
+    return AdminServiceCommandLatencyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceCommandLatencyRequest>, I>>(
-    object: I,
-  ): AdminServiceCommandLatencyRequest {
+  fromPartial(object: DeepPartial<AdminServiceCommandLatencyRequest>): AdminServiceCommandLatencyRequest {
     const message = createBaseAdminServiceCommandLatencyRequest();
     message.commands = object.commands?.map((e) => e) || [];
     return message;
@@ -2865,14 +2847,10 @@ export const AdminServiceCommandLatencyResponse: MessageFns<AdminServiceCommandL
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceCommandLatencyResponse>, I>>(
-    base?: I,
-  ): AdminServiceCommandLatencyResponse {
-    return AdminServiceCommandLatencyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceCommandLatencyResponse>): AdminServiceCommandLatencyResponse {
+    return AdminServiceCommandLatencyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceCommandLatencyResponse>, I>>(
-    object: I,
-  ): AdminServiceCommandLatencyResponse {
+  fromPartial(object: DeepPartial<AdminServiceCommandLatencyResponse>): AdminServiceCommandLatencyResponse {
     const message = createBaseAdminServiceCommandLatencyResponse();
     message.commands = object.commands?.map((e) => CommandLatency.fromPartial(e)) || [];
     return message;
@@ -2973,10 +2951,10 @@ export const CommandLatency: MessageFns<CommandLatency> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<CommandLatency>, I>>(base?: I): CommandLatency {
-    return CommandLatency.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CommandLatency>): CommandLatency {
+    return CommandLatency.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CommandLatency>, I>>(object: I): CommandLatency {
+  fromPartial(object: DeepPartial<CommandLatency>): CommandLatency {
     const message = createBaseCommandLatency();
     message.command = object.command ?? "";
     message.calls = (object.calls !== undefined && object.calls !== null) ? BigInt(object.calls) : 0n;
@@ -3066,10 +3044,10 @@ export const LatencyBucket: MessageFns<LatencyBucket> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<LatencyBucket>, I>>(base?: I): LatencyBucket {
-    return LatencyBucket.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<LatencyBucket>): LatencyBucket {
+    return LatencyBucket.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<LatencyBucket>, I>>(object: I): LatencyBucket {
+  fromPartial(object: DeepPartial<LatencyBucket>): LatencyBucket {
     const message = createBaseLatencyBucket();
     message.atMost = (object.atMost !== undefined && object.atMost !== null)
       ? Duration.fromPartial(object.atMost)
@@ -3153,12 +3131,10 @@ export const AdminServiceListClientsRequest: MessageFns<AdminServiceListClientsR
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListClientsRequest>, I>>(base?: I): AdminServiceListClientsRequest {
-    return AdminServiceListClientsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListClientsRequest>): AdminServiceListClientsRequest {
+    return AdminServiceListClientsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListClientsRequest>, I>>(
-    object: I,
-  ): AdminServiceListClientsRequest {
+  fromPartial(object: DeepPartial<AdminServiceListClientsRequest>): AdminServiceListClientsRequest {
     const message = createBaseAdminServiceListClientsRequest();
     message.ids = object.ids?.map((e) => BigInt(e)) || [];
     return message;
@@ -3226,12 +3202,10 @@ export const AdminServiceListClientsResponse: MessageFns<AdminServiceListClients
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListClientsResponse>, I>>(base?: I): AdminServiceListClientsResponse {
-    return AdminServiceListClientsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListClientsResponse>): AdminServiceListClientsResponse {
+    return AdminServiceListClientsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListClientsResponse>, I>>(
-    object: I,
-  ): AdminServiceListClientsResponse {
+  fromPartial(object: DeepPartial<AdminServiceListClientsResponse>): AdminServiceListClientsResponse {
     const message = createBaseAdminServiceListClientsResponse();
     message.clients = object.clients?.map((e) => ClientSession.fromPartial(e)) || [];
     return message;
@@ -3460,10 +3434,10 @@ export const ClientSession: MessageFns<ClientSession> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ClientSession>, I>>(base?: I): ClientSession {
-    return ClientSession.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ClientSession>): ClientSession {
+    return ClientSession.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ClientSession>, I>>(object: I): ClientSession {
+  fromPartial(object: DeepPartial<ClientSession>): ClientSession {
     const message = createBaseClientSession();
     message.id = (object.id !== undefined && object.id !== null) ? BigInt(object.id) : 0n;
     message.address = object.address ?? "";
@@ -3560,10 +3534,10 @@ export const ClientSession_FieldsEntry: MessageFns<ClientSession_FieldsEntry> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ClientSession_FieldsEntry>, I>>(base?: I): ClientSession_FieldsEntry {
-    return ClientSession_FieldsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ClientSession_FieldsEntry>): ClientSession_FieldsEntry {
+    return ClientSession_FieldsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ClientSession_FieldsEntry>, I>>(object: I): ClientSession_FieldsEntry {
+  fromPartial(object: DeepPartial<ClientSession_FieldsEntry>): ClientSession_FieldsEntry {
     const message = createBaseClientSession_FieldsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -3701,12 +3675,10 @@ export const AdminServiceKillClientsRequest: MessageFns<AdminServiceKillClientsR
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceKillClientsRequest>, I>>(base?: I): AdminServiceKillClientsRequest {
-    return AdminServiceKillClientsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceKillClientsRequest>): AdminServiceKillClientsRequest {
+    return AdminServiceKillClientsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceKillClientsRequest>, I>>(
-    object: I,
-  ): AdminServiceKillClientsRequest {
+  fromPartial(object: DeepPartial<AdminServiceKillClientsRequest>): AdminServiceKillClientsRequest {
     const message = createBaseAdminServiceKillClientsRequest();
     message.id = (object.id !== undefined && object.id !== null) ? BigInt(object.id) : 0n;
     message.address = object.address ?? "";
@@ -3779,12 +3751,10 @@ export const AdminServiceKillClientsResponse: MessageFns<AdminServiceKillClients
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceKillClientsResponse>, I>>(base?: I): AdminServiceKillClientsResponse {
-    return AdminServiceKillClientsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceKillClientsResponse>): AdminServiceKillClientsResponse {
+    return AdminServiceKillClientsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceKillClientsResponse>, I>>(
-    object: I,
-  ): AdminServiceKillClientsResponse {
+  fromPartial(object: DeepPartial<AdminServiceKillClientsResponse>): AdminServiceKillClientsResponse {
     const message = createBaseAdminServiceKillClientsResponse();
     message.killed = (object.killed !== undefined && object.killed !== null) ? BigInt(object.killed) : 0n;
     return message;
@@ -3872,14 +3842,10 @@ export const AdminServiceUnblockClientRequest: MessageFns<AdminServiceUnblockCli
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceUnblockClientRequest>, I>>(
-    base?: I,
-  ): AdminServiceUnblockClientRequest {
-    return AdminServiceUnblockClientRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceUnblockClientRequest>): AdminServiceUnblockClientRequest {
+    return AdminServiceUnblockClientRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceUnblockClientRequest>, I>>(
-    object: I,
-  ): AdminServiceUnblockClientRequest {
+  fromPartial(object: DeepPartial<AdminServiceUnblockClientRequest>): AdminServiceUnblockClientRequest {
     const message = createBaseAdminServiceUnblockClientRequest();
     message.id = (object.id !== undefined && object.id !== null) ? BigInt(object.id) : 0n;
     message.withError = object.withError ?? false;
@@ -3944,14 +3910,10 @@ export const AdminServiceUnblockClientResponse: MessageFns<AdminServiceUnblockCl
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceUnblockClientResponse>, I>>(
-    base?: I,
-  ): AdminServiceUnblockClientResponse {
-    return AdminServiceUnblockClientResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceUnblockClientResponse>): AdminServiceUnblockClientResponse {
+    return AdminServiceUnblockClientResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceUnblockClientResponse>, I>>(
-    object: I,
-  ): AdminServiceUnblockClientResponse {
+  fromPartial(object: DeepPartial<AdminServiceUnblockClientResponse>): AdminServiceUnblockClientResponse {
     const message = createBaseAdminServiceUnblockClientResponse();
     message.unblocked = object.unblocked ?? false;
     return message;
@@ -4036,12 +3998,10 @@ export const AdminServicePauseClientsRequest: MessageFns<AdminServicePauseClient
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServicePauseClientsRequest>, I>>(base?: I): AdminServicePauseClientsRequest {
-    return AdminServicePauseClientsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServicePauseClientsRequest>): AdminServicePauseClientsRequest {
+    return AdminServicePauseClientsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServicePauseClientsRequest>, I>>(
-    object: I,
-  ): AdminServicePauseClientsRequest {
+  fromPartial(object: DeepPartial<AdminServicePauseClientsRequest>): AdminServicePauseClientsRequest {
     const message = createBaseAdminServicePauseClientsRequest();
     message.duration = (object.duration !== undefined && object.duration !== null)
       ? Duration.fromPartial(object.duration)
@@ -4094,14 +4054,10 @@ export const AdminServicePauseClientsResponse: MessageFns<AdminServicePauseClien
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServicePauseClientsResponse>, I>>(
-    base?: I,
-  ): AdminServicePauseClientsResponse {
-    return AdminServicePauseClientsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServicePauseClientsResponse>): AdminServicePauseClientsResponse {
+    return AdminServicePauseClientsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServicePauseClientsResponse>, I>>(
-    _: I,
-  ): AdminServicePauseClientsResponse {
+  fromPartial(_: DeepPartial<AdminServicePauseClientsResponse>): AdminServicePauseClientsResponse {
     const message = createBaseAdminServicePauseClientsResponse();
     return message;
   },
@@ -4150,14 +4106,10 @@ export const AdminServiceResumeClientsRequest: MessageFns<AdminServiceResumeClie
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceResumeClientsRequest>, I>>(
-    base?: I,
-  ): AdminServiceResumeClientsRequest {
-    return AdminServiceResumeClientsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceResumeClientsRequest>): AdminServiceResumeClientsRequest {
+    return AdminServiceResumeClientsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceResumeClientsRequest>, I>>(
-    _: I,
-  ): AdminServiceResumeClientsRequest {
+  fromPartial(_: DeepPartial<AdminServiceResumeClientsRequest>): AdminServiceResumeClientsRequest {
     const message = createBaseAdminServiceResumeClientsRequest();
     return message;
   },
@@ -4206,14 +4158,10 @@ export const AdminServiceResumeClientsResponse: MessageFns<AdminServiceResumeCli
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceResumeClientsResponse>, I>>(
-    base?: I,
-  ): AdminServiceResumeClientsResponse {
-    return AdminServiceResumeClientsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceResumeClientsResponse>): AdminServiceResumeClientsResponse {
+    return AdminServiceResumeClientsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceResumeClientsResponse>, I>>(
-    _: I,
-  ): AdminServiceResumeClientsResponse {
+  fromPartial(_: DeepPartial<AdminServiceResumeClientsResponse>): AdminServiceResumeClientsResponse {
     const message = createBaseAdminServiceResumeClientsResponse();
     return message;
   },
@@ -4282,14 +4230,10 @@ export const AdminServiceSaveSnapshotsRequest: MessageFns<AdminServiceSaveSnapsh
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSaveSnapshotsRequest>, I>>(
-    base?: I,
-  ): AdminServiceSaveSnapshotsRequest {
-    return AdminServiceSaveSnapshotsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSaveSnapshotsRequest>): AdminServiceSaveSnapshotsRequest {
+    return AdminServiceSaveSnapshotsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSaveSnapshotsRequest>, I>>(
-    object: I,
-  ): AdminServiceSaveSnapshotsRequest {
+  fromPartial(object: DeepPartial<AdminServiceSaveSnapshotsRequest>): AdminServiceSaveSnapshotsRequest {
     const message = createBaseAdminServiceSaveSnapshotsRequest();
     message.inBackground = object.inBackground ?? false;
     return message;
@@ -4339,14 +4283,10 @@ export const AdminServiceSaveSnapshotsResponse: MessageFns<AdminServiceSaveSnaps
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSaveSnapshotsResponse>, I>>(
-    base?: I,
-  ): AdminServiceSaveSnapshotsResponse {
-    return AdminServiceSaveSnapshotsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSaveSnapshotsResponse>): AdminServiceSaveSnapshotsResponse {
+    return AdminServiceSaveSnapshotsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSaveSnapshotsResponse>, I>>(
-    _: I,
-  ): AdminServiceSaveSnapshotsResponse {
+  fromPartial(_: DeepPartial<AdminServiceSaveSnapshotsResponse>): AdminServiceSaveSnapshotsResponse {
     const message = createBaseAdminServiceSaveSnapshotsResponse();
     return message;
   },
@@ -4395,14 +4335,10 @@ export const AdminServiceLastSnapshotsRequest: MessageFns<AdminServiceLastSnapsh
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceLastSnapshotsRequest>, I>>(
-    base?: I,
-  ): AdminServiceLastSnapshotsRequest {
-    return AdminServiceLastSnapshotsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceLastSnapshotsRequest>): AdminServiceLastSnapshotsRequest {
+    return AdminServiceLastSnapshotsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceLastSnapshotsRequest>, I>>(
-    _: I,
-  ): AdminServiceLastSnapshotsRequest {
+  fromPartial(_: DeepPartial<AdminServiceLastSnapshotsRequest>): AdminServiceLastSnapshotsRequest {
     const message = createBaseAdminServiceLastSnapshotsRequest();
     return message;
   },
@@ -4465,14 +4401,10 @@ export const AdminServiceLastSnapshotsResponse: MessageFns<AdminServiceLastSnaps
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceLastSnapshotsResponse>, I>>(
-    base?: I,
-  ): AdminServiceLastSnapshotsResponse {
-    return AdminServiceLastSnapshotsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceLastSnapshotsResponse>): AdminServiceLastSnapshotsResponse {
+    return AdminServiceLastSnapshotsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceLastSnapshotsResponse>, I>>(
-    object: I,
-  ): AdminServiceLastSnapshotsResponse {
+  fromPartial(object: DeepPartial<AdminServiceLastSnapshotsResponse>): AdminServiceLastSnapshotsResponse {
     const message = createBaseAdminServiceLastSnapshotsResponse();
     message.time = (object.time !== undefined && object.time !== null) ? Timestamp.fromPartial(object.time) : undefined;
     return message;
@@ -4542,12 +4474,10 @@ export const AdminServiceReadmitNodeRequest: MessageFns<AdminServiceReadmitNodeR
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceReadmitNodeRequest>, I>>(base?: I): AdminServiceReadmitNodeRequest {
-    return AdminServiceReadmitNodeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceReadmitNodeRequest>): AdminServiceReadmitNodeRequest {
+    return AdminServiceReadmitNodeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceReadmitNodeRequest>, I>>(
-    object: I,
-  ): AdminServiceReadmitNodeRequest {
+  fromPartial(object: DeepPartial<AdminServiceReadmitNodeRequest>): AdminServiceReadmitNodeRequest {
     const message = createBaseAdminServiceReadmitNodeRequest();
     message.nodeId = object.nodeId ?? "";
     return message;
@@ -4597,10 +4527,10 @@ export const AdminServiceReadmitNodeResponse: MessageFns<AdminServiceReadmitNode
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceReadmitNodeResponse>, I>>(base?: I): AdminServiceReadmitNodeResponse {
-    return AdminServiceReadmitNodeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceReadmitNodeResponse>): AdminServiceReadmitNodeResponse {
+    return AdminServiceReadmitNodeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceReadmitNodeResponse>, I>>(_: I): AdminServiceReadmitNodeResponse {
+  fromPartial(_: DeepPartial<AdminServiceReadmitNodeResponse>): AdminServiceReadmitNodeResponse {
     const message = createBaseAdminServiceReadmitNodeResponse();
     return message;
   },
@@ -4649,10 +4579,10 @@ export const AdminServiceGetHealthRequest: MessageFns<AdminServiceGetHealthReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetHealthRequest>, I>>(base?: I): AdminServiceGetHealthRequest {
-    return AdminServiceGetHealthRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetHealthRequest>): AdminServiceGetHealthRequest {
+    return AdminServiceGetHealthRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetHealthRequest>, I>>(_: I): AdminServiceGetHealthRequest {
+  fromPartial(_: DeepPartial<AdminServiceGetHealthRequest>): AdminServiceGetHealthRequest {
     const message = createBaseAdminServiceGetHealthRequest();
     return message;
   },
@@ -4747,12 +4677,10 @@ export const AdminServiceGetHealthResponse: MessageFns<AdminServiceGetHealthResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetHealthResponse>, I>>(base?: I): AdminServiceGetHealthResponse {
-    return AdminServiceGetHealthResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetHealthResponse>): AdminServiceGetHealthResponse {
+    return AdminServiceGetHealthResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetHealthResponse>, I>>(
-    object: I,
-  ): AdminServiceGetHealthResponse {
+  fromPartial(object: DeepPartial<AdminServiceGetHealthResponse>): AdminServiceGetHealthResponse {
     const message = createBaseAdminServiceGetHealthResponse();
     message.healthy = object.healthy ?? false;
     message.problems = object.problems?.map((e) => Problem.fromPartial(e)) || [];
@@ -4804,10 +4732,10 @@ export const AdminServiceListNodesRequest: MessageFns<AdminServiceListNodesReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListNodesRequest>, I>>(base?: I): AdminServiceListNodesRequest {
-    return AdminServiceListNodesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListNodesRequest>): AdminServiceListNodesRequest {
+    return AdminServiceListNodesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListNodesRequest>, I>>(_: I): AdminServiceListNodesRequest {
+  fromPartial(_: DeepPartial<AdminServiceListNodesRequest>): AdminServiceListNodesRequest {
     const message = createBaseAdminServiceListNodesRequest();
     return message;
   },
@@ -4872,12 +4800,10 @@ export const AdminServiceListNodesResponse: MessageFns<AdminServiceListNodesResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListNodesResponse>, I>>(base?: I): AdminServiceListNodesResponse {
-    return AdminServiceListNodesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListNodesResponse>): AdminServiceListNodesResponse {
+    return AdminServiceListNodesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListNodesResponse>, I>>(
-    object: I,
-  ): AdminServiceListNodesResponse {
+  fromPartial(object: DeepPartial<AdminServiceListNodesResponse>): AdminServiceListNodesResponse {
     const message = createBaseAdminServiceListNodesResponse();
     message.nodes = object.nodes?.map((e) => NodeStatus.fromPartial(e)) || [];
     return message;
@@ -4927,10 +4853,10 @@ export const AdminServiceListShardsRequest: MessageFns<AdminServiceListShardsReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListShardsRequest>, I>>(base?: I): AdminServiceListShardsRequest {
-    return AdminServiceListShardsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListShardsRequest>): AdminServiceListShardsRequest {
+    return AdminServiceListShardsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListShardsRequest>, I>>(_: I): AdminServiceListShardsRequest {
+  fromPartial(_: DeepPartial<AdminServiceListShardsRequest>): AdminServiceListShardsRequest {
     const message = createBaseAdminServiceListShardsRequest();
     return message;
   },
@@ -4995,12 +4921,10 @@ export const AdminServiceListShardsResponse: MessageFns<AdminServiceListShardsRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListShardsResponse>, I>>(base?: I): AdminServiceListShardsResponse {
-    return AdminServiceListShardsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListShardsResponse>): AdminServiceListShardsResponse {
+    return AdminServiceListShardsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListShardsResponse>, I>>(
-    object: I,
-  ): AdminServiceListShardsResponse {
+  fromPartial(object: DeepPartial<AdminServiceListShardsResponse>): AdminServiceListShardsResponse {
     const message = createBaseAdminServiceListShardsResponse();
     message.shards = object.shards?.map((e) => ShardStatus.fromPartial(e)) || [];
     return message;
@@ -5050,10 +4974,10 @@ export const AdminServiceListSlotsRequest: MessageFns<AdminServiceListSlotsReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListSlotsRequest>, I>>(base?: I): AdminServiceListSlotsRequest {
-    return AdminServiceListSlotsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListSlotsRequest>): AdminServiceListSlotsRequest {
+    return AdminServiceListSlotsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListSlotsRequest>, I>>(_: I): AdminServiceListSlotsRequest {
+  fromPartial(_: DeepPartial<AdminServiceListSlotsRequest>): AdminServiceListSlotsRequest {
     const message = createBaseAdminServiceListSlotsRequest();
     return message;
   },
@@ -5118,12 +5042,10 @@ export const AdminServiceListSlotsResponse: MessageFns<AdminServiceListSlotsResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListSlotsResponse>, I>>(base?: I): AdminServiceListSlotsResponse {
-    return AdminServiceListSlotsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListSlotsResponse>): AdminServiceListSlotsResponse {
+    return AdminServiceListSlotsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListSlotsResponse>, I>>(
-    object: I,
-  ): AdminServiceListSlotsResponse {
+  fromPartial(object: DeepPartial<AdminServiceListSlotsResponse>): AdminServiceListSlotsResponse {
     const message = createBaseAdminServiceListSlotsResponse();
     message.owners = object.owners?.map((e) => SlotOwner.fromPartial(e)) || [];
     return message;
@@ -5173,10 +5095,10 @@ export const AdminServiceListMovesRequest: MessageFns<AdminServiceListMovesReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListMovesRequest>, I>>(base?: I): AdminServiceListMovesRequest {
-    return AdminServiceListMovesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListMovesRequest>): AdminServiceListMovesRequest {
+    return AdminServiceListMovesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListMovesRequest>, I>>(_: I): AdminServiceListMovesRequest {
+  fromPartial(_: DeepPartial<AdminServiceListMovesRequest>): AdminServiceListMovesRequest {
     const message = createBaseAdminServiceListMovesRequest();
     return message;
   },
@@ -5384,12 +5306,10 @@ export const AdminServiceListMovesResponse: MessageFns<AdminServiceListMovesResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListMovesResponse>, I>>(base?: I): AdminServiceListMovesResponse {
-    return AdminServiceListMovesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListMovesResponse>): AdminServiceListMovesResponse {
+    return AdminServiceListMovesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListMovesResponse>, I>>(
-    object: I,
-  ): AdminServiceListMovesResponse {
+  fromPartial(object: DeepPartial<AdminServiceListMovesResponse>): AdminServiceListMovesResponse {
     const message = createBaseAdminServiceListMovesResponse();
     message.version = (object.version !== undefined && object.version !== null) ? BigInt(object.version) : 0n;
     message.current = object.current ?? false;
@@ -5480,12 +5400,10 @@ export const AdminServiceCreateTokenRequest: MessageFns<AdminServiceCreateTokenR
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceCreateTokenRequest>, I>>(base?: I): AdminServiceCreateTokenRequest {
-    return AdminServiceCreateTokenRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceCreateTokenRequest>): AdminServiceCreateTokenRequest {
+    return AdminServiceCreateTokenRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceCreateTokenRequest>, I>>(
-    object: I,
-  ): AdminServiceCreateTokenRequest {
+  fromPartial(object: DeepPartial<AdminServiceCreateTokenRequest>): AdminServiceCreateTokenRequest {
     const message = createBaseAdminServiceCreateTokenRequest();
     message.uses = object.uses ?? 0;
     message.ttl = (object.ttl !== undefined && object.ttl !== null) ? Duration.fromPartial(object.ttl) : undefined;
@@ -5571,12 +5489,10 @@ export const AdminServiceCreateTokenResponse: MessageFns<AdminServiceCreateToken
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceCreateTokenResponse>, I>>(base?: I): AdminServiceCreateTokenResponse {
-    return AdminServiceCreateTokenResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceCreateTokenResponse>): AdminServiceCreateTokenResponse {
+    return AdminServiceCreateTokenResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceCreateTokenResponse>, I>>(
-    object: I,
-  ): AdminServiceCreateTokenResponse {
+  fromPartial(object: DeepPartial<AdminServiceCreateTokenResponse>): AdminServiceCreateTokenResponse {
     const message = createBaseAdminServiceCreateTokenResponse();
     message.token = object.token ?? "";
     message.joinAddresses = object.joinAddresses?.map((e) => e) || [];
@@ -5662,12 +5578,10 @@ export const AdminServiceSetNodeStateRequest: MessageFns<AdminServiceSetNodeStat
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSetNodeStateRequest>, I>>(base?: I): AdminServiceSetNodeStateRequest {
-    return AdminServiceSetNodeStateRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSetNodeStateRequest>): AdminServiceSetNodeStateRequest {
+    return AdminServiceSetNodeStateRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSetNodeStateRequest>, I>>(
-    object: I,
-  ): AdminServiceSetNodeStateRequest {
+  fromPartial(object: DeepPartial<AdminServiceSetNodeStateRequest>): AdminServiceSetNodeStateRequest {
     const message = createBaseAdminServiceSetNodeStateRequest();
     message.nodeId = object.nodeId ?? "";
     message.state = object.state ?? "";
@@ -5735,14 +5649,10 @@ export const AdminServiceSetNodeStateResponse: MessageFns<AdminServiceSetNodeSta
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSetNodeStateResponse>, I>>(
-    base?: I,
-  ): AdminServiceSetNodeStateResponse {
-    return AdminServiceSetNodeStateResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSetNodeStateResponse>): AdminServiceSetNodeStateResponse {
+    return AdminServiceSetNodeStateResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSetNodeStateResponse>, I>>(
-    object: I,
-  ): AdminServiceSetNodeStateResponse {
+  fromPartial(object: DeepPartial<AdminServiceSetNodeStateResponse>): AdminServiceSetNodeStateResponse {
     const message = createBaseAdminServiceSetNodeStateResponse();
     message.version = (object.version !== undefined && object.version !== null) ? BigInt(object.version) : 0n;
     return message;
@@ -5812,12 +5722,10 @@ export const AdminServiceRemoveNodeRequest: MessageFns<AdminServiceRemoveNodeReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceRemoveNodeRequest>, I>>(base?: I): AdminServiceRemoveNodeRequest {
-    return AdminServiceRemoveNodeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceRemoveNodeRequest>): AdminServiceRemoveNodeRequest {
+    return AdminServiceRemoveNodeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceRemoveNodeRequest>, I>>(
-    object: I,
-  ): AdminServiceRemoveNodeRequest {
+  fromPartial(object: DeepPartial<AdminServiceRemoveNodeRequest>): AdminServiceRemoveNodeRequest {
     const message = createBaseAdminServiceRemoveNodeRequest();
     message.nodeId = object.nodeId ?? "";
     return message;
@@ -5884,12 +5792,10 @@ export const AdminServiceRemoveNodeResponse: MessageFns<AdminServiceRemoveNodeRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceRemoveNodeResponse>, I>>(base?: I): AdminServiceRemoveNodeResponse {
-    return AdminServiceRemoveNodeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceRemoveNodeResponse>): AdminServiceRemoveNodeResponse {
+    return AdminServiceRemoveNodeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceRemoveNodeResponse>, I>>(
-    object: I,
-  ): AdminServiceRemoveNodeResponse {
+  fromPartial(object: DeepPartial<AdminServiceRemoveNodeResponse>): AdminServiceRemoveNodeResponse {
     const message = createBaseAdminServiceRemoveNodeResponse();
     message.version = (object.version !== undefined && object.version !== null) ? BigInt(object.version) : 0n;
     return message;
@@ -5959,10 +5865,10 @@ export const AdminServiceCanStopRequest: MessageFns<AdminServiceCanStopRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceCanStopRequest>, I>>(base?: I): AdminServiceCanStopRequest {
-    return AdminServiceCanStopRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceCanStopRequest>): AdminServiceCanStopRequest {
+    return AdminServiceCanStopRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceCanStopRequest>, I>>(object: I): AdminServiceCanStopRequest {
+  fromPartial(object: DeepPartial<AdminServiceCanStopRequest>): AdminServiceCanStopRequest {
     const message = createBaseAdminServiceCanStopRequest();
     message.nodeId = object.nodeId ?? "";
     return message;
@@ -6047,10 +5953,10 @@ export const AdminServiceCanStopResponse: MessageFns<AdminServiceCanStopResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceCanStopResponse>, I>>(base?: I): AdminServiceCanStopResponse {
-    return AdminServiceCanStopResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceCanStopResponse>): AdminServiceCanStopResponse {
+    return AdminServiceCanStopResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceCanStopResponse>, I>>(object: I): AdminServiceCanStopResponse {
+  fromPartial(object: DeepPartial<AdminServiceCanStopResponse>): AdminServiceCanStopResponse {
     const message = createBaseAdminServiceCanStopResponse();
     message.canStop = object.canStop ?? false;
     message.reasons = object.reasons?.map((e) => e) || [];
@@ -6140,14 +6046,10 @@ export const AdminServiceTransferLeaderRequest: MessageFns<AdminServiceTransferL
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceTransferLeaderRequest>, I>>(
-    base?: I,
-  ): AdminServiceTransferLeaderRequest {
-    return AdminServiceTransferLeaderRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceTransferLeaderRequest>): AdminServiceTransferLeaderRequest {
+    return AdminServiceTransferLeaderRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceTransferLeaderRequest>, I>>(
-    object: I,
-  ): AdminServiceTransferLeaderRequest {
+  fromPartial(object: DeepPartial<AdminServiceTransferLeaderRequest>): AdminServiceTransferLeaderRequest {
     const message = createBaseAdminServiceTransferLeaderRequest();
     message.shardId = object.shardId ?? 0;
     message.nodeId = object.nodeId ?? "";
@@ -6215,14 +6117,10 @@ export const AdminServiceTransferLeaderResponse: MessageFns<AdminServiceTransfer
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceTransferLeaderResponse>, I>>(
-    base?: I,
-  ): AdminServiceTransferLeaderResponse {
-    return AdminServiceTransferLeaderResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceTransferLeaderResponse>): AdminServiceTransferLeaderResponse {
+    return AdminServiceTransferLeaderResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceTransferLeaderResponse>, I>>(
-    object: I,
-  ): AdminServiceTransferLeaderResponse {
+  fromPartial(object: DeepPartial<AdminServiceTransferLeaderResponse>): AdminServiceTransferLeaderResponse {
     const message = createBaseAdminServiceTransferLeaderResponse();
     message.version = (object.version !== undefined && object.version !== null) ? BigInt(object.version) : 0n;
     return message;
@@ -6345,12 +6243,10 @@ export const AdminServiceRequestSlotsRequest: MessageFns<AdminServiceRequestSlot
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceRequestSlotsRequest>, I>>(base?: I): AdminServiceRequestSlotsRequest {
-    return AdminServiceRequestSlotsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceRequestSlotsRequest>): AdminServiceRequestSlotsRequest {
+    return AdminServiceRequestSlotsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceRequestSlotsRequest>, I>>(
-    object: I,
-  ): AdminServiceRequestSlotsRequest {
+  fromPartial(object: DeepPartial<AdminServiceRequestSlotsRequest>): AdminServiceRequestSlotsRequest {
     const message = createBaseAdminServiceRequestSlotsRequest();
     message.ranges = object.ranges?.map((e) => SlotRange.fromPartial(e)) || [];
     message.shardId = object.shardId ?? 0;
@@ -6511,14 +6407,10 @@ export const AdminServiceRequestSlotsResponse: MessageFns<AdminServiceRequestSlo
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceRequestSlotsResponse>, I>>(
-    base?: I,
-  ): AdminServiceRequestSlotsResponse {
-    return AdminServiceRequestSlotsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceRequestSlotsResponse>): AdminServiceRequestSlotsResponse {
+    return AdminServiceRequestSlotsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceRequestSlotsResponse>, I>>(
-    object: I,
-  ): AdminServiceRequestSlotsResponse {
+  fromPartial(object: DeepPartial<AdminServiceRequestSlotsResponse>): AdminServiceRequestSlotsResponse {
     const message = createBaseAdminServiceRequestSlotsResponse();
     message.version = (object.version !== undefined && object.version !== null) ? BigInt(object.version) : 0n;
     message.requestId = (object.requestId !== undefined && object.requestId !== null) ? BigInt(object.requestId) : 0n;
@@ -6598,14 +6490,10 @@ export const AdminServiceCancelRequestRequest: MessageFns<AdminServiceCancelRequ
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceCancelRequestRequest>, I>>(
-    base?: I,
-  ): AdminServiceCancelRequestRequest {
-    return AdminServiceCancelRequestRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceCancelRequestRequest>): AdminServiceCancelRequestRequest {
+    return AdminServiceCancelRequestRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceCancelRequestRequest>, I>>(
-    object: I,
-  ): AdminServiceCancelRequestRequest {
+  fromPartial(object: DeepPartial<AdminServiceCancelRequestRequest>): AdminServiceCancelRequestRequest {
     const message = createBaseAdminServiceCancelRequestRequest();
     message.requestId = (object.requestId !== undefined && object.requestId !== null) ? BigInt(object.requestId) : 0n;
     return message;
@@ -6672,14 +6560,10 @@ export const AdminServiceCancelRequestResponse: MessageFns<AdminServiceCancelReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceCancelRequestResponse>, I>>(
-    base?: I,
-  ): AdminServiceCancelRequestResponse {
-    return AdminServiceCancelRequestResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceCancelRequestResponse>): AdminServiceCancelRequestResponse {
+    return AdminServiceCancelRequestResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceCancelRequestResponse>, I>>(
-    object: I,
-  ): AdminServiceCancelRequestResponse {
+  fromPartial(object: DeepPartial<AdminServiceCancelRequestResponse>): AdminServiceCancelRequestResponse {
     const message = createBaseAdminServiceCancelRequestResponse();
     message.version = (object.version !== undefined && object.version !== null) ? BigInt(object.version) : 0n;
     return message;
@@ -6749,12 +6633,10 @@ export const AdminServicePlanBalanceRequest: MessageFns<AdminServicePlanBalanceR
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServicePlanBalanceRequest>, I>>(base?: I): AdminServicePlanBalanceRequest {
-    return AdminServicePlanBalanceRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServicePlanBalanceRequest>): AdminServicePlanBalanceRequest {
+    return AdminServicePlanBalanceRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServicePlanBalanceRequest>, I>>(
-    object: I,
-  ): AdminServicePlanBalanceRequest {
+  fromPartial(object: DeepPartial<AdminServicePlanBalanceRequest>): AdminServicePlanBalanceRequest {
     const message = createBaseAdminServicePlanBalanceRequest();
     message.keepSlots = object.keepSlots ?? false;
     return message;
@@ -6889,12 +6771,10 @@ export const AdminServicePlanBalanceResponse: MessageFns<AdminServicePlanBalance
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServicePlanBalanceResponse>, I>>(base?: I): AdminServicePlanBalanceResponse {
-    return AdminServicePlanBalanceResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServicePlanBalanceResponse>): AdminServicePlanBalanceResponse {
+    return AdminServicePlanBalanceResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServicePlanBalanceResponse>, I>>(
-    object: I,
-  ): AdminServicePlanBalanceResponse {
+  fromPartial(object: DeepPartial<AdminServicePlanBalanceResponse>): AdminServicePlanBalanceResponse {
     const message = createBaseAdminServicePlanBalanceResponse();
     message.steps = object.steps?.map((e) => PlannedStep.fromPartial(e)) || [];
     message.obstacles = object.obstacles?.map((e) => Obstacle.fromPartial(e)) || [];
@@ -6983,12 +6863,10 @@ export const AdminServiceSetBalanceRequest: MessageFns<AdminServiceSetBalanceReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSetBalanceRequest>, I>>(base?: I): AdminServiceSetBalanceRequest {
-    return AdminServiceSetBalanceRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSetBalanceRequest>): AdminServiceSetBalanceRequest {
+    return AdminServiceSetBalanceRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSetBalanceRequest>, I>>(
-    object: I,
-  ): AdminServiceSetBalanceRequest {
+  fromPartial(object: DeepPartial<AdminServiceSetBalanceRequest>): AdminServiceSetBalanceRequest {
     const message = createBaseAdminServiceSetBalanceRequest();
     message.keepSlots = object.keepSlots ?? false;
     message.stop = object.stop ?? false;
@@ -7056,12 +6934,10 @@ export const AdminServiceSetBalanceResponse: MessageFns<AdminServiceSetBalanceRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSetBalanceResponse>, I>>(base?: I): AdminServiceSetBalanceResponse {
-    return AdminServiceSetBalanceResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSetBalanceResponse>): AdminServiceSetBalanceResponse {
+    return AdminServiceSetBalanceResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSetBalanceResponse>, I>>(
-    object: I,
-  ): AdminServiceSetBalanceResponse {
+  fromPartial(object: DeepPartial<AdminServiceSetBalanceResponse>): AdminServiceSetBalanceResponse {
     const message = createBaseAdminServiceSetBalanceResponse();
     message.version = (object.version !== undefined && object.version !== null) ? BigInt(object.version) : 0n;
     return message;
@@ -7111,10 +6987,10 @@ export const AdminServiceGetClusterRequest: MessageFns<AdminServiceGetClusterReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetClusterRequest>, I>>(base?: I): AdminServiceGetClusterRequest {
-    return AdminServiceGetClusterRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetClusterRequest>): AdminServiceGetClusterRequest {
+    return AdminServiceGetClusterRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetClusterRequest>, I>>(_: I): AdminServiceGetClusterRequest {
+  fromPartial(_: DeepPartial<AdminServiceGetClusterRequest>): AdminServiceGetClusterRequest {
     const message = createBaseAdminServiceGetClusterRequest();
     return message;
   },
@@ -7177,12 +7053,10 @@ export const AdminServiceGetClusterResponse: MessageFns<AdminServiceGetClusterRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetClusterResponse>, I>>(base?: I): AdminServiceGetClusterResponse {
-    return AdminServiceGetClusterResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetClusterResponse>): AdminServiceGetClusterResponse {
+    return AdminServiceGetClusterResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetClusterResponse>, I>>(
-    object: I,
-  ): AdminServiceGetClusterResponse {
+  fromPartial(object: DeepPartial<AdminServiceGetClusterResponse>): AdminServiceGetClusterResponse {
     const message = createBaseAdminServiceGetClusterResponse();
     message.settings = (object.settings !== undefined && object.settings !== null)
       ? ClusterSettings.fromPartial(object.settings)
@@ -7248,12 +7122,10 @@ export const AdminServiceSetClusterRequest: MessageFns<AdminServiceSetClusterReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSetClusterRequest>, I>>(base?: I): AdminServiceSetClusterRequest {
-    return AdminServiceSetClusterRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSetClusterRequest>): AdminServiceSetClusterRequest {
+    return AdminServiceSetClusterRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSetClusterRequest>, I>>(
-    object: I,
-  ): AdminServiceSetClusterRequest {
+  fromPartial(object: DeepPartial<AdminServiceSetClusterRequest>): AdminServiceSetClusterRequest {
     const message = createBaseAdminServiceSetClusterRequest();
     message.settings = (object.settings !== undefined && object.settings !== null)
       ? ClusterSettings.fromPartial(object.settings)
@@ -7322,12 +7194,10 @@ export const AdminServiceSetClusterResponse: MessageFns<AdminServiceSetClusterRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSetClusterResponse>, I>>(base?: I): AdminServiceSetClusterResponse {
-    return AdminServiceSetClusterResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSetClusterResponse>): AdminServiceSetClusterResponse {
+    return AdminServiceSetClusterResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSetClusterResponse>, I>>(
-    object: I,
-  ): AdminServiceSetClusterResponse {
+  fromPartial(object: DeepPartial<AdminServiceSetClusterResponse>): AdminServiceSetClusterResponse {
     const message = createBaseAdminServiceSetClusterResponse();
     message.version = (object.version !== undefined && object.version !== null) ? BigInt(object.version) : 0n;
     return message;
@@ -7377,10 +7247,10 @@ export const AdminServiceGetUpgradeRequest: MessageFns<AdminServiceGetUpgradeReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetUpgradeRequest>, I>>(base?: I): AdminServiceGetUpgradeRequest {
-    return AdminServiceGetUpgradeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetUpgradeRequest>): AdminServiceGetUpgradeRequest {
+    return AdminServiceGetUpgradeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetUpgradeRequest>, I>>(_: I): AdminServiceGetUpgradeRequest {
+  fromPartial(_: DeepPartial<AdminServiceGetUpgradeRequest>): AdminServiceGetUpgradeRequest {
     const message = createBaseAdminServiceGetUpgradeRequest();
     return message;
   },
@@ -7494,12 +7364,10 @@ export const AdminServiceGetUpgradeResponse: MessageFns<AdminServiceGetUpgradeRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetUpgradeResponse>, I>>(base?: I): AdminServiceGetUpgradeResponse {
-    return AdminServiceGetUpgradeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetUpgradeResponse>): AdminServiceGetUpgradeResponse {
+    return AdminServiceGetUpgradeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetUpgradeResponse>, I>>(
-    object: I,
-  ): AdminServiceGetUpgradeResponse {
+  fromPartial(object: DeepPartial<AdminServiceGetUpgradeResponse>): AdminServiceGetUpgradeResponse {
     const message = createBaseAdminServiceGetUpgradeResponse();
     message.level = object.level ?? 0;
     message.held = object.held ?? false;
@@ -7566,12 +7434,10 @@ export const AdminServiceSetUpgradeRequest: MessageFns<AdminServiceSetUpgradeReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSetUpgradeRequest>, I>>(base?: I): AdminServiceSetUpgradeRequest {
-    return AdminServiceSetUpgradeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSetUpgradeRequest>): AdminServiceSetUpgradeRequest {
+    return AdminServiceSetUpgradeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSetUpgradeRequest>, I>>(
-    object: I,
-  ): AdminServiceSetUpgradeRequest {
+  fromPartial(object: DeepPartial<AdminServiceSetUpgradeRequest>): AdminServiceSetUpgradeRequest {
     const message = createBaseAdminServiceSetUpgradeRequest();
     message.action = object.action ?? "";
     return message;
@@ -7638,12 +7504,10 @@ export const AdminServiceSetUpgradeResponse: MessageFns<AdminServiceSetUpgradeRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceSetUpgradeResponse>, I>>(base?: I): AdminServiceSetUpgradeResponse {
-    return AdminServiceSetUpgradeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceSetUpgradeResponse>): AdminServiceSetUpgradeResponse {
+    return AdminServiceSetUpgradeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceSetUpgradeResponse>, I>>(
-    object: I,
-  ): AdminServiceSetUpgradeResponse {
+  fromPartial(object: DeepPartial<AdminServiceSetUpgradeResponse>): AdminServiceSetUpgradeResponse {
     const message = createBaseAdminServiceSetUpgradeResponse();
     message.version = (object.version !== undefined && object.version !== null) ? BigInt(object.version) : 0n;
     return message;
@@ -7784,12 +7648,10 @@ export const AdminServiceListQueuesRequest: MessageFns<AdminServiceListQueuesReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListQueuesRequest>, I>>(base?: I): AdminServiceListQueuesRequest {
-    return AdminServiceListQueuesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListQueuesRequest>): AdminServiceListQueuesRequest {
+    return AdminServiceListQueuesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListQueuesRequest>, I>>(
-    object: I,
-  ): AdminServiceListQueuesRequest {
+  fromPartial(object: DeepPartial<AdminServiceListQueuesRequest>): AdminServiceListQueuesRequest {
     const message = createBaseAdminServiceListQueuesRequest();
     message.match = object.match ?? Buffer.alloc(0);
     message.type = object.type ?? "";
@@ -7908,12 +7770,10 @@ export const AdminServiceListQueuesResponse: MessageFns<AdminServiceListQueuesRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListQueuesResponse>, I>>(base?: I): AdminServiceListQueuesResponse {
-    return AdminServiceListQueuesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListQueuesResponse>): AdminServiceListQueuesResponse {
+    return AdminServiceListQueuesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListQueuesResponse>, I>>(
-    object: I,
-  ): AdminServiceListQueuesResponse {
+  fromPartial(object: DeepPartial<AdminServiceListQueuesResponse>): AdminServiceListQueuesResponse {
     const message = createBaseAdminServiceListQueuesResponse();
     message.queues = object.queues?.map((e) => Queue.fromPartial(e)) || [];
     message.total = (object.total !== undefined && object.total !== null) ? BigInt(object.total) : 0n;
@@ -8012,12 +7872,10 @@ export const AdminServiceListGroupsRequest: MessageFns<AdminServiceListGroupsReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListGroupsRequest>, I>>(base?: I): AdminServiceListGroupsRequest {
-    return AdminServiceListGroupsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListGroupsRequest>): AdminServiceListGroupsRequest {
+    return AdminServiceListGroupsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListGroupsRequest>, I>>(
-    object: I,
-  ): AdminServiceListGroupsRequest {
+  fromPartial(object: DeepPartial<AdminServiceListGroupsRequest>): AdminServiceListGroupsRequest {
     const message = createBaseAdminServiceListGroupsRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -8103,12 +7961,10 @@ export const AdminServiceListGroupsResponse: MessageFns<AdminServiceListGroupsRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListGroupsResponse>, I>>(base?: I): AdminServiceListGroupsResponse {
-    return AdminServiceListGroupsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListGroupsResponse>): AdminServiceListGroupsResponse {
+    return AdminServiceListGroupsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListGroupsResponse>, I>>(
-    object: I,
-  ): AdminServiceListGroupsResponse {
+  fromPartial(object: DeepPartial<AdminServiceListGroupsResponse>): AdminServiceListGroupsResponse {
     const message = createBaseAdminServiceListGroupsResponse();
     message.groups = object.groups?.map((e) => GroupSummary.fromPartial(e)) || [];
     message.total = (object.total !== undefined && object.total !== null) ? BigInt(object.total) : 0n;
@@ -8173,12 +8029,10 @@ export const AdminServiceListFindingsRequest: MessageFns<AdminServiceListFinding
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListFindingsRequest>, I>>(base?: I): AdminServiceListFindingsRequest {
-    return AdminServiceListFindingsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListFindingsRequest>): AdminServiceListFindingsRequest {
+    return AdminServiceListFindingsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListFindingsRequest>, I>>(
-    object: I,
-  ): AdminServiceListFindingsRequest {
+  fromPartial(object: DeepPartial<AdminServiceListFindingsRequest>): AdminServiceListFindingsRequest {
     const message = createBaseAdminServiceListFindingsRequest();
     message.count = object.count ?? 0;
     return message;
@@ -8295,14 +8149,10 @@ export const AdminServiceListFindingsResponse: MessageFns<AdminServiceListFindin
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceListFindingsResponse>, I>>(
-    base?: I,
-  ): AdminServiceListFindingsResponse {
-    return AdminServiceListFindingsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceListFindingsResponse>): AdminServiceListFindingsResponse {
+    return AdminServiceListFindingsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceListFindingsResponse>, I>>(
-    object: I,
-  ): AdminServiceListFindingsResponse {
+  fromPartial(object: DeepPartial<AdminServiceListFindingsResponse>): AdminServiceListFindingsResponse {
     const message = createBaseAdminServiceListFindingsResponse();
     message.findings = object.findings?.map((e) => Finding.fromPartial(e)) || [];
     message.stuck = (object.stuck !== undefined && object.stuck !== null) ? BigInt(object.stuck) : 0n;
@@ -8355,10 +8205,10 @@ export const AdminServiceGetOverviewRequest: MessageFns<AdminServiceGetOverviewR
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetOverviewRequest>, I>>(base?: I): AdminServiceGetOverviewRequest {
-    return AdminServiceGetOverviewRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetOverviewRequest>): AdminServiceGetOverviewRequest {
+    return AdminServiceGetOverviewRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetOverviewRequest>, I>>(_: I): AdminServiceGetOverviewRequest {
+  fromPartial(_: DeepPartial<AdminServiceGetOverviewRequest>): AdminServiceGetOverviewRequest {
     const message = createBaseAdminServiceGetOverviewRequest();
     return message;
   },
@@ -8453,12 +8303,10 @@ export const AdminServiceGetOverviewResponse: MessageFns<AdminServiceGetOverview
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetOverviewResponse>, I>>(base?: I): AdminServiceGetOverviewResponse {
-    return AdminServiceGetOverviewResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetOverviewResponse>): AdminServiceGetOverviewResponse {
+    return AdminServiceGetOverviewResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetOverviewResponse>, I>>(
-    object: I,
-  ): AdminServiceGetOverviewResponse {
+  fromPartial(object: DeepPartial<AdminServiceGetOverviewResponse>): AdminServiceGetOverviewResponse {
     const message = createBaseAdminServiceGetOverviewResponse();
     message.totals = (object.totals !== undefined && object.totals !== null)
       ? Totals.fromPartial(object.totals)
@@ -8561,12 +8409,10 @@ export const AdminServiceGetHistoryRequest: MessageFns<AdminServiceGetHistoryReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetHistoryRequest>, I>>(base?: I): AdminServiceGetHistoryRequest {
-    return AdminServiceGetHistoryRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetHistoryRequest>): AdminServiceGetHistoryRequest {
+    return AdminServiceGetHistoryRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetHistoryRequest>, I>>(
-    object: I,
-  ): AdminServiceGetHistoryRequest {
+  fromPartial(object: DeepPartial<AdminServiceGetHistoryRequest>): AdminServiceGetHistoryRequest {
     const message = createBaseAdminServiceGetHistoryRequest();
     message.since = (object.since !== undefined && object.since !== null) ? BigInt(object.since) : 0n;
     message.key = object.key ?? Buffer.alloc(0);
@@ -8696,12 +8542,10 @@ export const AdminServiceGetHistoryResponse: MessageFns<AdminServiceGetHistoryRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<AdminServiceGetHistoryResponse>, I>>(base?: I): AdminServiceGetHistoryResponse {
-    return AdminServiceGetHistoryResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminServiceGetHistoryResponse>): AdminServiceGetHistoryResponse {
+    return AdminServiceGetHistoryResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminServiceGetHistoryResponse>, I>>(
-    object: I,
-  ): AdminServiceGetHistoryResponse {
+  fromPartial(object: DeepPartial<AdminServiceGetHistoryResponse>): AdminServiceGetHistoryResponse {
     const message = createBaseAdminServiceGetHistoryResponse();
     message.step = (object.step !== undefined && object.step !== null) ? Duration.fromPartial(object.step) : undefined;
     message.times = object.times?.map((e) => BigInt(e)) || [];
@@ -10045,10 +9889,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function toTimestamp(date: Date): Timestamp {
   const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
   const nanos = (date.getTime() % 1_000) * 1_000_000;
@@ -10095,6 +9935,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -89,10 +89,10 @@ export const GetTopologyRequest: MessageFns<GetTopologyRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GetTopologyRequest>, I>>(base?: I): GetTopologyRequest {
-    return GetTopologyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetTopologyRequest>): GetTopologyRequest {
+    return GetTopologyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetTopologyRequest>, I>>(_: I): GetTopologyRequest {
+  fromPartial(_: DeepPartial<GetTopologyRequest>): GetTopologyRequest {
     const message = createBaseGetTopologyRequest();
     return message;
   },
@@ -155,10 +155,10 @@ export const GetTopologyResponse: MessageFns<GetTopologyResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GetTopologyResponse>, I>>(base?: I): GetTopologyResponse {
-    return GetTopologyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetTopologyResponse>): GetTopologyResponse {
+    return GetTopologyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetTopologyResponse>, I>>(object: I): GetTopologyResponse {
+  fromPartial(object: DeepPartial<GetTopologyResponse>): GetTopologyResponse {
     const message = createBaseGetTopologyResponse();
     message.topology = (object.topology !== undefined && object.topology !== null)
       ? Topology.fromPartial(object.topology)
@@ -210,10 +210,10 @@ export const WatchTopologyRequest: MessageFns<WatchTopologyRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<WatchTopologyRequest>, I>>(base?: I): WatchTopologyRequest {
-    return WatchTopologyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WatchTopologyRequest>): WatchTopologyRequest {
+    return WatchTopologyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WatchTopologyRequest>, I>>(_: I): WatchTopologyRequest {
+  fromPartial(_: DeepPartial<WatchTopologyRequest>): WatchTopologyRequest {
     const message = createBaseWatchTopologyRequest();
     return message;
   },
@@ -276,10 +276,10 @@ export const WatchTopologyResponse: MessageFns<WatchTopologyResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<WatchTopologyResponse>, I>>(base?: I): WatchTopologyResponse {
-    return WatchTopologyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WatchTopologyResponse>): WatchTopologyResponse {
+    return WatchTopologyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WatchTopologyResponse>, I>>(object: I): WatchTopologyResponse {
+  fromPartial(object: DeepPartial<WatchTopologyResponse>): WatchTopologyResponse {
     const message = createBaseWatchTopologyResponse();
     message.topology = (object.topology !== undefined && object.topology !== null)
       ? Topology.fromPartial(object.topology)
@@ -377,10 +377,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -390,6 +386,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -157,10 +157,10 @@ export const ExecuteRequest: MessageFns<ExecuteRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ExecuteRequest>, I>>(base?: I): ExecuteRequest {
-    return ExecuteRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExecuteRequest>): ExecuteRequest {
+    return ExecuteRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExecuteRequest>, I>>(object: I): ExecuteRequest {
+  fromPartial(object: DeepPartial<ExecuteRequest>): ExecuteRequest {
     const message = createBaseExecuteRequest();
     message.argv = object.argv?.map((e) => e) || [];
     message.producer = (object.producer !== undefined && object.producer !== null)
@@ -227,10 +227,10 @@ export const ExecuteResponse: MessageFns<ExecuteResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ExecuteResponse>, I>>(base?: I): ExecuteResponse {
-    return ExecuteResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExecuteResponse>): ExecuteResponse {
+    return ExecuteResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExecuteResponse>, I>>(object: I): ExecuteResponse {
+  fromPartial(object: DeepPartial<ExecuteResponse>): ExecuteResponse {
     const message = createBaseExecuteResponse();
     message.reply = (object.reply !== undefined && object.reply !== null) ? Reply.fromPartial(object.reply) : undefined;
     return message;
@@ -294,10 +294,10 @@ export const SessionRequest: MessageFns<SessionRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SessionRequest>, I>>(base?: I): SessionRequest {
-    return SessionRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SessionRequest>): SessionRequest {
+    return SessionRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SessionRequest>, I>>(object: I): SessionRequest {
+  fromPartial(object: DeepPartial<SessionRequest>): SessionRequest {
     const message = createBaseSessionRequest();
     message.calls = object.calls?.map((e) => Call.fromPartial(e)) || [];
     return message;
@@ -396,10 +396,10 @@ export const Call: MessageFns<Call> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Call>, I>>(base?: I): Call {
-    return Call.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Call>): Call {
+    return Call.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Call>, I>>(object: I): Call {
+  fromPartial(object: DeepPartial<Call>): Call {
     const message = createBaseCall();
     message.tag = (object.tag !== undefined && object.tag !== null) ? BigInt(object.tag) : 0n;
     message.argv = object.argv?.map((e) => e) || [];
@@ -491,10 +491,10 @@ export const SessionResponse: MessageFns<SessionResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SessionResponse>, I>>(base?: I): SessionResponse {
-    return SessionResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SessionResponse>): SessionResponse {
+    return SessionResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SessionResponse>, I>>(object: I): SessionResponse {
+  fromPartial(object: DeepPartial<SessionResponse>): SessionResponse {
     const message = createBaseSessionResponse();
     message.results = object.results?.map((e) => CallResult.fromPartial(e)) || [];
     message.configEpoch = (object.configEpoch !== undefined && object.configEpoch !== null)
@@ -615,10 +615,10 @@ export const CallResult: MessageFns<CallResult> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<CallResult>, I>>(base?: I): CallResult {
-    return CallResult.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CallResult>): CallResult {
+    return CallResult.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CallResult>, I>>(object: I): CallResult {
+  fromPartial(object: DeepPartial<CallResult>): CallResult {
     const message = createBaseCallResult();
     message.tag = (object.tag !== undefined && object.tag !== null) ? BigInt(object.tag) : 0n;
     switch (object.outcome?.$case) {
@@ -750,10 +750,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -763,6 +759,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -489,10 +489,10 @@ export const ConsumeRequest: MessageFns<ConsumeRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumeRequest>, I>>(base?: I): ConsumeRequest {
-    return ConsumeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumeRequest>): ConsumeRequest {
+    return ConsumeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumeRequest>, I>>(object: I): ConsumeRequest {
+  fromPartial(object: DeepPartial<ConsumeRequest>): ConsumeRequest {
     const message = createBaseConsumeRequest();
     message.open = (object.open !== undefined && object.open !== null)
       ? ConsumeOpen.fromPartial(object.open)
@@ -662,10 +662,10 @@ export const ConsumeOpen: MessageFns<ConsumeOpen> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumeOpen>, I>>(base?: I): ConsumeOpen {
-    return ConsumeOpen.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumeOpen>): ConsumeOpen {
+    return ConsumeOpen.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumeOpen>, I>>(object: I): ConsumeOpen {
+  fromPartial(object: DeepPartial<ConsumeOpen>): ConsumeOpen {
     const message = createBaseConsumeOpen();
     message.group = object.group ?? Buffer.alloc(0);
     message.consumer = object.consumer ?? Buffer.alloc(0);
@@ -793,10 +793,10 @@ export const ConsumeStream: MessageFns<ConsumeStream> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumeStream>, I>>(base?: I): ConsumeStream {
-    return ConsumeStream.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumeStream>): ConsumeStream {
+    return ConsumeStream.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumeStream>, I>>(object: I): ConsumeStream {
+  fromPartial(object: DeepPartial<ConsumeStream>): ConsumeStream {
     const message = createBaseConsumeStream();
     message.key = object.key ?? Buffer.alloc(0);
     message.resumeToken = object.resumeToken ?? Buffer.alloc(0);
@@ -886,10 +886,10 @@ export const ConsumeCredit: MessageFns<ConsumeCredit> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumeCredit>, I>>(base?: I): ConsumeCredit {
-    return ConsumeCredit.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumeCredit>): ConsumeCredit {
+    return ConsumeCredit.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumeCredit>, I>>(object: I): ConsumeCredit {
+  fromPartial(object: DeepPartial<ConsumeCredit>): ConsumeCredit {
     const message = createBaseConsumeCredit();
     message.entries = (object.entries !== undefined && object.entries !== null) ? BigInt(object.entries) : 0n;
     message.bytes = (object.bytes !== undefined && object.bytes !== null) ? BigInt(object.bytes) : 0n;
@@ -989,10 +989,10 @@ export const ConsumeAck: MessageFns<ConsumeAck> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumeAck>, I>>(base?: I): ConsumeAck {
-    return ConsumeAck.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumeAck>): ConsumeAck {
+    return ConsumeAck.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumeAck>, I>>(object: I): ConsumeAck {
+  fromPartial(object: DeepPartial<ConsumeAck>): ConsumeAck {
     const message = createBaseConsumeAck();
     message.tag = (object.tag !== undefined && object.tag !== null) ? BigInt(object.tag) : 0n;
     message.key = object.key ?? Buffer.alloc(0);
@@ -1138,10 +1138,10 @@ export const ConsumeNack: MessageFns<ConsumeNack> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumeNack>, I>>(base?: I): ConsumeNack {
-    return ConsumeNack.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumeNack>): ConsumeNack {
+    return ConsumeNack.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumeNack>, I>>(object: I): ConsumeNack {
+  fromPartial(object: DeepPartial<ConsumeNack>): ConsumeNack {
     const message = createBaseConsumeNack();
     message.tag = (object.tag !== undefined && object.tag !== null) ? BigInt(object.tag) : 0n;
     message.key = object.key ?? Buffer.alloc(0);
@@ -1281,10 +1281,10 @@ export const ConsumeClaim: MessageFns<ConsumeClaim> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumeClaim>, I>>(base?: I): ConsumeClaim {
-    return ConsumeClaim.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumeClaim>): ConsumeClaim {
+    return ConsumeClaim.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumeClaim>, I>>(object: I): ConsumeClaim {
+  fromPartial(object: DeepPartial<ConsumeClaim>): ConsumeClaim {
     const message = createBaseConsumeClaim();
     message.tag = (object.tag !== undefined && object.tag !== null) ? BigInt(object.tag) : 0n;
     message.key = object.key ?? Buffer.alloc(0);
@@ -1424,10 +1424,10 @@ export const ConsumeResponse: MessageFns<ConsumeResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumeResponse>, I>>(base?: I): ConsumeResponse {
-    return ConsumeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumeResponse>): ConsumeResponse {
+    return ConsumeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumeResponse>, I>>(object: I): ConsumeResponse {
+  fromPartial(object: DeepPartial<ConsumeResponse>): ConsumeResponse {
     const message = createBaseConsumeResponse();
     message.opened = (object.opened !== undefined && object.opened !== null)
       ? ConsumeOpened.fromPartial(object.opened)
@@ -1520,10 +1520,10 @@ export const ConsumeOpened: MessageFns<ConsumeOpened> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumeOpened>, I>>(base?: I): ConsumeOpened {
-    return ConsumeOpened.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumeOpened>): ConsumeOpened {
+    return ConsumeOpened.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumeOpened>, I>>(object: I): ConsumeOpened {
+  fromPartial(object: DeepPartial<ConsumeOpened>): ConsumeOpened {
     const message = createBaseConsumeOpened();
     message.nodeId = object.nodeId ?? "";
     message.heartbeat = (object.heartbeat !== undefined && object.heartbeat !== null)
@@ -1628,10 +1628,10 @@ export const ConsumedEntries: MessageFns<ConsumedEntries> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumedEntries>, I>>(base?: I): ConsumedEntries {
-    return ConsumedEntries.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumedEntries>): ConsumedEntries {
+    return ConsumedEntries.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumedEntries>, I>>(object: I): ConsumedEntries {
+  fromPartial(object: DeepPartial<ConsumedEntries>): ConsumedEntries {
     const message = createBaseConsumedEntries();
     message.key = object.key ?? Buffer.alloc(0);
     message.entries = object.entries?.map((e) => ConsumedEntry.fromPartial(e)) || [];
@@ -1770,10 +1770,10 @@ export const ConsumedEntry: MessageFns<ConsumedEntry> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumedEntry>, I>>(base?: I): ConsumedEntry {
-    return ConsumedEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumedEntry>): ConsumedEntry {
+    return ConsumedEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumedEntry>, I>>(object: I): ConsumedEntry {
+  fromPartial(object: DeepPartial<ConsumedEntry>): ConsumedEntry {
     const message = createBaseConsumedEntry();
     message.entry = (object.entry !== undefined && object.entry !== null)
       ? StreamEntry.fromPartial(object.entry)
@@ -1940,10 +1940,10 @@ export const ConsumeSettled: MessageFns<ConsumeSettled> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumeSettled>, I>>(base?: I): ConsumeSettled {
-    return ConsumeSettled.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumeSettled>): ConsumeSettled {
+    return ConsumeSettled.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumeSettled>, I>>(object: I): ConsumeSettled {
+  fromPartial(object: DeepPartial<ConsumeSettled>): ConsumeSettled {
     const message = createBaseConsumeSettled();
     message.tag = (object.tag !== undefined && object.tag !== null) ? BigInt(object.tag) : 0n;
     switch (object.outcome?.$case) {
@@ -2067,10 +2067,10 @@ export const ConsumeEnded: MessageFns<ConsumeEnded> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumeEnded>, I>>(base?: I): ConsumeEnded {
-    return ConsumeEnded.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumeEnded>): ConsumeEnded {
+    return ConsumeEnded.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumeEnded>, I>>(object: I): ConsumeEnded {
+  fromPartial(object: DeepPartial<ConsumeEnded>): ConsumeEnded {
     const message = createBaseConsumeEnded();
     message.key = object.key ?? Buffer.alloc(0);
     switch (object.reason?.$case) {
@@ -2148,10 +2148,10 @@ export const ConsumeGoAway: MessageFns<ConsumeGoAway> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumeGoAway>, I>>(base?: I): ConsumeGoAway {
-    return ConsumeGoAway.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumeGoAway>): ConsumeGoAway {
+    return ConsumeGoAway.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumeGoAway>, I>>(object: I): ConsumeGoAway {
+  fromPartial(object: DeepPartial<ConsumeGoAway>): ConsumeGoAway {
     const message = createBaseConsumeGoAway();
     message.reason = object.reason ?? "";
     return message;
@@ -2175,10 +2175,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -2188,6 +2184,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -523,10 +523,10 @@ export const GroupSettings: MessageFns<GroupSettings> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupSettings>, I>>(base?: I): GroupSettings {
-    return GroupSettings.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupSettings>): GroupSettings {
+    return GroupSettings.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupSettings>, I>>(object: I): GroupSettings {
+  fromPartial(object: DeepPartial<GroupSettings>): GroupSettings {
     const message = createBaseGroupSettings();
     message.lease = (object.lease !== undefined && object.lease !== null)
       ? Duration.fromPartial(object.lease)
@@ -628,10 +628,10 @@ export const Backoff: MessageFns<Backoff> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Backoff>, I>>(base?: I): Backoff {
-    return Backoff.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Backoff>): Backoff {
+    return Backoff.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Backoff>, I>>(object: I): Backoff {
+  fromPartial(object: DeepPartial<Backoff>): Backoff {
     const message = createBaseBackoff();
     message.min = (object.min !== undefined && object.min !== null) ? Duration.fromPartial(object.min) : undefined;
     message.max = (object.max !== undefined && object.max !== null) ? Duration.fromPartial(object.max) : undefined;
@@ -713,10 +713,10 @@ export const FieldFilter: MessageFns<FieldFilter> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<FieldFilter>, I>>(base?: I): FieldFilter {
-    return FieldFilter.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FieldFilter>): FieldFilter {
+    return FieldFilter.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FieldFilter>, I>>(object: I): FieldFilter {
+  fromPartial(object: DeepPartial<FieldFilter>): FieldFilter {
     const message = createBaseFieldFilter();
     message.field = object.field ?? Buffer.alloc(0);
     message.pattern = object.pattern ?? Buffer.alloc(0);
@@ -798,10 +798,10 @@ export const Rate: MessageFns<Rate> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Rate>, I>>(base?: I): Rate {
-    return Rate.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Rate>): Rate {
+    return Rate.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Rate>, I>>(object: I): Rate {
+  fromPartial(object: DeepPartial<Rate>): Rate {
     const message = createBaseRate();
     message.count = object.count ?? 0;
     message.period = (object.period !== undefined && object.period !== null)
@@ -933,10 +933,10 @@ export const Retention: MessageFns<Retention> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Retention>, I>>(base?: I): Retention {
-    return Retention.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Retention>): Retention {
+    return Retention.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Retention>, I>>(object: I): Retention {
+  fromPartial(object: DeepPartial<Retention>): Retention {
     const message = createBaseRetention();
     message.maxLength = (object.maxLength !== undefined && object.maxLength !== null)
       ? BigInt(object.maxLength)
@@ -1045,10 +1045,10 @@ export const Recurrence: MessageFns<Recurrence> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Recurrence>, I>>(base?: I): Recurrence {
-    return Recurrence.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Recurrence>): Recurrence {
+    return Recurrence.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Recurrence>, I>>(object: I): Recurrence {
+  fromPartial(object: DeepPartial<Recurrence>): Recurrence {
     const message = createBaseRecurrence();
     message.name = object.name ?? Buffer.alloc(0);
     switch (object.rule?.$case) {
@@ -1158,10 +1158,10 @@ export const PendingReference: MessageFns<PendingReference> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<PendingReference>, I>>(base?: I): PendingReference {
-    return PendingReference.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PendingReference>): PendingReference {
+    return PendingReference.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PendingReference>, I>>(object: I): PendingReference {
+  fromPartial(object: DeepPartial<PendingReference>): PendingReference {
     const message = createBasePendingReference();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -1332,10 +1332,10 @@ export const EntryInGroup: MessageFns<EntryInGroup> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<EntryInGroup>, I>>(base?: I): EntryInGroup {
-    return EntryInGroup.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<EntryInGroup>): EntryInGroup {
+    return EntryInGroup.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<EntryInGroup>, I>>(object: I): EntryInGroup {
+  fromPartial(object: DeepPartial<EntryInGroup>): EntryInGroup {
     const message = createBaseEntryInGroup();
     message.group = object.group ?? Buffer.alloc(0);
     message.state = object.state ?? 0;
@@ -1443,10 +1443,10 @@ export const DeliveryEvent: MessageFns<DeliveryEvent> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<DeliveryEvent>, I>>(base?: I): DeliveryEvent {
-    return DeliveryEvent.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DeliveryEvent>): DeliveryEvent {
+    return DeliveryEvent.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DeliveryEvent>, I>>(object: I): DeliveryEvent {
+  fromPartial(object: DeepPartial<DeliveryEvent>): DeliveryEvent {
     const message = createBaseDeliveryEvent();
     message.consumer = object.consumer ?? Buffer.alloc(0);
     message.time = (object.time !== undefined && object.time !== null) ? Timestamp.fromPartial(object.time) : undefined;
@@ -1471,10 +1471,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
-
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
 
 function toTimestamp(date: Date): Timestamp {
   const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
@@ -1518,6 +1514,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

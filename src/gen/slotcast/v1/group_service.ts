@@ -676,10 +676,10 @@ export const GroupServiceCreateRequest: MessageFns<GroupServiceCreateRequest> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceCreateRequest>, I>>(base?: I): GroupServiceCreateRequest {
-    return GroupServiceCreateRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceCreateRequest>): GroupServiceCreateRequest {
+    return GroupServiceCreateRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceCreateRequest>, I>>(object: I): GroupServiceCreateRequest {
+  fromPartial(object: DeepPartial<GroupServiceCreateRequest>): GroupServiceCreateRequest {
     const message = createBaseGroupServiceCreateRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -738,10 +738,10 @@ export const GroupServiceCreateResponse: MessageFns<GroupServiceCreateResponse> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceCreateResponse>, I>>(base?: I): GroupServiceCreateResponse {
-    return GroupServiceCreateResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceCreateResponse>): GroupServiceCreateResponse {
+    return GroupServiceCreateResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceCreateResponse>, I>>(_: I): GroupServiceCreateResponse {
+  fromPartial(_: DeepPartial<GroupServiceCreateResponse>): GroupServiceCreateResponse {
     const message = createBaseGroupServiceCreateResponse();
     return message;
   },
@@ -873,10 +873,10 @@ export const GroupServiceSetIdRequest: MessageFns<GroupServiceSetIdRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceSetIdRequest>, I>>(base?: I): GroupServiceSetIdRequest {
-    return GroupServiceSetIdRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceSetIdRequest>): GroupServiceSetIdRequest {
+    return GroupServiceSetIdRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceSetIdRequest>, I>>(object: I): GroupServiceSetIdRequest {
+  fromPartial(object: DeepPartial<GroupServiceSetIdRequest>): GroupServiceSetIdRequest {
     const message = createBaseGroupServiceSetIdRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -934,10 +934,10 @@ export const GroupServiceSetIdResponse: MessageFns<GroupServiceSetIdResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceSetIdResponse>, I>>(base?: I): GroupServiceSetIdResponse {
-    return GroupServiceSetIdResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceSetIdResponse>): GroupServiceSetIdResponse {
+    return GroupServiceSetIdResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceSetIdResponse>, I>>(_: I): GroupServiceSetIdResponse {
+  fromPartial(_: DeepPartial<GroupServiceSetIdResponse>): GroupServiceSetIdResponse {
     const message = createBaseGroupServiceSetIdResponse();
     return message;
   },
@@ -1032,10 +1032,10 @@ export const GroupServiceDestroyRequest: MessageFns<GroupServiceDestroyRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceDestroyRequest>, I>>(base?: I): GroupServiceDestroyRequest {
-    return GroupServiceDestroyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceDestroyRequest>): GroupServiceDestroyRequest {
+    return GroupServiceDestroyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceDestroyRequest>, I>>(object: I): GroupServiceDestroyRequest {
+  fromPartial(object: DeepPartial<GroupServiceDestroyRequest>): GroupServiceDestroyRequest {
     const message = createBaseGroupServiceDestroyRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -1103,10 +1103,10 @@ export const GroupServiceDestroyResponse: MessageFns<GroupServiceDestroyResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceDestroyResponse>, I>>(base?: I): GroupServiceDestroyResponse {
-    return GroupServiceDestroyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceDestroyResponse>): GroupServiceDestroyResponse {
+    return GroupServiceDestroyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceDestroyResponse>, I>>(object: I): GroupServiceDestroyResponse {
+  fromPartial(object: DeepPartial<GroupServiceDestroyResponse>): GroupServiceDestroyResponse {
     const message = createBaseGroupServiceDestroyResponse();
     message.destroyed = object.destroyed ?? false;
     return message;
@@ -1232,10 +1232,10 @@ export const GroupServiceConfigureRequest: MessageFns<GroupServiceConfigureReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceConfigureRequest>, I>>(base?: I): GroupServiceConfigureRequest {
-    return GroupServiceConfigureRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceConfigureRequest>): GroupServiceConfigureRequest {
+    return GroupServiceConfigureRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceConfigureRequest>, I>>(object: I): GroupServiceConfigureRequest {
+  fromPartial(object: DeepPartial<GroupServiceConfigureRequest>): GroupServiceConfigureRequest {
     const message = createBaseGroupServiceConfigureRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -1293,10 +1293,10 @@ export const GroupServiceConfigureResponse: MessageFns<GroupServiceConfigureResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceConfigureResponse>, I>>(base?: I): GroupServiceConfigureResponse {
-    return GroupServiceConfigureResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceConfigureResponse>): GroupServiceConfigureResponse {
+    return GroupServiceConfigureResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceConfigureResponse>, I>>(_: I): GroupServiceConfigureResponse {
+  fromPartial(_: DeepPartial<GroupServiceConfigureResponse>): GroupServiceConfigureResponse {
     const message = createBaseGroupServiceConfigureResponse();
     return message;
   },
@@ -1376,10 +1376,10 @@ export const GroupServiceDescribeRequest: MessageFns<GroupServiceDescribeRequest
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceDescribeRequest>, I>>(base?: I): GroupServiceDescribeRequest {
-    return GroupServiceDescribeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceDescribeRequest>): GroupServiceDescribeRequest {
+    return GroupServiceDescribeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceDescribeRequest>, I>>(object: I): GroupServiceDescribeRequest {
+  fromPartial(object: DeepPartial<GroupServiceDescribeRequest>): GroupServiceDescribeRequest {
     const message = createBaseGroupServiceDescribeRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -1615,10 +1615,10 @@ export const GroupServiceDescribeResponse: MessageFns<GroupServiceDescribeRespon
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceDescribeResponse>, I>>(base?: I): GroupServiceDescribeResponse {
-    return GroupServiceDescribeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceDescribeResponse>): GroupServiceDescribeResponse {
+    return GroupServiceDescribeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceDescribeResponse>, I>>(object: I): GroupServiceDescribeResponse {
+  fromPartial(object: DeepPartial<GroupServiceDescribeResponse>): GroupServiceDescribeResponse {
     const message = createBaseGroupServiceDescribeResponse();
     message.settings = (object.settings !== undefined && object.settings !== null)
       ? GroupSettings.fromPartial(object.settings)
@@ -1744,10 +1744,10 @@ export const GroupServiceRedriveRequest: MessageFns<GroupServiceRedriveRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceRedriveRequest>, I>>(base?: I): GroupServiceRedriveRequest {
-    return GroupServiceRedriveRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceRedriveRequest>): GroupServiceRedriveRequest {
+    return GroupServiceRedriveRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceRedriveRequest>, I>>(object: I): GroupServiceRedriveRequest {
+  fromPartial(object: DeepPartial<GroupServiceRedriveRequest>): GroupServiceRedriveRequest {
     const message = createBaseGroupServiceRedriveRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -1819,10 +1819,10 @@ export const GroupServiceRedriveResponse: MessageFns<GroupServiceRedriveResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceRedriveResponse>, I>>(base?: I): GroupServiceRedriveResponse {
-    return GroupServiceRedriveResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceRedriveResponse>): GroupServiceRedriveResponse {
+    return GroupServiceRedriveResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceRedriveResponse>, I>>(object: I): GroupServiceRedriveResponse {
+  fromPartial(object: DeepPartial<GroupServiceRedriveResponse>): GroupServiceRedriveResponse {
     const message = createBaseGroupServiceRedriveResponse();
     message.redriven = (object.redriven !== undefined && object.redriven !== null) ? BigInt(object.redriven) : 0n;
     return message;
@@ -1933,14 +1933,10 @@ export const GroupServiceCreateConsumerRequest: MessageFns<GroupServiceCreateCon
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceCreateConsumerRequest>, I>>(
-    base?: I,
-  ): GroupServiceCreateConsumerRequest {
-    return GroupServiceCreateConsumerRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceCreateConsumerRequest>): GroupServiceCreateConsumerRequest {
+    return GroupServiceCreateConsumerRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceCreateConsumerRequest>, I>>(
-    object: I,
-  ): GroupServiceCreateConsumerRequest {
+  fromPartial(object: DeepPartial<GroupServiceCreateConsumerRequest>): GroupServiceCreateConsumerRequest {
     const message = createBaseGroupServiceCreateConsumerRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -2009,14 +2005,10 @@ export const GroupServiceCreateConsumerResponse: MessageFns<GroupServiceCreateCo
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceCreateConsumerResponse>, I>>(
-    base?: I,
-  ): GroupServiceCreateConsumerResponse {
-    return GroupServiceCreateConsumerResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceCreateConsumerResponse>): GroupServiceCreateConsumerResponse {
+    return GroupServiceCreateConsumerResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceCreateConsumerResponse>, I>>(
-    object: I,
-  ): GroupServiceCreateConsumerResponse {
+  fromPartial(object: DeepPartial<GroupServiceCreateConsumerResponse>): GroupServiceCreateConsumerResponse {
     const message = createBaseGroupServiceCreateConsumerResponse();
     message.created = object.created ?? false;
     return message;
@@ -2127,14 +2119,10 @@ export const GroupServiceDeleteConsumerRequest: MessageFns<GroupServiceDeleteCon
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceDeleteConsumerRequest>, I>>(
-    base?: I,
-  ): GroupServiceDeleteConsumerRequest {
-    return GroupServiceDeleteConsumerRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceDeleteConsumerRequest>): GroupServiceDeleteConsumerRequest {
+    return GroupServiceDeleteConsumerRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceDeleteConsumerRequest>, I>>(
-    object: I,
-  ): GroupServiceDeleteConsumerRequest {
+  fromPartial(object: DeepPartial<GroupServiceDeleteConsumerRequest>): GroupServiceDeleteConsumerRequest {
     const message = createBaseGroupServiceDeleteConsumerRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -2212,14 +2200,10 @@ export const GroupServiceDeleteConsumerResponse: MessageFns<GroupServiceDeleteCo
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceDeleteConsumerResponse>, I>>(
-    base?: I,
-  ): GroupServiceDeleteConsumerResponse {
-    return GroupServiceDeleteConsumerResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceDeleteConsumerResponse>): GroupServiceDeleteConsumerResponse {
+    return GroupServiceDeleteConsumerResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceDeleteConsumerResponse>, I>>(
-    object: I,
-  ): GroupServiceDeleteConsumerResponse {
+  fromPartial(object: DeepPartial<GroupServiceDeleteConsumerResponse>): GroupServiceDeleteConsumerResponse {
     const message = createBaseGroupServiceDeleteConsumerResponse();
     message.pendingDropped = (object.pendingDropped !== undefined && object.pendingDropped !== null)
       ? BigInt(object.pendingDropped)
@@ -2460,10 +2444,10 @@ export const GroupServiceReadRequest: MessageFns<GroupServiceReadRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceReadRequest>, I>>(base?: I): GroupServiceReadRequest {
-    return GroupServiceReadRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceReadRequest>): GroupServiceReadRequest {
+    return GroupServiceReadRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceReadRequest>, I>>(object: I): GroupServiceReadRequest {
+  fromPartial(object: DeepPartial<GroupServiceReadRequest>): GroupServiceReadRequest {
     const message = createBaseGroupServiceReadRequest();
     message.group = object.group ?? Buffer.alloc(0);
     message.consumer = object.consumer ?? Buffer.alloc(0);
@@ -2546,10 +2530,10 @@ export const GroupServiceReadResponse: MessageFns<GroupServiceReadResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceReadResponse>, I>>(base?: I): GroupServiceReadResponse {
-    return GroupServiceReadResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceReadResponse>): GroupServiceReadResponse {
+    return GroupServiceReadResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceReadResponse>, I>>(object: I): GroupServiceReadResponse {
+  fromPartial(object: DeepPartial<GroupServiceReadResponse>): GroupServiceReadResponse {
     const message = createBaseGroupServiceReadResponse();
     message.streams = object.streams?.map((e) => StreamEntries.fromPartial(e)) || [];
     return message;
@@ -2660,10 +2644,10 @@ export const GroupServiceAckRequest: MessageFns<GroupServiceAckRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceAckRequest>, I>>(base?: I): GroupServiceAckRequest {
-    return GroupServiceAckRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceAckRequest>): GroupServiceAckRequest {
+    return GroupServiceAckRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceAckRequest>, I>>(object: I): GroupServiceAckRequest {
+  fromPartial(object: DeepPartial<GroupServiceAckRequest>): GroupServiceAckRequest {
     const message = createBaseGroupServiceAckRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -2735,10 +2719,10 @@ export const GroupServiceAckResponse: MessageFns<GroupServiceAckResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceAckResponse>, I>>(base?: I): GroupServiceAckResponse {
-    return GroupServiceAckResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceAckResponse>): GroupServiceAckResponse {
+    return GroupServiceAckResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceAckResponse>, I>>(object: I): GroupServiceAckResponse {
+  fromPartial(object: DeepPartial<GroupServiceAckResponse>): GroupServiceAckResponse {
     const message = createBaseGroupServiceAckResponse();
     message.acknowledged = (object.acknowledged !== undefined && object.acknowledged !== null)
       ? BigInt(object.acknowledged)
@@ -2866,10 +2850,10 @@ export const GroupServiceAckDeleteRequest: MessageFns<GroupServiceAckDeleteReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceAckDeleteRequest>, I>>(base?: I): GroupServiceAckDeleteRequest {
-    return GroupServiceAckDeleteRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceAckDeleteRequest>): GroupServiceAckDeleteRequest {
+    return GroupServiceAckDeleteRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceAckDeleteRequest>, I>>(object: I): GroupServiceAckDeleteRequest {
+  fromPartial(object: DeepPartial<GroupServiceAckDeleteRequest>): GroupServiceAckDeleteRequest {
     const message = createBaseGroupServiceAckDeleteRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -2957,12 +2941,10 @@ export const GroupServiceAckDeleteResponse: MessageFns<GroupServiceAckDeleteResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceAckDeleteResponse>, I>>(base?: I): GroupServiceAckDeleteResponse {
-    return GroupServiceAckDeleteResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceAckDeleteResponse>): GroupServiceAckDeleteResponse {
+    return GroupServiceAckDeleteResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceAckDeleteResponse>, I>>(
-    object: I,
-  ): GroupServiceAckDeleteResponse {
+  fromPartial(object: DeepPartial<GroupServiceAckDeleteResponse>): GroupServiceAckDeleteResponse {
     const message = createBaseGroupServiceAckDeleteResponse();
     message.outcomes = object.outcomes?.map((e) => e) || [];
     return message;
@@ -3181,10 +3163,10 @@ export const GroupServiceNackRequest: MessageFns<GroupServiceNackRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceNackRequest>, I>>(base?: I): GroupServiceNackRequest {
-    return GroupServiceNackRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceNackRequest>): GroupServiceNackRequest {
+    return GroupServiceNackRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceNackRequest>, I>>(object: I): GroupServiceNackRequest {
+  fromPartial(object: DeepPartial<GroupServiceNackRequest>): GroupServiceNackRequest {
     const message = createBaseGroupServiceNackRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -3266,10 +3248,10 @@ export const GroupServiceNackResponse: MessageFns<GroupServiceNackResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceNackResponse>, I>>(base?: I): GroupServiceNackResponse {
-    return GroupServiceNackResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceNackResponse>): GroupServiceNackResponse {
+    return GroupServiceNackResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceNackResponse>, I>>(object: I): GroupServiceNackResponse {
+  fromPartial(object: DeepPartial<GroupServiceNackResponse>): GroupServiceNackResponse {
     const message = createBaseGroupServiceNackResponse();
     message.released = (object.released !== undefined && object.released !== null) ? BigInt(object.released) : 0n;
     return message;
@@ -3350,10 +3332,10 @@ export const GroupServicePendingRequest: MessageFns<GroupServicePendingRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServicePendingRequest>, I>>(base?: I): GroupServicePendingRequest {
-    return GroupServicePendingRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServicePendingRequest>): GroupServicePendingRequest {
+    return GroupServicePendingRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServicePendingRequest>, I>>(object: I): GroupServicePendingRequest {
+  fromPartial(object: DeepPartial<GroupServicePendingRequest>): GroupServicePendingRequest {
     const message = createBaseGroupServicePendingRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -3478,10 +3460,10 @@ export const GroupServicePendingResponse: MessageFns<GroupServicePendingResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServicePendingResponse>, I>>(base?: I): GroupServicePendingResponse {
-    return GroupServicePendingResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServicePendingResponse>): GroupServicePendingResponse {
+    return GroupServicePendingResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServicePendingResponse>, I>>(object: I): GroupServicePendingResponse {
+  fromPartial(object: DeepPartial<GroupServicePendingResponse>): GroupServicePendingResponse {
     const message = createBaseGroupServicePendingResponse();
     message.total = (object.total !== undefined && object.total !== null) ? BigInt(object.total) : 0n;
     message.lowestId = object.lowestId ?? "";
@@ -3568,10 +3550,10 @@ export const ConsumerPending: MessageFns<ConsumerPending> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumerPending>, I>>(base?: I): ConsumerPending {
-    return ConsumerPending.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumerPending>): ConsumerPending {
+    return ConsumerPending.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumerPending>, I>>(object: I): ConsumerPending {
+  fromPartial(object: DeepPartial<ConsumerPending>): ConsumerPending {
     const message = createBaseConsumerPending();
     message.consumer = object.consumer ?? Buffer.alloc(0);
     message.pending = (object.pending !== undefined && object.pending !== null) ? BigInt(object.pending) : 0n;
@@ -3743,14 +3725,10 @@ export const GroupServicePendingEntriesRequest: MessageFns<GroupServicePendingEn
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServicePendingEntriesRequest>, I>>(
-    base?: I,
-  ): GroupServicePendingEntriesRequest {
-    return GroupServicePendingEntriesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServicePendingEntriesRequest>): GroupServicePendingEntriesRequest {
+    return GroupServicePendingEntriesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServicePendingEntriesRequest>, I>>(
-    object: I,
-  ): GroupServicePendingEntriesRequest {
+  fromPartial(object: DeepPartial<GroupServicePendingEntriesRequest>): GroupServicePendingEntriesRequest {
     const message = createBaseGroupServicePendingEntriesRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -3826,14 +3804,10 @@ export const GroupServicePendingEntriesResponse: MessageFns<GroupServicePendingE
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServicePendingEntriesResponse>, I>>(
-    base?: I,
-  ): GroupServicePendingEntriesResponse {
-    return GroupServicePendingEntriesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServicePendingEntriesResponse>): GroupServicePendingEntriesResponse {
+    return GroupServicePendingEntriesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServicePendingEntriesResponse>, I>>(
-    object: I,
-  ): GroupServicePendingEntriesResponse {
+  fromPartial(object: DeepPartial<GroupServicePendingEntriesResponse>): GroupServicePendingEntriesResponse {
     const message = createBaseGroupServicePendingEntriesResponse();
     message.entries = object.entries?.map((e) => PendingDelivery.fromPartial(e)) || [];
     return message;
@@ -3951,10 +3925,10 @@ export const PendingDelivery: MessageFns<PendingDelivery> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<PendingDelivery>, I>>(base?: I): PendingDelivery {
-    return PendingDelivery.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PendingDelivery>): PendingDelivery {
+    return PendingDelivery.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PendingDelivery>, I>>(object: I): PendingDelivery {
+  fromPartial(object: DeepPartial<PendingDelivery>): PendingDelivery {
     const message = createBasePendingDelivery();
     message.id = object.id ?? "";
     message.consumer = object.consumer ?? Buffer.alloc(0);
@@ -4243,10 +4217,10 @@ export const GroupServiceClaimRequest: MessageFns<GroupServiceClaimRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceClaimRequest>, I>>(base?: I): GroupServiceClaimRequest {
-    return GroupServiceClaimRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceClaimRequest>): GroupServiceClaimRequest {
+    return GroupServiceClaimRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceClaimRequest>, I>>(object: I): GroupServiceClaimRequest {
+  fromPartial(object: DeepPartial<GroupServiceClaimRequest>): GroupServiceClaimRequest {
     const message = createBaseGroupServiceClaimRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -4342,10 +4316,10 @@ export const GroupServiceClaimResponse: MessageFns<GroupServiceClaimResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceClaimResponse>, I>>(base?: I): GroupServiceClaimResponse {
-    return GroupServiceClaimResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceClaimResponse>): GroupServiceClaimResponse {
+    return GroupServiceClaimResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceClaimResponse>, I>>(object: I): GroupServiceClaimResponse {
+  fromPartial(object: DeepPartial<GroupServiceClaimResponse>): GroupServiceClaimResponse {
     const message = createBaseGroupServiceClaimResponse();
     message.entries = object.entries?.map((e) => StreamEntry.fromPartial(e)) || [];
     return message;
@@ -4536,10 +4510,10 @@ export const GroupServiceAutoClaimRequest: MessageFns<GroupServiceAutoClaimReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceAutoClaimRequest>, I>>(base?: I): GroupServiceAutoClaimRequest {
-    return GroupServiceAutoClaimRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceAutoClaimRequest>): GroupServiceAutoClaimRequest {
+    return GroupServiceAutoClaimRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceAutoClaimRequest>, I>>(object: I): GroupServiceAutoClaimRequest {
+  fromPartial(object: DeepPartial<GroupServiceAutoClaimRequest>): GroupServiceAutoClaimRequest {
     const message = createBaseGroupServiceAutoClaimRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -4654,12 +4628,10 @@ export const GroupServiceAutoClaimResponse: MessageFns<GroupServiceAutoClaimResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupServiceAutoClaimResponse>, I>>(base?: I): GroupServiceAutoClaimResponse {
-    return GroupServiceAutoClaimResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupServiceAutoClaimResponse>): GroupServiceAutoClaimResponse {
+    return GroupServiceAutoClaimResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupServiceAutoClaimResponse>, I>>(
-    object: I,
-  ): GroupServiceAutoClaimResponse {
+  fromPartial(object: DeepPartial<GroupServiceAutoClaimResponse>): GroupServiceAutoClaimResponse {
     const message = createBaseGroupServiceAutoClaimResponse();
     message.nextStart = object.nextStart ?? "";
     message.entries = object.entries?.map((e) => StreamEntry.fromPartial(e)) || [];
@@ -4725,10 +4697,10 @@ export const ListGroupsRequest: MessageFns<ListGroupsRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListGroupsRequest>, I>>(base?: I): ListGroupsRequest {
-    return ListGroupsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListGroupsRequest>): ListGroupsRequest {
+    return ListGroupsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListGroupsRequest>, I>>(object: I): ListGroupsRequest {
+  fromPartial(object: DeepPartial<ListGroupsRequest>): ListGroupsRequest {
     const message = createBaseListGroupsRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -4792,10 +4764,10 @@ export const ListGroupsResponse: MessageFns<ListGroupsResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListGroupsResponse>, I>>(base?: I): ListGroupsResponse {
-    return ListGroupsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListGroupsResponse>): ListGroupsResponse {
+    return ListGroupsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListGroupsResponse>, I>>(object: I): ListGroupsResponse {
+  fromPartial(object: DeepPartial<ListGroupsResponse>): ListGroupsResponse {
     const message = createBaseListGroupsResponse();
     message.groups = object.groups?.map((e) => Group.fromPartial(e)) || [];
     return message;
@@ -4876,10 +4848,10 @@ export const ListConsumersRequest: MessageFns<ListConsumersRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListConsumersRequest>, I>>(base?: I): ListConsumersRequest {
-    return ListConsumersRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListConsumersRequest>): ListConsumersRequest {
+    return ListConsumersRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListConsumersRequest>, I>>(object: I): ListConsumersRequest {
+  fromPartial(object: DeepPartial<ListConsumersRequest>): ListConsumersRequest {
     const message = createBaseListConsumersRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -4948,10 +4920,10 @@ export const ListConsumersResponse: MessageFns<ListConsumersResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListConsumersResponse>, I>>(base?: I): ListConsumersResponse {
-    return ListConsumersResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListConsumersResponse>): ListConsumersResponse {
+    return ListConsumersResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListConsumersResponse>, I>>(object: I): ListConsumersResponse {
+  fromPartial(object: DeepPartial<ListConsumersResponse>): ListConsumersResponse {
     const message = createBaseListConsumersResponse();
     message.consumers = object.consumers?.map((e) => Consumer.fromPartial(e)) || [];
     return message;
@@ -5065,10 +5037,10 @@ export const Consumer: MessageFns<Consumer> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Consumer>, I>>(base?: I): Consumer {
-    return Consumer.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Consumer>): Consumer {
+    return Consumer.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Consumer>, I>>(object: I): Consumer {
+  fromPartial(object: DeepPartial<Consumer>): Consumer {
     const message = createBaseConsumer();
     message.name = object.name ?? Buffer.alloc(0);
     message.pending = (object.pending !== undefined && object.pending !== null) ? BigInt(object.pending) : 0n;
@@ -5711,10 +5683,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function toTimestamp(date: Date): Timestamp {
   const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
   const nanos = (date.getTime() % 1_000) * 1_000_000;
@@ -5757,6 +5725,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -323,10 +323,10 @@ export const HashField: MessageFns<HashField> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashField>, I>>(base?: I): HashField {
-    return HashField.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashField>): HashField {
+    return HashField.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashField>, I>>(object: I): HashField {
+  fromPartial(object: DeepPartial<HashField>): HashField {
     const message = createBaseHashField();
     message.name = object.name ?? Buffer.alloc(0);
     message.value = object.value ?? Buffer.alloc(0);
@@ -423,10 +423,10 @@ export const HashServiceSetRequest: MessageFns<HashServiceSetRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceSetRequest>, I>>(base?: I): HashServiceSetRequest {
-    return HashServiceSetRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceSetRequest>): HashServiceSetRequest {
+    return HashServiceSetRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceSetRequest>, I>>(object: I): HashServiceSetRequest {
+  fromPartial(object: DeepPartial<HashServiceSetRequest>): HashServiceSetRequest {
     const message = createBaseHashServiceSetRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.fields = object.fields?.map((e) => HashField.fromPartial(e)) || [];
@@ -497,10 +497,10 @@ export const HashServiceSetResponse: MessageFns<HashServiceSetResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceSetResponse>, I>>(base?: I): HashServiceSetResponse {
-    return HashServiceSetResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceSetResponse>): HashServiceSetResponse {
+    return HashServiceSetResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceSetResponse>, I>>(object: I): HashServiceSetResponse {
+  fromPartial(object: DeepPartial<HashServiceSetResponse>): HashServiceSetResponse {
     const message = createBaseHashServiceSetResponse();
     message.added = (object.added !== undefined && object.added !== null) ? BigInt(object.added) : 0n;
     return message;
@@ -611,12 +611,10 @@ export const HashServiceSetIfAbsentRequest: MessageFns<HashServiceSetIfAbsentReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceSetIfAbsentRequest>, I>>(base?: I): HashServiceSetIfAbsentRequest {
-    return HashServiceSetIfAbsentRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceSetIfAbsentRequest>): HashServiceSetIfAbsentRequest {
+    return HashServiceSetIfAbsentRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceSetIfAbsentRequest>, I>>(
-    object: I,
-  ): HashServiceSetIfAbsentRequest {
+  fromPartial(object: DeepPartial<HashServiceSetIfAbsentRequest>): HashServiceSetIfAbsentRequest {
     const message = createBaseHashServiceSetIfAbsentRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.name = object.name ?? Buffer.alloc(0);
@@ -685,12 +683,10 @@ export const HashServiceSetIfAbsentResponse: MessageFns<HashServiceSetIfAbsentRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceSetIfAbsentResponse>, I>>(base?: I): HashServiceSetIfAbsentResponse {
-    return HashServiceSetIfAbsentResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceSetIfAbsentResponse>): HashServiceSetIfAbsentResponse {
+    return HashServiceSetIfAbsentResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceSetIfAbsentResponse>, I>>(
-    object: I,
-  ): HashServiceSetIfAbsentResponse {
+  fromPartial(object: DeepPartial<HashServiceSetIfAbsentResponse>): HashServiceSetIfAbsentResponse {
     const message = createBaseHashServiceSetIfAbsentResponse();
     message.stored = object.stored ?? false;
     return message;
@@ -771,10 +767,10 @@ export const HashServiceGetRequest: MessageFns<HashServiceGetRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceGetRequest>, I>>(base?: I): HashServiceGetRequest {
-    return HashServiceGetRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceGetRequest>): HashServiceGetRequest {
+    return HashServiceGetRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceGetRequest>, I>>(object: I): HashServiceGetRequest {
+  fromPartial(object: DeepPartial<HashServiceGetRequest>): HashServiceGetRequest {
     const message = createBaseHashServiceGetRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.name = object.name ?? Buffer.alloc(0);
@@ -839,10 +835,10 @@ export const HashServiceGetResponse: MessageFns<HashServiceGetResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceGetResponse>, I>>(base?: I): HashServiceGetResponse {
-    return HashServiceGetResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceGetResponse>): HashServiceGetResponse {
+    return HashServiceGetResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceGetResponse>, I>>(object: I): HashServiceGetResponse {
+  fromPartial(object: DeepPartial<HashServiceGetResponse>): HashServiceGetResponse {
     const message = createBaseHashServiceGetResponse();
     message.value = object.value ?? undefined;
     return message;
@@ -925,10 +921,10 @@ export const HashServiceMultiGetRequest: MessageFns<HashServiceMultiGetRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceMultiGetRequest>, I>>(base?: I): HashServiceMultiGetRequest {
-    return HashServiceMultiGetRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceMultiGetRequest>): HashServiceMultiGetRequest {
+    return HashServiceMultiGetRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceMultiGetRequest>, I>>(object: I): HashServiceMultiGetRequest {
+  fromPartial(object: DeepPartial<HashServiceMultiGetRequest>): HashServiceMultiGetRequest {
     const message = createBaseHashServiceMultiGetRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.names = object.names?.map((e) => e) || [];
@@ -995,10 +991,10 @@ export const HashServiceMultiGetResponse: MessageFns<HashServiceMultiGetResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceMultiGetResponse>, I>>(base?: I): HashServiceMultiGetResponse {
-    return HashServiceMultiGetResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceMultiGetResponse>): HashServiceMultiGetResponse {
+    return HashServiceMultiGetResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceMultiGetResponse>, I>>(object: I): HashServiceMultiGetResponse {
+  fromPartial(object: DeepPartial<HashServiceMultiGetResponse>): HashServiceMultiGetResponse {
     const message = createBaseHashServiceMultiGetResponse();
     message.values = object.values?.map((e) => OptionalValue.fromPartial(e)) || [];
     return message;
@@ -1062,10 +1058,10 @@ export const HashServiceGetAllRequest: MessageFns<HashServiceGetAllRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceGetAllRequest>, I>>(base?: I): HashServiceGetAllRequest {
-    return HashServiceGetAllRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceGetAllRequest>): HashServiceGetAllRequest {
+    return HashServiceGetAllRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceGetAllRequest>, I>>(object: I): HashServiceGetAllRequest {
+  fromPartial(object: DeepPartial<HashServiceGetAllRequest>): HashServiceGetAllRequest {
     const message = createBaseHashServiceGetAllRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -1131,10 +1127,10 @@ export const HashServiceGetAllResponse: MessageFns<HashServiceGetAllResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceGetAllResponse>, I>>(base?: I): HashServiceGetAllResponse {
-    return HashServiceGetAllResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceGetAllResponse>): HashServiceGetAllResponse {
+    return HashServiceGetAllResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceGetAllResponse>, I>>(object: I): HashServiceGetAllResponse {
+  fromPartial(object: DeepPartial<HashServiceGetAllResponse>): HashServiceGetAllResponse {
     const message = createBaseHashServiceGetAllResponse();
     message.fields = object.fields?.map((e) => HashField.fromPartial(e)) || [];
     return message;
@@ -1198,10 +1194,10 @@ export const HashServiceNamesRequest: MessageFns<HashServiceNamesRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceNamesRequest>, I>>(base?: I): HashServiceNamesRequest {
-    return HashServiceNamesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceNamesRequest>): HashServiceNamesRequest {
+    return HashServiceNamesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceNamesRequest>, I>>(object: I): HashServiceNamesRequest {
+  fromPartial(object: DeepPartial<HashServiceNamesRequest>): HashServiceNamesRequest {
     const message = createBaseHashServiceNamesRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -1269,10 +1265,10 @@ export const HashServiceNamesResponse: MessageFns<HashServiceNamesResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceNamesResponse>, I>>(base?: I): HashServiceNamesResponse {
-    return HashServiceNamesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceNamesResponse>): HashServiceNamesResponse {
+    return HashServiceNamesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceNamesResponse>, I>>(object: I): HashServiceNamesResponse {
+  fromPartial(object: DeepPartial<HashServiceNamesResponse>): HashServiceNamesResponse {
     const message = createBaseHashServiceNamesResponse();
     message.names = object.names?.map((e) => e) || [];
     return message;
@@ -1353,10 +1349,10 @@ export const HashServiceExistsRequest: MessageFns<HashServiceExistsRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceExistsRequest>, I>>(base?: I): HashServiceExistsRequest {
-    return HashServiceExistsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceExistsRequest>): HashServiceExistsRequest {
+    return HashServiceExistsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceExistsRequest>, I>>(object: I): HashServiceExistsRequest {
+  fromPartial(object: DeepPartial<HashServiceExistsRequest>): HashServiceExistsRequest {
     const message = createBaseHashServiceExistsRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.name = object.name ?? Buffer.alloc(0);
@@ -1421,10 +1417,10 @@ export const HashServiceExistsResponse: MessageFns<HashServiceExistsResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceExistsResponse>, I>>(base?: I): HashServiceExistsResponse {
-    return HashServiceExistsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceExistsResponse>): HashServiceExistsResponse {
+    return HashServiceExistsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceExistsResponse>, I>>(object: I): HashServiceExistsResponse {
+  fromPartial(object: DeepPartial<HashServiceExistsResponse>): HashServiceExistsResponse {
     const message = createBaseHashServiceExistsResponse();
     message.exists = object.exists ?? false;
     return message;
@@ -1522,10 +1518,10 @@ export const HashServiceDeleteRequest: MessageFns<HashServiceDeleteRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceDeleteRequest>, I>>(base?: I): HashServiceDeleteRequest {
-    return HashServiceDeleteRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceDeleteRequest>): HashServiceDeleteRequest {
+    return HashServiceDeleteRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceDeleteRequest>, I>>(object: I): HashServiceDeleteRequest {
+  fromPartial(object: DeepPartial<HashServiceDeleteRequest>): HashServiceDeleteRequest {
     const message = createBaseHashServiceDeleteRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.names = object.names?.map((e) => e) || [];
@@ -1596,10 +1592,10 @@ export const HashServiceDeleteResponse: MessageFns<HashServiceDeleteResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceDeleteResponse>, I>>(base?: I): HashServiceDeleteResponse {
-    return HashServiceDeleteResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceDeleteResponse>): HashServiceDeleteResponse {
+    return HashServiceDeleteResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceDeleteResponse>, I>>(object: I): HashServiceDeleteResponse {
+  fromPartial(object: DeepPartial<HashServiceDeleteResponse>): HashServiceDeleteResponse {
     const message = createBaseHashServiceDeleteResponse();
     message.deleted = (object.deleted !== undefined && object.deleted !== null) ? BigInt(object.deleted) : 0n;
     return message;
@@ -1663,10 +1659,10 @@ export const HashServiceCountRequest: MessageFns<HashServiceCountRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceCountRequest>, I>>(base?: I): HashServiceCountRequest {
-    return HashServiceCountRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceCountRequest>): HashServiceCountRequest {
+    return HashServiceCountRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceCountRequest>, I>>(object: I): HashServiceCountRequest {
+  fromPartial(object: DeepPartial<HashServiceCountRequest>): HashServiceCountRequest {
     const message = createBaseHashServiceCountRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -1733,10 +1729,10 @@ export const HashServiceCountResponse: MessageFns<HashServiceCountResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceCountResponse>, I>>(base?: I): HashServiceCountResponse {
-    return HashServiceCountResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceCountResponse>): HashServiceCountResponse {
+    return HashServiceCountResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceCountResponse>, I>>(object: I): HashServiceCountResponse {
+  fromPartial(object: DeepPartial<HashServiceCountResponse>): HashServiceCountResponse {
     const message = createBaseHashServiceCountResponse();
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
     return message;
@@ -1817,10 +1813,10 @@ export const HashServiceLengthRequest: MessageFns<HashServiceLengthRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceLengthRequest>, I>>(base?: I): HashServiceLengthRequest {
-    return HashServiceLengthRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceLengthRequest>): HashServiceLengthRequest {
+    return HashServiceLengthRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceLengthRequest>, I>>(object: I): HashServiceLengthRequest {
+  fromPartial(object: DeepPartial<HashServiceLengthRequest>): HashServiceLengthRequest {
     const message = createBaseHashServiceLengthRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.name = object.name ?? Buffer.alloc(0);
@@ -1888,10 +1884,10 @@ export const HashServiceLengthResponse: MessageFns<HashServiceLengthResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceLengthResponse>, I>>(base?: I): HashServiceLengthResponse {
-    return HashServiceLengthResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceLengthResponse>): HashServiceLengthResponse {
+    return HashServiceLengthResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceLengthResponse>, I>>(object: I): HashServiceLengthResponse {
+  fromPartial(object: DeepPartial<HashServiceLengthResponse>): HashServiceLengthResponse {
     const message = createBaseHashServiceLengthResponse();
     message.length = (object.length !== undefined && object.length !== null) ? BigInt(object.length) : 0n;
     return message;
@@ -2005,10 +2001,10 @@ export const HashServiceIncrementRequest: MessageFns<HashServiceIncrementRequest
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceIncrementRequest>, I>>(base?: I): HashServiceIncrementRequest {
-    return HashServiceIncrementRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceIncrementRequest>): HashServiceIncrementRequest {
+    return HashServiceIncrementRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceIncrementRequest>, I>>(object: I): HashServiceIncrementRequest {
+  fromPartial(object: DeepPartial<HashServiceIncrementRequest>): HashServiceIncrementRequest {
     const message = createBaseHashServiceIncrementRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.name = object.name ?? Buffer.alloc(0);
@@ -2080,10 +2076,10 @@ export const HashServiceIncrementResponse: MessageFns<HashServiceIncrementRespon
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceIncrementResponse>, I>>(base?: I): HashServiceIncrementResponse {
-    return HashServiceIncrementResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceIncrementResponse>): HashServiceIncrementResponse {
+    return HashServiceIncrementResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceIncrementResponse>, I>>(object: I): HashServiceIncrementResponse {
+  fromPartial(object: DeepPartial<HashServiceIncrementResponse>): HashServiceIncrementResponse {
     const message = createBaseHashServiceIncrementResponse();
     message.value = (object.value !== undefined && object.value !== null) ? BigInt(object.value) : 0n;
     return message;
@@ -2194,14 +2190,10 @@ export const HashServiceIncrementFloatRequest: MessageFns<HashServiceIncrementFl
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceIncrementFloatRequest>, I>>(
-    base?: I,
-  ): HashServiceIncrementFloatRequest {
-    return HashServiceIncrementFloatRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceIncrementFloatRequest>): HashServiceIncrementFloatRequest {
+    return HashServiceIncrementFloatRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceIncrementFloatRequest>, I>>(
-    object: I,
-  ): HashServiceIncrementFloatRequest {
+  fromPartial(object: DeepPartial<HashServiceIncrementFloatRequest>): HashServiceIncrementFloatRequest {
     const message = createBaseHashServiceIncrementFloatRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.name = object.name ?? Buffer.alloc(0);
@@ -2270,14 +2262,10 @@ export const HashServiceIncrementFloatResponse: MessageFns<HashServiceIncrementF
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceIncrementFloatResponse>, I>>(
-    base?: I,
-  ): HashServiceIncrementFloatResponse {
-    return HashServiceIncrementFloatResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceIncrementFloatResponse>): HashServiceIncrementFloatResponse {
+    return HashServiceIncrementFloatResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceIncrementFloatResponse>, I>>(
-    object: I,
-  ): HashServiceIncrementFloatResponse {
+  fromPartial(object: DeepPartial<HashServiceIncrementFloatResponse>): HashServiceIncrementFloatResponse {
     const message = createBaseHashServiceIncrementFloatResponse();
     message.value = object.value ?? 0;
     return message;
@@ -2380,12 +2368,10 @@ export const HashServiceRandomFieldsRequest: MessageFns<HashServiceRandomFieldsR
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceRandomFieldsRequest>, I>>(base?: I): HashServiceRandomFieldsRequest {
-    return HashServiceRandomFieldsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceRandomFieldsRequest>): HashServiceRandomFieldsRequest {
+    return HashServiceRandomFieldsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceRandomFieldsRequest>, I>>(
-    object: I,
-  ): HashServiceRandomFieldsRequest {
+  fromPartial(object: DeepPartial<HashServiceRandomFieldsRequest>): HashServiceRandomFieldsRequest {
     const message = createBaseHashServiceRandomFieldsRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
@@ -2453,12 +2439,10 @@ export const HashServiceRandomFieldsResponse: MessageFns<HashServiceRandomFields
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceRandomFieldsResponse>, I>>(base?: I): HashServiceRandomFieldsResponse {
-    return HashServiceRandomFieldsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceRandomFieldsResponse>): HashServiceRandomFieldsResponse {
+    return HashServiceRandomFieldsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceRandomFieldsResponse>, I>>(
-    object: I,
-  ): HashServiceRandomFieldsResponse {
+  fromPartial(object: DeepPartial<HashServiceRandomFieldsResponse>): HashServiceRandomFieldsResponse {
     const message = createBaseHashServiceRandomFieldsResponse();
     message.fields = object.fields?.map((e) => HashField.fromPartial(e)) || [];
     return message;
@@ -2577,10 +2561,10 @@ export const HashServiceScanRequest: MessageFns<HashServiceScanRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceScanRequest>, I>>(base?: I): HashServiceScanRequest {
-    return HashServiceScanRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceScanRequest>): HashServiceScanRequest {
+    return HashServiceScanRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceScanRequest>, I>>(object: I): HashServiceScanRequest {
+  fromPartial(object: DeepPartial<HashServiceScanRequest>): HashServiceScanRequest {
     const message = createBaseHashServiceScanRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.pageSize = object.pageSize ?? 0;
@@ -2668,10 +2652,10 @@ export const HashServiceScanResponse: MessageFns<HashServiceScanResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HashServiceScanResponse>, I>>(base?: I): HashServiceScanResponse {
-    return HashServiceScanResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HashServiceScanResponse>): HashServiceScanResponse {
+    return HashServiceScanResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HashServiceScanResponse>, I>>(object: I): HashServiceScanResponse {
+  fromPartial(object: DeepPartial<HashServiceScanResponse>): HashServiceScanResponse {
     const message = createBaseHashServiceScanResponse();
     message.fields = object.fields?.map((e) => HashField.fromPartial(e)) || [];
     message.nextPageToken = object.nextPageToken ?? "";
@@ -3149,10 +3133,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -3162,6 +3142,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -425,10 +425,10 @@ export const KeyServiceDeleteRequest: MessageFns<KeyServiceDeleteRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceDeleteRequest>, I>>(base?: I): KeyServiceDeleteRequest {
-    return KeyServiceDeleteRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceDeleteRequest>): KeyServiceDeleteRequest {
+    return KeyServiceDeleteRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceDeleteRequest>, I>>(object: I): KeyServiceDeleteRequest {
+  fromPartial(object: DeepPartial<KeyServiceDeleteRequest>): KeyServiceDeleteRequest {
     const message = createBaseKeyServiceDeleteRequest();
     message.keys = object.keys?.map((e) => e) || [];
     message.producer = (object.producer !== undefined && object.producer !== null)
@@ -498,10 +498,10 @@ export const KeyServiceDeleteResponse: MessageFns<KeyServiceDeleteResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceDeleteResponse>, I>>(base?: I): KeyServiceDeleteResponse {
-    return KeyServiceDeleteResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceDeleteResponse>): KeyServiceDeleteResponse {
+    return KeyServiceDeleteResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceDeleteResponse>, I>>(object: I): KeyServiceDeleteResponse {
+  fromPartial(object: DeepPartial<KeyServiceDeleteResponse>): KeyServiceDeleteResponse {
     const message = createBaseKeyServiceDeleteResponse();
     message.deleted = (object.deleted !== undefined && object.deleted !== null) ? BigInt(object.deleted) : 0n;
     return message;
@@ -582,10 +582,10 @@ export const KeyServiceUnlinkRequest: MessageFns<KeyServiceUnlinkRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceUnlinkRequest>, I>>(base?: I): KeyServiceUnlinkRequest {
-    return KeyServiceUnlinkRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceUnlinkRequest>): KeyServiceUnlinkRequest {
+    return KeyServiceUnlinkRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceUnlinkRequest>, I>>(object: I): KeyServiceUnlinkRequest {
+  fromPartial(object: DeepPartial<KeyServiceUnlinkRequest>): KeyServiceUnlinkRequest {
     const message = createBaseKeyServiceUnlinkRequest();
     message.keys = object.keys?.map((e) => e) || [];
     message.producer = (object.producer !== undefined && object.producer !== null)
@@ -655,10 +655,10 @@ export const KeyServiceUnlinkResponse: MessageFns<KeyServiceUnlinkResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceUnlinkResponse>, I>>(base?: I): KeyServiceUnlinkResponse {
-    return KeyServiceUnlinkResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceUnlinkResponse>): KeyServiceUnlinkResponse {
+    return KeyServiceUnlinkResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceUnlinkResponse>, I>>(object: I): KeyServiceUnlinkResponse {
+  fromPartial(object: DeepPartial<KeyServiceUnlinkResponse>): KeyServiceUnlinkResponse {
     const message = createBaseKeyServiceUnlinkResponse();
     message.unlinked = (object.unlinked !== undefined && object.unlinked !== null) ? BigInt(object.unlinked) : 0n;
     return message;
@@ -724,10 +724,10 @@ export const KeyServiceExistsRequest: MessageFns<KeyServiceExistsRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceExistsRequest>, I>>(base?: I): KeyServiceExistsRequest {
-    return KeyServiceExistsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceExistsRequest>): KeyServiceExistsRequest {
+    return KeyServiceExistsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceExistsRequest>, I>>(object: I): KeyServiceExistsRequest {
+  fromPartial(object: DeepPartial<KeyServiceExistsRequest>): KeyServiceExistsRequest {
     const message = createBaseKeyServiceExistsRequest();
     message.keys = object.keys?.map((e) => e) || [];
     return message;
@@ -794,10 +794,10 @@ export const KeyServiceExistsResponse: MessageFns<KeyServiceExistsResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceExistsResponse>, I>>(base?: I): KeyServiceExistsResponse {
-    return KeyServiceExistsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceExistsResponse>): KeyServiceExistsResponse {
+    return KeyServiceExistsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceExistsResponse>, I>>(object: I): KeyServiceExistsResponse {
+  fromPartial(object: DeepPartial<KeyServiceExistsResponse>): KeyServiceExistsResponse {
     const message = createBaseKeyServiceExistsResponse();
     message.existing = (object.existing !== undefined && object.existing !== null) ? BigInt(object.existing) : 0n;
     return message;
@@ -861,10 +861,10 @@ export const KeyServiceTypeRequest: MessageFns<KeyServiceTypeRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceTypeRequest>, I>>(base?: I): KeyServiceTypeRequest {
-    return KeyServiceTypeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceTypeRequest>): KeyServiceTypeRequest {
+    return KeyServiceTypeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceTypeRequest>, I>>(object: I): KeyServiceTypeRequest {
+  fromPartial(object: DeepPartial<KeyServiceTypeRequest>): KeyServiceTypeRequest {
     const message = createBaseKeyServiceTypeRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -928,10 +928,10 @@ export const KeyServiceTypeResponse: MessageFns<KeyServiceTypeResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceTypeResponse>, I>>(base?: I): KeyServiceTypeResponse {
-    return KeyServiceTypeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceTypeResponse>): KeyServiceTypeResponse {
+    return KeyServiceTypeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceTypeResponse>, I>>(object: I): KeyServiceTypeResponse {
+  fromPartial(object: DeepPartial<KeyServiceTypeResponse>): KeyServiceTypeResponse {
     const message = createBaseKeyServiceTypeResponse();
     message.type = object.type ?? "";
     return message;
@@ -1063,10 +1063,10 @@ export const KeyServiceExpireRequest: MessageFns<KeyServiceExpireRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceExpireRequest>, I>>(base?: I): KeyServiceExpireRequest {
-    return KeyServiceExpireRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceExpireRequest>): KeyServiceExpireRequest {
+    return KeyServiceExpireRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceExpireRequest>, I>>(object: I): KeyServiceExpireRequest {
+  fromPartial(object: DeepPartial<KeyServiceExpireRequest>): KeyServiceExpireRequest {
     const message = createBaseKeyServiceExpireRequest();
     message.key = object.key ?? Buffer.alloc(0);
     switch (object.expiry?.$case) {
@@ -1148,10 +1148,10 @@ export const KeyServiceExpireResponse: MessageFns<KeyServiceExpireResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceExpireResponse>, I>>(base?: I): KeyServiceExpireResponse {
-    return KeyServiceExpireResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceExpireResponse>): KeyServiceExpireResponse {
+    return KeyServiceExpireResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceExpireResponse>, I>>(object: I): KeyServiceExpireResponse {
+  fromPartial(object: DeepPartial<KeyServiceExpireResponse>): KeyServiceExpireResponse {
     const message = createBaseKeyServiceExpireResponse();
     message.applied = object.applied ?? false;
     return message;
@@ -1215,10 +1215,10 @@ export const KeyServiceTtlRequest: MessageFns<KeyServiceTtlRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceTtlRequest>, I>>(base?: I): KeyServiceTtlRequest {
-    return KeyServiceTtlRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceTtlRequest>): KeyServiceTtlRequest {
+    return KeyServiceTtlRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceTtlRequest>, I>>(object: I): KeyServiceTtlRequest {
+  fromPartial(object: DeepPartial<KeyServiceTtlRequest>): KeyServiceTtlRequest {
     const message = createBaseKeyServiceTtlRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -1299,10 +1299,10 @@ export const KeyServiceTtlResponse: MessageFns<KeyServiceTtlResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceTtlResponse>, I>>(base?: I): KeyServiceTtlResponse {
-    return KeyServiceTtlResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceTtlResponse>): KeyServiceTtlResponse {
+    return KeyServiceTtlResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceTtlResponse>, I>>(object: I): KeyServiceTtlResponse {
+  fromPartial(object: DeepPartial<KeyServiceTtlResponse>): KeyServiceTtlResponse {
     const message = createBaseKeyServiceTtlResponse();
     message.exists = object.exists ?? false;
     message.ttl = (object.ttl !== undefined && object.ttl !== null) ? Duration.fromPartial(object.ttl) : undefined;
@@ -1367,10 +1367,10 @@ export const KeyServiceExpireTimeRequest: MessageFns<KeyServiceExpireTimeRequest
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceExpireTimeRequest>, I>>(base?: I): KeyServiceExpireTimeRequest {
-    return KeyServiceExpireTimeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceExpireTimeRequest>): KeyServiceExpireTimeRequest {
+    return KeyServiceExpireTimeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceExpireTimeRequest>, I>>(object: I): KeyServiceExpireTimeRequest {
+  fromPartial(object: DeepPartial<KeyServiceExpireTimeRequest>): KeyServiceExpireTimeRequest {
     const message = createBaseKeyServiceExpireTimeRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -1455,10 +1455,10 @@ export const KeyServiceExpireTimeResponse: MessageFns<KeyServiceExpireTimeRespon
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceExpireTimeResponse>, I>>(base?: I): KeyServiceExpireTimeResponse {
-    return KeyServiceExpireTimeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceExpireTimeResponse>): KeyServiceExpireTimeResponse {
+    return KeyServiceExpireTimeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceExpireTimeResponse>, I>>(object: I): KeyServiceExpireTimeResponse {
+  fromPartial(object: DeepPartial<KeyServiceExpireTimeResponse>): KeyServiceExpireTimeResponse {
     const message = createBaseKeyServiceExpireTimeResponse();
     message.exists = object.exists ?? false;
     message.expireTime = (object.expireTime !== undefined && object.expireTime !== null)
@@ -1542,10 +1542,10 @@ export const KeyServicePersistRequest: MessageFns<KeyServicePersistRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServicePersistRequest>, I>>(base?: I): KeyServicePersistRequest {
-    return KeyServicePersistRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServicePersistRequest>): KeyServicePersistRequest {
+    return KeyServicePersistRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServicePersistRequest>, I>>(object: I): KeyServicePersistRequest {
+  fromPartial(object: DeepPartial<KeyServicePersistRequest>): KeyServicePersistRequest {
     const message = createBaseKeyServicePersistRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.producer = (object.producer !== undefined && object.producer !== null)
@@ -1612,10 +1612,10 @@ export const KeyServicePersistResponse: MessageFns<KeyServicePersistResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServicePersistResponse>, I>>(base?: I): KeyServicePersistResponse {
-    return KeyServicePersistResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServicePersistResponse>): KeyServicePersistResponse {
+    return KeyServicePersistResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServicePersistResponse>, I>>(object: I): KeyServicePersistResponse {
+  fromPartial(object: DeepPartial<KeyServicePersistResponse>): KeyServicePersistResponse {
     const message = createBaseKeyServicePersistResponse();
     message.persisted = object.persisted ?? false;
     return message;
@@ -1734,10 +1734,10 @@ export const KeyServiceRenameRequest: MessageFns<KeyServiceRenameRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceRenameRequest>, I>>(base?: I): KeyServiceRenameRequest {
-    return KeyServiceRenameRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceRenameRequest>): KeyServiceRenameRequest {
+    return KeyServiceRenameRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceRenameRequest>, I>>(object: I): KeyServiceRenameRequest {
+  fromPartial(object: DeepPartial<KeyServiceRenameRequest>): KeyServiceRenameRequest {
     const message = createBaseKeyServiceRenameRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.newKey = object.newKey ?? Buffer.alloc(0);
@@ -1806,10 +1806,10 @@ export const KeyServiceRenameResponse: MessageFns<KeyServiceRenameResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceRenameResponse>, I>>(base?: I): KeyServiceRenameResponse {
-    return KeyServiceRenameResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceRenameResponse>): KeyServiceRenameResponse {
+    return KeyServiceRenameResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceRenameResponse>, I>>(object: I): KeyServiceRenameResponse {
+  fromPartial(object: DeepPartial<KeyServiceRenameResponse>): KeyServiceRenameResponse {
     const message = createBaseKeyServiceRenameResponse();
     message.renamed = object.renamed ?? false;
     return message;
@@ -1920,10 +1920,10 @@ export const KeyServiceCopyRequest: MessageFns<KeyServiceCopyRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceCopyRequest>, I>>(base?: I): KeyServiceCopyRequest {
-    return KeyServiceCopyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceCopyRequest>): KeyServiceCopyRequest {
+    return KeyServiceCopyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceCopyRequest>, I>>(object: I): KeyServiceCopyRequest {
+  fromPartial(object: DeepPartial<KeyServiceCopyRequest>): KeyServiceCopyRequest {
     const message = createBaseKeyServiceCopyRequest();
     message.source = object.source ?? Buffer.alloc(0);
     message.destination = object.destination ?? Buffer.alloc(0);
@@ -1992,10 +1992,10 @@ export const KeyServiceCopyResponse: MessageFns<KeyServiceCopyResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceCopyResponse>, I>>(base?: I): KeyServiceCopyResponse {
-    return KeyServiceCopyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceCopyResponse>): KeyServiceCopyResponse {
+    return KeyServiceCopyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceCopyResponse>, I>>(object: I): KeyServiceCopyResponse {
+  fromPartial(object: DeepPartial<KeyServiceCopyResponse>): KeyServiceCopyResponse {
     const message = createBaseKeyServiceCopyResponse();
     message.copied = object.copied ?? false;
     return message;
@@ -2059,10 +2059,10 @@ export const KeyServiceDumpRequest: MessageFns<KeyServiceDumpRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceDumpRequest>, I>>(base?: I): KeyServiceDumpRequest {
-    return KeyServiceDumpRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceDumpRequest>): KeyServiceDumpRequest {
+    return KeyServiceDumpRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceDumpRequest>, I>>(object: I): KeyServiceDumpRequest {
+  fromPartial(object: DeepPartial<KeyServiceDumpRequest>): KeyServiceDumpRequest {
     const message = createBaseKeyServiceDumpRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -2126,10 +2126,10 @@ export const KeyServiceDumpResponse: MessageFns<KeyServiceDumpResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceDumpResponse>, I>>(base?: I): KeyServiceDumpResponse {
-    return KeyServiceDumpResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceDumpResponse>): KeyServiceDumpResponse {
+    return KeyServiceDumpResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceDumpResponse>, I>>(object: I): KeyServiceDumpResponse {
+  fromPartial(object: DeepPartial<KeyServiceDumpResponse>): KeyServiceDumpResponse {
     const message = createBaseKeyServiceDumpResponse();
     message.dump = object.dump ?? undefined;
     return message;
@@ -2276,10 +2276,10 @@ export const KeyServiceRestoreRequest: MessageFns<KeyServiceRestoreRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceRestoreRequest>, I>>(base?: I): KeyServiceRestoreRequest {
-    return KeyServiceRestoreRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceRestoreRequest>): KeyServiceRestoreRequest {
+    return KeyServiceRestoreRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceRestoreRequest>, I>>(object: I): KeyServiceRestoreRequest {
+  fromPartial(object: DeepPartial<KeyServiceRestoreRequest>): KeyServiceRestoreRequest {
     const message = createBaseKeyServiceRestoreRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.dump = object.dump ?? Buffer.alloc(0);
@@ -2348,10 +2348,10 @@ export const KeyServiceRestoreResponse: MessageFns<KeyServiceRestoreResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceRestoreResponse>, I>>(base?: I): KeyServiceRestoreResponse {
-    return KeyServiceRestoreResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceRestoreResponse>): KeyServiceRestoreResponse {
+    return KeyServiceRestoreResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceRestoreResponse>, I>>(_: I): KeyServiceRestoreResponse {
+  fromPartial(_: DeepPartial<KeyServiceRestoreResponse>): KeyServiceRestoreResponse {
     const message = createBaseKeyServiceRestoreResponse();
     return message;
   },
@@ -2416,10 +2416,10 @@ export const KeyServiceTouchRequest: MessageFns<KeyServiceTouchRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceTouchRequest>, I>>(base?: I): KeyServiceTouchRequest {
-    return KeyServiceTouchRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceTouchRequest>): KeyServiceTouchRequest {
+    return KeyServiceTouchRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceTouchRequest>, I>>(object: I): KeyServiceTouchRequest {
+  fromPartial(object: DeepPartial<KeyServiceTouchRequest>): KeyServiceTouchRequest {
     const message = createBaseKeyServiceTouchRequest();
     message.keys = object.keys?.map((e) => e) || [];
     return message;
@@ -2486,10 +2486,10 @@ export const KeyServiceTouchResponse: MessageFns<KeyServiceTouchResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceTouchResponse>, I>>(base?: I): KeyServiceTouchResponse {
-    return KeyServiceTouchResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceTouchResponse>): KeyServiceTouchResponse {
+    return KeyServiceTouchResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceTouchResponse>, I>>(object: I): KeyServiceTouchResponse {
+  fromPartial(object: DeepPartial<KeyServiceTouchResponse>): KeyServiceTouchResponse {
     const message = createBaseKeyServiceTouchResponse();
     message.touched = (object.touched !== undefined && object.touched !== null) ? BigInt(object.touched) : 0n;
     return message;
@@ -2553,10 +2553,10 @@ export const KeyServiceMemoryUsageRequest: MessageFns<KeyServiceMemoryUsageReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceMemoryUsageRequest>, I>>(base?: I): KeyServiceMemoryUsageRequest {
-    return KeyServiceMemoryUsageRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceMemoryUsageRequest>): KeyServiceMemoryUsageRequest {
+    return KeyServiceMemoryUsageRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceMemoryUsageRequest>, I>>(object: I): KeyServiceMemoryUsageRequest {
+  fromPartial(object: DeepPartial<KeyServiceMemoryUsageRequest>): KeyServiceMemoryUsageRequest {
     const message = createBaseKeyServiceMemoryUsageRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -2623,12 +2623,10 @@ export const KeyServiceMemoryUsageResponse: MessageFns<KeyServiceMemoryUsageResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceMemoryUsageResponse>, I>>(base?: I): KeyServiceMemoryUsageResponse {
-    return KeyServiceMemoryUsageResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceMemoryUsageResponse>): KeyServiceMemoryUsageResponse {
+    return KeyServiceMemoryUsageResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceMemoryUsageResponse>, I>>(
-    object: I,
-  ): KeyServiceMemoryUsageResponse {
+  fromPartial(object: DeepPartial<KeyServiceMemoryUsageResponse>): KeyServiceMemoryUsageResponse {
     const message = createBaseKeyServiceMemoryUsageResponse();
     message.bytes = (object.bytes !== undefined && object.bytes !== null) ? BigInt(object.bytes) : undefined;
     return message;
@@ -2747,10 +2745,10 @@ export const KeyServiceScanRequest: MessageFns<KeyServiceScanRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceScanRequest>, I>>(base?: I): KeyServiceScanRequest {
-    return KeyServiceScanRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceScanRequest>): KeyServiceScanRequest {
+    return KeyServiceScanRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceScanRequest>, I>>(object: I): KeyServiceScanRequest {
+  fromPartial(object: DeepPartial<KeyServiceScanRequest>): KeyServiceScanRequest {
     const message = createBaseKeyServiceScanRequest();
     message.pageSize = object.pageSize ?? 0;
     message.pageToken = object.pageToken ?? "";
@@ -2838,10 +2836,10 @@ export const KeyServiceScanResponse: MessageFns<KeyServiceScanResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceScanResponse>, I>>(base?: I): KeyServiceScanResponse {
-    return KeyServiceScanResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceScanResponse>): KeyServiceScanResponse {
+    return KeyServiceScanResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceScanResponse>, I>>(object: I): KeyServiceScanResponse {
+  fromPartial(object: DeepPartial<KeyServiceScanResponse>): KeyServiceScanResponse {
     const message = createBaseKeyServiceScanResponse();
     message.keys = object.keys?.map((e) => e) || [];
     message.nextPageToken = object.nextPageToken ?? "";
@@ -2892,10 +2890,10 @@ export const KeyServiceCountRequest: MessageFns<KeyServiceCountRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceCountRequest>, I>>(base?: I): KeyServiceCountRequest {
-    return KeyServiceCountRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceCountRequest>): KeyServiceCountRequest {
+    return KeyServiceCountRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceCountRequest>, I>>(_: I): KeyServiceCountRequest {
+  fromPartial(_: DeepPartial<KeyServiceCountRequest>): KeyServiceCountRequest {
     const message = createBaseKeyServiceCountRequest();
     return message;
   },
@@ -2961,10 +2959,10 @@ export const KeyServiceCountResponse: MessageFns<KeyServiceCountResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceCountResponse>, I>>(base?: I): KeyServiceCountResponse {
-    return KeyServiceCountResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceCountResponse>): KeyServiceCountResponse {
+    return KeyServiceCountResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceCountResponse>, I>>(object: I): KeyServiceCountResponse {
+  fromPartial(object: DeepPartial<KeyServiceCountResponse>): KeyServiceCountResponse {
     const message = createBaseKeyServiceCountResponse();
     message.keys = (object.keys !== undefined && object.keys !== null) ? BigInt(object.keys) : 0n;
     return message;
@@ -3014,10 +3012,10 @@ export const KeyServiceFlushAllRequest: MessageFns<KeyServiceFlushAllRequest> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceFlushAllRequest>, I>>(base?: I): KeyServiceFlushAllRequest {
-    return KeyServiceFlushAllRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceFlushAllRequest>): KeyServiceFlushAllRequest {
+    return KeyServiceFlushAllRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceFlushAllRequest>, I>>(_: I): KeyServiceFlushAllRequest {
+  fromPartial(_: DeepPartial<KeyServiceFlushAllRequest>): KeyServiceFlushAllRequest {
     const message = createBaseKeyServiceFlushAllRequest();
     return message;
   },
@@ -3066,10 +3064,10 @@ export const KeyServiceFlushAllResponse: MessageFns<KeyServiceFlushAllResponse> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyServiceFlushAllResponse>, I>>(base?: I): KeyServiceFlushAllResponse {
-    return KeyServiceFlushAllResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyServiceFlushAllResponse>): KeyServiceFlushAllResponse {
+    return KeyServiceFlushAllResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyServiceFlushAllResponse>, I>>(_: I): KeyServiceFlushAllResponse {
+  fromPartial(_: DeepPartial<KeyServiceFlushAllResponse>): KeyServiceFlushAllResponse {
     const message = createBaseKeyServiceFlushAllResponse();
     return message;
   },
@@ -3626,10 +3624,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function toTimestamp(date: Date): Timestamp {
   const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
   const nanos = (date.getTime() % 1_000) * 1_000_000;
@@ -3672,6 +3666,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

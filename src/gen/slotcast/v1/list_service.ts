@@ -585,10 +585,10 @@ export const ListServicePushRequest: MessageFns<ListServicePushRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServicePushRequest>, I>>(base?: I): ListServicePushRequest {
-    return ListServicePushRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServicePushRequest>): ListServicePushRequest {
+    return ListServicePushRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServicePushRequest>, I>>(object: I): ListServicePushRequest {
+  fromPartial(object: DeepPartial<ListServicePushRequest>): ListServicePushRequest {
     const message = createBaseListServicePushRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.end = object.end ?? 0;
@@ -661,10 +661,10 @@ export const ListServicePushResponse: MessageFns<ListServicePushResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServicePushResponse>, I>>(base?: I): ListServicePushResponse {
-    return ListServicePushResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServicePushResponse>): ListServicePushResponse {
+    return ListServicePushResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServicePushResponse>, I>>(object: I): ListServicePushResponse {
+  fromPartial(object: DeepPartial<ListServicePushResponse>): ListServicePushResponse {
     const message = createBaseListServicePushResponse();
     message.length = (object.length !== undefined && object.length !== null) ? BigInt(object.length) : 0n;
     return message;
@@ -793,10 +793,10 @@ export const ListServicePopRequest: MessageFns<ListServicePopRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServicePopRequest>, I>>(base?: I): ListServicePopRequest {
-    return ListServicePopRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServicePopRequest>): ListServicePopRequest {
+    return ListServicePopRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServicePopRequest>, I>>(object: I): ListServicePopRequest {
+  fromPartial(object: DeepPartial<ListServicePopRequest>): ListServicePopRequest {
     const message = createBaseListServicePopRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.end = object.end ?? 0;
@@ -872,10 +872,10 @@ export const ListServicePopResponse: MessageFns<ListServicePopResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServicePopResponse>, I>>(base?: I): ListServicePopResponse {
-    return ListServicePopResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServicePopResponse>): ListServicePopResponse {
+    return ListServicePopResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServicePopResponse>, I>>(object: I): ListServicePopResponse {
+  fromPartial(object: DeepPartial<ListServicePopResponse>): ListServicePopResponse {
     const message = createBaseListServicePopResponse();
     message.elements = object.elements?.map((e) => e) || [];
     return message;
@@ -1004,10 +1004,10 @@ export const ListServicePopAnyRequest: MessageFns<ListServicePopAnyRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServicePopAnyRequest>, I>>(base?: I): ListServicePopAnyRequest {
-    return ListServicePopAnyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServicePopAnyRequest>): ListServicePopAnyRequest {
+    return ListServicePopAnyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServicePopAnyRequest>, I>>(object: I): ListServicePopAnyRequest {
+  fromPartial(object: DeepPartial<ListServicePopAnyRequest>): ListServicePopAnyRequest {
     const message = createBaseListServicePopAnyRequest();
     message.keys = object.keys?.map((e) => e) || [];
     message.end = object.end ?? 0;
@@ -1098,10 +1098,10 @@ export const ListServicePopAnyResponse: MessageFns<ListServicePopAnyResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServicePopAnyResponse>, I>>(base?: I): ListServicePopAnyResponse {
-    return ListServicePopAnyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServicePopAnyResponse>): ListServicePopAnyResponse {
+    return ListServicePopAnyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServicePopAnyResponse>, I>>(object: I): ListServicePopAnyResponse {
+  fromPartial(object: DeepPartial<ListServicePopAnyResponse>): ListServicePopAnyResponse {
     const message = createBaseListServicePopAnyResponse();
     message.key = object.key ?? Buffer.alloc(0);
     message.elements = object.elements?.map((e) => e) || [];
@@ -1250,10 +1250,10 @@ export const ListServiceMoveRequest: MessageFns<ListServiceMoveRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceMoveRequest>, I>>(base?: I): ListServiceMoveRequest {
-    return ListServiceMoveRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceMoveRequest>): ListServiceMoveRequest {
+    return ListServiceMoveRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceMoveRequest>, I>>(object: I): ListServiceMoveRequest {
+  fromPartial(object: DeepPartial<ListServiceMoveRequest>): ListServiceMoveRequest {
     const message = createBaseListServiceMoveRequest();
     message.source = object.source ?? Buffer.alloc(0);
     message.destination = object.destination ?? Buffer.alloc(0);
@@ -1326,10 +1326,10 @@ export const ListServiceMoveResponse: MessageFns<ListServiceMoveResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceMoveResponse>, I>>(base?: I): ListServiceMoveResponse {
-    return ListServiceMoveResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceMoveResponse>): ListServiceMoveResponse {
+    return ListServiceMoveResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceMoveResponse>, I>>(object: I): ListServiceMoveResponse {
+  fromPartial(object: DeepPartial<ListServiceMoveResponse>): ListServiceMoveResponse {
     const message = createBaseListServiceMoveResponse();
     message.element = object.element ?? undefined;
     return message;
@@ -1528,10 +1528,10 @@ export const ListServiceMoveManyRequest: MessageFns<ListServiceMoveManyRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceMoveManyRequest>, I>>(base?: I): ListServiceMoveManyRequest {
-    return ListServiceMoveManyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceMoveManyRequest>): ListServiceMoveManyRequest {
+    return ListServiceMoveManyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceMoveManyRequest>, I>>(object: I): ListServiceMoveManyRequest {
+  fromPartial(object: DeepPartial<ListServiceMoveManyRequest>): ListServiceMoveManyRequest {
     const message = createBaseListServiceMoveManyRequest();
     message.source = object.source ?? Buffer.alloc(0);
     message.destination = object.destination ?? Buffer.alloc(0);
@@ -1611,10 +1611,10 @@ export const ListServiceMoveManyResponse: MessageFns<ListServiceMoveManyResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceMoveManyResponse>, I>>(base?: I): ListServiceMoveManyResponse {
-    return ListServiceMoveManyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceMoveManyResponse>): ListServiceMoveManyResponse {
+    return ListServiceMoveManyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceMoveManyResponse>, I>>(object: I): ListServiceMoveManyResponse {
+  fromPartial(object: DeepPartial<ListServiceMoveManyResponse>): ListServiceMoveManyResponse {
     const message = createBaseListServiceMoveManyResponse();
     message.elements = object.elements?.map((e) => e) || [];
     return message;
@@ -1678,10 +1678,10 @@ export const ListServiceLengthRequest: MessageFns<ListServiceLengthRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceLengthRequest>, I>>(base?: I): ListServiceLengthRequest {
-    return ListServiceLengthRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceLengthRequest>): ListServiceLengthRequest {
+    return ListServiceLengthRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceLengthRequest>, I>>(object: I): ListServiceLengthRequest {
+  fromPartial(object: DeepPartial<ListServiceLengthRequest>): ListServiceLengthRequest {
     const message = createBaseListServiceLengthRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -1748,10 +1748,10 @@ export const ListServiceLengthResponse: MessageFns<ListServiceLengthResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceLengthResponse>, I>>(base?: I): ListServiceLengthResponse {
-    return ListServiceLengthResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceLengthResponse>): ListServiceLengthResponse {
+    return ListServiceLengthResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceLengthResponse>, I>>(object: I): ListServiceLengthResponse {
+  fromPartial(object: DeepPartial<ListServiceLengthResponse>): ListServiceLengthResponse {
     const message = createBaseListServiceLengthResponse();
     message.length = (object.length !== undefined && object.length !== null) ? BigInt(object.length) : 0n;
     return message;
@@ -1853,10 +1853,10 @@ export const ListServiceRangeRequest: MessageFns<ListServiceRangeRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceRangeRequest>, I>>(base?: I): ListServiceRangeRequest {
-    return ListServiceRangeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceRangeRequest>): ListServiceRangeRequest {
+    return ListServiceRangeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceRangeRequest>, I>>(object: I): ListServiceRangeRequest {
+  fromPartial(object: DeepPartial<ListServiceRangeRequest>): ListServiceRangeRequest {
     const message = createBaseListServiceRangeRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.start = (object.start !== undefined && object.start !== null) ? BigInt(object.start) : 0n;
@@ -1926,10 +1926,10 @@ export const ListServiceRangeResponse: MessageFns<ListServiceRangeResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceRangeResponse>, I>>(base?: I): ListServiceRangeResponse {
-    return ListServiceRangeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceRangeResponse>): ListServiceRangeResponse {
+    return ListServiceRangeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceRangeResponse>, I>>(object: I): ListServiceRangeResponse {
+  fromPartial(object: DeepPartial<ListServiceRangeResponse>): ListServiceRangeResponse {
     const message = createBaseListServiceRangeResponse();
     message.elements = object.elements?.map((e) => e) || [];
     return message;
@@ -2013,10 +2013,10 @@ export const ListServiceIndexRequest: MessageFns<ListServiceIndexRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceIndexRequest>, I>>(base?: I): ListServiceIndexRequest {
-    return ListServiceIndexRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceIndexRequest>): ListServiceIndexRequest {
+    return ListServiceIndexRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceIndexRequest>, I>>(object: I): ListServiceIndexRequest {
+  fromPartial(object: DeepPartial<ListServiceIndexRequest>): ListServiceIndexRequest {
     const message = createBaseListServiceIndexRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.index = (object.index !== undefined && object.index !== null) ? BigInt(object.index) : 0n;
@@ -2081,10 +2081,10 @@ export const ListServiceIndexResponse: MessageFns<ListServiceIndexResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceIndexResponse>, I>>(base?: I): ListServiceIndexResponse {
-    return ListServiceIndexResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceIndexResponse>): ListServiceIndexResponse {
+    return ListServiceIndexResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceIndexResponse>, I>>(object: I): ListServiceIndexResponse {
+  fromPartial(object: DeepPartial<ListServiceIndexResponse>): ListServiceIndexResponse {
     const message = createBaseListServiceIndexResponse();
     message.element = object.element ?? undefined;
     return message;
@@ -2198,10 +2198,10 @@ export const ListServiceSetRequest: MessageFns<ListServiceSetRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceSetRequest>, I>>(base?: I): ListServiceSetRequest {
-    return ListServiceSetRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceSetRequest>): ListServiceSetRequest {
+    return ListServiceSetRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceSetRequest>, I>>(object: I): ListServiceSetRequest {
+  fromPartial(object: DeepPartial<ListServiceSetRequest>): ListServiceSetRequest {
     const message = createBaseListServiceSetRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.index = (object.index !== undefined && object.index !== null) ? BigInt(object.index) : 0n;
@@ -2256,10 +2256,10 @@ export const ListServiceSetResponse: MessageFns<ListServiceSetResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceSetResponse>, I>>(base?: I): ListServiceSetResponse {
-    return ListServiceSetResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceSetResponse>): ListServiceSetResponse {
+    return ListServiceSetResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceSetResponse>, I>>(_: I): ListServiceSetResponse {
+  fromPartial(_: DeepPartial<ListServiceSetResponse>): ListServiceSetResponse {
     const message = createBaseListServiceSetResponse();
     return message;
   },
@@ -2384,10 +2384,10 @@ export const ListServiceInsertRequest: MessageFns<ListServiceInsertRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceInsertRequest>, I>>(base?: I): ListServiceInsertRequest {
-    return ListServiceInsertRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceInsertRequest>): ListServiceInsertRequest {
+    return ListServiceInsertRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceInsertRequest>, I>>(object: I): ListServiceInsertRequest {
+  fromPartial(object: DeepPartial<ListServiceInsertRequest>): ListServiceInsertRequest {
     const message = createBaseListServiceInsertRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.side = object.side ?? 0;
@@ -2477,10 +2477,10 @@ export const ListServiceInsertResponse: MessageFns<ListServiceInsertResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceInsertResponse>, I>>(base?: I): ListServiceInsertResponse {
-    return ListServiceInsertResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceInsertResponse>): ListServiceInsertResponse {
+    return ListServiceInsertResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceInsertResponse>, I>>(object: I): ListServiceInsertResponse {
+  fromPartial(object: DeepPartial<ListServiceInsertResponse>): ListServiceInsertResponse {
     const message = createBaseListServiceInsertResponse();
     message.inserted = object.inserted ?? false;
     message.length = (object.length !== undefined && object.length !== null) ? BigInt(object.length) : 0n;
@@ -2595,10 +2595,10 @@ export const ListServiceRemoveRequest: MessageFns<ListServiceRemoveRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceRemoveRequest>, I>>(base?: I): ListServiceRemoveRequest {
-    return ListServiceRemoveRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceRemoveRequest>): ListServiceRemoveRequest {
+    return ListServiceRemoveRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceRemoveRequest>, I>>(object: I): ListServiceRemoveRequest {
+  fromPartial(object: DeepPartial<ListServiceRemoveRequest>): ListServiceRemoveRequest {
     const message = createBaseListServiceRemoveRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.element = object.element ?? Buffer.alloc(0);
@@ -2670,10 +2670,10 @@ export const ListServiceRemoveResponse: MessageFns<ListServiceRemoveResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceRemoveResponse>, I>>(base?: I): ListServiceRemoveResponse {
-    return ListServiceRemoveResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceRemoveResponse>): ListServiceRemoveResponse {
+    return ListServiceRemoveResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceRemoveResponse>, I>>(object: I): ListServiceRemoveResponse {
+  fromPartial(object: DeepPartial<ListServiceRemoveResponse>): ListServiceRemoveResponse {
     const message = createBaseListServiceRemoveResponse();
     message.removed = (object.removed !== undefined && object.removed !== null) ? BigInt(object.removed) : 0n;
     return message;
@@ -2790,10 +2790,10 @@ export const ListServiceTrimRequest: MessageFns<ListServiceTrimRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceTrimRequest>, I>>(base?: I): ListServiceTrimRequest {
-    return ListServiceTrimRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceTrimRequest>): ListServiceTrimRequest {
+    return ListServiceTrimRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceTrimRequest>, I>>(object: I): ListServiceTrimRequest {
+  fromPartial(object: DeepPartial<ListServiceTrimRequest>): ListServiceTrimRequest {
     const message = createBaseListServiceTrimRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.start = (object.start !== undefined && object.start !== null) ? BigInt(object.start) : 0n;
@@ -2848,10 +2848,10 @@ export const ListServiceTrimResponse: MessageFns<ListServiceTrimResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServiceTrimResponse>, I>>(base?: I): ListServiceTrimResponse {
-    return ListServiceTrimResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServiceTrimResponse>): ListServiceTrimResponse {
+    return ListServiceTrimResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServiceTrimResponse>, I>>(_: I): ListServiceTrimResponse {
+  fromPartial(_: DeepPartial<ListServiceTrimResponse>): ListServiceTrimResponse {
     const message = createBaseListServiceTrimResponse();
     return message;
   },
@@ -2989,10 +2989,10 @@ export const ListServicePositionRequest: MessageFns<ListServicePositionRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServicePositionRequest>, I>>(base?: I): ListServicePositionRequest {
-    return ListServicePositionRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServicePositionRequest>): ListServicePositionRequest {
+    return ListServicePositionRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServicePositionRequest>, I>>(object: I): ListServicePositionRequest {
+  fromPartial(object: DeepPartial<ListServicePositionRequest>): ListServicePositionRequest {
     const message = createBaseListServicePositionRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.element = object.element ?? Buffer.alloc(0);
@@ -3081,10 +3081,10 @@ export const ListServicePositionResponse: MessageFns<ListServicePositionResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListServicePositionResponse>, I>>(base?: I): ListServicePositionResponse {
-    return ListServicePositionResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListServicePositionResponse>): ListServicePositionResponse {
+    return ListServicePositionResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListServicePositionResponse>, I>>(object: I): ListServicePositionResponse {
+  fromPartial(object: DeepPartial<ListServicePositionResponse>): ListServicePositionResponse {
     const message = createBaseListServicePositionResponse();
     message.positions = object.positions?.map((e) => BigInt(e)) || [];
     return message;
@@ -3535,10 +3535,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -3548,6 +3544,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

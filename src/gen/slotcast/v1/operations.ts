@@ -260,10 +260,10 @@ export const Problem: MessageFns<Problem> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Problem>, I>>(base?: I): Problem {
-    return Problem.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Problem>): Problem {
+    return Problem.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Problem>, I>>(object: I): Problem {
+  fromPartial(object: DeepPartial<Problem>): Problem {
     const message = createBaseProblem();
     message.text = object.text ?? "";
     message.advice = object.advice ?? "";
@@ -531,10 +531,10 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<NodeStatus>, I>>(base?: I): NodeStatus {
-    return NodeStatus.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<NodeStatus>): NodeStatus {
+    return NodeStatus.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<NodeStatus>, I>>(object: I): NodeStatus {
+  fromPartial(object: DeepPartial<NodeStatus>): NodeStatus {
     const message = createBaseNodeStatus();
     message.nodeId = object.nodeId ?? "";
     message.state = object.state ?? "";
@@ -788,10 +788,10 @@ export const ShardStatus: MessageFns<ShardStatus> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ShardStatus>, I>>(base?: I): ShardStatus {
-    return ShardStatus.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ShardStatus>): ShardStatus {
+    return ShardStatus.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ShardStatus>, I>>(object: I): ShardStatus {
+  fromPartial(object: DeepPartial<ShardStatus>): ShardStatus {
     const message = createBaseShardStatus();
     message.shardId = object.shardId ?? 0;
     message.ranges = object.ranges?.map((e) => SlotRange.fromPartial(e)) || [];
@@ -904,10 +904,10 @@ export const SlotOwner: MessageFns<SlotOwner> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SlotOwner>, I>>(base?: I): SlotOwner {
-    return SlotOwner.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SlotOwner>): SlotOwner {
+    return SlotOwner.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SlotOwner>, I>>(object: I): SlotOwner {
+  fromPartial(object: DeepPartial<SlotOwner>): SlotOwner {
     const message = createBaseSlotOwner();
     message.range = (object.range !== undefined && object.range !== null)
       ? SlotRange.fromPartial(object.range)
@@ -1025,10 +1025,10 @@ export const Progress: MessageFns<Progress> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Progress>, I>>(base?: I): Progress {
-    return Progress.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Progress>): Progress {
+    return Progress.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Progress>, I>>(object: I): Progress {
+  fromPartial(object: DeepPartial<Progress>): Progress {
     const message = createBaseProgress();
     message.bytesLeft = (object.bytesLeft !== undefined && object.bytesLeft !== null) ? BigInt(object.bytesLeft) : 0n;
     message.bytesPerSecond = (object.bytesPerSecond !== undefined && object.bytesPerSecond !== null)
@@ -1220,10 +1220,10 @@ export const SlotRequest: MessageFns<SlotRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SlotRequest>, I>>(base?: I): SlotRequest {
-    return SlotRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SlotRequest>): SlotRequest {
+    return SlotRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SlotRequest>, I>>(object: I): SlotRequest {
+  fromPartial(object: DeepPartial<SlotRequest>): SlotRequest {
     const message = createBaseSlotRequest();
     message.requestId = (object.requestId !== undefined && object.requestId !== null) ? BigInt(object.requestId) : 0n;
     message.state = object.state ?? "";
@@ -1385,10 +1385,10 @@ export const ReplicaChange: MessageFns<ReplicaChange> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ReplicaChange>, I>>(base?: I): ReplicaChange {
-    return ReplicaChange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReplicaChange>): ReplicaChange {
+    return ReplicaChange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReplicaChange>, I>>(object: I): ReplicaChange {
+  fromPartial(object: DeepPartial<ReplicaChange>): ReplicaChange {
     const message = createBaseReplicaChange();
     message.shardId = object.shardId ?? 0;
     message.addNodeId = object.addNodeId ?? "";
@@ -1479,10 +1479,10 @@ export const PlannedStep: MessageFns<PlannedStep> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<PlannedStep>, I>>(base?: I): PlannedStep {
-    return PlannedStep.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PlannedStep>): PlannedStep {
+    return PlannedStep.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PlannedStep>, I>>(object: I): PlannedStep {
+  fromPartial(object: DeepPartial<PlannedStep>): PlannedStep {
     const message = createBasePlannedStep();
     message.text = object.text ?? "";
     message.bytes = (object.bytes !== undefined && object.bytes !== null) ? BigInt(object.bytes) : 0n;
@@ -1587,10 +1587,10 @@ export const Obstacle: MessageFns<Obstacle> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Obstacle>, I>>(base?: I): Obstacle {
-    return Obstacle.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Obstacle>): Obstacle {
+    return Obstacle.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Obstacle>, I>>(object: I): Obstacle {
+  fromPartial(object: DeepPartial<Obstacle>): Obstacle {
     const message = createBaseObstacle();
     message.shardId = object.shardId ?? undefined;
     message.nodeId = object.nodeId ?? "";
@@ -1718,10 +1718,10 @@ export const ClusterSettings: MessageFns<ClusterSettings> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ClusterSettings>, I>>(base?: I): ClusterSettings {
-    return ClusterSettings.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ClusterSettings>): ClusterSettings {
+    return ClusterSettings.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ClusterSettings>, I>>(object: I): ClusterSettings {
+  fromPartial(object: DeepPartial<ClusterSettings>): ClusterSettings {
     const message = createBaseClusterSettings();
     message.replicas = object.replicas ?? undefined;
     message.copyRate = (object.copyRate !== undefined && object.copyRate !== null)
@@ -1744,10 +1744,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -1757,6 +1753,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -131,10 +131,10 @@ export const Producer: MessageFns<Producer> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Producer>, I>>(base?: I): Producer {
-    return Producer.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Producer>): Producer {
+    return Producer.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Producer>, I>>(object: I): Producer {
+  fromPartial(object: DeepPartial<Producer>): Producer {
     const message = createBaseProducer();
     message.producerId = object.producerId ?? "";
     message.epoch = object.epoch ?? 0;
@@ -152,10 +152,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -165,6 +161,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

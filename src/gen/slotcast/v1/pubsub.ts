@@ -325,10 +325,10 @@ export const SubscribeRequest: MessageFns<SubscribeRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SubscribeRequest>, I>>(base?: I): SubscribeRequest {
-    return SubscribeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SubscribeRequest>): SubscribeRequest {
+    return SubscribeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SubscribeRequest>, I>>(object: I): SubscribeRequest {
+  fromPartial(object: DeepPartial<SubscribeRequest>): SubscribeRequest {
     const message = createBaseSubscribeRequest();
     message.open = (object.open !== undefined && object.open !== null)
       ? SubscribeOpen.fromPartial(object.open)
@@ -395,10 +395,10 @@ export const SubscribeOpen: MessageFns<SubscribeOpen> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SubscribeOpen>, I>>(base?: I): SubscribeOpen {
-    return SubscribeOpen.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SubscribeOpen>): SubscribeOpen {
+    return SubscribeOpen.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SubscribeOpen>, I>>(object: I): SubscribeOpen {
+  fromPartial(object: DeepPartial<SubscribeOpen>): SubscribeOpen {
     const message = createBaseSubscribeOpen();
     message.heartbeat = (object.heartbeat !== undefined && object.heartbeat !== null)
       ? Duration.fromPartial(object.heartbeat)
@@ -500,10 +500,10 @@ export const SubscriptionChange: MessageFns<SubscriptionChange> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SubscriptionChange>, I>>(base?: I): SubscriptionChange {
-    return SubscriptionChange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SubscriptionChange>): SubscriptionChange {
+    return SubscriptionChange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SubscriptionChange>, I>>(object: I): SubscriptionChange {
+  fromPartial(object: DeepPartial<SubscriptionChange>): SubscriptionChange {
     const message = createBaseSubscriptionChange();
     message.kind = object.kind ?? 0;
     message.subscribe = object.subscribe?.map((e) => e) || [];
@@ -605,10 +605,10 @@ export const SubscribeResponse: MessageFns<SubscribeResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SubscribeResponse>, I>>(base?: I): SubscribeResponse {
-    return SubscribeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SubscribeResponse>): SubscribeResponse {
+    return SubscribeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SubscribeResponse>, I>>(object: I): SubscribeResponse {
+  fromPartial(object: DeepPartial<SubscribeResponse>): SubscribeResponse {
     const message = createBaseSubscribeResponse();
     message.events = object.events?.map((e) => SubscribeEvent.fromPartial(e)) || [];
     message.opened = (object.opened !== undefined && object.opened !== null)
@@ -699,10 +699,10 @@ export const SubscribeOpened: MessageFns<SubscribeOpened> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SubscribeOpened>, I>>(base?: I): SubscribeOpened {
-    return SubscribeOpened.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SubscribeOpened>): SubscribeOpened {
+    return SubscribeOpened.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SubscribeOpened>, I>>(object: I): SubscribeOpened {
+  fromPartial(object: DeepPartial<SubscribeOpened>): SubscribeOpened {
     const message = createBaseSubscribeOpened();
     message.nodeId = object.nodeId ?? "";
     message.heartbeat = (object.heartbeat !== undefined && object.heartbeat !== null)
@@ -769,10 +769,10 @@ export const SubscribeGoAway: MessageFns<SubscribeGoAway> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SubscribeGoAway>, I>>(base?: I): SubscribeGoAway {
-    return SubscribeGoAway.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SubscribeGoAway>): SubscribeGoAway {
+    return SubscribeGoAway.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SubscribeGoAway>, I>>(object: I): SubscribeGoAway {
+  fromPartial(object: DeepPartial<SubscribeGoAway>): SubscribeGoAway {
     const message = createBaseSubscribeGoAway();
     message.reason = object.reason ?? "";
     return message;
@@ -902,10 +902,10 @@ export const SubscribeEvent: MessageFns<SubscribeEvent> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SubscribeEvent>, I>>(base?: I): SubscribeEvent {
-    return SubscribeEvent.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SubscribeEvent>): SubscribeEvent {
+    return SubscribeEvent.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SubscribeEvent>, I>>(object: I): SubscribeEvent {
+  fromPartial(object: DeepPartial<SubscribeEvent>): SubscribeEvent {
     const message = createBaseSubscribeEvent();
     switch (object.event?.$case) {
       case "message": {
@@ -1087,10 +1087,10 @@ export const PublishedMessage: MessageFns<PublishedMessage> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<PublishedMessage>, I>>(base?: I): PublishedMessage {
-    return PublishedMessage.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PublishedMessage>): PublishedMessage {
+    return PublishedMessage.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PublishedMessage>, I>>(object: I): PublishedMessage {
+  fromPartial(object: DeepPartial<PublishedMessage>): PublishedMessage {
     const message = createBasePublishedMessage();
     message.channel = object.channel ?? Buffer.alloc(0);
     message.payload = object.payload ?? Buffer.alloc(0);
@@ -1194,10 +1194,10 @@ export const SubscriptionStarted: MessageFns<SubscriptionStarted> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SubscriptionStarted>, I>>(base?: I): SubscriptionStarted {
-    return SubscriptionStarted.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SubscriptionStarted>): SubscriptionStarted {
+    return SubscriptionStarted.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SubscriptionStarted>, I>>(object: I): SubscriptionStarted {
+  fromPartial(object: DeepPartial<SubscriptionStarted>): SubscriptionStarted {
     const message = createBaseSubscriptionStarted();
     message.kind = object.kind ?? 0;
     message.name = object.name ?? Buffer.alloc(0);
@@ -1300,10 +1300,10 @@ export const SubscriptionEnded: MessageFns<SubscriptionEnded> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SubscriptionEnded>, I>>(base?: I): SubscriptionEnded {
-    return SubscriptionEnded.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SubscriptionEnded>): SubscriptionEnded {
+    return SubscriptionEnded.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SubscriptionEnded>, I>>(object: I): SubscriptionEnded {
+  fromPartial(object: DeepPartial<SubscriptionEnded>): SubscriptionEnded {
     const message = createBaseSubscriptionEnded();
     message.kind = object.kind ?? 0;
     message.name = object.name ?? Buffer.alloc(0);
@@ -1422,10 +1422,10 @@ export const SubscriptionRefused: MessageFns<SubscriptionRefused> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SubscriptionRefused>, I>>(base?: I): SubscriptionRefused {
-    return SubscriptionRefused.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SubscriptionRefused>): SubscriptionRefused {
+    return SubscriptionRefused.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SubscriptionRefused>, I>>(object: I): SubscriptionRefused {
+  fromPartial(object: DeepPartial<SubscriptionRefused>): SubscriptionRefused {
     const message = createBaseSubscriptionRefused();
     message.kind = object.kind ?? 0;
     message.name = object.name ?? Buffer.alloc(0);
@@ -1521,10 +1521,10 @@ export const ChannelMoved: MessageFns<ChannelMoved> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ChannelMoved>, I>>(base?: I): ChannelMoved {
-    return ChannelMoved.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChannelMoved>): ChannelMoved {
+    return ChannelMoved.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChannelMoved>, I>>(object: I): ChannelMoved {
+  fromPartial(object: DeepPartial<ChannelMoved>): ChannelMoved {
     const message = createBaseChannelMoved();
     message.channel = object.channel ?? Buffer.alloc(0);
     message.moved = (object.moved !== undefined && object.moved !== null)
@@ -1551,10 +1551,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -1564,6 +1560,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -175,10 +175,10 @@ export const PublishRequest: MessageFns<PublishRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<PublishRequest>, I>>(base?: I): PublishRequest {
-    return PublishRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PublishRequest>): PublishRequest {
+    return PublishRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PublishRequest>, I>>(object: I): PublishRequest {
+  fromPartial(object: DeepPartial<PublishRequest>): PublishRequest {
     const message = createBasePublishRequest();
     message.publication = (object.publication !== undefined && object.publication !== null)
       ? Publication.fromPartial(object.publication)
@@ -276,10 +276,10 @@ export const Publication: MessageFns<Publication> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Publication>, I>>(base?: I): Publication {
-    return Publication.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Publication>): Publication {
+    return Publication.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Publication>, I>>(object: I): Publication {
+  fromPartial(object: DeepPartial<Publication>): Publication {
     const message = createBasePublication();
     message.channel = object.channel ?? Buffer.alloc(0);
     message.payload = object.payload ?? Buffer.alloc(0);
@@ -348,10 +348,10 @@ export const PublishResponse: MessageFns<PublishResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<PublishResponse>, I>>(base?: I): PublishResponse {
-    return PublishResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PublishResponse>): PublishResponse {
+    return PublishResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PublishResponse>, I>>(object: I): PublishResponse {
+  fromPartial(object: DeepPartial<PublishResponse>): PublishResponse {
     const message = createBasePublishResponse();
     message.receivers = (object.receivers !== undefined && object.receivers !== null) ? BigInt(object.receivers) : 0n;
     return message;
@@ -419,10 +419,10 @@ export const PublishBatchRequest: MessageFns<PublishBatchRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<PublishBatchRequest>, I>>(base?: I): PublishBatchRequest {
-    return PublishBatchRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PublishBatchRequest>): PublishBatchRequest {
+    return PublishBatchRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PublishBatchRequest>, I>>(object: I): PublishBatchRequest {
+  fromPartial(object: DeepPartial<PublishBatchRequest>): PublishBatchRequest {
     const message = createBasePublishBatchRequest();
     message.publications = object.publications?.map((e) => Publication.fromPartial(e)) || [];
     return message;
@@ -490,10 +490,10 @@ export const PublishBatchResponse: MessageFns<PublishBatchResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<PublishBatchResponse>, I>>(base?: I): PublishBatchResponse {
-    return PublishBatchResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PublishBatchResponse>): PublishBatchResponse {
+    return PublishBatchResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PublishBatchResponse>, I>>(object: I): PublishBatchResponse {
+  fromPartial(object: DeepPartial<PublishBatchResponse>): PublishBatchResponse {
     const message = createBasePublishBatchResponse();
     message.outcomes = object.outcomes?.map((e) => PublishOutcome.fromPartial(e)) || [];
     return message;
@@ -596,10 +596,10 @@ export const PublishOutcome: MessageFns<PublishOutcome> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<PublishOutcome>, I>>(base?: I): PublishOutcome {
-    return PublishOutcome.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PublishOutcome>): PublishOutcome {
+    return PublishOutcome.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PublishOutcome>, I>>(object: I): PublishOutcome {
+  fromPartial(object: DeepPartial<PublishOutcome>): PublishOutcome {
     const message = createBasePublishOutcome();
     switch (object.outcome?.$case) {
       case "receivers": {
@@ -699,10 +699,10 @@ export const ListChannelsRequest: MessageFns<ListChannelsRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListChannelsRequest>, I>>(base?: I): ListChannelsRequest {
-    return ListChannelsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListChannelsRequest>): ListChannelsRequest {
+    return ListChannelsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListChannelsRequest>, I>>(object: I): ListChannelsRequest {
+  fromPartial(object: DeepPartial<ListChannelsRequest>): ListChannelsRequest {
     const message = createBaseListChannelsRequest();
     message.match = object.match ?? Buffer.alloc(0);
     message.sharded = object.sharded ?? false;
@@ -771,10 +771,10 @@ export const ListChannelsResponse: MessageFns<ListChannelsResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ListChannelsResponse>, I>>(base?: I): ListChannelsResponse {
-    return ListChannelsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListChannelsResponse>): ListChannelsResponse {
+    return ListChannelsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListChannelsResponse>, I>>(object: I): ListChannelsResponse {
+  fromPartial(object: DeepPartial<ListChannelsResponse>): ListChannelsResponse {
     const message = createBaseListChannelsResponse();
     message.channels = object.channels?.map((e) => e) || [];
     return message;
@@ -857,10 +857,10 @@ export const CountSubscribersRequest: MessageFns<CountSubscribersRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<CountSubscribersRequest>, I>>(base?: I): CountSubscribersRequest {
-    return CountSubscribersRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CountSubscribersRequest>): CountSubscribersRequest {
+    return CountSubscribersRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CountSubscribersRequest>, I>>(object: I): CountSubscribersRequest {
+  fromPartial(object: DeepPartial<CountSubscribersRequest>): CountSubscribersRequest {
     const message = createBaseCountSubscribersRequest();
     message.channels = object.channels?.map((e) => e) || [];
     message.sharded = object.sharded ?? false;
@@ -944,10 +944,10 @@ export const CountSubscribersResponse: MessageFns<CountSubscribersResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<CountSubscribersResponse>, I>>(base?: I): CountSubscribersResponse {
-    return CountSubscribersResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CountSubscribersResponse>): CountSubscribersResponse {
+    return CountSubscribersResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CountSubscribersResponse>, I>>(object: I): CountSubscribersResponse {
+  fromPartial(object: DeepPartial<CountSubscribersResponse>): CountSubscribersResponse {
     const message = createBaseCountSubscribersResponse();
     message.subscribers = object.subscribers?.map((e) => BigInt(e)) || [];
     return message;
@@ -997,10 +997,10 @@ export const CountPatternsRequest: MessageFns<CountPatternsRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<CountPatternsRequest>, I>>(base?: I): CountPatternsRequest {
-    return CountPatternsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CountPatternsRequest>): CountPatternsRequest {
+    return CountPatternsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CountPatternsRequest>, I>>(_: I): CountPatternsRequest {
+  fromPartial(_: DeepPartial<CountPatternsRequest>): CountPatternsRequest {
     const message = createBaseCountPatternsRequest();
     return message;
   },
@@ -1066,10 +1066,10 @@ export const CountPatternsResponse: MessageFns<CountPatternsResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<CountPatternsResponse>, I>>(base?: I): CountPatternsResponse {
-    return CountPatternsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CountPatternsResponse>): CountPatternsResponse {
+    return CountPatternsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CountPatternsResponse>, I>>(object: I): CountPatternsResponse {
+  fromPartial(object: DeepPartial<CountPatternsResponse>): CountPatternsResponse {
     const message = createBaseCountPatternsResponse();
     message.patterns = (object.patterns !== undefined && object.patterns !== null) ? BigInt(object.patterns) : 0n;
     return message;
@@ -1298,10 +1298,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -1311,6 +1307,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -513,10 +513,10 @@ export const Queue: MessageFns<Queue> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Queue>, I>>(base?: I): Queue {
-    return Queue.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Queue>): Queue {
+    return Queue.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Queue>, I>>(object: I): Queue {
+  fromPartial(object: DeepPartial<Queue>): Queue {
     const message = createBaseQueue();
     message.key = object.key ?? Buffer.alloc(0);
     message.type = object.type ?? "";
@@ -737,10 +737,10 @@ export const Finding: MessageFns<Finding> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Finding>, I>>(base?: I): Finding {
-    return Finding.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Finding>): Finding {
+    return Finding.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Finding>, I>>(object: I): Finding {
+  fromPartial(object: DeepPartial<Finding>): Finding {
     const message = createBaseFinding();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -1045,10 +1045,10 @@ export const GroupSummary: MessageFns<GroupSummary> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupSummary>, I>>(base?: I): GroupSummary {
-    return GroupSummary.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupSummary>): GroupSummary {
+    return GroupSummary.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupSummary>, I>>(object: I): GroupSummary {
+  fromPartial(object: DeepPartial<GroupSummary>): GroupSummary {
     const message = createBaseGroupSummary();
     message.key = object.key ?? Buffer.alloc(0);
     message.group = object.group ?? Buffer.alloc(0);
@@ -1336,10 +1336,10 @@ export const Totals: MessageFns<Totals> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Totals>, I>>(base?: I): Totals {
-    return Totals.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Totals>): Totals {
+    return Totals.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Totals>, I>>(object: I): Totals {
+  fromPartial(object: DeepPartial<Totals>): Totals {
     const message = createBaseTotals();
     message.writeRate = object.writeRate ?? 0;
     message.deliveryRate = object.deliveryRate ?? 0;
@@ -1640,10 +1640,10 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<NodeLoad>, I>>(base?: I): NodeLoad {
-    return NodeLoad.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<NodeLoad>): NodeLoad {
+    return NodeLoad.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<NodeLoad>, I>>(object: I): NodeLoad {
+  fromPartial(object: DeepPartial<NodeLoad>): NodeLoad {
     const message = createBaseNodeLoad();
     message.node = object.node ?? "";
     message.version = object.version ?? "";
@@ -1759,10 +1759,10 @@ export const HistorySeries: MessageFns<HistorySeries> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<HistorySeries>, I>>(base?: I): HistorySeries {
-    return HistorySeries.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HistorySeries>): HistorySeries {
+    return HistorySeries.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HistorySeries>, I>>(object: I): HistorySeries {
+  fromPartial(object: DeepPartial<HistorySeries>): HistorySeries {
     const message = createBaseHistorySeries();
     message.name = object.name ?? "";
     message.values = object.values?.map((e) => e) || [];
@@ -1790,10 +1790,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
-
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
 
 function toTimestamp(date: Date): Timestamp {
   const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
@@ -1837,6 +1833,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

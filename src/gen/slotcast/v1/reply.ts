@@ -282,10 +282,10 @@ export const Reply: MessageFns<Reply> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Reply>, I>>(base?: I): Reply {
-    return Reply.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Reply>): Reply {
+    return Reply.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Reply>, I>>(object: I): Reply {
+  fromPartial(object: DeepPartial<Reply>): Reply {
     const message = createBaseReply();
     switch (object.kind?.$case) {
       case "nullValue": {
@@ -390,10 +390,10 @@ export const Null: MessageFns<Null> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Null>, I>>(base?: I): Null {
-    return Null.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Null>): Null {
+    return Null.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Null>, I>>(_: I): Null {
+  fromPartial(_: DeepPartial<Null>): Null {
     const message = createBaseNull();
     return message;
   },
@@ -456,10 +456,10 @@ export const ReplyArray: MessageFns<ReplyArray> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ReplyArray>, I>>(base?: I): ReplyArray {
-    return ReplyArray.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReplyArray>): ReplyArray {
+    return ReplyArray.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReplyArray>, I>>(object: I): ReplyArray {
+  fromPartial(object: DeepPartial<ReplyArray>): ReplyArray {
     const message = createBaseReplyArray();
     message.items = object.items?.map((e) => Reply.fromPartial(e)) || [];
     return message;
@@ -525,10 +525,10 @@ export const ReplyMap: MessageFns<ReplyMap> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ReplyMap>, I>>(base?: I): ReplyMap {
-    return ReplyMap.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReplyMap>): ReplyMap {
+    return ReplyMap.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReplyMap>, I>>(object: I): ReplyMap {
+  fromPartial(object: DeepPartial<ReplyMap>): ReplyMap {
     const message = createBaseReplyMap();
     message.pairs = object.pairs?.map((e) => ReplyPair.fromPartial(e)) || [];
     return message;
@@ -609,10 +609,10 @@ export const ReplyPair: MessageFns<ReplyPair> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ReplyPair>, I>>(base?: I): ReplyPair {
-    return ReplyPair.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReplyPair>): ReplyPair {
+    return ReplyPair.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReplyPair>, I>>(object: I): ReplyPair {
+  fromPartial(object: DeepPartial<ReplyPair>): ReplyPair {
     const message = createBaseReplyPair();
     message.key = (object.key !== undefined && object.key !== null) ? Reply.fromPartial(object.key) : undefined;
     message.value = (object.value !== undefined && object.value !== null) ? Reply.fromPartial(object.value) : undefined;
@@ -713,10 +713,10 @@ export const Error: MessageFns<Error> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Error>, I>>(base?: I): Error {
-    return Error.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Error>): Error {
+    return Error.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Error>, I>>(object: I): Error {
+  fromPartial(object: DeepPartial<Error>): Error {
     const message = createBaseError();
     message.code = object.code ?? "";
     message.text = object.text ?? "";
@@ -801,10 +801,10 @@ export const Redirect: MessageFns<Redirect> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Redirect>, I>>(base?: I): Redirect {
-    return Redirect.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Redirect>): Redirect {
+    return Redirect.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Redirect>, I>>(object: I): Redirect {
+  fromPartial(object: DeepPartial<Redirect>): Redirect {
     const message = createBaseRedirect();
     message.text = object.text ?? "";
     message.moved = (object.moved !== undefined && object.moved !== null)
@@ -831,10 +831,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -844,6 +840,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -226,10 +226,10 @@ export const ScriptServiceRunRequest: MessageFns<ScriptServiceRunRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ScriptServiceRunRequest>, I>>(base?: I): ScriptServiceRunRequest {
-    return ScriptServiceRunRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScriptServiceRunRequest>): ScriptServiceRunRequest {
+    return ScriptServiceRunRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScriptServiceRunRequest>, I>>(object: I): ScriptServiceRunRequest {
+  fromPartial(object: DeepPartial<ScriptServiceRunRequest>): ScriptServiceRunRequest {
     const message = createBaseScriptServiceRunRequest();
     switch (object.script?.$case) {
       case "text": {
@@ -312,10 +312,10 @@ export const ScriptServiceRunResponse: MessageFns<ScriptServiceRunResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ScriptServiceRunResponse>, I>>(base?: I): ScriptServiceRunResponse {
-    return ScriptServiceRunResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScriptServiceRunResponse>): ScriptServiceRunResponse {
+    return ScriptServiceRunResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScriptServiceRunResponse>, I>>(object: I): ScriptServiceRunResponse {
+  fromPartial(object: DeepPartial<ScriptServiceRunResponse>): ScriptServiceRunResponse {
     const message = createBaseScriptServiceRunResponse();
     message.reply = (object.reply !== undefined && object.reply !== null) ? Reply.fromPartial(object.reply) : undefined;
     return message;
@@ -379,10 +379,10 @@ export const ScriptServiceLoadRequest: MessageFns<ScriptServiceLoadRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ScriptServiceLoadRequest>, I>>(base?: I): ScriptServiceLoadRequest {
-    return ScriptServiceLoadRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScriptServiceLoadRequest>): ScriptServiceLoadRequest {
+    return ScriptServiceLoadRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScriptServiceLoadRequest>, I>>(object: I): ScriptServiceLoadRequest {
+  fromPartial(object: DeepPartial<ScriptServiceLoadRequest>): ScriptServiceLoadRequest {
     const message = createBaseScriptServiceLoadRequest();
     message.text = object.text ?? Buffer.alloc(0);
     return message;
@@ -446,10 +446,10 @@ export const ScriptServiceLoadResponse: MessageFns<ScriptServiceLoadResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ScriptServiceLoadResponse>, I>>(base?: I): ScriptServiceLoadResponse {
-    return ScriptServiceLoadResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScriptServiceLoadResponse>): ScriptServiceLoadResponse {
+    return ScriptServiceLoadResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScriptServiceLoadResponse>, I>>(object: I): ScriptServiceLoadResponse {
+  fromPartial(object: DeepPartial<ScriptServiceLoadResponse>): ScriptServiceLoadResponse {
     const message = createBaseScriptServiceLoadResponse();
     message.sha = object.sha ?? "";
     return message;
@@ -513,10 +513,10 @@ export const ScriptServiceExistsRequest: MessageFns<ScriptServiceExistsRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ScriptServiceExistsRequest>, I>>(base?: I): ScriptServiceExistsRequest {
-    return ScriptServiceExistsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScriptServiceExistsRequest>): ScriptServiceExistsRequest {
+    return ScriptServiceExistsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScriptServiceExistsRequest>, I>>(object: I): ScriptServiceExistsRequest {
+  fromPartial(object: DeepPartial<ScriptServiceExistsRequest>): ScriptServiceExistsRequest {
     const message = createBaseScriptServiceExistsRequest();
     message.shas = object.shas?.map((e) => e) || [];
     return message;
@@ -596,10 +596,10 @@ export const ScriptServiceExistsResponse: MessageFns<ScriptServiceExistsResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ScriptServiceExistsResponse>, I>>(base?: I): ScriptServiceExistsResponse {
-    return ScriptServiceExistsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScriptServiceExistsResponse>): ScriptServiceExistsResponse {
+    return ScriptServiceExistsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScriptServiceExistsResponse>, I>>(object: I): ScriptServiceExistsResponse {
+  fromPartial(object: DeepPartial<ScriptServiceExistsResponse>): ScriptServiceExistsResponse {
     const message = createBaseScriptServiceExistsResponse();
     message.exist = object.exist?.map((e) => e) || [];
     return message;
@@ -649,10 +649,10 @@ export const ScriptServiceFlushRequest: MessageFns<ScriptServiceFlushRequest> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ScriptServiceFlushRequest>, I>>(base?: I): ScriptServiceFlushRequest {
-    return ScriptServiceFlushRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScriptServiceFlushRequest>): ScriptServiceFlushRequest {
+    return ScriptServiceFlushRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScriptServiceFlushRequest>, I>>(_: I): ScriptServiceFlushRequest {
+  fromPartial(_: DeepPartial<ScriptServiceFlushRequest>): ScriptServiceFlushRequest {
     const message = createBaseScriptServiceFlushRequest();
     return message;
   },
@@ -701,10 +701,10 @@ export const ScriptServiceFlushResponse: MessageFns<ScriptServiceFlushResponse> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ScriptServiceFlushResponse>, I>>(base?: I): ScriptServiceFlushResponse {
-    return ScriptServiceFlushResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScriptServiceFlushResponse>): ScriptServiceFlushResponse {
+    return ScriptServiceFlushResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScriptServiceFlushResponse>, I>>(_: I): ScriptServiceFlushResponse {
+  fromPartial(_: DeepPartial<ScriptServiceFlushResponse>): ScriptServiceFlushResponse {
     const message = createBaseScriptServiceFlushResponse();
     return message;
   },
@@ -881,10 +881,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -894,6 +890,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

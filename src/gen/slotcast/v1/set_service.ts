@@ -258,10 +258,10 @@ export const SetServiceAddRequest: MessageFns<SetServiceAddRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceAddRequest>, I>>(base?: I): SetServiceAddRequest {
-    return SetServiceAddRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceAddRequest>): SetServiceAddRequest {
+    return SetServiceAddRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceAddRequest>, I>>(object: I): SetServiceAddRequest {
+  fromPartial(object: DeepPartial<SetServiceAddRequest>): SetServiceAddRequest {
     const message = createBaseSetServiceAddRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.members = object.members?.map((e) => e) || [];
@@ -332,10 +332,10 @@ export const SetServiceAddResponse: MessageFns<SetServiceAddResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceAddResponse>, I>>(base?: I): SetServiceAddResponse {
-    return SetServiceAddResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceAddResponse>): SetServiceAddResponse {
+    return SetServiceAddResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceAddResponse>, I>>(object: I): SetServiceAddResponse {
+  fromPartial(object: DeepPartial<SetServiceAddResponse>): SetServiceAddResponse {
     const message = createBaseSetServiceAddResponse();
     message.added = (object.added !== undefined && object.added !== null) ? BigInt(object.added) : 0n;
     return message;
@@ -433,10 +433,10 @@ export const SetServiceRemoveRequest: MessageFns<SetServiceRemoveRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceRemoveRequest>, I>>(base?: I): SetServiceRemoveRequest {
-    return SetServiceRemoveRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceRemoveRequest>): SetServiceRemoveRequest {
+    return SetServiceRemoveRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceRemoveRequest>, I>>(object: I): SetServiceRemoveRequest {
+  fromPartial(object: DeepPartial<SetServiceRemoveRequest>): SetServiceRemoveRequest {
     const message = createBaseSetServiceRemoveRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.members = object.members?.map((e) => e) || [];
@@ -507,10 +507,10 @@ export const SetServiceRemoveResponse: MessageFns<SetServiceRemoveResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceRemoveResponse>, I>>(base?: I): SetServiceRemoveResponse {
-    return SetServiceRemoveResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceRemoveResponse>): SetServiceRemoveResponse {
+    return SetServiceRemoveResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceRemoveResponse>, I>>(object: I): SetServiceRemoveResponse {
+  fromPartial(object: DeepPartial<SetServiceRemoveResponse>): SetServiceRemoveResponse {
     const message = createBaseSetServiceRemoveResponse();
     message.removed = (object.removed !== undefined && object.removed !== null) ? BigInt(object.removed) : 0n;
     return message;
@@ -593,10 +593,10 @@ export const SetServiceIsMemberRequest: MessageFns<SetServiceIsMemberRequest> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceIsMemberRequest>, I>>(base?: I): SetServiceIsMemberRequest {
-    return SetServiceIsMemberRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceIsMemberRequest>): SetServiceIsMemberRequest {
+    return SetServiceIsMemberRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceIsMemberRequest>, I>>(object: I): SetServiceIsMemberRequest {
+  fromPartial(object: DeepPartial<SetServiceIsMemberRequest>): SetServiceIsMemberRequest {
     const message = createBaseSetServiceIsMemberRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.members = object.members?.map((e) => e) || [];
@@ -681,10 +681,10 @@ export const SetServiceIsMemberResponse: MessageFns<SetServiceIsMemberResponse> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceIsMemberResponse>, I>>(base?: I): SetServiceIsMemberResponse {
-    return SetServiceIsMemberResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceIsMemberResponse>): SetServiceIsMemberResponse {
+    return SetServiceIsMemberResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceIsMemberResponse>, I>>(object: I): SetServiceIsMemberResponse {
+  fromPartial(object: DeepPartial<SetServiceIsMemberResponse>): SetServiceIsMemberResponse {
     const message = createBaseSetServiceIsMemberResponse();
     message.areMembers = object.areMembers?.map((e) => e) || [];
     return message;
@@ -748,10 +748,10 @@ export const SetServiceMembersRequest: MessageFns<SetServiceMembersRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceMembersRequest>, I>>(base?: I): SetServiceMembersRequest {
-    return SetServiceMembersRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceMembersRequest>): SetServiceMembersRequest {
+    return SetServiceMembersRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceMembersRequest>, I>>(object: I): SetServiceMembersRequest {
+  fromPartial(object: DeepPartial<SetServiceMembersRequest>): SetServiceMembersRequest {
     const message = createBaseSetServiceMembersRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -819,10 +819,10 @@ export const SetServiceMembersResponse: MessageFns<SetServiceMembersResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceMembersResponse>, I>>(base?: I): SetServiceMembersResponse {
-    return SetServiceMembersResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceMembersResponse>): SetServiceMembersResponse {
+    return SetServiceMembersResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceMembersResponse>, I>>(object: I): SetServiceMembersResponse {
+  fromPartial(object: DeepPartial<SetServiceMembersResponse>): SetServiceMembersResponse {
     const message = createBaseSetServiceMembersResponse();
     message.members = object.members?.map((e) => e) || [];
     return message;
@@ -886,10 +886,10 @@ export const SetServiceCountRequest: MessageFns<SetServiceCountRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceCountRequest>, I>>(base?: I): SetServiceCountRequest {
-    return SetServiceCountRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceCountRequest>): SetServiceCountRequest {
+    return SetServiceCountRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceCountRequest>, I>>(object: I): SetServiceCountRequest {
+  fromPartial(object: DeepPartial<SetServiceCountRequest>): SetServiceCountRequest {
     const message = createBaseSetServiceCountRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -956,10 +956,10 @@ export const SetServiceCountResponse: MessageFns<SetServiceCountResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceCountResponse>, I>>(base?: I): SetServiceCountResponse {
-    return SetServiceCountResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceCountResponse>): SetServiceCountResponse {
+    return SetServiceCountResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceCountResponse>, I>>(object: I): SetServiceCountResponse {
+  fromPartial(object: DeepPartial<SetServiceCountResponse>): SetServiceCountResponse {
     const message = createBaseSetServiceCountResponse();
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
     return message;
@@ -1058,10 +1058,10 @@ export const SetServicePopRequest: MessageFns<SetServicePopRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServicePopRequest>, I>>(base?: I): SetServicePopRequest {
-    return SetServicePopRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServicePopRequest>): SetServicePopRequest {
+    return SetServicePopRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServicePopRequest>, I>>(object: I): SetServicePopRequest {
+  fromPartial(object: DeepPartial<SetServicePopRequest>): SetServicePopRequest {
     const message = createBaseSetServicePopRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
@@ -1133,10 +1133,10 @@ export const SetServicePopResponse: MessageFns<SetServicePopResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServicePopResponse>, I>>(base?: I): SetServicePopResponse {
-    return SetServicePopResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServicePopResponse>): SetServicePopResponse {
+    return SetServicePopResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServicePopResponse>, I>>(object: I): SetServicePopResponse {
+  fromPartial(object: DeepPartial<SetServicePopResponse>): SetServicePopResponse {
     const message = createBaseSetServicePopResponse();
     message.members = object.members?.map((e) => e) || [];
     return message;
@@ -1239,12 +1239,10 @@ export const SetServiceRandomMembersRequest: MessageFns<SetServiceRandomMembersR
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceRandomMembersRequest>, I>>(base?: I): SetServiceRandomMembersRequest {
-    return SetServiceRandomMembersRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceRandomMembersRequest>): SetServiceRandomMembersRequest {
+    return SetServiceRandomMembersRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceRandomMembersRequest>, I>>(
-    object: I,
-  ): SetServiceRandomMembersRequest {
+  fromPartial(object: DeepPartial<SetServiceRandomMembersRequest>): SetServiceRandomMembersRequest {
     const message = createBaseSetServiceRandomMembersRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
@@ -1314,12 +1312,10 @@ export const SetServiceRandomMembersResponse: MessageFns<SetServiceRandomMembers
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceRandomMembersResponse>, I>>(base?: I): SetServiceRandomMembersResponse {
-    return SetServiceRandomMembersResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceRandomMembersResponse>): SetServiceRandomMembersResponse {
+    return SetServiceRandomMembersResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceRandomMembersResponse>, I>>(
-    object: I,
-  ): SetServiceRandomMembersResponse {
+  fromPartial(object: DeepPartial<SetServiceRandomMembersResponse>): SetServiceRandomMembersResponse {
     const message = createBaseSetServiceRandomMembersResponse();
     message.members = object.members?.map((e) => e) || [];
     return message;
@@ -1430,10 +1426,10 @@ export const SetServiceMoveRequest: MessageFns<SetServiceMoveRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceMoveRequest>, I>>(base?: I): SetServiceMoveRequest {
-    return SetServiceMoveRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceMoveRequest>): SetServiceMoveRequest {
+    return SetServiceMoveRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceMoveRequest>, I>>(object: I): SetServiceMoveRequest {
+  fromPartial(object: DeepPartial<SetServiceMoveRequest>): SetServiceMoveRequest {
     const message = createBaseSetServiceMoveRequest();
     message.source = object.source ?? Buffer.alloc(0);
     message.destination = object.destination ?? Buffer.alloc(0);
@@ -1502,10 +1498,10 @@ export const SetServiceMoveResponse: MessageFns<SetServiceMoveResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceMoveResponse>, I>>(base?: I): SetServiceMoveResponse {
-    return SetServiceMoveResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceMoveResponse>): SetServiceMoveResponse {
+    return SetServiceMoveResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceMoveResponse>, I>>(object: I): SetServiceMoveResponse {
+  fromPartial(object: DeepPartial<SetServiceMoveResponse>): SetServiceMoveResponse {
     const message = createBaseSetServiceMoveResponse();
     message.moved = object.moved ?? false;
     return message;
@@ -1624,10 +1620,10 @@ export const SetServiceScanRequest: MessageFns<SetServiceScanRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceScanRequest>, I>>(base?: I): SetServiceScanRequest {
-    return SetServiceScanRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceScanRequest>): SetServiceScanRequest {
+    return SetServiceScanRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceScanRequest>, I>>(object: I): SetServiceScanRequest {
+  fromPartial(object: DeepPartial<SetServiceScanRequest>): SetServiceScanRequest {
     const message = createBaseSetServiceScanRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.pageSize = object.pageSize ?? 0;
@@ -1717,10 +1713,10 @@ export const SetServiceScanResponse: MessageFns<SetServiceScanResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SetServiceScanResponse>, I>>(base?: I): SetServiceScanResponse {
-    return SetServiceScanResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetServiceScanResponse>): SetServiceScanResponse {
+    return SetServiceScanResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetServiceScanResponse>, I>>(object: I): SetServiceScanResponse {
+  fromPartial(object: DeepPartial<SetServiceScanResponse>): SetServiceScanResponse {
     const message = createBaseSetServiceScanResponse();
     message.members = object.members?.map((e) => e) || [];
     message.nextPageToken = object.nextPageToken ?? "";
@@ -2039,10 +2035,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -2052,6 +2044,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

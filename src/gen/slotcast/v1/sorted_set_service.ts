@@ -682,10 +682,10 @@ export const ScoredMember: MessageFns<ScoredMember> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ScoredMember>, I>>(base?: I): ScoredMember {
-    return ScoredMember.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScoredMember>): ScoredMember {
+    return ScoredMember.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScoredMember>, I>>(object: I): ScoredMember {
+  fromPartial(object: DeepPartial<ScoredMember>): ScoredMember {
     const message = createBaseScoredMember();
     message.member = object.member ?? Buffer.alloc(0);
     message.score = object.score ?? 0;
@@ -750,10 +750,10 @@ export const OptionalScore: MessageFns<OptionalScore> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<OptionalScore>, I>>(base?: I): OptionalScore {
-    return OptionalScore.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<OptionalScore>): OptionalScore {
+    return OptionalScore.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<OptionalScore>, I>>(object: I): OptionalScore {
+  fromPartial(object: DeepPartial<OptionalScore>): OptionalScore {
     const message = createBaseOptionalScore();
     message.score = object.score ?? undefined;
     return message;
@@ -853,10 +853,10 @@ export const SortedSetRange: MessageFns<SortedSetRange> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetRange>, I>>(base?: I): SortedSetRange {
-    return SortedSetRange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetRange>): SortedSetRange {
+    return SortedSetRange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetRange>, I>>(object: I): SortedSetRange {
+  fromPartial(object: DeepPartial<SortedSetRange>): SortedSetRange {
     const message = createBaseSortedSetRange();
     switch (object.by?.$case) {
       case "ranks": {
@@ -962,10 +962,10 @@ export const RankRange: MessageFns<RankRange> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<RankRange>, I>>(base?: I): RankRange {
-    return RankRange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RankRange>): RankRange {
+    return RankRange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RankRange>, I>>(object: I): RankRange {
+  fromPartial(object: DeepPartial<RankRange>): RankRange {
     const message = createBaseRankRange();
     message.start = (object.start !== undefined && object.start !== null) ? BigInt(object.start) : 0n;
     message.stop = (object.stop !== undefined && object.stop !== null) ? BigInt(object.stop) : undefined;
@@ -1085,10 +1085,10 @@ export const ScoreRange: MessageFns<ScoreRange> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ScoreRange>, I>>(base?: I): ScoreRange {
-    return ScoreRange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScoreRange>): ScoreRange {
+    return ScoreRange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScoreRange>, I>>(object: I): ScoreRange {
+  fromPartial(object: DeepPartial<ScoreRange>): ScoreRange {
     const message = createBaseScoreRange();
     message.min = object.min ?? undefined;
     message.max = object.max ?? undefined;
@@ -1210,10 +1210,10 @@ export const MemberRange: MessageFns<MemberRange> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<MemberRange>, I>>(base?: I): MemberRange {
-    return MemberRange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<MemberRange>): MemberRange {
+    return MemberRange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<MemberRange>, I>>(object: I): MemberRange {
+  fromPartial(object: DeepPartial<MemberRange>): MemberRange {
     const message = createBaseMemberRange();
     message.min = object.min ?? undefined;
     message.max = object.max ?? undefined;
@@ -1363,10 +1363,10 @@ export const SortedSetServiceAddRequest: MessageFns<SortedSetServiceAddRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceAddRequest>, I>>(base?: I): SortedSetServiceAddRequest {
-    return SortedSetServiceAddRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceAddRequest>): SortedSetServiceAddRequest {
+    return SortedSetServiceAddRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceAddRequest>, I>>(object: I): SortedSetServiceAddRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceAddRequest>): SortedSetServiceAddRequest {
     const message = createBaseSortedSetServiceAddRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.members = object.members?.map((e) => ScoredMember.fromPartial(e)) || [];
@@ -1440,10 +1440,10 @@ export const SortedSetServiceAddResponse: MessageFns<SortedSetServiceAddResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceAddResponse>, I>>(base?: I): SortedSetServiceAddResponse {
-    return SortedSetServiceAddResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceAddResponse>): SortedSetServiceAddResponse {
+    return SortedSetServiceAddResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceAddResponse>, I>>(object: I): SortedSetServiceAddResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceAddResponse>): SortedSetServiceAddResponse {
     const message = createBaseSortedSetServiceAddResponse();
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
     return message;
@@ -1584,14 +1584,10 @@ export const SortedSetServiceIncrementRequest: MessageFns<SortedSetServiceIncrem
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceIncrementRequest>, I>>(
-    base?: I,
-  ): SortedSetServiceIncrementRequest {
-    return SortedSetServiceIncrementRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceIncrementRequest>): SortedSetServiceIncrementRequest {
+    return SortedSetServiceIncrementRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceIncrementRequest>, I>>(
-    object: I,
-  ): SortedSetServiceIncrementRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceIncrementRequest>): SortedSetServiceIncrementRequest {
     const message = createBaseSortedSetServiceIncrementRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.member = object.member ?? Buffer.alloc(0);
@@ -1662,14 +1658,10 @@ export const SortedSetServiceIncrementResponse: MessageFns<SortedSetServiceIncre
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceIncrementResponse>, I>>(
-    base?: I,
-  ): SortedSetServiceIncrementResponse {
-    return SortedSetServiceIncrementResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceIncrementResponse>): SortedSetServiceIncrementResponse {
+    return SortedSetServiceIncrementResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceIncrementResponse>, I>>(
-    object: I,
-  ): SortedSetServiceIncrementResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceIncrementResponse>): SortedSetServiceIncrementResponse {
     const message = createBaseSortedSetServiceIncrementResponse();
     message.score = object.score ?? undefined;
     return message;
@@ -1767,12 +1759,10 @@ export const SortedSetServiceRemoveRequest: MessageFns<SortedSetServiceRemoveReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceRemoveRequest>, I>>(base?: I): SortedSetServiceRemoveRequest {
-    return SortedSetServiceRemoveRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceRemoveRequest>): SortedSetServiceRemoveRequest {
+    return SortedSetServiceRemoveRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceRemoveRequest>, I>>(
-    object: I,
-  ): SortedSetServiceRemoveRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceRemoveRequest>): SortedSetServiceRemoveRequest {
     const message = createBaseSortedSetServiceRemoveRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.members = object.members?.map((e) => e) || [];
@@ -1843,12 +1833,10 @@ export const SortedSetServiceRemoveResponse: MessageFns<SortedSetServiceRemoveRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceRemoveResponse>, I>>(base?: I): SortedSetServiceRemoveResponse {
-    return SortedSetServiceRemoveResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceRemoveResponse>): SortedSetServiceRemoveResponse {
+    return SortedSetServiceRemoveResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceRemoveResponse>, I>>(
-    object: I,
-  ): SortedSetServiceRemoveResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceRemoveResponse>): SortedSetServiceRemoveResponse {
     const message = createBaseSortedSetServiceRemoveResponse();
     message.removed = (object.removed !== undefined && object.removed !== null) ? BigInt(object.removed) : 0n;
     return message;
@@ -1931,12 +1919,10 @@ export const SortedSetServiceScoresRequest: MessageFns<SortedSetServiceScoresReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceScoresRequest>, I>>(base?: I): SortedSetServiceScoresRequest {
-    return SortedSetServiceScoresRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceScoresRequest>): SortedSetServiceScoresRequest {
+    return SortedSetServiceScoresRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceScoresRequest>, I>>(
-    object: I,
-  ): SortedSetServiceScoresRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceScoresRequest>): SortedSetServiceScoresRequest {
     const message = createBaseSortedSetServiceScoresRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.members = object.members?.map((e) => e) || [];
@@ -2003,12 +1989,10 @@ export const SortedSetServiceScoresResponse: MessageFns<SortedSetServiceScoresRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceScoresResponse>, I>>(base?: I): SortedSetServiceScoresResponse {
-    return SortedSetServiceScoresResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceScoresResponse>): SortedSetServiceScoresResponse {
+    return SortedSetServiceScoresResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceScoresResponse>, I>>(
-    object: I,
-  ): SortedSetServiceScoresResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceScoresResponse>): SortedSetServiceScoresResponse {
     const message = createBaseSortedSetServiceScoresResponse();
     message.scores = object.scores?.map((e) => OptionalScore.fromPartial(e)) || [];
     return message;
@@ -2104,10 +2088,10 @@ export const SortedSetServiceRankRequest: MessageFns<SortedSetServiceRankRequest
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceRankRequest>, I>>(base?: I): SortedSetServiceRankRequest {
-    return SortedSetServiceRankRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceRankRequest>): SortedSetServiceRankRequest {
+    return SortedSetServiceRankRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceRankRequest>, I>>(object: I): SortedSetServiceRankRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceRankRequest>): SortedSetServiceRankRequest {
     const message = createBaseSortedSetServiceRankRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.member = object.member ?? Buffer.alloc(0);
@@ -2193,10 +2177,10 @@ export const SortedSetServiceRankResponse: MessageFns<SortedSetServiceRankRespon
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceRankResponse>, I>>(base?: I): SortedSetServiceRankResponse {
-    return SortedSetServiceRankResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceRankResponse>): SortedSetServiceRankResponse {
+    return SortedSetServiceRankResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceRankResponse>, I>>(object: I): SortedSetServiceRankResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceRankResponse>): SortedSetServiceRankResponse {
     const message = createBaseSortedSetServiceRankResponse();
     message.rank = (object.rank !== undefined && object.rank !== null) ? BigInt(object.rank) : undefined;
     message.score = object.score ?? 0;
@@ -2278,10 +2262,10 @@ export const SortedSetServiceCountRequest: MessageFns<SortedSetServiceCountReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceCountRequest>, I>>(base?: I): SortedSetServiceCountRequest {
-    return SortedSetServiceCountRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceCountRequest>): SortedSetServiceCountRequest {
+    return SortedSetServiceCountRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceCountRequest>, I>>(object: I): SortedSetServiceCountRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceCountRequest>): SortedSetServiceCountRequest {
     const message = createBaseSortedSetServiceCountRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.range = (object.range !== undefined && object.range !== null)
@@ -2351,12 +2335,10 @@ export const SortedSetServiceCountResponse: MessageFns<SortedSetServiceCountResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceCountResponse>, I>>(base?: I): SortedSetServiceCountResponse {
-    return SortedSetServiceCountResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceCountResponse>): SortedSetServiceCountResponse {
+    return SortedSetServiceCountResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceCountResponse>, I>>(
-    object: I,
-  ): SortedSetServiceCountResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceCountResponse>): SortedSetServiceCountResponse {
     const message = createBaseSortedSetServiceCountResponse();
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
     return message;
@@ -2488,10 +2470,10 @@ export const SortedSetServiceRangeRequest: MessageFns<SortedSetServiceRangeReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceRangeRequest>, I>>(base?: I): SortedSetServiceRangeRequest {
-    return SortedSetServiceRangeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceRangeRequest>): SortedSetServiceRangeRequest {
+    return SortedSetServiceRangeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceRangeRequest>, I>>(object: I): SortedSetServiceRangeRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceRangeRequest>): SortedSetServiceRangeRequest {
     const message = createBaseSortedSetServiceRangeRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.range = (object.range !== undefined && object.range !== null)
@@ -2565,12 +2547,10 @@ export const SortedSetServiceRangeResponse: MessageFns<SortedSetServiceRangeResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceRangeResponse>, I>>(base?: I): SortedSetServiceRangeResponse {
-    return SortedSetServiceRangeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceRangeResponse>): SortedSetServiceRangeResponse {
+    return SortedSetServiceRangeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceRangeResponse>, I>>(
-    object: I,
-  ): SortedSetServiceRangeResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceRangeResponse>): SortedSetServiceRangeResponse {
     const message = createBaseSortedSetServiceRangeResponse();
     message.members = object.members?.map((e) => ScoredMember.fromPartial(e)) || [];
     return message;
@@ -2740,14 +2720,10 @@ export const SortedSetServiceStoreRangeRequest: MessageFns<SortedSetServiceStore
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceStoreRangeRequest>, I>>(
-    base?: I,
-  ): SortedSetServiceStoreRangeRequest {
-    return SortedSetServiceStoreRangeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceStoreRangeRequest>): SortedSetServiceStoreRangeRequest {
+    return SortedSetServiceStoreRangeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceStoreRangeRequest>, I>>(
-    object: I,
-  ): SortedSetServiceStoreRangeRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceStoreRangeRequest>): SortedSetServiceStoreRangeRequest {
     const message = createBaseSortedSetServiceStoreRangeRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.destination = object.destination ?? Buffer.alloc(0);
@@ -2824,14 +2800,10 @@ export const SortedSetServiceStoreRangeResponse: MessageFns<SortedSetServiceStor
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceStoreRangeResponse>, I>>(
-    base?: I,
-  ): SortedSetServiceStoreRangeResponse {
-    return SortedSetServiceStoreRangeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceStoreRangeResponse>): SortedSetServiceStoreRangeResponse {
+    return SortedSetServiceStoreRangeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceStoreRangeResponse>, I>>(
-    object: I,
-  ): SortedSetServiceStoreRangeResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceStoreRangeResponse>): SortedSetServiceStoreRangeResponse {
     const message = createBaseSortedSetServiceStoreRangeResponse();
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
     return message;
@@ -2927,14 +2899,10 @@ export const SortedSetServiceRemoveRangeRequest: MessageFns<SortedSetServiceRemo
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceRemoveRangeRequest>, I>>(
-    base?: I,
-  ): SortedSetServiceRemoveRangeRequest {
-    return SortedSetServiceRemoveRangeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceRemoveRangeRequest>): SortedSetServiceRemoveRangeRequest {
+    return SortedSetServiceRemoveRangeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceRemoveRangeRequest>, I>>(
-    object: I,
-  ): SortedSetServiceRemoveRangeRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceRemoveRangeRequest>): SortedSetServiceRemoveRangeRequest {
     const message = createBaseSortedSetServiceRemoveRangeRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.range = (object.range !== undefined && object.range !== null)
@@ -3007,14 +2975,10 @@ export const SortedSetServiceRemoveRangeResponse: MessageFns<SortedSetServiceRem
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceRemoveRangeResponse>, I>>(
-    base?: I,
-  ): SortedSetServiceRemoveRangeResponse {
-    return SortedSetServiceRemoveRangeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceRemoveRangeResponse>): SortedSetServiceRemoveRangeResponse {
+    return SortedSetServiceRemoveRangeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceRemoveRangeResponse>, I>>(
-    object: I,
-  ): SortedSetServiceRemoveRangeResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceRemoveRangeResponse>): SortedSetServiceRemoveRangeResponse {
     const message = createBaseSortedSetServiceRemoveRangeResponse();
     message.removed = (object.removed !== undefined && object.removed !== null) ? BigInt(object.removed) : 0n;
     return message;
@@ -3143,10 +3107,10 @@ export const SortedSetServicePopRequest: MessageFns<SortedSetServicePopRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServicePopRequest>, I>>(base?: I): SortedSetServicePopRequest {
-    return SortedSetServicePopRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServicePopRequest>): SortedSetServicePopRequest {
+    return SortedSetServicePopRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServicePopRequest>, I>>(object: I): SortedSetServicePopRequest {
+  fromPartial(object: DeepPartial<SortedSetServicePopRequest>): SortedSetServicePopRequest {
     const message = createBaseSortedSetServicePopRequest();
     message.keys = object.keys?.map((e) => e) || [];
     message.highest = object.highest ?? false;
@@ -3237,10 +3201,10 @@ export const SortedSetServicePopResponse: MessageFns<SortedSetServicePopResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServicePopResponse>, I>>(base?: I): SortedSetServicePopResponse {
-    return SortedSetServicePopResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServicePopResponse>): SortedSetServicePopResponse {
+    return SortedSetServicePopResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServicePopResponse>, I>>(object: I): SortedSetServicePopResponse {
+  fromPartial(object: DeepPartial<SortedSetServicePopResponse>): SortedSetServicePopResponse {
     const message = createBaseSortedSetServicePopResponse();
     message.key = object.key ?? Buffer.alloc(0);
     message.members = object.members?.map((e) => ScoredMember.fromPartial(e)) || [];
@@ -3366,12 +3330,10 @@ export const SortedSetServiceCombineRequest: MessageFns<SortedSetServiceCombineR
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceCombineRequest>, I>>(base?: I): SortedSetServiceCombineRequest {
-    return SortedSetServiceCombineRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceCombineRequest>): SortedSetServiceCombineRequest {
+    return SortedSetServiceCombineRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceCombineRequest>, I>>(
-    object: I,
-  ): SortedSetServiceCombineRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceCombineRequest>): SortedSetServiceCombineRequest {
     const message = createBaseSortedSetServiceCombineRequest();
     message.operation = object.operation ?? 0;
     message.keys = object.keys?.map((e) => e) || [];
@@ -3442,12 +3404,10 @@ export const SortedSetServiceCombineResponse: MessageFns<SortedSetServiceCombine
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceCombineResponse>, I>>(base?: I): SortedSetServiceCombineResponse {
-    return SortedSetServiceCombineResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceCombineResponse>): SortedSetServiceCombineResponse {
+    return SortedSetServiceCombineResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceCombineResponse>, I>>(
-    object: I,
-  ): SortedSetServiceCombineResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceCombineResponse>): SortedSetServiceCombineResponse {
     const message = createBaseSortedSetServiceCombineResponse();
     message.members = object.members?.map((e) => ScoredMember.fromPartial(e)) || [];
     return message;
@@ -3602,14 +3562,10 @@ export const SortedSetServiceStoreCombinedRequest: MessageFns<SortedSetServiceSt
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceStoreCombinedRequest>, I>>(
-    base?: I,
-  ): SortedSetServiceStoreCombinedRequest {
-    return SortedSetServiceStoreCombinedRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceStoreCombinedRequest>): SortedSetServiceStoreCombinedRequest {
+    return SortedSetServiceStoreCombinedRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceStoreCombinedRequest>, I>>(
-    object: I,
-  ): SortedSetServiceStoreCombinedRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceStoreCombinedRequest>): SortedSetServiceStoreCombinedRequest {
     const message = createBaseSortedSetServiceStoreCombinedRequest();
     message.destination = object.destination ?? Buffer.alloc(0);
     message.operation = object.operation ?? 0;
@@ -3683,14 +3639,10 @@ export const SortedSetServiceStoreCombinedResponse: MessageFns<SortedSetServiceS
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceStoreCombinedResponse>, I>>(
-    base?: I,
-  ): SortedSetServiceStoreCombinedResponse {
-    return SortedSetServiceStoreCombinedResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceStoreCombinedResponse>): SortedSetServiceStoreCombinedResponse {
+    return SortedSetServiceStoreCombinedResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceStoreCombinedResponse>, I>>(
-    object: I,
-  ): SortedSetServiceStoreCombinedResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceStoreCombinedResponse>): SortedSetServiceStoreCombinedResponse {
     const message = createBaseSortedSetServiceStoreCombinedResponse();
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
     return message;
@@ -3774,14 +3726,10 @@ export const SortedSetServiceCountCommonRequest: MessageFns<SortedSetServiceCoun
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceCountCommonRequest>, I>>(
-    base?: I,
-  ): SortedSetServiceCountCommonRequest {
-    return SortedSetServiceCountCommonRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceCountCommonRequest>): SortedSetServiceCountCommonRequest {
+    return SortedSetServiceCountCommonRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceCountCommonRequest>, I>>(
-    object: I,
-  ): SortedSetServiceCountCommonRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceCountCommonRequest>): SortedSetServiceCountCommonRequest {
     const message = createBaseSortedSetServiceCountCommonRequest();
     message.keys = object.keys?.map((e) => e) || [];
     message.limit = (object.limit !== undefined && object.limit !== null) ? BigInt(object.limit) : 0n;
@@ -3849,14 +3797,10 @@ export const SortedSetServiceCountCommonResponse: MessageFns<SortedSetServiceCou
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceCountCommonResponse>, I>>(
-    base?: I,
-  ): SortedSetServiceCountCommonResponse {
-    return SortedSetServiceCountCommonResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceCountCommonResponse>): SortedSetServiceCountCommonResponse {
+    return SortedSetServiceCountCommonResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceCountCommonResponse>, I>>(
-    object: I,
-  ): SortedSetServiceCountCommonResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceCountCommonResponse>): SortedSetServiceCountCommonResponse {
     const message = createBaseSortedSetServiceCountCommonResponse();
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
     return message;
@@ -3959,14 +3903,10 @@ export const SortedSetServiceRandomMembersRequest: MessageFns<SortedSetServiceRa
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceRandomMembersRequest>, I>>(
-    base?: I,
-  ): SortedSetServiceRandomMembersRequest {
-    return SortedSetServiceRandomMembersRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceRandomMembersRequest>): SortedSetServiceRandomMembersRequest {
+    return SortedSetServiceRandomMembersRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceRandomMembersRequest>, I>>(
-    object: I,
-  ): SortedSetServiceRandomMembersRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceRandomMembersRequest>): SortedSetServiceRandomMembersRequest {
     const message = createBaseSortedSetServiceRandomMembersRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
@@ -4036,14 +3976,10 @@ export const SortedSetServiceRandomMembersResponse: MessageFns<SortedSetServiceR
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceRandomMembersResponse>, I>>(
-    base?: I,
-  ): SortedSetServiceRandomMembersResponse {
-    return SortedSetServiceRandomMembersResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceRandomMembersResponse>): SortedSetServiceRandomMembersResponse {
+    return SortedSetServiceRandomMembersResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceRandomMembersResponse>, I>>(
-    object: I,
-  ): SortedSetServiceRandomMembersResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceRandomMembersResponse>): SortedSetServiceRandomMembersResponse {
     const message = createBaseSortedSetServiceRandomMembersResponse();
     message.members = object.members?.map((e) => ScoredMember.fromPartial(e)) || [];
     return message;
@@ -4162,10 +4098,10 @@ export const SortedSetServiceScanRequest: MessageFns<SortedSetServiceScanRequest
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceScanRequest>, I>>(base?: I): SortedSetServiceScanRequest {
-    return SortedSetServiceScanRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceScanRequest>): SortedSetServiceScanRequest {
+    return SortedSetServiceScanRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceScanRequest>, I>>(object: I): SortedSetServiceScanRequest {
+  fromPartial(object: DeepPartial<SortedSetServiceScanRequest>): SortedSetServiceScanRequest {
     const message = createBaseSortedSetServiceScanRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.pageSize = object.pageSize ?? 0;
@@ -4255,10 +4191,10 @@ export const SortedSetServiceScanResponse: MessageFns<SortedSetServiceScanRespon
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SortedSetServiceScanResponse>, I>>(base?: I): SortedSetServiceScanResponse {
-    return SortedSetServiceScanResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SortedSetServiceScanResponse>): SortedSetServiceScanResponse {
+    return SortedSetServiceScanResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SortedSetServiceScanResponse>, I>>(object: I): SortedSetServiceScanResponse {
+  fromPartial(object: DeepPartial<SortedSetServiceScanResponse>): SortedSetServiceScanResponse {
     const message = createBaseSortedSetServiceScanResponse();
     message.members = object.members?.map((e) => ScoredMember.fromPartial(e)) || [];
     message.nextPageToken = object.nextPageToken ?? "";
@@ -4789,10 +4725,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -4802,6 +4734,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

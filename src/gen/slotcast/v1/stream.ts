@@ -307,10 +307,10 @@ export const Field: MessageFns<Field> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Field>, I>>(base?: I): Field {
-    return Field.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Field>): Field {
+    return Field.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Field>, I>>(object: I): Field {
+  fromPartial(object: DeepPartial<Field>): Field {
     const message = createBaseField();
     message.name = object.name ?? Buffer.alloc(0);
     message.value = object.value ?? Buffer.alloc(0);
@@ -422,10 +422,10 @@ export const StreamEntry: MessageFns<StreamEntry> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamEntry>, I>>(base?: I): StreamEntry {
-    return StreamEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamEntry>): StreamEntry {
+    return StreamEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamEntry>, I>>(object: I): StreamEntry {
+  fromPartial(object: DeepPartial<StreamEntry>): StreamEntry {
     const message = createBaseStreamEntry();
     message.id = object.id ?? "";
     message.fields = object.fields?.map((e) => Field.fromPartial(e)) || [];
@@ -518,10 +518,10 @@ export const DeliveryHistory: MessageFns<DeliveryHistory> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<DeliveryHistory>, I>>(base?: I): DeliveryHistory {
-    return DeliveryHistory.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DeliveryHistory>): DeliveryHistory {
+    return DeliveryHistory.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DeliveryHistory>, I>>(object: I): DeliveryHistory {
+  fromPartial(object: DeepPartial<DeliveryHistory>): DeliveryHistory {
     const message = createBaseDeliveryHistory();
     message.idle = (object.idle !== undefined && object.idle !== null) ? Duration.fromPartial(object.idle) : undefined;
     message.deliveryCount = (object.deliveryCount !== undefined && object.deliveryCount !== null)
@@ -605,10 +605,10 @@ export const StreamEntries: MessageFns<StreamEntries> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamEntries>, I>>(base?: I): StreamEntries {
-    return StreamEntries.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamEntries>): StreamEntries {
+    return StreamEntries.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamEntries>, I>>(object: I): StreamEntries {
+  fromPartial(object: DeepPartial<StreamEntries>): StreamEntries {
     const message = createBaseStreamEntries();
     message.key = object.key ?? Buffer.alloc(0);
     message.entries = object.entries?.map((e) => StreamEntry.fromPartial(e)) || [];
@@ -690,10 +690,10 @@ export const StreamPosition: MessageFns<StreamPosition> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamPosition>, I>>(base?: I): StreamPosition {
-    return StreamPosition.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamPosition>): StreamPosition {
+    return StreamPosition.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamPosition>, I>>(object: I): StreamPosition {
+  fromPartial(object: DeepPartial<StreamPosition>): StreamPosition {
     const message = createBaseStreamPosition();
     message.key = object.key ?? Buffer.alloc(0);
     message.after = object.after ?? "";
@@ -834,10 +834,10 @@ export const TrimPolicy: MessageFns<TrimPolicy> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<TrimPolicy>, I>>(base?: I): TrimPolicy {
-    return TrimPolicy.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<TrimPolicy>): TrimPolicy {
+    return TrimPolicy.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<TrimPolicy>, I>>(object: I): TrimPolicy {
+  fromPartial(object: DeepPartial<TrimPolicy>): TrimPolicy {
     const message = createBaseTrimPolicy();
     switch (object.strategy?.$case) {
       case "maxLength": {
@@ -1021,10 +1021,10 @@ export const Group: MessageFns<Group> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Group>, I>>(base?: I): Group {
-    return Group.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Group>): Group {
+    return Group.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Group>, I>>(object: I): Group {
+  fromPartial(object: DeepPartial<Group>): Group {
     const message = createBaseGroup();
     message.name = object.name ?? Buffer.alloc(0);
     message.consumers = (object.consumers !== undefined && object.consumers !== null) ? BigInt(object.consumers) : 0n;
@@ -1055,10 +1055,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -1068,6 +1064,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -717,10 +717,10 @@ export const StreamServiceAppendRequest: MessageFns<StreamServiceAppendRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceAppendRequest>, I>>(base?: I): StreamServiceAppendRequest {
-    return StreamServiceAppendRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceAppendRequest>): StreamServiceAppendRequest {
+    return StreamServiceAppendRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceAppendRequest>, I>>(object: I): StreamServiceAppendRequest {
+  fromPartial(object: DeepPartial<StreamServiceAppendRequest>): StreamServiceAppendRequest {
     const message = createBaseStreamServiceAppendRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.id = object.id ?? "";
@@ -843,10 +843,10 @@ export const Idempotence: MessageFns<Idempotence> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Idempotence>, I>>(base?: I): Idempotence {
-    return Idempotence.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Idempotence>): Idempotence {
+    return Idempotence.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Idempotence>, I>>(object: I): Idempotence {
+  fromPartial(object: DeepPartial<Idempotence>): Idempotence {
     const message = createBaseIdempotence();
     message.producerId = object.producerId ?? Buffer.alloc(0);
     message.idempotentId = object.idempotentId ?? Buffer.alloc(0);
@@ -951,10 +951,10 @@ export const StreamServiceAppendResponse: MessageFns<StreamServiceAppendResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceAppendResponse>, I>>(base?: I): StreamServiceAppendResponse {
-    return StreamServiceAppendResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceAppendResponse>): StreamServiceAppendResponse {
+    return StreamServiceAppendResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceAppendResponse>, I>>(object: I): StreamServiceAppendResponse {
+  fromPartial(object: DeepPartial<StreamServiceAppendResponse>): StreamServiceAppendResponse {
     const message = createBaseStreamServiceAppendResponse();
     message.id = object.id ?? "";
     message.waitingKey = object.waitingKey ?? Buffer.alloc(0);
@@ -1070,10 +1070,10 @@ export const StreamServiceRangeRequest: MessageFns<StreamServiceRangeRequest> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceRangeRequest>, I>>(base?: I): StreamServiceRangeRequest {
-    return StreamServiceRangeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceRangeRequest>): StreamServiceRangeRequest {
+    return StreamServiceRangeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceRangeRequest>, I>>(object: I): StreamServiceRangeRequest {
+  fromPartial(object: DeepPartial<StreamServiceRangeRequest>): StreamServiceRangeRequest {
     const message = createBaseStreamServiceRangeRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.start = object.start ?? "";
@@ -1142,10 +1142,10 @@ export const StreamServiceRangeResponse: MessageFns<StreamServiceRangeResponse> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceRangeResponse>, I>>(base?: I): StreamServiceRangeResponse {
-    return StreamServiceRangeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceRangeResponse>): StreamServiceRangeResponse {
+    return StreamServiceRangeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceRangeResponse>, I>>(object: I): StreamServiceRangeResponse {
+  fromPartial(object: DeepPartial<StreamServiceRangeResponse>): StreamServiceRangeResponse {
     const message = createBaseStreamServiceRangeResponse();
     message.entries = object.entries?.map((e) => StreamEntry.fromPartial(e)) || [];
     return message;
@@ -1259,14 +1259,10 @@ export const StreamServiceReverseRangeRequest: MessageFns<StreamServiceReverseRa
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceReverseRangeRequest>, I>>(
-    base?: I,
-  ): StreamServiceReverseRangeRequest {
-    return StreamServiceReverseRangeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceReverseRangeRequest>): StreamServiceReverseRangeRequest {
+    return StreamServiceReverseRangeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceReverseRangeRequest>, I>>(
-    object: I,
-  ): StreamServiceReverseRangeRequest {
+  fromPartial(object: DeepPartial<StreamServiceReverseRangeRequest>): StreamServiceReverseRangeRequest {
     const message = createBaseStreamServiceReverseRangeRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.start = object.start ?? "";
@@ -1335,14 +1331,10 @@ export const StreamServiceReverseRangeResponse: MessageFns<StreamServiceReverseR
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceReverseRangeResponse>, I>>(
-    base?: I,
-  ): StreamServiceReverseRangeResponse {
-    return StreamServiceReverseRangeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceReverseRangeResponse>): StreamServiceReverseRangeResponse {
+    return StreamServiceReverseRangeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceReverseRangeResponse>, I>>(
-    object: I,
-  ): StreamServiceReverseRangeResponse {
+  fromPartial(object: DeepPartial<StreamServiceReverseRangeResponse>): StreamServiceReverseRangeResponse {
     const message = createBaseStreamServiceReverseRangeResponse();
     message.entries = object.entries?.map((e) => StreamEntry.fromPartial(e)) || [];
     return message;
@@ -1487,10 +1479,10 @@ export const StreamServiceReadRequest: MessageFns<StreamServiceReadRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceReadRequest>, I>>(base?: I): StreamServiceReadRequest {
-    return StreamServiceReadRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceReadRequest>): StreamServiceReadRequest {
+    return StreamServiceReadRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceReadRequest>, I>>(object: I): StreamServiceReadRequest {
+  fromPartial(object: DeepPartial<StreamServiceReadRequest>): StreamServiceReadRequest {
     const message = createBaseStreamServiceReadRequest();
     message.streams = object.streams?.map((e) => StreamPosition.fromPartial(e)) || [];
     message.count = (object.count !== undefined && object.count !== null) ? BigInt(object.count) : 0n;
@@ -1564,10 +1556,10 @@ export const StreamServiceReadResponse: MessageFns<StreamServiceReadResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceReadResponse>, I>>(base?: I): StreamServiceReadResponse {
-    return StreamServiceReadResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceReadResponse>): StreamServiceReadResponse {
+    return StreamServiceReadResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceReadResponse>, I>>(object: I): StreamServiceReadResponse {
+  fromPartial(object: DeepPartial<StreamServiceReadResponse>): StreamServiceReadResponse {
     const message = createBaseStreamServiceReadResponse();
     message.streams = object.streams?.map((e) => StreamEntries.fromPartial(e)) || [];
     return message;
@@ -1631,10 +1623,10 @@ export const StreamServiceLengthRequest: MessageFns<StreamServiceLengthRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceLengthRequest>, I>>(base?: I): StreamServiceLengthRequest {
-    return StreamServiceLengthRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceLengthRequest>): StreamServiceLengthRequest {
+    return StreamServiceLengthRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceLengthRequest>, I>>(object: I): StreamServiceLengthRequest {
+  fromPartial(object: DeepPartial<StreamServiceLengthRequest>): StreamServiceLengthRequest {
     const message = createBaseStreamServiceLengthRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -1701,10 +1693,10 @@ export const StreamServiceLengthResponse: MessageFns<StreamServiceLengthResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceLengthResponse>, I>>(base?: I): StreamServiceLengthResponse {
-    return StreamServiceLengthResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceLengthResponse>): StreamServiceLengthResponse {
+    return StreamServiceLengthResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceLengthResponse>, I>>(object: I): StreamServiceLengthResponse {
+  fromPartial(object: DeepPartial<StreamServiceLengthResponse>): StreamServiceLengthResponse {
     const message = createBaseStreamServiceLengthResponse();
     message.length = (object.length !== undefined && object.length !== null) ? BigInt(object.length) : 0n;
     return message;
@@ -1800,10 +1792,10 @@ export const StreamServiceDeleteRequest: MessageFns<StreamServiceDeleteRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceDeleteRequest>, I>>(base?: I): StreamServiceDeleteRequest {
-    return StreamServiceDeleteRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceDeleteRequest>): StreamServiceDeleteRequest {
+    return StreamServiceDeleteRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceDeleteRequest>, I>>(object: I): StreamServiceDeleteRequest {
+  fromPartial(object: DeepPartial<StreamServiceDeleteRequest>): StreamServiceDeleteRequest {
     const message = createBaseStreamServiceDeleteRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.ids = object.ids?.map((e) => e) || [];
@@ -1874,10 +1866,10 @@ export const StreamServiceDeleteResponse: MessageFns<StreamServiceDeleteResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceDeleteResponse>, I>>(base?: I): StreamServiceDeleteResponse {
-    return StreamServiceDeleteResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceDeleteResponse>): StreamServiceDeleteResponse {
+    return StreamServiceDeleteResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceDeleteResponse>, I>>(object: I): StreamServiceDeleteResponse {
+  fromPartial(object: DeepPartial<StreamServiceDeleteResponse>): StreamServiceDeleteResponse {
     const message = createBaseStreamServiceDeleteResponse();
     message.deleted = (object.deleted !== undefined && object.deleted !== null) ? BigInt(object.deleted) : 0n;
     return message;
@@ -1988,10 +1980,10 @@ export const StreamServiceDeleteExRequest: MessageFns<StreamServiceDeleteExReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceDeleteExRequest>, I>>(base?: I): StreamServiceDeleteExRequest {
-    return StreamServiceDeleteExRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceDeleteExRequest>): StreamServiceDeleteExRequest {
+    return StreamServiceDeleteExRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceDeleteExRequest>, I>>(object: I): StreamServiceDeleteExRequest {
+  fromPartial(object: DeepPartial<StreamServiceDeleteExRequest>): StreamServiceDeleteExRequest {
     const message = createBaseStreamServiceDeleteExRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.ids = object.ids?.map((e) => e) || [];
@@ -2078,12 +2070,10 @@ export const StreamServiceDeleteExResponse: MessageFns<StreamServiceDeleteExResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceDeleteExResponse>, I>>(base?: I): StreamServiceDeleteExResponse {
-    return StreamServiceDeleteExResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceDeleteExResponse>): StreamServiceDeleteExResponse {
+    return StreamServiceDeleteExResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceDeleteExResponse>, I>>(
-    object: I,
-  ): StreamServiceDeleteExResponse {
+  fromPartial(object: DeepPartial<StreamServiceDeleteExResponse>): StreamServiceDeleteExResponse {
     const message = createBaseStreamServiceDeleteExResponse();
     message.outcomes = object.outcomes?.map((e) => e) || [];
     return message;
@@ -2179,10 +2169,10 @@ export const StreamServiceTrimRequest: MessageFns<StreamServiceTrimRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceTrimRequest>, I>>(base?: I): StreamServiceTrimRequest {
-    return StreamServiceTrimRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceTrimRequest>): StreamServiceTrimRequest {
+    return StreamServiceTrimRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceTrimRequest>, I>>(object: I): StreamServiceTrimRequest {
+  fromPartial(object: DeepPartial<StreamServiceTrimRequest>): StreamServiceTrimRequest {
     const message = createBaseStreamServiceTrimRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.policy = (object.policy !== undefined && object.policy !== null)
@@ -2255,10 +2245,10 @@ export const StreamServiceTrimResponse: MessageFns<StreamServiceTrimResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceTrimResponse>, I>>(base?: I): StreamServiceTrimResponse {
-    return StreamServiceTrimResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceTrimResponse>): StreamServiceTrimResponse {
+    return StreamServiceTrimResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceTrimResponse>, I>>(object: I): StreamServiceTrimResponse {
+  fromPartial(object: DeepPartial<StreamServiceTrimResponse>): StreamServiceTrimResponse {
     const message = createBaseStreamServiceTrimResponse();
     message.removed = (object.removed !== undefined && object.removed !== null) ? BigInt(object.removed) : 0n;
     return message;
@@ -2399,10 +2389,10 @@ export const StreamServiceSetIdRequest: MessageFns<StreamServiceSetIdRequest> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceSetIdRequest>, I>>(base?: I): StreamServiceSetIdRequest {
-    return StreamServiceSetIdRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceSetIdRequest>): StreamServiceSetIdRequest {
+    return StreamServiceSetIdRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceSetIdRequest>, I>>(object: I): StreamServiceSetIdRequest {
+  fromPartial(object: DeepPartial<StreamServiceSetIdRequest>): StreamServiceSetIdRequest {
     const message = createBaseStreamServiceSetIdRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.lastId = object.lastId ?? "";
@@ -2460,10 +2450,10 @@ export const StreamServiceSetIdResponse: MessageFns<StreamServiceSetIdResponse> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceSetIdResponse>, I>>(base?: I): StreamServiceSetIdResponse {
-    return StreamServiceSetIdResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceSetIdResponse>): StreamServiceSetIdResponse {
+    return StreamServiceSetIdResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceSetIdResponse>, I>>(_: I): StreamServiceSetIdResponse {
+  fromPartial(_: DeepPartial<StreamServiceSetIdResponse>): StreamServiceSetIdResponse {
     const message = createBaseStreamServiceSetIdResponse();
     return message;
   },
@@ -2622,12 +2612,10 @@ export const StreamServiceConfigureRequest: MessageFns<StreamServiceConfigureReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceConfigureRequest>, I>>(base?: I): StreamServiceConfigureRequest {
-    return StreamServiceConfigureRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceConfigureRequest>): StreamServiceConfigureRequest {
+    return StreamServiceConfigureRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceConfigureRequest>, I>>(
-    object: I,
-  ): StreamServiceConfigureRequest {
+  fromPartial(object: DeepPartial<StreamServiceConfigureRequest>): StreamServiceConfigureRequest {
     const message = createBaseStreamServiceConfigureRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.idempotenceDuration = (object.idempotenceDuration !== undefined && object.idempotenceDuration !== null)
@@ -2688,10 +2676,10 @@ export const StreamServiceConfigureResponse: MessageFns<StreamServiceConfigureRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceConfigureResponse>, I>>(base?: I): StreamServiceConfigureResponse {
-    return StreamServiceConfigureResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceConfigureResponse>): StreamServiceConfigureResponse {
+    return StreamServiceConfigureResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceConfigureResponse>, I>>(_: I): StreamServiceConfigureResponse {
+  fromPartial(_: DeepPartial<StreamServiceConfigureResponse>): StreamServiceConfigureResponse {
     const message = createBaseStreamServiceConfigureResponse();
     return message;
   },
@@ -2754,10 +2742,10 @@ export const StreamServiceDescribeRequest: MessageFns<StreamServiceDescribeReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceDescribeRequest>, I>>(base?: I): StreamServiceDescribeRequest {
-    return StreamServiceDescribeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceDescribeRequest>): StreamServiceDescribeRequest {
+    return StreamServiceDescribeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceDescribeRequest>, I>>(object: I): StreamServiceDescribeRequest {
+  fromPartial(object: DeepPartial<StreamServiceDescribeRequest>): StreamServiceDescribeRequest {
     const message = createBaseStreamServiceDescribeRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -2882,12 +2870,10 @@ export const StreamServiceDescribeResponse: MessageFns<StreamServiceDescribeResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceDescribeResponse>, I>>(base?: I): StreamServiceDescribeResponse {
-    return StreamServiceDescribeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceDescribeResponse>): StreamServiceDescribeResponse {
+    return StreamServiceDescribeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceDescribeResponse>, I>>(
-    object: I,
-  ): StreamServiceDescribeResponse {
+  fromPartial(object: DeepPartial<StreamServiceDescribeResponse>): StreamServiceDescribeResponse {
     const message = createBaseStreamServiceDescribeResponse();
     message.retention = (object.retention !== undefined && object.retention !== null)
       ? Retention.fromPartial(object.retention)
@@ -2975,10 +2961,10 @@ export const StreamServiceEntryRequest: MessageFns<StreamServiceEntryRequest> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceEntryRequest>, I>>(base?: I): StreamServiceEntryRequest {
-    return StreamServiceEntryRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceEntryRequest>): StreamServiceEntryRequest {
+    return StreamServiceEntryRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceEntryRequest>, I>>(object: I): StreamServiceEntryRequest {
+  fromPartial(object: DeepPartial<StreamServiceEntryRequest>): StreamServiceEntryRequest {
     const message = createBaseStreamServiceEntryRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.id = object.id ?? "";
@@ -3094,10 +3080,10 @@ export const StreamServiceEntryResponse: MessageFns<StreamServiceEntryResponse> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceEntryResponse>, I>>(base?: I): StreamServiceEntryResponse {
-    return StreamServiceEntryResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceEntryResponse>): StreamServiceEntryResponse {
+    return StreamServiceEntryResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceEntryResponse>, I>>(object: I): StreamServiceEntryResponse {
+  fromPartial(object: DeepPartial<StreamServiceEntryResponse>): StreamServiceEntryResponse {
     const message = createBaseStreamServiceEntryResponse();
     message.id = object.id ?? "";
     message.present = object.present ?? false;
@@ -3236,10 +3222,10 @@ export const StreamServiceBrowseRequest: MessageFns<StreamServiceBrowseRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceBrowseRequest>, I>>(base?: I): StreamServiceBrowseRequest {
-    return StreamServiceBrowseRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceBrowseRequest>): StreamServiceBrowseRequest {
+    return StreamServiceBrowseRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceBrowseRequest>, I>>(object: I): StreamServiceBrowseRequest {
+  fromPartial(object: DeepPartial<StreamServiceBrowseRequest>): StreamServiceBrowseRequest {
     const message = createBaseStreamServiceBrowseRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.filters = object.filters?.map((e) => FieldFilter.fromPartial(e)) || [];
@@ -3328,10 +3314,10 @@ export const StreamServiceBrowseResponse: MessageFns<StreamServiceBrowseResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceBrowseResponse>, I>>(base?: I): StreamServiceBrowseResponse {
-    return StreamServiceBrowseResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceBrowseResponse>): StreamServiceBrowseResponse {
+    return StreamServiceBrowseResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceBrowseResponse>, I>>(object: I): StreamServiceBrowseResponse {
+  fromPartial(object: DeepPartial<StreamServiceBrowseResponse>): StreamServiceBrowseResponse {
     const message = createBaseStreamServiceBrowseResponse();
     message.entries = object.entries?.map((e) => StreamEntry.fromPartial(e)) || [];
     message.nextPageToken = object.nextPageToken ?? "";
@@ -3431,10 +3417,10 @@ export const StreamServiceInfoRequest: MessageFns<StreamServiceInfoRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceInfoRequest>, I>>(base?: I): StreamServiceInfoRequest {
-    return StreamServiceInfoRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceInfoRequest>): StreamServiceInfoRequest {
+    return StreamServiceInfoRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceInfoRequest>, I>>(object: I): StreamServiceInfoRequest {
+  fromPartial(object: DeepPartial<StreamServiceInfoRequest>): StreamServiceInfoRequest {
     const message = createBaseStreamServiceInfoRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.full = object.full ?? false;
@@ -3703,10 +3689,10 @@ export const StreamServiceInfoResponse: MessageFns<StreamServiceInfoResponse> = 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StreamServiceInfoResponse>, I>>(base?: I): StreamServiceInfoResponse {
-    return StreamServiceInfoResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StreamServiceInfoResponse>): StreamServiceInfoResponse {
+    return StreamServiceInfoResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StreamServiceInfoResponse>, I>>(object: I): StreamServiceInfoResponse {
+  fromPartial(object: DeepPartial<StreamServiceInfoResponse>): StreamServiceInfoResponse {
     const message = createBaseStreamServiceInfoResponse();
     message.length = (object.length !== undefined && object.length !== null) ? BigInt(object.length) : 0n;
     message.lastGeneratedId = object.lastGeneratedId ?? "";
@@ -3880,10 +3866,10 @@ export const IdempotenceState: MessageFns<IdempotenceState> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<IdempotenceState>, I>>(base?: I): IdempotenceState {
-    return IdempotenceState.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<IdempotenceState>): IdempotenceState {
+    return IdempotenceState.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<IdempotenceState>, I>>(object: I): IdempotenceState {
+  fromPartial(object: DeepPartial<IdempotenceState>): IdempotenceState {
     const message = createBaseIdempotenceState();
     message.duration = (object.duration !== undefined && object.duration !== null)
       ? Duration.fromPartial(object.duration)
@@ -4010,10 +3996,10 @@ export const GroupDetail: MessageFns<GroupDetail> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<GroupDetail>, I>>(base?: I): GroupDetail {
-    return GroupDetail.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupDetail>): GroupDetail {
+    return GroupDetail.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupDetail>, I>>(object: I): GroupDetail {
+  fromPartial(object: DeepPartial<GroupDetail>): GroupDetail {
     const message = createBaseGroupDetail();
     message.group = (object.group !== undefined && object.group !== null) ? Group.fromPartial(object.group) : undefined;
     message.pending = object.pending?.map((e) => PendingEntry.fromPartial(e)) || [];
@@ -4141,10 +4127,10 @@ export const PendingEntry: MessageFns<PendingEntry> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<PendingEntry>, I>>(base?: I): PendingEntry {
-    return PendingEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PendingEntry>): PendingEntry {
+    return PendingEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PendingEntry>, I>>(object: I): PendingEntry {
+  fromPartial(object: DeepPartial<PendingEntry>): PendingEntry {
     const message = createBasePendingEntry();
     message.id = object.id ?? "";
     message.consumer = object.consumer ?? Buffer.alloc(0);
@@ -4300,10 +4286,10 @@ export const ConsumerDetail: MessageFns<ConsumerDetail> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConsumerDetail>, I>>(base?: I): ConsumerDetail {
-    return ConsumerDetail.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConsumerDetail>): ConsumerDetail {
+    return ConsumerDetail.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConsumerDetail>, I>>(object: I): ConsumerDetail {
+  fromPartial(object: DeepPartial<ConsumerDetail>): ConsumerDetail {
     const message = createBaseConsumerDetail();
     message.name = object.name ?? Buffer.alloc(0);
     message.seenTimeMs = (object.seenTimeMs !== undefined && object.seenTimeMs !== null)
@@ -4785,10 +4771,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function toTimestamp(date: Date): Timestamp {
   const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
   const nanos = (date.getTime() % 1_000) * 1_000_000;
@@ -4831,6 +4813,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

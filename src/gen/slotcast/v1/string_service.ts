@@ -306,10 +306,10 @@ export const KeyValue: MessageFns<KeyValue> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<KeyValue>, I>>(base?: I): KeyValue {
-    return KeyValue.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyValue>): KeyValue {
+    return KeyValue.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyValue>, I>>(object: I): KeyValue {
+  fromPartial(object: DeepPartial<KeyValue>): KeyValue {
     const message = createBaseKeyValue();
     message.key = object.key ?? Buffer.alloc(0);
     message.value = object.value ?? Buffer.alloc(0);
@@ -374,10 +374,10 @@ export const OptionalValue: MessageFns<OptionalValue> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<OptionalValue>, I>>(base?: I): OptionalValue {
-    return OptionalValue.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<OptionalValue>): OptionalValue {
+    return OptionalValue.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<OptionalValue>, I>>(object: I): OptionalValue {
+  fromPartial(object: DeepPartial<OptionalValue>): OptionalValue {
     const message = createBaseOptionalValue();
     message.value = object.value ?? undefined;
     return message;
@@ -441,10 +441,10 @@ export const StringServiceGetRequest: MessageFns<StringServiceGetRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceGetRequest>, I>>(base?: I): StringServiceGetRequest {
-    return StringServiceGetRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceGetRequest>): StringServiceGetRequest {
+    return StringServiceGetRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceGetRequest>, I>>(object: I): StringServiceGetRequest {
+  fromPartial(object: DeepPartial<StringServiceGetRequest>): StringServiceGetRequest {
     const message = createBaseStringServiceGetRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -508,10 +508,10 @@ export const StringServiceGetResponse: MessageFns<StringServiceGetResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceGetResponse>, I>>(base?: I): StringServiceGetResponse {
-    return StringServiceGetResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceGetResponse>): StringServiceGetResponse {
+    return StringServiceGetResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceGetResponse>, I>>(object: I): StringServiceGetResponse {
+  fromPartial(object: DeepPartial<StringServiceGetResponse>): StringServiceGetResponse {
     const message = createBaseStringServiceGetResponse();
     message.value = object.value ?? undefined;
     return message;
@@ -577,10 +577,10 @@ export const StringServiceMultiGetRequest: MessageFns<StringServiceMultiGetReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceMultiGetRequest>, I>>(base?: I): StringServiceMultiGetRequest {
-    return StringServiceMultiGetRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceMultiGetRequest>): StringServiceMultiGetRequest {
+    return StringServiceMultiGetRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceMultiGetRequest>, I>>(object: I): StringServiceMultiGetRequest {
+  fromPartial(object: DeepPartial<StringServiceMultiGetRequest>): StringServiceMultiGetRequest {
     const message = createBaseStringServiceMultiGetRequest();
     message.keys = object.keys?.map((e) => e) || [];
     return message;
@@ -646,12 +646,10 @@ export const StringServiceMultiGetResponse: MessageFns<StringServiceMultiGetResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceMultiGetResponse>, I>>(base?: I): StringServiceMultiGetResponse {
-    return StringServiceMultiGetResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceMultiGetResponse>): StringServiceMultiGetResponse {
+    return StringServiceMultiGetResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceMultiGetResponse>, I>>(
-    object: I,
-  ): StringServiceMultiGetResponse {
+  fromPartial(object: DeepPartial<StringServiceMultiGetResponse>): StringServiceMultiGetResponse {
     const message = createBaseStringServiceMultiGetResponse();
     message.values = object.values?.map((e) => OptionalValue.fromPartial(e)) || [];
     return message;
@@ -898,10 +896,10 @@ export const StringServiceSetRequest: MessageFns<StringServiceSetRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceSetRequest>, I>>(base?: I): StringServiceSetRequest {
-    return StringServiceSetRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceSetRequest>): StringServiceSetRequest {
+    return StringServiceSetRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceSetRequest>, I>>(object: I): StringServiceSetRequest {
+  fromPartial(object: DeepPartial<StringServiceSetRequest>): StringServiceSetRequest {
     const message = createBaseStringServiceSetRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.value = object.value ?? Buffer.alloc(0);
@@ -1033,10 +1031,10 @@ export const StringServiceSetResponse: MessageFns<StringServiceSetResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceSetResponse>, I>>(base?: I): StringServiceSetResponse {
-    return StringServiceSetResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceSetResponse>): StringServiceSetResponse {
+    return StringServiceSetResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceSetResponse>, I>>(object: I): StringServiceSetResponse {
+  fromPartial(object: DeepPartial<StringServiceSetResponse>): StringServiceSetResponse {
     const message = createBaseStringServiceSetResponse();
     message.stored = object.stored ?? false;
     message.previous = object.previous ?? undefined;
@@ -1137,10 +1135,10 @@ export const StringServiceMultiSetRequest: MessageFns<StringServiceMultiSetReque
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceMultiSetRequest>, I>>(base?: I): StringServiceMultiSetRequest {
-    return StringServiceMultiSetRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceMultiSetRequest>): StringServiceMultiSetRequest {
+    return StringServiceMultiSetRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceMultiSetRequest>, I>>(object: I): StringServiceMultiSetRequest {
+  fromPartial(object: DeepPartial<StringServiceMultiSetRequest>): StringServiceMultiSetRequest {
     const message = createBaseStringServiceMultiSetRequest();
     message.pairs = object.pairs?.map((e) => KeyValue.fromPartial(e)) || [];
     message.ifAbsent = object.ifAbsent ?? false;
@@ -1208,12 +1206,10 @@ export const StringServiceMultiSetResponse: MessageFns<StringServiceMultiSetResp
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceMultiSetResponse>, I>>(base?: I): StringServiceMultiSetResponse {
-    return StringServiceMultiSetResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceMultiSetResponse>): StringServiceMultiSetResponse {
+    return StringServiceMultiSetResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceMultiSetResponse>, I>>(
-    object: I,
-  ): StringServiceMultiSetResponse {
+  fromPartial(object: DeepPartial<StringServiceMultiSetResponse>): StringServiceMultiSetResponse {
     const message = createBaseStringServiceMultiSetResponse();
     message.stored = object.stored ?? false;
     return message;
@@ -1294,12 +1290,10 @@ export const StringServiceGetDeleteRequest: MessageFns<StringServiceGetDeleteReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceGetDeleteRequest>, I>>(base?: I): StringServiceGetDeleteRequest {
-    return StringServiceGetDeleteRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceGetDeleteRequest>): StringServiceGetDeleteRequest {
+    return StringServiceGetDeleteRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceGetDeleteRequest>, I>>(
-    object: I,
-  ): StringServiceGetDeleteRequest {
+  fromPartial(object: DeepPartial<StringServiceGetDeleteRequest>): StringServiceGetDeleteRequest {
     const message = createBaseStringServiceGetDeleteRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.producer = (object.producer !== undefined && object.producer !== null)
@@ -1366,12 +1360,10 @@ export const StringServiceGetDeleteResponse: MessageFns<StringServiceGetDeleteRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceGetDeleteResponse>, I>>(base?: I): StringServiceGetDeleteResponse {
-    return StringServiceGetDeleteResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceGetDeleteResponse>): StringServiceGetDeleteResponse {
+    return StringServiceGetDeleteResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceGetDeleteResponse>, I>>(
-    object: I,
-  ): StringServiceGetDeleteResponse {
+  fromPartial(object: DeepPartial<StringServiceGetDeleteResponse>): StringServiceGetDeleteResponse {
     const message = createBaseStringServiceGetDeleteResponse();
     message.value = object.value ?? undefined;
     return message;
@@ -1503,12 +1495,10 @@ export const StringServiceGetExpireRequest: MessageFns<StringServiceGetExpireReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceGetExpireRequest>, I>>(base?: I): StringServiceGetExpireRequest {
-    return StringServiceGetExpireRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceGetExpireRequest>): StringServiceGetExpireRequest {
+    return StringServiceGetExpireRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceGetExpireRequest>, I>>(
-    object: I,
-  ): StringServiceGetExpireRequest {
+  fromPartial(object: DeepPartial<StringServiceGetExpireRequest>): StringServiceGetExpireRequest {
     const message = createBaseStringServiceGetExpireRequest();
     message.key = object.key ?? Buffer.alloc(0);
     switch (object.expiry?.$case) {
@@ -1595,12 +1585,10 @@ export const StringServiceGetExpireResponse: MessageFns<StringServiceGetExpireRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceGetExpireResponse>, I>>(base?: I): StringServiceGetExpireResponse {
-    return StringServiceGetExpireResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceGetExpireResponse>): StringServiceGetExpireResponse {
+    return StringServiceGetExpireResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceGetExpireResponse>, I>>(
-    object: I,
-  ): StringServiceGetExpireResponse {
+  fromPartial(object: DeepPartial<StringServiceGetExpireResponse>): StringServiceGetExpireResponse {
     const message = createBaseStringServiceGetExpireResponse();
     message.value = object.value ?? undefined;
     return message;
@@ -1696,10 +1684,10 @@ export const StringServiceAppendRequest: MessageFns<StringServiceAppendRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceAppendRequest>, I>>(base?: I): StringServiceAppendRequest {
-    return StringServiceAppendRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceAppendRequest>): StringServiceAppendRequest {
+    return StringServiceAppendRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceAppendRequest>, I>>(object: I): StringServiceAppendRequest {
+  fromPartial(object: DeepPartial<StringServiceAppendRequest>): StringServiceAppendRequest {
     const message = createBaseStringServiceAppendRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.value = object.value ?? Buffer.alloc(0);
@@ -1770,10 +1758,10 @@ export const StringServiceAppendResponse: MessageFns<StringServiceAppendResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceAppendResponse>, I>>(base?: I): StringServiceAppendResponse {
-    return StringServiceAppendResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceAppendResponse>): StringServiceAppendResponse {
+    return StringServiceAppendResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceAppendResponse>, I>>(object: I): StringServiceAppendResponse {
+  fromPartial(object: DeepPartial<StringServiceAppendResponse>): StringServiceAppendResponse {
     const message = createBaseStringServiceAppendResponse();
     message.length = (object.length !== undefined && object.length !== null) ? BigInt(object.length) : 0n;
     return message;
@@ -1837,10 +1825,10 @@ export const StringServiceLengthRequest: MessageFns<StringServiceLengthRequest> 
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceLengthRequest>, I>>(base?: I): StringServiceLengthRequest {
-    return StringServiceLengthRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceLengthRequest>): StringServiceLengthRequest {
+    return StringServiceLengthRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceLengthRequest>, I>>(object: I): StringServiceLengthRequest {
+  fromPartial(object: DeepPartial<StringServiceLengthRequest>): StringServiceLengthRequest {
     const message = createBaseStringServiceLengthRequest();
     message.key = object.key ?? Buffer.alloc(0);
     return message;
@@ -1907,10 +1895,10 @@ export const StringServiceLengthResponse: MessageFns<StringServiceLengthResponse
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceLengthResponse>, I>>(base?: I): StringServiceLengthResponse {
-    return StringServiceLengthResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceLengthResponse>): StringServiceLengthResponse {
+    return StringServiceLengthResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceLengthResponse>, I>>(object: I): StringServiceLengthResponse {
+  fromPartial(object: DeepPartial<StringServiceLengthResponse>): StringServiceLengthResponse {
     const message = createBaseStringServiceLengthResponse();
     message.length = (object.length !== undefined && object.length !== null) ? BigInt(object.length) : 0n;
     return message;
@@ -2009,12 +1997,10 @@ export const StringServiceIncrementRequest: MessageFns<StringServiceIncrementReq
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceIncrementRequest>, I>>(base?: I): StringServiceIncrementRequest {
-    return StringServiceIncrementRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceIncrementRequest>): StringServiceIncrementRequest {
+    return StringServiceIncrementRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceIncrementRequest>, I>>(
-    object: I,
-  ): StringServiceIncrementRequest {
+  fromPartial(object: DeepPartial<StringServiceIncrementRequest>): StringServiceIncrementRequest {
     const message = createBaseStringServiceIncrementRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.amount = (object.amount !== undefined && object.amount !== null) ? BigInt(object.amount) : undefined;
@@ -2085,12 +2071,10 @@ export const StringServiceIncrementResponse: MessageFns<StringServiceIncrementRe
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceIncrementResponse>, I>>(base?: I): StringServiceIncrementResponse {
-    return StringServiceIncrementResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceIncrementResponse>): StringServiceIncrementResponse {
+    return StringServiceIncrementResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceIncrementResponse>, I>>(
-    object: I,
-  ): StringServiceIncrementResponse {
+  fromPartial(object: DeepPartial<StringServiceIncrementResponse>): StringServiceIncrementResponse {
     const message = createBaseStringServiceIncrementResponse();
     message.value = (object.value !== undefined && object.value !== null) ? BigInt(object.value) : 0n;
     return message;
@@ -2186,14 +2170,10 @@ export const StringServiceIncrementFloatRequest: MessageFns<StringServiceIncreme
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceIncrementFloatRequest>, I>>(
-    base?: I,
-  ): StringServiceIncrementFloatRequest {
-    return StringServiceIncrementFloatRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceIncrementFloatRequest>): StringServiceIncrementFloatRequest {
+    return StringServiceIncrementFloatRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceIncrementFloatRequest>, I>>(
-    object: I,
-  ): StringServiceIncrementFloatRequest {
+  fromPartial(object: DeepPartial<StringServiceIncrementFloatRequest>): StringServiceIncrementFloatRequest {
     const message = createBaseStringServiceIncrementFloatRequest();
     message.key = object.key ?? Buffer.alloc(0);
     message.amount = object.amount ?? 0;
@@ -2261,14 +2241,10 @@ export const StringServiceIncrementFloatResponse: MessageFns<StringServiceIncrem
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StringServiceIncrementFloatResponse>, I>>(
-    base?: I,
-  ): StringServiceIncrementFloatResponse {
-    return StringServiceIncrementFloatResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StringServiceIncrementFloatResponse>): StringServiceIncrementFloatResponse {
+    return StringServiceIncrementFloatResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StringServiceIncrementFloatResponse>, I>>(
-    object: I,
-  ): StringServiceIncrementFloatResponse {
+  fromPartial(object: DeepPartial<StringServiceIncrementFloatResponse>): StringServiceIncrementFloatResponse {
     const message = createBaseStringServiceIncrementFloatResponse();
     message.value = object.value ?? 0;
     return message;
@@ -2626,10 +2602,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function toTimestamp(date: Date): Timestamp {
   const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
   const nanos = (date.getTime() % 1_000) * 1_000_000;
@@ -2672,6 +2644,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -187,10 +187,10 @@ export const Endpoint: MessageFns<Endpoint> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Endpoint>, I>>(base?: I): Endpoint {
-    return Endpoint.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Endpoint>): Endpoint {
+    return Endpoint.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Endpoint>, I>>(object: I): Endpoint {
+  fromPartial(object: DeepPartial<Endpoint>): Endpoint {
     const message = createBaseEndpoint();
     message.nodeId = object.nodeId ?? "";
     message.host = object.host ?? "";
@@ -273,10 +273,10 @@ export const SlotRange: MessageFns<SlotRange> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SlotRange>, I>>(base?: I): SlotRange {
-    return SlotRange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SlotRange>): SlotRange {
+    return SlotRange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SlotRange>, I>>(object: I): SlotRange {
+  fromPartial(object: DeepPartial<SlotRange>): SlotRange {
     const message = createBaseSlotRange();
     message.first = object.first ?? 0;
     message.last = object.last ?? 0;
@@ -429,10 +429,10 @@ export const SlotMoved: MessageFns<SlotMoved> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SlotMoved>, I>>(base?: I): SlotMoved {
-    return SlotMoved.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SlotMoved>): SlotMoved {
+    return SlotMoved.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SlotMoved>, I>>(object: I): SlotMoved {
+  fromPartial(object: DeepPartial<SlotMoved>): SlotMoved {
     const message = createBaseSlotMoved();
     message.slot = object.slot ?? 0;
     message.configEpoch = (object.configEpoch !== undefined && object.configEpoch !== null)
@@ -562,10 +562,10 @@ export const Node: MessageFns<Node> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Node>, I>>(base?: I): Node {
-    return Node.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Node>): Node {
+    return Node.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Node>, I>>(object: I): Node {
+  fromPartial(object: DeepPartial<Node>): Node {
     const message = createBaseNode();
     message.nodeId = object.nodeId ?? "";
     message.grpc = (object.grpc !== undefined && object.grpc !== null) ? Endpoint.fromPartial(object.grpc) : undefined;
@@ -691,10 +691,10 @@ export const Shard: MessageFns<Shard> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Shard>, I>>(base?: I): Shard {
-    return Shard.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Shard>): Shard {
+    return Shard.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Shard>, I>>(object: I): Shard {
+  fromPartial(object: DeepPartial<Shard>): Shard {
     const message = createBaseShard();
     message.shardId = object.shardId ?? 0;
     message.ranges = object.ranges?.map((e) => SlotRange.fromPartial(e)) || [];
@@ -838,10 +838,10 @@ export const Topology: MessageFns<Topology> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Topology>, I>>(base?: I): Topology {
-    return Topology.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Topology>): Topology {
+    return Topology.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Topology>, I>>(object: I): Topology {
+  fromPartial(object: DeepPartial<Topology>): Topology {
     const message = createBaseTopology();
     message.clusterId = object.clusterId ?? "";
     message.configEpoch = (object.configEpoch !== undefined && object.configEpoch !== null)
@@ -863,10 +863,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -876,6 +872,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -979,10 +979,10 @@ export const StandbyRequest: MessageFns<StandbyRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StandbyRequest>, I>>(base?: I): StandbyRequest {
-    return StandbyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StandbyRequest>): StandbyRequest {
+    return StandbyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StandbyRequest>, I>>(_: I): StandbyRequest {
+  fromPartial(_: DeepPartial<StandbyRequest>): StandbyRequest {
     const message = createBaseStandbyRequest();
     return message;
   },
@@ -1031,10 +1031,10 @@ export const StandbyResponse: MessageFns<StandbyResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<StandbyResponse>, I>>(base?: I): StandbyResponse {
-    return StandbyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StandbyResponse>): StandbyResponse {
+    return StandbyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StandbyResponse>, I>>(_: I): StandbyResponse {
+  fromPartial(_: DeepPartial<StandbyResponse>): StandbyResponse {
     const message = createBaseStandbyResponse();
     return message;
   },
@@ -1144,10 +1144,10 @@ export const Opening: MessageFns<Opening> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Opening>, I>>(base?: I): Opening {
-    return Opening.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Opening>): Opening {
+    return Opening.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Opening>, I>>(object: I): Opening {
+  fromPartial(object: DeepPartial<Opening>): Opening {
     const message = createBaseOpening();
     message.hello = (object.hello !== undefined && object.hello !== null) ? Hello.fromPartial(object.hello) : undefined;
     message.bulk = object.bulk ?? false;
@@ -1392,10 +1392,10 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<JoinRequest>, I>>(base?: I): JoinRequest {
-    return JoinRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<JoinRequest>): JoinRequest {
+    return JoinRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<JoinRequest>, I>>(object: I): JoinRequest {
+  fromPartial(object: DeepPartial<JoinRequest>): JoinRequest {
     const message = createBaseJoinRequest();
     message.token = object.token ?? "";
     message.cluster = object.cluster ?? "";
@@ -1471,10 +1471,10 @@ export const JoinResponse: MessageFns<JoinResponse> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<JoinResponse>, I>>(base?: I): JoinResponse {
-    return JoinResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<JoinResponse>): JoinResponse {
+    return JoinResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<JoinResponse>, I>>(object: I): JoinResponse {
+  fromPartial(object: DeepPartial<JoinResponse>): JoinResponse {
     const message = createBaseJoinResponse();
     message.answer = object.answer ?? "";
     return message;
@@ -1555,10 +1555,10 @@ export const Address: MessageFns<Address> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Address>, I>>(base?: I): Address {
-    return Address.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Address>): Address {
+    return Address.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Address>, I>>(object: I): Address {
+  fromPartial(object: DeepPartial<Address>): Address {
     const message = createBaseAddress();
     message.host = object.host ?? "";
     message.port = object.port ?? 0;
@@ -1691,10 +1691,10 @@ export const Frame: MessageFns<Frame> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Frame>, I>>(base?: I): Frame {
-    return Frame.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Frame>): Frame {
+    return Frame.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Frame>, I>>(object: I): Frame {
+  fromPartial(object: DeepPartial<Frame>): Frame {
     const message = createBaseFrame();
     switch (object.content?.$case) {
       case "welcome": {
@@ -1821,10 +1821,10 @@ export const Refusal: MessageFns<Refusal> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Refusal>, I>>(base?: I): Refusal {
-    return Refusal.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Refusal>): Refusal {
+    return Refusal.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Refusal>, I>>(object: I): Refusal {
+  fromPartial(object: DeepPartial<Refusal>): Refusal {
     const message = createBaseRefusal();
     message.reason = object.reason ?? "";
     message.hello = (object.hello !== undefined && object.hello !== null) ? Hello.fromPartial(object.hello) : undefined;
@@ -2169,10 +2169,10 @@ export const Hello: MessageFns<Hello> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Hello>, I>>(base?: I): Hello {
-    return Hello.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Hello>): Hello {
+    return Hello.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Hello>, I>>(object: I): Hello {
+  fromPartial(object: DeepPartial<Hello>): Hello {
     const message = createBaseHello();
     message.protocol = object.protocol ?? 0;
     message.cluster = object.cluster ?? "";
@@ -2303,10 +2303,10 @@ export const RunMark: MessageFns<RunMark> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<RunMark>, I>>(base?: I): RunMark {
-    return RunMark.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RunMark>): RunMark {
+    return RunMark.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RunMark>, I>>(object: I): RunMark {
+  fromPartial(object: DeepPartial<RunMark>): RunMark {
     const message = createBaseRunMark();
     message.incarnation = object.incarnation ?? "";
     message.boot = object.boot ?? 0;
@@ -2359,10 +2359,10 @@ export const Goodbye: MessageFns<Goodbye> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Goodbye>, I>>(base?: I): Goodbye {
-    return Goodbye.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Goodbye>): Goodbye {
+    return Goodbye.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Goodbye>, I>>(_: I): Goodbye {
+  fromPartial(_: DeepPartial<Goodbye>): Goodbye {
     const message = createBaseGoodbye();
     return message;
   },
@@ -2704,10 +2704,10 @@ export const Envelope: MessageFns<Envelope> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Envelope>, I>>(base?: I): Envelope {
-    return Envelope.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Envelope>): Envelope {
+    return Envelope.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Envelope>, I>>(object: I): Envelope {
+  fromPartial(object: DeepPartial<Envelope>): Envelope {
     const message = createBaseEnvelope();
     message.messages = object.messages?.map((e) => Message.fromPartial(e)) || [];
     message.chunks = object.chunks?.map((e) => SnapshotChunk.fromPartial(e)) || [];
@@ -2849,10 +2849,10 @@ export const CoalescedHeartbeats: MessageFns<CoalescedHeartbeats> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<CoalescedHeartbeats>, I>>(base?: I): CoalescedHeartbeats {
-    return CoalescedHeartbeats.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CoalescedHeartbeats>): CoalescedHeartbeats {
+    return CoalescedHeartbeats.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CoalescedHeartbeats>, I>>(object: I): CoalescedHeartbeats {
+  fromPartial(object: DeepPartial<CoalescedHeartbeats>): CoalescedHeartbeats {
     const message = createBaseCoalescedHeartbeats();
     message.sent = object.sent?.map((e) => BigInt(e)) || [];
     message.answered = object.answered?.map((e) => BigInt(e)) || [];
@@ -3064,10 +3064,10 @@ export const Standing: MessageFns<Standing> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Standing>, I>>(base?: I): Standing {
-    return Standing.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Standing>): Standing {
+    return Standing.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Standing>, I>>(object: I): Standing {
+  fromPartial(object: DeepPartial<Standing>): Standing {
     const message = createBaseStanding();
     message.shard = object.shard ?? 0;
     message.term = (object.term !== undefined && object.term !== null) ? BigInt(object.term) : 0n;
@@ -3172,10 +3172,10 @@ export const PubSub: MessageFns<PubSub> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<PubSub>, I>>(base?: I): PubSub {
-    return PubSub.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PubSub>): PubSub {
+    return PubSub.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PubSub>, I>>(object: I): PubSub {
+  fromPartial(object: DeepPartial<PubSub>): PubSub {
     const message = createBasePubSub();
     message.subscriptions = (object.subscriptions !== undefined && object.subscriptions !== null)
       ? SubscriptionUpdate.fromPartial(object.subscriptions)
@@ -3385,10 +3385,10 @@ export const SubscriptionUpdate: MessageFns<SubscriptionUpdate> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SubscriptionUpdate>, I>>(base?: I): SubscriptionUpdate {
-    return SubscriptionUpdate.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SubscriptionUpdate>): SubscriptionUpdate {
+    return SubscriptionUpdate.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SubscriptionUpdate>, I>>(object: I): SubscriptionUpdate {
+  fromPartial(object: DeepPartial<SubscriptionUpdate>): SubscriptionUpdate {
     const message = createBaseSubscriptionUpdate();
     message.anew = object.anew ?? false;
     message.channels = object.channels?.map((e) => BigInt(e)) || [];
@@ -3493,10 +3493,10 @@ export const Publication: MessageFns<Publication> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Publication>, I>>(base?: I): Publication {
-    return Publication.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Publication>): Publication {
+    return Publication.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Publication>, I>>(object: I): Publication {
+  fromPartial(object: DeepPartial<Publication>): Publication {
     const message = createBasePublication();
     message.channel = object.channel ?? Buffer.alloc(0);
     message.payload = object.payload ?? Buffer.alloc(0);
@@ -3618,10 +3618,10 @@ export const Forwarding: MessageFns<Forwarding> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Forwarding>, I>>(base?: I): Forwarding {
-    return Forwarding.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Forwarding>): Forwarding {
+    return Forwarding.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Forwarding>, I>>(object: I): Forwarding {
+  fromPartial(object: DeepPartial<Forwarding>): Forwarding {
     const message = createBaseForwarding();
     message.run = (object.run !== undefined && object.run !== null) ? BigInt(object.run) : 0n;
     message.sent = (object.sent !== undefined && object.sent !== null) ? BigInt(object.sent) : 0n;
@@ -3753,10 +3753,10 @@ export const ForwardingPart: MessageFns<ForwardingPart> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ForwardingPart>, I>>(base?: I): ForwardingPart {
-    return ForwardingPart.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ForwardingPart>): ForwardingPart {
+    return ForwardingPart.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ForwardingPart>, I>>(object: I): ForwardingPart {
+  fromPartial(object: DeepPartial<ForwardingPart>): ForwardingPart {
     const message = createBaseForwardingPart();
     message.kind = object.kind ?? 0;
     message.id = (object.id !== undefined && object.id !== null) ? BigInt(object.id) : 0n;
@@ -3987,10 +3987,10 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ForwardedRequest>, I>>(base?: I): ForwardedRequest {
-    return ForwardedRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ForwardedRequest>): ForwardedRequest {
+    return ForwardedRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ForwardedRequest>, I>>(object: I): ForwardedRequest {
+  fromPartial(object: DeepPartial<ForwardedRequest>): ForwardedRequest {
     const message = createBaseForwardedRequest();
     message.user = object.user ?? Buffer.alloc(0);
     message.proof = object.proof ?? "";
@@ -4255,10 +4255,10 @@ export const ForwardedReply: MessageFns<ForwardedReply> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ForwardedReply>, I>>(base?: I): ForwardedReply {
-    return ForwardedReply.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ForwardedReply>): ForwardedReply {
+    return ForwardedReply.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ForwardedReply>, I>>(object: I): ForwardedReply {
+  fromPartial(object: DeepPartial<ForwardedReply>): ForwardedReply {
     const message = createBaseForwardedReply();
     message.kind = object.kind ?? 0;
     message.text = object.text ?? "";
@@ -4569,10 +4569,10 @@ export const Message: MessageFns<Message> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Message>, I>>(base?: I): Message {
-    return Message.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Message>): Message {
+    return Message.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Message>, I>>(object: I): Message {
+  fromPartial(object: DeepPartial<Message>): Message {
     const message = createBaseMessage();
     message.shard = object.shard ?? 0;
     message.type = object.type ?? 0;
@@ -4708,10 +4708,10 @@ export const Entry: MessageFns<Entry> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Entry>, I>>(base?: I): Entry {
-    return Entry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Entry>): Entry {
+    return Entry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Entry>, I>>(object: I): Entry {
+  fromPartial(object: DeepPartial<Entry>): Entry {
     const message = createBaseEntry();
     message.term = (object.term !== undefined && object.term !== null) ? BigInt(object.term) : 0n;
     message.index = (object.index !== undefined && object.index !== null) ? BigInt(object.index) : 0n;
@@ -4908,10 +4908,10 @@ export const ConfState: MessageFns<ConfState> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ConfState>, I>>(base?: I): ConfState {
-    return ConfState.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConfState>): ConfState {
+    return ConfState.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConfState>, I>>(object: I): ConfState {
+  fromPartial(object: DeepPartial<ConfState>): ConfState {
     const message = createBaseConfState();
     message.voters = object.voters?.map((e) => e) || [];
     message.votersOutgoing = object.votersOutgoing?.map((e) => e) || [];
@@ -5032,10 +5032,10 @@ export const SnapshotMeta: MessageFns<SnapshotMeta> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SnapshotMeta>, I>>(base?: I): SnapshotMeta {
-    return SnapshotMeta.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SnapshotMeta>): SnapshotMeta {
+    return SnapshotMeta.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SnapshotMeta>, I>>(object: I): SnapshotMeta {
+  fromPartial(object: DeepPartial<SnapshotMeta>): SnapshotMeta {
     const message = createBaseSnapshotMeta();
     message.index = (object.index !== undefined && object.index !== null) ? BigInt(object.index) : 0n;
     message.term = (object.term !== undefined && object.term !== null) ? BigInt(object.term) : 0n;
@@ -5227,10 +5227,10 @@ export const SnapshotChunk: MessageFns<SnapshotChunk> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SnapshotChunk>, I>>(base?: I): SnapshotChunk {
-    return SnapshotChunk.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SnapshotChunk>): SnapshotChunk {
+    return SnapshotChunk.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SnapshotChunk>, I>>(object: I): SnapshotChunk {
+  fromPartial(object: DeepPartial<SnapshotChunk>): SnapshotChunk {
     const message = createBaseSnapshotChunk();
     message.shard = object.shard ?? 0;
     message.index = (object.index !== undefined && object.index !== null) ? BigInt(object.index) : 0n;
@@ -5372,10 +5372,10 @@ export const SnapshotAck: MessageFns<SnapshotAck> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<SnapshotAck>, I>>(base?: I): SnapshotAck {
-    return SnapshotAck.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SnapshotAck>): SnapshotAck {
+    return SnapshotAck.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SnapshotAck>, I>>(object: I): SnapshotAck {
+  fromPartial(object: DeepPartial<SnapshotAck>): SnapshotAck {
     const message = createBaseSnapshotAck();
     message.shard = object.shard ?? 0;
     message.index = (object.index !== undefined && object.index !== null) ? BigInt(object.index) : 0n;
@@ -5545,10 +5545,10 @@ export const Lead: MessageFns<Lead> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<Lead>, I>>(base?: I): Lead {
-    return Lead.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Lead>): Lead {
+    return Lead.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Lead>, I>>(object: I): Lead {
+  fromPartial(object: DeepPartial<Lead>): Lead {
     const message = createBaseLead();
     message.shard = object.shard ?? 0;
     message.term = (object.term !== undefined && object.term !== null) ? BigInt(object.term) : 0n;
@@ -5821,10 +5821,10 @@ export const ShardReport: MessageFns<ShardReport> = {
     return obj;
   },
 
-  create<I extends Exact<DeepPartial<ShardReport>, I>>(base?: I): ShardReport {
-    return ShardReport.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ShardReport>): ShardReport {
+    return ShardReport.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ShardReport>, I>>(object: I): ShardReport {
+  fromPartial(object: DeepPartial<ShardReport>): ShardReport {
     const message = createBaseShardReport();
     message.inSync = object.inSync?.map((e) => e) || [];
     message.learnersInSync = object.learnersInSync?.map((e) => e) || [];
@@ -5974,10 +5974,6 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-export type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function isSet(value: any): boolean {
   return value !== null && value !== undefined;
 }
@@ -5987,6 +5983,6 @@ export interface MessageFns<T> {
   decode(input: BinaryReader | Uint8Array, length?: number): T;
   fromJSON(object: any): T;
   toJSON(message: T): unknown;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }
