@@ -40,6 +40,8 @@ class AnswersLater implements ReplicaPort {
   readonly isLeader = true
   readonly isDamaged = false
   readonly isCutOff = false
+  readonly hearsLeader = true
+  readonly author = null
   isVoter = true
   readonly applied = 0
   readonly commit = 0

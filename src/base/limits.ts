@@ -55,6 +55,16 @@ export const limits = {
   watchedKeysMax: 4096,
   /** Size of the watched keys with their metadata. They are sent with the transaction. */
   watchedBytesMax: 1 * MiB,
+  /** Memory for the keys that clients of one node track. Beyond, the oldest keys are invalidated. */
+  trackedBytesMax: 64 * MiB,
+  /** Memory for the invalidations of one client in one turn. Beyond, one message invalidates all its keys. */
+  invalidationBytesMax: 8 * MiB,
+  /** A prefix of CLIENT TRACKING. Each change of a key takes one lookup for each length that is in use. */
+  prefixBytesMax: 256,
+  /** Prefixes of one client. Each new one is compared with all others. */
+  clientPrefixesMax: 256,
+  /** Prefixes of all clients of a node. They take about 40 MiB. */
+  nodePrefixesMax: 65_536,
   /** Name of a client or of its library. Kept while it is connected, and part of each line of CLIENT LIST. */
   clientNameBytesMax: 1 * KiB,
   /** A password. It is hashed before anybody has logged in. */

@@ -32,6 +32,7 @@ import type { Monitors } from './stats/monitors.ts'
 import type { Rate } from './stats/rates.ts'
 import type { ReplyTimeMetrics } from './stats/reply-time-metrics.ts'
 import type { WorkMeter } from './stats/work-meter.ts'
+import type { Tracking } from './tracking/tracking.ts'
 
 /** Counts since the start or CONFIG RESETSTAT, for INFO. */
 export type ServerStats = Lookups & {
@@ -88,6 +89,7 @@ export interface BrokerContext extends ShardsContext {
   readonly monitors: Monitors
   readonly pubsub: PubSub
   readonly keyspaceEvents: KeyspaceEvents
+  readonly tracking: Tracking
   readonly queues: Queues
   readonly scripts: Scripts
   /** Runs commands on other nodes. */

@@ -64,6 +64,7 @@ import { Rate } from './stats/rates.ts'
 import { ReplyTimeMetrics } from './stats/reply-time-metrics.ts'
 import { Tracing } from './stats/tracing.ts'
 import { WorkMeter } from './stats/work-meter.ts'
+import { Tracking } from './tracking/tracking.ts'
 
 /** Larger commands count among the bytes that the node keeps for clients, until they are answered. */
 const SMALL_COMMAND_BYTES = 1024
@@ -118,6 +119,7 @@ export class Broker {
     for (const listener of this.#userListeners) this.#guard(listener, 'users')
   }
   readonly #onKeyspaceEvents = () => this.keyspaceEvents.flush()
+  readonly #onTracking = () => this.#context.tracking.flush()
   readonly #onScripts = () => this.#context.scripts.observer.flush()
   readonly #ledShards = () => this.#shards().filter(({ replica }) => replica.isLeader)
   readonly #onLeader = () => this.#context.noSlots?.followLeader()
@@ -179,6 +181,7 @@ export class Broker {
       monitors: this.#makeMonitors(ports),
       pubsub: this.pubsub,
       keyspaceEvents: this.keyspaceEvents,
+      tracking: this.#makeTracking(ports, router, maps.clients),
       forwarder: this.forwarder,
       noSlots: this.#makeNoSlots(ports, maps.clients),
       commandRate: new Rate(startedAt),
@@ -232,6 +235,11 @@ export class Broker {
       kill: (session, reason) => this.#sessions.kill(session, reason),
       flush: () => this.#sessions.wantFlush(),
     })
+  }
+
+  #makeTracking(ports: BrokerPorts, router: Router, sessions: Map<number, Session>): Tracking {
+    const wantFlush = (): void => this.#sessions.wantFlush()
+    return new Tracking({ ...ports, router, sessions, events: this.keyspaceEvents, wantFlush })
   }
 
   #makeTracing({ clock, random }: BrokerPorts, tracer: Tracer, index: CommandIndex): Tracing {
@@ -312,6 +320,7 @@ export class Broker {
       session.replies.mark(position, SILENT)
       if (session.silence === 'next') session.silence = 'none'
     }
+    session.tracker?.begin(argv)
     const request = this.#request ?? new Request(this.#dispatch)
     this.#request = null
     request.begin(session, argv, position, producer)
@@ -366,6 +375,7 @@ export class Broker {
     const now = this.#context.ports.clock.monotonic()
     this.#guard(this.#onUsers, 'users')
     this.#guard(this.#onKeyspaceEvents, 'keyspace events')
+    this.#guard(this.#onTracking, 'invalidations')
     this.#guard(this.#onLeader, 'a change of the leader')
     this.#guard(this.#onScripts, 'messages of scripts')
     this.#context.commandRate.sample(now, this.#context.tally.commands)
@@ -433,6 +443,7 @@ export class Broker {
   /** This node has no replica of `shard` any more. */
   dropped(shard: Shard): void {
     this.keyspaceEvents.detach(shard)
+    this.#context.tracking.dropped(shard)
     this.#router.forgetRoutes()
   }
 

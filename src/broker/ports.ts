@@ -35,6 +35,8 @@ export type ReplicaPort = Pick<
   | 'term'
   | 'isLeader'
   | 'isCutOff'
+  | 'hearsLeader'
+  | 'author'
   | 'isDamaged'
   | 'isVoter'
   | 'applied'

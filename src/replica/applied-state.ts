@@ -13,7 +13,7 @@ import type { Raft } from '../raft/raft.ts'
 import { Applier, type ApplierHost } from './applier.ts'
 import { Digests } from './digests.ts'
 import type { OpenRequests } from './open-requests.ts'
-import type { StateMachine } from './ports.ts'
+import type { Requester, StateMachine } from './ports.ts'
 
 type Ports<R> = {
   readonly shard: ShardId
@@ -66,6 +66,11 @@ export class AppliedState<R> {
   /** Whether entry `index` is applied in part only. */
   get isApplying(): boolean {
     return this.#applier.isApplying
+  }
+
+  /** See `Applier.author`. */
+  get author(): Requester<R> | null {
+    return this.#applier.author
   }
 
   /** Payload bytes applied since the state was last written as a snapshot. */

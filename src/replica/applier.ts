@@ -9,7 +9,7 @@ import type { Index, Ms, ShardId } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
 import type { Entry, Message } from '../raft/message.ts'
 import type { SealedBatch } from './batch.ts'
-import type { StateMachine } from './ports.ts'
+import type { Requester, StateMachine } from './ports.ts'
 import { failBatch } from './proposals.ts'
 
 /** What the replica does around each entry. */
@@ -59,6 +59,12 @@ export class Applier<R> {
   /** Whether an entry is applied in part: then the state is that of no index. */
   get isApplying(): boolean {
     return this.#open !== null
+  }
+
+  /** Who has asked for the command that is being applied; null: nobody on this node. */
+  get author(): Requester<R> | null {
+    const open = this.#open
+    return open?.batch?.requesters[open.outcomes?.length ?? 0] ?? null
   }
 
   get hasWork(): boolean {

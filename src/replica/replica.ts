@@ -32,7 +32,7 @@ import { Leadership } from './leadership.ts'
 import type { Host } from './loop/host.ts'
 import { OpenRequests } from './open-requests.ts'
 import { Persistence } from './persistence.ts'
-import { REPAIR_CONTEXT, type StateMachine } from './ports.ts'
+import { REPAIR_CONTEXT, type Requester, type StateMachine } from './ports.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import { provesLoss, RepairState } from './snapshots/repair-state.ts'
 import { type HandoverReason, Takeover } from './takeover.ts'
@@ -144,6 +144,16 @@ export class Replica<R> {
    */
   get isCutOff(): boolean {
     return this.#host.clock.monotonic() >= this.#cutOffAt
+  }
+
+  /** See `Raft.hearsLeader`. */
+  get hearsLeader(): boolean {
+    return this.raft.hearsLeader
+  }
+
+  /** See `Applier.author`. */
+  get author(): Requester<R> | null {
+    return this.#state.author
   }
 
   get term(): Term {

@@ -62,13 +62,18 @@ export class SlotGate {
     )
   }
 
+  /** See `SlotOwnership.epoch`. */
+  get epoch(): number {
+    return this.#machine.ownership?.epoch ?? 0
+  }
+
   /** The stamp of a batch that begins now; 0: the machine has to check each command. */
   get stamp(): number {
     return this.#isChecked ? (this.#machine.ownership?.stamp ?? 0) : 0
   }
 
   get #isChecked(): boolean {
-    return this.#checkedEpoch === (this.#machine.ownership?.epoch ?? 0)
+    return this.#checkedEpoch === this.epoch
   }
 
   close(ranges: Ranges): void {
@@ -82,7 +87,7 @@ export class SlotGate {
   /** Whether the ownership has changed since the last call. If so, the caller removes the waiters of lost slots. */
   takeChange(): boolean {
     if (this.#isChecked) return false
-    this.#checkedEpoch = this.#machine.ownership?.epoch ?? 0
+    this.#checkedEpoch = this.epoch
     return true
   }
 }

@@ -6,11 +6,14 @@ import type { NodeId } from '../../src/base/types.ts'
 import type { Broker } from '../../src/broker/broker.ts'
 import type { Session } from '../../src/broker/sessions/session.ts'
 import type { Process } from './host.ts'
-import { type Plain, plainOf, Refused } from './plain.ts'
+import { listOf, type Plain, plainOf, Refused } from './plain.ts'
 import type { Scenario } from './scenario.ts'
 
 /** Takes the place of the replies that a closed connection has not brought. */
 export const CLOSED = 'connection closed'
+
+/** Sees what the node sends, in its order. */
+export type Tap = { reply(reply: Plain): void; push(message: Plain): void }
 
 export class RedisClient {
   /** `channel payload`. */
@@ -23,7 +26,7 @@ export class RedisClient {
   readonly #replies: Plain[] = []
   #isPaused = false
 
-  constructor(scenario: Scenario, node: NodeId) {
+  constructor(scenario: Scenario, node: NodeId, tap: Tap | null = null) {
     const front = scenario.cluster.front(node)
     assert.ok(front !== null, `n${node} runs`)
     this.#scenario = scenario
@@ -33,7 +36,11 @@ export class RedisClient {
       {
         answer: (_tag, reply) => {
           if (reply.kind === 'error' && front.broker.noSlots?.hangsUp(reply)) this.#end()
-          else this.#replies.push(plainOf(reply))
+          else if (tap === null) this.#replies.push(plainOf(reply))
+          else tap.reply(plainOf(reply))
+        },
+        push: reply => {
+          for (const message of listOf(plainOf(reply))) tap?.push(message)
         },
         deliver: ({ source, channelFrom, channelTo, payloadFrom, payloadTo }) => {
           const channel = source.toString('latin1', channelFrom, channelTo)

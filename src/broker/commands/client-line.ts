@@ -13,6 +13,9 @@ function flagsOf(context: ClientsContext, session: Session): string {
   if (session.subscribed) flags += 'P'
   if (session.transaction !== null) flags += 'x'
   if (isBlocked(context, session)) flags += 'b'
+  if (session.tracker !== null) flags += 't'
+  if (session.tracker?.isRedirectBroken) flags += 'R'
+  if (session.tracker?.isBroadcast) flags += 'B'
   if (session.readonly) flags += 'r'
   if (session.noEvict) flags += 'e'
   if (session.noTouch) flags += 'T'
@@ -64,7 +67,7 @@ export function clientLine(context: ClientsContext, session: Session): string {
     `qbuf=${input} qbuf-free=0 argv-mem=0 multi-mem=${session.transaction?.bytes ?? 0}`,
     `rbs=0 rbp=0 obl=${output} oll=0 omem=${output} omem-shared=0 omem-unshared=0 tot-mem=${input + output} events=r`,
     `cmd=${session.lastCommand}`,
-    `user=${session.account.user?.name ?? DEFAULT_USER} redir=-1`,
+    `user=${session.account.user?.name ?? DEFAULT_USER} redir=${session.tracker?.options.redirect ?? -1}`,
     `resp=${session.protocol}`,
     `lib-name=${session.libName}`,
     `lib-ver=${session.libVersion}`,

@@ -3,7 +3,6 @@
 import { limits } from '../../base/limits.ts'
 import { parseInteger, parseTimeoutMs } from '../../machine/integers.ts'
 import {
-  EMPTY_ARRAY,
   fail,
   integer,
   NULL,
@@ -17,11 +16,11 @@ import {
 } from '../../machine/replies/reply.ts'
 import { badSubcommand } from '../../machine/stream/commands/group-lookup.ts'
 import type { RunCommand } from '../node-command.ts'
-import { record } from '../record.ts'
 import { unblockedByClient } from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
 import { CLIENT_TYPES, type ClientCommandContext, kill, typeOf } from './client-kill.ts'
 import { clientLine } from './client-line.ts'
+import { TRACKING_SUBCOMMANDS, type TrackingContext } from './client-tracking.ts'
 import { isPlain, setName } from './connection.ts'
 import { container } from './define.ts'
 
@@ -111,26 +110,6 @@ function toggle(option: 'noEvict' | 'noTouch'): RunCommand<ClientCommandContext>
   }
 }
 
-const noTracking = fail(
-  'ERR CLIENT TRACKING ON is not supported: the node sends no invalidation messages',
-)
-const notTracking = fail(
-  'ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled',
-)
-const TRACKING_WORDS = ['BCAST', 'OPTIN', 'OPTOUT', 'NOLOOP']
-
-/** ON is refused, because the node sends no invalidation messages. */
-const tracking: RunCommand<ClientCommandContext> = (_context, _session, argv) => {
-  const on = argv.is(2, 'ON')
-  if (!on && !argv.is(2, 'OFF')) return syntaxError
-  for (let i = 3; i < argv.count; i += 1) {
-    const hasValue = argv.is(i, 'REDIRECT') || argv.is(i, 'PREFIX')
-    if (hasValue && i + 1 < argv.count) i += 1
-    else if (!TRACKING_WORDS.includes(argv.upper(i))) return syntaxError
-  }
-  return on ? noTracking : OK
-}
-
 const pause: RunCommand<ClientCommandContext> = (context, _session, argv) => {
   const all = argv.count === 3 || argv.is(3, 'ALL')
   if (argv.count > 4) return badSubcommand('CLIENT', argv.latin1(1))
@@ -141,7 +120,7 @@ const pause: RunCommand<ClientCommandContext> = (context, _session, argv) => {
   return OK
 }
 
-export const CLIENT_COMMAND = container<ClientCommandContext>('client', {
+export const CLIENT_COMMAND = container<ClientCommandContext & TrackingContext>('client', {
   id: (_context, session) => integer(session.id),
   setname: (_context, session, argv) => setName(session, argv, 2) ?? OK,
   getname: (_context, session) => (session.name === '' ? NULL : text(session.name)),
@@ -153,14 +132,10 @@ export const CLIENT_COMMAND = container<ClientCommandContext>('client', {
   reply: { barrier: true, alwaysReplies: true, run: reply },
   'no-evict': toggle('noEvict'),
   'no-touch': toggle('noTouch'),
-  tracking,
-  caching: () => notTracking,
+  ...TRACKING_SUBCOMMANDS,
   pause,
   unpause: context => {
     context.pause.end()
     return OK
   },
-  trackinginfo: () =>
-    record({ flags: { kind: 'set', items: [text('off')] }, redirect: -1, prefixes: EMPTY_ARRAY }),
-  getredir: () => integer(-1),
 })

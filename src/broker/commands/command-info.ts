@@ -58,9 +58,9 @@ client|no-evict 3 7.0.0 admin noscript loading stale, traits needsConnection
 client|no-touch 3 7.2.0 noscript loading stale, traits needsConnection
   Keeps reads from updating access times.
 client|tracking -3 6.0.0 noscript loading stale, traits needsConnection
-  Server-assisted caching: OFF only.
+  Turns invalidation messages for client-side caching on or off.
 client|caching 3 6.0.0 noscript loading stale, traits needsConnection
-  Server-assisted caching of the next command.
+  Says whether the keys of the next command are tracked.
 client|pause -3 3.0.0 admin noscript loading stale
   Holds the commands of all clients until a timeout.
 client|unpause 2 6.2.0 admin noscript loading stale

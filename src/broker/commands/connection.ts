@@ -35,7 +35,7 @@ import { checkLogin, type LoginContext } from './login.ts'
 
 type ConnectionContext = ShardsContext &
   LoginContext &
-  Pick<BrokerContext, 'users' | 'throttle' | 'pubsub' | 'monitors' | 'noSlots'>
+  Pick<BrokerContext, 'users' | 'throttle' | 'pubsub' | 'monitors' | 'noSlots' | 'tracking'>
 
 /** The Redis version that clients see. They choose their commands by it. */
 export const REDIS_VERSION = '7.4.0'
@@ -169,6 +169,7 @@ const select: RunCommand<ConnectionContext> = (context, session, argv) => {
 const reset: RunCommand<ConnectionContext> = (context, session) => {
   if (session.subscriptions !== null) context.pubsub.subscriptions.leave(session.subscriptions)
   context.monitors.remove(session)
+  context.tracking.stop(session)
   session.protocol = 2
   session.database = session.options.server === 'resp' ? 0 : session.database
   session.name = ''

@@ -17,6 +17,7 @@ export type InfoContext = ShardsContext &
   ClientsContext &
   Pick<
     BrokerContext,
+    | 'tracking'
     | 'settings'
     | 'startedAt'
     | 'tally'
@@ -101,7 +102,7 @@ export function clients(context: InfoContext): InfoFields {
     ['client_recent_max_input_buffer', input],
     ['client_recent_max_output_buffer', output],
     ['blocked_clients', all.filter(session => isBlocked(context, session)).length],
-    ['tracking_clients', 0],
+    ['tracking_clients', context.tracking.clients],
     ['pubsub_clients', context.pubsub.subscriptions.subscribers],
     ['watching_clients', all.filter(({ watch }) => (watch?.count ?? 0) > 0).length],
     ['clients_in_timeout_table', 0],
@@ -212,6 +213,9 @@ export function stats(context: InfoContext): InfoFields {
     ['pubsubshard_channels', context.pubsub.subscriptions.shardChannels.size],
     ['latest_fork_usec', 0],
     ['total_forks', 0],
+    ['tracking_total_keys', context.tracking.keys.size],
+    ['tracking_total_items', context.tracking.keys.items],
+    ['tracking_total_prefixes', context.tracking.prefixes.size],
     ['unexpected_error_replies', 0],
     ['total_error_replies', tally.errors],
     [

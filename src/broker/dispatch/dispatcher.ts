@@ -151,6 +151,7 @@ export class Dispatcher {
       return null
     }
     if (sentinel !== null) return this.#atSentinel(request, sentinel)
+    if (session.tracker !== null) this.#context.tracking.expect(request, session.tracker)
     const elsewhere = this.#follower === null ? HERE : this.#follower.take(request)
     if (elsewhere !== HERE) return elsewhere
     const shardWork = command.nodeCommand?.shardWork

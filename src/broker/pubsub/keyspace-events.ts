@@ -17,6 +17,7 @@ import {
 } from '../../machine/keys/key-events.ts'
 import type { Shard } from '../ports.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
+import { bothOf } from './both-listeners.ts'
 import type { PubSub } from './pubsub.ts'
 import type { PubSubChannel } from './subscriber.ts'
 
@@ -81,6 +82,7 @@ export class KeyspaceEvents {
   readonly #settings: RuntimeSettings
   readonly #shards = new Set<Shard>()
   readonly #atFollowers: boolean
+  #otherOf: ((shard: Shard) => KeyListener) | null = null
   flags = 0
   #gathered: KeyEvent[] = []
   #keysBytes = 0
@@ -98,7 +100,19 @@ export class KeyspaceEvents {
   /** This node has a replica of `shard` from now on. */
   attach(shard: Shard): void {
     this.#shards.add(shard)
-    if (this.flags !== 0) shard.machine.keyspace.shared.listener = this.#listenerOf(shard)
+    this.#listen(shard)
+  }
+
+  /** Gives the events of each shard to a second listener, whatever the setting is. @param otherOf null: ends that */
+  share(otherOf: ((shard: Shard) => KeyListener) | null): void {
+    this.#otherOf = otherOf
+    for (const shard of this.#shards) this.#listen(shard)
+  }
+
+  #listen(shard: Shard): void {
+    const own = this.flags === 0 ? null : this.#listenerOf(shard)
+    const other = this.#otherOf?.(shard) ?? null
+    shard.machine.keyspace.shared.listener = own && other ? bothOf(own, other) : (own ?? other)
   }
 
   detach(shard: Shard): void {
@@ -160,7 +174,6 @@ export class KeyspaceEvents {
     const { keyEvents } = this.#settings
     if (keyEvents === this.flags) return
     this.flags = keyEvents
-    for (const shard of this.#shards)
-      shard.machine.keyspace.shared.listener = keyEvents === 0 ? null : this.#listenerOf(shard)
+    for (const shard of this.#shards) this.#listen(shard)
   }
 }

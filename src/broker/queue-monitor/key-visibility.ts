@@ -29,7 +29,11 @@ export function matchCost(key: string, weight: number): number {
 
 export function visibilityOf(user: User | null, command: AclCommand, argv: Argv): KeyVisibility {
   const selectors = user === null ? [] : [user.root, ...user.selectors]
-  const rights = selectors.filter(({ commands }) => commands.allow(command, argv))
+  return visibilityIn(selectors.filter(({ commands }) => commands.allow(command, argv)))
+}
+
+/** The keys that one of the selectors may read. */
+export function visibilityIn(rights: User['selectors']): KeyVisibility {
   const patterns = rights
     .flatMap(({ keys }) => keys.list)
     .filter(({ access }) => (access & READS) !== 0)

@@ -18,6 +18,7 @@ import {
   type Subscriptions,
   sunsubscribed,
 } from '../pubsub/subscriber.ts'
+import type { Tracker } from '../tracking/tracker.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import type { Watch } from '../transactions/watch.ts'
 import type { BudgetShare, ByteBudget } from './byte-budget.ts'
@@ -124,6 +125,8 @@ export class Session implements Requester<Reply>, Subscriber {
   watch: Watch | null = null
   /** Null until the first subscription. */
   subscriptions: Subscriptions | null = null
+  /** Null: CLIENT TRACKING is off. */
+  tracker: Tracker | null = null
   /** Messages are kept until the current command is answered (`Client.holdMessages`). */
   holdsMessages = false
   /** Name of the last command, for CLIENT LIST. */
@@ -318,6 +321,7 @@ export class Session implements Requester<Reply>, Subscriber {
     if (this.closed) return
     const marks = this.replies.marks(position)
     if ((marks & READS) !== 0) this.reads -= 1
+    this.tracker?.reads.get(position)?.answered(reply, (marks & READS) !== 0)
     if ((marks & AUDITED) !== 0) this.#owner.audited(this, position, reply)
     if ((marks & TIMED) !== 0) this.replies.stopTiming(position, this.blocked.has(position))
     if ((marks & TRACED) !== 0) this.replies.traceAnswer(position, reply)
@@ -409,6 +413,7 @@ export class Session implements Requester<Reply>, Subscriber {
     try {
       if (silent) this.client.replySuppressed?.()
       else this.client.answer(tag, reply)
+      this.tracker?.reads.get(position)?.sent()
     } catch (error) {
       this.fault(error)
       this.client.broken?.()

@@ -36,6 +36,7 @@ type SessionsContext = Pick<
   | 'pause'
   | 'monitors'
   | 'pubsub'
+  | 'tracking'
   | 'noSlots'
   | 'tally'
   | 'errorCounts'
@@ -179,6 +180,7 @@ export class Sessions implements SessionOwner {
     const { pause, noSlots, audit, monitors } = this.#context
     const pubsub = session.options.isSentinel ? noSlots?.portPubsub : this.#context.pubsub
     if (session.isMonitor) monitors.remove(session)
+    this.#context.tracking.stop(session)
     audit.left(session)
     session.replies.endTraces()
     session.received.close()

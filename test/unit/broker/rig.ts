@@ -57,6 +57,8 @@ export class RigShard implements ReplicaPort {
   readonly clock: Clock
   isLeader = true
   isCutOff = false
+  hearsLeader = true
+  author: Requester<Reply> | null = null
   isDamaged = false
   isVoter = true
   leader: NodeId = 1
@@ -171,7 +173,9 @@ export class RigShard implements ReplicaPort {
     if (work.payload !== null) {
       const outcomes: (Reply | Wait)[] = []
       this.applied += 1
+      this.author = work.requester
       this.machine.apply(work.payload, this.applied, outcomes)
+      this.author = null
       this.settling([work.requester])
       outcome = outcomes[0]
     } else outcome = work.query?.run(this.clock.now())

@@ -18,6 +18,7 @@ import {
   type Reply,
   syntaxError,
 } from '../../replies/reply.ts'
+import { noteUnannounced } from '../../unannounced-change.ts'
 import { ownDeadLetter } from '../delivery/companions.ts'
 import { deliveryOf } from '../delivery/due-entries.ts'
 import { HOLDER_BYTES } from '../delivery/growth.ts'
@@ -156,7 +157,7 @@ function applyXcfgset(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
     idempotence.configure(duration ?? idempotence.duration, maxSize ?? idempotence.maxSize)
     stream.idempotence = idempotence
   }
-  state.noteChange(key)
+  noteUnannounced(state, key)
   return OK
 }
 
@@ -192,7 +193,7 @@ export const xidmprecord = command('xidmprecord', {
     if (known !== null) return equalIds(known, id) ? OK : otherEntry
     idempotence.remember(producer, argv.buffer, argv.from(3), argv.to(3), id, at.now)
     stream.idempotence = idempotence
-    state.noteChange(argv.latin1(1))
+    noteUnannounced(state, argv.latin1(1))
     return OK
   },
 })

@@ -5,6 +5,7 @@ import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
 import type { ErrorReply } from '../../replies/reply.ts'
+import { noteUnannounced } from '../../unannounced-change.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
 import { formatId, type StreamId } from '../stream-id.ts'
 import { companionOf, laterKeyOf, noCompanion } from './companions.ts'
@@ -151,5 +152,5 @@ export function plan(
   const notes = new Map(noted.notes).set('@at', String(at))
   stream.rewrite(id, asArgv(withNotes(noted.own, notes)))
   setEnd(stream, id, at, 'arrives')
-  state.noteChange(key)
+  noteUnannounced(state, key)
 }
