@@ -110,7 +110,10 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
   ['client|no-evict', 'Has no effect ([Limits](#limits)).'],
   ['client|no-touch', 'Affects only reads.'],
   ['client|pause', 'Commands that were already waiting for data may still be served.'],
-  ['client|tracking', 'ON is refused, because no invalidations are sent.'],
+  [
+    'client|tracking',
+    'Needs RESP, and [invalidates more often](../clients.md#client-side-caching).',
+  ],
   [
     'readonly',
     '[Followers catch up first](../clients.md#reads-from-replicas), so reads are stale only without a leader. `XREAD BLOCK` keeps waiting here when the leader changes.',

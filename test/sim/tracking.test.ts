@@ -133,11 +133,11 @@ const CLUSTERS: Readonly<Record<string, Partial<Knobs>>> = {
   'with slots': { shards: 3 },
   'without slots': { noSlots: 'forward' },
 }
-const { TRACKING_SEEDS = '1' } = process.env
+const { SLOTCAST_TRACKING_SEEDS: seeds = '1' } = process.env
 
 for (const [name, knobs] of Object.entries(CLUSTERS))
   test(`no cache stays stale through kills, partitions, pauses and moves, ${name}`, () => {
-    for (let seed = 0; seed < Number(TRACKING_SEEDS); seed += 1) {
+    for (let seed = 0; seed < Number(seeds); seed += 1) {
       const crowd = new Crowd(`tracking ${name} ${seed}`, knobs)
       crowd.run(20)
       for (const fault of FAULTS) crowd.suffer(fault)

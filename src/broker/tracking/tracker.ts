@@ -1,10 +1,10 @@
 // One client that has turned tracking on: its options, and what the node keeps for it.
 
 import type { Argv } from '../../base/argv.ts'
-import type { User } from '../acl/user.ts'
-import { ALL_KEYS, type KeyVisibility, visibilityIn } from '../queue-monitor/key-visibility.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import type { Account } from '../acl/account.ts'
+import type { User } from '../acl/user.ts'
+import { ALL_KEYS, type KeyVisibility, visibilityIn } from '../queue-monitor/key-visibility.ts'
 import { Invalidations, type Recipient } from './invalidations.ts'
 
 /** Which keys a client is told about: those it reads, all or by choice, or those with its prefixes. */

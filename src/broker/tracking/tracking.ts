@@ -4,8 +4,8 @@
 // leads and wherever the read has run. Where that may fail (shard-watch.ts), clients are told to drop everything.
 // Nothing is replicated. Without a tracking client no listener and no timer exists.
 
-import { slotOfKey } from '../../base/slot.ts'
 import type { Timer } from '../../base/clock.ts'
+import { slotOfKey } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
 import { EVENT, type KeyListener } from '../../machine/keys/key-events.ts'
 import type { BrokerPorts, ReplicaPort, Shard } from '../ports.ts'

@@ -1,10 +1,10 @@
 // CLIENT TRACKING at a node of ours and at Redis: each client must be sent the same replies and invalidations.
 
-import { LEVELS } from '../../../src/base/level.ts'
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
 import fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
+import { LEVELS } from '../../../src/base/level.ts'
 import { bothOf } from '../../../src/broker/pubsub/both-listeners.ts'
 import { EVENT, type KeyListener } from '../../../src/machine/keys/key-events.ts'
 import { RespServer } from '../../../src/server/resp/server.ts'
@@ -177,7 +177,10 @@ test('notifications have the same classes while a client tracks', () => {
     const events: string[] = []
     for (const commands of RANDOM.filter((_, i) => i % 2 === 0)) {
       const target = new MachineTarget(2)
-      target.machine.keyspace.shared.listener = wrap({ classes, onEvent: name => events.push(name) })
+      target.machine.keyspace.shared.listener = wrap({
+        classes,
+        onEvent: name => events.push(name),
+      })
       for (const args of commands) target.run(Argv.of(...args))
     }
     return events

@@ -9,6 +9,8 @@ import { Program } from './program.ts'
 const MODULE = programPath('rueidis')
 const BINARY = binaryPath('rueidis')
 const STEP_MS_MAX = 60_000
+const { SLOTCAST_RUEIDIS: isAsked } = process.env
+const skip = isAsked ? missingGo(MODULE) : 'it is slow to compile: set SLOTCAST_RUEIDIS=1'
 
 async function livesThroughKill(cluster: LocalCluster, keys: string[], nodes: number[]) {
   const addresses = nodes.map(node => `127.0.0.1:${cluster.respPort(node)}`)
@@ -24,7 +26,7 @@ async function livesThroughKill(cluster: LocalCluster, keys: string[], nodes: nu
   }
 }
 
-test('rueidis keeps its cache valid', { timeout: 420_000, skip: missingGo(MODULE) }, async t => {
+test('rueidis keeps its cache valid', { timeout: 420_000, skip }, async t => {
   run(MODULE, 'go', 'build', '-o', BINARY, '.')
   await t.test('with slots', () =>
     LocalCluster.run({}, async cluster =>
