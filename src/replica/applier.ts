@@ -61,7 +61,7 @@ export class Applier<R> {
     return this.#open !== null
   }
 
-  /** Who has asked for the command that is being applied; null: nobody on this node. */
+  /** The requester of the command that is being applied; null: it has none on this node. */
   get author(): Requester<R> | null {
     const open = this.#open
     return open?.batch?.requesters[open.outcomes?.length ?? 0] ?? null

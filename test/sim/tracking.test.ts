@@ -176,7 +176,7 @@ test('a calm cluster lets leaders and followers keep their caches', () => {
   for (const { cache, flushes } of clients) assert.deepEqual([cache.size, flushes], [0, 0])
 })
 
-test('a leader that is cut off invalidates all before another one is elected', () => {
+test('a leader that is cut off invalidates all before it steps down', () => {
   const story = new ElasticScenario('tracking cut off')
   story.pass(5_000)
   const leader = story.leader()

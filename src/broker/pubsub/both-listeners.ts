@@ -38,12 +38,13 @@ export function bothOf(notifier: KeyListener, other: KeyListener): KeyListener {
   }
   return {
     classes: notifier.classes | other.classes,
-    onEvent: (...event) => {
-      for (const listener of listenersOf(event[0])) listener.onEvent(...event)
+    onEvent: (event, key, database) => {
+      for (const listener of listenersOf(event)) listener.onEvent(event, key, database)
     },
-    isWanted: (...event) => listenersOf(event[0]).some(each => each.isWanted?.(...event) !== false),
-    missed: (...event) => {
-      for (const listener of listenersOf(event[0])) listener.missed?.(...event)
+    isWanted: (event, key, database) =>
+      listenersOf(event).some(each => each.isWanted?.(event, key, database) !== false),
+    missed: (event, key, database) => {
+      for (const listener of listenersOf(event)) listener.missed?.(event, key, database)
     },
   }
 }
