@@ -22,7 +22,7 @@ export const EVENT = {
 } as const
 
 /** The key has one character per byte (latin1). */
-type KeyEvent = [event: string, key: string, database: Database]
+type KeyEvent = [event: string, key: string, database: Database, eventClass: number]
 
 export interface KeyListener {
   /** The classes that it listens to, as a bit set. */
@@ -45,16 +45,27 @@ export class HeldEvents {
   readonly #events: KeyEvent[] = []
   #keysBytes = 0
 
-  add(listener: KeyListener, event: string, key: string, database: Database): void {
+  add(
+    listener: KeyListener,
+    event: string,
+    key: string,
+    database: Database,
+    eventClass: number,
+  ): void {
     const { length } = this.#events
-    if (length >= UNASKED_EVENTS_MAX && listener.isWanted?.(event, key, database) === false) return
+    if (
+      length >= UNASKED_EVENTS_MAX &&
+      listener.isWanted?.(event, key, database, eventClass) === false
+    )
+      return
     this.#keysBytes += key.length
     const fits = length < EVENTS_MAX && this.#keysBytes < EVENT_KEYS_BYTES_MAX
-    if (fits) this.#events.push([event, key, database])
-    else listener.missed?.(event, key, database)
+    if (fits) this.#events.push([event, key, database, eventClass])
+    else listener.missed?.(event, key, database, eventClass)
   }
 
   release(listener: KeyListener | null): void {
-    for (const [event, key, database] of this.#events) listener?.onEvent(event, key, database)
+    for (const [event, key, database, eventClass] of this.#events)
+      listener?.onEvent(event, key, database, eventClass)
   }
 }

@@ -122,8 +122,8 @@ export class Keyspace {
   notify(eventClass: number, event: string, key: string): void {
     const { listener, heldEvents } = this.shared
     if (listener === null || (listener.classes & eventClass) === 0) return
-    if (heldEvents === null) listener.onEvent(event, key, this.number)
-    else heldEvents.add(listener, event, key, this.number)
+    if (heldEvents === null) listener.onEvent(event, key, this.number, eventClass)
+    else heldEvents.add(listener, event, key, this.number, eventClass)
   }
 
   /**

@@ -118,7 +118,9 @@ const counter = fc.constantFrom('p', 'p', 'p', 'q', 'q', 'r', 'a', 'l')
 /** Enough of them make a HyperLogLog dense. Their lengths cover each remainder of the hash's blocks. */
 const counted = fc
   .tuple(fc.nat(9_000), fc.constantFrom(0, 1, 5, 60, 700))
-  .map(([from, length]) => Array.from({ length }, (_, i) => `${'element-'.repeat(3).slice(i % 24)}${from + i}`))
+  .map(([from, length]) =>
+    Array.from({ length }, (_, i) => `${'element-'.repeat(3).slice(i % 24)}${from + i}`),
+  )
 
 /** PFCOUNT has two keys, since with one Redis stores the count in the string. */
 export const onHyperLogLogs = fc.array(
