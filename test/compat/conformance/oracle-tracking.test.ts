@@ -13,6 +13,7 @@ import { quiet } from '../../support/logger.ts'
 import { Rig } from '../../unit/broker/rig.ts'
 import { MachineTarget } from './machine-target.ts'
 import { changing, withConsumers } from './random-commands.ts'
+import { onFieldExpiry } from './random-field-expiry.ts'
 import { onHashes } from './random-hashes.ts'
 import { onKeys } from './random-keys.ts'
 import { onLists } from './random-lists.ts'
@@ -145,7 +146,8 @@ suite('tracking clients are sent what Redis sends them', { skip: RedisServer.mis
 const FAMILIES: readonly fc.Arbitrary<readonly (readonly string[])[]>[] = [
   changing.map(withConsumers),
   fc.array(onKeys, { minLength: 10, maxLength: 50 }),
-  ...[onHashes, onLists, onSets, onSorts, onStringParts, onSortedSets, onHyperLogLogs],
+  ...[onHashes, onLists, onSets, onSorts, onStringParts, onSortedSets],
+  ...[onHyperLogLogs, onFieldExpiry],
 ]
 const RANDOM = FAMILIES.flatMap((family, seed) => fc.sample(family, { seed, numRuns: 12 }))
 
