@@ -100,7 +100,14 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
     'script|load script|exists script|flush',
     'Applies to all shards that the node leads. Scripts survive restarts and failovers.',
   ],
-  ['function|flush', 'Succeeds, but functions and `FCALL` are not supported.'],
+  [
+    'fcall fcall_ro',
+    'Functions run as scripts do, and each call finds the locals of its library as they were after loading ([scripts.md](../scripts.md#functions)).',
+  ],
+  [
+    'function|load function|delete function|restore function|flush',
+    'Applies to all nodes, and takes about half a second. Libraries cannot be changed inside `MULTI`.',
+  ],
 
   ['asking', 'Has no effect, because a slot never has two owners.'],
   [

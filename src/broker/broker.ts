@@ -119,6 +119,7 @@ export class Broker {
   }
   readonly #onKeyspaceEvents = () => this.keyspaceEvents.flush()
   readonly #onScripts = () => this.#context.scripts.observer.flush()
+  readonly #onFunctions = () => this.#context.scripts.functions.settle()
   readonly #ledShards = () => this.#shards().filter(({ replica }) => replica.isLeader)
   readonly #onLeader = () => this.#context.noSlots?.followLeader()
   readonly #wake = (session: Session) => this.#sessions.wake(session)
@@ -368,6 +369,7 @@ export class Broker {
     this.#guard(this.#onKeyspaceEvents, 'keyspace events')
     this.#guard(this.#onLeader, 'a change of the leader')
     this.#guard(this.#onScripts, 'messages of scripts')
+    this.#guard(this.#onFunctions, 'functions')
     this.#context.commandRate.sample(now, this.#context.tally.commands)
     this.#context.readTimes.flush()
     this.#context.writeTimes.flush()

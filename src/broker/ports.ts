@@ -20,6 +20,7 @@ import type { Calendar } from '../machine/stream/delivery/recurrence.ts'
 import type { OpenRequests } from '../replica/open-requests.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { SnapshotRounds } from '../replica/snapshots/snapshot-rounds.ts'
+import type { LibraryEdits, LibraryTable } from '../topology/library-table.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
 import type { ChangeOutcome, UserEdits, UserTable } from '../topology/user-table.ts'
 import type { OperationsPort } from './admin/port.ts'
@@ -97,6 +98,18 @@ export interface UserStore {
   settle(): void
 }
 
+/** The libraries of functions as the cluster stores them (topology/library-table.ts). */
+export interface LibraryStore {
+  /** As of the last change that is applied here; a new object for each change. */
+  table(): LibraryTable
+  /** Calls `done` once, perhaps at once: when `table` has all changes that are committed by now, or with false. */
+  catchUp(done: (isCurrent: boolean) => void): void
+  /** Like `UserStore.change`. */
+  change(base: number, edits: LibraryEdits, done: (outcome: ChangeOutcome) => void): void
+  /** Calls `done` for the changes that were applied in this turn. */
+  settle(): void
+}
+
 /** The slot map, and who leads each shard. */
 export interface Directory {
   map(): SlotMap
@@ -162,6 +175,8 @@ export type BrokerPorts = {
   readonly expectMemory?: (bytes: number) => boolean
   readonly process: ProcessPort
   readonly users: UserStore
+  /** Absent: no library can be loaded. */
+  readonly libraries?: LibraryStore
   readonly sha256: Sha256
   readonly lua: LuaPort
   /** Absent: cron rules are not checked. */

@@ -51,7 +51,7 @@ import { REPLY_BYTES_MAX, ReplyRoom } from './replies/reply-room.ts'
 import { runScript } from './scripts/commands/scripts.ts'
 import { PausedScript } from './scripts/paused-script.ts'
 import { ScriptRemoval } from './scripts/script-removal.ts'
-import { askedCommand, termsOf } from './scripts/script-run.ts'
+import { askedCommand } from './scripts/script-run.ts'
 import { ScriptRunner } from './scripts/script-runner.ts'
 import { transactionSpent } from './scripts/shared-work.ts'
 import { type Election, isOutdated, NO_ELECTION } from './stream/delivery/election.ts'
@@ -233,7 +233,7 @@ export class EntryApplier implements TransactionSteps {
 
   /** @returns whether it has ended */
   #resumeScript(script: PausedScript, most: number): boolean {
-    this.#observer?.begin(askedCommand(termsOf(this.#argv)), this.#position)
+    this.#observer?.begin(askedCommand(this.#argv), this.#position)
     this.mustPause = true
     if (!script.resume(most === Number.POSITIVE_INFINITY)) return false
     this.#script = null
@@ -372,7 +372,7 @@ export class EntryApplier implements TransactionSteps {
   #executeScript(spec: CommandSpec, at: ApplyContext): Reply | PausedScript {
     if (spec !== runScript) return this.scripts.change(spec, this.#argv) ?? notAWrite
     const observer = this.#observer
-    observer?.begin(askedCommand(termsOf(this.#argv)), this.#position)
+    observer?.begin(askedCommand(this.#argv), this.#position)
     const hasClient = (this.#entry as Entry).outcomes !== null
     const shared = this.#transaction?.meetScript() ?? null
     const removal = this.#reportsPops(at) ? new ScriptRemoval() : null

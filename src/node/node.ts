@@ -51,6 +51,7 @@ import { NodePeers } from './peers.ts'
 import type { NodePorts } from './ports.ts'
 import { NodeReplicas } from './replicas.ts'
 import { NodeReplyMarks } from './reply-marks.ts'
+import { libraryStoreOf } from './libraries.ts'
 import { userStoreOf } from './users.ts'
 
 /** Most ticks between two announcements of what this node leads. */
@@ -456,6 +457,7 @@ export class Node {
       calendar,
       tracer,
       users: userStoreOf({ clock: this.#clock, random }, this.#replicas),
+      libraries: libraryStoreOf({ clock: this.#clock, random }, this.#replicas),
       settings,
       snapshots: this.#members.rounds,
       schedule: () => this.turn.schedule(),

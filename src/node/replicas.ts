@@ -157,6 +157,18 @@ export class NodeReplicas {
     return replica.requests.propose(NOBODY, 0, command, null, false) === null
   }
 
+  /** Calls `done` once this node has applied all that the meta shard has committed by now, or with false. */
+  catchUpWithMeta(done: (isCurrent: boolean) => void): void {
+    const replica = this.#metaReplica
+    if (replica === null || replica.isDamaged) return done(false)
+    const requester = { closed: false, answer: () => done(true), fail: () => done(false) }
+    const query = { run: () => ({ refused: null }), needsLeader: true }
+    const refusal = replica.isLeader
+      ? replica.requests.read(requester, 0, query, false)
+      : replica.requests.readStale(requester, 0, query)
+    if (refusal !== null) done(false)
+  }
+
   /**
    * Whether this node knows the users of its cluster, perhaps not the newest ones.
    *

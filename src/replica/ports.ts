@@ -174,6 +174,8 @@ export type MovedWait<R> = {
 export interface Query<R> {
   /** The slot that the shard must own when the read runs. Absent or negative: it has none. */
   slot?: Slot
+  /** Without a leader, a follower fails the read instead of serving its copy as it is. */
+  readonly needsLeader?: boolean
   run(now: Ms): R | Wait
   /** A majority has confirmed the leader. `run` still waits until the log is applied. */
   confirmed?(): void

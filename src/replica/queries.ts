@@ -129,8 +129,9 @@ export class ReplicaQueries<R> {
       const { requester, tag, query } = reads.take()
       if (requester.closed) continue
       const { slot = -1 } = query
+      if (isNextUnconfirmed && query.needsLeader === true) requester.fail(tag, 'lagging')
       // The next owner of a fenced slot may have taken writes already.
-      if (slot < 0 || (isNextUnconfirmed ? this.#slots.has(slot) : this.#slots.owns(slot)))
+      else if (slot < 0 || (isNextUnconfirmed ? this.#slots.has(slot) : this.#slots.owns(slot)))
         this.#run(requester, tag, query, this.#clock.now(), true)
       else requester.fail(tag, 'slot-moved')
       this.#isSliceOver = this.#clock.monotonic() > until

@@ -1,4 +1,4 @@
-// The state machine of the meta shard: nodes, shards, the slot map and the users.
+// The state machine of the meta shard: nodes, shards, the slot map, the users and the libraries of functions.
 //
 // Every node has a replica of it, so all of that arrives through the log, without gossip. A command has two
 // arguments: a name and a JSON document. Commands are rare, so their speed does not matter.
@@ -6,12 +6,13 @@
 import { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
-import { ELASTIC_LEVEL, LEVELS, type Level, levelsText } from '../base/level.ts'
+import { ELASTIC_LEVEL, LEVELS, type Level, levelsText, REDIS_8_LEVEL } from '../base/level.ts'
 import { INCOMPLETE, parseMultibulk } from '../base/multibulk.ts'
 import { PAYLOAD_HEADER_BYTES, payloadCount, payloadNow } from '../base/payload.ts'
 import type { Index, Ms, NodeId, ShardId } from '../base/types.ts'
 import { applyCommand } from './apply-command.ts'
 import { isMetaCommand } from './command-shapes.ts'
+import { type LibraryChange, type LibraryTable, NO_LIBRARIES } from './library-table.ts'
 import { withNode } from './map-edits.ts'
 import type { MetaCommand, MetaCommands, MetaOutcome } from './meta-command.ts'
 import { decodeMetaState, encodeMetaState, plainInfo } from './meta-snapshot.ts'
@@ -90,6 +91,10 @@ export function usersCommand(change: UserChange): Argv {
   return Argv.of('USERS', JSON.stringify(change))
 }
 
+export function librariesCommand(change: LibraryChange): Argv {
+  return Argv.of('LIBRARIES', JSON.stringify(change))
+}
+
 /** A meta request. request-outcomes.ts explains `id` and `base`. */
 export function requestCommand(id: string, base: number, { kind, ...fields }: MetaCommand): Argv {
   return Argv.of(kind, JSON.stringify({ ...fields, id, base }))
@@ -110,11 +115,19 @@ export interface UsersObserver {
   replaced(): void
 }
 
+/** Like `UsersObserver`, for libraries. */
+export interface LibrariesObserver {
+  changed(id: string, refused: string | null): void
+  replaced(table: LibraryTable): void
+}
+
 export class MetaMachine {
   #map = new SlotMap(0, '', [], [])
   #users = NO_USERS
+  #libraries = NO_LIBRARIES
   #outcomes = new RequestOutcomes()
   observer: UsersObserver | null = null
+  librariesObserver: LibrariesObserver | null = null
   requestObserver: RequestObserver | null = null
   #digest = 0
   #changed = true
@@ -127,6 +140,11 @@ export class MetaMachine {
   /** The users as of the last applied entry; a new object for each change. They do not belong to the map's epoch. */
   get users(): UserTable {
     return this.#users
+  }
+
+  /** As of the last applied entry; a new object for each change. */
+  get libraries(): LibraryTable {
+    return this.#libraries
   }
 
   get outcomes(): Pick<RequestOutcomes, 'count' | 'of'> {
@@ -144,6 +162,7 @@ export class MetaMachine {
   begin(payload: Buffer, index: Index, outcomes: MetaReply[] | null): void {
     const argv = new Argv()
     const { version } = this.#users
+    const libraries = this.#libraries
     let position = PAYLOAD_HEADER_BYTES
     for (let left = payloadCount(payload); left > 0; left -= 1) {
       position = parseMultibulk(argv, payload, position, payload.length)
@@ -155,6 +174,8 @@ export class MetaMachine {
     // A replica that passed over a change of users must not look like the others.
     if (this.#users.version !== version)
       this.#digest = crc32c(Buffer.from(`users ${this.#users.version}`), this.#digest)
+    if (this.#libraries !== libraries)
+      this.#digest = crc32c(Buffer.from(`libraries ${this.#libraries.version}`), this.#digest)
     if (this.#map.level >= ELASTIC_LEVEL)
       this.#digest = crc32c(Buffer.from(`map ${this.#map.version}`), this.#digest)
   }
@@ -173,6 +194,7 @@ export class MetaMachine {
       digest: this.#digest,
       map: this.#map,
       users: this.#users,
+      libraries: this.#libraries,
       outcomes: this.#outcomes,
     }
     let rest: Buffer | null = encodeMetaState(state)
@@ -199,10 +221,12 @@ export class MetaMachine {
         const state = decodeMetaState(Buffer.concat(chunks))
         this.#setMap(state.map)
         this.#users = state.users
+        this.#libraries = state.libraries
         this.#outcomes = state.outcomes
         this.#digest = state.digest
         this.requestObserver?.replaced()
         this.observer?.replaced()
+        this.librariesObserver?.replaced(state.libraries)
       },
     }
   }
@@ -247,6 +271,7 @@ export class MetaMachine {
     if (argv.is(0, 'READMIT')) return this.#readmit(document)
     if (argv.is(0, 'RECOVERY-ACKNOWLEDGED')) return this.#acknowledgeRecovery(document)
     if (argv.is(0, 'USERS')) return this.#changeUsers(document, at)
+    if (argv.is(0, 'LIBRARIES') && this.#map.level >= REDIS_8_LEVEL) return this.#changeLibraries(document)
     const kind = argv.latin1(0)
     return isMetaCommand(kind)
       ? this.#request(kind, document ?? {}, at)
@@ -280,6 +305,14 @@ export class MetaMachine {
     const refused = typeof next === 'string' ? next : null
     if (typeof next !== 'string') this.#users = next
     this.observer?.changed(change.id, refused, at)
+    return { refused }
+  }
+
+  #changeLibraries(change: LibraryChange): MetaReply {
+    const next = this.#libraries.change(change)
+    const refused = typeof next === 'string' ? next : null
+    if (typeof next !== 'string') this.#libraries = next
+    this.librariesObserver?.changed(change.id, refused)
     return { refused }
   }
 

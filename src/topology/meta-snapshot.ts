@@ -2,6 +2,7 @@
 
 import { assert } from '../base/assert.ts'
 import { ELASTIC_LEVEL } from '../base/level.ts'
+import { LibraryTable, NO_LIBRARIES } from './library-table.ts'
 import { RequestOutcomes } from './request-outcomes.ts'
 import { byId, type NodeInfo, type NodeRecord, SlotMap } from './slot-map.ts'
 import { NO_USERS, UserTable } from './user-table.ts'
@@ -10,6 +11,7 @@ export type MetaState = {
   readonly digest: number
   readonly map: SlotMap
   readonly users: UserTable
+  readonly libraries: LibraryTable
   readonly outcomes: RequestOutcomes
 }
 
@@ -18,6 +20,8 @@ const FIRST_VERSION = 1
 const USERS_VERSION = 2
 /** From level 2 on: all records of the map, and the outcomes of requests. */
 const RECORDS_VERSION = 3
+/** From level 8 on, once a library was loaded. */
+const LIBRARIES_VERSION = 4
 
 /** The fields of a node that level 1 knows. */
 export function plainInfo(node: NodeRecord): NodeInfo {
@@ -25,17 +29,18 @@ export function plainInfo(node: NodeRecord): NodeInfo {
   return info
 }
 
-export function encodeMetaState({ digest, map, users: table, outcomes }: MetaState): Buffer {
+export function encodeMetaState({ digest, map, users: table, libraries, outcomes }: MetaState): Buffer {
   const users =
     table.version === 0 ? undefined : { version: table.version, rows: [...table.rows.values()] }
   if (map.level >= ELASTIC_LEVEL) {
     const { owners: _, ...records } = map
     const state = {
-      version: RECORDS_VERSION,
+      version: libraries.version === 0 ? RECORDS_VERSION : LIBRARIES_VERSION,
       digest,
       map: records,
       users,
       outcomes: outcomes.stored(),
+      libraries: libraries.version === 0 ? undefined : libraries,
     }
     return Buffer.from(
       JSON.stringify(state, (_key, value) => (value instanceof Map ? [...value.values()] : value)),
@@ -59,7 +64,7 @@ export function decodeMetaState(bytes: Buffer): MetaState {
   const state = JSON.parse(bytes.toString('utf8'))
   const { version, digest, map: records } = state
   assert(
-    version >= FIRST_VERSION && version <= RECORDS_VERSION,
+    version >= FIRST_VERSION && version <= LIBRARIES_VERSION,
     () => `meta snapshot version ${version} is unknown`,
   )
   const users =
@@ -75,5 +80,7 @@ export function decodeMetaState(bytes: Buffer): MetaState {
           requests: byId(records.requests),
           moves: byId(records.moves),
         })
-  return { digest, map, users, outcomes: new RequestOutcomes(state.outcomes) }
+  const stored = state.libraries
+  const libraries = stored === undefined ? NO_LIBRARIES : new LibraryTable(stored.version, stored.lastId, stored.rows)
+  return { digest, map, users, libraries, outcomes: new RequestOutcomes(state.outcomes) }
 }

@@ -8,7 +8,6 @@ import { LEADER_WORD } from '../redis-words.ts'
 /** By the name of a command that has subcommands: the absent ones. */
 const SUBCOMMANDS: Readonly<Record<string, string>> = {
   cluster: 'count-failure-reports links slot-stats syncslots',
-  function: 'delete dump kill list load restore stats',
   hotkeys: 'get help reset start stop',
   module: 'help list load loadex unload',
   script: 'debug',
@@ -20,7 +19,6 @@ const COMMANDS = `
   arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring
   arscan arseek arset
   bitop bitpos delex digest increx msetex
-  fcall fcall_ro
   geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
   hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl
   hotkeys lolwut migrate module restore-asking trimslots

@@ -294,8 +294,26 @@ script|help 2 2.6.0 noscript
   Print this help.
 function -2 7.0.0
   A container for function commands.
+function|delete 3 7.0.0 noscript no_multi, categories write, tips request_policy:all_shards response_policy:all_succeeded
+  Removes a library and its functions.
+function|dump 2 7.0.0 noscript
+  Returns all libraries as a payload for FUNCTION RESTORE.
+  O(N) where N is the size of the libraries.
 function|flush -2 7.0.0 noscript, categories write, tips request_policy:all_shards response_policy:all_succeeded
-  Removes all functions: there are none.
+  Removes all libraries.
+function|kill 2 7.0.0 noscript allow_busy, tips request_policy:all_shards response_policy:one_succeeded
+  Always returns NOTBUSY: functions stop at a work limit.
+function|list -2 7.0.0 noscript, tips nondeterministic_output_order
+  Lists the libraries and their functions.
+  O(N) where N is the number of functions.
+function|load -3 7.0.0 denyoom noscript no_multi, categories write, tips request_policy:all_shards response_policy:all_succeeded
+  Adds or replaces a library on all nodes.
+  O(N) where N is the size of the library.
+function|restore -3 7.0.0 denyoom noscript no_multi, categories write, tips request_policy:all_shards response_policy:all_succeeded
+  Adds the libraries of a payload of FUNCTION DUMP.
+  O(N) where N is the size of the libraries.
+function|stats 2 7.0.0 noscript allow_busy, tips nondeterministic_output request_policy:all_shards response_policy:special
+  Counts the libraries and their functions.
 function|help 2 7.0.0 noscript
   Print this help.
 `,

@@ -1,12 +1,10 @@
-// SCRIPT, which concerns all shards that this node leads (scripts/texts.ts), and FUNCTION FLUSH.
-//
-// There are no functions. Test suites and frameworks flush them to empty a server, and fail if the command is missing.
+// SCRIPT, which concerns all shards that this node leads (scripts/texts.ts).
 
 import { Argv } from '../../base/argv.ts'
 import { SCRIPTING_LEVEL } from '../../base/level.ts'
 import { isError } from '../../machine/command.ts'
 import { TEXT_BYTES_MAX } from '../../machine/lua/limits.ts'
-import { array, bulk, fail, OK, ONE, type Reply, text, ZERO } from '../../machine/replies/reply.ts'
+import { array, bulk, type ErrorReply, fail, OK, ONE, type Reply, text, ZERO } from '../../machine/replies/reply.ts'
 import {
   flushScripts,
   loadScript,
@@ -27,12 +25,12 @@ import { type Behaviours, container } from './define.ts'
 
 type ScriptingContext = ShardsContext & Pick<BrokerContext, 'scripts'>
 
-const notBusy = fail('NOTBUSY No scripts in execution right now.')
+export const notBusy = fail('NOTBUSY No scripts in execution right now.')
 const FLUSH = Argv.of(flushScripts.name)
 const NOBODY = { closed: false, answer() {}, fail() {} }
 
 /** SYNC and ASYNC make no difference. `verb` begins the error for another option, in Redis' words. */
-function wrongFlush(argv: Argv, verb: string): Reply | null {
+export function wrongFlush(argv: Argv, verb: string): ErrorReply | null {
   const isKnown =
     argv.count === 2 || (argv.count === 3 && (argv.is(2, 'SYNC') || argv.is(2, 'ASYNC')))
   return isKnown ? null : fail(`ERR ${verb} SYNC|ASYNC option`)
@@ -141,8 +139,5 @@ export const SCRIPTING_COMMANDS: Behaviours<ScriptingContext> = {
     kill: () => notBusy,
     load: { barrier: true, atLeader: 'read', run: load },
     show: { barrier: true, atLeader: 'read', run: show },
-  }),
-  function: container<ScriptingContext>('function', {
-    flush: (_context, _session, argv) => wrongFlush(argv, 'FUNCTION FLUSH only supports') ?? OK,
   }),
 }

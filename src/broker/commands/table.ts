@@ -17,6 +17,7 @@ import { PERSISTENCE_COMMANDS } from './persistence.ts'
 import { PUBSUB_COMMANDS } from './pubsub.ts'
 import { SCRIPTING_COMMANDS } from './scripting.ts'
 import { SENTINEL_COMMAND } from './sentinel.ts'
+import { FUNCTION_COMMAND } from './function.ts'
 import { SERVER_COMMANDS } from './server.ts'
 import { SLOTCAST_COMMAND } from './slotcast.ts'
 import { SLOWLOG_COMMAND } from './slowlog.ts'
@@ -30,6 +31,7 @@ export const NODE_COMMANDS: readonly NodeCommand[] = commandsOf<BrokerContext>({
   ...PUBSUB_COMMANDS,
   ...PERSISTENCE_COMMANDS,
   ...SCRIPTING_COMMANDS,
+  function: FUNCTION_COMMAND,
   acl: ACL_COMMAND,
   ...TRANSACTION_COMMANDS,
   client: CLIENT_COMMAND,

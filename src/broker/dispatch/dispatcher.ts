@@ -20,6 +20,7 @@ import {
   type Reply,
   syntaxError,
 } from '../../machine/replies/reply.ts'
+import { isFcall } from '../../machine/scripts/commands/scripts.ts'
 import type { Query } from '../../replica/ports.ts'
 import { NO_KEYS } from '../../topology/route.ts'
 import type { BrokerContext } from '../broker-context.ts'
@@ -244,6 +245,10 @@ export class Dispatcher {
 
   #exec(request: Request): Reply | null {
     if (this.#gate.isPaused(request)) return null
+    if (request.session.transaction?.needsLibraries === true) {
+      const admitted = this.#context.scripts.functions.admit(request)
+      if (admitted !== true) return admitted === false ? null : this.#denied(request, admitted)
+    }
     this.#found = null
     const reply = this.#transactions.exec(request)
     // The commands of the transaction are measured where they run.
@@ -315,6 +320,10 @@ export class Dispatcher {
 
   #toShard(request: Request): Reply | null {
     const { session, argv, command, position } = request
+    if (command.isScript && isFcall(command.spec)) {
+      const admitted = this.#gate.tooNew(request) ?? this.#context.scripts.functions.admit(request)
+      if (admitted !== true) return admitted === false ? null : admitted
+    }
     const slot = this.#router.slotOf(command, argv)
     if (slot === NO_KEYS && command.isScript) {
       if (this.#context.ports.options.mode === 'cluster') return this.#scriptHere(request)
@@ -450,7 +459,7 @@ export class Dispatcher {
   #scriptQuery({ session, command, argv }: Request, { machine }: Shard): Query<Reply> {
     const { scripts } = this.#context
     const kept = argv.copy()
-    return { run: () => session.replyOf(() => scripts.runOn(session, command.spec, kept, machine)) }
+    return { run: () => session.replyOf(() => scripts.runOnCopy(session, command.spec, kept, machine)) }
   }
 
   /** A command without keys (HELP), or with wrong arguments. It needs no replica, unless it is a script. */

@@ -1,4 +1,4 @@
-// Turns a client's EVAL or EVALSHA into a run (machine/scripts/script-run.ts): for the log, or for this node alone.
+// Turns a client's EVAL, EVALSHA or FCALL into a run (machine/scripts/script-run.ts): for the log, or for this node alone.
 //
 // On a leader every script goes through the log, also one that only reads. A follower's copy runs those that only read,
 // after READONLY. In a cluster a script without keys has no shard, and runs on the node that was asked.
@@ -11,12 +11,15 @@ import { LuaEngine, type Script } from '../../machine/lua/engine.ts'
 import { parseShebang } from '../../machine/lua/shebang.ts'
 import { commandTooLarge } from '../../machine/replies/refusals.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
-import { evalCommands, noScript } from '../../machine/scripts/commands/scripts.ts'
+import { missingCalleeWord } from '../../machine/scripts/callee.ts'
+import { evalCommands, fcallReadOnly, isFcall, noFunction, noScript } from '../../machine/scripts/commands/scripts.ts'
 import { LongRuns } from '../../machine/scripts/long-runs.ts'
 import { PausedScript } from '../../machine/scripts/paused-script.ts'
 import type { ScriptPorts } from '../../machine/scripts/ports.ts'
 import { runCommand, type ScriptRun, TERMS } from '../../machine/scripts/script-run.ts'
 import { SHA_DIGITS } from '../../machine/scripts/script-table.ts'
+import { Functions } from '../functions/functions.ts'
+import { LibraryEditor } from '../functions/library-editor.ts'
 import type { MachinePort, Shard, ShardsContext } from '../ports.ts'
 import { Slices } from '../queue-monitor/slices.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
@@ -29,10 +32,17 @@ import { ScriptTimeBudget } from './script-time-budget.ts'
 import { Texts } from './texts.ts'
 
 export const tooLongHere = fail('ERR the scripts of this transaction take too long')
+const functionReplaced = fail('TRYAGAIN The function was replaced meanwhile, try again')
 
 /** The SHA-1 in word `i`, in lower case; '': the word cannot be one. */
 export function shaAt(argv: Argv, i: number): string {
   return argv.length(i) === SHA_DIGITS ? argv.key(i).toLowerCase() : ''
+}
+
+/** The terms that follow from the command's name. */
+function termsOfName(spec: CommandSpec): number {
+  if (!isFcall(spec)) return evalCommands.indexOf(spec)
+  return spec === fcallReadOnly ? TERMS.READ_ONLY : 0
 }
 
 /** The scripts that a transaction has given to its shard so far, and those that it loads. */
@@ -50,6 +60,8 @@ export class Scripts {
   readonly texts: Texts
   readonly timeBudget: ScriptTimeBudget
   readonly observer: ClientScriptObserver
+  readonly functions: Functions
+  readonly editor: LibraryEditor
   readonly #context: ScriptsContext
   /** The long scripts without keys. */
   readonly #slices: Slices
@@ -68,6 +80,8 @@ export class Scripts {
       rightsOf: text => rules.rightsOf(text),
       observer: this.observer,
     }
+    this.functions = new Functions(context.ports, wake)
+    this.editor = new LibraryEditor(context.ports, this.functions, this.ports.engine)
   }
 
   /** The script whose text is word `i`. It points into `argv`. */
@@ -83,8 +97,9 @@ export class Scripts {
 
   /** Whether the command cannot write, by its name or by the flag `no-writes`. */
   onlyReads(spec: CommandSpec, argv: Argv, shard?: Shard): boolean {
-    const asked = evalCommands.indexOf(spec)
+    const asked = termsOfName(spec)
     if ((asked & TERMS.READ_ONLY) !== 0) return true
+    if (isFcall(spec)) return this.functions.find(argv)?.onlyReads === true
     const text = (asked & TERMS.BY_SHA) === 0 ? argv.bytes(1) : this.#find(argv, shard)?.text
     const shebang = text === undefined ? null : parseShebang(text)
     return shebang?.kind === 'shebang' && shebang.flags?.has('no-writes') === true
@@ -128,8 +143,12 @@ export class Scripts {
   ): Argv | ErrorReply {
     const { machine, replica } = shard
     const { memoryFull, options } = this.#context.ports
-    let terms = evalCommands.indexOf(spec)
-    const own = (terms & TERMS.BY_SHA) === 0 ? this.scriptAt(argv, 1) : null
+    let terms = termsOfName(spec)
+    const called = isFcall(spec) ? this.functions.find(argv) : undefined
+    if (called === null)
+      return this.#run(session, argv, terms, { sha: missingCalleeWord(argv.bytes(1)), text: null }, true)
+    // A shard keeps a library as it keeps a script of EVAL.
+    const own = called?.library ?? ((terms & TERMS.BY_SHA) === 0 ? this.scriptAt(argv, 1) : null)
     const sha = own?.sha ?? shaAt(argv, 1)
     const cacheGuard = this.texts.cacheGuardOf(shard)
     let text: Buffer | null = null
@@ -138,7 +157,8 @@ export class Scripts {
       const other =
         own ?? given?.loaded.get(sha) ?? (options.mode === 'cluster' ? this.texts.find(sha) : null)
       if (other !== null) {
-        const wrong = own !== null && given === null ? this.#admit(own) : null
+        const isNew = own !== null && given === null && called === undefined
+        const wrong = isNew ? this.#admit(own) : null
         if (wrong !== null) return wrong
         text = other.text
         terms |= TERMS.KEEPS
@@ -153,7 +173,7 @@ export class Scripts {
     if (memoryFull(replica.shard)) terms |= TERMS.MEMORY_FULL
     else if (machine.isFull()) terms |= TERMS.DISK_FULL
     const hasLimits = this.#context.ports.directory.map().level >= UNDO_LEVEL
-    return this.#run(session, argv, terms, { sha, text }, hasLimits)
+    return this.#run(session, argv, terms, { sha: called?.word ?? sha, text }, hasLimits)
   }
 
   /** Compiles a new text of EVAL, and caches it where the node has a cache. @returns its error, or null */
@@ -180,11 +200,18 @@ export class Scripts {
 
   /** Runs a script without keys in a transaction, unless this pass has no time left. @param machine an empty one */
   runHere(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
-    return this.timeBudget.isExceeded ? tooLongHere : this.runOn(session, spec, argv, machine)
+    return this.timeBudget.isExceeded ? tooLongHere : this.#runOn(session, spec, argv, machine)
   }
 
-  /** Runs a script outside the log, and measures it. @param machine a follower's copy, or an empty one */
-  runOn(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
+  /** Runs a script that only reads on a follower's copy. */
+  runOnCopy(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
+    // While the read waited, the function may have been replaced by one that writes.
+    const mayWrite = spec !== fcallReadOnly && isFcall(spec) && this.functions.find(argv)?.onlyReads === false
+    return mayWrite ? functionReplaced : this.#runOn(session, spec, argv, machine)
+  }
+
+  /** Runs a script outside the log, and measures it. */
+  #runOn(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
     const since = this.#context.meter.start(spec)
     const reply = this.#evaluate(session, spec, argv, machine, false) as Reply
     this.#measure(session, spec, argv, since, reply)
@@ -225,6 +252,17 @@ export class Scripts {
     if (tooLong >= 0) meter.note(spec, tooLong, textsOf(argv), argv.count, session)
   }
 
+  /** What a run outside the log has as its SHA-1 and its text. */
+  #scriptOf(spec: CommandSpec, argv: Argv, machine: MachinePort): Script | ErrorReply {
+    if (isFcall(spec)) {
+      const called = this.functions.find(argv)
+      return called === null ? noFunction : { sha: called.word, text: called.library.text }
+    }
+    if ((termsOfName(spec) & TERMS.BY_SHA) !== 0) return this.#find(argv, { machine }) ?? noScript
+    const script = this.scriptAt(argv, 1)
+    return this.#admit(script) ?? script
+  }
+
   #evaluate(
     session: Session,
     spec: CommandSpec,
@@ -232,13 +270,9 @@ export class Scripts {
     machine: MachinePort,
     mayPause: boolean,
   ): Reply | PausedScript {
-    const terms = evalCommands.indexOf(spec)
-    const isBySha = (terms & TERMS.BY_SHA) !== 0
-    const script = isBySha ? this.#find(argv, { machine }) : this.scriptAt(argv, 1)
-    if (script === null) return noScript
-    const wrong = isBySha ? null : this.#admit(script)
-    if (wrong !== null) return wrong
-    const run = this.#run(session, argv, terms, script, true)
+    const script = this.#scriptOf(spec, argv, machine)
+    if (isError(script)) return script
+    const run = this.#run(session, argv, termsOfName(spec), script, true)
     if (isError(run)) return run
     return this.timeBudget.timed(() =>
       machine.evaluate(run, this.#context.ports.clock.now(), mayPause),

@@ -22,7 +22,7 @@ import {
   WorkEstimate,
 } from '../../machine/cost/work.ts'
 import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
-import { isEval } from '../../machine/scripts/commands/scripts.ts'
+import { isEval, isFcall } from '../../machine/scripts/commands/scripts.ts'
 import { joinSlots, NO_KEYS } from '../../topology/route.ts'
 import type { User } from '../acl/user.ts'
 import type { MachinePort } from '../ports.ts'
@@ -72,6 +72,8 @@ export class Transaction {
   grows = false
   /** Some commands for the shard are EVAL or its like. */
   hasScripts = false
+  /** Some commands are FCALL or FUNCTION. */
+  needsLibraries = false
   /** Some commands read more than the keys they name, so EXEC estimates their work first (`isTooLong`). */
   searches = false
   /** Bytes that its COPY commands add, as estimated by `isTooLong`. */
@@ -117,6 +119,7 @@ export class Transaction {
     if (writes) this.writes = true
     if (grows) this.grows = true
     if (isEval(spec)) this.hasScripts = true
+    if (isFcall(spec)) this.needsLibraries = true
     if (!this.searches && isSearching(spec, argv)) this.searches = true
     this.steps.push({ spec, runHere: null })
   }
@@ -132,6 +135,7 @@ export class Transaction {
     this.slot = joinSlots(this.slot, slot)
     this.hereCount += 1
     this.#hereBytes += argv.end - argv.start
+    if (isFcall(spec) || spec.name.startsWith('function|')) this.needsLibraries = true
     if (selected !== null) this.database = argv.database = selected
     this.steps.push({ spec, runHere, argv, selects: selected !== null })
   }

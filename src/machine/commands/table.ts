@@ -22,7 +22,7 @@ import { listPopCommands } from '../list/commands/list-pop.ts'
 import { listPushCommands } from '../list/commands/list-push.ts'
 import { listCommands } from '../list/commands/lists.ts'
 import { type ErrorReply, fail } from '../replies/reply.ts'
-import { evalCommands, flushScripts, loadScript, runScript } from '../scripts/commands/scripts.ts'
+import { evalCommands, fcallCommands, flushScripts, loadScript, runScript } from '../scripts/commands/scripts.ts'
 import { memberCommands } from '../set/commands/members.ts'
 import { memberPickCommands } from '../set/commands/members-picked.ts'
 import { setAlgebraCommands } from '../set/commands/set-algebra.ts'
@@ -196,6 +196,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...zsetMemberCommands,
   ...zsetPopCommands,
   ...evalCommands,
+  ...fcallCommands,
 ]
 
 /** All commands that entries may contain, including those that only leaders propose. */

@@ -9,8 +9,9 @@ import { type ErrorReply, fail, type Reply } from '../replies/reply.ts'
 import type { Image } from './image.ts'
 import { ImageCache } from './image-cache.ts'
 import type { Instance } from './instance.ts'
-import { Interpreter, type ScriptInput } from './interpreter.ts'
+import { Interpreter, type LoadedImage, type ScriptInput } from './interpreter.ts'
 import { MODULE_SHA1 } from './layout.ts'
+import { isLibraryId, parseHead } from './library.ts'
 import {
   FIRST_TRY_WORK,
   IDLE_MEMORY_BYTES_MAX,
@@ -28,7 +29,7 @@ import { parseShebang } from './shebang.ts'
 import { type Module, wasm } from './webassembly.ts'
 
 export type Script = {
-  /** SHA-1 of the text, as 40 digits in lower case. */
+  /** SHA-1 of the text, as 40 digits in lower case, or the id of a library (library.ts). */
   readonly sha: string
   /** With its shebang, if it has one. */
   readonly text: Buffer
@@ -115,6 +116,18 @@ export class LuaEngine {
     return 'kind' in image ? image : null
   }
 
+  /** Compiles a library and runs its top level, without the cache. */
+  load(text: Buffer): (LoadedImage & { readonly name: string }) | ErrorReply {
+    if (text.length > TEXT_BYTES_MAX)
+      return fail(`ERR the library is longer than ${TEXT_BYTES_MAX} bytes`)
+    const head = parseHead(text)
+    if (head.kind === 'error') return head
+    const interpreter = this.#fast.take()
+    const loaded = interpreter.load(text, head.bodyAt)
+    this.#fast.giveBack(interpreter)
+    return 'kind' in loaded ? loaded : { ...loaded, name: head.name }
+  }
+
   /** A run that does not pause. Only its work stops it, and its host may raise that bound. */
   run(script: Script, input: ScriptInput, host: ScriptHost, workMax = RUN_WORK_MAX): ScriptOutcome {
     const image = this.#imageOf(script)
@@ -163,6 +176,12 @@ export class LuaEngine {
   #imageOf({ sha, text }: Script): Image | ErrorReply {
     const known = this.#images.get(sha)
     if (known !== undefined) return known
+    if (isLibraryId(sha)) {
+      const loaded = this.load(text)
+      if ('kind' in loaded) return loaded
+      this.#images.add(sha, loaded.image)
+      return loaded.image
+    }
     if (text.length > TEXT_BYTES_MAX)
       return fail(`ERR the script is longer than ${TEXT_BYTES_MAX} bytes`)
     const shebang = parseShebang(text)

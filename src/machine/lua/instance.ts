@@ -181,20 +181,21 @@ export class Instance implements Meter {
   }
 
   save(): Image {
-    return new Image(this.bytes, this.#heapEnd)
+    return new Image(this.bytes, this.heapEnd)
   }
 
   /** Loads an image. It erases the heap of another script's run, so that a fault of Lua cannot reveal it. */
   restore(image: Image): void {
     const { heapEnd } = image
-    if (this.#heapEnd > heapEnd)
-      Uint8Array.prototype.fill.call(this.bytes, 0, heapEnd, this.#heapEnd)
+    if (this.heapEnd > heapEnd)
+      Uint8Array.prototype.fill.call(this.bytes, 0, heapEnd, this.heapEnd)
     if (image === this.#restored) image.copyUsedTo(this.bytes)
     else image.copyTo(this.bytes)
     this.#restored = image
   }
 
-  get #heapEnd(): number {
+  /** The bytes of memory that are in use, or were since the last `restore`. */
+  get heapEnd(): number {
     return this.ints[ADDRESS.heapEnd >> 2] as number
   }
 

@@ -26,6 +26,11 @@ export const MEMORY_BYTES_MAX = 64 * MIB
 export const WRITER_MEMORY_BYTES_MAX = 160 * MIB
 /** The text of a script. The longest of BullMQ has 40 KiB. */
 export const TEXT_BYTES_MAX = MIB
+/** The top level of a library. It cannot pause, and a node repeats it whenever its cache lacks the library. */
+export const LIBRARY_WORK_MAX = 25_000_000
+/** Memory of the engine once a library has loaded. Each call of a function begins with a copy of it. */
+export const LIBRARY_BYTES_MAX = 8 * MIB
+export const LIBRARY_FUNCTIONS_MAX = 10_000
 /** The reply of a script that has not written. A producer session may have to keep it. */
 export const REPLY_BYTES_MAX = 16 * MIB
 /** Nesting of a reply. Encoders recurse. */

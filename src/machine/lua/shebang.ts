@@ -2,7 +2,8 @@
 
 import { type ErrorReply, fail } from '../replies/reply.ts'
 
-const FLAGS = [
+/** Their order is that of FUNCTION LIST, and of the bits in the log (scripts/callee.ts). */
+export const FLAGS = [
   'no-writes',
   'allow-oom',
   'allow-stale',

@@ -9,6 +9,7 @@ import { COMMANDS, CommandTable, fitsArity, nameHash, wrongArity } from '../comm
 import { memoryInTransactions } from '../keys/commands/memory.ts'
 import { array, bulk, type ErrorReply, fail, integer, ONE, ZERO } from '../replies/reply.ts'
 import { timeReply } from '../replies/time-reply.ts'
+import { isFcall } from './commands/scripts.ts'
 import { ResolvedCommand } from './resolved-command.ts'
 
 export const notInScript = fail('ERR This Redis command is not allowed from script')
@@ -63,7 +64,7 @@ export const publish = ofNode('publish')
 export const spublish = ofNode('spublish')
 
 const table = new CommandTable([
-  ...COMMANDS,
+  ...COMMANDS.filter(spec => !isFcall(spec)),
   memoryInTransactions,
   ping,
   ofNode('echo', (_state, argv) => echo(argv)),
@@ -87,6 +88,12 @@ export function findCallable(argv: Argv): ResolvedCommand | ErrorReply {
   const known = byHash.get(hash)
   const isKnown = known !== undefined && argv.is(0, known.upperName) && fitsArity(known.arity, argv)
   return isKnown ? known : resolve(argv, hash)
+}
+
+/** Whether `argv` is one of the commands for functions that builds below REDIS_8_LEVEL do not know. */
+export function isOfFunctions(argv: Argv): boolean {
+  if (argv.is(0, 'FCALL') || argv.is(0, 'FCALL_RO')) return true
+  return argv.is(0, 'FUNCTION') && argv.count > 1 && !argv.is(1, 'FLUSH') && !argv.is(1, 'HELP')
 }
 
 function resolve(argv: Argv, hash: number): ResolvedCommand | ErrorReply {

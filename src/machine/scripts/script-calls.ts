@@ -2,9 +2,9 @@
 //
 // All of this happens alike on every replica. The order of refusals is that of Redis.
 
-import type { Argv } from '../../base/argv.ts'
+import { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
-import { BACKLOG_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
+import { BACKLOG_LEVEL, REDIS_8_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { fitsEntry } from '../../base/multibulk.ts'
 import { slotOf } from '../../base/slot.ts'
@@ -31,7 +31,7 @@ import {
 import { type Micros, microsAfter, timeReply } from '../replies/time-reply.ts'
 import { notUpgraded } from '../stream/commands/delivery-options.ts'
 import type { AddedMemory } from './added-memory.ts'
-import { findCallable, publish, select, spublish, time } from './callable.ts'
+import { findCallable, isOfFunctions, notInScript, publish, select, spublish, time } from './callable.ts'
 import type { ScriptObserver, ScriptRights } from './ports.ts'
 import { ResolvedCommand } from './resolved-command.ts'
 import type { ScriptRemoval } from './script-removal.ts'
@@ -100,6 +100,8 @@ function patternWork(argv: Argv): number {
 }
 
 /** What holds for all commands of a run. */
+const NO_COMMAND = Argv.of('')
+
 export type RunConditions = {
   readonly hasSlots: boolean
   /** With slots: that of the script's keys, or NO_SLOT. */
@@ -157,7 +159,8 @@ export class ScriptCalls implements ScriptHost {
 
   call(argv: Argv, meter: Meter): Reply {
     const command = findCallable(argv)
-    if (!(command instanceof ResolvedCommand)) return command
+    if (!(command instanceof ResolvedCommand))
+      return this.#at.level >= REDIS_8_LEVEL && isOfFunctions(argv) ? notInScript : command
     const { rights, observer } = this.#conditions
     argv.database = this.#runner.keyspace.number
     // Other runs of the same caller may have asked during a pause.
@@ -177,7 +180,8 @@ export class ScriptCalls implements ScriptHost {
   mayCall(argv: Argv, meter: Meter): boolean | null {
     const { rights } = this.#conditions
     if (this.#memory !== null) rights.rewind()
-    const allows = rights.allows(argv)
+    const isTooNew = this.#at.level < REDIS_8_LEVEL && isOfFunctions(argv)
+    const allows = rights.allows(isTooNew ? NO_COMMAND : argv)
     meter.add(Math.ceil(rights.steps) * RIGHTS_STEP)
     return allows
   }

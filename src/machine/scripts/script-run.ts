@@ -2,6 +2,7 @@
 //
 //   slotcast.script  terms  rules  sha  text  numkeys  key ...  argument ...
 //
+// A call of a function has the word of callee.ts as its `sha`, and the library as its text.
 // The terms and the rules are all that a run depends on beside the shard's state.
 
 import { Argv } from '../../base/argv.ts'
@@ -11,7 +12,8 @@ import type { CommandSpec } from '../command.ts'
 import { parseInteger } from '../integers.ts'
 import type { ScriptInput } from '../lua/interpreter.ts'
 import { type RunLimits, SCRIPT_MEMORY_BYTES, SCRIPT_WORK } from '../lua/limits.ts'
-import { evalCommands, runScript } from './commands/scripts.ts'
+import { calleeName, isCallee } from './callee.ts'
+import { evalCommands, fcallCommands, runScript } from './commands/scripts.ts'
 
 /** The terms of a run, as bits. The lowest two say which of `evalCommands` the client sent. */
 export const TERMS = {
@@ -103,12 +105,19 @@ export function limitsOf(run: Argv): RunLimits {
   return { work: work || SCRIPT_WORK.usual, memoryBytes: memoryBytes || SCRIPT_MEMORY_BYTES.usual }
 }
 
+export function callsFunction(run: Argv): boolean {
+  return isCallee(run.length(WORD.SHA))
+}
+
 export function inputOf(run: Argv): ScriptInput {
-  return { argv: run, from: WORD.KEYS, keyCount: keyCountOf(run) }
+  const callee = callsFunction(run) ? calleeName(run.key(WORD.SHA)) : undefined
+  return { argv: run, from: WORD.KEYS, keyCount: keyCountOf(run), callee }
 }
 
 /** The command that the client sent. */
-export function askedCommand(terms: number): CommandSpec {
+export function askedCommand(run: Argv): CommandSpec {
+  const terms = termsOf(run)
+  if (callsFunction(run)) return fcallCommands[(terms & TERMS.READ_ONLY) === 0 ? 0 : 1] as CommandSpec
   return evalCommands[terms & (TERMS.BY_SHA | TERMS.READ_ONLY)] as CommandSpec
 }
 
@@ -117,8 +126,8 @@ export function askedWords(argv: Argv): Argv {
   if (!argv.is(0, 'SLOTCAST.SCRIPT')) return argv
   const terms = termsOf(argv)
   const hasText = (terms & (TERMS.BY_SHA | TERMS.HAS_TEXT)) === TERMS.HAS_TEXT
-  const script = argv.bytes(hasText ? WORD.TEXT : WORD.SHA)
-  const asked = withHead([askedCommand(terms).name], script, argv, WORD.KEY_COUNT)
+  const script = callsFunction(argv) ? Buffer.from(calleeName(argv.key(WORD.SHA)), 'latin1') : argv.bytes(hasText ? WORD.TEXT : WORD.SHA)
+  const asked = withHead([askedCommand(argv).name], script, argv, WORD.KEY_COUNT)
   assert(asked !== null, 'a command is shorter than its run')
   return asked
 }

@@ -12,12 +12,13 @@ import { parseShebang, type ScriptFlag } from '../lua/shebang.ts'
 import { diskFull, outOfMemory } from '../replies/refusals.ts'
 import { type ErrorReply, fail, OK, type Reply } from '../replies/reply.ts'
 import { ReplyRoom, replyBytes } from '../replies/reply-room.ts'
-import { flushScripts, loadScript, noScript, tooManyScripts } from './commands/scripts.ts'
+import { calleeFlags, scriptIdOf } from './callee.ts'
+import { flushScripts, loadScript, noFunction, noScript, tooManyScripts } from './commands/scripts.ts'
 import { PausedScript } from './paused-script.ts'
 import type { ScriptPorts } from './ports.ts'
 import { type RunConditions, ScriptCalls } from './script-calls.ts'
 import type { ScriptRemoval } from './script-removal.ts'
-import { inputOf, keyCountOf, limitsOf, TERMS, termsOf, WORD } from './script-run.ts'
+import { callsFunction, inputOf, keyCountOf, limitsOf, TERMS, termsOf, WORD } from './script-run.ts'
 import { ScriptTable } from './script-table.ts'
 import { type SharedWork, transactionSpent } from './shared-work.ts'
 import { type EndedRun, type ScriptCall, UndoableRun } from './undoable-run.ts'
@@ -61,7 +62,7 @@ export class ScriptRunner {
   /** Bytes that the scripts of the current entry have added, and those of their replies. */
   #addedBytes = 0
   #replyBytes = 0
-  /** How often each was stopped in it, by SHA-1. */
+  /** How often each was stopped in it, by SHA-1 or by the word of a function. */
   readonly #stops = new Map<string, number>()
   /** The last reply that said that memory or disk is full, of a run that has written nothing. */
   #lastFull: Reply | null = null
@@ -86,7 +87,7 @@ export class ScriptRunner {
   /** Whether `outcome` is that of the last run, which has had no effect and may succeed if the client repeats it. */
   isRefusal(outcome: unknown): boolean {
     if (outcome === repliesTooLarge || outcome === stoppedBefore) return true
-    return outcome === noScript || outcome === this.#lastFull
+    return outcome === noScript || outcome === noFunction || outcome === this.#lastFull
   }
 
   /** Applies SCRIPT LOAD or SCRIPT FLUSH. @returns null: it is another command */
@@ -107,11 +108,12 @@ export class ScriptRunner {
   ): Reply | PausedScript {
     if (shared?.isSpent === true) return transactionSpent
     const terms = termsOf(run)
-    const sha = run.key(WORD.SHA)
+    const word = run.key(WORD.SHA)
+    const sha = scriptIdOf(word)
     const script =
       this.table.use(sha) ??
       ((terms & TERMS.HAS_TEXT) === 0 ? null : { sha, text: run.bytes(WORD.TEXT) })
-    if (script === null) return noScript
+    if (script === null) return callsFunction(run) ? noFunction : noScript
     shared?.prepare(script, at.level >= UNDO_LEVEL ? limitsOf(run).work : null)
     if ((terms & TERMS.KEEPS) !== 0) {
       const wrong = this.#ports.engine.compile(script)
@@ -121,7 +123,7 @@ export class ScriptRunner {
     // A transaction that has run a script goes on, within its own bound.
     if (shared === null || !shared.hasRun) {
       if (this.#replyBytes > ENTRY_REPLY_BYTES_MAX) return repliesTooLarge
-      if ((this.#stops.get(sha) ?? 0) >= ENTRY_STOPS_MAX) return stoppedBefore
+      if ((this.#stops.get(word) ?? 0) >= ENTRY_STOPS_MAX) return stoppedBefore
     }
     // The script sees each reply, so all replicas must make the whole of it, and the same.
     const kept = { ...at, asked: true, kept: true, blocks: false, again: false, room: this.#room }
@@ -146,7 +148,7 @@ export class ScriptRunner {
    * @param mayPause nothing changes the state until it ends
    */
   evaluate(run: Argv, at: ApplyContext, mayPause: boolean): Reply | PausedScript {
-    const script = { sha: run.key(WORD.SHA), text: run.bytes(WORD.TEXT) }
+    const script = { sha: scriptIdOf(run.key(WORD.SHA)), text: run.bytes(WORD.TEXT) }
     const call = { script, run, at: { ...at, room: this.#room } }
     return this.#run(call, { hasClient: true, removal: null }, mayPause, () => {})
   }
@@ -180,7 +182,7 @@ export class ScriptRunner {
     { hasClient, removal }: Watchers,
   ): RunConditions | ErrorReply {
     const terms = termsOf(run) | (this.#addedBytes > ENTRY_BYTES_MAX ? TERMS.MEMORY_FULL : 0)
-    const shebang = parseShebang(script.text)
+    const shebang = callsFunction(run) ? { flags: calleeFlags(run.key(WORD.SHA)) } : parseShebang(script.text)
     if (isError(shebang)) return shebang
     const { flags } = shebang
     const full = fullOf(terms, flags)
@@ -213,14 +215,16 @@ export class ScriptRunner {
     return { ...ended, reply: fail(`${reply.text}; ${rest}`) }
   }
 
-  #noteEnd({ script, run }: ScriptCall, { full, observer }: RunConditions, ended: EndedRun): void {
+  #noteEnd({ run }: ScriptCall, { full, observer }: RunConditions, ended: EndedRun): void {
     const { reply, work, isStopped, writes } = ended
     this.#runner.select(run.database)
     this.#addedBytes += ended.addedBytes
     observer?.ran(work, isStopped)
     // One that has failed at once, for a value that is too large, says nothing about the next.
-    if (isStopped && work > FIRST_TRY_WORK)
-      this.#stops.set(script.sha, (this.#stops.get(script.sha) ?? 0) + 1)
+    if (isStopped && work > FIRST_TRY_WORK) {
+      const word = run.key(WORD.SHA)
+      this.#stops.set(word, (this.#stops.get(word) ?? 0) + 1)
+    }
     const isFull =
       full !== null && writes === 0 && isError(reply) && reply.text.startsWith(full.text)
     this.#lastFull = isFull ? reply : null

@@ -8,7 +8,8 @@ import { type CommandSpec, isError } from '../command.ts'
 import { isSearching, MICROSECOND, unseenWork } from '../cost/work.ts'
 import type { Keyspace } from '../keys/keyspace.ts'
 import type { Script } from '../lua/engine.ts'
-import { RUN_WORK_MAX } from '../lua/limits.ts'
+import { isLibraryId } from '../lua/library.ts'
+import { LIBRARY_WORK_MAX, RUN_WORK_MAX } from '../lua/limits.ts'
 import { fail } from '../replies/reply.ts'
 
 export const transactionSpent = fail(
@@ -27,6 +28,8 @@ const USUAL_TEXT_BYTES = 64 * KIB
 /** The images of so many bytes of texts fit the cache together. An empty text has an image too. */
 const CACHED_BYTES_MAX = 1024 * KIB
 const EMPTY_TEXT_BYTES = 8 * KIB
+/** The image of a library may take a quarter of the cache, whatever its text. */
+const LIBRARY_TEXT_BYTES = CACHED_BYTES_MAX / 4
 
 export class SharedWork {
   /** Whether a script has run. */
@@ -52,8 +55,10 @@ export class SharedWork {
     if (runWork !== null) this.#workMax = runWork
     const isNew = !this.#seen.has(sha)
     this.#seen.add(sha)
-    if (isNew) this.#seenBytes += EMPTY_TEXT_BYTES + text.length
-    if (isNew || this.#seenBytes > CACHED_BYTES_MAX) this.#work += text.length * COMPILED_BYTE
+    const isLibrary = isLibraryId(sha)
+    if (isNew) this.#seenBytes += isLibrary ? LIBRARY_TEXT_BYTES : EMPTY_TEXT_BYTES + text.length
+    if (isNew || this.#seenBytes > CACHED_BYTES_MAX)
+      this.#work += text.length * COMPILED_BYTE + (isLibrary ? LIBRARY_WORK_MAX : 0)
     this.#work += Math.max(0, text.length - USUAL_TEXT_BYTES) * IMAGE_BYTE
   }
 

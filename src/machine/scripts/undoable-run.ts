@@ -94,7 +94,7 @@ export class UndoableRun {
   attempt(): EndedRun | null {
     const { engine, longRuns } = this.#ports
     // An undo ends the copy of a moving slot.
-    if (longRuns.isKnown(this.#script.sha) || this.#isMoving) return null
+    if (longRuns.isKnown(this.#name) || this.#isMoving) return null
     const calls = this.#begin()
     const outcome = engine.attempt(this.#script, this.#input, calls, this.#limits)
     if (outcome?.isStopped === false) return this.#commit(outcome, calls)
@@ -120,8 +120,14 @@ export class UndoableRun {
     const outcome = slice.value
     if (outcome.isStopped) yield* this.#undo()
     longRuns.end(this)
-    longRuns.note(this.#script.sha, outcome.work > FIRST_TRY_WORK)
+    longRuns.note(this.#name, outcome.work > FIRST_TRY_WORK)
     return outcome.isStopped ? stopped(outcome) : this.#commit(outcome, calls)
+  }
+
+  /** One long function says nothing about the others of its library. */
+  get #name(): string {
+    const { callee } = this.#input
+    return callee === undefined ? this.#script.sha : this.#script.sha + callee
   }
 
   get #isMoving(): boolean {

@@ -225,7 +225,7 @@ test('SCRIPT FLUSH and FUNCTION FLUSH succeed if there is nothing to remove', ()
   assert.equal(ask('function flush async'), 'OK')
   assert.equal(ask('SCRIPT FLUSH now'), '-ERR SCRIPT FLUSH only support SYNC|ASYNC option')
   assert.equal(ask('FUNCTION FLUSH now'), '-ERR FUNCTION FLUSH only supports SYNC|ASYNC option')
-  assert.equal(ask('FUNCTION LOAD x'), "-ERR unknown subcommand 'LOAD'. Try FUNCTION HELP.")
+  assert.equal(ask('FUNCTION RUN x'), "-ERR unknown subcommand 'RUN'. Try FUNCTION HELP.")
 })
 
 test('INFO returns the requested sections and counts blocked clients', () => {

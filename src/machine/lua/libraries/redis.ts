@@ -9,7 +9,7 @@ import type { CurrentRun, LuaRun } from '../run.ts'
 import { type Stack, TYPE } from '../stack.ts'
 import { lineAt } from '../to-reply.ts'
 
-const CONSTANTS = {
+export const CONSTANTS = {
   LOG_DEBUG: 0,
   LOG_VERBOSE: 1,
   LOG_NOTICE: 2,

@@ -1,6 +1,6 @@
 // What Slotcast knows of the commands for scripts. commands/command-info.ts explains the format.
 //
-// SCRIPT is a command of the broker.
+// SCRIPT and FUNCTION are commands of the broker.
 
 export const SCRIPT_INFO = {
   scripting: `
@@ -16,6 +16,12 @@ evalsha -3 2.6.0 noscript stale may_replicate no_mandatory_keys movablekeys, cou
 evalsha_ro -3 7.0.0 readonly noscript stale no_mandatory_keys movablekeys, counted 2 RO ACCESS
   Executes a read-only server-side Lua script by SHA1 digest.
   Depends on the script that is executed.
+fcall -3 7.0.0 noscript stale may_replicate no_mandatory_keys movablekeys, counted 2 RW ACCESS UPDATE
+  Calls a function of a library.
+  Depends on the function that is executed.
+fcall_ro -3 7.0.0 readonly noscript stale no_mandatory_keys movablekeys, counted 2 RO ACCESS
+  Calls a function that has the flag no-writes.
+  Depends on the function that is executed.
 slotcast.script -6 1.0.0 write, counted 5 RW ACCESS UPDATE
   Runs a script on the terms that the leader has set.
 slotcast.script-flush 1 1.0.0 write

@@ -7,17 +7,19 @@ import type { Argv } from '../../../base/argv.ts'
 import { SCRIPTING_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { CommandInfo, CommandSpec } from '../../command.ts'
-import { command } from '../../commands/command-info.ts'
+import { command, redis8LevelCommand } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import { TEXT_BYTES_MAX } from '../../lua/limits.ts'
 import { type ErrorReply, fail, notInteger } from '../../replies/reply.ts'
 
 export const noScript = fail('NOSCRIPT No matching script. Please use EVAL.')
+export const noFunction = fail('ERR Function not found')
 export const scriptTooLong = fail(`ERR the script is longer than ${TEXT_BYTES_MAX} bytes`)
 export const tooManyScripts = fail(
   `ERR the loaded scripts would take more than ${limits.loadedScriptsBytesMax} bytes: use EVAL, or SCRIPT FLUSH`,
 )
 const tooManyKeys = fail("ERR Number of keys can't be greater than number of args")
+const badKeyCount = fail('ERR Bad number of keys provided')
 const negativeKeys = fail("ERR Number of keys can't be negative")
 
 /** @returns the number of keys */
@@ -32,6 +34,11 @@ function parseWithText(argv: Argv): number | ErrorReply {
   return argv.length(1) > TEXT_BYTES_MAX ? scriptTooLong : parse(argv)
 }
 
+function parseCall(argv: Argv): number | ErrorReply {
+  const count = parse(argv)
+  return count === notInteger ? badKeyCount : count
+}
+
 const level = () => SCRIPTING_LEVEL
 
 /** By bits: 1 it names a SHA-1, 2 it only reads. */
@@ -42,9 +49,17 @@ export const evalCommands: readonly CommandSpec[] = [
   command('evalsha_ro', { parse, level }),
 ]
 
-/** Whether it is one of `evalCommands`. */
+const fcall = redis8LevelCommand('fcall', { parse: parseCall })
+export const fcallReadOnly = redis8LevelCommand('fcall_ro', { parse: parseCall })
+export const fcallCommands: readonly CommandSpec[] = [fcall, fcallReadOnly]
+
+export function isFcall(info: CommandInfo): boolean {
+  return info === fcall || info === fcallReadOnly
+}
+
+/** Whether it is one of `evalCommands` or `fcallCommands`. */
 export function isEval(info: CommandInfo): boolean {
-  return info.group === 'scripting' && info.name.startsWith('eval')
+  return info.group === 'scripting' && (info.name.startsWith('eval') || isFcall(info))
 }
 
 export const runScript = command('slotcast.script', {})
