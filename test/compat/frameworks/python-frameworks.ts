@@ -37,6 +37,7 @@ export const withCeleryAndRq = packages('celery-rq')
 const withOthers = packages('others')
 /** arq needs an older redis-py than the others. */
 const withArq = packages('arq')
+const withStreaq = packages('streaq')
 
 export const PYTHON_FRAMEWORKS: readonly Framework[] = [
   {
@@ -94,5 +95,12 @@ export const PYTHON_FRAMEWORKS: readonly Framework[] = [
     flows: [],
     longFlows: ['results', 'busy', 'delay', 'retry', 'worker-killed'],
     ...withArq('arq_flows.py'),
+  },
+  {
+    name: 'streaq',
+    modes: ['plain', 'sentinel', 'cluster'],
+    flows: [],
+    longFlows: ['results', 'delay', 'dependencies'],
+    ...withStreaq('streaq_flows.py'),
   },
 ]
