@@ -29,7 +29,13 @@ export function plainInfo(node: NodeRecord): NodeInfo {
   return info
 }
 
-export function encodeMetaState({ digest, map, users: table, libraries, outcomes }: MetaState): Buffer {
+export function encodeMetaState({
+  digest,
+  map,
+  users: table,
+  libraries,
+  outcomes,
+}: MetaState): Buffer {
   const users =
     table.version === 0 ? undefined : { version: table.version, rows: [...table.rows.values()] }
   if (map.level >= ELASTIC_LEVEL) {
@@ -81,6 +87,9 @@ export function decodeMetaState(bytes: Buffer): MetaState {
           moves: byId(records.moves),
         })
   const stored = state.libraries
-  const libraries = stored === undefined ? NO_LIBRARIES : new LibraryTable(stored.version, stored.lastId, stored.rows)
+  const libraries =
+    stored === undefined
+      ? NO_LIBRARIES
+      : new LibraryTable(stored.version, stored.lastId, stored.rows)
   return { digest, map, users, libraries, outcomes: new RequestOutcomes(state.outcomes) }
 }

@@ -6,7 +6,7 @@ import { META_SHARD } from '../../src/base/types.ts'
 import { slotsOf } from './elastic-scenario.ts'
 import { MOVING, MoveScenario, SOURCE, TARGET } from './move-scenario.ts'
 import { formatPlain } from './plain.ts'
-import { PLAIN_KNOBS, } from './scenario.ts'
+import { PLAIN_KNOBS } from './scenario.ts'
 
 const KEY = `${MOVING}n`
 
@@ -50,8 +50,7 @@ test('a library holds through crashes, snapshots and slot moves, and in a new sh
   story.cluster.crash(SOURCE, 'kill')
   add(1)
   const padded = `${library(2)} -- ${'x'.repeat(20_000)}`
-  for (let i = 0; i < 4; i += 1)
-    story.say(story.line(1), 'FUNCTION', 'LOAD', 'REPLACE', padded + i)
+  for (let i = 0; i < 4; i += 1) story.say(story.line(1), 'FUNCTION', 'LOAD', 'REPLACE', padded + i)
   story.pad(2)
   add(2)
   story.cluster.start(SOURCE)
@@ -109,7 +108,10 @@ test('a change may be sent to all nodes at once, as clients of a cluster do', ()
     story.until('all have answered', () => lines.every(({ replies }) => replies.length > 0))
     return lines.map(({ replies }) => formatPlain(replies[0] ?? null))
   }
-  assert.equal(toAll('FUNCTION', 'LOAD', library(1)).filter(reply => /^"?counter/.test(reply)).length, 3)
+  assert.equal(
+    toAll('FUNCTION', 'LOAD', library(1)).filter(reply => /^"?counter/.test(reply)).length,
+    3,
+  )
   for (const reply of toAll('FUNCTION', 'LOAD', library(2))) assert.match(reply, /already exists/)
   for (const reply of toAll('FUNCTION', 'DELETE', 'counter')) assert.match(reply, /OK/)
   for (const reply of toAll('FCALL', 'add', '0')) assert.match(reply, /Function not found/)

@@ -3,7 +3,18 @@
 import type { Argv } from '../../base/argv.ts'
 import { isError } from '../../machine/command.ts'
 import { readGlob } from '../../machine/glob.ts'
-import { array, bulk, type ErrorReply, fail, integer, mapOf, NULL, OK, type Reply, text } from '../../machine/replies/reply.ts'
+import {
+  array,
+  bulk,
+  type ErrorReply,
+  fail,
+  integer,
+  mapOf,
+  NULL,
+  OK,
+  type Reply,
+  text,
+} from '../../machine/replies/reply.ts'
 import { notUpgraded } from '../../machine/stream/commands/delivery-options.ts'
 import { shown } from '../../machine/stream/commands/group-lookup.ts'
 import type { FunctionRow, LibraryRow, LibraryTable } from '../../topology/library-table.ts'
@@ -50,7 +61,9 @@ function subcommand(parse: Parse): Partial<NodeCommand<FunctionContext>> {
 }
 
 function wrongCount(name: string): ErrorReply {
-  return fail(`ERR unknown subcommand or wrong number of arguments for '${name}'. Try FUNCTION HELP.`)
+  return fail(
+    `ERR unknown subcommand or wrong number of arguments for '${name}'. Try FUNCTION HELP.`,
+  )
 }
 
 function shownAt(argv: Argv, i: number): string {

@@ -4,7 +4,17 @@ import { Argv } from '../../base/argv.ts'
 import { SCRIPTING_LEVEL } from '../../base/level.ts'
 import { isError } from '../../machine/command.ts'
 import { TEXT_BYTES_MAX } from '../../machine/lua/limits.ts'
-import { array, bulk, type ErrorReply, fail, OK, ONE, type Reply, text, ZERO } from '../../machine/replies/reply.ts'
+import {
+  array,
+  bulk,
+  type ErrorReply,
+  fail,
+  OK,
+  ONE,
+  type Reply,
+  text,
+  ZERO,
+} from '../../machine/replies/reply.ts'
 import {
   flushScripts,
   loadScript,

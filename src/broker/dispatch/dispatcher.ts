@@ -459,7 +459,9 @@ export class Dispatcher {
   #scriptQuery({ session, command, argv }: Request, { machine }: Shard): Query<Reply> {
     const { scripts } = this.#context
     const kept = argv.copy()
-    return { run: () => session.replyOf(() => scripts.runOnCopy(session, command.spec, kept, machine)) }
+    return {
+      run: () => session.replyOf(() => scripts.runOnCopy(session, command.spec, kept, machine)),
+    }
   }
 
   /** A command without keys (HELP), or with wrong arguments. It needs no replica, unless it is a script. */

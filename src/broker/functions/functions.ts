@@ -1,7 +1,7 @@
 // The functions that this node knows, from the meta shard's replica here, and when a call may use them.
 
-import { REDIS_8_LEVEL } from '../../base/level.ts'
 import type { Argv } from '../../base/argv.ts'
+import { REDIS_8_LEVEL } from '../../base/level.ts'
 import type { Script } from '../../machine/lua/engine.ts'
 import { libraryId, NAME_BYTES_MAX } from '../../machine/lua/library.ts'
 import { type ErrorReply, fail } from '../../machine/replies/reply.ts'

@@ -12,7 +12,13 @@ import { parseShebang } from '../../machine/lua/shebang.ts'
 import { commandTooLarge } from '../../machine/replies/refusals.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import { missingCalleeWord } from '../../machine/scripts/callee.ts'
-import { evalCommands, fcallReadOnly, isFcall, noFunction, noScript } from '../../machine/scripts/commands/scripts.ts'
+import {
+  evalCommands,
+  fcallReadOnly,
+  isFcall,
+  noFunction,
+  noScript,
+} from '../../machine/scripts/commands/scripts.ts'
 import { LongRuns } from '../../machine/scripts/long-runs.ts'
 import { PausedScript } from '../../machine/scripts/paused-script.ts'
 import type { ScriptPorts } from '../../machine/scripts/ports.ts'
@@ -146,7 +152,13 @@ export class Scripts {
     let terms = termsOfName(spec)
     const called = isFcall(spec) ? this.functions.find(argv) : undefined
     if (called === null)
-      return this.#run(session, argv, terms, { sha: missingCalleeWord(argv.bytes(1)), text: null }, true)
+      return this.#run(
+        session,
+        argv,
+        terms,
+        { sha: missingCalleeWord(argv.bytes(1)), text: null },
+        true,
+      )
     // A shard keeps a library as it keeps a script of EVAL.
     const own = called?.library ?? ((terms & TERMS.BY_SHA) === 0 ? this.scriptAt(argv, 1) : null)
     const sha = own?.sha ?? shaAt(argv, 1)
@@ -206,7 +218,8 @@ export class Scripts {
   /** Runs a script that only reads on a follower's copy. */
   runOnCopy(session: Session, spec: CommandSpec, argv: Argv, machine: MachinePort): Reply {
     // While the read waited, the function may have been replaced by one that writes.
-    const mayWrite = spec !== fcallReadOnly && isFcall(spec) && this.functions.find(argv)?.onlyReads === false
+    const mayWrite =
+      spec !== fcallReadOnly && isFcall(spec) && this.functions.find(argv)?.onlyReads === false
     return mayWrite ? functionReplaced : this.#runOn(session, spec, argv, machine)
   }
 

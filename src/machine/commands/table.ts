@@ -22,7 +22,13 @@ import { listPopCommands } from '../list/commands/list-pop.ts'
 import { listPushCommands } from '../list/commands/list-push.ts'
 import { listCommands } from '../list/commands/lists.ts'
 import { type ErrorReply, fail } from '../replies/reply.ts'
-import { evalCommands, fcallCommands, flushScripts, loadScript, runScript } from '../scripts/commands/scripts.ts'
+import {
+  evalCommands,
+  fcallCommands,
+  flushScripts,
+  loadScript,
+  runScript,
+} from '../scripts/commands/scripts.ts'
 import { memberCommands } from '../set/commands/members.ts'
 import { memberPickCommands } from '../set/commands/members-picked.ts'
 import { setAlgebraCommands } from '../set/commands/set-algebra.ts'

@@ -187,8 +187,7 @@ export class Instance implements Meter {
   /** Loads an image. It erases the heap of another script's run, so that a fault of Lua cannot reveal it. */
   restore(image: Image): void {
     const { heapEnd } = image
-    if (this.heapEnd > heapEnd)
-      Uint8Array.prototype.fill.call(this.bytes, 0, heapEnd, this.heapEnd)
+    if (this.heapEnd > heapEnd) Uint8Array.prototype.fill.call(this.bytes, 0, heapEnd, this.heapEnd)
     if (image === this.#restored) image.copyUsedTo(this.bytes)
     else image.copyTo(this.bytes)
     this.#restored = image

@@ -18,11 +18,18 @@ import { lineAt, popReply } from './to-reply.ts'
 import { type Module, wasm } from './webassembly.ts'
 
 /** KEYS are `keyCount` arguments of `argv`, beginning with argument `from`. ARGV are all after them. */
-export type ScriptInput = { readonly argv: Argv; readonly from: number; readonly keyCount: number
-/** The function of a library that gets them as its arguments. Absent: the text is a script. */
-readonly callee?: string | undefined }
+export type ScriptInput = {
+  readonly argv: Argv
+  readonly from: number
+  readonly keyCount: number
+  /** The function of a library that gets them as its arguments. Absent: the text is a script. */
+  readonly callee?: string | undefined
+}
 
-export type LoadedImage = { readonly image: Image; readonly functions: readonly RegisteredFunction[] }
+export type LoadedImage = {
+  readonly image: Image
+  readonly functions: readonly RegisteredFunction[]
+}
 
 /** The stack of an image has the function that calls `#task`, and its arguments: the error handler and the script. */
 const HANDLER = 1

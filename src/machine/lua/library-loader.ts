@@ -16,10 +16,26 @@ const REGISTER = 'redis.register_function'
 const ARG = { name: 1, callback: 2, description: 3, flags: 4 } as const
 /** By the name of an argument in a table: its place, and what it must be. */
 const NAMED: ReadonlyMap<string, readonly [place: number, type: number, error: string]> = new Map([
-  ['function_name', [ARG.name, TYPE.string, `function_name argument given to ${REGISTER} must be a string`]],
-  ['callback', [ARG.callback, TYPE.function, `callback argument given to ${REGISTER} must be a function`]],
-  ['description', [ARG.description, TYPE.string, `description argument given to ${REGISTER} must be a string`]],
-  ['flags', [ARG.flags, TYPE.table, `flags argument to ${REGISTER} must be a table representing function flags`]],
+  [
+    'function_name',
+    [ARG.name, TYPE.string, `function_name argument given to ${REGISTER} must be a string`],
+  ],
+  [
+    'callback',
+    [ARG.callback, TYPE.function, `callback argument given to ${REGISTER} must be a function`],
+  ],
+  [
+    'description',
+    [ARG.description, TYPE.string, `description argument given to ${REGISTER} must be a string`],
+  ],
+  [
+    'flags',
+    [
+      ARG.flags,
+      TYPE.table,
+      `flags argument to ${REGISTER} must be a table representing function flags`,
+    ],
+  ],
 ])
 const SHOWN_CONSTANTS = Object.fromEntries(
   Object.entries(CONSTANTS).filter(([name]) => !name.startsWith('REPL_')),

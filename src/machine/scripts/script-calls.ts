@@ -31,7 +31,15 @@ import {
 import { type Micros, microsAfter, timeReply } from '../replies/time-reply.ts'
 import { notUpgraded } from '../stream/commands/delivery-options.ts'
 import type { AddedMemory } from './added-memory.ts'
-import { findCallable, isOfFunctions, notInScript, publish, select, spublish, time } from './callable.ts'
+import {
+  findCallable,
+  isOfFunctions,
+  notInScript,
+  publish,
+  select,
+  spublish,
+  time,
+} from './callable.ts'
 import type { ScriptObserver, ScriptRights } from './ports.ts'
 import { ResolvedCommand } from './resolved-command.ts'
 import type { ScriptRemoval } from './script-removal.ts'

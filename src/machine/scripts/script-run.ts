@@ -117,7 +117,8 @@ export function inputOf(run: Argv): ScriptInput {
 /** The command that the client sent. */
 export function askedCommand(run: Argv): CommandSpec {
   const terms = termsOf(run)
-  if (callsFunction(run)) return fcallCommands[(terms & TERMS.READ_ONLY) === 0 ? 0 : 1] as CommandSpec
+  if (callsFunction(run))
+    return fcallCommands[(terms & TERMS.READ_ONLY) === 0 ? 0 : 1] as CommandSpec
   return evalCommands[terms & (TERMS.BY_SHA | TERMS.READ_ONLY)] as CommandSpec
 }
 
@@ -126,7 +127,9 @@ export function askedWords(argv: Argv): Argv {
   if (!argv.is(0, 'SLOTCAST.SCRIPT')) return argv
   const terms = termsOf(argv)
   const hasText = (terms & (TERMS.BY_SHA | TERMS.HAS_TEXT)) === TERMS.HAS_TEXT
-  const script = callsFunction(argv) ? Buffer.from(calleeName(argv.key(WORD.SHA)), 'latin1') : argv.bytes(hasText ? WORD.TEXT : WORD.SHA)
+  const script = callsFunction(argv)
+    ? Buffer.from(calleeName(argv.key(WORD.SHA)), 'latin1')
+    : argv.bytes(hasText ? WORD.TEXT : WORD.SHA)
   const asked = withHead([askedCommand(argv).name], script, argv, WORD.KEY_COUNT)
   assert(asked !== null, 'a command is shorter than its run')
   return asked

@@ -13,7 +13,13 @@ import { diskFull, outOfMemory } from '../replies/refusals.ts'
 import { type ErrorReply, fail, OK, type Reply } from '../replies/reply.ts'
 import { ReplyRoom, replyBytes } from '../replies/reply-room.ts'
 import { calleeFlags, scriptIdOf } from './callee.ts'
-import { flushScripts, loadScript, noFunction, noScript, tooManyScripts } from './commands/scripts.ts'
+import {
+  flushScripts,
+  loadScript,
+  noFunction,
+  noScript,
+  tooManyScripts,
+} from './commands/scripts.ts'
 import { PausedScript } from './paused-script.ts'
 import type { ScriptPorts } from './ports.ts'
 import { type RunConditions, ScriptCalls } from './script-calls.ts'
@@ -182,7 +188,9 @@ export class ScriptRunner {
     { hasClient, removal }: Watchers,
   ): RunConditions | ErrorReply {
     const terms = termsOf(run) | (this.#addedBytes > ENTRY_BYTES_MAX ? TERMS.MEMORY_FULL : 0)
-    const shebang = callsFunction(run) ? { flags: calleeFlags(run.key(WORD.SHA)) } : parseShebang(script.text)
+    const shebang = callsFunction(run)
+      ? { flags: calleeFlags(run.key(WORD.SHA)) }
+      : parseShebang(script.text)
     if (isError(shebang)) return shebang
     const { flags } = shebang
     const full = fullOf(terms, flags)

@@ -14,16 +14,49 @@ const library = (body: string, name = 'l'): string => `#!lua name=${name}\n${bod
 const load = (code: string): string[] => ['FUNCTION', 'LOAD', 'REPLACE', code]
 const lines = (...texts: string[]): string[][] => texts.map(text => text.split(' '))
 
-const HEADS = ['', '#!lua\n', '#!x name=l\n', '#!LUA NAME=l\n', '#!lua name=a-b\n', '#!lua name=\n', '#!lua name=l name=b\n', '#!lua name=l x=1\n', '#!lua name="l"\n', '#!lua name="l\n']
+const HEADS = [
+  '',
+  '#!lua\n',
+  '#!x name=l\n',
+  '#!LUA NAME=l\n',
+  '#!lua name=a-b\n',
+  '#!lua name=\n',
+  '#!lua name=l name=b\n',
+  '#!lua name=l x=1\n',
+  '#!lua name="l"\n',
+  '#!lua name="l\n',
+]
 
 const BODIES = [
   ...['', 'x x', 'x = 1', 'redis.x = 1', "return redis.call('ping')", `${ONE} ${ONE}`],
-  ...['string', 'math', 'pcall', 'KEYS', '_G', 'cjson', '#{} .. {}'].map(value => `local a = ${value}`),
+  ...['string', 'math', 'pcall', 'KEYS', '_G', 'cjson', '#{} .. {}'].map(
+    value => `local a = ${value}`,
+  ),
   `local a = ('x'):rep(2) redis.log(redis.LOG_DEBUG, a) ${ONE}`,
   ...[
-    ...['()', '(1)', '(1, 2, 3)', '({}, 2)', "('a', 2)", "('a b', function() end)", "('', function() end)"],
-    ...['{}', '{1}', '{x = 1}', '{[{}] = 1}', '{function_name = {}}', "{function_name = 'a'}", '{callback = 1}'],
-    ...['{description = {}}', '{flags = 1}', "{function_name = 'a', callback = function() end, flags = {'x'}}"],
+    ...[
+      '()',
+      '(1)',
+      '(1, 2, 3)',
+      '({}, 2)',
+      "('a', 2)",
+      "('a b', function() end)",
+      "('', function() end)",
+    ],
+    ...[
+      '{}',
+      '{1}',
+      '{x = 1}',
+      '{[{}] = 1}',
+      '{function_name = {}}',
+      "{function_name = 'a'}",
+      '{callback = 1}',
+    ],
+    ...[
+      '{description = {}}',
+      '{flags = 1}',
+      "{function_name = 'a', callback = function() end, flags = {'x'}}",
+    ],
     "{FUNCTION_NAME = 'a', callback = function() end, flags = {'NO-WRITES'}}",
   ].map(args => REGISTER + args),
 ]
@@ -48,16 +81,63 @@ const COMMANDS: readonly string[][] = [
   ['FUNCTION', 'LOAD', library(ONE, 'other')],
   ...BODIES.map(body => load(library(body))),
   load(CALLED),
-  ...['echo', 'ECHO', 'add', 'fails', 'global', 'keys', 'late', 'nested', 'map', 'get', 'lies', 'none'].flatMap(name =>
-    lines(`FCALL ${name} 1 n 5`, `FCALL_RO ${name} 1 n 5`),
-  ),
-  ...lines('FCALL echo 0', 'FCALL add 1 n x', 'FCALL echo x', 'FCALL echo -1', 'FCALL echo 2 a', 'FCALL echo'),
-  ...lines('MULTI', 'FCALL add 1 n 1', 'FCALL none 0', 'GET n', 'FUNCTION STATS', 'FCALL_RO get 1 n', 'EXEC'),
-  ...lines('FUNCTION DELETE L', 'FUNCTION DELETE l', 'FCALL echo 0', 'FUNCTION LIST'),
-  load(library(`${REGISTER}{function_name = 'w', description = 'd', callback = function() end, flags = {${ALL_FLAGS}}}`)),
   ...[
-    ...['LIST', 'LIST WITHCODE', 'LIST LIBRARYNAME L*', 'LIST LIBRARYNAME x', 'LIST LIBRARYNAME', 'LIST x'],
-    ...['STATS', 'KILL', 'LOAD x y', 'FLUSH x', 'FLUSH a b', 'RESTORE x y', 'RESTORE x a b', 'FLUSH ASYNC', 'STATS'],
+    'echo',
+    'ECHO',
+    'add',
+    'fails',
+    'global',
+    'keys',
+    'late',
+    'nested',
+    'map',
+    'get',
+    'lies',
+    'none',
+  ].flatMap(name => lines(`FCALL ${name} 1 n 5`, `FCALL_RO ${name} 1 n 5`)),
+  ...lines(
+    'FCALL echo 0',
+    'FCALL add 1 n x',
+    'FCALL echo x',
+    'FCALL echo -1',
+    'FCALL echo 2 a',
+    'FCALL echo',
+  ),
+  ...lines(
+    'MULTI',
+    'FCALL add 1 n 1',
+    'FCALL none 0',
+    'GET n',
+    'FUNCTION STATS',
+    'FCALL_RO get 1 n',
+    'EXEC',
+  ),
+  ...lines('FUNCTION DELETE L', 'FUNCTION DELETE l', 'FCALL echo 0', 'FUNCTION LIST'),
+  load(
+    library(
+      `${REGISTER}{function_name = 'w', description = 'd', callback = function() end, flags = {${ALL_FLAGS}}}`,
+    ),
+  ),
+  ...[
+    ...[
+      'LIST',
+      'LIST WITHCODE',
+      'LIST LIBRARYNAME L*',
+      'LIST LIBRARYNAME x',
+      'LIST LIBRARYNAME',
+      'LIST x',
+    ],
+    ...[
+      'STATS',
+      'KILL',
+      'LOAD x y',
+      'FLUSH x',
+      'FLUSH a b',
+      'RESTORE x y',
+      'RESTORE x a b',
+      'FLUSH ASYNC',
+      'STATS',
+    ],
   ].flatMap(words => lines(`FUNCTION ${words}`)),
 ]
 
@@ -80,11 +160,21 @@ test('functions are answered as Redis answers them', { skip: RedisServer.missing
         assert.ok(differences.length === 0, differences.join('\n'))
         // Redis compresses this one.
         const long = library(`${ONE} -- ${'again '.repeat(50)}`)
-        for (const [from, to] of [[ours, theirs], [theirs, ours]] as const) {
+        for (const [from, to] of [
+          [ours, theirs],
+          [theirs, ours],
+        ] as const) {
           const [, dump] = await from.askAll([load(long), ['FUNCTION', 'DUMP']])
           const restore = ['FUNCTION', 'RESTORE', bytesOf(dump)]
-          const after = [restore, [...restore, 'REPLACE'], ...lines('FUNCTION LIST WITHCODE', 'FCALL f 0')]
-          await to.askAll([load(library(`${REGISTER}('g', function() end)`, 'old')), [...restore, 'FLUSH']])
+          const after = [
+            restore,
+            [...restore, 'REPLACE'],
+            ...lines('FUNCTION LIST WITHCODE', 'FCALL f 0'),
+          ]
+          await to.askAll([
+            load(library(`${REGISTER}('g', function() end)`, 'old')),
+            [...restore, 'FLUSH'],
+          ])
           assert.deepEqual(await to.askAll(after), await from.askAll(after))
         }
       } finally {

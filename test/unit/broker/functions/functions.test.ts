@@ -5,7 +5,11 @@ import { test } from 'node:test'
 import { REDIS_8_LEVEL } from '../../../../src/base/level.ts'
 import { codesOf, dumpOf } from '../../../../src/broker/functions/library-dump.ts'
 import { crc64 } from '../../../../src/machine/encoding/rdb/crc64.ts'
-import { LIBRARIES_MAX, type LibraryRow, NO_LIBRARIES } from '../../../../src/topology/library-table.ts'
+import {
+  LIBRARIES_MAX,
+  type LibraryRow,
+  NO_LIBRARIES,
+} from '../../../../src/topology/library-table.ts'
 import { ScriptRig } from '../scripts/rig.ts'
 
 const CODE = "#!lua name=l\nredis.register_function('f', function() return 1 end)"
@@ -14,7 +18,11 @@ test('below version 8 there are no functions, also for what scripts can see', ()
   const answers = (level: number): string[] => {
     const { ask, call } = new ScriptRig({ level }).caller()
     const check = (words: string) => ask('EVAL', `return redis.acl_check_cmd(${words})`, '1', 'b')
-    const replies = [call('b', 'FCALL', 'f', '0'), check("'fcall', 'f', '0'"), check("'function', 'list'")]
+    const replies = [
+      call('b', 'FCALL', 'f', '0'),
+      check("'fcall', 'f', '0'"),
+      check("'function', 'list'"),
+    ]
     return replies.map(reply => JSON.stringify(reply))
   }
   const [called = '', ...checked] = answers(REDIS_8_LEVEL - 1)
@@ -25,7 +33,11 @@ test('below version 8 there are no functions, also for what scripts can see', ()
   assert.deepEqual(allowed, ['1', '1'])
 
   const { ask } = new ScriptRig({ level: REDIS_8_LEVEL - 1 }).caller()
-  for (const words of [['FUNCTION', 'LOAD', CODE], ['FCALL', 'f', '0'], ['FCALL', 'f', '1', 'b']])
+  for (const words of [
+    ['FUNCTION', 'LOAD', CODE],
+    ['FCALL', 'f', '0'],
+    ['FCALL', 'f', '1', 'b'],
+  ])
     assert.match(JSON.stringify(ask(...words)), /version|upgrad/)
 })
 

@@ -41,10 +41,16 @@ function call(body: string, on = engine, pauses = false) {
 
 test('the top level of a library is bounded, and leaves the engine usable', () => {
   assert.match(errorOf('while true do end'), /more than 25000000 units of work/)
-  assert.match(errorOf(`local s, t = 'x', {} for i = 1, 16 do s = s .. s end for i = 1, 130 do t[i] = s .. i end ${ONE}`), /8388608 bytes of memory/)
+  assert.match(
+    errorOf(`local t = {} for i = 1, 270000 do t[i] = i end ${ONE}`),
+    /8388608 bytes of memory/,
+  )
   assert.match(errorOf('local function f() return 1 + f() end f()'), /stack overflow/)
   assert.match(errorOf(`${ONE} --${'x'.repeat(1 << 20)}`), /longer than 1048576 bytes/)
-  assert.match(errorOf(`redis.register_function(('x'):rep(257), function() end)`), /at most 256 bytes/)
+  assert.match(
+    errorOf(`redis.register_function(('x'):rep(257), function() end)`),
+    /at most 256 bytes/,
+  )
   assert.match(errorOf(`${ONE} ${ONE.replace("'f'", "'F'")}`), /already exists in the library/)
   assert.equal(errorOf(ONE), 'none')
 })

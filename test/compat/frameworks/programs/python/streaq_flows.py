@@ -49,7 +49,7 @@ async def delay():
     worker, noted = connect()
     async with worker:
         due = time.time() + 1
-        equal(await result(await noted.enqueue("delayed").start(delay=1000)), 1)
+        equal(await result(await noted.enqueue("delayed").start(delay=1)), 1)
         assert runs("delayed")[0]["at"] >= due - 0.01, "the task ran early"
 
 
@@ -57,7 +57,7 @@ async def delay():
 async def dependencies():
     worker, noted = connect()
     async with worker:
-        first = await noted.enqueue("first").start(delay=200)
+        first = await noted.enqueue("first").start(delay=0.2)
         equal(await result(await noted.enqueue("second").start(after=first.id)), 1)
         assert runs("first")[0]["at"] <= runs("second")[0]["at"], "the second task ran first"
 
