@@ -160,7 +160,10 @@ export class NodeReplicas {
   /** Calls `done` once this node has applied all that the meta shard has committed by now, or with false. */
   catchUpWithMeta(done: (isCurrent: boolean) => void): void {
     const replica = this.#metaReplica
-    if (replica === null || replica.isDamaged) return done(false)
+    if (replica === null || replica.isDamaged) {
+      done(false)
+      return
+    }
     const requester = { closed: false, answer: () => done(true), fail: () => done(false) }
     const query = { run: () => ({ refused: null }), needsLeader: true }
     const refusal = replica.isLeader

@@ -109,10 +109,16 @@ export class LibraryEditor {
     const { store } = this.#functions
     const table = store.table()
     const result = task.edit(table, task.loaded)
-    if ('kind' in result) return this.#endSettled(task, result)
+    if ('kind' in result) {
+      this.#endSettled(task, result)
+      return
+    }
     // What the meta shard would refuse need not reach its log.
     const next = table.change({ id: '', base: table.version, ...result.edits })
-    if (typeof next === 'string') return this.#endSettled(task, fail(`ERR ${next}`))
+    if (typeof next === 'string') {
+      this.#endSettled(task, fail(`ERR ${next}`))
+      return
+    }
     store.change(table.version, result.edits, outcome => {
       if (outcome.kind === 'outdated') this.#goOn()
       else if (outcome.kind === 'done') this.#endSettled(task, result.reply)

@@ -184,7 +184,7 @@ function openToOthers(path: string): void {
     )
     // These run in any server with several databases.
     .replace(/(test \{Blocking XREADGROUP: swapped DB.*?)\{external:skip\}/gs, '$1{}')
-    // The tests of scripts run twice, the first time with FCALL. There are no functions.
+    // The tests of scripts run twice, the first time with FCALL, which oracle-functions.test.ts covers.
     .replace('foreach is_eval {0 1} {', 'foreach is_eval {1} {')
     // No script can call DEBUG. The tests that do are skipped, and the others of their block shall run.
     .replace(/^ *r debug set-disable-deny-scripts \d$/gm, '')
