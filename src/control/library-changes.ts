@@ -1,4 +1,4 @@
-// Changes of libraries that clients of this node ask for. Each is repeated until the node's own replica has its outcome.
+// Changes of libraries that clients of this node ask for. Each is repeated until its outcome is known here.
 
 import {
   LIBRARIES_OUTDATED,

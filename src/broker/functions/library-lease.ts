@@ -1,7 +1,7 @@
 // Whether this node may go by its own copy of the libraries (docs/internals/decisions/0037).
 //
-// It may for LEASE_MS from the moment at which it asked the meta shard's leader how far the log is. And no reply shows a
-// change before all leases that began without it have ended. So every call after that reply meets the change.
+// It may for LEASE_MS from the moment at which it asked the meta shard's leader how far the log is. FUNCTION shows no
+// change before all leases that began without it have ended. So every call after its reply meets the change.
 
 import type { Clock, Timer } from '../../base/clock.ts'
 import type { Ms } from '../../base/types.ts'

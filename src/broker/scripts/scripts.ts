@@ -1,4 +1,4 @@
-// Turns a client's EVAL, EVALSHA or FCALL into a run (machine/scripts/script-run.ts): for the log, or for this node alone.
+// Turns EVAL, EVALSHA or FCALL into a run (machine/scripts/script-run.ts): for the log, or for this node alone.
 //
 // On a leader every script goes through the log, also one that only reads. A follower's copy runs those that only read,
 // after READONLY. In a cluster a script without keys has no shard, and runs on the node that was asked.
