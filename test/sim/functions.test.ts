@@ -6,7 +6,8 @@ import { META_SHARD } from '../../src/base/types.ts'
 import { slotsOf } from './elastic-scenario.ts'
 import { MOVING, MoveScenario, SOURCE, TARGET } from './move-scenario.ts'
 import { formatPlain } from './plain.ts'
-import { PLAIN_KNOBS } from './scenario.ts'
+import { RedisClient } from './redis-client.ts'
+import { PLAIN_KNOBS, Scenario } from './scenario.ts'
 
 const KEY = `${MOVING}n`
 
@@ -127,5 +128,20 @@ test('a long function pauses, and one that reaches the limit is undone', () => {
   const stopped = story.say(line, 'FCALL', 'long', '1', KEY, '1e12')
   assert.match(formatPlain(stopped), /stopped after 60000000 units of work; nothing was changed/)
   assert.deepEqual(story.say(line, 'FCALL', 'add', '1', KEY), [1, 1, 2])
+  story.finish()
+})
+
+test('without slots a follower forwards calls, and answers as the leader does', () => {
+  const story = new Scenario('forwarded functions', { noSlots: 'forward' })
+  const [follower = 0] = story.followers()
+  const [direct, forwarded] = [story.leader(), follower].map(node =>
+    new RedisClient(story, node).pipeline(
+      ['FUNCTION', 'LOAD', library(1)],
+      ...['FCALL add 1 n', 'MULTI', 'FCALL add 1 n', 'FCALL none 0', 'EXEC', 'FCALL_RO get 1 n'],
+      ...['FUNCTION FLUSH', 'FCALL add 1 n', 'FLUSHALL'],
+    ),
+  )
+  assert.deepEqual(forwarded, direct)
+  assert.match(JSON.stringify(direct), /counter.*1,1,1.*1,1,2.*not found.*not found/)
   story.finish()
 })

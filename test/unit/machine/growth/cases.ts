@@ -205,6 +205,8 @@ export const WHOLE: Readonly<Record<string, string>> = {
   eval_ro: 'as EVAL',
   evalsha: 'as EVAL',
   evalsha_ro: 'as EVAL',
+  fcall: 'as EVAL',
+  fcall_ro: 'as EVAL',
   flushall: 'all keys',
   flushdb: 'all keys',
   swapdb: 'the keys of both databases, up to a thousand',
