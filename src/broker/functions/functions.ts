@@ -25,7 +25,7 @@ export type KnownFunction = {
 /** The part of a `Request` (dispatch/request.ts) that functions use. */
 type Request = {
   readonly session: Session
-  readonly position: number
+  readonly argv: Argv
   readonly isSetAside: boolean
   hold(): void
 }
@@ -42,8 +42,8 @@ export class Functions {
   readonly lease: LibraryLease
   readonly #ports: BrokerPorts
   readonly #wake: (session: Session) => void
-  /** How the wait of a session's held command has ended. */
-  readonly #waited = new WeakMap<Session, { position: number; isCurrent: boolean | null }>()
+  /** By the words of a held command, which are a copy of its own. */
+  readonly #waits = new WeakMap<Argv, 'open' | 'confirmed' | 'failed'>()
   readonly #scripts = new WeakMap<LibraryRow, Script>()
   #table: LibraryTable = NO_LIBRARIES
   /** The functions of `#table`, by name in lower case. */
@@ -77,21 +77,18 @@ export class Functions {
   admit(request: Request): boolean | ErrorReply {
     // A request is set aside only after it was admitted.
     if (request.isSetAside || !this.isEnabled) return true
-    const { session, position } = request
-    const known = this.#waited.get(session)
-    const waited = known?.position === position ? known : undefined
-    if (waited?.isCurrent === null) {
+    const wait = this.#waits.get(request.argv)
+    if (wait === 'open') {
       request.hold()
       return false
     }
-    if (known !== undefined) this.#waited.delete(session)
-    if (this.lease.use() || waited?.isCurrent === true) return true
-    if (waited !== undefined) return librariesUnknown
-    const wait = { position, isCurrent: null as boolean | null }
-    this.#waited.set(session, wait)
+    if (this.lease.use() || wait === 'confirmed') return true
+    if (wait === 'failed') return librariesUnknown
     request.hold()
+    const { session, argv } = request
+    this.#waits.set(argv, 'open')
     this.lease.wait(isCurrent => {
-      wait.isCurrent = isCurrent
+      this.#waits.set(argv, isCurrent ? 'confirmed' : 'failed')
       if (!session.closed) this.#wake(session)
     })
     return false

@@ -57,8 +57,10 @@ export class SharedWork {
     this.#seen.add(sha)
     const isLibrary = isLibraryId(sha)
     if (isNew) this.#seenBytes += isLibrary ? LIBRARY_TEXT_BYTES : EMPTY_TEXT_BYTES + text.length
-    if (isNew || this.#seenBytes > CACHED_BYTES_MAX)
-      this.#work += text.length * COMPILED_BYTE + (isLibrary ? LIBRARY_WORK_MAX : 0)
+    const mayBeEvicted = this.#seenBytes > CACHED_BYTES_MAX
+    if (isNew || mayBeEvicted) this.#work += text.length * COMPILED_BYTE
+    // The first few libraries load for free. Otherwise a low limit would allow only one call.
+    if (isLibrary && mayBeEvicted) this.#work += LIBRARY_WORK_MAX
     this.#work += Math.max(0, text.length - USUAL_TEXT_BYTES) * IMAGE_BYTE
   }
 
