@@ -154,6 +154,12 @@ export const ERROR_TABLE = {
     retry: 'useless',
     advice: 'The key holds another type.',
   },
+  INVALIDOBJ: {
+    word: 'INVALIDOBJ',
+    grpc: 'FAILED_PRECONDITION',
+    retry: 'useless',
+    advice: 'The string begins like a HyperLogLog, but its registers are damaged.',
+  },
   NOSCRIPT: {
     word: 'NOSCRIPT',
     grpc: 'NOT_FOUND',

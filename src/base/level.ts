@@ -39,7 +39,7 @@ export const BACKLOG_LEVEL: Level = 6
  * delivery and patterns ask before they take memory or time.
  */
 export const UNDO_LEVEL: Level = 7
-/** From this level on hash fields expire, and there are functions and the other commands of docs/upgrading.md. */
+/** From this level on hash fields expire, and there are functions, HyperLogLogs and more commands on strings. */
 export const REDIS_8_LEVEL: Level = 8
 
 /** The levels that this build knows. */

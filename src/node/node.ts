@@ -44,6 +44,7 @@ import { peerChannels } from './channels.ts'
 import { NodeControl } from './control.ts'
 import { deliveryMetrics } from './delivery-metrics.ts'
 import { type Identified, identify } from './identity.ts'
+import { libraryStoreOf } from './libraries.ts'
 import { joinMembers, type NodeMembers } from './members.ts'
 import { brokerOptionsOf, nodeInfoOf, replicaOptionsOf, settingsOf } from './options.ts'
 import type { NodeParts } from './parts.ts'
@@ -456,6 +457,7 @@ export class Node {
       calendar,
       tracer,
       users: userStoreOf({ clock: this.#clock, random }, this.#replicas),
+      libraries: libraryStoreOf({ clock: this.#clock, random }, this.#replicas),
       settings,
       snapshots: this.#members.rounds,
       schedule: () => this.turn.schedule(),

@@ -10,6 +10,7 @@ import { CONFIG_COMMAND } from './config.ts'
 import { CONNECTION_COMMANDS } from './connection.ts'
 import { DEBUG_COMMAND } from './debug.ts'
 import { commandsOf } from './define.ts'
+import { FUNCTION_COMMAND } from './function.ts'
 import { info } from './info.ts'
 import { LATENCY_COMMAND } from './latency.ts'
 import { MEMORY_COMMAND } from './memory.ts'
@@ -30,6 +31,7 @@ export const NODE_COMMANDS: readonly NodeCommand[] = commandsOf<BrokerContext>({
   ...PUBSUB_COMMANDS,
   ...PERSISTENCE_COMMANDS,
   ...SCRIPTING_COMMANDS,
+  function: FUNCTION_COMMAND,
   acl: ACL_COMMAND,
   ...TRANSACTION_COMMANDS,
   client: CLIENT_COMMAND,

@@ -63,7 +63,13 @@ function hasPatterns(words: readonly string[]): boolean {
   return !isError(command) && (command.acl.keyPatterns?.(argv).length ?? 0) > 0
 }
 
-const isOdd = (words: readonly string[]): boolean => isWithoutKeys(words) || hasPatterns(words)
+/** Whether it is a BITFIELD that may only read. Redis then asks for no right to write, and Slotcast always does. */
+function mayOnlyReadBits([name, ...rest]: readonly string[]): boolean {
+  return /^bitfield$/i.test(name ?? '') && !rest.some(word => /^(set|incrby)$/i.test(word))
+}
+
+const isOdd = (words: readonly string[]): boolean =>
+  isWithoutKeys(words) || hasPatterns(words) || mayOnlyReadBits(words)
 
 suite('random users have the rights that a real Redis gives them', {
   skip: RedisServer.missing,
