@@ -39,6 +39,8 @@ export const COMMAND_TABLE: ReadonlyMap<string, CommandRow> = new Map<string, Co
   ['EXISTS', { reads: true }],
   ['EXPIRETIME', { reads: true }],
   ['FAILOVER', { key: 0 }],
+  ['FCALL', { key: 3, isCounted: true }],
+  ['FCALL_RO', { key: 3, isCounted: true, reads: true }],
   ['FLUSHALL', { key: 0 }],
   ['FLUSHDB', { key: 0 }],
   ['FUNCTION', { key: 0 }],

@@ -38,6 +38,8 @@ var table = map[string]Row{
 	"EXISTS":           {Key: 1, Reads: true},
 	"EXPIRETIME":       {Key: 1, Reads: true},
 	"FAILOVER":         {Key: 0},
+	"FCALL":            {Key: 3, Counted: true},
+	"FCALL_RO":         {Key: 3, Counted: true, Reads: true},
 	"FLUSHALL":         {Key: 0},
 	"FLUSHDB":          {Key: 0},
 	"FUNCTION":         {Key: 0},
