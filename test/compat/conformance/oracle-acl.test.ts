@@ -49,8 +49,12 @@ function answer(user: User, words: readonly string[]): string {
   return refused === null ? 'OK' : dryRunText(user, refused)
 }
 
-/** Whether it is ZUNIONSTORE or its like with a wrong number of keys. Redis then does not check the destination. */
+/**
+ * Whether it is ZUNIONSTORE or its like with a wrong number of keys, or PFMERGE without sources. Redis then does not
+ * check the destination.
+ */
 function isWithoutKeys(words: readonly string[]): boolean {
+  if (/^pfmerge$/i.test(words[0] ?? '')) return words.length === 2
   const spec = index.table.named(words[0] ?? '')
   const isStore = spec !== null && spec.keys.length > 1 && spec.keys[1]?.find === 'counted'
   return isStore && keysOf(spec, Argv.from(words)).length === 0
