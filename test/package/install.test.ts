@@ -94,7 +94,7 @@ function inProject(): void {
     assert.match(readFileSync(join(installed, 'lib/THIRD-PARTY-LICENSES.txt'), 'utf8'), /=== pino /)
     const pages = files.filter(name => name.endsWith('.md') && !name.startsWith('docs/internals'))
     const brokenLinks = pages.flatMap(page =>
-      [...readFileSync(join(installed, page), 'utf8').matchAll(/\]\(([^#):]+)[#)]/g)]
+      [...readFileSync(join(installed, page), 'utf8').matchAll(/\]\(([^#):\s]+)[#)]/g)]
         .filter(([, link = '']) => !existsSync(join(installed, dirname(page), link)))
         .map(([, link]) => `${page}: ${link}`),
     )
