@@ -102,6 +102,8 @@ test('redis-cli --cluster add-node adds a node that waits', { ...patience, skip 
   const secret = '0123456789abcdefghijklmnopqrstuv'
   const options = { nodes: 1, peer: () => ({ secret }), settings: { join_token: TOKEN } }
   await LocalCluster.run(options, async cluster => {
+    const library = `#!lua name=large\nredis.register_function('f', function() end) --${'x'.repeat(100_000)}`
+    assert.match(await ask(cluster.respPort(1), ['FUNCTION', 'LOAD', library]), /large/)
     await ask(cluster.respPort(1), ['ACL', 'SETUSER', 'default', '>sesame'])
     const own = { JOIN: 'wait', PEER_SECRET: secret, SECURITY_PASSWORD: 'sesame' }
     const { node, port, readyz, kill } = await start(t, cluster, 'new', own)

@@ -25,6 +25,7 @@ import { Prng } from '../sim/prng.ts'
 import { markOf, plain, restored, snapshotBytes, type Word } from '../unit/machine/run.ts'
 import { Move, rangesOfTags, Shard, wire } from '../unit/machine/shard.ts'
 import { type ArgvBuilder, filled, KEYS, reads, writes } from './arguments.ts'
+import { COUNTER_KEYS } from './sort-arguments.ts'
 
 const { SLOTCAST_MOVE_LOGS = '6', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 2500
@@ -352,7 +353,7 @@ class World {
 }
 
 function keysOfTags(tags: readonly string[]): string[] {
-  return tags.flatMap(tag => KEYS.map(key => `{${tag}}${key}`))
+  return tags.flatMap(tag => [...KEYS, ...COUNTER_KEYS].map(key => `{${tag}}${key}`))
 }
 
 test(`shards whose slots move equal one machine, ${SLOTCAST_MOVE_LOGS} times`, () => {

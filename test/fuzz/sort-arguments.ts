@@ -4,7 +4,9 @@ import fc from 'fast-check'
 import { keyOf, maybe, words } from './words.ts'
 
 const string = keyOf('x', 'y')
-const counter = keyOf('p', 'q')
+/** Keys of their own, since a string that other commands have changed is no HyperLogLog. */
+export const COUNTER_KEYS = ['p', 'q']
+const counter = keyOf(...COUNTER_KEYS)
 const offset = fc.constantFrom('0', '3', '40', '2000')
 const end = fc.constantFrom('-3', '0', '5')
 const overflow = fc.constantFrom('WRAP', 'SAT', 'FAIL')

@@ -23,9 +23,12 @@ export type MeetServerOptions = {
   readonly meet: (address: Address, done: (refusal: string | null) => void) => void
 }
 
+/** All libraries of functions have at most so much, and `add-node` sends them. */
+const LIBRARIES_BYTES_MAX = 8 * 1024 * 1024
 const CONNECTIONS_MAX = 32
-/** All that one client may send. It also bounds the replies. */
+/** All that one client may send, and `LIBRARIES_BYTES_MAX` more once it has logged in. */
 const RECEIVED_BYTES_MAX = 64 * 1024
+const UNREAD_BYTES_MAX = 64 * 1024
 const IDLE_MS = 60_000
 /** As for wrong logins at a node that runs. */
 const WRONG_LOGIN_MS = 500
@@ -66,7 +69,7 @@ export class MeetServer {
 
   #serve(socket: Socket): void {
     const { isPassword, isOpen } = this.#options
-    const decoder = new Decoder({ take: () => true }, () => true)
+    const decoder = new Decoder({ take: () => true }, () => !this.#loggedIn.has(socket))
     if (isPassword === null && (isOpen || isLoopback(socket.remoteAddress ?? '')))
       this.#loggedIn.add(socket)
     this.#sockets.add(socket)
@@ -87,8 +90,10 @@ export class MeetServer {
           return
         }
         socket.write(reply)
+        if (socket.writableLength > UNREAD_BYTES_MAX) break
       }
-      if (found !== MORE || socket.bytesRead > RECEIVED_BYTES_MAX) socket.destroy()
+      const bytesMax = RECEIVED_BYTES_MAX + (this.#loggedIn.has(socket) ? LIBRARIES_BYTES_MAX : 0)
+      if (found !== MORE || socket.bytesRead > bytesMax) socket.destroy()
     })
     socket.resume()
   }
@@ -102,6 +107,9 @@ export class MeetServer {
       return '-NOAUTH this node needs its node.security.password until it has joined\r\n'
     if (name === 'PING') return '+PONG\r\n'
     if (name === 'INFO') return bulk('# Cluster\r\ncluster_enabled:1\r\n\r\n# Keyspace\r\n')
+    // redis-cli copies the cluster's libraries, which the node gets with the meta shard anyway.
+    if (name === 'FUNCTION' && second === 'LIST') return '*0\r\n'
+    if (name === 'FUNCTION' && second === 'RESTORE') return '+OK\r\n'
     if (name !== 'CLUSTER') return WAITING
     if (second === 'INFO') return bulk('cluster_state:fail\r\ncluster_known_nodes:1\r\n')
     if (second === 'MEET') return this.#meet(socket, args.slice(2))
