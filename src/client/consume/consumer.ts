@@ -152,7 +152,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
       for (const id of stream.held.keys()) void this.#ledger.add(stream, 'nack-fail', id, STOPPED)
       this.#drop(stream, [...stream.held.values()], 'stop')
     }
-    // The application may take for ever, but a cluster that is down may not.
+    // Even if jobs may take any time, acks are not awaited for ever from a cluster that is down.
     const settleMs = stopMs === Infinity ? this.#settings.deadlineMs : stopMs
     await until(settleMs, () => this.#ledger.isEmpty && this.#sweeps === 0)
     this.#closed.abort()

@@ -93,7 +93,7 @@ export function planOf(options: ConsumeOptions): ConsumePlan {
   if (claimMinIdleMs !== undefined && !(claimMinIdleMs >= 0 && claimMinIdleMs <= 2 ** 53))
     throw new UsageError('claimMinIdleMs must be 0 to 2^53')
   if (!(heartbeatMs > 0 && Number.isFinite(heartbeatMs)))
-    throw new UsageError('heartbeatMs must be 100 to 60000')
+    throw new UsageError('heartbeatMs must be a finite number above 0')
   const { createFrom = '0', creditBytes } = options
   if (creditBytes !== undefined && !(creditBytes >= 1))
     throw new UsageError('creditBytes must be at least 1')

@@ -23,7 +23,7 @@ export type MeetServerOptions = {
   readonly meet: (address: Address, done: (refusal: string | null) => void) => void
 }
 
-/** All libraries of functions have at most so much, and `add-node` sends them. */
+/** `add-node` sends all libraries of functions. This is their limit in topology/library-table.ts. */
 const LIBRARIES_BYTES_MAX = 8 * 1024 * 1024
 const CONNECTIONS_MAX = 32
 /** All that one client may send, and `LIBRARIES_BYTES_MAX` more once it has logged in. */
