@@ -46,7 +46,7 @@ test('ctl and bench log in', patience, async () => {
   writeFileSync(file, `${PASSWORD}\n`)
   const grpc = ['--address', `127.0.0.1:${base + 101}`]
   const resp = ['--resp', '--address', `127.0.0.1:${base + 1}`]
-  const short = ['--duration', '0.2', '--warmup', '0']
+  const short = ['--count', '10', '--warmup', '0']
   for (const login of [{ SLOTCAST_PASSWORD: PASSWORD }, { SLOTCAST_PASSWORD_FILE: file }]) {
     assert.match((await slotcast(login, 'ctl', 'status', ...grpc)).stdout, /cluster is healthy/)
     for (const address of [grpc, resp])

@@ -113,7 +113,9 @@ for (const [name, [bytes, cause]] of Object.entries(MISREAD))
         '--warmup',
         '0',
         '--duration',
-        '200ms',
+        '60000ms',
+        '--count',
+        '10',
         '--value-size',
         '1kb',
       ])
