@@ -31,6 +31,7 @@ const SUITES = {
   package: { files: within('package'), jobs: 2 },
   console: { files: within('console'), jobs: 2 },
   conformance: { files: within('compat/conformance'), minutes: 60, jobs: 2 },
+  migrate: { files: within('compat/migrate'), jobs: 2 },
   contract: { files: within('compat/grpc-clients') },
   clients: { files: within('compat/redis-clients') },
   frameworks: { files: ['test/compat/frameworks/frameworks.test.ts'], minutes: 60 },

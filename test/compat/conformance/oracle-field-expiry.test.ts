@@ -1,16 +1,16 @@
 // Expiries of hash fields in the state machine and in Redis 8.8: replies, events and dumps must agree.
 //
-// Set REDIS_SERVER to such a Redis. Without one, transcripts/newest-field-expiry.txt stands in.
+// Without that Redis, transcripts/newest-field-expiry.txt stands in.
 
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { after, before, suite, test } from 'node:test'
 import fc from 'fast-check'
 import { REDIS_8_LEVEL } from '../../../src/base/level.ts'
 import { Wait } from '../../../src/base/wait.ts'
+import { REDIS_8 } from '../../support/redis-servers.ts'
 import { Runner } from '../../unit/machine/run.ts'
 import { onFieldExpiry } from './random-field-expiry.ts'
-import { REDIS_PATH, RedisServer, ServerTarget } from './server-target.ts'
+import { RedisServer, ServerTarget } from './server-target.ts'
 import { toWire, type Wire } from './wire.ts'
 
 type Words = readonly string[]
@@ -42,16 +42,12 @@ function newRunner(): Runner {
   return runner
 }
 
-const skip =
-  RedisServer.missing ||
-  (!execFileSync(REDIS_PATH, ['--version']).includes(' v=8.8.') && 'needs Redis 8.8')
-
-suite('fields expire as in Redis 8.8', { skip }, () => {
+suite('fields expire as in Redis 8.8', { skip: REDIS_8.missing }, () => {
   let server: RedisServer
   let redis: ServerTarget
 
   before(async () => {
-    server = await RedisServer.start(['--notify-keyspace-events', 'EAnm'])
+    server = await RedisServer.start(['--notify-keyspace-events', 'EAnm'], REDIS_8)
     redis = new ServerTarget('127.0.0.1', server.port, 3)
   })
   after(async () => {

@@ -1,15 +1,12 @@
 // A running server as a target, over plain sockets; and a redis-server of one's own.
 
 import { type ChildProcess, spawn } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import { connect as openSocket, type Socket } from 'node:net'
 import { freePort } from '../../support/ports.ts'
+import { REDIS_7, type ServerProgram } from '../../support/redis-servers.ts'
 import type { Target } from './target.ts'
 import { type Protocol, type Wire, WireReader } from './wire.ts'
 
-/** Another one than Debian's to compare with. */
-const { REDIS_SERVER = '/usr/bin/redis-server' } = process.env
-export const REDIS_PATH: string = REDIS_SERVER
 /** How long a reply that is owed may take. */
 const REPLY_MS_MAX = 5_000
 /** How long a command that may wait gets to arrive before the next is sent elsewhere. */
@@ -167,10 +164,13 @@ export class RedisServer {
 
   /** Why there is none, or false: what node:test takes for `skip`. */
   static get missing(): string | false {
-    return existsSync(REDIS_PATH) ? false : `${REDIS_PATH} is not installed`
+    return REDIS_7.missing
   }
 
-  static async start(more: readonly string[] = []): Promise<RedisServer> {
+  static async start(
+    more: readonly string[] = [],
+    program: ServerProgram = REDIS_7,
+  ): Promise<RedisServer> {
     const port = await freePort()
     const options = [
       '--port',
@@ -186,7 +186,7 @@ export class RedisServer {
       '1gb',
       ...more,
     ]
-    const child = spawn(REDIS_PATH, options, { stdio: 'ignore' })
+    const child = spawn(program.path, options, { stdio: 'ignore' })
     const deadline = Date.now() + START_MS_MAX
     for (;;) {
       const target = new ServerTarget('127.0.0.1', port, 2)

@@ -3,9 +3,10 @@
 
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
+import { REDIS_7 } from '../../support/redis-servers.ts'
 import { transcripts } from './cases.ts'
 import { type Difference, redis70 } from './differences.ts'
-import { REDIS_PATH, RedisServer, ServerTarget } from './server-target.ts'
+import { RedisServer, ServerTarget } from './server-target.ts'
 import { type Mismatch, play } from './target.ts'
 import type { Case } from './transcript.ts'
 
@@ -33,7 +34,11 @@ suite('Redis 7.0', { skip: RedisServer.missing }, () => {
     const target = new ServerTarget('127.0.0.1', server.port, 3)
     const hello = JSON.stringify(await target.ask(['HELLO']))
     await target.close()
-    assert.match(hello, /"7\.0\./, `differences are listed for Redis 7.0, ${REDIS_PATH} is another`)
+    assert.match(
+      hello,
+      /"7\.0\./,
+      `differences are listed for Redis 7.0, ${REDIS_7.path} is another`,
+    )
   })
   after(() => server.stop())
 

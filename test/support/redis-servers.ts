@@ -1,0 +1,27 @@
+// The real servers that tests compare with and migrate from. `.ci/run` installs them.
+
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+
+const INSTALLED = join(import.meta.dirname, '../../.tmp/servers')
+
+export type ServerProgram = {
+  readonly name: string
+  /** Its tools, such as `redis-cli`, are in the same folder. */
+  readonly path: string
+  /** Why it cannot run, or false: what node:test takes for `skip`. */
+  readonly missing: string | false
+}
+
+function program(name: string, variable: string, usual: string): ServerProgram {
+  const path = process.env[variable] ?? usual
+  return { name, path, missing: !existsSync(path) && `${name} is not installed; set ${variable}` }
+}
+
+export const REDIS_7 = program('Redis 7.0', 'REDIS_SERVER', '/usr/bin/redis-server')
+export const REDIS_8 = program('Redis 8.8', 'REDIS_8_SERVER', `${INSTALLED}/redis/bin/redis-server`)
+export const VALKEY = program(
+  'Valkey 9.1',
+  'VALKEY_SERVER',
+  `${INSTALLED}/valkey/bin/valkey-server`,
+)
