@@ -1,4 +1,4 @@
-// The command line: `slotcast dev`, `join`, `node`, `ctl`, `bench`, `verify`, `recover`, `completion`.
+// The command line: `slotcast dev`, `join`, `node`, `ctl`, `migrate`, `bench`, `verify`, `recover`, `completion`.
 //
 // The larger commands are loaded on demand, which keeps the start fast. An operational error ends with one line on
 // standard error and exit code 1.
@@ -13,6 +13,7 @@ import { addCompletionCommand } from './cli/completion/command.ts'
 import { addControlCommands } from './cli/ctl/ctl.ts'
 import type { JoinFlags } from './cli/dev/join.ts'
 import { wholeNumber, withChoices } from './cli/flag-values.ts'
+import { addMigrateCommands } from './cli/migrate/command.ts'
 import { warnOfVariables } from './cli/variable-warnings.ts'
 import { pathOfFlag, textOfFlag } from './config/command-line.ts'
 import { configurationHelp } from './config/page.ts'
@@ -153,6 +154,7 @@ async function main(): Promise<void> {
   addNodeCommands(program)
   addRecoverCommand(program)
   addControlCommands(program)
+  addMigrateCommands(program)
   addBenchCommand(program)
   addCompletionCommand(program)
   try {

@@ -54,7 +54,9 @@ export function accessOf(flags: AccessFlags): Access {
   // In a container the file may be older than the password.
   const hasFile = trimmed(given) === '' && trimmed(file) !== ''
   const path = flags.passwordFile ?? (hasFile ? file : '')
-  const [first, ...others] = readingsOf(path ? read(path) : secretInText(given))
+  const [first, ...others] = readingsOf(
+    path ? readPasswordFile('--password-file', path) : secretInText(given),
+  )
   if (first !== undefined) {
     const login = { username: user ?? 'default', password: first.password }
     return { ...connection, ...login, ...(others.length > 0 && { otherReadings: others }) }
@@ -114,11 +116,12 @@ function readingsOf({ text, literal, dropped }: SecretText): readonly PasswordRe
   )
 }
 
-function read(written: string): SecretText {
-  const path = pathOfFlag('--password-file', written)
+/** @throws OperationalError CONFIG */
+export function readPasswordFile(flag: string, written: string): SecretText {
+  const path = pathOfFlag(flag, written)
   try {
     return secretInFile(readFileSync(path))
   } catch (error) {
-    throw new OperationalError('CONFIG', `--password-file: ${(error as Error).message}`, error)
+    throw new OperationalError('CONFIG', `${flag}: ${(error as Error).message}`, error)
   }
 }

@@ -24,15 +24,19 @@ export function addTlsFlags(command: Command): Command {
     .addOption(file('--key', 'private key of that certificate (PEM)', 'SLOTCAST_KEY'))
 }
 
-/** @returns null: connect without TLS. @throws OperationalError CONFIG when a file cannot be read */
-export function tlsOf({ tls, cacert, cert, key }: TlsFlags): TlsOptions | null {
+/**
+ * @param prefix of the flags' names, for messages
+ * @returns null: connect without TLS
+ * @throws OperationalError CONFIG when a file cannot be read
+ */
+export function tlsOf({ tls, cacert, cert, key }: TlsFlags, prefix = '--'): TlsOptions | null {
   if (!tls && cacert === undefined && cert === undefined && key === undefined) return null
   // Node.js warns of the way in which grpc-js connects to an IP address.
   process.noDeprecation = true
   return {
-    ...(cacert === undefined ? {} : { ca: read('--cacert', cacert) }),
-    ...(cert === undefined ? {} : { cert: read('--cert', cert) }),
-    ...(key === undefined ? {} : { key: read('--key', key) }),
+    ...(cacert === undefined ? {} : { ca: read(`${prefix}cacert`, cacert) }),
+    ...(cert === undefined ? {} : { cert: read(`${prefix}cert`, cert) }),
+    ...(key === undefined ? {} : { key: read(`${prefix}key`, key) }),
   }
 }
 

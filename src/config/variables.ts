@@ -4,8 +4,8 @@ import { nearest } from '../base/nearest.ts'
 import { environmentName, OPTION_KEYS } from './table.ts'
 import { type Environment, quoted } from './written.ts'
 
-/** The variables of `ctl`, `join` and `bench`. */
-const OF_COMMANDS = 'ADDRESS CONTEXT USER PASSWORD PASSWORD_FILE CACERT CERT KEY'
+/** The variables of `ctl`, `migrate`, `join` and `bench`. */
+const OF_COMMANDS = 'ADDRESS CONTEXT USER PASSWORD PASSWORD_FILE CACERT CERT KEY FROM_PASSWORD'
 /** The variables of the compose files, the image, the examples and the tests. Nodes inherit and ignore them. */
 const OF_TOOLS = new RegExp(
   `^SLOTCAST_(?:${`

@@ -10,7 +10,7 @@ import type { ControlFlags } from './flags.ts'
 import { endOnClosedPipe } from './output/output.ts'
 import { QUEUE_SECTIONS } from './queue-rows.ts'
 import type { Flag, Section } from './section.ts'
-import { DEFAULT_ADDRESS, targetOf } from './target.ts'
+import { addAddressFlags, targetOf } from './target.ts'
 
 const EXAMPLES = `
 Examples:
@@ -30,18 +30,7 @@ const ALIASES: Readonly<Record<string, string>> = { nack: 'release', reject: 'se
 
 export function addControlCommands(program: Command): void {
   // These flags may stand before or after the command.
-  const ctl = program
-    .command('ctl')
-    .addOption(
-      new Option('--address <host:port>', 'gRPC address of any node, or a comma-separated list')
-        .default(DEFAULT_ADDRESS)
-        .env('SLOTCAST_ADDRESS'),
-    )
-    .addOption(
-      new Option('--context <name>', 'use the address and the login of this context').env(
-        'SLOTCAST_CONTEXT',
-      ),
-    )
+  const ctl = addAddressFlags(program.command('ctl'))
   ctl.option('--database <number>', 'the database to use, in a cluster without slots; default: 0')
   addAccessFlags(ctl)
     .option('--json', 'print JSON')

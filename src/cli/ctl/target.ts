@@ -2,7 +2,7 @@
 //
 // A context is used as a whole or not at all. So its login never goes to an address that was given otherwise.
 
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { DATABASE_COUNT, databaseOfText } from '../../base/database.ts'
 import { textOfFlag } from '../../config/command-line.ts'
 import { parseAddress } from '../../config/values.ts'
@@ -28,6 +28,20 @@ type Target = {
   readonly access: Access
   /** What a user types before a command to reach the same cluster, such as `slotcast ctl --context prod`. */
   readonly invocation: string
+}
+
+export function addAddressFlags(command: Command): Command {
+  return command
+    .addOption(
+      new Option('--address <host:port>', 'gRPC address of any node, or a comma-separated list')
+        .default(DEFAULT_ADDRESS)
+        .env('SLOTCAST_ADDRESS'),
+    )
+    .addOption(
+      new Option('--context <name>', 'use the address and the login of this context').env(
+        'SLOTCAST_CONTEXT',
+      ),
+    )
 }
 
 /** @throws OperationalError CONFIG for a wrong address, an unknown context, or a file that cannot be read */

@@ -1,0 +1,48 @@
+// `slotcast migrate`: its commands, their flags and their help. The code of a command is loaded when it runs.
+
+import type { Command } from 'commander'
+import { addAccessFlags } from '../access-flags.ts'
+import { addAddressFlags } from '../ctl/target.ts'
+
+const EPILOGUE = `
+Exit codes: 0 done, 1 failed, 10 something cannot come along, or the two sides differ.
+See docs/moving.md.`
+
+export function addMigrateCommands(program: Command): void {
+  // These flags name the target, and may stand before or after the command.
+  const migrate = addAccessFlags(addAddressFlags(program.command('migrate')))
+    .description('bring the data of Redis or Valkey into a cluster')
+    .option('--json', 'print JSON')
+    .configureHelp({ showGlobalOptions: true })
+    .showHelpAfterError('(slotcast migrate --help shows the commands)')
+    .addHelpText('afterAll', EPILOGUE)
+  addSelectionFlags(addSourceFlags(migrate.command('check [file...]'))).description(
+    'say what would come along from RDB files or a server; changes nothing',
+  )
+}
+
+/** The flags of source-flags.ts. */
+function addSourceFlags(command: Command): Command {
+  return command
+    .option(
+      '--from <url>',
+      'redis://HOST:PORT, rediss://HOST:PORT or redis+sentinel://HOST:PORT/NAME',
+    )
+    .option('--from-user <name>', 'log in at the source as this user')
+    .option('--from-password-file <path>', 'its password (env: SLOTCAST_FROM_PASSWORD)')
+    .option('--from-cacert <file>', "CA certificates that sign the source's servers (PEM)")
+    .option('--from-cert <file>', 'client certificate for the source (PEM)')
+    .option('--from-key <file>', 'private key of that certificate (PEM)')
+}
+
+/** The flags of migrate/selection.ts. */
+function addSelectionFlags(command: Command): Command {
+  const collect = (value: string, previous: readonly string[] = []) => [...previous, value]
+  return command
+    .option(
+      '--db <from:to>',
+      'put a database into another one, as in 3:0; may be repeated',
+      collect,
+    )
+    .option('--skip-keys <pattern>', 'leave out the keys that match; may be repeated', collect)
+}

@@ -1,0 +1,37 @@
+// Connects to the cluster that takes the data. It is named as for `slotcast ctl`.
+
+import { getCACertificates } from 'node:tls'
+import type { Command } from 'commander'
+import { OperationalError } from '../../base/errors.ts'
+import { type Client, connect } from '../../client/client.ts'
+import { withEachReading } from '../access-flags.ts'
+import { safeText } from '../ctl/output/untrusted.ts'
+import { targetOf } from '../ctl/target.ts'
+
+const CONNECT_MS = 5_000
+
+/**
+ * @param migrate the group of commands, which has the flags
+ * @throws OperationalError
+ */
+export async function connectTarget(migrate: Command, database = 0): Promise<Client> {
+  const { addresses: seeds, access } = targetOf(migrate)
+  try {
+    return await withEachReading(access, ({ tls, username, password }) =>
+      connect({
+        seeds,
+        database,
+        connectMs: CONNECT_MS,
+        // bin/slotcast keeps Node.js from loading its usual CAs at each start.
+        ...(tls && { tls: { ca: tls.ca ?? usualAuthorities(), ...tls } }),
+        ...(username !== undefined && password !== undefined && { username, password }),
+      }),
+    )
+  } catch (error) {
+    throw new OperationalError('PEER', `the target: ${safeText((error as Error).message)}`, error)
+  }
+}
+
+function usualAuthorities(): string {
+  return [...getCACertificates('bundled'), ...getCACertificates('extra')].join('\n')
+}
