@@ -82,7 +82,7 @@ export class Block {
 }
 
 /** The distance between two halves, `high` not below `low`. */
-function distance(high: Half, low: Half): Half {
+export function distance(high: Half, low: Half): Half {
   if (typeof high === 'number' && typeof low === 'number') return high - low
   return half(BigInt(high) - BigInt(low))
 }

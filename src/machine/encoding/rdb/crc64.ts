@@ -17,10 +17,10 @@ for (let byte = 0; byte < 256; byte += 1) {
   TABLE[byte * 2 + 1] = high
 }
 
-/** The checksum of `bytes`: eight bytes, little-endian. */
-export function crc64(bytes: Uint8Array): Buffer {
-  let low = 0
-  let high = 0
+/** The checksum of `bytes`: eight bytes, little-endian. @param before that of the bytes before them */
+export function crc64(bytes: Uint8Array, before?: Buffer): Buffer {
+  let low = before?.readInt32LE(0) ?? 0
+  let high = before?.readInt32LE(4) ?? 0
   for (let i = 0; i < bytes.length; i += 1) {
     const at = ((low ^ (bytes[i] as number)) & 0xff) * 2
     low = ((low >>> 8) | (high << 24)) ^ (TABLE[at] as number)

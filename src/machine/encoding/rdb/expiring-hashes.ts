@@ -1,70 +1,10 @@
-// Hashes with expiring fields in Redis' dump format.
-//
-//   type 24 := u64 earliest expiry, count, ( length, field, value ) x count       (0, or 1 + ms after the earliest)
-//   type 25 := u64 earliest expiry, listpack of ( field, value, expiry or 0 )
-//
-// The first number is little-endian. Expiries are Unix ms.
-
 import type { Ms } from '../../../base/types.ts'
-import { ExpiringHash, FIELD_EXPIRY_MAX } from '../../hash/expiring-hash.ts'
-import { Hash, type HashView } from '../../hash/hash.ts'
-import type { Prng } from '../../prng.ts'
-import { readListpack, type TakeWord } from './packs.ts'
-import { type PayloadReader, PayloadWriter } from './payload.ts'
+import type { HashView } from '../../hash/hash.ts'
+import { PayloadWriter } from './payload.ts'
 
-export const EXPIRING_TABLE_TYPE = 24
-export const EXPIRING_PACK_TYPE = 25
-/** That of Redis 7.4, the first with these types. */
+const EXPIRING_TABLE_TYPE = 24
 const VERSION_WRITTEN = 12
 const TWO_32 = 2 ** 32
-const EXPIRY_TEXT = /^(0|[1-9]\d{0,13})$/
-const EXPIRY_DIGITS_MAX = 14
-
-function readTime(reader: PayloadReader): Ms {
-  return reader.u32() + reader.u32() * TWO_32
-}
-
-/** Gives the field, value and expiry of each field to `take`. */
-export function expiringTable(reader: PayloadReader, take: TakeWord): void {
-  const earliest = readTime(reader)
-  reader.repeat(() => {
-    const after = reader.length()
-    reader.word(take)
-    reader.word(take)
-    const expiry = Buffer.from(String(after === 0 ? 0 : earliest + after - 1))
-    if (!take(expiry, 0, expiry.length)) reader.refuse()
-  })
-}
-
-/** The same. */
-export function expiringPack(reader: PayloadReader, take: TakeWord): void {
-  readTime(reader)
-  reader.pack(readListpack, take)
-}
-
-/** Builds a hash from such words. `finish` returns null if they are no whole hash. */
-export function makeExpiringHash(prng: Prng): { take: TakeWord; finish(): Hash | null } {
-  const hash = new ExpiringHash(new Hash())
-  let field: Buffer = Buffer.alloc(0)
-  let count = 0
-  const take: TakeWord = (bytes, from, to) => {
-    count += 1
-    if (count % 3 === 1) {
-      field = bytes.subarray(from, to)
-      return true
-    }
-    if (count % 3 === 2) return hash.set(field, 0, field.length, bytes, from, to, prng)
-    const text = to - from > EXPIRY_DIGITS_MAX ? '' : bytes.latin1Slice(from, to)
-    if (!EXPIRY_TEXT.test(text) || Number(text) > FIELD_EXPIRY_MAX) return false
-    if (text !== '0') hash.setExpiry(field, Number(text), prng)
-    return true
-  }
-  const finish = (): Hash | null => {
-    if (count === 0 || count % 3 !== 0) return null
-    return hash.expiring > 0 ? hash : hash.plain()
-  }
-  return { take, finish }
-}
 
 /** The earliest expiry of the fields; Infinity: none has one. */
 export function earliestExpiry(hash: HashView): Ms {

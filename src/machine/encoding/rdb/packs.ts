@@ -12,38 +12,46 @@ export type TakeWord = (bytes: Buffer, from: number, to: number) => boolean
 /** Gives all words of `bytes` to `take`. @returns false: they are invalid, or one was refused */
 export type ReadPack = (bytes: Buffer, take: TakeWord) => boolean
 
+/** Gets the words of a pack, which keeps integers in a form of their own. */
+type Taker = { readonly word: TakeWord; integer(value: number | bigint): boolean }
+
 /** Gives the word at `at`, which must end before `end`, to `take`. @returns where the next one begins, or -1 */
-type ReadWord = (bytes: Buffer, at: number, end: number, take: TakeWord) => number
+type ReadWord = (bytes: Buffer, at: number, end: number, take: Taker) => number
 
 const END = 0xff
 const COUNT_UNKNOWN = 0xffff
+const LISTPACK_HEAD_BYTES = 6
 
-function takeNumber(value: number | bigint, take: TakeWord): boolean {
-  const digits = Buffer.from(String(value), 'latin1')
-  return take(digits, 0, digits.length)
+/** Gives integers to `word` as their digits. */
+function asWords(word: TakeWord): Taker {
+  const integer = (value: number | bigint): boolean => {
+    const digits = Buffer.from(String(value), 'latin1')
+    return word(digits, 0, digits.length)
+  }
+  return { word, integer }
 }
 
 /** Takes the signed little-endian integer of `width` bytes at `at`. @returns where it ends, or -1 */
-function takeInteger(
-  bytes: Buffer,
-  at: number,
-  width: number,
-  end: number,
-  take: TakeWord,
-): number {
+function takeInteger(bytes: Buffer, at: number, width: number, end: number, take: Taker): number {
   if (at + width > end) return -1
   const value = width === 8 ? bytes.readBigInt64LE(at) : bytes.readIntLE(at, width)
-  return takeNumber(value, take) ? at + width : -1
+  return take.integer(value) ? at + width : -1
 }
 
 /** Takes the `length` bytes at `at`. @returns where they end, or -1 */
-function takeBytes(bytes: Buffer, at: number, length: number, end: number, take: TakeWord): number {
-  return at + length <= end && take(bytes, at, at + length) ? at + length : -1
+function takeBytes(bytes: Buffer, at: number, length: number, end: number, take: Taker): number {
+  return at + length <= end && take.word(bytes, at, at + length) ? at + length : -1
 }
 
-function readPack(bytes: Buffer, headBytes: number, readWord: ReadWord, take: TakeWord): boolean {
+function isFramed(bytes: Buffer, headBytes: number): boolean {
   const end = bytes.length - 1
-  if (end < headBytes || bytes.readUInt32LE(0) !== bytes.length || bytes[end] !== END) return false
+  return end >= headBytes && bytes.readUInt32LE(0) === bytes.length && bytes[end] === END
+}
+
+function readPack(bytes: Buffer, headBytes: number, readWord: ReadWord, word: TakeWord): boolean {
+  if (!isFramed(bytes, headBytes)) return false
+  const end = bytes.length - 1
+  const take = asWords(word)
   let count = 0
   let at = headBytes
   for (; at >= 0 && at < end; count += 1) at = readWord(bytes, at, end, take)
@@ -56,13 +64,13 @@ const LISTPACK_WIDTHS = [2, 3, 4, 8]
 /** The length at the end of a word has one more byte from each of these on. */
 const BACK_BOUNDS = [128, 16_383, 2_097_151, 268_435_455]
 
-function readListpackContent(bytes: Buffer, at: number, end: number, take: TakeWord): number {
+function readListpackContent(bytes: Buffer, at: number, end: number, take: Taker): number {
   const head = bytes[at] as number
   const next = bytes[at + 1] as number
-  if (head < 0x80) return takeNumber(head, take) ? at + 1 : -1
+  if (head < 0x80) return take.integer(head) ? at + 1 : -1
   if (head < 0xc0) return takeBytes(bytes, at + 1, head & 0x3f, end, take)
   // A signed integer of 13 bits.
-  if (head < 0xe0) return takeNumber(((head << 27) | (next << 19)) >> 19, take) ? at + 2 : -1
+  if (head < 0xe0) return take.integer(((head << 27) | (next << 19)) >> 19) ? at + 2 : -1
   if (head < 0xf0) return takeBytes(bytes, at + 2, ((head & 0x0f) << 8) | next, end, take)
   if (head === 0xf0)
     return at + 5 > end ? -1 : takeBytes(bytes, at + 5, bytes.readUInt32LE(at + 1), end, take)
@@ -78,7 +86,54 @@ const readListpackWord: ReadWord = (bytes, at, end, take) => {
   return back + backBytes
 }
 
-export const readListpack: ReadPack = (bytes, take) => readPack(bytes, 6, readListpackWord, take)
+export const readListpack: ReadPack = (bytes, take) =>
+  readPack(bytes, LISTPACK_HEAD_BYTES, readListpackWord, take)
+
+/** Reads the words of a listpack one by one, for packs in which a word says what the next ones mean. */
+export class ListpackCursor {
+  readonly bytes: Buffer
+  /** The current word; null: it is no integer, but bytes [from, to). */
+  integer: number | bigint | null = null
+  from = 0
+  to = 0
+  /** Where the next word begins; -1: the pack is invalid. */
+  #at: number
+  readonly #take: Taker = {
+    word: (_bytes, from, to) => {
+      this.integer = null
+      this.from = from
+      this.to = to
+      return true
+    },
+    integer: value => {
+      this.integer = value
+      return true
+    },
+  }
+
+  constructor(bytes: Buffer) {
+    this.bytes = bytes
+    this.#at = isFramed(bytes, LISTPACK_HEAD_BYTES) ? LISTPACK_HEAD_BYTES : -1
+  }
+
+  /** Whether all words were read, and were valid. */
+  get isAtEnd(): boolean {
+    return this.#at >= 0 && this.#at === this.bytes.length - 1
+  }
+
+  /** Moves to the next word. @returns false: there is none, and the pack counts as invalid from now on */
+  next(): boolean {
+    const end = this.bytes.length - 1
+    const at = this.#at
+    this.#at = at >= 0 && at < end ? readListpackWord(this.bytes, at, end, this.#take) : -1
+    return this.#at >= 0
+  }
+
+  /** The next word; null: there is none, or it is no integer. */
+  nextInteger(): number | bigint | null {
+    return this.next() ? this.integer : null
+  }
+}
 
 const ZIPLIST_WIDTHS: Readonly<Record<number, number>> = {
   192: 2,
@@ -99,15 +154,16 @@ const readZiplistWord: ReadWord = (bytes, begin, end, take) => {
   const width = ZIPLIST_WIDTHS[head]
   if (width !== undefined) return takeInteger(bytes, at + 1, width, end, take)
   // The heads 0xf1 to 0xfd are the numbers 0 to 12.
-  return head > 0xf0 && head < 0xfe && takeNumber(head - 0xf1, take) ? at + 1 : -1
+  return head > 0xf0 && head < 0xfe && take.integer(head - 0xf1) ? at + 1 : -1
 }
 
 export const readZiplist: ReadPack = (bytes, take) => readPack(bytes, 10, readZiplistWord, take)
 
-export const readIntset: ReadPack = (bytes, take) => {
+export const readIntset: ReadPack = (bytes, word) => {
   if (bytes.length < 8) return false
   const width = bytes.readUInt32LE(0)
   if (![2, 4, 8].includes(width) || 8 + width * bytes.readUInt32LE(4) !== bytes.length) return false
+  const take = asWords(word)
   let at = 8
   while (at >= 0 && at < bytes.length) at = takeInteger(bytes, at, width, bytes.length, take)
   return at >= 0

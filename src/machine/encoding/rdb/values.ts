@@ -1,156 +1,37 @@
-// Values in Redis' dump format. Each of Redis' types is a way to store the words of one of ours.
+// Turns a payload in Redis' dump format into a value.
 //
-// Clients can forge payloads with a valid checksum, so a value is built anew from its words. Empty values and
-// repeated members or fields are refused. Streams and modules are not read.
+// Clients can forge payloads with a valid checksum, so a value is built anew from its words or parts.
 
-import { doubleText } from '../../../base/double-text.ts'
+import { Reader } from '../../../base/bytes.ts'
 import { FIRST_LEVEL, type Level, REDIS_8_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { ExpiringHash } from '../../hash/expiring-hash.ts'
-import { Hash } from '../../hash/hash.ts'
+import type { Hash } from '../../hash/hash.ts'
 import type { AnyValue } from '../../keys/value-types.ts'
-import { List } from '../../list/list.ts'
 import type { Prng } from '../../prng.ts'
-import { MemberSet } from '../../set/member-set.ts'
-import { contentFrom, Text } from '../../string/text.ts'
-import { scoreOfText } from '../../zset/score-text.ts'
-import { SortedSet } from '../../zset/sorted-set.ts'
-import {
-  EXPIRING_PACK_TYPE,
-  EXPIRING_TABLE_TYPE,
-  earliestExpiry,
-  expiringPack,
-  expiringTable,
-  makeExpiringHash,
-  payloadWithExpiries,
-} from './expiring-hashes.ts'
-import { type ReadPack, readIntset, readListpack, readZiplist, type TakeWord } from './packs.ts'
-import { PayloadReader, PayloadWriter } from './payload.ts'
-
-/** Gives the words of a payload's value to `take`. */
-type Layout = (reader: PayloadReader, take: TakeWord) => void
-
-/** Builds a value from words. `finish` returns null if they are no whole value. */
-type Maker = (prng: Prng) => { readonly take: TakeWord; finish(): AnyValue | null }
+import { StreamBuilder } from '../../stream/stream-builder.ts'
+import type { SortedSet } from '../../zset/sorted-set.ts'
+import { earliestExpiry, payloadWithExpiries } from './expiring-hashes.ts'
+import { MAKERS } from './makers.ts'
+import { PayloadReader, PayloadWriter, versionOf } from './payload.ts'
+import { type RdbType, rdbType, readValue, skipValue, type ValueSink } from './types.ts'
 
 const HASH_TYPE = 4
 const SORTED_SET_TYPE = 5
-/** Before Redis 4 a score was a text, and these lengths stood for a text. */
-const SCORE_NAMES: Readonly<Record<number, string>> = { 253: 'nan', 254: 'inf', 255: '-inf' }
-/** What a node of a list holds, since Redis 7. */
-const PLAIN_NODE = 1
-const PACKED_NODE = 2
+/** The types that are read below REDIS_8_LEVEL. */
+const FIRST_TYPES = new Set([0, 1, 2, 3, 4, 5, 11, 12, 13, 14, 16, 17, 18, 20])
 
-const word: Layout = (reader, take) => reader.word(take)
-
-function pack(read: ReadPack): Layout {
-  return (reader, take) => reader.pack(read, take)
+function typeOf(bytes: Buffer, reader: PayloadReader, level: Level): RdbType | null {
+  const number = reader.u8()
+  if (level < REDIS_8_LEVEL && !FIRST_TYPES.has(number)) return null
+  return rdbType(versionOf(bytes), number)
 }
 
-/** A count, and that many times all of `layouts`. */
-function many(...layouts: readonly Layout[]): Layout {
-  return (reader, take) =>
-    reader.repeat(() => {
-      for (const layout of layouts) layout(reader, take)
-    })
-}
-
-const listNode: Layout = (reader, take) => {
-  const kind = reader.length()
-  if (kind === PLAIN_NODE) reader.word(take)
-  else if (kind === PACKED_NODE) reader.pack(readListpack, take)
-  else reader.refuse()
-}
-
-const binaryScore: Layout = (reader, take) => {
-  const text = Buffer.from(doubleText(reader.f64()))
-  if (!take(text, 0, text.length)) reader.refuse()
-}
-
-const textScore: Layout = (reader, take) => {
-  const length = reader.u8()
-  const name = SCORE_NAMES[length]
-  const text = name === undefined ? reader.raw(length) : Buffer.from(name)
-  if (!take(text, 0, text.length)) reader.refuse()
-}
-
-const makeText: Maker = () => {
-  let text: Text | null = null
-  const take: TakeWord = (bytes, from, to) => {
-    text = new Text(contentFrom(bytes, from, to))
-    return true
-  }
-  return { take, finish: () => text }
-}
-
-const makeList: Maker = () => {
-  const list = new List()
-  const take: TakeWord = (bytes, from, to) => {
-    list.push(false, bytes, from, to)
-    return true
-  }
-  return { take, finish: () => (list.length > 0 ? list : null) }
-}
-
-const makeSet: Maker = prng => {
-  const set = new MemberSet(prng.next(), prng.next())
-  return { take: set.add.bind(set), finish: () => (set.size > 0 ? set : null) }
-}
-
-const makeHash: Maker = prng => {
-  const hash = new Hash()
-  let field: Buffer | null = null
-  const take: TakeWord = (bytes, from, to) => {
-    const isTaken = field === null || hash.set(field, 0, field.length, bytes, from, to, prng)
-    field = field === null ? bytes.subarray(from, to) : null
-    return isTaken
-  }
-  return { take, finish: () => (field === null && hash.size > 0 ? hash : null) }
-}
-
-const makeSortedSet: Maker = prng => {
-  const set = new SortedSet()
-  let member: Buffer | null = null
-  const take: TakeWord = (bytes, from, to) => {
-    if (member === null) {
-      member = bytes.subarray(from, to)
-      return Number.isNaN(set.score(bytes, from, to))
-    }
-    const score = scoreOfText(bytes.latin1Slice(from, to))
-    if (Number.isNaN(score)) return false
-    set.add(member, 0, member.length, score, prng)
-    member = null
-    return true
-  }
-  return { take, finish: () => (member === null && set.size > 0 ? set : null) }
-}
-
-/** By the number of Redis' type. */
-const TYPES: Readonly<Record<number, readonly [Maker, Layout]>> = {
-  0: [makeText, word],
-  1: [makeList, many(word)],
-  2: [makeSet, many(word)],
-  3: [makeSortedSet, many(word, textScore)],
-  [HASH_TYPE]: [makeHash, many(word, word)],
-  [SORTED_SET_TYPE]: [makeSortedSet, many(word, binaryScore)],
-  11: [makeSet, pack(readIntset)],
-  12: [makeSortedSet, pack(readZiplist)],
-  13: [makeHash, pack(readZiplist)],
-  14: [makeList, many(pack(readZiplist))],
-  16: [makeHash, pack(readListpack)],
-  17: [makeSortedSet, pack(readListpack)],
-  18: [makeList, many(listNode)],
-  20: [makeSet, pack(readListpack)],
-}
-
-const REDIS_8_TYPES: typeof TYPES = {
-  ...TYPES,
-  [EXPIRING_TABLE_TYPE]: [makeExpiringHash, expiringTable],
-  [EXPIRING_PACK_TYPE]: [makeExpiringHash, expiringPack],
-}
-
-function typesAt(level: Level): typeof TYPES {
-  return level >= REDIS_8_LEVEL ? REDIS_8_TYPES : TYPES
+/** @returns whether the payload had one valid value, and no more */
+function readAll(reader: PayloadReader, type: RdbType, sink: ValueSink): boolean {
+  const steps = readValue(reader, type, sink)
+  while (steps.next().done !== true);
+  return reader.flaw === null && reader.oversized === 0 && reader.left === 0
 }
 
 /**
@@ -164,17 +45,31 @@ export function valueOfPayload(
   level: Level = FIRST_LEVEL,
 ): AnyValue | null {
   const reader = new PayloadReader(bytes)
-  const type = typesAt(level)[reader.u8()]
-  if (type === undefined) return null
-  const { take, finish } = type[0](prng)
-  type[1](reader, take)
-  return reader.flaw === null && reader.left === 0 ? finish() : null
+  const type = typeOf(bytes, reader, level)
+  if (type === null || type.kind === 'foreign') return null
+  if (type.kind !== 'stream') {
+    const { take, finish } = MAKERS[type.kind](prng)
+    return readAll(reader, type, { word: take, part: () => false }) ? finish() : null
+  }
+  const builder = new StreamBuilder()
+  const part = (next: Buffer): boolean =>
+    builder.read(new Reader(next, 0, next.length, true)) === null
+  const stream = readAll(reader, type, { word: () => false, part }) ? builder.finish() : null
+  return typeof stream === 'string' ? null : stream
+}
+
+/** The name of a payload's type if Slotcast has no such type, else null. */
+export function foreignTypeOf(bytes: Buffer, level: Level): string | null {
+  const reader = new PayloadReader(bytes)
+  const type = typeOf(bytes, reader, level)
+  return type?.kind === 'foreign' ? skipValue(reader, type) : null
 }
 
 /** Bytes that the compressed strings of a payload stand for. Nothing is expanded for this. */
 export function expandedBytes(bytes: Buffer, level: Level = FIRST_LEVEL): number {
-  const reader = new PayloadReader(bytes, true)
-  typesAt(level)[reader.u8()]?.[1](reader, () => true)
+  const reader = new PayloadReader(bytes)
+  const type = typeOf(bytes, reader, level)
+  if (type !== null && type.kind !== 'foreign') skipValue(reader, type)
   return reader.expanded
 }
 

@@ -30,7 +30,7 @@ export type GroupFacts = {
   readonly nextRelease: number
 }
 
-type ConsumerFacts = {
+export type ConsumerFacts = {
   readonly name: string
   readonly number: number
   readonly seenTime: Ms

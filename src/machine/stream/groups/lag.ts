@@ -44,7 +44,7 @@ export function decrement(value: Half): Half {
 }
 
 /** Whether an entry at or after `id` was deleted. */
-export function hasTombstoneFrom(stream: Countable, id: StreamId): boolean {
+export function hasTombstoneFrom(stream: Omit<Countable, 'countAfter'>, id: StreamId): boolean {
   return (
     stream.length > 0 &&
     !equalIds(stream.maxDeletedId, MIN_ID) &&
@@ -53,7 +53,10 @@ export function hasTombstoneFrom(stream: Countable, id: StreamId): boolean {
 }
 
 /** Number of entries ever added up to `id`; null: unknown. */
-function countUpTo(stream: Countable, id: StreamId): number | bigint | null {
+export function countUpTo(
+  stream: Omit<Countable, 'countAfter'>,
+  id: StreamId,
+): number | bigint | null {
   if (stream.entriesAdded === 0) return 0
   const toLast = compareIds(id, stream.lastId)
   if (stream.length === 0 && toLast <= 0) return stream.entriesAdded
