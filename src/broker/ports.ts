@@ -61,6 +61,7 @@ export type MachinePort = Pick<
   | 'size'
   | 'producers'
   | 'scripts'
+  | 'load'
   | 'evaluate'
   | 'isFull'
   | 'query'

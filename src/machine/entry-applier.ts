@@ -8,7 +8,7 @@ import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { bareKey, databaseOf, parseMarked } from '../base/database.ts'
 import { fatal } from '../base/faults.ts'
-import { DELIVERY_LEVEL, FIRST_LEVEL, UNDO_LEVEL } from '../base/level.ts'
+import { DELIVERY_LEVEL, FIRST_LEVEL, REDIS_8_LEVEL, UNDO_LEVEL } from '../base/level.ts'
 import { readMoveStep } from '../base/move-steps.ts'
 import {
   AGAIN_MARK,
@@ -31,6 +31,9 @@ import { machineTable } from './commands/table.ts'
 import { appliedLevel, FIRST_RELEASE_LEVEL } from './first-release.ts'
 import { NO_SLOT } from './keys/key-record.ts'
 import type { Keyspace } from './keys/keyspace.ts'
+import { Put } from './load/put.ts'
+import { LoadState, ShardLoad } from './load/shard-load.ts'
+import { readLoadStep } from './load/steps.ts'
 import type { MachineEnv } from './machine-env.ts'
 import { slotAt } from './moves/command-slot.ts'
 import type { Ownership } from './moves/ownership.ts'
@@ -48,16 +51,20 @@ import type { Queries } from './queries.ts'
 import { RepeatParser } from './repeat-parser.ts'
 import { fail, internalError, NULL_ARRAY, type Reply } from './replies/reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './replies/reply-room.ts'
-import { runScript } from './scripts/commands/scripts.ts'
+import { flushScripts, loadScript, runScript } from './scripts/commands/scripts.ts'
 import { PausedScript } from './scripts/paused-script.ts'
 import { ScriptRemoval } from './scripts/script-removal.ts'
 import { askedCommand } from './scripts/script-run.ts'
 import { ScriptRunner } from './scripts/script-runner.ts'
 import { transactionSpent } from './scripts/shared-work.ts'
+import { setBlockEntries } from './stream/commands/block-entries.ts'
 import { type Election, isOutdated, NO_ELECTION } from './stream/delivery/election.ts'
 import { TransactionRun, type TransactionSteps } from './transaction-run.ts'
 
 const notAWrite = fail('ERR the command does not change anything')
+
+/** The commands that run during an exclusive load, beside steps. They concern no key. */
+const DURING_LOAD: readonly unknown[] = [loadScript, flushScripts, setBlockEntries]
 
 type Outcome = Reply | Wait | PausedScript
 
@@ -71,12 +78,13 @@ type Entry = {
 export class EntryApplier implements TransactionSteps {
   readonly runner: CommandRunner
   readonly scripts: ScriptRunner
+  readonly load: ShardLoad
   /** Database 0. */
   readonly #keyspace: Keyspace
   readonly #queries: Queries
   readonly #env: MachineEnv
   readonly #ownership: Ownership
-  /** Whether the slot of each command must be checked, because the stamp of the entry is not the shard's. */
+  /** Whether each command must be checked: the stamp of the entry is not the shard's, or a load is exclusive. */
   #checks = false
   // The state beside keys and ownership. A snapshot replaces it.
   /** Index of the last entry. */
@@ -124,6 +132,7 @@ export class EntryApplier implements TransactionSteps {
     this.#keyspace = ownership.keyspace
     this.runner = new CommandRunner(ownership, queries)
     this.scripts = new ScriptRunner(this.runner, env)
+    this.load = new ShardLoad(this.#keyspace)
     this.#queries = queries
     this.#env = env
   }
@@ -168,7 +177,7 @@ export class EntryApplier implements TransactionSteps {
     this.#takenBytesMax = payloadReplyBytes(payload) || REPLY_BYTES_MAX
     if (at.level === FIRST_RELEASE_LEVEL) this.#takenBytesMax = Number.POSITIVE_INFINITY
     this.#keyspace.shared.growth.begin(payloadGrant(payload))
-    this.#checks = this.#ownership.mustCheck(payloadStamp(payload))
+    this.#checks = this.#ownership.mustCheck(payloadStamp(payload)) || this.load.state.isExclusive
     const view = new DataView(payload.buffer, payload.byteOffset, payload.length)
     this.#entry = { payload, view, outcomes, count: payloadCount(payload) }
   }
@@ -297,12 +306,34 @@ export class EntryApplier implements TransactionSteps {
     this.#end = this.parseAt(payload[position] === AGAIN_MARK ? position + 1 : position)
   }
 
-  /** Skips the command at `from` with its producer's mark, if its slot is not served here. @returns why, or null */
+  /** Skips the command at `from` with its producer's mark, if it is not served here now. @returns why, or null */
   #refuse(payload: Buffer, from: number): Reply | null {
     const start = payload[from] === PRODUCER_MARK ? readProducerMark(payload, from).end : from
-    const refusal = this.#ownership.refusal(slotAt(payload, start))
+    const refusal =
+      this.#refusalOfLoad(payload, start) ?? this.#ownership.refusal(slotAt(payload, start))
     if (refusal !== null) this.#skip(payload, start)
     return refusal
+  }
+
+  #refusalOfLoad(payload: Buffer, position: number): Reply | null {
+    const refusal = this.load.writeRefusal
+    if (refusal === null || payload[position] === TRANSACTION_MARK) return refusal
+    this.parseAt(payload[position] === AGAIN_MARK ? position + 1 : position)
+    const spec = machineTable.find(this.#argv)
+    return isError(spec) || DURING_LOAD.includes(spec) ? null : refusal
+  }
+
+  /** Applies the step of a load in `#argv`. @returns null: it is none */
+  #applyLoadStep(): Reply | null {
+    const step = this.#at.level >= REDIS_8_LEVEL ? readLoadStep(this.#argv) : null
+    if (step === null) return null
+    this.#keyspace.shared.savepoint?.release()
+    const reply = this.load.apply(step, (state, frames) =>
+      new Put(state, this.runner, this.scripts.table, this.#at).apply(frames),
+    )
+    this.#checks ||= this.load.state.isExclusive
+    this.mustPause = true
+    return reply
   }
 
   /** Applies the step of a move in `#argv`. @returns null: it is none */
@@ -310,6 +341,8 @@ export class EntryApplier implements TransactionSteps {
     const step = readMoveStep(this.#argv)
     if (step === null) return null
     this.#keyspace.shared.savepoint?.release()
+    // A recovered cluster has no load.
+    if (step.kind === 'reset') this.load.become(new LoadState())
     const reply = applyStep(this.#ownership, step, { index: this.index, now: this.#at.now })
     this.#checks ||= this.#ownership.mustCheck(payloadStamp((this.#entry as Entry).payload))
     return reply
@@ -337,7 +370,7 @@ export class EntryApplier implements TransactionSteps {
   /** Runs the command in `#argv`, which must be a write. */
   #execute(at: ApplyContext): Outcome {
     const spec = machineTable.find(this.#argv)
-    if (isError(spec)) return this.#applyStep() ?? spec
+    if (isError(spec)) return this.#applyStep() ?? this.#applyLoadStep() ?? spec
     if (spec.apply === undefined) return this.#executeScript(spec, at)
     const observer = this.#observer
     if (observer !== null) observer.begin(spec, this.#position)

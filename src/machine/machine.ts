@@ -23,6 +23,7 @@ import { EntryApplier } from './entry-applier.ts'
 import { ActiveExpiry } from './keys/active-expiry.ts'
 import { isDeadAt } from './keys/key-record.ts'
 import { Keyspace } from './keys/keyspace.ts'
+import type { ShardLoad } from './load/shard-load.ts'
 import type { MachineEnv } from './machine-env.ts'
 import { Exporter } from './moves/exporter.ts'
 import { Ownership, slotHeld, slotMoved } from './moves/ownership.ts'
@@ -64,6 +65,8 @@ export class Machine implements MachineEnv, AlarmEnv {
   readonly #applier = new EntryApplier(this.#ownership, this.#queries, this)
   /** As of the last applied command. Only commands change it. */
   readonly scripts: ScriptTable = this.#applier.scripts.table
+  /** As of the last applied command. */
+  readonly load: Pick<ShardLoad, 'state' | 'readRefusal' | 'writeRefusal'> = this.#applier.load
   /** The rules for commands that wait, for the leader. */
   readonly blocking = new Blocking(this.#keyspace)
   /** What is due by time, for the leader. */
@@ -96,6 +99,7 @@ export class Machine implements MachineEnv, AlarmEnv {
 
   get nextAlarm(): Ms {
     let next = Number.POSITIVE_INFINITY
+    if (this.#keyspace.shared.stopsTime) return next
     for (const { alarms } of this.#keyspace.databases) next = Math.min(next, alarms.next)
     return next
   }
@@ -173,6 +177,8 @@ export class Machine implements MachineEnv, AlarmEnv {
     database: Database = 0,
   ): Reply | Wait {
     this.#applier.reachCommand()
+    const { readRefusal } = this.load
+    if (readRefusal !== null) return readRefusal
     if (room === null) this.#room.begin(this.replyBytesMax())
     const at = this.#queries.context(now, room ?? this.#room)
     return this.#queries.run(this.#keyspace.database(database), spec, args, at, quiet)
@@ -186,6 +192,8 @@ export class Machine implements MachineEnv, AlarmEnv {
    */
   evaluate(run: Argv, now: Ms, mayPause = false): Reply | PausedScript {
     this.#applier.reachCommand()
+    const { readRefusal } = this.load
+    if (readRefusal !== null) return readRefusal
     const runner = new CommandRunner(this.#ownership, this.#queries)
     runner.select(run.database)
     try {
@@ -236,12 +244,13 @@ export class Machine implements MachineEnv, AlarmEnv {
    * call; null: none.
    */
   leaderTask(now: Ms): Argv | null {
-    if (this.#applier.isApplying) return null
+    if (this.#applier.isApplying || this.#keyspace.shared.stopsTime) return null
     if (this.#ownership.hasLeftovers || this.#ownership.ledgers.due(now) !== null) return SWEEP
     return this.activeExpire ? this.#expiry.next(Math.floor(now)) : null
   }
 
   hasExpired(now: Ms): boolean {
+    if (this.#keyspace.shared.stopsTime) return false
     for (const { store } of this.#keyspace.databases) {
       const { first } = store.expiries
       if (first !== null && store.expiryOf(first) <= now) return true
@@ -283,6 +292,7 @@ export class Machine implements MachineEnv, AlarmEnv {
       keyspace: this.#keyspace,
       ownership: this.#ownership,
       scripts: this.scripts,
+      load: this.load.state,
       digest: runner.digest,
       index,
       election,
@@ -291,10 +301,11 @@ export class Machine implements MachineEnv, AlarmEnv {
 
   /** Reads a snapshot's bytes. Its state replaces this one at `finish`. */
   restore(): SnapshotBuilder {
-    return new SnapshotBuilder(({ ownership, scripts, digest, index, election }) => {
+    return new SnapshotBuilder(({ ownership, scripts, load, digest, index, election }) => {
       this.#applier.finish()
       this.#ownership.become(ownership)
       this.scripts.become(scripts)
+      this.#applier.load.become(load)
       this.#applier.runner.digest = digest
       this.#applier.index = index
       this.#applier.elected(election)

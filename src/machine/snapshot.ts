@@ -14,6 +14,7 @@
 //   REMOVED  the recent removals of that database     (from level 6 on; removals.ts)
 //   SCRIPT   a script of the shard                    (scripts/script-table.ts)
 //   ...      producer sessions and slot moves         (moves/ownership-frames.ts)
+//   ...      a load                                   (from level 8 on; load/load-frames.ts)
 //   END      varint count of keys, u32 CRC-32C of all frames before this one
 //
 // Version 1 had only streams: its KEY ends with the key. Version 2 had no changes and removals, which
@@ -41,6 +42,8 @@ import { Keyspace } from './keys/keyspace.ts'
 import { Removals } from './keys/removals.ts'
 import type { Value } from './keys/value.ts'
 import { builderOf } from './keys/value-types.ts'
+import { cutLoad, isLoadFrame, readLoad } from './load/load-frames.ts'
+import { LoadState } from './load/shard-load.ts'
 import { Ownership } from './moves/ownership.ts'
 import { cutOwnership, PRODUCER, readOwnership, sessionsRead } from './moves/ownership-frames.ts'
 import { readProducer } from './producers/sessions.ts'
@@ -68,6 +71,7 @@ export type State = {
   readonly keyspace: Keyspace
   readonly ownership: Ownership
   readonly scripts: ScriptTable
+  readonly load: Readonly<LoadState>
   readonly digest: number
   readonly index: Index
   readonly election: Election
@@ -149,7 +153,7 @@ export class SnapshotCut {
       this.#keys.push(keys)
       parts.push(allFrames([...databaseHeadOf(keyspace), ...recentRemovalsOf(keyspace), keys]))
     }
-    parts.push(state.scripts.cut(), cutOwnership(state.ownership))
+    parts.push(state.scripts.cut(), cutOwnership(state.ownership), cutLoad(state.load))
     this.#frames = allFrames(parts)
   }
 
@@ -195,6 +199,7 @@ export class SnapshotBuilder {
   readonly #keyspace = new Keyspace()
   readonly #ownership = new Ownership(this.#keyspace)
   readonly #scripts = new ScriptTable()
+  readonly #load = new LoadState()
   #digest = 0
   #index: Index = 0
   #election = NO_ELECTION
@@ -238,6 +243,7 @@ export class SnapshotBuilder {
     else if (type === SCRIPT_FRAME) this.#scripts.read(reader)
     else if (type === PRODUCER) this.#readProducer(reader)
     else if (type === END) this.#readEnd(reader)
+    else if (isLoadFrame(type)) readLoad(this.#load, type, reader)
     else readOwnership(this.#ownership, type, reader)
     assert(reader.left === 0, 'a frame has no extra bytes')
   }
@@ -309,6 +315,7 @@ export class SnapshotBuilder {
       keyspace: this.#keyspace,
       ownership: this.#ownership,
       scripts: this.#scripts,
+      load: this.#load,
       digest: this.#digest,
       index: this.#index,
       election: this.#election,

@@ -15,6 +15,7 @@ export function afterTurn(node: NodeParts): void {
   // After the replies: a mark says that pops are answered, and a new leader does not put those back.
   node.replyMarks?.send(node.network, node.broker.forwarder.peers)
   // No reply of this turn depends on the rest, so clients do not wait for it.
+  node.loads.reconcile()
   node.youngCollection.collectIfDue()
   node.memory.check(node.replicas.shards)
   node.slowApplies.flush()

@@ -18,6 +18,7 @@ import { Health } from '../control/health.ts'
 import { Balancer } from '../control/leadership/balancer.ts'
 import { Handover } from '../control/leadership/handover.ts'
 import { LeaderChangeLogger } from '../control/leadership/leader-change-logger.ts'
+import { Loads } from '../control/loads.ts'
 import type { MapPorts } from '../control/map-leader.ts'
 import { Moves } from '../control/moves/moves.ts'
 import { type Applicant, readmit } from '../control/readmission.ts'
@@ -529,6 +530,14 @@ export class Node {
       control: this.control,
       sentinelPorts: this.#sentinelPorts,
       moves: this.moves,
+      loads: new Loads({
+        clock: this.#ports.clock,
+        hasSlots: this.#config.cluster.enabled,
+        shards: this.#replicas.shards,
+        map: () => this.map(),
+        askMeta: this.control.requestMeta,
+        schedule: () => this.turn.schedule(),
+      }),
       broker: this.broker,
       replyMarks: this.#config.cluster.enabled ? null : this.#marks,
       network: this.#network,

@@ -5,6 +5,7 @@ import type { NodeMemory } from '../broker/memory/node-memory.ts'
 import type { YoungCollection } from '../broker/memory/young-collection.ts'
 import type { Balancer } from '../control/leadership/balancer.ts'
 import type { Handover } from '../control/leadership/handover.ts'
+import type { Loads } from '../control/loads.ts'
 import type { MemberChanges } from '../control/member-changes.ts'
 import type { Moves } from '../control/moves/moves.ts'
 import type { PeerRoster } from '../control/peer-roster.ts'
@@ -24,6 +25,7 @@ export type NodeParts = {
   readonly control: NodeControl
   readonly sentinelPorts: SentinelPorts
   readonly moves: Moves
+  readonly loads: Loads
   readonly broker: Broker
   /** Null in a cluster with slots, which redelivers no pops. */
   readonly replyMarks: NodeReplyMarks | null

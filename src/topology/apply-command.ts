@@ -10,6 +10,7 @@ import {
   raiseLevel,
 } from './cluster-rules.ts'
 import { shapeFault } from './command-shapes.ts'
+import { beginLoad, breakLoad, endLoad, finishLoad, loadObstacle } from './load-rules.ts'
 import type { Rule, Taken } from './map-edits.ts'
 import type { MetaCommand, MetaCommands } from './meta-command.ts'
 import {
@@ -40,6 +41,10 @@ const RULES: { readonly [K in keyof MetaCommands]: Rule<K> } = {
   COMMIT: commitMove,
   ABORT: abortMove,
   DONE: finishMove,
+  'BEGIN-LOAD': beginLoad,
+  'BREAK-LOAD': breakLoad,
+  'END-LOAD': endLoad,
+  'LOAD-DONE': finishLoad,
   SET: changeSettings,
   REBALANCE: beginRebalance,
   'END-REBALANCE': endRebalance,
@@ -62,9 +67,15 @@ export function applyCommand(map: SlotMap, command: MetaCommand, at: Ms): Taken 
   if (map.level < ELASTIC_LEVEL && command.kind !== 'LEVEL')
     return `this needs level ${ELASTIC_LEVEL}, and the cluster is at level ${map.level}`
   if (command.version !== undefined && command.version !== map.version) return MAP_CHANGED
-  const result = applyRule(command.kind, map, command, at)
+  const result =
+    (changesSlots(command) ? loadObstacle(map) : null) ?? applyRule(command.kind, map, command, at)
   if (typeof result === 'string' || result.map === map) return result
   return { ...result, map: result.map.with({ version: map.version + 1 }) }
+}
+
+function changesSlots(command: MetaCommand): boolean {
+  if (command.kind === 'REBALANCE') return command.movesSlots
+  return command.kind === 'REQUEST' || command.kind === 'SHARD'
 }
 
 function applyRule<K extends keyof MetaCommands>(

@@ -123,6 +123,10 @@ const SHAPES: { readonly [K in keyof MetaCommands]: Record<keyof MetaCommands[K]
   COMMIT: { move: count },
   ABORT: { move: count, reason },
   DONE: { move: count, shard: count },
+  'BEGIN-LOAD': { name: text('1 to 128 visible characters', /^[!-~]{1,128}$/), isExclusive: flag },
+  'BREAK-LOAD': { load: count, reason },
+  'END-LOAD': { load: count, isAborted: flag },
+  'LOAD-DONE': { load: count, shard: count },
   SET: {
     settings: record({
       replicas: or(undefined, oneOf([1, 3, 5])),

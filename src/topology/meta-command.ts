@@ -1,6 +1,6 @@
 // The commands that any node can ask of the meta shard, and their outcomes (docs/internals/membership.md).
 //
-// All but LEVEL and HOLD need level 2.
+// All but LEVEL and HOLD need level 2, and those of loads level 8.
 
 import type { Level, LevelRange } from '../base/level.ts'
 import type { Ms, NodeId, ShardId } from '../base/types.ts'
@@ -61,6 +61,14 @@ export type MetaCommands = {
   ABORT: { move: number; reason: string }
   /** The source or the target has carried out the decision. */
   DONE: { move: number; shard: ShardId }
+
+  /** Begins a load, or the next attempt of the open one with this name. Outcome: its id. */
+  'BEGIN-LOAD': { name: string; isExclusive: boolean }
+  /** A shard has found a flaw in the load. */
+  'BREAK-LOAD': { load: number; reason: string }
+  'END-LOAD': { load: number; isAborted: boolean }
+  /** The shard has carried out the decision. */
+  'LOAD-DONE': { load: number; shard: ShardId }
 
   SET: { settings: Partial<ClusterSettings> }
   /** Evens out the nodes now, pinned homes too. `SlotMap.rebalance` is null again when that is done. */

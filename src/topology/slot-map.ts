@@ -166,6 +166,25 @@ export type Rebalance = {
   readonly afterRequest: number
 }
 
+/** Keys that a tool brings into the cluster (docs/internals/load.md). */
+export type LoadRecord = {
+  readonly id: number
+  /** Rises each time that a tool takes the load up again. */
+  readonly attempt: number
+  /** The tool's name for what it loads. The same name resumes the load. */
+  readonly name: string
+  /** The cluster was empty, and takes no other writes. */
+  readonly isExclusive: boolean
+  /** It is `ending` or `aborting` from the decision until all shards have carried that out. */
+  readonly state: 'open' | 'ending' | 'aborting' | 'ended' | 'aborted'
+  /** Why it is broken; empty: it is not. */
+  readonly flaw: string
+  /** The shards that have carried out the decision. */
+  readonly done: readonly ShardId[]
+  /** Unix time at which it began. */
+  readonly at: Ms
+}
+
 /** Notice of a cluster that `slotcast recover apply` made, until an operator acknowledges it. */
 export type Recovery = {
   /** Time of the recovery, ISO 8601. */
@@ -222,6 +241,8 @@ export class SlotMap {
   readonly lastMove: number = 0
   /** Null: none is under way. */
   readonly rebalance: Rebalance | null = null
+  /** The newest load. Undefined keeps it out of the snapshots of a cluster that has had none. */
+  readonly load: LoadRecord | undefined = undefined
   /** Owner of each slot, or UNASSIGNED. */
   readonly owners: Uint16Array
   readonly recovery: Recovery | null

@@ -2,6 +2,7 @@
 
 import { LEVELS } from '../../base/level.ts'
 import { array, text } from '../../machine/replies/reply.ts'
+import { runningLoad } from '../../topology/load-rules.ts'
 import type { SlotMap } from '../../topology/slot-map.ts'
 import { record } from '../record.ts'
 import { type ClusterProblem, diagnose } from './diagnosis.ts'
@@ -30,6 +31,12 @@ function problemsOf(operation: AdminOperation): readonly ClusterProblem[] {
       text: obstacle.reason,
       advice: '`slotcast ctl moves` shows everything that cannot move',
     })
+  const load = runningLoad(map)
+  if (load !== undefined && load.flaw !== '')
+    problems.push({
+      text: `load ${load.id} is broken: ${load.flaw}`,
+      advice: 'Run `slotcast ctl load abort`, and load the keys again',
+    })
   const notice = ports.recovery?.notice() ?? null
   if (notice !== null) problems.push({ text: notice, advice: 'See docs/recovery.md' })
   return problems
@@ -45,6 +52,11 @@ function notesOf(map: SlotMap): readonly string[] {
   if (map.settings.replicas === 1 && map.nodes.size >= 3)
     notes.push(
       'each shard has one replica, so losing a disk loses data: `slotcast ctl set replicas 3` adds two',
+    )
+  const load = runningLoad(map)
+  if (load !== undefined)
+    notes.push(
+      `load ${load.id} is ${load.state}${load.isExclusive ? ', so clients cannot write' : ''}: \`slotcast ctl load\` shows it`,
     )
   if (isMoving(map)) notes.push('slots or replicas are moving')
   if (map.epoch > 0 && map.level < LEVELS.max)

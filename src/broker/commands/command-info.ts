@@ -451,6 +451,9 @@ slotcast|set -4 7.0.0 admin stale no_multi
   Changes settings of the cluster.
 slotcast|upgrade 3 7.0.0 admin stale no_multi
   Holds, releases or upgrades the cluster version.
+slotcast|load -3 8.0.0 admin stale no_multi
+  Begins, feeds, shows, ends or aborts a load of keys.
+  O(N) where N is the number of bytes that it puts.
 slotcast|help 2 7.0.0 loading stale
   Print this help.
 `,

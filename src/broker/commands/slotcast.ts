@@ -11,6 +11,7 @@ import {
 } from '../admin/changes.ts'
 import { diagnose } from '../admin/diagnose.ts'
 import { showHealth } from '../admin/health.ts'
+import { type LoadContext, runLoad } from '../admin/load.ts'
 import { onAnyNode, onlyInCluster, onlyWithSlots } from '../admin/operation.ts'
 import {
   canStop,
@@ -30,7 +31,7 @@ import { OVERVIEW_REPORT } from '../queue-monitor/overview-report.ts'
 import { QUEUES_REPORT } from '../queue-monitor/queues-report.ts'
 import { type Behaviours, container, traitsOf } from './define.ts'
 
-const SUBCOMMANDS: Behaviours<CollectorContext> = {
+const SUBCOMMANDS: Behaviours<CollectorContext & LoadContext> = {
   health: onAnyNode(showHealth),
   nodes: onAnyNode(listNodes),
   shards: onAnyNode(listShards),
@@ -58,12 +59,14 @@ const SUBCOMMANDS: Behaviours<CollectorContext> = {
   set: { auditedFrom: 4, run: onlyInCluster(setSettings) },
   // A standalone node has a level too.
   upgrade: { auditedFrom: 3, run: onAnyNode(setUpgrade) },
+  // Several PUTs are in flight at a time.
+  load: { barrier: false, run: runLoad },
 }
 
 /** In a pipeline each waits for the commands before it, so changes keep their order. */
-export const SLOTCAST_COMMAND = container<CollectorContext>(
+export const SLOTCAST_COMMAND = container<CollectorContext & LoadContext>(
   'slotcast',
   Object.fromEntries(
-    Object.entries(SUBCOMMANDS).map(([word, own]) => [word, { ...traitsOf(own), barrier: true }]),
+    Object.entries(SUBCOMMANDS).map(([word, own]) => [word, { barrier: true, ...traitsOf(own) }]),
   ),
 )

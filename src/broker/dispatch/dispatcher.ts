@@ -411,6 +411,8 @@ export class Dispatcher {
 
   #propose(request: Request, shard: Shard, grows: boolean): Reply | null {
     const { session, argv, command, position } = request
+    const { writeRefusal } = shard.machine.load
+    if (writeRefusal !== null) return writeRefusal
     // Parsing here saves a log entry for wrong arguments. Replicas parse again when they apply the entry.
     const parsed = command.spec.parse?.(argv)
     if (isError(parsed)) return this.#badArguments(command, parsed)

@@ -13,7 +13,7 @@ import { Removals } from './removals.ts'
 const SWAPPED_SINGLY_MAX = 1024
 
 /** The entry that is being applied. */
-type Applying = { readonly index: Index; readonly now: Ms; readonly level: Level }
+type Applying = { readonly index: Index; readonly expiryNow: Ms; readonly level: Level }
 
 export class KeyHistory {
   removals = new Removals()
@@ -21,8 +21,8 @@ export class KeyHistory {
   swapped: Index = 0
 
   /** An entry removes `record`. For a WATCH that found it dead already, that is no change. */
-  noteRemoval(record: KeyFacts, { index, now, level }: Applying): void {
-    this.removals.note(record.key, isDeadAt(record, now) ? record.changed : index, level)
+  noteRemoval(record: KeyFacts, { index, expiryNow, level }: Applying): void {
+    this.removals.note(record.key, isDeadAt(record, expiryNow) ? record.changed : index, level)
   }
 
   /** An entry replaces the keys `gone` by the keys `come`. Either may be gone again when a watch is checked. */

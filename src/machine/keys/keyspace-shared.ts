@@ -1,6 +1,6 @@
 // What all databases of a shard share: the time and the entry of the commands that run, and who is told of changes.
 //
-// Only `blockEntries` and `scriptTime` are replicated state.
+// Only `blockEntries`, `scriptTime` and `stopsTime` are replicated state.
 
 import type { Database } from '../../base/database.ts'
 import type { Grant } from '../../base/grant.ts'
@@ -47,6 +47,8 @@ export class KeyspaceShared {
   blockEntries = BLOCK_ENTRIES
   /** What TIME has answered last in a script; 0: nothing, or below level 6. */
   scriptTime: Micros = 0
+  /** An exclusive load is open: nothing expires, and no alarm rings. Its source may have renewed a lock already. */
+  stopsTime = false
   /** The qualified keys (base/database.ts) that changed in a way that may end a wait. */
   readonly touched = new TouchedKeys()
   /** Number of writes that this node's machine has run. Orders changes and waits. */
@@ -69,6 +71,11 @@ export class KeyspaceShared {
   strain = 0
   /** The work that the command of a script may still `spend`. Other commands have no such bound. */
   workLeft = Number.POSITIVE_INFINITY
+
+  /** The time up to which keys and fields have expired. */
+  get expiryNow(): Ms {
+    return this.stopsTime ? 0 : this.now
+  }
 
   /**
    * Counts work for a script that neither the words of its command, the reply nor an estimate (work.ts) show. The

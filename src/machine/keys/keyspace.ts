@@ -168,7 +168,7 @@ export class Keyspace {
   }
 
   #isDead(record: KeyRecord): boolean {
-    if (!isDeadAt(record, this.shared.now)) return false
+    if (!isDeadAt(record, this.shared.expiryNow)) return false
     if (this.shared.applies) {
       this.shared.expired += 1
       this.history.noteRemoval(record, this.shared)
@@ -457,7 +457,7 @@ export class Keyspace {
 
   readonly #isSeen = (location: Location): boolean => {
     const { store } = this
-    const { now } = this.shared
+    const now = this.shared.expiryNow
     const expiry = store.expiryOf(location)
     if ((expiry !== 0 && expiry <= now) || this.states.hides(store.slotOf(location))) return false
     const record = store.fieldAlarms.next > now ? null : store.openAt(location)

@@ -69,7 +69,7 @@ class ExpiryChange {
 
   /** @param field must exist @returns ONE, or DELETED if the time is past */
   expire(field: Buffer, expiry: Ms): Reply {
-    if (expiry <= this.#at.now) {
+    if (expiry <= this.#state.shared.expiryNow) {
       this.#deleted.set(field.latin1Slice(), field)
       return DELETED
     }
@@ -177,7 +177,7 @@ function telling(name: string, unitMs: number, isRelative: boolean): CommandSpec
         const expiry = fields?.get(bytes, from, to) ? hash?.expiryOf(bytes, from, to) : undefined
         if (expiry === undefined) replies.push(NO_FIELD)
         else if (expiry === 0) replies.push(NO_EXPIRY)
-        else replies.push(integer(Math.ceil((expiry - (isRelative ? now : 0)) / unitMs)))
+        else replies.push(integer(Math.ceil(Math.max(0, expiry - (isRelative ? now : 0)) / unitMs)))
       }
       return array(replies)
     },

@@ -10,7 +10,7 @@ import { Hash, type HashView } from '../hash.ts'
 /** The living fields at `key`, null if there is no key, or WRONGTYPE. */
 export function hashToRead(state: Keyspace, key: string): HashView | ErrorReply | null {
   const hash = state.typed(key, 'hash')
-  return hash instanceof Hash ? hash.at(state.shared.now) : hash
+  return hash instanceof Hash ? hash.at(state.shared.expiryNow) : hash
 }
 
 /**
@@ -26,7 +26,7 @@ export function hashToChange(
 ): Hash | ErrorReply | null {
   const key = argv.key(1)
   const hash = state.typed(key, 'hash')
-  const { now } = state.shared
+  const now = state.shared.expiryNow
   if (!(hash instanceof ExpiringHash) || hash.nextExpiry > now) return hash
   const expired: Buffer[] = []
   for (let i = first; i < end; i += step) {

@@ -114,7 +114,7 @@ function applyRestore(state: Keyspace, args: RestoreArgs, at: ApplyContext): Rep
   const expiry = ttl === 0 ? 0 : expiryAt(ttl, isAbsolute ? 'PXAT' : 'PX', at.now)
   if (expiry === null) return badExpiry
   // Expired already: as if the key had been restored and had expired.
-  if (isDeadAt({ key, value, expiry, changed: 0 }, at.now)) {
+  if (isDeadAt({ key, value, expiry, changed: 0 }, state.shared.expiryNow)) {
     deleteKey(state, key)
     return OK
   }
@@ -130,7 +130,7 @@ export const dumpCommands: readonly CommandSpec[] = [
     query(state, key) {
       const value = state.value(key)
       if (value === null) return NULL
-      const bytes = dump(value, limits.valueBytesMax, state.shared.now)
+      const bytes = dump(value, limits.valueBytesMax, state.shared.expiryNow)
       return bytes === null ? tooLarge : bulk(bytes)
     },
   }),

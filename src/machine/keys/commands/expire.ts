@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../../base/argv.ts'
 import type { Ms } from '../../../base/types.ts'
-import type { ApplyContext, CommandSpec } from '../../command.ts'
+import type { CommandSpec } from '../../command.ts'
 import { command, firstKey } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
 import { type ErrorReply, fail, integer, notInteger, ONE, ZERO } from '../../replies/reply.ts'
@@ -48,8 +48,8 @@ function isAllowed(when: Conditions, current: Ms, wanted: Ms): boolean {
 }
 
 /** Sets the expiry of `key`, which must exist. Deletes the key if the time has passed. */
-export function expireKey(state: Keyspace, key: string, expiry: Ms, at: ApplyContext): void {
-  if (expiry <= at.now) {
+export function expireKey(state: Keyspace, key: string, expiry: Ms): void {
+  if (expiry <= state.shared.expiryNow) {
     deleteKey(state, key)
     return
   }
@@ -78,7 +78,7 @@ function expireCommand(name: string, lifetime: Lifetime): CommandSpec {
       const expiry = expiryAt(value, lifetime, at.now)
       if (expiry === null) return invalid
       if (!state.has(key) || !isAllowed(when, state.expiry(key), expiry)) return ZERO
-      expireKey(state, key, expiry, at)
+      expireKey(state, key, expiry)
       return ONE
     },
   })
@@ -110,8 +110,9 @@ export const expireCommands: readonly CommandSpec[] = [
     parse: firstKey,
     apply: (state, key) => (persistKey(state, key) ? ONE : ZERO),
   }),
-  expiryQuery('ttl', (expiry, now) => toSeconds(expiry - now)),
-  expiryQuery('pttl', (expiry, now) => expiry - now),
+  // During a load a key outlives its expiry.
+  expiryQuery('ttl', (expiry, now) => toSeconds(Math.max(0, expiry - now))),
+  expiryQuery('pttl', (expiry, now) => Math.max(0, expiry - now)),
   expiryQuery('expiretime', toSeconds),
   expiryQuery('pexpiretime', expiry => expiry),
 ]

@@ -90,7 +90,7 @@ function lookUp(state: Keyspace, pattern: KeyPattern, element: string, room: Rep
     return value?.type === 'string' && room.word(value.length) ? value.latin1() : null
   // The search in a packed hash reads all of it.
   if (value?.type !== 'hash' || !room.word(value.packedBytes >> 4)) return null
-  if (!value.at(state.shared.now).get(field)) return null
+  if (!value.at(state.shared.expiryNow).get(field)) return null
   return room.word(found.to - found.from) ? found.bytes.latin1Slice(found.from, found.to) : null
 }
 

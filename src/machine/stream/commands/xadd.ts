@@ -106,7 +106,12 @@ function keepOptions(argv: Argv): void {
   optionsBytes = bytes
 }
 
-function parseXadd(argv: Argv): XaddArgs | ErrorReply {
+/** For a load. Redis replicates an XADD with IDMP or IDMPAUTO with the ID that it has generated. */
+export function parseReplicatedXadd(argv: Argv): XaddArgs | ErrorReply {
+  return parseXadd(argv, true)
+}
+
+function parseXadd(argv: Argv, isReplicated = false): XaddArgs | ErrorReply {
   const args = xaddArgs
   args.argv = argv
   if (hasSameOptions(argv)) return (argv.count - args.firstField) % 2 === 1 ? arity : args
@@ -155,7 +160,7 @@ function parseXadd(argv: Argv): XaddArgs | ErrorReply {
   const fault =
     args.trim.finish(null) ?? args.delivery?.finish(isAutomatic && !args.trim.isGiven) ?? null
   if (fault !== null) return fault
-  if (args.producer > 0 && !isAutomatic) return onlyAutomatic
+  if (args.producer > 0 && !isAutomatic && !isReplicated) return onlyAutomatic
   args.firstField = i + 1
   const words = argv.count - args.firstField
   if (words < 2 || words % 2 === 1) return arity
@@ -220,16 +225,15 @@ function append(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
     stream = new Stream()
     state.put(key, stream)
   }
-  if (args.producer > 0) {
-    const first = firstOf(stream, args, at.now)
-    if (first !== null) return { kind: 'id', id: first }
-  }
+  const first = args.producer > 0 ? firstOf(stream, args, at.now) : null
+  // With an ID, the source of a load has found no duplicate by its own clock.
+  if (first !== null && args.id === null && args.time === null) return { kind: 'id', id: first }
   if (equalIds(stream.lastId, MAX_ID)) return idsExhausted
   const id = idFor(stream, args, at.now)
   if (id === null) return notAboveTop
   stream.append(id, argv, args.firstField, state.shared.blockEntries)
   state.queues?.wrote(key, stream, 1, at)
-  if (args.producer > 0) remember(stream, args, id, at.now)
+  if (args.producer > 0 && first === null) remember(stream, args, id, at.now)
   const ttl = args.delivery?.ttl ?? null
   if (ttl !== null) setEnd(stream, id, at.now + ttl, 'expires')
   const trimmed = args.trim.apply(stream, state.shared.blockEntries)

@@ -86,7 +86,7 @@ export const conditionalCommands: readonly CommandSpec[] = [
         if (state.has(argv.key(i)) !== (condition === 'XX')) return ZERO
       for (let i = FIRST_KEY; i < end; i += 2) {
         const [key, content] = [argv.key(i), contentOf(argv, i + 1)]
-        if (isTimed) storeUntil(state, key, content, expiry, now)
+        if (isTimed) storeUntil(state, key, content, expiry)
         else store(state, key, content, lifetime === null ? 0 : state.expiry(key))
       }
       return ONE

@@ -33,13 +33,8 @@ export function store(state: Keyspace, key: string, content: Content, expiry: Ms
 }
 
 /** Like `store`, for a new expiry. If that has passed, it is as if the key had been set and had expired. */
-export function storeUntil(
-  state: Keyspace,
-  key: string,
-  content: Content,
-  expiry: Ms,
-  now: Ms,
-): void {
+export function storeUntil(state: Keyspace, key: string, content: Content, expiry: Ms): void {
+  const now = state.shared.expiryNow
   if (expiry > now) store(state, key, content, expiry)
   else {
     state.delete(key)
@@ -149,8 +144,8 @@ function applySet(
   const reply = given?.reply() ?? NULL
   if (!isMet(condition, old, comparand)) return reply
   if (keepsExpiry) expiry = state.expiry(key)
-  if (expiry !== 0 && (lifetime !== null || expiry <= at.now))
-    storeUntil(state, key, contentOf(argv, 2), expiry, at.now)
+  if (expiry !== 0 && (lifetime !== null || expiry <= state.shared.expiryNow))
+    storeUntil(state, key, contentOf(argv, 2), expiry)
   else store(state, key, contentOf(argv, 2), expiry)
   return returnsOld ? reply : OK
 }

@@ -104,7 +104,7 @@ export const stringCommands: readonly CommandSpec[] = [
       if (lifetime === null) return text.reply()
       const expiry = expiryOf(argv, args.lifetimeAt, lifetime, at.now, 'getex')
       if (typeof expiry !== 'number') return expiry
-      expireKey(state, key, expiry, at)
+      expireKey(state, key, expiry)
       return text.reply()
     },
   }),

@@ -1,0 +1,216 @@
+// The commands about a load as a whole, which any process may send, and their replies.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { SLOT_COUNT, slotOfKey } from '../../base/slot.ts'
+import type { Ranges } from '../../base/slot-ownership.ts'
+import type { Ms, ShardId, Slot } from '../../base/types.ts'
+import { ReplyError, SlotcastError } from '../../client/errors.ts'
+import type { Executor } from '../../client/executor.ts'
+import type { Word } from '../../client/session/call.ts'
+import type { Pairs, Value } from '../../client/session/value.ts'
+import type { Position } from '../../machine/load/frames.ts'
+
+/** The load has failed, or the target does not answer. */
+export class LoadError extends Error {}
+
+/** The target cannot take the load. Nothing was loaded. */
+export class LoadRefused extends Error {}
+
+export type LoadRecord = {
+  readonly id: number
+  readonly attempt: number
+  readonly name: string
+  readonly isExclusive: boolean
+  readonly state: 'open' | 'ending' | 'aborting' | 'ended' | 'aborted'
+  /** Why it is broken; empty: it is not. */
+  readonly flaw: string
+  /** Unix time at which it began. */
+  readonly since: Ms
+}
+
+export type TargetShard = {
+  readonly id: ShardId
+  readonly ranges: Ranges
+  /** A key of the shard, by which the client finds its leader. */
+  readonly key: string
+}
+
+export type TargetStatus = {
+  readonly load: LoadRecord | null
+  readonly hasSlots: boolean
+  /** Those with slots. */
+  readonly shards: readonly TargetShard[]
+}
+
+export type ShardStatus = {
+  readonly shard: ShardId
+  readonly load: number
+  readonly attempt: number
+  readonly phase: string
+  readonly flaw: string
+  /** All keys of the shard. */
+  readonly keys: number
+  /** Of the load: keys that have appeared, keys that were left out because they existed, and bytes. */
+  readonly loaded: number
+  readonly kept: number
+  readonly bytes: number
+  readonly positions: ReadonlyMap<string, Position>
+}
+
+/** Longer than a node waits for the meta shard and then for the end of a load. */
+const CALL_MS: Ms = 10_000
+/** Commands about the load are repeated for so long. An election takes much less. */
+const RETRY_MS: Ms = 30_000
+export const PAUSE_MS: Ms = 50
+
+/** Whether the same call may succeed later. Every command of a load can be repeated. */
+export function isPassing(error: unknown): error is SlotcastError {
+  return error instanceof SlotcastError && (error.retryable || error.code === 'INDOUBT')
+}
+
+export function asLoadError(error: unknown): unknown {
+  if (!(error instanceof SlotcastError)) return error
+  return new LoadError(error.message.replace(/^ERR /, ''), { cause: error })
+}
+
+export function send(target: Executor, words: readonly Word[], key: string | null): Promise<Value> {
+  return target.execute(words, { key, marked: false, deadlineMs: CALL_MS })
+}
+
+/** Sends a command until it is answered. @throws LoadError */
+export async function ask(
+  target: Executor,
+  words: readonly Word[],
+  key: string | null = null,
+): Promise<Value> {
+  for (const end = performance.now() + RETRY_MS; ; await sleep(PAUSE_MS)) {
+    try {
+      return await send(target, words, key)
+    } catch (error) {
+      if (!isPassing(error) || performance.now() > end) throw asLoadError(error)
+    }
+  }
+}
+
+/** The first number whose digits are a key of each slot, as far as they were needed. */
+const keyOfSlot = new Map<Slot, string>()
+let nextKey = 0
+
+function keyIn(slot: Slot): string {
+  for (; !keyOfSlot.has(slot) && keyOfSlot.size < SLOT_COUNT; nextKey += 1) {
+    const key = String(nextKey)
+    if (!keyOfSlot.has(slotOfKey(key))) keyOfSlot.set(slotOfKey(key), key)
+  }
+  return keyOfSlot.get(slot) as string
+}
+
+function fieldsOf(value: Value | undefined) {
+  const pairs = value as Pairs
+  return {
+    value: (name: string) => pairs.get(name) ?? null,
+    text: (name: string) => String(pairs.get(name)),
+    number: (name: string) => Number(pairs.get(name)),
+    list: (name: string) => pairs.get(name) as readonly Value[],
+  }
+}
+
+function recordOf(value: Value): LoadRecord | null {
+  if (value === null) return null
+  const { text, number } = fieldsOf(value)
+  return {
+    id: number('id'),
+    attempt: number('attempt'),
+    name: text('name'),
+    isExclusive: number('exclusive') === 1,
+    state: text('state') as LoadRecord['state'],
+    flaw: text('flaw'),
+    since: number('since'),
+  }
+}
+
+function shardsOf(value: Value): TargetShard[] {
+  const { number, list } = fieldsOf(value)
+  const ends = list('slots').map(Number)
+  const ranges = ends.flatMap((first, i) =>
+    i % 2 === 0 ? { first, last: Number(ends[i + 1]) } : [],
+  )
+  return ranges[0] === undefined
+    ? []
+    : [{ id: number('shard'), ranges, key: keyIn(ranges[0].first) }]
+}
+
+/** Sends BEGIN, STATUS, END or ABORT, which all have the same reply. */
+export async function askLoad(target: Executor, words: readonly Word[]): Promise<TargetStatus> {
+  const { value, number, list } = fieldsOf(await ask(target, ['SLOTCAST', 'LOAD', ...words]))
+  return {
+    load: recordOf(value('load')),
+    hasSlots: number('has_slots') === 1,
+    shards: list('shards').flatMap(shardsOf),
+  }
+}
+
+export async function shardStatus(target: Executor, shard: TargetShard): Promise<ShardStatus> {
+  const reply = await ask(target, ['SLOTCAST', 'LOAD', 'STATUS', shard.id], shard.key)
+  const { text, number, list } = fieldsOf(reply)
+  const positions = list('offsets')
+    .map(fieldsOf)
+    .map(({ text, number }) => {
+      const position = {
+        replid: text('replid'),
+        offset: number('offset'),
+        database: number('database'),
+      }
+      return [text('source'), position] as const
+    })
+  return {
+    shard: shard.id,
+    load: number('load'),
+    attempt: number('attempt'),
+    phase: text('phase'),
+    flaw: text('flaw'),
+    keys: number('keys'),
+    loaded: number('loaded'),
+    kept: number('kept'),
+    bytes: number('bytes'),
+    positions: new Map(positions),
+  }
+}
+
+/** Changes nothing. `load` is the newest one, which may have ended. */
+export async function inspectTarget(target: Executor): Promise<TargetStatus & { keys: number }> {
+  const status = await askLoad(target, ['STATUS']).catch((error: unknown) => {
+    const isOld = error instanceof LoadError && error.message.startsWith('unknown subcommand')
+    throw isOld ? new LoadRefused('the target has no loads: upgrade it first') : error
+  })
+  const shards = await Promise.all(status.shards.map(shard => shardStatus(target, shard)))
+  return { ...status, keys: shards.reduce((sum, { keys }) => sum + keys, 0) }
+}
+
+/** Whether the cluster has answered with a refusal, as opposed to not at all. */
+export function isRefusal(error: unknown): error is LoadError {
+  return (
+    error instanceof LoadError && error.cause instanceof ReplyError && error.cause.code === 'ERR'
+  )
+}
+
+async function finish(target: Executor, word: 'END' | 'ABORT', id: number): Promise<void> {
+  const end = performance.now() + RETRY_MS
+  for (;;) {
+    const { load } = await askLoad(target, [word, id])
+    if (load?.id !== id || load.state === 'ended' || load.state === 'aborted') return
+    if (performance.now() > end)
+      throw new LoadError(
+        `load ${id} is still ${load.state}: a shard of the target does not answer`,
+      )
+  }
+}
+
+/** Opens the target to its clients. Returns when all shards have. */
+export function endLoad(target: Executor, id: number): Promise<void> {
+  return finish(target, 'END', id)
+}
+
+/** Removes all keys if the load is exclusive. Returns when all shards have. */
+export function abortLoad(target: Executor, id: number): Promise<void> {
+  return finish(target, 'ABORT', id)
+}
