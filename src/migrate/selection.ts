@@ -32,9 +32,8 @@ export class Selection {
     })
   }
 
-  /** Whether `--db` or `--skip-keys` was given. */
-  get isPartial(): boolean {
-    return this.#databases.size + this.#skipped.length > 0
+  get skipsAny(): boolean {
+    return this.#skipped.length > 0
   }
 
   /** The target's database for the source's `database`. */

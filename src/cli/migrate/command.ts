@@ -16,9 +16,22 @@ export function addMigrateCommands(program: Command): void {
     .configureHelp({ showGlobalOptions: true })
     .showHelpAfterError('(slotcast migrate --help shows the commands)')
     .addHelpText('afterAll', EPILOGUE)
-  addSelectionFlags(addSourceFlags(migrate.command('check [file...]'))).description(
-    'say what would come along from RDB files or a server; changes nothing',
-  )
+  addFileCommands(migrate)
+}
+
+function addFileCommands(migrate: Command): void {
+  addSelectionFlags(addSourceFlags(migrate.command('check [file...]')))
+    .description('say what would come along from RDB files or a server; changes nothing')
+    .action(async (paths: string[], _, command: Command) =>
+      (await import('./files.ts')).check(migrate, paths, command.optsWithGlobals()),
+    )
+  addSelectionFlags(migrate.command('import <file...>'))
+    .description('load RDB files, one for each primary, into an empty cluster')
+    .option('--scripts <dir>', 'put the .lua files of this directory into the script cache')
+    .option('--users <file>', 'create the users of an ACL file, or of a saved ACL LIST')
+    .action(async (paths: string[], _, command: Command) =>
+      (await import('./files.ts')).importCommand(migrate, paths, command.optsWithGlobals()),
+    )
 }
 
 /** The flags of source-flags.ts. */

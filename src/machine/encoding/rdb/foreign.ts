@@ -28,13 +28,17 @@ function skipString(reader: RdbReader): void {
 /** Passes over what a module has saved. @returns the name of its type */
 export function skipModule(reader: RdbReader): string {
   const name = readModuleName(reader)
+  skipModuleItems(reader, name)
+  return name
+}
+
+export function skipModuleItems(reader: RdbReader, name: string): void {
   for (let opcode = reader.length(); opcode !== 0; opcode = reader.length()) {
     if (opcode <= 2) reader.length()
     else if (opcode <= 4) reader.skip(opcode === 3 ? 4 : 8)
     else if (opcode === 5) skipString(reader)
     else reader.refuse(`a value of the module type ${name} is damaged`)
   }
-  return name
 }
 
 export function skipArray(reader: RdbReader): string {

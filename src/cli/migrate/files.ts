@@ -1,0 +1,127 @@
+// `slotcast migrate check` and `import`.
+
+import type { Command } from 'commander'
+import type { Client } from '../../client/client.ts'
+import { pathOfFlag } from '../../config/command-line.ts'
+import { importFiles, importName, obstacleOf } from '../../migrate/import/import.ts'
+import { readScripts } from '../../migrate/import/scripts.ts'
+import { surveyFiles } from '../../migrate/import/survey.ts'
+import type { Inventory } from '../../migrate/inventory.ts'
+import { inspectTarget } from '../../migrate/load/load.ts'
+import { RdbFile } from '../../migrate/rdb/file.ts'
+import { counted } from '../../migrate/refused.ts'
+import { Selection, type SelectionFlags } from '../../migrate/selection.ts'
+import { copyUsers, readUsers } from '../../migrate/users.ts'
+import { refuse, show } from '../ctl/output/output.ts'
+import { DEFAULT_ADDRESS, targetOf } from '../ctl/target.ts'
+import { inventoryJson, inventoryText } from './print.ts'
+import type { Progress } from './progress.ts'
+import { EXIT_REFUSED, onSignals, run } from './run.ts'
+import { type SourceFlags, sourceOf } from './source-flags.ts'
+import { connectTarget } from './target.ts'
+
+type Flags = SelectionFlags &
+  Partial<SourceFlags> & {
+    readonly json?: boolean
+    readonly scripts?: string
+    readonly users?: string
+  }
+
+export function check(migrate: Command, paths: readonly string[], flags: Flags): Promise<void> {
+  return run(flags, async progress => {
+    const { from } = flags
+    if ((from === undefined) === (paths.length === 0))
+      refuse('check needs either RDB files or --from with the URL of a server')
+    const selection = new Selection(flags)
+    const files = paths.map(RdbFile.open)
+    const source = from === undefined ? null : sourceOf({ ...flags, from })
+    const target = await namedTarget(migrate)
+    const options = { selection, hasSlots: target?.hasSlots ?? false, now: Date.now() }
+    const inventory =
+      source === null
+        ? await surveyFiles(files, options, progress.show)
+        : await (await import('../../migrate/source/survey.ts')).surveySource(
+            source,
+            options,
+            progress.show,
+          )
+    const obstacle = target && obstacleOf(target, importName(files))
+    if (obstacle) inventory.refuse('target', '', () => obstacle.text, obstacle.remedy)
+    if (target === null && [...inventory.databases.keys()].some(database => database !== 0))
+      inventory.warn('a cluster with slots has only database 0: use one without slots, or --db')
+    const verdict = `ok: ${counted(inventory.keys, 'key')} can come along`
+    report(flags, progress, inventory, verdict, 'This cannot come along as it is.')
+  })
+}
+
+/** Null if neither a flag, a variable nor a context names a target: files can be checked before there is one. */
+async function namedTarget(
+  migrate: Command,
+): Promise<Awaited<ReturnType<typeof inspectTarget>> | null> {
+  const isDefault = migrate.getOptionValueSource('address') === 'default'
+  if (isDefault && `${targetOf(migrate).addresses}` === DEFAULT_ADDRESS) return null
+  const client = await connectTarget(migrate)
+  return inspectTarget(client).finally(() => client.close())
+}
+
+export function importCommand(
+  migrate: Command,
+  paths: readonly string[],
+  flags: Flags,
+): Promise<void> {
+  return run(flags, async progress => {
+    const began = performance.now()
+    const selection = new Selection(flags)
+    const files = paths.map(RdbFile.open)
+    const scripts =
+      flags.scripts === undefined ? [] : readScripts(pathOfFlag('--scripts', flags.scripts))
+    const users = flags.users === undefined ? [] : readUsers(pathOfFlag('--users', flags.users))
+    const { invocation, access } = targetOf(migrate)
+    const wayOn = `run the same command again, or empty the target with \`${invocation} load abort\``
+    let isOpen = false
+    const onLoad = (open: boolean): void => {
+      isOpen = open
+      // A process that is killed cannot say it later.
+      if (open) progress.say(`loading; clients get LOADING until the end. If this stops, ${wayOn}`)
+    }
+    const forget = onSignals(() => {
+      progress.say(
+        isOpen ? `interrupted; the target has a part of the keys: ${wayOn}` : 'interrupted',
+      )
+      process.exit(1)
+    })
+    let client: Client | undefined
+    try {
+      const target = await connectTarget(migrate)
+      client = target
+      const inventory = await importFiles(target, files, {
+        ...{ selection, scripts, onLoad, onProgress: progress.show, say: progress.say },
+        beforeLoad: async survey => {
+          for (const warning of await copyUsers(target, users, access.username))
+            survey.warn(warning)
+        },
+      })
+      const seconds = ((performance.now() - began) / 1000).toFixed(1)
+      const verdict = `imported ${counted(inventory.keys, 'key')} in ${seconds} s`
+      report(flags, progress, inventory, verdict, 'Nothing was loaded.')
+    } finally {
+      if (isOpen) progress.say(`the load is still open: ${wayOn}`)
+      forget()
+      await client?.close()
+    }
+  })
+}
+
+function report(
+  flags: Flags,
+  progress: Progress,
+  inventory: Inventory,
+  ok: string,
+  refused: string,
+): void {
+  progress.clear()
+  show(flags, inventoryJson(inventory), () =>
+    inventoryText(inventory, inventory.isRefused ? refused : ok),
+  )
+  if (inventory.isRefused) process.exitCode = EXIT_REFUSED
+}

@@ -1,0 +1,157 @@
+// What a source has: the keys that come along, those that are left out, and those that stand in the way.
+
+import { DATABASE_COUNT } from '../base/database.ts'
+import { limits } from '../base/limits.ts'
+import type { Ms } from '../base/types.ts'
+import { counted, spellBytes, spellKey } from './refused.ts'
+import type { Selection } from './selection.ts'
+
+/** Keys that are named for each refusal. */
+export const KEYS_NAMED_MAX = 10
+/** Refusals and warnings that are kept. A forged file may have any number of types and databases. */
+const FINDINGS_MAX = 100
+const SKIP = 'leave such keys out with --skip-keys PATTERN'
+
+export type Refusal = {
+  readonly text: string
+  readonly remedy: string
+  readonly count: number
+  /** The first ones, spelled for a terminal. */
+  readonly keys: readonly string[]
+}
+
+type Obstacle = {
+  readonly text: (keys: string, verb: string) => string
+  readonly remedy: string
+  readonly keys: string[]
+  count: number
+}
+
+export type InventoryOptions = {
+  readonly selection: Selection
+  /** Of the target. */
+  readonly hasSlots: boolean
+  /** Keys that expire until then are left out. 0: none is. */
+  readonly now: Ms
+}
+
+export class Inventory {
+  readonly options: InventoryOptions
+  /** By the name that TYPE answers. */
+  readonly types = new Map<string, { keys: number; bytes: number }>()
+  /** Numbers of keys, by the target's database. */
+  readonly databases = new Map<number, number>()
+  readonly warnings = new Set<string>()
+  keys = 0
+  expired = 0
+  skipped = 0
+  libraries = 0
+  scripts = 0
+  largest: { readonly key: string; readonly bytes: number } | null = null
+  readonly #obstacles = new Map<string, Obstacle>()
+
+  constructor(options: InventoryOptions) {
+    this.options = options
+  }
+
+  get isRefused(): boolean {
+    return this.#obstacles.size > 0
+  }
+
+  get refusals(): Refusal[] {
+    return [...this.#obstacles.values()].map(({ text, remedy, count, keys }) => ({
+      text: text(counted(count, 'key'), count === 1 ? 'has' : 'have'),
+      remedy,
+      count,
+      keys,
+    }))
+  }
+
+  /** Whether the key is meant to come along. Nothing is counted. */
+  wants(key: Buffer, expiry: Ms): boolean {
+    const { now, selection } = this.options
+    return (expiry === 0 || expiry > now) && !selection.skips(key)
+  }
+
+  /** Counts a key that is left out or refused. @returns whether its value has to be looked at */
+  admits(database: number, key: Buffer, expiry: Ms): boolean {
+    const { selection, hasSlots } = this.options
+    if (!this.wants(key, expiry)) {
+      if (selection.skips(key)) this.skipped += 1
+      else this.expired += 1
+      return false
+    }
+    const target = selection.databaseOf(database)
+    if (target >= (hasSlots ? 1 : DATABASE_COUNT)) this.#refuseDatabase(database, target, key)
+    else if (key.length > limits.keyBytesMax) {
+      const limit = spellBytes(limits.keyBytesMax)
+      const named = `${spellKey(key)} (${spellBytes(key.length)})`
+      this.refuse('name', named, (keys, has) => `${keys} ${has} a name above ${limit}`, SKIP)
+    } else return true
+    return false
+  }
+
+  /** Counts a key that comes along. @param bytes the memory that it takes */
+  add(database: number, key: Buffer, type: string, bytes: number): void {
+    const target = this.options.selection.databaseOf(database)
+    const sum = this.types.get(type)
+    if (sum === undefined) this.types.set(type, { keys: 1, bytes })
+    else {
+      sum.keys += 1
+      sum.bytes += bytes
+    }
+    this.databases.set(target, (this.databases.get(target) ?? 0) + 1)
+    this.keys += 1
+    if (bytes > (this.largest?.bytes ?? 0)) this.largest = { key: spellKey(key), bytes }
+  }
+
+  refuseType(key: Buffer, type: string): void {
+    const text: Obstacle['text'] = (keys, has) =>
+      `${keys} ${has} the type ${type}, which Slotcast lacks`
+    this.refuse(`type ${type}`, spellKey(key), text, SKIP)
+  }
+
+  /** @param bytes of the string, or of one element */
+  refuseOversized(key: Buffer, bytes: number): void {
+    const limit = spellBytes(limits.valueBytesMax)
+    const text: Obstacle['text'] = (keys, has) =>
+      `${keys} ${has} a string or an element above the limit of ${limit}`
+    this.refuse('size', `${spellKey(key)} (${spellBytes(bytes)})`, text, SKIP)
+  }
+
+  /** Adds a key to the refusal `id`. */
+  refuse(id: string, named: string, text: Obstacle['text'], remedy: string): void {
+    if (!this.#obstacles.has(id) && this.#obstacles.size < FINDINGS_MAX)
+      this.#obstacles.set(id, { text, remedy, keys: [], count: 0 })
+    const obstacle = this.#obstacles.get(id)
+    if (obstacle === undefined) return
+    obstacle.count += 1
+    if (obstacle.keys.length < KEYS_NAMED_MAX && named !== '') obstacle.keys.push(named)
+  }
+
+  warn(text: string): void {
+    if (this.warnings.size < FINDINGS_MAX) this.warnings.add(text)
+  }
+
+  #refuseDatabase(database: number, target: number, key: Buffer): void {
+    const { hasSlots } = this.options
+    const has = hasSlots
+      ? 'a cluster with slots has only 0'
+      : `Slotcast has 0 to ${DATABASE_COUNT - 1}`
+    const other = hasSlots && target < DATABASE_COUNT ? ', or a cluster without slots' : ''
+    const text = (keys: string): string => `database ${database} has ${keys}: ${has}`
+    this.refuse(`database ${database}`, spellKey(key), text, `use --db ${database}:0${other}`)
+  }
+}
+
+/** Refusals as lines for a terminal. */
+export function spellRefusals(refusals: readonly Refusal[]): string {
+  return refusals
+    .flatMap(({ text, remedy, count, keys }) => [
+      text,
+      ...keys.map(key => `    ${key}`),
+      ...(keys.length > 0 && count > keys.length ? [`    and ${count - keys.length} more`] : []),
+      `  To go on, ${remedy}.`,
+    ])
+    .join('\n')
+}
