@@ -1,4 +1,4 @@
-// The command line: `slotcast dev`, `join`, `node`, `ctl`, `migrate`, `bench`, `verify`, `recover`, `completion`.
+// The command line of `slotcast`.
 //
 // The larger commands are loaded on demand, which keeps the start fast. An operational error ends with one line on
 // standard error and exit code 1.
@@ -12,6 +12,7 @@ import { addBenchCommand } from './cli/bench/bench.ts'
 import { addCompletionCommand } from './cli/completion/command.ts'
 import { addControlCommands } from './cli/ctl/ctl.ts'
 import type { JoinFlags } from './cli/dev/join.ts'
+import { addExportCommand } from './cli/export/command.ts'
 import { wholeNumber, withChoices } from './cli/flag-values.ts'
 import { addMigrateCommands } from './cli/migrate/command.ts'
 import { warnOfVariables } from './cli/variable-warnings.ts'
@@ -155,6 +156,7 @@ async function main(): Promise<void> {
   addRecoverCommand(program)
   addControlCommands(program)
   addMigrateCommands(program)
+  addExportCommand(program)
   addBenchCommand(program)
   addCompletionCommand(program)
   try {

@@ -53,11 +53,11 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
   ],
   [
     'dump',
-    `Hashes and sorted sets use the format of Redis; other types can be restored only in Slotcast. Values over ${limits.valueBytesMax} bytes are refused.`,
+    `Uses the oldest format of Redis that holds the value. A stream with settings can be restored only in Slotcast. Values over ${limits.valueBytesMax} bytes are refused.`,
   ],
   [
-    'restore',
-    'Accepts dumps from Slotcast, and from Redis up to 8.8 for strings, lists, sets, sorted sets and hashes. Compressed strings must fit the limit for a value when expanded. FREQ is ignored, and an expiry time beyond 64 bits is refused.',
+    'restore restore-asking',
+    'Accepts dumps from Slotcast, Redis 5 to 8.8 and Valkey, but for arrays and the types of modules. Compressed strings must fit the limit for a value when expanded. FREQ is ignored, and an expiry time beyond 64 bits is refused.',
   ],
   [
     'keys randomkey scan',
@@ -190,7 +190,10 @@ const NOTES: readonly (readonly [names: string, note: string])[] = [
     'slowlog|get',
     'The time excludes waiting for disks and other nodes. Fast commands are timed in groups of 16: a slow group logs its longest command, and that kind is then timed individually for ten seconds. A read that waited long may be logged by name only.',
   ],
-  ['sync psync replconf', '`redis-cli --rdb` and `--replica` do not work.'],
+  [
+    'sync psync replconf',
+    '`redis-cli --rdb` works, and needs the right to read all keys. `--replica` and `--functions-rdb` do not work.',
+  ],
 
   [
     'cluster|countkeysinslot cluster|getkeysinslot',

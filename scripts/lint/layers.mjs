@@ -28,7 +28,7 @@ const IMPORTS = {
   system: 'base topology storage config',
   recover: 'base raft machine storage topology replica broker config system',
   migrate: 'base machine topology broker client config gen grpc',
-  cli: 'base api topology storage client config system recover migrate testing gen grpc',
+  cli: 'base api machine topology storage client config system recover migrate testing gen grpc',
 }
 /** These folders reach the outside world only through their ports. */
 const PORTED = ['base', 'raft', 'machine', 'topology', 'storage', 'replica', 'control', 'broker']

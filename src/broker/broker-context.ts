@@ -16,6 +16,7 @@ import type { UserEditor } from './acl/user-editor.ts'
 import type { Users } from './acl/users.ts'
 import type { Audit } from './audit.ts'
 import type { Pause } from './dispatch/pause.ts'
+import type { NodeExport } from './export/node-export.ts'
 import type { ForwarderPort } from './forwarding/port.ts'
 import type { NoSlots } from './no-slots/no-slots.ts'
 import type { SentinelLogin } from './no-slots/sentinel-login.ts'
@@ -98,6 +99,7 @@ export interface BrokerContext extends ShardsContext {
   readonly noSlots: NoSlots | null
   /** Commands in a second. */
   readonly commandRate: Rate
+  readonly exports: { current: NodeExport | null }
   /** What TIME has answered last. */
   readonly lastTime: { micros: number }
   /** When the broker was made. Monotonic. */

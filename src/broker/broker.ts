@@ -186,6 +186,7 @@ export class Broker {
       forwarder: this.forwarder,
       noSlots: this.#makeNoSlots(ports, maps.clients),
       commandRate: new Rate(startedAt),
+      exports: { current: null },
       lastTime: { micros: 0 },
       startedAt,
       shards: () => this.#shards(),

@@ -16,6 +16,9 @@ export const LATER = Symbol('later')
 /** Takes the place of a position in a transaction, where the command has to answer at once. */
 export const NO_POSITION = -1
 
+/** The command's own name stands for the pattern of all keys. */
+export const READS_ALL_KEYS = (): readonly number[] => [0]
+
 /**
  * Runs a command. `Context` is the part of `BrokerContext` that it needs.
  *
@@ -49,6 +52,8 @@ export interface NodeCommand<Context = BrokerContext> extends CommandInfo {
   readonly sharded?: boolean
   /** The arguments that name channels for which the user needs a right. Absent: none. */
   readonly channels?: AclChannels
+  /** `READS_ALL_KEYS`: only a user who may read every key may run it. */
+  readonly keyPatterns?: () => readonly number[]
   /** The audit log records the command if it has this many words: with fewer it changes nothing. Absent: never. */
   readonly auditedFrom?: number
   /** Without slots only the leader answers the command, and a follower treats it as this. Absent: any node answers. */

@@ -72,6 +72,8 @@ export type MachinePort = Pick<
   | 'reload'
   | 'checksum'
   | 'estimate'
+  | 'ownership'
+  | 'cutKeys'
 >
 
 /** Writes shards as snapshots. */

@@ -62,7 +62,9 @@ export class CommandRunner {
   /** The same. @param args what `spec.parse` made of its words */
   query(spec: CommandSpec, args: unknown, at: ApplyContext): Reply | Wait {
     const { shared } = this.keyspace
-    const context = at.kept ? at : this.#queries.context(at.now, at.room)
+    const context = at.kept
+      ? at
+      : this.#queries.context(at.now, at.room, at.clusterLevel ?? at.level)
     try {
       return this.#queries.run(this.keyspace, spec, args, context)
     } finally {

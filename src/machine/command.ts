@@ -34,6 +34,7 @@ export type CommandFlag =
   | 'admin'
   | 'noscript'
   | 'blocking'
+  | 'asking'
   | 'loading'
   | 'stale'
   | 'fast'
@@ -74,6 +75,8 @@ export type ApplyContext = {
   readonly now: Ms
   /** The level of the entry (base/level.ts, first-release.ts). From DELIVERY_LEVEL on it never falls. */
   readonly level: Level
+  /** Only for a read, whose `level` may be that of the build: the level of its entry, or else of the cluster. */
+  readonly clusterLevel?: Level
   /** When the shard's leader began, Unix ms (delivery/election.ts). */
   readonly electedAt: Ms
   /** Only the node that proposed the entry counts; null: this is another one. */

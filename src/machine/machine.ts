@@ -5,6 +5,7 @@ import { crc32c } from '../base/crc32c.ts'
 import { type Database, qualifiedKey } from '../base/database.ts'
 import { type Faults, fatal } from '../base/faults.ts'
 import type { Grants } from '../base/grant.ts'
+import type { Level } from '../base/level.ts'
 import { limits } from '../base/limits.ts'
 import { moveCommand } from '../base/move-steps.ts'
 import {
@@ -19,7 +20,9 @@ import type { Wait } from '../base/wait.ts'
 import { Blocking } from './blocking.ts'
 import type { CommandSpec } from './command.ts'
 import { CommandRunner } from './command-runner.ts'
+import type { Frames } from './encoding/frames.ts'
 import { EntryApplier } from './entry-applier.ts'
+import { cutOfShard } from './export/export-frames.ts'
 import { ActiveExpiry } from './keys/active-expiry.ts'
 import { isDeadAt } from './keys/key-record.ts'
 import { Keyspace } from './keys/keyspace.ts'
@@ -56,6 +59,8 @@ export class Machine implements MachineEnv, AlarmEnv {
   /** Whether a leader on this node proposes to remove expired keys. They are dead either way. */
   activeExpire = true
   replyBytesMax: () => number = () => REPLY_BYTES_MAX
+  /** For reads outside the log. An idle shard has no entry of the newest level, so a node asks its map instead. */
+  clusterLevel: () => Level = () => this.#keyspace.shared.level
   /** Database 0. Never reassigned: blocked queries keep a reference to it. */
   readonly #keyspace = new Keyspace()
   readonly #queries = new Queries()
@@ -180,7 +185,7 @@ export class Machine implements MachineEnv, AlarmEnv {
     const { readRefusal } = this.load
     if (readRefusal !== null) return readRefusal
     if (room === null) this.#room.begin(this.replyBytesMax())
-    const at = this.#queries.context(now, room ?? this.#room)
+    const at = this.#queries.context(now, room ?? this.#room, this.clusterLevel())
     return this.#queries.run(this.#keyspace.database(database), spec, args, at, quiet)
   }
 
@@ -197,7 +202,7 @@ export class Machine implements MachineEnv, AlarmEnv {
     const runner = new CommandRunner(this.#ownership, this.#queries)
     runner.select(run.database)
     try {
-      const at = this.#queries.context(now, this.#room)
+      const at = this.#queries.context(now, this.#room, this.clusterLevel())
       return new ScriptRunner(runner, this).evaluate(run, at, mayPause)
     } finally {
       this.#keyspace.shared.rest()
@@ -297,6 +302,13 @@ export class Machine implements MachineEnv, AlarmEnv {
       index,
       election,
     })
+  }
+
+  /** The keys as of now, for an export, read in frames while entries are applied. @param ranges the slots that count */
+  cutKeys(ranges: Ranges, now: Ms): Required<Frames> {
+    this.#applier.finish()
+    this.#keyspace.shared.savepoint?.release()
+    return cutOfShard(this.#keyspace, ranges, now)
   }
 
   /** Reads a snapshot's bytes. Its state replaces this one at `finish`. */

@@ -1,7 +1,7 @@
 // Runs commands that only read, also inside transactions.
 
 import { assert } from '../base/assert.ts'
-import { LEVELS } from '../base/level.ts'
+import { LEVELS, type Level } from '../base/level.ts'
 import type { Ms } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import type { ApplyContext, CommandSpec } from './command.ts'
@@ -17,6 +17,7 @@ export class Queries {
   readonly #at: { -readonly [K in keyof ApplyContext]: ApplyContext[K] } = {
     now: 0,
     level: LEVELS.max,
+    clusterLevel: LEVELS.max,
     electedAt: 0,
     counters: null,
     asked: true,
@@ -33,8 +34,9 @@ export class Queries {
   }
 
   /** Valid until the next call. */
-  context(now: Ms, room: ReplyRoom): ApplyContext {
+  context(now: Ms, room: ReplyRoom, clusterLevel: Level): ApplyContext {
     const at = this.#at
+    at.clusterLevel = clusterLevel
     at.now = Math.max(0, Math.floor(now))
     at.room = room
     at.taking = room

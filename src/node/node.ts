@@ -305,6 +305,7 @@ export class Node {
         machine.keyspace.shared.lookups = this.broker.lookups
         machine.observer = this.broker.meter
         machine.replyBytesMax = () => this.broker.replyBytesMax
+        machine.clusterLevel = () => this.map().level
         machine.faults = this.broker.faults
       },
       hosted: shard => {

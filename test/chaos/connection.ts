@@ -121,7 +121,7 @@ export function encode(args: readonly (string | number)[]): Buffer {
   return Buffer.from(`*${args.length}\r\n${bulks.join('')}`, 'latin1')
 }
 
-function plainOf(wire: Wire): Plain {
+export function plainOf(wire: Wire): Plain {
   switch (wire.type) {
     case 'error':
       return new Refused(wire.text)

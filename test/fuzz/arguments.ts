@@ -174,6 +174,12 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
     any.map(key => `%${key}`),
     fc.constantFrom<ArgvBuilder>([], ['REPLACE'], ['REPLACE'], ['REPLACE', 'IDLETIME', '7']),
   ),
+  'restore-asking': words(
+    any,
+    fc.constant('0'),
+    any.map(key => `%${key}`),
+    fc.constant('REPLACE'),
+  ),
   rpop: words(list, maybe(digit)),
   rpoplpush: words(list, list),
   rpush: words(list, fc.oneof({ weight: 5, arbitrary: some(value) }, manyElements)),

@@ -6,6 +6,8 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { LEVELS } from '../../src/base/level.ts'
+import { dump, isDump } from '../../src/machine/encoding/dump.ts'
+import { crc64 } from '../../src/machine/encoding/rdb/crc64.ts'
 import type { Keyspace } from '../../src/machine/keys/keyspace.ts'
 import { VALUE_TYPES, type Value } from '../../src/machine/keys/value.ts'
 import { plain, Runner, recordsOf, restored, snapshotBytes } from '../unit/machine/run.ts'
@@ -14,6 +16,8 @@ import { type ArgvBuilder, filled, KEYS, reads, writes } from './arguments.ts'
 
 const { SLOTCAST_DUMPS = '60' } = process.env
 const CHECKSUM_BYTES = 4
+/** A version and a checksum. */
+const REDIS_FOOT_BYTES = 10
 const ERRORS = new Set(['!ERR DUMP payload version or checksum are wrong', '!ERR Bad data format'])
 
 function play(r: Runner, all: readonly ArgvBuilder[]): void {
@@ -86,7 +90,9 @@ const change: fc.Arbitrary<Change> = fc.oneof(
 
 /** The dump with some changes and a right checksum. */
 function changed(dump: Buffer, changes: readonly Change[]): Buffer {
-  let bytes = Buffer.from(dump.subarray(0, dump.length - CHECKSUM_BYTES))
+  const isOwn = isDump(dump)
+  const foot = dump.subarray(-(isOwn ? CHECKSUM_BYTES : REDIS_FOOT_BYTES))
+  let bytes = Buffer.from(dump.subarray(0, -foot.length))
   for (const each of changes) {
     // Mostly near the front, where counts and lengths are.
     const span = each.at % 3 === 0 ? bytes.length : Math.min(bytes.length, 120)
@@ -99,6 +105,10 @@ function changed(dump: Buffer, changes: readonly Change[]): Buffer {
       const head = bytes.subarray(0, each.kind === 'cut' ? at : at + each.count)
       bytes = Buffer.concat([head, bytes.subarray(from)])
     }
+  }
+  if (!isOwn) {
+    const body = Buffer.concat([bytes, foot.subarray(0, 2)])
+    return Buffer.concat([body, crc64(body)])
   }
   const checksum = Buffer.alloc(CHECKSUM_BYTES)
   checksum.writeUInt32LE(crc32c(bytes))
@@ -153,8 +163,10 @@ test('a forged dump is refused, or makes a consistent value', () => {
         const r = new Runner(LEVELS.max)
         play(r, all)
         const dumps = KEYS.flatMap(key => {
-          const dump = dumpAt(r, key)
-          return dump === null ? [] : [dump]
+          const value = valueAt(r.machine.keyspace, key)
+          // In Redis' format, and in that of earlier cluster versions.
+          const both = value === null ? [] : [dumpAt(r, key), dump(value, Number.POSITIVE_INFINITY)]
+          return both.filter(bytes => bytes !== null)
         })
         // FLUSHALL may have removed all keys.
         if (dumps.length === 0) return
@@ -166,7 +178,7 @@ test('a forged dump is refused, or makes a consistent value', () => {
           const answer = String(other.run('RESTORE', key, 0, bytes))
           answers.set(answer, (answers.get(answer) ?? 0) + 1)
           if (answer !== '+OK') {
-            assert.ok(ERRORS.has(answer), answer)
+            assert.ok(ERRORS.has(answer.split(':')[0] as string), answer)
             continue
           }
           assertSound(valueAt(other.machine.keyspace, key) as Value)

@@ -20,7 +20,7 @@ const COMMANDS = `
   arscan arseek arset
   digest increx
   geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
-  hotkeys lolwut migrate module restore-asking trimslots
+  hotkeys lolwut migrate module trimslots
   pfdebug pfselftest
   vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim`
 

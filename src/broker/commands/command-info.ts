@@ -124,11 +124,12 @@ sentinel|failover 3 2.8.4 admin noscript stale no_multi
 sentinel|help 2 6.2.0 loading stale
   Print this help.
 sync 1 1.0.0 admin noscript no_async_loading no_multi
-  Refused: there is no replication stream.
+  Sends an RDB file of the shards that the node leads.
+  O(N) where N is the size of the data.
 psync -3 2.8.0 admin noscript no_async_loading no_multi
   Refused: there is no replication stream.
 replconf -1 3.0.0 admin noscript loading stale allow_busy
-  Refused: there is no replication stream.
+  Asks SYNC for an RDB file without a replication stream.
 monitor 1 1.0.0 admin noscript loading stale, traits needsConnection
   Shows the commands that this node runs, in real time.
 save 1 1.0.0 admin noscript no_async_loading no_multi
@@ -429,6 +430,8 @@ slotcast|history -2 7.0.0 readonly stale no_multi, categories stream list, tips 
   Returns rates, lag and latency of the last hour.
 slotcast|diagnose -3 7.0.0 admin loading stale no_multi
   Returns the last log lines, the configuration or the metrics of a node.
+slotcast|export -4 7.0.0 admin noscript no_multi
+  Reads the data of a node for slotcast export.
 slotcast|token -2 7.0.0 admin stale no_multi
   Creates a token with which nodes can join.
 slotcast|activate 3 7.0.0 admin stale no_multi

@@ -1,4 +1,4 @@
-// TIME, ROLE, SHUTDOWN, MONITOR, and commands that are refused because the cluster does their work.
+// TIME, ROLE, SHUTDOWN, MONITOR, SYNC, and commands that are refused because the cluster does their work.
 
 import type { Argv } from '../../base/argv.ts'
 import { NO_NODE } from '../../base/types.ts'
@@ -14,15 +14,16 @@ import {
 } from '../../machine/replies/reply.ts'
 import { microsAfter, timeReply } from '../../machine/replies/time-reply.ts'
 import type { BrokerContext } from '../broker-context.ts'
+import type { ExportContext } from '../export/node-export.ts'
+import { noReplication, replconf, sync } from '../export/sync.ts'
 import { roleReply, withLeader } from '../no-slots/role.ts'
-import { LATER, NO_POSITION, type RunCommand } from '../node-command.ts'
-import type { ShardsContext } from '../ports.ts'
+import { LATER, NO_POSITION, READS_ALL_KEYS, type RunCommand } from '../node-command.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, REPLICAOF_OLD_WORD } from '../redis-words.ts'
 import { shownLeader } from '../replica-port.ts'
 import { MONITORS_MAX } from '../stats/monitors.ts'
 import type { Behaviours } from './define.ts'
 
-type ServerContext = ShardsContext & Pick<BrokerContext, 'lastTime' | 'monitors' | 'noSlots'>
+type ServerContext = ExportContext & Pick<BrokerContext, 'lastTime' | 'monitors' | 'noSlots'>
 
 const SHUTDOWN_WORDS = ['NOSAVE', 'SAVE', 'NOW', 'FORCE', 'ABORT']
 
@@ -107,11 +108,6 @@ const replicaOf: RunCommand<ServerContext> = (context, _session, argv) => {
   return fail('ERR REPLICAOF is not supported: the cluster replicates itself')
 }
 
-/** `redis-cli --rdb` and `--replica` print it and end. */
-const noReplication = fail(
-  'ERR Slotcast has no RDB files and no replication stream. For a backup, stop all nodes and copy their data directories. To copy single keys, use DUMP and RESTORE. To follow changes, use XREAD or MONITOR.',
-)
-
 const monitor: RunCommand<ServerContext> = (context, session, _argv, position) => {
   if (position === NO_POSITION) return fail("ERR MONITOR isn't allowed for DENY BLOCKING client")
   if (session.options.server !== 'resp') return fail('ERR MONITOR needs a RESP connection')
@@ -128,9 +124,9 @@ export const SERVER_COMMANDS: Behaviours<ServerContext> = {
   shutdown: { auditedFrom: 1, run: shutdown },
   failover,
   monitor: { barrier: true, auditedFrom: 1, run: monitor },
-  sync: () => noReplication,
+  sync: { barrier: true, auditedFrom: 1, keyPatterns: READS_ALL_KEYS, run: sync },
   psync: () => noReplication,
-  replconf: () => noReplication,
+  replconf,
   replicaof: replicaOf,
   [REPLICAOF_OLD_WORD]: replicaOf,
 }

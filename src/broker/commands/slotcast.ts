@@ -23,6 +23,9 @@ import {
 } from '../admin/reports.ts'
 import { cancelRequest, moveSlots } from '../admin/slot-requests.ts'
 import { listMoves, planBalance } from '../admin/work.ts'
+import { runExport } from '../export/export-command.ts'
+import type { ExportContext } from '../export/node-export.ts'
+import { READS_ALL_KEYS } from '../node-command.ts'
 import { type CollectorContext, collected } from '../queue-monitor/collector.ts'
 import { FINDINGS_REPORT } from '../queue-monitor/findings-report.ts'
 import { GROUPS_REPORT } from '../queue-monitor/groups-report.ts'
@@ -31,7 +34,7 @@ import { OVERVIEW_REPORT } from '../queue-monitor/overview-report.ts'
 import { QUEUES_REPORT } from '../queue-monitor/queues-report.ts'
 import { type Behaviours, container, traitsOf } from './define.ts'
 
-const SUBCOMMANDS: Behaviours<CollectorContext & LoadContext> = {
+const SUBCOMMANDS: Behaviours<CollectorContext & LoadContext & ExportContext> = {
   health: onAnyNode(showHealth),
   nodes: onAnyNode(listNodes),
   shards: onAnyNode(listShards),
@@ -47,6 +50,7 @@ const SUBCOMMANDS: Behaviours<CollectorContext & LoadContext> = {
   overview: collected(OVERVIEW_REPORT),
   history: collected(HISTORY_REPORT),
   diagnose,
+  export: { keyPatterns: READS_ALL_KEYS, run: runExport },
   token: { auditedFrom: 2, run: onlyInCluster(createToken) },
   activate: { auditedFrom: 3, run: onlyInCluster(setNodeState('active')) },
   maintenance: { auditedFrom: 3, run: onlyInCluster(setNodeState('maintenance')) },
@@ -64,7 +68,7 @@ const SUBCOMMANDS: Behaviours<CollectorContext & LoadContext> = {
 }
 
 /** In a pipeline each waits for the commands before it, so changes keep their order. */
-export const SLOTCAST_COMMAND = container<CollectorContext & LoadContext>(
+export const SLOTCAST_COMMAND = container<CollectorContext & LoadContext & ExportContext>(
   'slotcast',
   Object.fromEntries(
     Object.entries(SUBCOMMANDS).map(([word, own]) => [word, { barrier: true, ...traitsOf(own) }]),

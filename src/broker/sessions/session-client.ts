@@ -28,6 +28,12 @@ export interface SessionClient {
   moved?(notice: Moved): void
   /** Sends something that is no reply to a command. */
   push?(reply: Reply): void
+  /**
+   * Sends bytes as they are, which must not change. Absent: this client cannot get them.
+   *
+   * @param written is called when the system has taken them, unless the session ends first
+   */
+  sendRaw?(bytes: Buffer, written: () => void): void
   /** Keeps messages until `releaseMessages`, so that they come after the reply that is given meanwhile. */
   holdMessages?(): void
   releaseMessages?(): void

@@ -118,6 +118,8 @@ export class Session implements Requester<Reply>, Subscriber {
   noTouch = false
   /** The client has sent MONITOR. Set by `Monitors`. */
   isMonitor = false
+  /** REPLCONF rdb-only: SYNC may send a file. */
+  isRdbOnly = false
   /** CLIENT REPLY: `all` until ON; `next`: for the next command. */
   silence: 'none' | 'next' | 'all' = 'none'
   /** Null: the session is not between MULTI and EXEC. */

@@ -7,7 +7,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { qualifiedKey } from '../../base/database.ts'
-import { LEVELS, type Level } from '../../base/level.ts'
+import { LEVELS, type Level, REDIS_8_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { type CommandSpec, isError } from '../command.ts'
 import type { MemberScan } from '../commands/scan-options.ts'
@@ -50,6 +50,8 @@ const HUGE_NUMBER = 700
 const BYTE = 0.0003
 /** To search a byte of a list. */
 const SEARCHED_BYTE = 0.0001
+/** To give an element or an entry Redis' format. */
+const DUMPED_ELEMENT = 0.3
 /** To make elements of a byte of a dump. */
 const RESTORED_BYTE = 0.15
 /** To unpack, search and pack a byte of a small hash. */
@@ -104,6 +106,9 @@ function countOf(args: unknown): number {
 const looked: Work = ({ size }) => size * LOOK
 const taken: Work = ({ size }) => size * TAKE
 const copied: Work = ({ size, bytes }) => Math.max(size, bytes / TEXT_BYTES) * TAKE
+const dumped: Work = call =>
+  copied(call) + (call.level >= REDIS_8_LEVEL ? call.size * DUMPED_ELEMENT : 0)
+const unpacked: Work = ({ argv, level }) => expandedBytes(argv.bytes(3), level) * LOOK
 const stepped: Work = ({ size }) => size * STEP
 const hugeNumber: Work = ({ isHuge }) => (isHuge ? HUGE_NUMBER : 0)
 const fields: Work = ({ args }) => (args as FieldArgs).operations.length * FIELD
@@ -158,7 +163,7 @@ const WORK: Readonly<Record<string, Work>> = {
   bitop: ({ bytes }) => 2 * bytes * COUNTED_BYTE,
   bitpos: ({ bytes }) => bytes * COUNTED_BYTE,
   copy: copied,
-  dump: copied,
+  dump: dumped,
   hgetall: copied,
   hincrbyfloat: hugeNumber,
   hkeys: taken,
@@ -179,7 +184,8 @@ const WORK: Readonly<Record<string, Work>> = {
   pfcount: ({ argv, bytes }) => ALL_REGISTERS + registers(bytes, argv.count),
   pfmerge: ({ argv, bytes }) =>
     2 * ALL_REGISTERS + registers(bytes, argv.count) + Math.min(bytes, RUNS_MAX) * RUN_CHANGE,
-  restore: ({ argv, level }) => expandedBytes(argv.bytes(3), level) * LOOK,
+  restore: unpacked,
+  'restore-asking': unpacked,
   scan: ({ args, keys }) => Math.min(keys, countOf(args)) * TAKE,
   setbit: overwritten(8),
   setrange: overwritten(1),
@@ -233,7 +239,7 @@ function hasOption(argv: Argv, upper: string): boolean {
 function searchWorkOf({ name, replyShowsWork, doesTasks }: CommandSpec): Work | null {
   if (replyShowsWork) return null
   if (/^l(insert|pos|rem)$/.test(name)) return call => looked(call) + call.bytes * SEARCHED_BYTE
-  if (name === 'restore')
+  if (name === 'restore' || name === 'restore-asking')
     return ({ argv, level }) =>
       (argv.length(3) + expandedBytes(argv.bytes(3), level)) * RESTORED_BYTE
   if (name === 'xpending')

@@ -7,7 +7,8 @@
 //   stream := ( u32 length, part ) x n               (stream-cut.ts)
 //   word   := varint length, bytes
 //
-// Hashes and sorted sets have Redis' format instead (rdb/), which RESTORE also reads for strings, lists and sets.
+// Hashes and sorted sets have Redis' format instead (rdb/). From REDIS_8_LEVEL on so have all values, but for streams
+// with settings, and for values that are within the limit only in this format.
 //
 // Clients can forge dumps with a valid checksum. So everything is checked or computed again. A restored
 // set gets a new hash key; dumps never contain the old one.
@@ -15,8 +16,8 @@
 import { unreachable } from '../../base/assert.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
+import { FIRST_LEVEL, type Level, REDIS_8_LEVEL } from '../../base/level.ts'
 import type { Ms } from '../../base/types.ts'
-import { Hash } from '../hash/hash.ts'
 import { VALUE_TYPES, type Value, type ValueType } from '../keys/value.ts'
 import type { AnyValue } from '../keys/value-types.ts'
 import { wordLength, writeWord } from '../list/element.ts'
@@ -26,8 +27,7 @@ import { MemberSet } from '../set/member-set.ts'
 import type { Stream } from '../stream/stream.ts'
 import { StreamBuilder } from '../stream/stream-builder.ts'
 import { contentFrom, Text } from '../string/text.ts'
-import { SortedSet } from '../zset/sorted-set.ts'
-import { payloadOfHash, payloadOfSortedSet } from './rdb/values.ts'
+import { payloadOf } from './rdb/values.ts'
 
 const MAGIC = Buffer.from('SLD')
 const VERSION = 1
@@ -38,14 +38,24 @@ const WORD_BYTES_MIN = 1
 const PART_HEAD_BYTES = 4
 
 /** `value` at the time `now` as bytes, or null if they are more than `bytesMax`. */
-export function dump(value: Value, bytesMax: number, now: Ms = 0): Buffer | null {
-  if (value instanceof Hash) return payloadOfHash(value, bytesMax, now)
-  if (value instanceof SortedSet) return payloadOfSortedSet(value, bytesMax)
+export function dump(
+  value: Value,
+  bytesMax: number,
+  now: Ms = 0,
+  level: Level = FIRST_LEVEL,
+): Buffer | null {
+  const any = value as AnyValue
+  if (any.type === 'hash' || any.type === 'zset') return payloadOf(any, bytesMax, now)
+  const isForRedis = level >= REDIS_8_LEVEL && (any.type !== 'stream' || any.isPlain)
+  return (isForRedis ? payloadOf(any, bytesMax, now) : null) ?? ownDump(any, bytesMax)
+}
+
+function ownDump(value: AnyValue, bytesMax: number): Buffer | null {
   const writer = new Writer()
   writer.raw(MAGIC)
   writer.u8(VERSION)
   writer.u8(VALUE_TYPES.indexOf(value.type))
-  if (!writeValue(writer, value as AnyValue, bytesMax - CHECKSUM_BYTES)) return null
+  if (!writeValue(writer, value, bytesMax - CHECKSUM_BYTES)) return null
   writer.u32(crc32c(writer.view(0, writer.length)))
   return writer.take()
 }

@@ -65,6 +65,17 @@ export class ExpiringHash extends Hash {
     return next
   }
 
+  /** The earliest expiry after `now`; Infinity: there is none. */
+  expiryAfter(now: Ms): Ms {
+    const expired = this.countExpired(now)
+    let next = NEVER
+    if (expired < this.expiring)
+      this.#expiries.visit(expired, 1, false, (_bytes, _from, _to, expiry) => {
+        next = expiry
+      })
+    return next
+  }
+
   /** Number of fields that have expired at `now`. */
   countExpired(now: Ms): number {
     return this.nextExpiry > now ? 0 : this.#expiries.countBelow(now, true)

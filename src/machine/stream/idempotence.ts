@@ -171,6 +171,11 @@ export class Idempotence {
     return { producers: this.#counted.producers, iids: this.#counted.iids }
   }
 
+  /** Names and iids, the producer that was silent for the longest first. */
+  producers(): (readonly [string, Iids])[] {
+    return [...this.#producers]
+  }
+
   copy(): Idempotence {
     const copy = new Idempotence()
     copy.adopt(this)

@@ -159,6 +159,14 @@ export class Iids {
     return { ms, seq: readVarint(this.#bytes, varintEnd) }
   }
 
+  /** Visits each iid with the ID of its entry, the oldest first. */
+  each(visit: (bytes: Buffer, from: number, to: number, id: StreamId) => void): void {
+    for (let at = this.#from; at < this.#to; at = this.#read(at)) {
+      const id = this.#idAt(at)
+      visit(this.#bytes, recordFrom, recordTo, id)
+    }
+  }
+
   add(source: Uint8Array, from: number, to: number, id: StreamId): void {
     this.#reserve(HASH_BYTES + VARINTS_BYTES_MAX + to - from)
     const at = this.#to

@@ -85,6 +85,8 @@ export class RespConnection implements SessionClient {
   readonly #onWritten: () => void
   readonly #onPartsWritten: () => void
   readonly #onFlush = () => this.#flush()
+  /** See `sendRaw`. */
+  #onAllWritten: (() => void) | null = null
   #tag = 0
   /** The connection ends after the reply with this tag; -1: it goes on. */
   #lastTag = -1
@@ -189,6 +191,13 @@ export class RespConnection implements SessionClient {
     const before = target.length
     target.encode(reply, this.#session.protocol)
     if (this.#session.unread.take(target.length - before)) this.#markDirty()
+  }
+
+  sendRaw(bytes: Buffer, written: () => void): void {
+    if (this.#closed || this.#ending) return
+    this.#output.share(bytes)
+    this.#onAllWritten = written
+    this.#markDirty()
   }
 
   holdMessages(): void {
@@ -362,6 +371,11 @@ export class RespConnection implements SessionClient {
     this.#spare.clear()
     if (this.#closed) return
     this.#returnBudget()
+    if (this.#onAllWritten !== null && this.#output.length === 0) {
+      const written = this.#onAllWritten
+      this.#onAllWritten = null
+      written()
+    }
     if (this.#output.length > 0 || this.#ending || this.#inputEnded) this.flush()
     if (this.#isOutputFull && !this.#exceedsBudget()) {
       this.#isOutputFull = false

@@ -141,7 +141,7 @@ export class Encoder {
         if (reply.bytes.length < SHARED_BYTES_MIN) {
           this.#bulkBody(reply.bytes, 0, reply.bytes.length)
         } else {
-          this.#share(asBuffer(reply.bytes))
+          this.share(asBuffer(reply.bytes))
           this.#reserve(2)
           this.#lineEnd()
         }
@@ -224,12 +224,12 @@ export class Encoder {
   sharedMessage(bytes: Buffer, length: number, protocol: 2 | 3): void {
     this.#reserve(1)
     this.#bytes[this.#filled++] = protocol === 3 ? GREATER : STAR
-    this.#share(bytes.subarray(1, length))
+    this.share(bytes.subarray(1, length))
   }
 
   /** Takes over the bytes of another encoder. */
   append(other: Encoder): void {
-    for (const part of other.#parts) this.#share(part)
+    for (const part of other.#parts) this.share(part)
     const count = other.#filled
     this.#reserve(count)
     other.#bytes.copy(this.#bytes, this.#filled, 0, count)
@@ -256,7 +256,8 @@ export class Encoder {
   }
 
   /** Adds bytes that do not change any more. */
-  #share(bytes: Buffer): void {
+  /** Adds bytes that are sent from where they are. They must not change. */
+  share(bytes: Buffer): void {
     this.#setAside()
     this.#add(bytes)
   }
@@ -382,7 +383,7 @@ export class Encoder {
     else this.#header(shape === 'set' ? TILDE : STAR, bounds.length / 2)
     if (framedBytes !== undefined) {
       if (framedBytes >= SHARED_BYTES_MIN) {
-        this.#share(asBuffer(source).subarray(0, framedBytes))
+        this.share(asBuffer(source).subarray(0, framedBytes))
         return
       }
       this.#reserve(framedBytes)

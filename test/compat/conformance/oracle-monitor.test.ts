@@ -148,10 +148,10 @@ suite('MONITOR', { skip: RedisServer.missing }, () => {
     slow.socket.destroy()
   })
 
-  for (const args of [['--rdb', '-'], ['--functions-rdb', '-'], ['--replica']])
+  for (const args of [['--functions-rdb', '-'], ['--replica']])
     test(`redis-cli ${args[0]} ends with advice`, async () => {
       const cli = redisCli(listener.port, args)
       assert.deepEqual(await cli.ended, [1, null])
-      assert.match(cli.text, /no RDB files.* copy their data directories.* DUMP and RESTORE/)
+      assert.match(cli.text, /no replication stream.* slotcast export/)
     })
 })

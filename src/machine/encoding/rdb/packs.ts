@@ -10,7 +10,7 @@
 export type TakeWord = (bytes: Buffer, from: number, to: number) => boolean
 
 /** Gives all words of `bytes` to `take`. @returns false: they are invalid, or one was refused */
-export type ReadPack = (bytes: Buffer, take: TakeWord) => boolean
+export type ReadPack = (bytes: Buffer, take: TakeWord, knowsShortEnds?: boolean) => boolean
 
 /** Gets the words of a pack, which keeps integers in a form of their own. */
 type Taker = { readonly word: TakeWord; integer(value: number | bigint): boolean }
@@ -18,9 +18,9 @@ type Taker = { readonly word: TakeWord; integer(value: number | bigint): boolean
 /** Gives the word at `at`, which must end before `end`, to `take`. @returns where the next one begins, or -1 */
 type ReadWord = (bytes: Buffer, at: number, end: number, take: Taker) => number
 
-const END = 0xff
-const COUNT_UNKNOWN = 0xffff
-const LISTPACK_HEAD_BYTES = 6
+export const END = 0xff
+export const COUNT_UNKNOWN = 0xffff
+export const LISTPACK_HEAD_BYTES = 6
 
 /** Gives integers to `word` as their digits. */
 function asWords(word: TakeWord): Taker {
@@ -61,8 +61,16 @@ function readPack(bytes: Buffer, headBytes: number, readWord: ReadWord, word: Ta
 
 /** Widths of the integers with the heads 0xf1 to 0xf4. */
 const LISTPACK_WIDTHS = [2, 3, 4, 8]
-/** The length at the end of a word has one more byte from each of these on. */
-const BACK_BOUNDS = [128, 16_383, 2_097_151, 268_435_455]
+/**
+ * The length at the end of a word has one more byte from each of these on. For a word of just that length the byte is
+ * 0, but for 128. Redis 8.8 and Valkey 9.1 leave it out, and neither they nor older servers read the other form.
+ */
+export const BACK_BOUNDS = [128, 16_383, 2_097_151, 268_435_455]
+
+/** Whether servers disagree about the end of a word that has `length` bytes with its head. */
+export function hasTwoEnds(length: number): boolean {
+  return length > 128 && BACK_BOUNDS.includes(length)
+}
 
 function readListpackContent(bytes: Buffer, at: number, end: number, take: Taker): number {
   const head = bytes[at] as number
@@ -78,16 +86,22 @@ function readListpackContent(bytes: Buffer, at: number, end: number, take: Taker
   return width === undefined ? -1 : takeInteger(bytes, at + 1, width, end, take)
 }
 
-const readListpackWord: ReadWord = (bytes, at, end, take) => {
-  const back = readListpackContent(bytes, at, end, take)
-  if (back < 0) return -1
-  let backBytes = 1
-  for (const bound of BACK_BOUNDS) if (back - at >= bound) backBytes += 1
-  return back + backBytes
+function listpackWords(knowsShortEnds: boolean): ReadWord {
+  return (bytes, at, end, take) => {
+    const back = readListpackContent(bytes, at, end, take)
+    if (back < 0) return -1
+    let backBytes = 1
+    for (const bound of BACK_BOUNDS) if (back - at >= bound) backBytes += 1
+    const isShort = knowsShortEnds && hasTwoEnds(back - at) && bytes[back] !== 0
+    return back + backBytes - (isShort ? 1 : 0)
+  }
 }
 
-export const readListpack: ReadPack = (bytes, take) =>
-  readPack(bytes, LISTPACK_HEAD_BYTES, readListpackWord, take)
+const readListpackWord = listpackWords(true)
+const readLongEndedWord = listpackWords(false)
+
+export const readListpack: ReadPack = (bytes, take, knowsShortEnds = true) =>
+  readPack(bytes, LISTPACK_HEAD_BYTES, knowsShortEnds ? readListpackWord : readLongEndedWord, take)
 
 /** Reads the words of a listpack one by one, for packs in which a word says what the next ones mean. */
 export class ListpackCursor {

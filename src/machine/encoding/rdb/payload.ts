@@ -2,58 +2,29 @@
 //
 //   payload := u8 type, value, u16 version, CRC-64 of all before
 
-import { Writer } from '../../../base/bytes.ts'
 import { FIRST_LEVEL, type Level, REDIS_8_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import { crc64 } from './crc64.ts'
-import { LENGTH_32, LENGTH_64, RdbReader } from './reader.ts'
+import { RdbReader } from './reader.ts'
 import { VALKEY_VERSION } from './types.ts'
+import { RdbWriter } from './writer.ts'
 
-/** Redis 5 and all later versions read this one. */
-const VERSION_WRITTEN = 9
 /** The RDB version of Redis 7.4 to 8.4. */
 const VERSION_MAX = 12
 /** From REDIS_8_LEVEL on: that of Redis 8.10. */
 const NEWER_VERSION_MAX = 15
-const TWO_32 = 2 ** 32
 const CHECKSUM_BYTES = 8
 const FOOT_BYTES = 2 + CHECKSUM_BYTES
 
-/** Writes one payload, without compression. */
-export class PayloadWriter extends Writer {
+/** Writes one payload. */
+export class PayloadWriter extends RdbWriter {
   constructor(type: number) {
     super()
     this.u8(type)
   }
 
-  count(value: number): void {
-    if (value < 0x40) {
-      this.u8(value)
-    } else if (value < 0x4000) {
-      this.u8(0x40 | (value >> 8))
-      this.u8(value & 0xff)
-    } else if (value < TWO_32) {
-      this.u8(LENGTH_32)
-      this.#bigEndian(value)
-    } else {
-      this.u8(LENGTH_64)
-      this.#bigEndian(Math.floor(value / TWO_32))
-      this.#bigEndian(value % TWO_32)
-    }
-  }
-
-  #bigEndian(value: number): void {
-    for (let shift = 24; shift >= 0; shift -= 8) this.u8((value >>> shift) & 0xff)
-  }
-
-  /** Writes bytes [from, to) as a string. */
-  word(bytes: Uint8Array, from: number, to: number): void {
-    this.count(to - from)
-    this.raw(bytes, from, to)
-  }
-
   /** The whole payload, or null if it has more than `bytesMax` bytes. */
-  finish(bytesMax: number, version = VERSION_WRITTEN): Buffer | null {
+  finish(bytesMax: number, version: number): Buffer | null {
     if (this.length + FOOT_BYTES > bytesMax) return null
     this.u8(version)
     this.u8(0)

@@ -48,6 +48,8 @@ export class RdbReader {
   expanded = 0
   /** Compressed strings are only counted in `expanded`, and packs are not opened. */
   isMeasuring = false
+  /** See BACK_BOUNDS. False only below REDIS_8_LEVEL. */
+  knowsShortEnds = true
   /** More than this in `expanded` is a flaw. */
   protected expandedMax = Number.POSITIVE_INFINITY
   /** A window is never written again, so views of it stay valid. */
@@ -177,7 +179,7 @@ export class RdbReader {
       if (to - from > limits.valueBytesMax) this.oversized ||= to - from
       return this.oversized > 0 || take(source, from, to)
     }
-    if (!read(bytes, bytes.length > limits.valueBytesMax ? takeSmall : take))
+    if (!read(bytes, bytes.length > limits.valueBytesMax ? takeSmall : take, this.knowsShortEnds))
       this.refuse('a pack is damaged, or has an invalid or repeated element')
   }
 

@@ -1,8 +1,8 @@
 // Turns the nodes of a stream in Redis' format into our blocks (stream/block.ts).
 //
-//   node   := string of the raw master ID, listpack of ( master, entry x n )
-//   master := count of live entries, count of deleted ones, count of names, name x count, 0
-//   entry  := flags, ms - master's, seq - master's, value x names | count of fields and ( field, value ) x count,
+//   node   := string of the raw base ID, listpack of ( head, entry x n )
+//   head   := count of live entries, count of deleted ones, count of names, name x count, 0
+//   entry  := flags, ms - the base's, seq - the base's, value x names | count of fields and ( field, value ) x count,
 //             count of the words before
 //
 // A node becomes a block with the same names, so that `~` trims the same entries on both sides.
@@ -77,7 +77,7 @@ export class NodeReader {
     if (flaw !== null) reader.refuse(flaw)
   }
 
-  #readPack(pack: ListpackCursor, master: StreamId): string | null {
+  #readPack(pack: ListpackCursor, nodeId: StreamId): string | null {
     const live = pack.nextInteger()
     pack.next()
     this.#nameCount = Number(pack.nextInteger())
@@ -87,7 +87,7 @@ export class NodeReader {
     if (!this.#copy(pack, this.#nameCount, this.#names) || pack.nextInteger() !== 0) return DAMAGED
     const before = this.length
     while (!pack.isAtEnd) {
-      const flaw = this.#readEntry(pack, master)
+      const flaw = this.#readEntry(pack, nodeId)
       if (flaw !== null) return flaw
       // Each block repeats the names, so it has at least as many bytes of entries.
       if (this.#entries.length >= Math.max(BLOCK_BYTES_MAX, this.#names.length)) this.#endBlock()
@@ -96,7 +96,7 @@ export class NodeReader {
     return Number(live) === this.length - before ? null : DAMAGED
   }
 
-  #readEntry(pack: ListpackCursor, master: StreamId): string | null {
+  #readEntry(pack: ListpackCursor, nodeId: StreamId): string | null {
     const flags = pack.nextInteger()
     const ms = pack.nextInteger()
     const seq = pack.nextInteger()
@@ -106,7 +106,7 @@ export class NodeReader {
     if (fields < 1) return DAMAGED
     const isLive = (flags & DELETED) === 0
     if (isLive) {
-      const id = { ms: plus(master.ms, ms), seq: plus(master.seq, seq) }
+      const id = { ms: plus(nodeId.ms, ms), seq: plus(nodeId.seq, seq) }
       if (compareIds(id, this.topId) <= 0) return 'the IDs of a stream do not rise'
       this.#beginEntry(id, hasSameNames ? 0 : fields)
     }

@@ -1,28 +1,24 @@
-// Turns a payload in Redis' dump format into a value.
+// Turns a payload in Redis' dump format into a value, and back.
 //
 // Clients can forge payloads with a valid checksum, so a value is built anew from its words or parts.
 
 import { Reader } from '../../../base/bytes.ts'
 import { FIRST_LEVEL, type Level, REDIS_8_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
-import { ExpiringHash } from '../../hash/expiring-hash.ts'
-import type { Hash } from '../../hash/hash.ts'
 import type { AnyValue } from '../../keys/value-types.ts'
 import type { Prng } from '../../prng.ts'
 import { StreamBuilder } from '../../stream/stream-builder.ts'
-import type { SortedSet } from '../../zset/sorted-set.ts'
-import { earliestExpiry, payloadWithExpiries } from './expiring-hashes.ts'
 import { MAKERS } from './makers.ts'
 import { PayloadReader, PayloadWriter, versionOf } from './payload.ts'
 import { type RdbType, rdbType, readValue, skipValue, type ValueSink } from './types.ts'
+import { oldestVersionOf, typeNumberOf, writeValue } from './value-writer.ts'
 
-const HASH_TYPE = 4
-const SORTED_SET_TYPE = 5
 /** The types that are read below REDIS_8_LEVEL. */
 const FIRST_TYPES = new Set([0, 1, 2, 3, 4, 5, 11, 12, 13, 14, 16, 17, 18, 20])
 
 function typeOf(bytes: Buffer, reader: PayloadReader, level: Level): RdbType | null {
   const number = reader.u8()
+  reader.knowsShortEnds = level >= REDIS_8_LEVEL
   if (level < REDIS_8_LEVEL && !FIRST_TYPES.has(number)) return null
   return rdbType(versionOf(bytes), number)
 }
@@ -73,32 +69,12 @@ export function expandedBytes(bytes: Buffer, level: Level = FIRST_LEVEL): number
   return reader.expanded
 }
 
-/** The fields that live at `now` as a payload, or null if that has more than `bytesMax` bytes. */
-export function payloadOfHash(whole: Hash, bytesMax: number, now: Ms = 0): Buffer | null {
-  // No hash has twice as many bytes in memory as in its payload.
-  if (whole.bytesOf(whole.size) > bytesMax * 2) return null
-  const hash = whole.at(now)
-  const earliest = whole instanceof ExpiringHash ? earliestExpiry(hash) : Number.POSITIVE_INFINITY
-  if (Number.isFinite(earliest)) return payloadWithExpiries(hash, earliest, bytesMax)
-  const writer = new PayloadWriter(HASH_TYPE)
-  writer.count(hash.size)
-  hash.each((bytes, from, to, value, valueFrom, valueTo) => {
-    writer.word(bytes, from, to)
-    writer.word(value, valueFrom, valueTo)
-  })
-  return writer.finish(bytesMax)
-}
-
-/** `set` as a payload, or null if that has more than `bytesMax` bytes. */
-export function payloadOfSortedSet(set: SortedSet, bytesMax: number): Buffer | null {
-  // No set has twice as many bytes of entries as its payload has.
-  if (set.bytesOf(set.size) > bytesMax * 2) return null
-  const writer = new PayloadWriter(SORTED_SET_TYPE)
-  writer.count(set.size)
-  // The highest first, as Redis writes them: its skip list takes that order fastest.
-  set.visit(0, set.size, true, (bytes, from, to, score) => {
-    writer.word(bytes, from, to)
-    writer.f64(score)
-  })
-  return writer.finish(bytesMax)
+/** `value` at the time `now` as a payload, or null if that has more than `bytesMax` bytes. */
+export function payloadOf(value: AnyValue, bytesMax: number, now: Ms): Buffer | null {
+  // No table has twice as many bytes in memory as in its payload.
+  if ('bytesOf' in value && 'size' in value && value.bytesOf(value.size) > bytesMax * 2) return null
+  const version = oldestVersionOf(value, now)
+  const writer = new PayloadWriter(typeNumberOf(value, version, now))
+  for (const _ of writeValue(writer, value, version, now)) if (writer.length > bytesMax) return null
+  return writer.finish(bytesMax, version)
 }

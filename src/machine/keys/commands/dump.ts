@@ -3,11 +3,11 @@
 import type { Argv } from '../../../base/argv.ts'
 import { SCRIPTING_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
-import type { ApplyContext, CommandSpec } from '../../command.ts'
-import { command, firstKey } from '../../commands/command-info.ts'
+import type { ApplyContext, CommandFunctions, CommandSpec } from '../../command.ts'
+import { command, firstKey, redis8LevelCommand } from '../../commands/command-info.ts'
 import { dump, isDump, undump } from '../../encoding/dump.ts'
 import { isPayload } from '../../encoding/rdb/payload.ts'
-import { expandedBytes, valueOfPayload } from '../../encoding/rdb/values.ts'
+import { expandedBytes, foreignTypeOf, valueOfPayload } from '../../encoding/rdb/values.ts'
 import { clampToSafe, parseInteger } from '../../integers.ts'
 import {
   bulk,
@@ -106,7 +106,10 @@ function applyRestore(state: Keyspace, args: RestoreArgs, at: ApplyContext): Rep
   const isOwn = isDump(bytes)
   if (!isOwn && !(at.level >= SCRIPTING_LEVEL && isPayload(bytes, at.level))) return notADump
   const value = isOwn ? undump(bytes, at.prng) : valueOfPayload(bytes, at.prng, at.level)
-  if (value === null) return badFormat
+  if (value === null) {
+    const name = isOwn ? null : foreignTypeOf(bytes, at.level)
+    return name === null ? badFormat : fail(`${badFormat.text}: Slotcast has no type ${name}`)
+  }
   if (value instanceof Stream && !value.isPlain) {
     if (!isUpgraded(at)) return badFormat
     if (!confineDeadLetters(key, value)) return noCompanion
@@ -124,19 +127,24 @@ function applyRestore(state: Keyspace, args: RestoreArgs, at: ApplyContext): Rep
   return OK
 }
 
+const restore: CommandFunctions<RestoreArgs> = {
+  parse: parseRestore,
+  expands: (argv, level) => expandedBytes(argv.bytes(3), level),
+  apply: applyRestore,
+}
+
 export const dumpCommands: readonly CommandSpec[] = [
   command('dump', {
     parse: firstKey,
-    query(state, key) {
+    query(state, key, at) {
       const value = state.value(key)
       if (value === null) return NULL
-      const bytes = dump(value, limits.valueBytesMax, state.shared.expiryNow)
+      const level = at.clusterLevel ?? at.level
+      const bytes = dump(value, limits.valueBytesMax, state.shared.expiryNow, level)
       return bytes === null ? tooLarge : bulk(bytes)
     },
   }),
-  command('restore', {
-    parse: parseRestore,
-    expands: (argv, level) => expandedBytes(argv.bytes(3), level),
-    apply: applyRestore,
-  }),
+  command('restore', restore),
+  // MIGRATE sends it from a Redis Cluster. A slot that moves here has no state in which ASKING matters.
+  redis8LevelCommand('restore-asking', restore),
 ]

@@ -57,6 +57,9 @@ renamenx 3 1.0.0 write fast, key 1 RW ACCESS DELETE, key 2 OW INSERT
 restore -4 2.6.0 write denyoom, key 1 OW UPDATE, categories dangerous, traits isSlowWrite givesSettings makesHugeNumbers
   Creates a key from the serialized representation of a value.
   O(1) to create the new key and additional O(N*M) to reconstruct the serialized value, where N is the number of Redis objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1). However for sorted set values the complexity is O(N*M*log(N)) because inserting values into sorted sets is O(log(N)).
+restore-asking -4 3.0.0 write denyoom asking, key 1 OW UPDATE, categories dangerous, traits isSlowWrite givesSettings makesHugeNumbers
+  The same as RESTORE. MIGRATE sends it from a node of a Redis Cluster.
+  The same as that of RESTORE.
 scan -2 2.8.0 readonly touches_arbitrary_keys, tips nondeterministic_output request_policy:special response_policy:special, traits isScan
   Iterates over the key names in the database.
   O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.

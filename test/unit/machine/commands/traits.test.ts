@@ -22,10 +22,10 @@ const EXPECTED: Readonly<Record<Trait, string>> = {
   isScan: 'hscan keys scan sscan zscan',
   addsObjects: `copy xreadgroup xclaim xautoclaim xgroup|cfgset xgroup|create xgroup|createconsumer
     xgroup|delconsumer xgroup|destroy xgroup|redrive xgroup|setid`,
-  givesSettings: 'restore xcfgset xgroup|cfgset',
+  givesSettings: 'restore restore-asking xcfgset xgroup|cfgset',
   stopsWhenFull: 'xrange xread xrevrange',
-  makesHugeNumbers: 'append bitfield bitop restore setbit setrange',
-  isSlowWrite: `bitop copy pfmerge sort restore ${STORES}`,
+  makesHugeNumbers: 'append bitfield bitop restore restore-asking setbit setrange',
+  isSlowWrite: `bitop copy pfmerge sort restore restore-asking ${STORES}`,
   revealsData: 'xclaim xautoclaim',
   publishes: 'publish spublish',
   givesUp: 'discard quit reset unwatch',

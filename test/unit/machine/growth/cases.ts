@@ -227,6 +227,7 @@ export const WHOLE: Readonly<Record<string, string>> = {
   sort_ro: 'the whole value, up to a limit',
   lrem: 'the whole list, where few elements are equal',
   restore: 'the value that is given',
+  'restore-asking': 'the value that is given',
   smembers: 'the whole set',
   'xinfo|groups': 'all groups',
   'xinfo|entry': 'all groups',

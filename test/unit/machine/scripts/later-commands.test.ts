@@ -23,3 +23,17 @@ test('a later command is as unknown as one that never existed', () => {
       )
   assert.deepEqual(run(REDIS_8_LEVEL, CALL, ['HTTL', 'h', 'FIELDS', '1', 'a']), [-2])
 })
+
+test('DUMP in a script has the format of its entry, whatever the node knows of the cluster', () => {
+  const text = "redis.call('SET', 'k', 'v') return redis.call('DUMP', 'k')"
+  for (const [level, known, head] of [
+    [UNDO_LEVEL, REDIS_8_LEVEL, 'SLD'],
+    [REDIS_8_LEVEL, UNDO_LEVEL, '\x00\x01v'],
+  ] as const) {
+    const runner = new Runner(level)
+    withScripts(runner.machine).clusterLevel = () => known
+    const argv = runOf(text, ['0'])
+    const words = Array.from({ length: argv.count }, (_, i) => argv.bytes(i))
+    assert.equal(String(runner.run(...words)).slice(0, 3), head)
+  }
+})

@@ -1,0 +1,30 @@
+// `slotcast export`: its flags and its help. Its code is loaded when it runs.
+
+import { type Command, Option } from 'commander'
+import { pathOfFlag } from '../../config/command-line.ts'
+import { addAccessFlags } from '../access-flags.ts'
+import { addAddressFlags } from '../ctl/target.ts'
+import { withChoices } from '../flag-values.ts'
+
+const EPILOGUE = `
+RDB versions: 10 loads in Redis 7.0 and later. 11 needs Redis 7.2 or Valkey. 12 needs Redis 7.4, and keeps the expiry
+of hash fields, as 80 does for Valkey 9. 14 needs Redis 8.8, and also keeps released entries and IDMP records.
+
+Exit codes: 0 done, 1 failed, 10 the file would lack something, and --lossy was not given.
+See docs/leaving.md.`
+
+export function addExportCommand(program: Command): void {
+  const version = new Option('--rdb-version <n>', 'the format of the file').default('11')
+  addAccessFlags(addAddressFlags(program.command('export')))
+    .description('write the data of a running cluster as an RDB file for Redis or Valkey')
+    .requiredOption('--out <file>', 'where the file goes', text => pathOfFlag('--out', text))
+    .option('--slots <ranges>', 'only the keys of these slots, as in 0-5460,6000')
+    .addOption(withChoices(version, ['10', '11', '12', '14', '80']))
+    .option('--lossy', 'leave out what the format cannot hold')
+    .option('--json', 'print JSON')
+    .addHelpText('after', EPILOGUE)
+    .action(async (_flags: unknown, command: Command) => {
+      const { runExport } = await import('./run.ts')
+      process.exitCode = await runExport(command)
+    })
+}

@@ -1,0 +1,73 @@
+// A file that appears under its name only when it is whole and on disk.
+
+import {
+  closeSync,
+  fsyncSync,
+  openSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { dirname } from 'node:path'
+import { OperationalError } from '../../base/errors.ts'
+
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const
+
+/** Its methods throw OperationalError CONFIG. */
+export class DraftFile {
+  bytes = 0
+  readonly #path: string
+  readonly #draft: string
+  /** null: it is closed. */
+  #descriptor: number | null
+  readonly #onSignal = (signal: NodeJS.Signals): void => {
+    this.discard()
+    process.kill(process.pid, signal)
+  }
+
+  constructor(path: string) {
+    this.#path = path
+    this.#draft = `${path}.${process.pid}.partial`
+    this.#descriptor = this.#try(() => {
+      // The rename would replace a device or a pipe.
+      if (statSync(path, { throwIfNoEntry: false })?.isFile() === false)
+        throw new Error('it is not a regular file')
+      return openSync(this.#draft, 'wx', 0o600)
+    })
+    for (const signal of SIGNALS) process.on(signal, this.#onSignal)
+  }
+
+  #try<T>(work: () => T): T {
+    try {
+      return work()
+    } catch (error) {
+      const why = (error as Error).message
+      throw new OperationalError('CONFIG', `cannot write ${this.#path}: ${why}`, error)
+    }
+  }
+
+  write(bytes: Buffer): void {
+    this.#try(() => writeFileSync(this.#descriptor as number, bytes))
+    this.bytes += bytes.length
+  }
+
+  /** Gives the file its name, in place of an older one. */
+  commit(): void {
+    this.#try(() => {
+      fsyncSync(this.#descriptor as number)
+      renameSync(this.#draft, this.#path)
+      const folder = openSync(dirname(this.#path), 'r')
+      fsyncSync(folder)
+      closeSync(folder)
+    })
+  }
+
+  /** Closes the file, and removes it unless it was committed. */
+  discard(): void {
+    for (const signal of SIGNALS) process.off(signal, this.#onSignal)
+    if (this.#descriptor !== null) closeSync(this.#descriptor)
+    this.#descriptor = null
+    rmSync(this.#draft, { force: true })
+  }
+}

@@ -1,0 +1,64 @@
+// Runs `slotcast export`, and prints its outcome.
+
+import type { Command } from 'commander'
+import { OperationalError } from '../../base/errors.ts'
+import type { Loss } from '../../machine/export/losses.ts'
+import { ALL_SLOTS } from '../../machine/slot-states.ts'
+import { parseRanges } from '../../topology/parse-ranges.ts'
+import { connectAs } from '../ctl/calls.ts'
+import { targetOf } from '../ctl/target.ts'
+import { bytesText } from '../ctl/values.ts'
+import { exportCluster } from './export-cluster.ts'
+
+const REFUSED = 10
+
+type ExportFlags = {
+  readonly out: string
+  readonly slots?: string
+  readonly rdbVersion: string
+  readonly lossy?: boolean
+  readonly json?: boolean
+}
+
+function counted(count: number, one: string, many = `${one}s`): string {
+  return `${count} ${count === 1 ? one : many}`
+}
+
+function lineOf({ text, count, keys }: Loss): string {
+  const more = count > keys.length ? ', ...' : ''
+  return `  ${text}\n    ${counted(count, 'key')}: ${keys.join(', ')}${more}\n`
+}
+
+/** @returns the exit code. @throws OperationalError */
+export async function runExport(command: Command): Promise<number> {
+  const flags = command.opts<ExportFlags>()
+  const slots = flags.slots === undefined ? ALL_SLOTS : parseRanges(flags.slots)
+  if (typeof slots === 'string') throw new OperationalError('CONFIG', `--slots: ${slots}`)
+  const { access, addresses } = targetOf(command)
+  const version = Number(flags.rdbVersion)
+  const outcome = await exportCluster(await connectAs(access, addresses), {
+    path: flags.out,
+    slots,
+    version,
+    isLossy: flags.lossy === true,
+    onRetry: why => process.stderr.write(`slotcast: ${why}; beginning again\n`),
+  })
+  const { isWritten, keys, libraries, bytes, losses } = outcome
+  const lost = losses.map(lineOf).join('')
+  if (flags.json === true) {
+    const file = isWritten ? flags.out : null
+    const report = { file, rdb_version: version, keys, libraries, bytes, losses }
+    process.stdout.write(`${JSON.stringify(report)}\n`)
+  } else if (isWritten) {
+    const what = `${counted(keys, 'key')} and ${counted(libraries, 'library', 'libraries')}`
+    process.stdout.write(
+      `${flags.out}: ${what}, ${bytesText(BigInt(bytes))}, RDB version ${version}\n`,
+    )
+    if (lost !== '') process.stdout.write(`When it is loaded,\n${lost}`)
+  } else {
+    process.stderr.write(
+      `slotcast: no file was written, because in RDB version ${version}\n${lost}To accept this, add --lossy.\n`,
+    )
+  }
+  return isWritten ? 0 : REFUSED
+}
