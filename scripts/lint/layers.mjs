@@ -27,7 +27,7 @@ const IMPORTS = {
   config: 'base topology',
   system: 'base topology storage config',
   recover: 'base raft machine storage topology replica broker config system',
-  migrate: 'base machine topology broker client config gen grpc',
+  migrate: 'base machine topology broker client config system gen grpc',
   cli: 'base api machine topology storage client config system recover migrate testing gen grpc',
 }
 /** These folders reach the outside world only through their ports. */

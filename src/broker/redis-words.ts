@@ -23,6 +23,7 @@ export const REPLICAOF_OLD_WORD = 'slaveof'
 /** INFO's fields about failover and replication ids. */
 export const FAILOVER_STATE_FIELD = 'master_failover_state'
 export const REPLICATION_ID_FIELD = 'master_replid'
+export const FORMER_REPLICATION_ID_FIELD = 'master_replid2'
 /** Sentinel's subcommands that have such a word. */
 export const LEADER_ADDRESS_WORD = 'get-master-addr-by-name'
 export const LEADERS_WORD = 'masters'

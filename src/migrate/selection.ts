@@ -41,6 +41,14 @@ export class Selection {
     return this.#databases.get(database) ?? database
   }
 
+  /** Whether another database of the source goes into the same one as `database`. */
+  isShared(database: number): boolean {
+    const target = this.databaseOf(database)
+    return [target, ...this.#databases.keys()].some(
+      other => other !== database && this.databaseOf(other) === target,
+    )
+  }
+
   skips(key: Buffer): boolean {
     if (this.#skipped.length === 0) return false
     const text = key.latin1Slice()

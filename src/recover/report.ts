@@ -1,16 +1,22 @@
 // The results of a survey as text: for the terminal, and for the notice of the new cluster.
 
 import { META_SHARD, type ShardId } from '../base/types.ts'
+import { runningLoad } from '../topology/load-rules.ts'
 import type { RecoverySurvey, ShardCopy, ShardFinding, SkippedEntry } from './survey.ts'
 
 /** What a cluster that is restored from the best copies may lack, one sentence each. */
 export function lossesOf(
-  { shards }: RecoverySurvey,
+  { meta, shards }: RecoverySurvey,
   skipped: SkippedEntry | null,
 ): readonly string[] {
   const losses = shards
     .filter(({ isServed }) => !isServed)
     .map(finding => `${nameOf(finding.shard)}: ${lossOf(finding)}`)
+  const load = runningLoad(meta.map)
+  if (load !== undefined)
+    losses.push(
+      `load ${load.id} was ${load.state}: it is over, and only some of its keys may be there`,
+    )
   if (skipped === null) return losses
   return [...losses, `${nameOf(skipped.shard)}: entry ${skipped.index} was passed over`]
 }

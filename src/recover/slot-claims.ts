@@ -27,7 +27,9 @@ export async function slotOwnersOf(
   { meta: { map }, shards }: RecoverySurvey,
   skipped: SkippedEntry | null,
 ): Promise<SlotOwners | null> {
-  if (map.level < ELASTIC_LEVEL || (map.lastMove === 0 && shards[0]?.isServed === true)) return null
+  // The step that assigns the slots also ends a load, in which a shard's copy may be.
+  const isAsFounded = map.lastMove === 0 && map.load === undefined && shards[0]?.isServed === true
+  if (map.level < ELASTIC_LEVEL || isAsFounded) return null
   setKeySecret(systemRandom.bytes(8))
   const claims = new SlotClaims(map)
   const scriptPorts = replayPorts(luaPort)

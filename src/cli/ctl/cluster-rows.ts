@@ -108,6 +108,15 @@ export const CLUSTER_SECTIONS: readonly Section[] = [
     ],
   },
   {
+    load: async () => (await import('./commands/load-commands.ts')).LOAD_COMMANDS,
+    rows: [
+      [
+        'load [action]',
+        'the load of keys by `slotcast migrate`; `end` keeps its keys, `abort` removes them',
+      ],
+    ],
+  },
+  {
     load: async () => (await import('./commands/cluster-commands.ts')).CLUSTER_COMMANDS,
     rows: [
       [

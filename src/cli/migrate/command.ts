@@ -17,6 +17,32 @@ export function addMigrateCommands(program: Command): void {
     .showHelpAfterError('(slotcast migrate --help shows the commands)')
     .addHelpText('afterAll', EPILOGUE)
   addFileCommands(migrate)
+  addFollowCommands(migrate)
+}
+
+function addFollowCommands(migrate: Command): void {
+  const load = () => import('./following.ts')
+  addSelectionFlags(addSourceFlags(addWorkDirFlag(migrate.command('follow'))))
+    .description('copy a running server into an empty cluster, and keep up with its writes')
+    .option('--scripts <dir>', 'put the .lua files of this directory into the script cache')
+    .option('--spool-bytes <size>', 'disk for what the target has not taken yet', '16GiB')
+    .action(async (_, command: Command) =>
+      (await load()).followCommand(migrate, command.optsWithGlobals()),
+    )
+  addWorkDirFlag(migrate.command('status'))
+    .description('show how far `follow` is')
+    .action(async (_, command: Command) =>
+      (await load()).statusCommand(migrate, command.optsWithGlobals()),
+    )
+  addWorkDirFlag(migrate.command('abort'))
+    .description('give up following, and remove all keys from the target')
+    .action(async (_, command: Command) =>
+      (await load()).abortCommand(migrate, command.optsWithGlobals()),
+    )
+}
+
+function addWorkDirFlag(command: Command): Command {
+  return command.requiredOption('--work-dir <dir>', 'the directory of this move')
 }
 
 function addFileCommands(migrate: Command): void {

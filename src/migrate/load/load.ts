@@ -154,9 +154,9 @@ export class Load implements FeedHost {
     this.#closeKey(true)
   }
 
-  /** The open key does not appear. */
+  /** The open key, if there is one, does not appear. */
   dropKey(): void {
-    this.#closeKey(false)
+    if (this.#open !== null) this.#closeKey(false)
   }
 
   /**

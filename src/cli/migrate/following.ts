@@ -1,0 +1,154 @@
+// `slotcast migrate follow`, `status` and `abort`.
+
+import { resolve } from 'node:path'
+import type { Command } from 'commander'
+import { OperationalError } from '../../base/errors.ts'
+import { spellAge } from '../../base/readable.ts'
+import type { Client } from '../../client/client.ts'
+import { type FollowResult, follow } from '../../migrate/follow/follow.ts'
+import { FollowerLink, type LinkStatus } from '../../migrate/follow/link.ts'
+import { type Plan, type PlanFlags, readPlan } from '../../migrate/follow/plan.ts'
+import { removeSpool } from '../../migrate/follow/spool.ts'
+import { readScripts } from '../../migrate/import/scripts.ts'
+import { abortLoad, askLoad, type LoadRecord } from '../../migrate/load/target.ts'
+import { counted, grouped, Refused, spellBytes } from '../../migrate/refused.ts'
+import { lockDirectory } from '../../system/directory-lock.ts'
+import { columns } from '../ctl/output/columns.ts'
+import { refuse, show } from '../ctl/output/output.ts'
+import { safeText } from '../ctl/output/untrusted.ts'
+import { parseBytes } from '../ctl/values.ts'
+import { EXIT_REFUSED, onSignals, run } from './run.ts'
+import { sourceOf } from './source-flags.ts'
+import { connectTarget } from './target.ts'
+
+type Flags = { readonly json?: boolean; readonly workDir: string }
+type FollowFlags = Flags &
+  Partial<PlanFlags> & { readonly spoolBytes: string; readonly scripts?: string }
+
+const PATH_FLAGS = ['fromPasswordFile', 'fromCacert', 'fromCert', 'fromKey'] as const
+
+const ENDINGS: Readonly<Record<FollowResult['outcome'], string>> = {
+  ended: 'The load has ended, and the source has taken no write since.',
+  aborted: 'The load was aborted.',
+  stopped:
+    'Stopped, and the load stays open. The same command goes on, and `slotcast migrate abort` empties the target.',
+}
+
+function planFlagsOf(flags: FollowFlags): PlanFlags {
+  const { from = refuse('follow needs --from URL'), fromUser, db, skipKeys } = flags
+  const paths = PATH_FLAGS.flatMap(name => (flags[name] ? [[name, resolve(flags[name])]] : []))
+  return { from, fromUser, db, skipKeys, ...Object.fromEntries(paths) }
+}
+
+async function withTarget<T>(migrate: Command, work: (target: Client) => Promise<T>): Promise<T> {
+  const target = await connectTarget(migrate)
+  try {
+    return await work(target)
+  } finally {
+    await target.close()
+  }
+}
+
+export function followCommand(migrate: Command, given: FollowFlags): Promise<void> {
+  return run(given, async ({ say, show: showStep }) => {
+    const flags = planFlagsOf(given)
+    const options = {
+      flags,
+      source: sourceOf(flags),
+      workDir: given.workDir,
+      spoolBytes: Number(parseBytes('--spool-bytes', given.spoolBytes)),
+      scripts: given.scripts === undefined ? [] : readScripts(given.scripts),
+    }
+    const stopping = new AbortController()
+    // A second signal ends the process at once, which loses nothing.
+    const undo = onSignals(() => {
+      undo()
+      stopping.abort()
+    })
+    const result = await withTarget(migrate, target =>
+      follow({ ...options, target, signal: stopping.signal, say, show: showStep }),
+    ).finally(undo)
+    if (result.lateWrites > 0)
+      throw new Refused(
+        `the target lacks at least ${counted(result.lateWrites, 'write')} that the source took at or after the end of the load`,
+      )
+    show(given, { ok: true, ...result }, () => ENDINGS[result.outcome])
+  })
+}
+
+function planIn(workDir: string): Plan {
+  return readPlan(workDir) ?? refuse(`\`slotcast migrate follow\` has not run in ${workDir}`)
+}
+
+/** The load of the plan, or null if the target has another one or none. */
+async function loadOf(target: Client, { loadName }: Plan): Promise<LoadRecord | null> {
+  const { load } = await askLoad(target, ['STATUS'])
+  return load?.name === loadName ? load : null
+}
+
+export function statusCommand(migrate: Command, flags: Flags): Promise<void> {
+  return run(flags, async () => {
+    const plan = planIn(flags.workDir)
+    const link = await FollowerLink.open(flags.workDir).catch((error: unknown) => {
+      if (error instanceof OperationalError) return null
+      throw error
+    })
+    if (link !== null) {
+      const status = await link.status().finally(() => link.close())
+      show(flags, { isRunning: true, ...status }, () => statusText(status))
+      return
+    }
+    const load = await withTarget(migrate, target => loadOf(target, plan))
+    show(flags, { isRunning: false, load, plan }, () => `No follower runs. ${loadText(load)}`)
+    if (load?.state !== 'ended') process.exitCode = EXIT_REFUSED
+  })
+}
+
+function loadText(load: LoadRecord | null): string {
+  if (load === null) return 'The target has no load of this directory.'
+  if (load.state !== 'open') return `Load ${load.id} is ${load.state}.`
+  if (load.flaw === '') return `Load ${load.id} is open: \`slotcast migrate follow\` resumes it.`
+  return `Load ${load.id} is broken: ${safeText(load.flaw)}\nRun \`slotcast migrate abort\`, and start again.`
+}
+
+function statusText(status: LinkStatus): string {
+  const { loadId, phase, primaries, waiting, lateWrites, spoolBytes } = status
+  const rows = primaries.map(({ id, address, phase, received, committed, lagMs }) => [
+    id,
+    safeText(address),
+    phase,
+    grouped(committed),
+    phase === 'following' ? spellBytes(Math.max(0, received - committed)) : '-',
+    lagMs < 1_000 ? `${lagMs} ms` : spellAge(lagMs),
+  ])
+  return [
+    `load ${loadId}: ${phase}, with ${spellBytes(spoolBytes)} in the spool`,
+    phase !== 'ended' &&
+      columns(['PRIMARY', 'ADDRESS', 'PHASE', 'OFFSET>', 'BEHIND>', 'LAG>'], rows),
+    waiting !== null && `waiting: ${safeText(waiting)}`,
+    lateWrites > 0 && `the source has taken ${counted(lateWrites, 'write')} since the end`,
+  ]
+    .filter(Boolean)
+    .join('\n')
+}
+
+export function abortCommand(migrate: Command, flags: Flags): Promise<void> {
+  return run(flags, async () => {
+    const { workDir } = flags
+    const plan = planIn(workDir)
+    const id = await withTarget(migrate, async target => {
+      const load =
+        (await loadOf(target, plan)) ??
+        refuse(`the target has no load of ${workDir}: is --address that of \`follow\`?`)
+      if (load.state === 'ending' || load.state === 'ended')
+        refuse(`load ${load.id} has ended, and the target takes writes: nothing was removed`)
+      await abortLoad(target, load.id)
+      return load.id
+    })
+    // A follower that runs sees the abort, and removes its spool itself.
+    const lock = lockDirectory(workDir, 'exclusive')
+    if (lock !== null) removeSpool(workDir)
+    lock?.release()
+    show(flags, { ok: true, load: id }, () => `Load ${id} is aborted, and its keys are removed.`)
+  })
+}

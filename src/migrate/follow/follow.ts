@@ -1,0 +1,105 @@
+// A run of `slotcast migrate follow`: takes the work directory, begins or resumes the load, and follows the source.
+
+import { randomBytes } from 'node:crypto'
+import { mkdirSync } from 'node:fs'
+import { OperationalError } from '../../base/errors.ts'
+import type { Ms } from '../../base/types.ts'
+import type { Executor } from '../../client/executor.ts'
+import { lockDirectory } from '../../system/directory-lock.ts'
+import { Load } from '../load/load.ts'
+import { Selection } from '../selection.ts'
+import type { Source } from '../source/source.ts'
+import { Follower, type Outcome } from './follower.ts'
+import { serveLink, socketPathOf } from './link.ts'
+import { type PlanFlags, readPlan, writePlan } from './plan.ts'
+import { type SourceView, SourceWatch } from './source-watch.ts'
+import { removeSpool, SpoolFolder } from './spool.ts'
+
+export type FollowOptions = {
+  readonly source: Source
+  readonly target: Executor
+  readonly workDir: string
+  readonly flags: PlanFlags
+  readonly spoolBytes: number
+  /** Texts for SCRIPT LOAD. */
+  readonly scripts: readonly Buffer[]
+  /** Stops following, and leaves the load open. */
+  readonly signal: AbortSignal
+  say(text: string): void
+  show(step: string, done: number): void
+}
+
+export type FollowResult = { readonly outcome: Outcome; readonly lateWrites: number }
+
+/** Clients that nobody has pointed at the target show within this time, if the source takes writes again. */
+const LINGER_MS: Ms = 600_000
+
+/** @throws OperationalError, Refused, LoadRefused, LoadError */
+export async function follow(options: FollowOptions): Promise<FollowResult> {
+  const { workDir, flags, spoolBytes } = options
+  const selection = new Selection(flags)
+  socketPathOf(workDir)
+  const view = await firstView(options.source)
+  try {
+    mkdirSync(workDir, { recursive: true, mode: 0o700 })
+  } catch (error) {
+    throw new OperationalError('DISK', `--work-dir: ${(error as Error).message}`, error)
+  }
+  const lock = lockDirectory(workDir, 'exclusive')
+  if (lock === null) throw new OperationalError('CONFIG', `another process uses ${workDir}`)
+  let folder: SpoolFolder | undefined
+  try {
+    const loadName = claim(workDir, flags)
+    folder = new SpoolFolder(workDir, spoolBytes)
+    return await followInto(loadName, { ...options, selection, folder }, view)
+  } finally {
+    if (folder !== undefined) removeSpool(workDir)
+    lock.release()
+  }
+}
+
+async function firstView(source: Source): Promise<SourceView> {
+  const watch = new SourceWatch(source)
+  try {
+    return await watch.look()
+  } finally {
+    watch.close()
+  }
+}
+
+/** @returns the name of the directory's load. It is stored before the load begins, so that no crash can lose it */
+function claim(workDir: string, flags: PlanFlags): string {
+  const known = readPlan(workDir)?.loadName
+  if (known !== undefined) return known
+  const loadName = `follow-${randomBytes(8).toString('hex')}`
+  writePlan(workDir, { ...flags, loadName, loadId: 0 })
+  return loadName
+}
+
+async function followInto(
+  loadName: string,
+  options: FollowOptions & { readonly selection: Selection; readonly folder: SpoolFolder },
+  view: SourceView,
+): Promise<FollowResult> {
+  const { target, workDir, flags, signal, say } = options
+  const onWait = (why: string | null): void => {
+    follower.targetTrouble = why
+    say(why === null ? 'the target goes on' : `waiting: ${why}`)
+  }
+  const load = await Load.begin(target, { name: loadName, onWait })
+  const selectionText = JSON.stringify([flags.db ?? [], flags.skipKeys ?? []])
+  const follower = new Follower({ ...options, load, selectionText, lingerMs: LINGER_MS }, view)
+  const plan = { ...flags, loadName, loadId: load.id }
+  writePlan(workDir, plan)
+  say(`${load.isResumed ? 'resuming' : 'beginning'} load ${load.id}`)
+  for (const text of options.scripts) load.script(text)
+  const closeLink = await serveLink(workDir, follower, plan)
+  try {
+    const running = follower.run()
+    if (signal.aborted) follower.stop()
+    signal.addEventListener('abort', () => follower.stop())
+    return { outcome: await running, lateWrites: follower.status.lateWrites }
+  } finally {
+    closeLink()
+  }
+}

@@ -1,0 +1,224 @@
+// `slotcast migrate follow` from real servers into one node. follow-faults.test.ts kills processes.
+
+import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, before, type TestContext, test } from 'node:test'
+import type { Client } from '../../../src/client/client.ts'
+import type { Executor } from '../../../src/client/executor.ts'
+import { follow } from '../../../src/migrate/follow/follow.ts'
+import { inspectTarget } from '../../../src/migrate/load/load.ts'
+import { startCluster, type TestCluster } from '../../../src/testing/cluster.ts'
+import { SlotcastProcess } from '../../integration/slotcast-process.ts'
+import { Prng } from '../../sim/prng.ts'
+import { REDIS_7, REDIS_8, VALKEY } from '../../support/redis-servers.ts'
+import { Rig, writeRandomly } from './follow-rig.ts'
+import { eventually, RealSource } from './follow-sources.ts'
+
+const {
+  SLOTCAST_FOLLOW_WRITES = '1500',
+  SLOTCAST_FOLLOW_LAG_MS = '1200',
+  SLOTCAST_SEED = '1',
+} = process.env
+const WRITES = Number(SLOTCAST_FOLLOW_WRITES)
+const skip = REDIS_7.missing
+
+let cluster: TestCluster
+let client: Client
+
+before(async () => {
+  cluster = await startCluster({ nodes: 1, slots: false })
+  client = await cluster.connect()
+})
+after(() => cluster.stop())
+
+async function rigOf(t: TestContext, settings = ''): Promise<Rig> {
+  return new Rig(t, await RealSource.standalone(REDIS_7, settings), client)
+}
+
+/** A target whose PUTs wait while `gate.isShut`. */
+function gated(gate: { isShut: boolean }): Executor {
+  return {
+    async execute(args, options) {
+      if (args[2] === 'PUT' && gate.isShut) await eventually(() => !gate.isShut, 'the gate opens')
+      return client.execute(args, options)
+    },
+  }
+}
+
+for (const [program, diskless] of [
+  [REDIS_7, 'no'],
+  [REDIS_8, 'yes'],
+  [VALKEY, 'yes'],
+] as const)
+  test(`${program.name}: random writes arrive once, also across a restart`, {
+    skip: program.missing,
+  }, async t => {
+    const real = await RealSource.standalone(program, `repl-diskless-sync ${diskless}`)
+    const rig = new Rig(t, real, client)
+    const random = new Prng(`${SLOTCAST_SEED} ${program.name}`)
+    await writeRandomly(real, random, WRITES)
+    void rig.start()
+    await writeRandomly(real, random, WRITES)
+    await rig.catchUp()
+    // It stops with writes in flight.
+    await writeRandomly(real, random, WRITES)
+    assert.equal((await rig.stop())?.outcome, 'stopped')
+    await writeRandomly(real, random, WRITES)
+    void rig.start()
+    await rig.catchUp()
+    assert.ok((await rig.assertEqual()) > 100)
+    assert.equal(rig.copies, 1)
+  })
+
+test('databases, flushes and functions come along, and a restart knows what is selected', {
+  skip,
+}, async t => {
+  const rig = await rigOf(t)
+  const { real } = rig
+  const flags = { from: real.url, db: ['3:5', '5:3'], skipKeys: ['cache:*'] }
+  const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
+  const send = async (lines: string): Promise<void> => {
+    for (const line of lines.split(', ')) await real.at(real.addressOf(), line.split(' '))
+  }
+  void rig.start({ flags })
+  await rig.catchUp()
+  await real.call('FUNCTION', 'LOAD', library)
+  await send('SET gone 1, FLUSHALL, SET a 1, MOVE a 3, SET b 1, SWAPDB 0 1, SET c 1, FLUSHDB')
+  await send('SELECT 3, MSET d 1 cache:x 1, DEL cache:x')
+  await rig.catchUp()
+  await rig.stop()
+  await send('INCR d, COPY d e DB 1')
+  void rig.start({ flags })
+  await rig.catchUp()
+  assert.equal(await rig.assertEqual(0), 0)
+  assert.equal(await rig.assertEqual(1, await cluster.connect({ database: 1 })), 2)
+  assert.equal(await rig.assertEqual(3, await cluster.connect({ database: 5 })), 2)
+  assert.match(JSON.stringify(await client.command('FUNCTION', 'LIST')), /"one"/)
+  assert.equal(rig.copies, 1)
+})
+
+test('a lock that the source renews survives a lag that is longer than its life', {
+  skip,
+}, async t => {
+  const rig = await rigOf(t)
+  const gate = { isShut: false }
+  void rig.start({ target: gated(gate) })
+  await rig.catchUp()
+  await rig.real.call('SET', 'lock', 'mine', 'EX', 600)
+  await rig.catchUp()
+  // As if its life were nearly over. A short one at the source would end there on a busy machine.
+  await rig.ask(link => link.write(0, [['PEXPIRE', 'lock', '100']]))
+  gate.isShut = true
+  await rig.real.call('EXPIRE', 'lock', 600)
+  const lagMs = async () => (await rig.ask(link => link.status())).primaries[0]?.lagMs ?? 0
+  await eventually(async () => (await lagMs()) > Number(SLOTCAST_FOLLOW_LAG_MS), 'it lags')
+  assert.deepEqual(
+    [await client.command('GET', 'lock'), await client.command('PTTL', 'lock')],
+    ['mine', 0],
+  )
+  gate.isShut = false
+  await rig.catchUp()
+  await rig.ask(link => link.end())
+  assert.ok(Number(await client.command('TTL', 'lock')) > 400)
+
+  await rig.real.call('DEL', 'lock')
+  await rig.real.call('SET', 'late', 1)
+  await eventually(
+    () => rig.said.some(text => /has run SET for the key late/.test(text)),
+    'a warning',
+  )
+  assert.deepEqual(await rig.stop(), { outcome: 'ended', lateWrites: 1 })
+  assert.deepEqual(
+    [await client.command('GET', 'lock'), await client.command('GET', 'late')],
+    ['mine', null],
+  )
+})
+
+test('a backlog that is too short means a new copy, without the keys that are gone', {
+  skip,
+}, async t => {
+  const rig = await rigOf(t, 'repl-backlog-size 16kb')
+  await rig.real.call('MSET', 'gone', 1, 'stays', 1)
+  void rig.start()
+  await rig.catchUp()
+  await rig.stop()
+  await rig.real.call('DEL', 'gone')
+  for (let i = 0; i < 40; i += 1) await rig.real.call('APPEND', 'long', 'x'.repeat(20_000))
+  void rig.start()
+  await rig.catchUp()
+  assert.equal(await rig.assertEqual(), 2)
+  assert.equal(rig.copies, 2)
+})
+
+test('a write that cannot come along stops it by name, and --skip-keys goes on', {
+  skip,
+}, async t => {
+  const rig = await rigOf(t)
+  const stopped = rig.start()
+  await rig.catchUp()
+  await rig.real.call('GEOADD', 'geo:all', 13, 52, 'here')
+  await rig.real.call(
+    'GEOSEARCHSTORE',
+    'geo:near',
+    'geo:all',
+    'FROMMEMBER',
+    'here',
+    'BYRADIUS',
+    1,
+    'km',
+  )
+  await rig.real.call('SET', 'after', 1)
+  await assert.rejects(stopped, /has run GEOSEARCHSTORE for the key geo:near at offset \d+.*lacks/)
+  void rig.start({ flags: { from: rig.real.url, skipKeys: ['geo:*'] } })
+  await eventually(() => rig.copies === 2, 'other flags need another copy')
+  await rig.catchUp()
+  assert.deepEqual(await client.command('KEYS', '*'), ['after'])
+})
+
+test('a source that forbids PSYNC is refused, and a full spool stops it', { skip }, async t => {
+  const rig = await rigOf(t)
+  await rig.real.call('ACL', 'SETUSER', 'default', '-psync')
+  await assert.rejects(
+    rig.start(),
+    /the source refuses PSYNC: export an RDB, and use migrate import/,
+  )
+  await rig.real.call('ACL', 'SETUSER', 'default', '+psync')
+  const gate = { isShut: false }
+  const stopped = rig.start({ target: gated(gate), spoolBytes: 1 << 20 })
+  await rig.catchUp()
+  gate.isShut = true
+  for (let i = 0; i < 40; i += 1) await rig.real.call('SET', 'large', 'x'.repeat(200_000))
+  await assert.rejects(stopped, /the spool is full/)
+  gate.isShut = false
+  assert.ok(!existsSync(join(rig.workDir, 'spool')))
+})
+
+test('one follower has the directory, and the commands show and abort its load', {
+  skip,
+}, async t => {
+  const rig = await rigOf(t)
+  const { workDir, real } = rig
+  const slotcast = async (...words: readonly string[]): Promise<string> => {
+    const run = new SlotcastProcess([...words, '--address', cluster.seeds.join(',')])
+    await run.ended
+    return run.lines.join('\n')
+  }
+  await real.call('SET', 'a', 1)
+  const running = rig.start()
+  await rig.catchUp()
+  const signal = new AbortController().signal
+  const silent = { say: () => {}, show: () => {}, scripts: [], spoolBytes: 1, signal }
+  await assert.rejects(
+    follow({ ...silent, source: real.source, target: client, workDir, flags: { from: real.url } }),
+    /another process uses/,
+  )
+  assert.match(
+    await slotcast('migrate', 'status', '--work-dir', workDir),
+    /primary +\S+ +following/,
+  )
+  assert.match(await slotcast('ctl', 'load'), /is open.*\n.*\n1 +serving +1 +1 +0/)
+  assert.match(await slotcast('migrate', 'abort', '--work-dir', workDir), /keys are removed/)
+  assert.equal((await running).outcome, 'aborted')
+  assert.equal((await inspectTarget(client)).keys, 0)
+})
