@@ -64,7 +64,7 @@ export const ERROR_TABLE = {
     word: 'READONLY',
     grpc: 'FAILED_PRECONDITION',
     retry: 'elsewhere',
-    advice: 'The node leads no shard. Ask other nodes.',
+    advice: 'The node leads no shard, or a load of keys is open. Ask other nodes.',
   },
   MASTERDOWN: {
     word: 'MASTERDOWN',
@@ -107,7 +107,7 @@ export const ERROR_TABLE = {
     word: 'LOADING',
     grpc: 'UNAVAILABLE',
     retry: 'later',
-    advice: `The node is still starting. ${WAIT}`,
+    advice: `The node is still starting, or keys are being loaded. ${WAIT}`,
   },
   UNBLOCKED: {
     word: 'UNBLOCKED',

@@ -29,7 +29,7 @@ export const STEPS = [
 export type Step = (typeof STEPS)[number]
 
 /** A session at one node that follows no redirect. */
-export type Line = { readonly replies: Plain[]; send(...args: string[]): void; hangUp(): void }
+export type Line = { readonly replies: Plain[]; send(...args: (string | Uint8Array)[]): void; hangUp(): void }
 
 export class MoveScenario extends ElasticScenario {
   #isWriting = false
@@ -102,7 +102,7 @@ export class MoveScenario extends ElasticScenario {
   line(node: NodeId, ordered = true): Line {
     const { broker } = this.node(node)
     const replies: Plain[] = []
-    const unsent: string[][] = []
+    const unsent: (string | Uint8Array)[][] = []
     const resume = (): void => {
       while (unsent.length > 0 && !session.paused)
         broker.execute(session, Argv.from(unsent.shift() ?? []), 0, null)
@@ -118,7 +118,7 @@ export class MoveScenario extends ElasticScenario {
       },
       { server: 'resp', ordered, address: '10.0.1.1:1', localAddress: '10.0.0.1:1' },
     )
-    const send = (...args: string[]): void => {
+    const send = (...args: (string | Uint8Array)[]): void => {
       unsent.push(args)
       this.#at(node, resume)
     }

@@ -7,6 +7,7 @@
 
 import type { Planted } from './planted-bug.ts'
 import { deliveryBugs } from './planted-delivery.ts'
+import { loadBugs } from './planted-load.ts'
 import { memberBugs } from './planted-members.ts'
 import { moveBugs } from './planted-moves.ts'
 import { scriptBugs } from './planted-scripts.ts'
@@ -554,4 +555,5 @@ export const PLANTED: readonly Planted[] = [
   ...memberBugs,
   ...deliveryBugs,
   ...scriptBugs,
+  ...loadBugs,
 ]

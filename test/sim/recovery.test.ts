@@ -10,6 +10,7 @@ import type { NodeId, ShardId } from '../../src/base/types.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import { isJoint } from '../../src/raft/membership.ts'
 import { apply } from '../../src/recover/recover.ts'
+import { lossesOf } from '../../src/recover/report.ts'
 import { slotOwnersOf } from '../../src/recover/slot-claims.ts'
 import { openStopped } from '../../src/recover/stopped-directory.ts'
 import { type RecoverySurvey, replay, survey } from '../../src/recover/survey.ts'
@@ -75,6 +76,7 @@ async function recovered(paths: readonly string[]): Promise<number> {
       await replay(machine, base, copies[0].log, null)
       const { ranges, fence, importing } = machine.ownership
       assert.deepEqual([ranges, fence, importing], [map.shard(shard)?.ranges, null, null])
+      assert.deepEqual([map.load, machine.load.state.id], [undefined, 0])
       if (map.ownerOf(SLOTS[0]?.first ?? 0) === shard) checksum = machine.slotChecksum(SLOTS)
     }
   })
@@ -128,6 +130,16 @@ test('majority-lost-in-the-middle-of-a-move: the slot goes to its newest keys, w
   assert.equal(await recovered([fenced.source, done.target]), target.slotChecksum(SLOTS))
   // The third node knows of the commit, but only the source has the keys.
   assert.equal(await recovered([fenced.source, arriving.target, save(s, 3)]), before)
+})
+
+test('a recovery ends an open load, and says so', async () => {
+  const s = new ElasticScenario('recover a load', { nodes: 3, shards: 1, replicas: 3 })
+  s.meta({ kind: 'BEGIN-LOAD', name: 'open', isExclusive: true })
+  s.until('the shard has begun it', () => machineOf(s, 1).load.state.phase === 'copying')
+  s.settle()
+  const paths = [save(s, 1), save(s, 2)]
+  assert.match(`${await surveyed(paths, async found => lossesOf(found, null))}`, /load 1 was open/)
+  await recovered(paths)
 })
 
 test('majority-lost-in-the-middle-of-a-replacement: any pair of five nodes may be lost', async () => {
