@@ -34,6 +34,19 @@ function addFollowCommands(migrate: Command): void {
     .action(async (_, command: Command) =>
       (await load()).statusCommand(migrate, command.optsWithGlobals()),
     )
+  addWorkDirFlag(migrate.command('verify'))
+    .description('compare all keys on both sides, while `follow` runs')
+    .action(async (_, command: Command) =>
+      (await import('./cutting-over.ts')).verifyCommand(migrate, command.optsWithGlobals()),
+    )
+  addWorkDirFlag(migrate.command('cutover'))
+    .description('make the source refuse writes, compare the last changes, and open the target')
+    .option('--timeout <duration>', 'give up after a pause of this length', '30s')
+    .option('--writers-stopped', "nothing writes to the source: leave the source's settings alone")
+    .option('--users', 'copy the users of the source, except `default`')
+    .action(async (_, command: Command) =>
+      (await import('./cutting-over.ts')).cutoverCommand(migrate, command.optsWithGlobals()),
+    )
   addWorkDirFlag(migrate.command('abort'))
     .description('give up following, and remove all keys from the target')
     .action(async (_, command: Command) =>

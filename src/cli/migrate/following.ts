@@ -5,6 +5,7 @@ import type { Command } from 'commander'
 import { OperationalError } from '../../base/errors.ts'
 import { spellAge } from '../../base/readable.ts'
 import type { Client } from '../../client/client.ts'
+import { Pause } from '../../migrate/cutover/pause.ts'
 import { type FollowResult, follow } from '../../migrate/follow/follow.ts'
 import { FollowerLink, type LinkStatus } from '../../migrate/follow/link.ts'
 import { type Plan, type PlanFlags, readPlan } from '../../migrate/follow/plan.ts'
@@ -76,12 +77,12 @@ export function followCommand(migrate: Command, given: FollowFlags): Promise<voi
   })
 }
 
-function planIn(workDir: string): Plan {
+export function planIn(workDir: string): Plan {
   return readPlan(workDir) ?? refuse(`\`slotcast migrate follow\` has not run in ${workDir}`)
 }
 
 /** The load of the plan, or null if the target has another one or none. */
-async function loadOf(target: Client, { loadName }: Plan): Promise<LoadRecord | null> {
+export async function loadOf(target: Client, { loadName }: Plan): Promise<LoadRecord | null> {
   const { load } = await askLoad(target, ['STATUS'])
   return load?.name === loadName ? load : null
 }
@@ -145,6 +146,8 @@ export function abortCommand(migrate: Command, flags: Flags): Promise<void> {
       await abortLoad(target, load.id)
       return load.id
     })
+    // A `cutover` that was killed may have left the source paused.
+    if (Pause.isNoted(workDir)) await new Pause(workDir, id, sourceOf(plan)).undo()
     // A follower that runs sees the abort, and removes its spool itself.
     const lock = lockDirectory(workDir, 'exclusive')
     if (lock !== null) removeSpool(workDir)

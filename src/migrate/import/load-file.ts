@@ -1,4 +1,4 @@
-// Gives the keys, functions and scripts of an RDB file to a load. survey.ts does the same with a load that is only tried.
+// Gives the keys, functions and scripts of an RDB file to a load, or to a trial of one.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Inventory } from '../inventory.ts'

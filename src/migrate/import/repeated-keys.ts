@@ -33,6 +33,7 @@ export class RepeatedKeys {
   /** For each slot of each database of the target: the number of its only origin, SHARED, or 0. */
   readonly #owners = new Int32Array(DATABASE_COUNT * SLOT_COUNT)
   readonly #counts = new Float64Array(DATABASE_COUNT * SLOT_COUNT)
+  #keys = 0
 
   constructor(inventory: Inventory, passKeysMax = PASS_KEYS_MAX) {
     this.#inventory = inventory
@@ -43,6 +44,7 @@ export class RepeatedKeys {
   note(file: RdbFile, database: number, key: Buffer): void {
     const cell = this.#cellOf(database, key)
     if (cell < 0) return
+    this.#keys += 1
     const origin = this.#originOf(file, database)
     const owner = this.#owners[cell]
     this.#owners[cell] = owner === 0 || owner === origin ? origin : SHARED
@@ -51,6 +53,7 @@ export class RepeatedKeys {
 
   /** The widest range of slots without keys, if keys are spread over the others. It hints at a missing file. */
   gap(): readonly [first: number, last: number] | null {
+    if (this.#keys < SPREAD_SLOTS) return null
     const used = [...this.#owners.subarray(0, SLOT_COUNT).keys()].filter(i => this.#owners[i] !== 0)
     let widest: readonly [number, number] = [0, 0]
     for (const [i, slot] of [...used, SLOT_COUNT].entries()) {
@@ -62,12 +65,12 @@ export class RepeatedKeys {
 
   /** Adds the repeated keys to the inventory's refusals. @param onProgress gets the share that is done */
   async find(files: readonly RdbFile[], onProgress: (done: number) => void): Promise<void> {
-    const sum = (isCounted: (cell: number) => boolean): number =>
-      this.#counts.reduce((total, count, cell) => total + (isCounted(cell) ? count : 0), 0)
     // Only a damaged file repeats its own keys, which is worth one pass and no more.
-    const takesAll = sum(() => true) <= this.#passKeysMax
+    const takesAll = this.#keys <= this.#passKeysMax
     const isSuspect = (cell: number): boolean => takesAll || this.#owners[cell] === SHARED
-    const suspects = sum(isSuspect)
+    const suspects = takesAll
+      ? this.#keys
+      : this.#counts.reduce((sum, count, cell) => sum + (isSuspect(cell) ? count : 0), 0)
     const passes = Math.ceil(suspects / this.#passKeysMax)
     if (passes === 0) return
     const table = new Uint32Array(ROW * Math.ceil(suspects / passes / TABLE_LOAD + 1024))

@@ -53,7 +53,9 @@ export class RespClient {
       if (parsed instanceof Error) return fail(`the address ${parsed.message}`)
       const socket = tls === undefined ? connect(parsed) : connectSecurely(parsed, tls)
       socket.setNoDelay(true).setKeepAlive(true, SILENCE_MS)
-      const timer = setTimeout(() => socket.destroy(new Error('no answer')), CONNECT_MS)
+      const silent = (): Error =>
+        new Error(socket.connecting ? 'no answer' : 'no TLS handshake; without TLS, use redis://')
+      const timer = setTimeout(() => socket.destroy(silent()), CONNECT_MS)
       socket.once('close', () => clearTimeout(timer))
       socket.once('error', error => fail(reasonOf(error)))
       socket.once(tls === undefined ? 'connect' : 'secureConnect', () => {
@@ -145,5 +147,6 @@ function connectSecurely(address: { host: string; port: number }, tls: TlsOption
 function reasonOf(error: Error & { code?: unknown; reason?: string }): string {
   if (error.code === 'ECONNREFUSED') return 'connection refused'
   if (error.code === 'ENOTFOUND') return 'the host name is unknown'
-  return error.reason ?? (error.message || `${error.code}`)
+  // Node.js adds advice on its own flags.
+  return error.reason ?? (error.message.replace(/; if the root CA.*/, '') || `${error.code}`)
 }

@@ -1,0 +1,223 @@
+// `slotcast migrate verify` and `cutover`. Both talk to the `follow` that runs with the same work directory.
+
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Command } from 'commander'
+import { OperationalError } from '../../base/errors.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { Client } from '../../client/client.ts'
+import { orRefuse } from '../../config/command-line.ts'
+import { readDuration } from '../../config/quantities.ts'
+import { type CutoverOutcome, cutOver } from '../../migrate/cutover/cutover.ts'
+import { disconnectClients, finishDecided } from '../../migrate/cutover/finish.ts'
+import { Pause } from '../../migrate/cutover/pause.ts'
+import { FollowerLink } from '../../migrate/follow/link.ts'
+import type { Plan } from '../../migrate/follow/plan.ts'
+import { counted } from '../../migrate/refused.ts'
+import { Selection } from '../../migrate/selection.ts'
+import { itemsOf } from '../../migrate/source/reply-parser.ts'
+import type { Source } from '../../migrate/source/source.ts'
+import { copyUsers, parseUsers } from '../../migrate/users.ts'
+import { Sides } from '../../migrate/verify/sides.ts'
+import {
+  DIFFERENCES_MAX,
+  isEqual,
+  listDifferences,
+  type Outcome,
+  verify,
+} from '../../migrate/verify/verify.ts'
+import { Watch } from '../../migrate/verify/watch.ts'
+import { lockDirectory } from '../../system/directory-lock.ts'
+import { refuse, show } from '../ctl/output/output.ts'
+import { targetOf } from '../ctl/target.ts'
+import { loadOf, planIn } from './following.ts'
+import type { Progress } from './progress.ts'
+import { EXIT_REFUSED, onSignals, run } from './run.ts'
+import { sourceOf } from './source-flags.ts'
+import { connectTarget } from './target.ts'
+
+const DIFFERENCES_SHOWN = 20
+const TIMEOUT_MS_MAX = 3_600_000
+
+type Flags = { readonly json?: boolean; readonly workDir: string }
+type CutoverFlags = Flags & {
+  readonly timeout: string
+  readonly writersStopped?: boolean
+  readonly users?: boolean
+}
+
+type Parts = {
+  readonly plan: Plan
+  readonly source: Source
+  readonly target: Client
+  /** Connects to the follower and the source. */
+  watch(): Promise<Watch>
+}
+
+/** Runs `work` as the only comparison of the directory: each takes the changed keys away from the follower. */
+async function withParts(
+  migrate: Command,
+  workDir: string,
+  work: (parts: Parts) => Promise<void>,
+): Promise<void> {
+  const plan = planIn(workDir)
+  const source = sourceOf(plan)
+  mkdirSync(join(workDir, 'comparing'), { recursive: true })
+  const lock = lockDirectory(join(workDir, 'comparing'), 'exclusive')
+  if (lock === null) refuse(`another \`verify\` or \`cutover\` uses ${workDir}`)
+  const targets = new Map<number, Promise<Client>>()
+  const openTarget = (database: number) =>
+    getOrMake(targets, database, () => connectTarget(migrate, database))
+  let link: FollowerLink | undefined
+  let sides: Sides | undefined
+  const watch = async (): Promise<Watch> => {
+    link = await FollowerLink.open(workDir)
+    sides = new Sides(source, (await source.discover()).primaries, new Selection(plan), openTarget)
+    return new Watch(workDir, link, sides)
+  }
+  try {
+    const target = await openTarget(0)
+    if ((await loadOf(target, plan)) === null)
+      refuse(`the target has no load of ${workDir}: is --address that of \`follow\`?`)
+    await work({ plan, source, target, watch })
+  } finally {
+    link?.close()
+    sides?.close()
+    await Promise.allSettled([...targets.values()].map(async client => (await client).close()))
+    lock.release()
+  }
+}
+
+export function verifyCommand(migrate: Command, flags: Flags): Promise<void> {
+  return run(flags, progress =>
+    withParts(migrate, flags.workDir, async parts => {
+      const watch = await parts.watch()
+      const outcome = await verify(watch, progress.show)
+      progress.clear()
+      if (!isEqual(outcome)) return showDifferences(flags, outcome, 'The two sides differ.')
+      const changed = watch.changed?.size ?? null
+      const rest = changed === null ? 'too many keys' : counted(changed, 'key')
+      show(flags, { ok: true, keys: outcome.keys, changed }, () =>
+        [
+          `ok: compared ${counted(outcome.keys, 'key')}, and found no difference`,
+          ...(changed === 0 ? [] : [`${rest} changed meanwhile; \`cutover\` compares those again`]),
+        ].join('\n'),
+      )
+    }),
+  )
+}
+
+export function cutoverCommand(migrate: Command, flags: CutoverFlags): Promise<void> {
+  return run(flags, progress => {
+    const timeoutMs = orRefuse('--timeout', readDuration(flags.timeout, 'ms', 's'))
+    if (timeoutMs < 1 || timeoutMs > TIMEOUT_MS_MAX) refuse('--timeout must be from 1ms to 1h')
+    return withParts(migrate, flags.workDir, async parts => {
+      const { plan, source, target } = parts
+      const pause = new Pause(flags.workDir, plan.loadId, source)
+      const warnings: string[] = []
+      let outcome: CutoverOutcome | null = null
+      if (!(await finishDecided(target, plan.loadId, source, pause))) {
+        // A run that was killed may have left the source paused.
+        await pause.undo()
+        const watch = await parts.watch()
+        if (flags.users)
+          for (const text of await copySourceUsers(migrate, watch, target)) warnings.push(text)
+        outcome = await guarded(watch, pause, progress, { ...flags, timeoutMs })
+        progress.clear()
+        if (!isEqual(outcome))
+          return showDifferences(
+            flags,
+            outcome,
+            'Nothing was cut over: the source takes writes, and is still followed.',
+          )
+      }
+      // A later run leaves alone the clients of a source that its operator has opened again.
+      if (!pause.isFinished) for (const text of await disconnectClients(source)) warnings.push(text)
+      pause.finish()
+      showDone(flags, outcome, pause.undoing, [...warnings, ...pause.warnings])
+    })
+  })
+}
+
+/** Runs the cut-over so that a signal gives the source its settings back before the process ends. */
+async function guarded(
+  watch: Watch,
+  pause: Pause,
+  progress: Progress,
+  options: CutoverFlags & { readonly timeoutMs: number },
+): Promise<CutoverOutcome> {
+  const forget = onSignals(() => {
+    if (pause.isDecided) progress.say('it is too late to stop: the target is being opened')
+    else
+      watch.abort(
+        new OperationalError(
+          'CONFIG',
+          'interrupted; the source takes writes, and is still followed',
+        ),
+      )
+  })
+  try {
+    return await cutOver(watch, pause, { ...options, onProgress: progress.show, say: progress.say })
+  } catch (error) {
+    if (pause.isDecided)
+      progress.say(
+        'the target may have taken over, so the source still refuses writes: run `cutover` again',
+      )
+    throw error
+  } finally {
+    forget()
+  }
+}
+
+async function copySourceUsers(
+  migrate: Command,
+  { sides }: Watch,
+  target: Client,
+): Promise<string[]> {
+  const server = await sides.server(sides.primaries[0]?.address ?? '')
+  const users = parseUsers(itemsOf(await server.call('ACL', 'LIST')).map(String), 'ACL LIST')
+  return copyUsers(target, users, targetOf(migrate).access.username)
+}
+
+function showDifferences(flags: Flags, outcome: Outcome, verdict: string): void {
+  const differences = listDifferences(outcome)
+  const { countDifference } = outcome
+  const more = differences.length - DIFFERENCES_SHOWN
+  process.exitCode = EXIT_REFUSED
+  show(flags, { ok: false, differences, countDifference }, () =>
+    [
+      ...differences
+        .slice(0, DIFFERENCES_SHOWN)
+        .map(
+          ({ database, key, text }) =>
+            `${key}${database ? ` (database ${database})` : ''}: ${text}`,
+        ),
+      more > 0 && `and ${differences.length === DIFFERENCES_MAX ? 'at least ' : ''}${more} more`,
+      countDifference,
+      `${verdict} To copy again, run \`migrate abort\` and \`migrate follow\`.`,
+    ]
+      .filter(Boolean)
+      .join('\n'),
+  )
+}
+
+/** @param outcome null: an earlier run has decided */
+function showDone(
+  flags: Flags,
+  outcome: CutoverOutcome | null,
+  undoing: readonly string[],
+  warnings: readonly string[],
+): void {
+  const { pausedMs = null, keys = null } = outcome ?? {}
+  show(flags, { ok: true, pausedMs, keys, undoing, warnings }, () =>
+    [
+      ...warnings.map(text => `warning: ${text}`),
+      'The cut-over is done: point your clients at Slotcast.',
+      pausedMs !== null && `Writes were paused for ${pausedMs} ms.`,
+      undoing.length > 0 && 'The source refuses writes until it restarts, or until you run:',
+      ...undoing.map(line => `  ${line}`),
+    ]
+      .filter(Boolean)
+      .join('\n'),
+  )
+}

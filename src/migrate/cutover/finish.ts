@@ -1,0 +1,49 @@
+// What follows from the decision of a cut-over. Any process can do it, also without a follower.
+
+import type { Executor } from '../../client/executor.ts'
+import { askLoad, endLoad } from '../load/target.ts'
+import { Refused } from '../refused.ts'
+import type { Source } from '../source/source.ts'
+import type { Pause } from './pause.ts'
+
+/**
+ * Finishes a cut-over whose process has ended after the decision.
+ *
+ * @returns false: nothing was decided, or the source has taken writes again since, so a cut-over must begin anew
+ * @throws Refused if the load was aborted; the source is then open again
+ */
+export async function finishDecided(
+  target: Executor,
+  loadId: number,
+  source: Source,
+  pause: Pause,
+): Promise<boolean> {
+  const { load } = await askLoad(target, ['STATUS'])
+  if (load?.id !== loadId || load.state.startsWith('abort')) {
+    await pause.undo()
+    throw new Refused(`load ${loadId} was aborted`)
+  }
+  if (load.state === 'open') {
+    if (!pause.isDecided || load.flaw !== '' || pause.undoing.length === 0) return false
+    if (!(await pause.holds((await source.discover()).primaries))) return false
+  } else if (!pause.isDecided) throw new Refused(`load ${loadId} was ended without a cut-over`)
+  await endLoad(target, loadId)
+  return true
+}
+
+/** Makes the clients of the source connect anew, which lets them find a changed address. @returns warnings */
+export async function disconnectClients(source: Source): Promise<string[]> {
+  const warnings: string[] = []
+  const warn = (error: unknown): undefined =>
+    void warnings.push(`clients of the source stay connected: ${(error as Error).message}`)
+  const map = await source.discover().catch(warn)
+  const disconnect = async (address: string): Promise<void> => {
+    const client = await source.connect(address)
+    await Promise.all(
+      ['normal', 'pubsub'].map(type => client.call('CLIENT', 'KILL', 'TYPE', type)),
+    ).finally(() => client.close())
+  }
+  const addresses = map?.primaries.flatMap(({ address, replicas }) => [address, ...replicas]) ?? []
+  await Promise.all(addresses.map(address => disconnect(address).catch(warn)))
+  return warnings
+}

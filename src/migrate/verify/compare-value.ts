@@ -1,0 +1,145 @@
+// Compares the value of one key on both sides, page by page. Each function returns the first difference, or null.
+
+import { isDeepStrictEqual } from 'node:util'
+import { spellKey } from '../refused.ts'
+import { ReplyError } from '../source/reply-parser.ts'
+import { bytesOf, type KeyReads, listOf, type Plain } from './sides.ts'
+
+/** A quick comparison reads only both ends of a value with more elements. */
+export const QUICK_ELEMENTS_MAX = 10_000
+const PAGE_BYTES = 1024 * 1024
+const PAGE_ELEMENTS_MAX = 1000
+/** Redis 6.2 tells only the time that is left, and sends a replica such times too. */
+const RELATIVE_EXPIRY_MS = 5_000
+/** The header of a HyperLogLog, which ends with a cached count. PFCOUNT writes that on one side only. */
+const SKETCH_HEADER = /^(HYLL.{4}).{8}/s
+
+type Extent = {
+  /** The memory that the value takes at the source, to choose the size of pages. */
+  readonly bytes: number
+  readonly isQuick: boolean
+}
+
+export type Compare = (reads: KeyReads, extent: Extent) => Promise<string | null>
+
+export function differs(
+  what: string,
+  source: Plain | undefined,
+  target: Plain | undefined,
+): string | null {
+  if (source === target) return null
+  const [here, there] = [source, target].map(value => spellKey(bytesOf(value ?? 'none')))
+  return `${what} is ${here} at the source, and ${there} at the target`
+}
+
+export function pageSize(count: number, { bytes }: Extent): number {
+  return Math.max(1, Math.min(PAGE_ELEMENTS_MAX, Math.floor((PAGE_BYTES * count) / bytes)))
+}
+
+/** Undefined if the source is too old for the command. */
+function ifKnown(reply: Promise<Plain>): Promise<Plain | undefined> {
+  return reply.catch((error: unknown) => {
+    if (error instanceof ReplyError && error.message.includes('unknown command')) return undefined
+    throw error
+  })
+}
+
+export async function compareExpiry({ key, source, target }: KeyReads): Promise<string | null> {
+  const [here, there] = await Promise.all([
+    ifKnown(source(['PEXPIRETIME', key])),
+    target(['PEXPIRETIME', key]),
+  ])
+  // Times beyond 2^53 ms are rounded.
+  if (here !== undefined)
+    return Number(here) === Number(there) ? null : differs('the expiry', here, there)
+  const left = Number(await source(['PTTL', key]))
+  const time = left < 0 ? left : Date.now() + left
+  const isNear = Math.abs(time - Number(there)) <= (left < 0 ? 0 : RELATIVE_EXPIRY_MS)
+  return isNear ? null : differs('the expiry', `${time}`, there)
+}
+
+export const compareString: Compare = async ({ key, both }) => {
+  const [here, there] = (await both(['GET', key])).map(
+    text => text && `${text}`.replace(SKETCH_HEADER, '$1'),
+  )
+  return here === there ? null : 'the strings differ'
+}
+
+/** For values whose elements have positions. */
+function byRanges(
+  length: string,
+  range: string,
+  form: (reply: Plain) => unknown,
+  ...flags: string[]
+): Compare {
+  return async ({ key, both }, extent) => {
+    const [here, there] = await both([length, key])
+    if (here !== there) return differs('the length', here, there)
+    const count = Number(here)
+    const page = pageSize(count, extent)
+    const isCut = extent.isQuick && count > QUICK_ELEMENTS_MAX
+    for (let first = 0; first < count; first = isCut && first === 0 ? count - page : first + page) {
+      const last = Math.min(first + page, count) - 1
+      const [a, b] = (await both([range, key, first, last, ...flags])).map(form)
+      if (!isDeepStrictEqual(a, b)) return `the elements ${first} to ${last} differ`
+    }
+    return null
+  }
+}
+
+export const compareList = byRanges('LLEN', 'LRANGE', reply => reply)
+
+/** Servers spell scores in different ways, and RESP3 puts each with its member. Adding 0 makes -0 equal to 0. */
+function scored(reply: Plain): unknown {
+  const score = (text: Plain): number => Number(`${text}`.replace(/inf$/, 'Infinity')) + 0
+  const items: readonly Plain[] = listOf(reply).flatMap(item => item)
+  return items.map((item, i) => (i % 2 === 0 ? item : score(item)))
+}
+
+export const compareSortedSet = byRanges('ZCARD', 'ZRANGE', scored, 'WITHSCORES')
+
+/** For values without an order: both have one length, and the target has each element of the source. */
+function byScan(
+  length: string,
+  scan: string,
+  comparePage: (reads: KeyReads, items: readonly Plain[]) => Promise<string | null>,
+): Compare {
+  return async (reads, extent) => {
+    const { key, source, both } = reads
+    const [here, there] = await both([length, key])
+    if (here !== there) return differs('the length', here, there)
+    const page = pageSize(Number(here), extent)
+    const isCut = extent.isQuick && Number(here) > QUICK_ELEMENTS_MAX
+    let cursor = '0'
+    do {
+      const [next, items] = listOf(await source([scan, key, cursor, 'COUNT', page]))
+      const difference = listOf(items).length > 0 ? await comparePage(reads, listOf(items)) : null
+      if (difference !== null) return difference
+      cursor = `${next}`
+    } while (cursor !== '0' && !isCut)
+    return null
+  }
+}
+
+export const compareSet = byScan('SCARD', 'SSCAN', async ({ key, target }, members) => {
+  const missing = listOf(await target(['SMISMEMBER', key, ...members.map(bytesOf)])).indexOf('0')
+  return missing < 0 ? null : `the target lacks the member ${spellKey(bytesOf(members[missing]))}`
+})
+
+export const compareHash = byScan('HLEN', 'HSCAN', async ({ key, source, target }, items) => {
+  const fields = items.filter((_, i) => i % 2 === 0).map(bytesOf)
+  const expiries = ['HPEXPIRETIME', key, 'FIELDS', fields.length, ...fields]
+  const [values, here] = await Promise.all([
+    target(['HMGET', key, ...fields]),
+    ifKnown(source(expiries)),
+  ])
+  const changed = fields.find((_, i) => listOf(values)[i] !== items[i * 2 + 1])
+  if (changed !== undefined) return `the field ${spellKey(changed)} differs`
+  if (here === undefined) return null
+  const there = listOf(await target(expiries))
+  const i = listOf(here).findIndex((expiry, at) => expiry !== there[at])
+  const field = fields[i]
+  return field
+    ? differs(`the expiry of the field ${spellKey(field)}`, listOf(here)[i], there[i])
+    : null
+})
