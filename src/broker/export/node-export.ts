@@ -23,6 +23,9 @@ const FRAMES_AT_ONCE_MAX = 8_192
 
 const leaderChanged = fail('TRYAGAIN the leader of a shard has changed, or is too busy')
 const isLoading = fail('ERR a load is copying keys into the cluster, so its data is not whole')
+const busy = fail(
+  'ERR this node serves one export at a time. The other one ends at the latest a minute after its client',
+)
 const silent = fail(`ERR the client of the export was silent for ${SILENT_MS_MAX / 1000} seconds`)
 export const memoryFull = fail('OOM the export has ended, because the memory of the node is full')
 
@@ -74,8 +77,7 @@ export class NodeExport implements Requester<Reply> {
     const { current } = context.exports
     if (current !== null) {
       const isRepeated = client.id !== null && client.id === current.client.id
-      if (!isRepeated && !current.client.isGone())
-        return fail('ERR this node has an export already, and serves one at a time')
+      if (!isRepeated && !current.client.isGone()) return busy
       current.end()
     }
     context.exports.current = new NodeExport(context, client)

@@ -16,6 +16,7 @@ import { type ExportClient, type ExportContext, memoryFull, NodeExport } from '.
 const VERSION = 11
 const MARK_BYTES = 40
 const STEP_BYTES = 32 * 1024
+const LONG_CHUNK_BYTES = 1024 * 1024
 /** A value is copied while it is written. A node whose memory is full does that only up to this size. */
 const SMALL_VALUE_BYTES = 32 * 1024 * 1024
 const NOTHING = Buffer.alloc(0)
@@ -83,7 +84,10 @@ class Transfer implements ExportClient {
     const mark = Buffer.from(ports.random.bytes(MARK_BYTES / 2)).toString('hex')
     yield Buffer.from(`$EOF:${mark}\r\n`)
     while (this.#file.nodes === 0) {
-      yield* this.#file.write(open.next(STEP_BYTES))
+      const chunk = open.next(STEP_BYTES)
+      // A long element comes at once, and each copy of it gets a step.
+      if (chunk.length > LONG_CHUNK_BYTES) yield NOTHING
+      yield* this.#file.write(chunk)
       if (this.#file.heldBytes > SMALL_VALUE_BYTES && ports.memoryFull(null)) open.abort(memoryFull)
       yield NOTHING
     }

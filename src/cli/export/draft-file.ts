@@ -12,8 +12,6 @@ import {
 import { dirname } from 'node:path'
 import { OperationalError } from '../../base/errors.ts'
 
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const
-
 /** Its methods throw OperationalError CONFIG. */
 export class DraftFile {
   bytes = 0
@@ -21,10 +19,6 @@ export class DraftFile {
   readonly #draft: string
   /** null: it is closed. */
   #descriptor: number | null
-  readonly #onSignal = (signal: NodeJS.Signals): void => {
-    this.discard()
-    process.kill(process.pid, signal)
-  }
 
   constructor(path: string) {
     this.#path = path
@@ -35,7 +29,6 @@ export class DraftFile {
         throw new Error('it is not a regular file')
       return openSync(this.#draft, 'wx', 0o600)
     })
-    for (const signal of SIGNALS) process.on(signal, this.#onSignal)
   }
 
   #try<T>(work: () => T): T {
@@ -65,7 +58,6 @@ export class DraftFile {
 
   /** Closes the file, and removes it unless it was committed. */
   discard(): void {
-    for (const signal of SIGNALS) process.off(signal, this.#onSignal)
     if (this.#descriptor !== null) closeSync(this.#descriptor)
     this.#descriptor = null
     rmSync(this.#draft, { force: true })

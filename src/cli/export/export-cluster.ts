@@ -33,6 +33,8 @@ export type ExportOptions = {
   /** Whether the file is written although it lacks something. */
   readonly isLossy: boolean
   readonly onRetry?: (why: string) => void
+  /** Ends the export in order, with the signal's reason as its error. */
+  readonly signal?: AbortSignal
   readonly cutMsMax?: number
 }
 
@@ -133,6 +135,7 @@ class ClusterExport {
   async #cutAll(): Promise<readonly NodeCut[]> {
     const end = performance.now() + (this.#options.cutMsMax ?? CUT_MS_MAX)
     for (;;) {
+      this.#options.signal?.throwIfAborted()
       const faults: OperationalError[] = []
       const cuts: NodeCut[] = []
       const begin = async (address: string): Promise<void> => {
@@ -164,6 +167,7 @@ class ClusterExport {
       })
       const chunk = kind?.$case === 'bulk' ? kind.value : Buffer.alloc(0)
       if (chunk.length === 0) throw new Interrupted('PEER', `${address}: its data ends too early`)
+      this.#options.signal?.throwIfAborted()
       offset += chunk.length
       for (const piece of file.write(chunk)) {
         draft.write(piece)

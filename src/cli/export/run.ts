@@ -29,6 +29,14 @@ function lineOf({ text, count, keys }: Loss): string {
   return `  ${text}\n    ${counted(count, 'key')}: ${keys.join(', ')}${more}\n`
 }
 
+/** A process that just ended would leave its draft behind, and block the next export for a minute. */
+function stopSignal(): AbortSignal {
+  const controller = new AbortController()
+  const stopped = new OperationalError('PEER', 'the export was stopped, and no file was written')
+  for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => controller.abort(stopped))
+  return controller.signal
+}
+
 /** @returns the exit code. @throws OperationalError */
 export async function runExport(command: Command): Promise<number> {
   const flags = command.opts<ExportFlags>()
@@ -41,6 +49,7 @@ export async function runExport(command: Command): Promise<number> {
     slots,
     version,
     isLossy: flags.lossy === true,
+    signal: stopSignal(),
     onRetry: why => process.stderr.write(`slotcast: ${why}; beginning again\n`),
   })
   const { isWritten, keys, libraries, bytes, losses } = outcome

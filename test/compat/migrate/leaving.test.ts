@@ -288,8 +288,13 @@ async function whileSlotsMove(clients: Clients): Promise<void> {
   assert.equal(count, keys.filter(key => slotOfKey(key) <= 5460).length)
 }
 
-async function withNodesDown(clients: Clients): Promise<void> {
+async function withNodesDown(t: TestContext, clients: Clients): Promise<void> {
   const { cluster, path } = clients
+  const stop = new AbortController()
+  const checks = t.mock.method(stop.signal, 'throwIfAborted')
+  // The second check comes when all nodes have their cuts.
+  checks.mock.mockImplementationOnce(() => assert.fail('stopped'), 1)
+  await assert.rejects(clients.export({ signal: stop.signal }), /stopped/)
   const { keys } = await clients.export()
   cluster.node(3).signal('SIGKILL')
   assert.equal((await clients.export()).keys, keys)
@@ -319,7 +324,7 @@ test('data leaves a cluster, and comes by MIGRATE', { skip }, t =>
       await t.test('redis-cli --cluster import', () => byClusterImport(clients))
       await clients.flush()
       await t.test('an export is whole while slots move', () => whileSlotsMove(clients))
-      await t.test('an export needs a leader for each slot', () => withNodesDown(clients))
+      await t.test('an export needs a leader for each slot', () => withNodesDown(t, clients))
     } finally {
       await clients.close()
     }

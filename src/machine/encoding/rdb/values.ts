@@ -8,6 +8,7 @@ import type { Ms } from '../../../base/types.ts'
 import type { AnyValue } from '../../keys/value-types.ts'
 import type { Prng } from '../../prng.ts'
 import { StreamBuilder } from '../../stream/stream-builder.ts'
+import { PART_GROUP_NAME } from '../../stream/stream-cut.ts'
 import { MAKERS } from './makers.ts'
 import { PayloadReader, PayloadWriter, versionOf } from './payload.ts'
 import { type RdbType, rdbType, readValue, skipValue, type ValueSink } from './types.ts'
@@ -15,6 +16,9 @@ import { oldestVersionOf, typeNumberOf, writeValue } from './value-writer.ts'
 
 /** The types that are read below REDIS_8_LEVEL. */
 const FIRST_TYPES = new Set([0, 1, 2, 3, 4, 5, 11, 12, 13, 14, 16, 17, 18, 20])
+
+/** A group takes 8 bytes of a payload, and a hundred times as much memory. */
+const GROUPS_MAX = 200_000
 
 function typeOf(bytes: Buffer, reader: PayloadReader, level: Level): RdbType | null {
   const number = reader.u8()
@@ -48,8 +52,11 @@ export function valueOfPayload(
     return readAll(reader, type, { word: take, part: () => false }) ? finish() : null
   }
   const builder = new StreamBuilder()
-  const part = (next: Buffer): boolean =>
-    builder.read(new Reader(next, 0, next.length, true)) === null
+  let groups = 0
+  const part = (next: Buffer): boolean => {
+    if (next[0] === PART_GROUP_NAME) groups += 1
+    return groups <= GROUPS_MAX && builder.read(new Reader(next, 0, next.length, true)) === null
+  }
   const stream = readAll(reader, type, { word: () => false, part }) ? builder.finish() : null
   return typeof stream === 'string' ? null : stream
 }
@@ -69,10 +76,11 @@ export function expandedBytes(bytes: Buffer, level: Level = FIRST_LEVEL): number
   return reader.expanded
 }
 
-/** `value` at the time `now` as a payload, or null if that has more than `bytesMax` bytes. */
+/** `value` at the time `now` as a payload, or null if that has more than `bytesMax` bytes or too many groups. */
 export function payloadOf(value: AnyValue, bytesMax: number, now: Ms): Buffer | null {
   // No table has twice as many bytes in memory as in its payload.
   if ('bytesOf' in value && 'size' in value && value.bytesOf(value.size) > bytesMax * 2) return null
+  if (value.type === 'stream' && value.groups.size > GROUPS_MAX) return null
   const version = oldestVersionOf(value, now)
   const writer = new PayloadWriter(typeNumberOf(value, version, now))
   for (const _ of writeValue(writer, value, version, now)) if (writer.length > bytesMax) return null

@@ -110,7 +110,7 @@ test('a node has one export, until it is ended, silent, or in the way of writes'
   const { rig, client } = standalone()
   const ask = (...words: string[]) => plain(client.ask('SLOTCAST', 'EXPORT', ...words))
   begin(rig)
-  assert.match(String(begin(rig, 'y')), /one at a time/)
+  assert.match(String(begin(rig, 'y')), /one export at a time/)
   assert.match(String(ask('READ', 'y', '0')), /no such export/)
   assert.match(String(ask('READ', 'x', '5')), /is at offset 0/)
   rig.clock.advance(SILENT_MS_MAX - 1_000)
@@ -164,7 +164,7 @@ test('SYNC makes a small piece only when the one before is taken', () => {
 test('SYNC ends without its mark when the client is silent, and makes way when it is gone', () => {
   const { rig } = standalone()
   const first = syncing(rig)
-  assert.match(syncing(rig).client.heard.join(), /one at a time/)
+  assert.match(syncing(rig).client.heard.join(), /one export at a time/)
   first.client.close('gone')
   const second = syncing(rig)
   rig.clock.advance(SILENT_MS_MAX)

@@ -89,6 +89,17 @@ test('a forged stream is refused', () => {
   }
 })
 
+test('a payload cannot fill the memory with groups', () => {
+  const writer = new RdbWriter()
+  writer.count(200_001)
+  for (let i = 0; i <= 200_000; i += 1) {
+    writer.word(Buffer.of(i >> 16, i >> 8, i))
+    writer.u32(0)
+  }
+  const bytes = sealed(['0f 00 00 0000', writer.take()])
+  assert.equal(new Runner(REDIS_8_LEVEL).run('RESTORE', 's', 0, bytes), '!ERR Bad data format')
+})
+
 test('DUMP has the old bytes below cluster version 8, and for a stream with settings', () => {
   for (const level of [REDIS_8_LEVEL - 1, REDIS_8_LEVEL]) {
     const r = new Runner(level)
