@@ -181,7 +181,8 @@ test('a forged dump is refused, or makes a consistent value', () => {
             assert.ok(ERRORS.has(answer.split(':')[0] as string), answer)
             continue
           }
-          assertSound(valueAt(other.machine.keyspace, key) as Value)
+          // A hash whose fields have all expired leaves no key.
+          for (const record of recordsOf(other.machine.keyspace)) assertSound(record.value)
           const kept = snapshotBytes(other.machine)
           assert.deepEqual(snapshotBytes(restored(kept)), kept)
           play(other, later)

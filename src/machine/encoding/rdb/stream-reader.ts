@@ -228,8 +228,7 @@ function readIdempotence(reader: RdbReader): Idempotence | null {
   if (!Number.isSafeInteger(duration + maxSize)) reader.refuse('a setting of IDMP is invalid')
   const idempotence = new Idempotence()
   idempotence.adopt({ duration, maxSize, added, duplicates })
-  // Redis keeps them by name, and we by the time of their last entry.
-  for (const [name, iids] of producers.sort(([, a], [, b]) => a.lastMs - b.lastMs))
+  for (const [name, iids] of producers)
     if (!idempotence.adoptProducer(name, iids)) reader.refuse('a producer of IDMP is repeated')
   return idempotence
 }
