@@ -1,5 +1,7 @@
 // Builds strings, lists, sets, hashes and sorted sets from their words.
 //
+// A score is a text. An expiring field has a third word: its expiry in Unix ms, or 0.
+//
 // The words come from clients and files, so empty values and repeated members or fields are refused.
 
 import { ExpiringHash, FIELD_EXPIRY_MAX } from '../../hash/expiring-hash.ts'
@@ -17,16 +19,6 @@ import type { TakeWord } from './packs.ts'
 export const WORDS_KINDS = ['string', 'list', 'set', 'hash', 'zset', 'expiring-hash'] as const
 
 export type WordsKind = (typeof WORDS_KINDS)[number]
-
-/** A score is a text. The third word of an expiring field is its expiry in Unix ms, or 0. */
-export const WORDS_PER_ELEMENT: Readonly<Record<WordsKind, number>> = {
-  string: 1,
-  list: 1,
-  set: 1,
-  hash: 2,
-  zset: 2,
-  'expiring-hash': 3,
-}
 
 /**
  * `take` keeps a view of an element's first word until its last one. `finish` returns null if the words are no whole
