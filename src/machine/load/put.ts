@@ -147,7 +147,10 @@ export class Put {
       state.kept += 1
       return ifExists === 'keep' ? null : 'it exists already'
     }
-    keyspace.place(key, value, expiry)
+    // While clients cannot read, nobody needs to be woken for each key.
+    if (state.phase === 'copying' && !keyspace.has(key))
+      keyspace.adopt(key, value, keyspace.nextNumber, expiry, keyspace.shared.index)
+    else keyspace.place(key, value, expiry)
     keyspace.notify(EVENT.GENERIC, 'restore', key)
     state.loaded += 1
     return null

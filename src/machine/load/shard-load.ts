@@ -109,6 +109,9 @@ export class ShardLoad {
     if (kind === 'abort' && isExclusive)
       for (const database of this.#keyspace.databases) if (database.stored > 0) database.clear()
     this.become(Object.assign(new LoadState(), { id: load }))
+    // Commands that began to wait before the load may have their keys now.
+    this.#keyspace.shared.changeNumber += 1
+    if (isExclusive) this.#keyspace.shared.wakeAll()
     return true
   }
 

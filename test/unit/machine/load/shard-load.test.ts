@@ -53,6 +53,16 @@ test('an exclusive load refuses clients from its very command on, and an abort e
   assert.equal(shard.machine.size, 1)
 })
 
+test('the end lets the commands run again that have waited since before the load', () => {
+  const shard = new LoadingShard()
+  const { touched } = shard.machine.keyspace.shared
+  shard.begin()
+  shard.put(frames => addKey(frames, 'jobs', 'list', ['x']))
+  touched.take()
+  shard.take({ kind: 'end', load: 1 })
+  assert.equal(touched.take(), 'all')
+})
+
 test('a shard with keys refuses an exclusive load, serves on, and keeps them at the abort', () => {
   const shard = new LoadingShard()
   shard.run('SET', 'a', 1)
