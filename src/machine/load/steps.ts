@@ -3,7 +3,7 @@
 //   SLOTCAST.LOAD head [bytes ...]
 //   head := u8 kind, varint load, varint attempt, varint number, u8 isExclusive, u8 hasSlots
 //
-// A field that the kind does not have is 0. The frames of a PUT may be longer than a word, so they are cut into several.
+// A field that the kind does not have is 0. The frames of a PUT may be too long for one word.
 
 import { Argv } from '../../base/argv.ts'
 import { Reader, Writer } from '../../base/bytes.ts'

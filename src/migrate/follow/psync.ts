@@ -135,9 +135,9 @@ export class Psync {
     return new OperationalError('PEER', `${this.address}: ${escapeHidden(why)}`)
   }
 
-  #send(words: readonly string[]): void {
-    const bulks = words.map(word => `$${word.length}\r\n${word}\r\n`)
-    this.#socket.write(`*${words.length}\r\n${bulks.join('')}`)
+  #send(args: readonly string[]): void {
+    const bulks = args.map(word => `$${word.length}\r\n${word}\r\n`)
+    this.#socket.write(`*${args.length}\r\n${bulks.join('')}`)
   }
 
   #take(bytes: Buffer): void {

@@ -71,7 +71,7 @@ export class Rig {
 
   /** How often a primary has sent all its keys. */
   get copies(): number {
-    return this.said.filter(text => text.includes('sends all keys')).length
+    return this.said.join('').split('sends all keys').length - 1
   }
 
   async ask<T>(request: (link: FollowerLink) => Promise<T>): Promise<T> {

@@ -24,8 +24,8 @@ function fieldsOf(value: Value | undefined): Fields {
   )
 }
 
-async function ask(cluster: AnyNode, words: readonly string[]): Promise<Fields> {
-  const command = ['SLOTCAST', 'LOAD', ...words]
+async function ask(cluster: AnyNode, args: readonly string[]): Promise<Fields> {
+  const command = ['SLOTCAST', 'LOAD', ...args]
   return fieldsOf(await cluster.atLeader(async at => replyValue(await executeAt(at, command))))
 }
 
