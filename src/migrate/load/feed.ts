@@ -30,6 +30,9 @@ export interface FeedHost {
 const WINDOW = 4
 /** Applying so much work takes a few milliseconds. A word counts 1. */
 const WORK_MAX = 4_000
+/** The first is short, because a full target shows only at the deadline. It doubles for a slow network or disk. */
+const FIRST_DEADLINE_MS: Ms = 2_500
+const DEADLINE_MAX_MS: Ms = 80_000
 const FULL_PAUSE_MS: Ms = 250
 /** A shard that fails for less than this is having an election, which is not worth a word. */
 const SILENT_MS: Ms = 3_000
@@ -40,6 +43,11 @@ const PUT_BYTES_MAX = limits.commandBytesMax - 1024
 const FULL: Readonly<Record<string, string>> = {
   OOM: 'the memory of the target is full',
   MISCONF: 'the disk of the target is full',
+}
+
+/** The client repeats a refused call by itself, and then reports the refusal as the cause of its end. */
+function fullness({ code, cause }: SlotcastError): string | null {
+  return FULL[cause instanceof SlotcastError ? cause.code : code] ?? null
 }
 
 export class Feed {
@@ -136,9 +144,10 @@ export class Feed {
     for (let at = 0; at < bytes.length; at += limits.valueBytesMax)
       words.push(bytes.subarray(at, at + limits.valueBytesMax))
     let answeredAt = performance.now()
+    let deadlineMs = FIRST_DEADLINE_MS
     for (let isFirst = true; !host.isStopped; isFirst = false) {
-      const outcome = await send(host.target, words, shard.key).catch((error: unknown) => {
-        if (isPassing(error) || (error instanceof SlotcastError && error.code in FULL)) return error
+      const outcome = await send(host.target, words, shard.key, deadlineMs).catch((error: unknown) => {
+        if (isPassing(error) || (error instanceof SlotcastError && fullness(error))) return error
         throw error
       })
       if (!(outcome instanceof SlotcastError)) {
@@ -149,11 +158,14 @@ export class Feed {
           host.waits(this, null)
           return removed
         }
-      } else if (outcome.code in FULL) {
+      } else if (fullness(outcome) !== null) {
         answeredAt = performance.now()
-        host.waits(this, FULL[outcome.code] as string)
+        host.waits(this, fullness(outcome))
         await sleep(FULL_PAUSE_MS)
-      } else await this.#bear(outcome, performance.now() - answeredAt)
+      } else {
+        deadlineMs = Math.min(2 * deadlineMs, DEADLINE_MAX_MS)
+        await this.#bear(outcome, performance.now() - answeredAt)
+      }
       // Only the next number is applied, so the earliest PUT is repeated first.
       if (isFirst) answeredAt = await Promise.resolve(before).then(() => performance.now())
     }

@@ -73,8 +73,8 @@ export function asLoadError(error: unknown): unknown {
   return new LoadError(error.message.replace(/^ERR /, ''), { cause: error })
 }
 
-export function send(target: Executor, words: readonly Word[], key: string | null): Promise<Value> {
-  return target.execute(words, { key, marked: false, deadlineMs: CALL_MS })
+export function send(target: Executor, words: readonly Word[], key: string | null, deadlineMs: Ms): Promise<Value> {
+  return target.execute(words, { key, marked: false, deadlineMs })
 }
 
 /** Sends a command until it is answered. @throws LoadError */
@@ -85,7 +85,7 @@ export async function ask(
 ): Promise<Value> {
   for (const end = performance.now() + RETRY_MS; ; await sleep(PAUSE_MS)) {
     try {
-      return await send(target, words, key)
+      return await send(target, words, key, CALL_MS)
     } catch (error) {
       if (!isPassing(error) || performance.now() > end) throw asLoadError(error)
     }

@@ -135,6 +135,19 @@ test('a lock that the source renews survives a lag that is longer than its life'
   )
 })
 
+test('a full target makes it wait and say so', { skip }, async t => {
+  const rig = await rigOf(t)
+  void rig.start()
+  await rig.catchUp()
+  await client.command('CONFIG', 'SET', 'maxmemory', '1mb')
+  await rig.real.call('INCR', 'n')
+  const waiting = async () => (await rig.ask(link => link.status())).waiting
+  await eventually(async () => (await waiting()) === 'the memory of the target is full', 'it says so')
+  await client.command('CONFIG', 'SET', 'maxmemory', '1gb')
+  await rig.catchUp()
+  assert.deepEqual([await client.command('GET', 'n'), await waiting()], ['1', null])
+})
+
 test('a backlog that is too short means a new copy, without the keys that are gone', {
   skip,
 }, async t => {
@@ -149,6 +162,35 @@ test('a backlog that is too short means a new copy, without the keys that are go
   await rig.catchUp()
   assert.equal(await rig.assertEqual(), 2)
   assert.equal(rig.copies, 2)
+})
+
+test('a primary with another history replaces a copy that is under way', { skip }, async t => {
+  const rig = await rigOf(t, 'enable-debug-command yes')
+  const { real } = rig
+  const gate = { isShut: false }
+  const large: Executor = {
+    execute(args, options) {
+      gate.isShut ||= rig.copies === 1 && args.some(word => `${word}`.includes('element'))
+      return gated(gate).execute(args, options)
+    },
+  }
+  await real.call('EVAL', "for i = 1, 1e5 do redis.call('RPUSH', 'gone', 'element' .. i) end", 0)
+  const running = rig.start({ target: large })
+  await eventually(() => gate.isShut, 'the list is being loaded')
+  await real.call('DEBUG', 'CHANGE-REPL-ID')
+  await real.call('DEL', 'gone')
+  await real.call('SET', 'new', 1)
+  await real.call('CLIENT', 'KILL', 'TYPE', 'replica')
+  await eventually(() => rig.copies === 2, 'a second copy')
+  gate.isShut = false
+  await rig.catchUp()
+  assert.equal(await rig.assertEqual(), 1)
+
+  await client.command('SLOTCAST', 'LOAD', 'END', (await inspectTarget(client)).load?.id ?? 0)
+  await real.call('INCR', 'new')
+  await eventually(async () => (await rig.ask(link => link.status())).lateWrites > 0, 'it notices')
+  await rig.stop()
+  assert.deepEqual([(await running).outcome, await client.command('GET', 'new')], ['ended', '1'])
 })
 
 test('a write that cannot come along stops it by name, and --skip-keys goes on', {
