@@ -146,10 +146,12 @@ export class Feed {
     let answeredAt = performance.now()
     let deadlineMs = FIRST_DEADLINE_MS
     for (let isFirst = true; !host.isStopped; isFirst = false) {
-      const outcome = await send(host.target, words, shard.key, deadlineMs).catch((error: unknown) => {
-        if (isPassing(error) || (error instanceof SlotcastError && fullness(error))) return error
-        throw error
-      })
+      const outcome = await send(host.target, words, shard.key, deadlineMs).catch(
+        (error: unknown) => {
+          if (isPassing(error) || (error instanceof SlotcastError && fullness(error))) return error
+          throw error
+        },
+      )
       if (!(outcome instanceof SlotcastError)) {
         const [applied, removed] = outcome as readonly [number, number]
         if (applied < number && !isFirst)

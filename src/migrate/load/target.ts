@@ -73,7 +73,12 @@ export function asLoadError(error: unknown): unknown {
   return new LoadError(error.message.replace(/^ERR /, ''), { cause: error })
 }
 
-export function send(target: Executor, words: readonly Word[], key: string | null, deadlineMs: Ms): Promise<Value> {
+export function send(
+  target: Executor,
+  words: readonly Word[],
+  key: string | null,
+  deadlineMs: Ms,
+): Promise<Value> {
   return target.execute(words, { key, marked: false, deadlineMs })
 }
 

@@ -142,7 +142,10 @@ test('a full target makes it wait and say so', { skip }, async t => {
   await client.command('CONFIG', 'SET', 'maxmemory', '1mb')
   await rig.real.call('INCR', 'n')
   const waiting = async () => (await rig.ask(link => link.status())).waiting
-  await eventually(async () => (await waiting()) === 'the memory of the target is full', 'it says so')
+  await eventually(
+    async () => (await waiting()) === 'the memory of the target is full',
+    'it says so',
+  )
   await client.command('CONFIG', 'SET', 'maxmemory', '1gb')
   await rig.catchUp()
   assert.deepEqual([await client.command('GET', 'n'), await waiting()], ['1', null])

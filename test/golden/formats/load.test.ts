@@ -7,8 +7,10 @@ import { loadCommand } from '../../../src/machine/load/steps.ts'
 import { framesOf, LoadingShard } from '../../unit/machine/load/loading-shard.ts'
 import { snapshotBytes } from '../../unit/machine/run.ts'
 
-const FRAMES = '0605000000ff0101ac020105000000000102057302020000000176040100000001051600000023032a320d0a24330d0a44454c0d0a24310d0a610d0a080700000001700172c801030901000000010105000000010401006802020000000166'
-const SNAPSHOT = '0f110000000101040000015f01000101700172c80103100e0000004e530d6a01050000000104010068110700000002020000000166'
+const FRAMES =
+  '0605000000ff0101ac020105000000000102057302020000000176040100000001051600000023032a320d0a24330d0a44454c0d0a24310d0a610d0a080700000001700172c801030901000000010105000000010401006802020000000166'
+const SNAPSHOT =
+  '0f110000000101040000015f01000101700172c80103100e0000004e530d6a01050000000104010068110700000002020000000166'
 
 test('frames, steps and snapshots keep their bytes', () => {
   const frames = framesOf(writer => {
@@ -22,7 +24,13 @@ test('frames, steps and snapshots keep their bytes', () => {
     writer.key(1, Buffer.from('h'), 'hash', 0, 'keep')
     writer.word(Buffer.from('f'))
   })
-  const begin = loadCommand({ kind: 'begin', load: 2, attempt: 3, isExclusive: true, hasSlots: false })
+  const begin = loadCommand({
+    kind: 'begin',
+    load: 2,
+    attempt: 3,
+    isExclusive: true,
+    hasSlots: false,
+  })
   const shard = new LoadingShard()
   shard.begin()
   shard.put(frames)

@@ -76,7 +76,8 @@ function loadText(
       shards.map(shard => SHARD_FIELDS.map(field => `${shard[field]}`)),
     ),
   )
-  if (exclusive === 1) lines.push('Clients cannot write. `slotcast ctl load abort` removes all keys.')
+  if (exclusive === 1)
+    lines.push('Clients cannot write. `slotcast ctl load abort` removes all keys.')
   if (exclusive === 1 && flaw === '')
     lines.push('`slotcast ctl load end` keeps the keys so far, also if some are missing.')
   return lines.join('\n')

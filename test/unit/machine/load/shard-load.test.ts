@@ -30,9 +30,15 @@ test('only the next PUT of the newest attempt is applied', () => {
   assert.match(`${shard.begin({ attempt: 1 })}`, /out of turn/)
   assert.match(`${shard.put(count, { attempt: 1, number: 1 })}`, /another process has taken over/)
   shard.restart()
-  assert.deepEqual(shard.put(frames => addKey(frames, 'whole', 'list', ['x'])), [1, 0])
+  assert.deepEqual(
+    shard.put(frames => addKey(frames, 'whole', 'list', ['x'])),
+    [1, 0],
+  )
   assert.deepEqual([shard.run('GET', 'n'), shard.run('DBSIZE')], ['1', 2])
-  assert.deepEqual([...shard.machine.load.state.positions], [['s', { replid: 'r', offset: 9, database: 3 }]])
+  assert.deepEqual(
+    [...shard.machine.load.state.positions],
+    [['s', { replid: 'r', offset: 9, database: 3 }]],
+  )
 })
 
 test('an exclusive load refuses clients from its very command on, and an abort empties all databases', () => {
@@ -49,7 +55,10 @@ test('an exclusive load refuses clients from its very command on, and an abort e
     assert.match(`${shard.apply([wire(words)]).map(plain)}`, /^!READONLY/)
   assert.equal(shard.take({ kind: 'abort', load: 1 }), '+OK')
   assert.deepEqual([shard.machine.size, shard.run('SET', 'b', 1)], [0, '+OK'])
-  assert.match(`${shard.take({ kind: 'abort', load: 1 })} ${shard.begin({ attempt: 2 })}`, /turn.*turn/)
+  assert.match(
+    `${shard.take({ kind: 'abort', load: 1 })} ${shard.begin({ attempt: 2 })}`,
+    /turn.*turn/,
+  )
   assert.equal(shard.machine.size, 1)
 })
 
@@ -87,7 +96,12 @@ test('no key or field expires and no alarm rings until the end', () => {
   const { machine } = shard
   assert.deepEqual([machine.leaderTask(shard.now), machine.alarms.next], [null, Infinity])
   assert.deepEqual(
-    [['GET', 'set'], ['HGET', 'hash', 'f'], ['HPTTL', 'fields', 'FIELDS', 1, 'f'], ['TTL', 'lock']].map(words => plain(shard.reply(words[0] as string, words[1] as string, ...words.slice(2)))),
+    [
+      ['GET', 'set'],
+      ['HGET', 'hash', 'f'],
+      ['HPTTL', 'fields', 'FIELDS', 1, 'f'],
+      ['TTL', 'lock'],
+    ].map(words => plain(shard.reply(words[0] as string, words[1] as string, ...words.slice(2)))),
     ['2', '2', [0], 0],
   )
   assert.equal((shard.run('KEYS', '*') as string[]).filter(key => !key.includes('jobs')).length, 6)
@@ -95,7 +109,10 @@ test('no key or field expires and no alarm rings until the end', () => {
   shard.take({ kind: 'end', load: 1 })
   assert.ok(machine.alarms.next <= shard.now)
   shard.tidy()
-  assert.deepEqual((shard.run('KEYS', '*') as string[]).filter(key => !key.includes('jobs')), ['lock'])
+  assert.deepEqual(
+    (shard.run('KEYS', '*') as string[]).filter(key => !key.includes('jobs')),
+    ['lock'],
+  )
 })
 
 test('a snapshot has the open key, with its hash key and half an element', () => {
@@ -116,7 +133,10 @@ test('a snapshot has the open key, with its hash key and half an element', () =>
 })
 
 test('a flaw names its cause and breaks the load for good', () => {
-  const command = (line: string, database = 0): Fill => frames => frames.write(database, line.split(' '))
+  const command =
+    (line: string, database = 0): Fill =>
+    frames =>
+      frames.write(database, line.split(' '))
   const cases: readonly (readonly [Fill | Buffer, RegExp])[] = [
     [Buffer.from([1, 9, 0, 0, 0]), /cut short/],
     [Buffer.from([99, 0, 0, 0, 0]), /type 99 is unknown/],
@@ -151,7 +171,14 @@ test('CLEAR removes the keys of some slots in steps', () => {
   const shard = serving()
   shard.write('SET {b} 1', ...Array.from({ length: 700 }, (_, i) => `SET {a}${i} 1`))
   const clear: Fill = frames => frames.clear({ ranges: rangesOfTags(['a']), database: null })
-  assert.deepEqual([1, 2, 3].map(() => shard.put(clear)), [[3, 500], [4, 200], [5, 0]])
+  assert.deepEqual(
+    [1, 2, 3].map(() => shard.put(clear)),
+    [
+      [3, 500],
+      [4, 200],
+      [5, 0],
+    ],
+  )
   assert.deepEqual(shard.run('KEYS', '*'), ['{b}'])
 })
 
