@@ -24,6 +24,7 @@ import { sessionPhase, unaryPhase } from './phase-grpc.ts'
 import { handoffPhase } from './phase-handoff.ts'
 import { idlePhase } from './phase-idle.ts'
 import { jobsPhase } from './phase-jobs.ts'
+import { migratePhase } from './phase-migrate.ts'
 import { MILLION_PHASES, millionPhase } from './phase-million.ts'
 import { movePhase } from './phase-move.ts'
 import { packagesPhase } from './phase-packages.ts'
@@ -78,6 +79,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   growth: growthPhase,
   weight: weightPhase,
   move: movePhase,
+  migrate: migratePhase,
   elastic: elasticPhase,
   idle: idlePhase,
   console: consolePhase,
