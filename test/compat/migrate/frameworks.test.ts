@@ -1,10 +1,10 @@
 // BullMQ and Celery run under load on a real Redis, are cut over, and finish on Slotcast.
 //
-// It needs their packages and half a minute, so it runs only with SLOTCAST_TEST_CUTOVER=1.
+// It needs their packages and up to two minutes, so it runs only with SLOTCAST_TEST_CUTOVER=1.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { type AddressInfo, connect, createServer } from 'node:net'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { startCluster } from '../../../src/testing/cluster.ts'
 import { Scratch } from '../../support/rdb-files.ts'
@@ -24,19 +24,22 @@ const DRAIN_MS = 240_000
 const skip =
   RedisServer.missing || (!process.env['SLOTCAST_TEST_CUTOVER'] && 'set SLOTCAST_TEST_CUTOVER=1')
 
-/** Stands for the name by which the programs find their server. New connections go to `port`. */
-async function startForwarder(port: number) {
-  const state = { port }
+/** Stands for the address by which the programs find their server. */
+async function startForwarder(first: number) {
+  const sockets = new Set<Socket>()
+  let port = first
   const server = createServer({ noDelay: true }, client => {
-    const upstream = connect({ port: state.port, host: '127.0.0.1', noDelay: true })
-    for (const [from, to] of [
-      [client, upstream],
-      [upstream, client],
-    ] as const)
-      from.on('error', () => to.destroy()).pipe(to)
+    const upstream = connect({ port, host: '127.0.0.1', noDelay: true })
+    client.on('error', () => upstream.destroy()).pipe(upstream)
+    upstream.on('error', () => client.destroy()).pipe(client)
+    sockets.add(client)
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  return { state, port: (server.unref().address() as AddressInfo).port }
+  const pointAt = (next: number): void => {
+    port = next
+    for (const socket of sockets) socket.destroy()
+  }
+  return { pointAt, port: (server.unref().address() as AddressInfo).port }
 }
 
 test('BullMQ and Celery lose no job in a cut-over', { skip }, async t => {
@@ -80,12 +83,10 @@ test('BullMQ and Celery lose no job in a cut-over', { skip }, async t => {
   const verified = await migrate(cluster, ['verify', ...workDir]).ended
   assert.equal(verified.code, 0, verified.stdout + verified.stderr + follower.said())
   await stage()
-  const cutover = migrate(cluster, ['cutover', ...workDir, '--json'])
-  // A client that connects from now on waits for the target, as after a change of a DNS name.
-  await eventually(() => cutover.said().includes('pausing') || cutover.child.exitCode !== null)
-  forwarder.state.port = cluster.nodes[0]?.port ?? 0
-  const { code, json, stdout, stderr } = await cutover.ended
+  const { code, json, stdout, stderr } = await migrate(cluster, ['cutover', ...workDir, '--json'])
+    .ended
   assert.equal(code, 0, stdout + stderr)
+  forwarder.pointAt(cluster.nodes[0]?.port ?? 0)
   await stage()
   for (const crew of crews) {
     await crew.stopProducer()
