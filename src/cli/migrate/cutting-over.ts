@@ -76,7 +76,12 @@ async function withParts(
     return new Watch(workDir, link, sides)
   }
   try {
-    const target = await openTarget(0)
+    const target = await openTarget(0).catch(async (error: unknown) => {
+      // A `cutover` that was killed must not keep the source paused for as long as the target is down.
+      const pause = new Pause(workDir, plan.loadId, source)
+      if (!pause.isDecided) await pause.undo()
+      throw error
+    })
     if ((await loadOf(target, plan)) === null)
       refuse(`the target has no load of ${workDir}: is --address that of \`follow\`?`)
     await work({ plan, source, target, watch })

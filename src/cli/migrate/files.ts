@@ -96,7 +96,7 @@ export function importCommand(
       client = target
       const inventory = await importFiles(target, files, {
         ...{ selection, scripts, onLoad, onProgress: progress.show, say: progress.say },
-        beforeLoad: async survey => {
+        beforeKeys: async survey => {
           for (const warning of await copyUsers(target, users, access.username))
             survey.warn(warning)
         },

@@ -20,6 +20,8 @@ export async function run(
 ): Promise<void> {
   const progress = new Progress()
   endOnClosedPipe()
+  // A terminal that has gone must not end a cut-over in its pause.
+  process.stderr.on('error', () => {})
   try {
     await command(progress)
   } catch (error) {

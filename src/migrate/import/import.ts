@@ -18,8 +18,8 @@ export type ImportOptions = {
   readonly onProgress?: OnProgress
   /** Gets what the user should know meanwhile, such as why the import waits. */
   readonly say?: (text: string) => void
-  /** Runs once the files have passed. */
-  readonly beforeLoad?: (survey: Inventory) => Promise<void>
+  /** Runs once the files have passed, and the target has taken the load. */
+  readonly beforeKeys?: (survey: Inventory) => Promise<void>
   /** Called with true when the load has begun, and with false once it has ended or is aborted. */
   readonly onLoad?: (isOpen: boolean) => void
 }
@@ -64,11 +64,11 @@ export async function importFiles(
   const wanted = { selection, hasSlots: state.hasSlots, now: Date.now() }
   const survey = await surveyFiles(files, wanted, onProgress)
   if (survey.isRefused) return survey
-  await options.beforeLoad?.(survey)
   const onWait = (why: string | null): void => say(why === null ? 'going on' : `waiting: ${why}`)
   const load = await Load.begin(target, { name, onWait })
   onLoad(true)
   try {
+    await options.beforeKeys?.(survey)
     if (load.isResumed) {
       say('an earlier import of these files was interrupted; it begins again')
       await load.clear({ ranges: null, database: null })
