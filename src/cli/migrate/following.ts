@@ -71,7 +71,7 @@ export function followCommand(migrate: Command, given: FollowFlags): Promise<voi
     ).finally(undo)
     if (result.lateWrites > 0)
       throw new Refused(
-        `the target lacks at least ${counted(result.lateWrites, 'write')} that the source took at or after the end of the load`,
+        `the target may lack ${counted(result.lateWrites, 'write')} or more that the source took at or after the end of the load`,
       )
     show(given, { ok: true, ...result }, () => ENDINGS[result.outcome])
   })

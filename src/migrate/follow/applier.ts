@@ -32,6 +32,8 @@ class Superseded extends Error {}
 
 export class Applier {
   readonly history: History
+  /** The offset at which the last write ends that was added to the load. */
+  lastWrite = 0
   readonly #followed: FollowedPrimary
   readonly #ports: ApplierPorts
   readonly #reader: StreamReader
@@ -115,6 +117,7 @@ export class Applier {
     const { load, changes } = this.#ports
     changes.add(keys)
     for (const text of scripts) load.script(text)
+    if (writes.length > 0) this.lastWrite = this.#reader.offset
     load.write(writes, this.#mark())
   }
 

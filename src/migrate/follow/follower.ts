@@ -217,12 +217,16 @@ export class Follower {
   }
 
   #endedByOthers(): void {
-    const { phase, primaries } = this.status
-    const isBehind = phase !== 'following' || primaries.some(each => each.committed < each.received)
+    // What is still in a spool is reported when it is read.
+    const isBehind =
+      this.status.phase !== 'following' ||
+      [...this.#followed.values()].some(
+        followed => (this.#appliers.get(followed)?.lastWrite ?? 0) > followed.committed,
+      )
     this.#endedAt = performance.now()
     this.#load.close()
     this.#options.say(
-      `another process has ended the load${isBehind ? ', and the target lacks writes of the source' : ''}`,
+      `another process has ended the load${isBehind ? ', and the target may lack writes of the source' : ''}`,
     )
     if (isBehind) this.#lateWrites += 1
   }

@@ -177,7 +177,7 @@ test('a primary with another history replaces a copy that is under way', { skip 
       return gated(gate).execute(args, options)
     },
   }
-  await real.call('EVAL', "for i = 1, 1e5 do redis.call('RPUSH', 'gone', 'element' .. i) end", 0)
+  await real.call('EVAL', "for i = 1, 2e5 do redis.call('RPUSH', 'gone', 'element' .. i) end", 0)
   const running = rig.start({ target: large })
   await eventually(() => gate.isShut, 'the list is being loaded')
   await real.call('DEBUG', 'CHANGE-REPL-ID')
@@ -190,8 +190,13 @@ test('a primary with another history replaces a copy that is under way', { skip 
   assert.equal(await rig.assertEqual(), 1)
 
   await client.command('SLOTCAST', 'LOAD', 'END', (await inspectTarget(client)).load?.id ?? 0)
+  const status = () => rig.ask(link => link.status())
+  // It advances the offset, and is no write.
+  await real.call('PUBLISH', 'news', 1)
+  await eventually(async () => (await status()).phase === 'ended', 'it notices the end')
+  assert.equal((await status()).lateWrites, 0)
   await real.call('INCR', 'new')
-  await eventually(async () => (await rig.ask(link => link.status())).lateWrites > 0, 'it notices')
+  await eventually(async () => (await status()).lateWrites === 1, 'it notices the write')
   await rig.stop()
   assert.deepEqual([(await running).outcome, await client.command('GET', 'new')], ['ended', '1'])
 })
