@@ -1,4 +1,6 @@
 // The packages as an ordinary user installs and uses them, in empty folders outside the checkout.
+//
+// An installation unpacks a Node.js of 190 MB, so the tests share what the README installs, and one project.
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -11,6 +13,7 @@ import { isAlive } from '../integration/slotcast-process.ts'
 import { freePortBase } from '../support/ports.ts'
 import { eventually } from '../support/until.ts'
 import { Newcomer, ROOT } from './newcomer.ts'
+import { followReadme, whyNotFollowReadme } from './readme.ts'
 
 const { version, devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
 const TYPES = `typescript@${devDependencies.typescript} @types/node@20`
@@ -25,7 +28,6 @@ before(async () => {
   // What a checkout that is in use has besides.
   await user.run('mkdir data cluster/kubernetes/secrets examples/java/target', user.clone)
   await user.run('touch data/x cluster/kubernetes/secrets/x examples/java/target/x', user.clone)
-  await user.run('npm pack && npm run pack:client', user.clone)
 })
 after(() => user.leave())
 
@@ -77,43 +79,32 @@ async function checkDev(slotcast: string, cwd: string): Promise<void> {
   await eventually(() => !pids.some(isAlive))
 }
 
-function inProject(): void {
-  test('from the tarball, in a folder that is read-only', async () => {
-    const folder = await project('tarball', tarball)
-    const installed = join(folder, 'node_modules/slotcast')
-    execFileSync('chmod', ['-R', 'a-w', join(folder, 'node_modules')])
-    await checkDev('npx slotcast', folder)
+async function checkReadOnly(folder: string): Promise<void> {
+  const installed = join(folder, 'node_modules/slotcast')
+  execFileSync('chmod', ['-R', 'a-w', join(folder, 'node_modules')])
+  await checkDev('npx slotcast', folder)
+  execFileSync('chmod', ['-R', 'u+w', join(folder, 'node_modules')])
 
-    const files = readdirSync(installed, { recursive: true, encoding: 'utf8' })
-    assert.ok(files.includes('proto/slotcast/v1/stream_service.proto'))
-    assert.ok(files.includes('cluster/slotcast.service'))
-    assert.deepEqual(
-      files.filter(name => /^(src|test|dist|data)\b|\/x$/.test(name)),
-      [],
-    )
-    assert.match(readFileSync(join(installed, 'lib/THIRD-PARTY-LICENSES.txt'), 'utf8'), /=== pino /)
-    const pages = files.filter(name => name.endsWith('.md') && !name.startsWith('docs/internals'))
-    const brokenLinks = pages.flatMap(page =>
-      [...readFileSync(join(installed, page), 'utf8').matchAll(/\]\(([^#):\s]+)[#)]/g)]
-        .filter(([, link = '']) => !existsSync(join(installed, dirname(page), link)))
-        .map(([, link]) => `${page}: ${link}`),
-    )
-    assert.deepEqual(brokenLinks, [])
-    // The project's scripts stay on the project's Node.js.
-    assert.equal(await user.run('npx -c "node -v"', folder), await user.run('node -v', folder))
-  })
-
-  test('from a git URL', async () => {
-    const folder = await project('git', gitUrl)
-    await checkDev('npx slotcast', folder)
-    const imports = `node -e "import('slotcast/client').then(c => console.log(typeof c.connect))"`
-    assert.equal(await user.run(imports, folder), 'function\n')
-  })
+  const files = readdirSync(installed, { recursive: true, encoding: 'utf8' })
+  assert.ok(files.includes('proto/slotcast/v1/stream_service.proto'))
+  assert.ok(files.includes('cluster/slotcast.service'))
+  assert.deepEqual(
+    files.filter(name => /^(src|test|dist|data)\b|\/x$/.test(name)),
+    [],
+  )
+  assert.match(readFileSync(join(installed, 'lib/THIRD-PARTY-LICENSES.txt'), 'utf8'), /=== pino /)
+  const pages = files.filter(name => name.endsWith('.md') && !name.startsWith('docs/internals'))
+  const brokenLinks = pages.flatMap(page =>
+    [...readFileSync(join(installed, page), 'utf8').matchAll(/\]\(([^#):\s]+)[#)]/g)]
+      .filter(([, link = '']) => !existsSync(join(installed, dirname(page), link)))
+      .map(([, link]) => `${page}: ${link}`),
+  )
+  assert.deepEqual(brokenLinks, [])
+  // The project's scripts stay on the project's Node.js.
+  assert.equal(await user.run('npx -c "node -v"', folder), await user.run('node -v', folder))
 }
 
 function globally(): void {
-  before(() => user.run(`npm install -g ${tarball}`, user.home))
-
   test('a cluster for development', async () => {
     await checkDev('slotcast', user.folder('global tarball'))
   })
@@ -150,12 +141,13 @@ function globally(): void {
   })
 }
 
-/** These share the temporary folder, and the first two a project. */
-function asLibrary(): void {
+function inProject(): void {
   let folder = ''
   before(async () => {
     folder = await project('library', `${tarball} ${TYPES}`, 'node-test')
   })
+
+  test('a cluster for development, from a folder that is read-only', () => checkReadOnly(folder))
 
   test('a project with node:test uses slotcast/testing, with types', async () => {
     const tsc = 'npx tsc --strict --types node --target es2022 orders.ts'
@@ -184,6 +176,7 @@ function asLibrary(): void {
   })
 
   test('the client alone is small, and runs the worker of first-worker.md', async () => {
+    await user.run('npm run pack:client', user.clone)
     const folder = await project(
       'client',
       `'${join(user.clone, `slotcast-client-${version}.tgz`)}'`,
@@ -215,8 +208,20 @@ function asLibrary(): void {
   })
 }
 
+const skip = await whyNotFollowReadme()
+
 suite('the package is installed', { concurrency: 2 }, () => {
-  suite('in a project', { concurrency: 1 }, inProject)
-  suite('globally, from the tarball', { concurrency: 1 }, globally)
-  suite('as a library', { concurrency: 1 }, asLibrary)
+  suite('from the tarball', { concurrency: 1 }, () => {
+    if (skip) before(() => user.run(`npm pack && npm install -g ${tarball}`, user.clone))
+    test('the commands of the README work in their order', { skip }, () => followReadme(user))
+    suite('globally', globally)
+    suite('in a project', inProject)
+  })
+
+  test('from a git URL', async () => {
+    const folder = await project('git', gitUrl)
+    await checkDev('npx slotcast', folder)
+    const imports = `node -e "import('slotcast/client').then(c => console.log(typeof c.connect))"`
+    assert.equal(await user.run(imports, folder), 'function\n')
+  })
 })

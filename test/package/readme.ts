@@ -4,9 +4,8 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { test } from 'node:test'
 import { listenAt } from '../../src/testing/ports.ts'
-import { Newcomer, ROOT } from './newcomer.ts'
+import { type Newcomer, ROOT, type Running } from './newcomer.ts'
 
 const README = readFileSync(join(ROOT, 'README.md'), 'utf8')
 const PROMPT = /^127\.0\.0\.1:\d+> /
@@ -19,7 +18,7 @@ const PRINTS = {
   'slotcast dev': /^ready/m,
 }
 
-async function whySkip(): Promise<string | false> {
+export async function whyNotFollowReadme(): Promise<string | false> {
   if (spawnSync('redis-cli', ['--version']).error) return 'no redis-cli'
   for (const port of [7001, 9001]) {
     const server = await listenAt(port)
@@ -60,10 +59,10 @@ function checkSession(block: string): void {
   }
 }
 
-test('the commands of the README work in their order', { skip: await whySkip() }, async t => {
-  const user = new Newcomer()
-  t.after(() => user.leave())
+/** Leaves the tarball in the user's clone, and installed globally. */
+export async function followReadme(user: Newcomer): Promise<void> {
   const checked = new Set<string>()
+  const servers: Running[] = []
   for (const [, kind, block = ''] of README.matchAll(/^```(sh|console)\n(.*?)^```$/gms)) {
     if (kind === 'console') {
       checkSession(block)
@@ -73,14 +72,17 @@ test('the commands of the README work in their order', { skip: await whySkip() }
     const lines = block.trim().split('\n')
     for (const line of lines.filter(line => !line.includes('npm test'))) {
       const running = user.start(line, user.clone)
-      if (!line.endsWith('until Ctrl-C'))
-        assert.equal(await running.ended, 0, `${line}\n${running.output}`)
+      if (line.endsWith('until Ctrl-C')) servers.push(running)
+      else assert.equal(await running.ended, 0, `${line}\n${running.output}`)
       for (const [start, pattern] of Object.entries(PRINTS)) {
         if (!line.startsWith(start)) continue
         await running.prints(pattern)
         checked.add(start)
       }
+      // It would keep the cluster busy for the rest of the page.
+      if (line.startsWith('npm run shop')) await running.interrupt()
     }
   }
   assert.deepEqual([...checked], Object.keys(PRINTS))
-})
+  await Promise.all(servers.map(server => server.interrupt()))
+}
