@@ -1,7 +1,7 @@
 // What the programs of the contract do without a cluster, and when nobody talks to them.
 
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { test } from 'node:test'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import { ask } from '../../integration/slotcast-process.ts'
@@ -13,23 +13,29 @@ const RUN_MS_MAX = 60_000
 /** Nothing listens there. */
 const NOBODY = '127.0.0.1:9'
 
-/** How long the input stays open. */
-const INPUT_S = 4
-
-/** The program with an input that says nothing and ends. */
-function run({ command }: Language, address: string, login: object) {
-  const args = [...command, address, 'alone-stream', 'alone-channel', 'alone', '50']
-  // Unlike `sleep | program`, this does not wait for the input if the program ends before.
-  const pipe = ['-c', `exec "$@" < <(sleep ${INPUT_S} 2>&-)`, 'bash', ...args]
-  const env = { ...process.env, ...login }
-  return spawnSync('bash', pipe, { encoding: 'utf8', timeout: RUN_MS_MAX, env })
+/** The program with an input that says nothing, and ends once the program has appended an entry. */
+function run({ command: [program, ...first] }: Language, address: string, login: object) {
+  const args = [...first, address, 'alone-stream', 'alone-channel', 'alone', '50']
+  const options = { timeout: RUN_MS_MAX, env: { ...process.env, ...login } }
+  return new Promise<{ status: number | null; stdout: string; stderr: string }>(resolve => {
+    const child = execFile(program, args, options, (_, stdout, stderr) =>
+      resolve({ status: child.exitCode, stdout, stderr }),
+    )
+    let told = ''
+    child.stdout?.on('data', text => {
+      told += text
+      if (told.includes('"appended"')) child.stdin?.end()
+    })
+  })
 }
 
 for (const language of LANGUAGES) {
   const skip = language.missing()
-  test(`without a cluster the program in ${language.name} ends with one line`, { skip }, () => {
+  test(`without a cluster the program in ${language.name} ends with one line`, {
+    skip,
+  }, async () => {
     language.build()
-    const { status, stdout, stderr } = run(language, NOBODY, {})
+    const { status, stdout, stderr } = await run(language, NOBODY, {})
     assert.equal(status, 1, stderr)
     assert.equal(stdout, '')
     assert.match(stderr, /^no cluster answers: 127\.0\.0\.1:9: .+\n$/)
@@ -44,8 +50,8 @@ for (const language of LANGUAGES) {
       const { SLOTCAST_USER: user, SLOTCAST_PASSWORD: password } = LOGIN
       await ask(port, ['ACL', 'SETUSER', user, 'on', `>${password}`, '~*', '&*', '+@all'])
       await ask(port, ['ACL', 'SETUSER', 'default', 'off'])
-      assert.match(run(language, cluster.grpcAddress(1), {}).stderr, /NOAUTH/)
-      const { status, stdout, stderr } = run(language, cluster.grpcAddress(1), LOGIN)
+      assert.match((await run(language, cluster.grpcAddress(1), {})).stderr, /NOAUTH/)
+      const { status, stdout, stderr } = await run(language, cluster.grpcAddress(1), LOGIN)
       assert.equal(status, 0, stderr)
       const told = stdout
         .trim()
