@@ -8,6 +8,8 @@ import type { LocalCluster } from './cluster.ts'
 import { entriesOf, listOf, pendingOf, Refused, readEntriesOf, textOf } from './connection.ts'
 
 export const GROUP = 'g'
+/** Between two commands of a writer or a consumer. Several clusters share two cores. */
+const REST_MS = 12
 
 /** An acknowledged write, for measuring how long none was. */
 export type Acknowledged = { readonly key: string; readonly t1: number; readonly node: number }
@@ -77,7 +79,13 @@ export class Writer extends Actor {
   readonly #restMs: number
   readonly #padding: string
 
-  constructor(cluster: LocalCluster, notes: Notes, key: string, restMs = 5, paddingBytes = 100) {
+  constructor(
+    cluster: LocalCluster,
+    notes: Notes,
+    key: string,
+    restMs = REST_MS,
+    paddingBytes = 100,
+  ) {
     super(cluster, notes)
     this.#key = key
     this.#restMs = restMs
@@ -155,7 +163,7 @@ export class Consumer extends Actor {
     else if (chance > 0.97) await this.#claim()
     else if (chance > 0.95) await this.#lookPending()
     else await this.#read(500)
-    return 5
+    return REST_MS
   }
 
   /** Takes what is left in the stream, so that nothing stays undelivered unseen. */

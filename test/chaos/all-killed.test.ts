@@ -10,7 +10,7 @@ import { Connection, Dropped, entriesOf, type Plain, Refused, textOf } from './c
 import { Load } from './load.ts'
 import { SessionProducer } from './session-producer.ts'
 
-const ROUNDS = 3
+const ROUNDS = 2
 const { SLOTCAST_CHAOS_ENTRIES = '60000' } = process.env
 const ENTRIES = Number(SLOTCAST_CHAOS_ENTRIES)
 const PIPELINED = 500

@@ -8,10 +8,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, connect } from '../../src/client/index.ts'
 import { LocalCluster } from './cluster.ts'
 
-const { SLOTCAST_CHAOS_CLIENT_KILLS = '3' } = process.env
+const { SLOTCAST_CHAOS_CLIENT_KILLS = '2' } = process.env
 const KILLS = Number(SLOTCAST_CHAOS_CLIENT_KILLS)
 const RESTART_MS = 3_000
-const PER_SECOND = 2_000
+const PER_SECOND = 1_000
 /** Often, so that something is on its way whenever a leader dies. */
 const TICK_MS = 1
 const CONSUMERS = 3

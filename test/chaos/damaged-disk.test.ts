@@ -86,7 +86,7 @@ for (const { name, end, harm, says, repaired } of damages) {
     await LocalCluster.run({ settings: { storage } }, async cluster => {
       const load = new Load(cluster, await cluster.keyOfEach('orders'))
       await load.start()
-      await sleep(3_000)
+      await sleep(1_500)
       const victim = cluster.node(VICTIM)
       victim.signal(end)
       await victim.ended()

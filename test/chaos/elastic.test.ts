@@ -10,7 +10,7 @@ import { LocalCluster } from './cluster.ts'
 import { ctl, elasticSteps, running, startLoad } from './elastic-steps.ts'
 
 const { SLOTCAST_CHAOS_CALM_SECONDS = '1' } = process.env
-const PAUSE_MS = 10
+const PAUSE_MS = 30
 
 function describe(latencies: readonly number[]): string {
   const sorted = latencies.toSorted((a, b) => a - b)

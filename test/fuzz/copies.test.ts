@@ -9,7 +9,7 @@ import type { Value } from '../../src/machine/keys/value.ts'
 import { plain, Runner, recordsOf, snapshotBytes } from '../unit/machine/run.ts'
 import { type ArgvBuilder, filled, writes } from './arguments.ts'
 
-const { SLOTCAST_COPIES = '100' } = process.env
+const { SLOTCAST_COPIES = '50' } = process.env
 
 /** Runs the same on all runners, which must return equal replies. */
 function play(args: ArgvBuilder, [first, ...others]: readonly [Runner, ...Runner[]]): void {

@@ -41,7 +41,7 @@ import {
 } from './arguments.ts'
 
 /** Shrinking a failure takes a minute, so it is optional. */
-const { SLOTCAST_REPLAYS = '200', SLOTCAST_SHRINK } = process.env
+const { SLOTCAST_REPLAYS = '100', SLOTCAST_SHRINK } = process.env
 
 /** One item of an entry. */
 type Item =

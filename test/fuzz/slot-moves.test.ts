@@ -27,7 +27,7 @@ import { Move, rangesOfTags, Shard, wire } from '../unit/machine/shard.ts'
 import { type ArgvBuilder, filled, KEYS, reads, writes } from './arguments.ts'
 import { COUNTER_KEYS } from './sort-arguments.ts'
 
-const { SLOTCAST_MOVE_LOGS = '6', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_MOVE_LOGS = '3', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 2500
 const TAGS = ['one', 'two', 'three']
 

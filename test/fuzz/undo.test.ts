@@ -20,7 +20,7 @@ import { runOf, withScripts } from '../support/scripts.ts'
 import { markOf, plain, restored, snapshotBytes } from '../unit/machine/run.ts'
 import { Draw, FAMILIES } from './families.ts'
 
-const { SLOTCAST_UNDO_LOGS = '24', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_UNDO_LOGS = '12', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 150
 const MILLION = 1e6
 

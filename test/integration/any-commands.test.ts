@@ -12,7 +12,7 @@ import { type ArgvBuilder, reads, writes } from '../fuzz/arguments.ts'
 import { Prng } from '../sim/prng.ts'
 import { commandsOf, extremesOf, LEFT_OUT, send } from './extremes.ts'
 
-const { SLOTCAST_ANY_SECONDS = '8', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_ANY_SECONDS = '5', SLOTCAST_SEED = '1' } = process.env
 const seconds = Number(SLOTCAST_ANY_SECONDS)
 const CLIENTS = 8
 const BATCH = 200

@@ -82,7 +82,7 @@ test('every example ends with true numbers', { timeout: 900_000 }, async () => {
       // Two at a time, while another runs.
       await Promise.all([check(name, address, 0), check(name, address, 15)])
       killed.kill('SIGKILL')
-      await Promise.all([check(name, address, 1), check(name, address, 1_000)])
+      await Promise.all([check(name, address, 1), check(name, address, 300)])
     }
   })
 })

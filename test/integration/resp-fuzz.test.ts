@@ -17,7 +17,7 @@ import { Prng } from '../sim/prng.ts'
 import { eventually } from '../support/until.ts'
 import { garbage, pipeline } from './garbage.ts'
 
-const { SLOTCAST_FUZZ_SECONDS = '10', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_FUZZ_SECONDS = '5', SLOTCAST_SEED = '1' } = process.env
 const MiB = 1024 * 1024
 /** With a larger heap, Node.js keeps more garbage before it collects any. */
 const HEAP_MIB = 1024

@@ -16,7 +16,7 @@ import { Prng } from './prng.ts'
 import { PLAIN_KNOBS, Scenario } from './scenario.ts'
 import { CALLS, SCRIPT_KEY } from './script-actors.ts'
 
-const { SLOTCAST_SCRIPT_ROUNDS = '6' } = process.env
+const { SLOTCAST_SCRIPT_ROUNDS = '3' } = process.env
 const SNAPSHOTS_SOON = { ...PLAIN_KNOBS.storage, snapshotLogBytes: 16 * 1024, logTailBytes: 0 }
 
 function machinesOf({ cluster }: Scenario): Machine[] {

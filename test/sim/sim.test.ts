@@ -4,9 +4,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type RunResult, runSeed } from './run.ts'
 
-const SEEDS = Array.from({ length: 20 }, (_, i) => 1001 + i)
+/** Those by which most planted bugs are caught. */
+const SEEDS = Array.from({ length: 40 }, (_, i) => 1 + i)
 
 /** Things that must have happened in the set, or it proves nothing of them. */
 const MUST_HAPPEN = [
@@ -41,12 +43,17 @@ function explain(result: RunResult): string {
   return `${result.scenario.slice(-20).join('\n')}\nseed ${result.seed}: ${result.failure}`
 }
 
-test('a fixed set of seeds passes', () => {
-  const totals = new Map<string, number>()
-  for (const seed of SEEDS) {
+const totals = new Map<string, number>()
+
+for (const seed of SEEDS)
+  test(`seed ${seed} passes`, async () => {
+    // Lets the reporter hear of the seed before.
+    await nextTurn()
     const result = runSeed(seed)
     assert.equal(result.failure, null, explain(result))
     for (const [what, count] of result.counts) totals.set(what, (totals.get(what) ?? 0) + count)
-  }
+  })
+
+test('the seeds have had every kind of event', () => {
   for (const what of MUST_HAPPEN) assert.ok((totals.get(what) ?? 0) > 0, `no ${what} in all seeds`)
 })

@@ -187,6 +187,8 @@ function openToOthers(path: string): void {
     .replace(/(test \{Blocking XREADGROUP: swapped DB.*?)\{external:skip\}/gs, '$1{}')
     // The tests of scripts run twice, the first time with FCALL, which oracle-functions.test.ts covers.
     .replace('foreach is_eval {0 1} {', 'foreach is_eval {1} {')
+    // SORT is also tested with 16 and 1,000 elements. The two larger sets of data take 60,000 writes, one at a time.
+    .replace(/^ *10000 (lpush|sadd) .*"Big .*"$/gm, line => (IS_LONG ? line : ''))
     // No script can call DEBUG. The tests that do are skipped, and the others of their block shall run.
     .replace(/^ *r debug set-disable-deny-scripts \d$/gm, '')
     // The tests of users leave a user of the same name, with more rights.
