@@ -255,7 +255,6 @@ export class Encoder {
     this.#bytes = grown
   }
 
-  /** Adds bytes that do not change any more. */
   /** Adds bytes that are sent from where they are. They must not change. */
   share(bytes: Buffer): void {
     this.#setAside()
