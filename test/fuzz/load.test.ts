@@ -29,7 +29,9 @@ class Pair extends LoadingShard {
 
 /** The parts of a stream that the shard has, or of none. */
 function partsOf(shard: Pair): Buffer[] {
-  const cut = recordsOf(shard.machine.keyspace).find(({ value }) => value.type === 'stream')?.value.cut()
+  const cut = recordsOf(shard.machine.keyspace)
+    .find(({ value }) => value.type === 'stream')
+    ?.value.cut()
   const parts: Buffer[] = []
   for (let isLast = cut === undefined; !isLast; ) {
     const writer = new Writer()
@@ -43,16 +45,25 @@ function partsOf(shard: Pair): Buffer[] {
 /** Frames of one key, which may go into different PUTs. */
 function keyFrames(shard: Pair, random: Prng): ((frames: FrameWriter) => void)[] {
   const kind = random.pick(KEY_KINDS)
-  const [key, ifExists] = [Buffer.from(random.pick(KEYS)), random.pick([...IF_EXISTS, 'replace'] as const)]
+  const [key, ifExists] = [
+    Buffer.from(random.pick(KEYS)),
+    random.pick([...IF_EXISTS, 'replace'] as const),
+  ]
   const [database, expiry] = [random.pick([0, 0, 0, 1]), random.pick([0, 0, 1, shard.now + 50])]
-  const words = Array.from({ length: kind === 'string' ? 1 : random.pick([6, 6, 600]) }, (_, i) => Buffer.from(`${i * 7}`))
+  const words = Array.from({ length: kind === 'string' ? 1 : random.pick([6, 6, 600]) }, (_, i) =>
+    Buffer.from(`${i * 7}`),
+  )
   const middle =
     kind === 'stream'
       ? partsOf(shard).map(part => (frames: FrameWriter) => frames.part(part))
       : [words.slice(0, 3), words.slice(3)].map(some => (frames: FrameWriter) => {
           for (const word of some) frames.word(word)
         })
-  return [frames => frames.key(database, key, kind, expiry, ifExists), ...middle, frames => frames.endKey()]
+  return [
+    frames => frames.key(database, key, kind, expiry, ifExists),
+    ...middle,
+    frames => frames.endKey(),
+  ]
 }
 
 function damaged(bytes: Buffer, random: Prng): Buffer {
@@ -80,10 +91,13 @@ function check(log: number): readonly [number, number] {
       shard.begin({ load: id + 1, isExclusive })
     }
     if (queue.length === 0 && random.chance(0.2)) queue = keyFrames(shard, random)
-    const words = filled(shard.machine, command, shard.now).map(word => (typeof word === 'number' ? `${word}` : word))
+    const words = filled(shard.machine, command, shard.now).map(word =>
+      typeof word === 'number' ? `${word}` : word,
+    )
     const bytes = framesOf(frames => {
       for (const add of queue.splice(0, 1 + random.below(3))) add(frames)
-      if (random.chance(0.1)) frames.offset(random.pick(KEYS), { replid: 'r', offset: shard.now, database: 0 })
+      if (random.chance(0.1))
+        frames.offset(random.pick(KEYS), { replid: 'r', offset: shard.now, database: 0 })
       if (random.chance(0.01)) frames.clear({ ranges: [{ first: 0, last: 9000 }], database: null })
       if (random.chance(0.02)) frames.script('a'.repeat(40), Buffer.from('return 1'))
       if (random.chance(0.1)) frames.serve(random.chance(0.8))

@@ -49,7 +49,11 @@ test('a load applies each PUT once through crashes and snapshots, and nothing ex
   const storage = { ...PLAIN_KNOBS.storage, snapshotLogBytes: 16 * 1024, logTailBytes: 0 }
   const story = new LoadScenario('load', { storage })
   const { cluster } = story
-  const [lock, list, count] = ['lock', 'list', 'n'].map(name => MOVING + name) as [string, string, string]
+  const [lock, list, count] = ['lock', 'list', 'n'].map(name => MOVING + name) as [
+    string,
+    string,
+    string,
+  ]
   const more: Fill = frames => {
     for (let i = 0; i < 100; i += 1) frames.word(Buffer.alloc(200, 'x'))
     frames.write(0, ['INCR', count])
@@ -86,7 +90,10 @@ test('a load applies each PUT once through crashes and snapshots, and nothing ex
     frames.serve(true)
   })
   story.pass(2_000)
-  assert.deepEqual([story.tell('GET', lock), story.tell('GET', count), story.tell('LLEN', list)], ['mine', '13', 1300])
+  assert.deepEqual(
+    [story.tell('GET', lock), story.tell('GET', count), story.tell('LLEN', list)],
+    ['mine', '13', 1300],
+  )
   assert.match(formatPlain(story.tell('DEL', lock)), /READONLY/)
 
   // The end is decided while the shard has no leader, and the next one carries it out.

@@ -29,7 +29,11 @@ export const STEPS = [
 export type Step = (typeof STEPS)[number]
 
 /** A session at one node that follows no redirect. */
-export type Line = { readonly replies: Plain[]; send(...args: (string | Uint8Array)[]): void; hangUp(): void }
+export type Line = {
+  readonly replies: Plain[]
+  send(...args: (string | Uint8Array)[]): void
+  hangUp(): void
+}
 
 export class MoveScenario extends ElasticScenario {
   #isWriting = false

@@ -37,7 +37,14 @@ export class LoadingShard extends Shard {
   }
 
   begin(more: Partial<Extract<LoadStep, { kind: 'begin' }>> = {}): unknown {
-    return this.take({ kind: 'begin', load: 1, attempt: 1, isExclusive: true, hasSlots: false, ...more })
+    return this.take({
+      kind: 'begin',
+      load: 1,
+      attempt: 1,
+      isExclusive: true,
+      hasSlots: false,
+      ...more,
+    })
   }
 
   /** The next PUT of the present attempt, unless `more` says otherwise. */

@@ -30,7 +30,12 @@ function translated(lines: string, more: Partial<TranslatorOptions> = {}): strin
 }
 
 test('commands and their offsets are found wherever the bytes are cut', () => {
-  const commands = [['PING'], ['SET', 'k', 'v'.repeat(12_000)], ['SET', '', '\r\n'], Array<string>(10_001).fill('x')].map(Argv.from)
+  const commands = [
+    ['PING'],
+    ['SET', 'k', 'v'.repeat(12_000)],
+    ['SET', '', '\r\n'],
+    Array<string>(10_001).fill('x'),
+  ].map(Argv.from)
   const bytes = Buffer.concat(commands.map(({ buffer }) => buffer))
   let end = 7
   const expected = commands.map(argv => [textOf(argv), (end += argv.end)])
@@ -39,7 +44,8 @@ test('commands and their offsets are found wherever the bytes are cut', () => {
     const found: unknown[] = []
     for (let at = 0; at < bytes.length; at += size === 17 && at < 40 ? 1 : size) {
       reader.push(bytes.subarray(at, at + (size === 17 && at < 40 ? 1 : size)))
-      for (let argv = reader.next(); argv !== null; argv = reader.next()) found.push([textOf(argv), reader.offset])
+      for (let argv = reader.next(); argv !== null; argv = reader.next())
+        found.push([textOf(argv), reader.offset])
     }
     assert.deepEqual(found, expected)
   }
@@ -55,7 +61,9 @@ test('a transaction is one unit, and times, conditions and several keys get othe
     '0: INCR a | 2: DEL a | 2: DEL b',
   ])
   assert.deepEqual(
-    translated('SET a 1 NX ex 2, PSETEX a 5 1, EXPIRE a 1, SET a 2 IFDEQ ff KEEPTTL, MSETEX 1 a 1 XX PXAT 7, RESTORE a 5 p REPLACE, XADD s MAXLEN = 3 LIMIT 9 1-1 LIMIT 2'),
+    translated(
+      'SET a 1 NX ex 2, PSETEX a 5 1, EXPIRE a 1, SET a 2 IFDEQ ff KEEPTTL, MSETEX 1 a 1 XX PXAT 7, RESTORE a 5 p REPLACE, XADD s MAXLEN = 3 LIMIT 9 1-1 LIMIT 2',
+    ),
     [
       '0: SET a 1 PXAT 3000',
       '0: SET a 1 PXAT 1005',
