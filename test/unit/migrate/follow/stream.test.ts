@@ -38,7 +38,10 @@ test('commands and their offsets are found wherever the bytes are cut', () => {
   ].map(Argv.from)
   const bytes = Buffer.concat(commands.map(({ buffer }) => buffer))
   let end = 7
-  const expected = commands.map(argv => [textOf(argv), (end += argv.end)])
+  const expected = commands.map(argv => {
+    end += argv.end
+    return [textOf(argv), end]
+  })
   for (const size of [17, 1000, bytes.length]) {
     const reader = new StreamReader(7)
     const found: unknown[] = []
