@@ -9,7 +9,8 @@ import type { Client } from '../../client/client.ts'
 import { orRefuse } from '../../config/command-line.ts'
 import { readDuration } from '../../config/quantities.ts'
 import { type CutoverOutcome, cutOver } from '../../migrate/cutover/cutover.ts'
-import { disconnectClients, finishDecided } from '../../migrate/cutover/finish.ts'
+import { disconnectClients, finishDecided, lookAtClosed } from '../../migrate/cutover/finish.ts'
+import { readLoss } from '../../migrate/cutover/loss.ts'
 import { Pause } from '../../migrate/cutover/pause.ts'
 import { FollowerLink } from '../../migrate/follow/link.ts'
 import type { Plan } from '../../migrate/follow/plan.ts'
@@ -136,10 +137,20 @@ export function cutoverCommand(migrate: Command, flags: CutoverFlags): Promise<v
             'Nothing was cut over: the source takes writes, and is still followed.',
           )
       }
-      // A later run leaves alone the clients of a source that its operator has opened again.
+      const { loadId } = plan
+      const doubt =
+        outcome === null && pause.hasClosed
+          ? await lookAtClosed({ workDir: flags.workDir, loadId }, source, pause, true)
+          : null
+      if (doubt !== null) warnings.push(doubt)
       if (!pause.isFinished) for (const text of await disconnectClients(source)) warnings.push(text)
       pause.finish()
-      showDone(flags, outcome, pause.undoing, [...warnings, ...pause.warnings])
+      showDone(flags, outcome, {
+        undoing: pause.undoing,
+        warnings: [...warnings, ...pause.warnings],
+        isClosed: pause.hasClosed && doubt === null,
+        loss: readLoss(flags.workDir, loadId),
+      })
     })
   })
 }
@@ -206,20 +217,27 @@ function showDifferences(flags: Flags, outcome: Outcome, verdict: string): void 
   )
 }
 
+type Aftermath = {
+  readonly undoing: readonly string[]
+  readonly warnings: readonly string[]
+  /** The source was seen to refuse writes. */
+  readonly isClosed: boolean
+  readonly loss: string | null
+}
+
 /** @param outcome null: an earlier run has decided */
-function showDone(
-  flags: Flags,
-  outcome: CutoverOutcome | null,
-  undoing: readonly string[],
-  warnings: readonly string[],
-): void {
+function showDone(flags: Flags, outcome: CutoverOutcome | null, aftermath: Aftermath): void {
+  const { undoing, warnings, isClosed, loss } = aftermath
+  if (loss !== null) process.exitCode = EXIT_REFUSED
   const { pausedMs = null, keys = null } = outcome ?? {}
-  show(flags, { ok: true, pausedMs, keys, undoing, warnings }, () =>
+  show(flags, { ok: loss === null, pausedMs, keys, ...aftermath }, () =>
     [
       ...warnings.map(text => `warning: ${text}`),
+      loss !== null && `warning: ${loss}`,
       'The cut-over is done: point your clients at Slotcast.',
       pausedMs !== null && `Writes were paused for ${pausedMs} ms.`,
-      undoing.length > 0 && 'The source refuses writes until it restarts, or until you run:',
+      isClosed && 'The source refuses writes until it restarts, or until you run:',
+      !isClosed && undoing.length > 0 && 'These commands give the source its settings back:',
       ...undoing.map(line => `  ${line}`),
     ]
       .filter(Boolean)

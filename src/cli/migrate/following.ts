@@ -5,6 +5,8 @@ import type { Command } from 'commander'
 import { OperationalError } from '../../base/errors.ts'
 import { spellAge } from '../../base/readable.ts'
 import type { Client } from '../../client/client.ts'
+import { lookAtClosed } from '../../migrate/cutover/finish.ts'
+import { readLoss } from '../../migrate/cutover/loss.ts'
 import { Pause } from '../../migrate/cutover/pause.ts'
 import { type FollowResult, follow } from '../../migrate/follow/follow.ts'
 import { FollowerLink, type LinkStatus } from '../../migrate/follow/link.ts'
@@ -29,7 +31,7 @@ type FollowFlags = Flags &
 const PATH_FLAGS = ['fromPasswordFile', 'fromCacert', 'fromCert', 'fromKey'] as const
 
 const ENDINGS: Readonly<Record<FollowResult['outcome'], string>> = {
-  ended: 'The load has ended, and the source has taken no write since.',
+  ended: 'The load has ended, and no write of the source was seen since.',
   aborted: 'The load was aborted.',
   stopped:
     'Stopped, and the load stays open. The same command goes on, and `slotcast migrate abort` empties the target.',
@@ -69,10 +71,9 @@ export function followCommand(migrate: Command, given: FollowFlags): Promise<voi
     const result = await withTarget(migrate, target =>
       follow({ ...options, target, signal: stopping.signal, say, show: showStep }),
     ).finally(undo)
-    if (result.lateWrites > 0)
-      throw new Refused(
-        `the target may lack ${counted(result.lateWrites, 'write')} or more that the source took at or after the end of the load`,
-      )
+    const { loss, lateWrites } = result
+    if (loss !== null)
+      throw new Refused(lateWrites > 0 ? `${loss}\n${lateText(lateWrites)}` : loss)
     show(given, { ok: true, ...result }, () => ENDINGS[result.outcome])
   })
 }
@@ -90,19 +91,48 @@ export async function loadOf(target: Client, { loadName }: Plan): Promise<LoadRe
 export function statusCommand(migrate: Command, flags: Flags): Promise<void> {
   return run(flags, async () => {
     const plan = planIn(flags.workDir)
+    const { loss, warnings } = await sourceState(flags.workDir, plan)
+    const withWarnings = (text: string): string =>
+      [text, ...warnings.map(each => `warning: ${each}`)].join('\n')
+    if (loss !== null) process.exitCode = EXIT_REFUSED
     const link = await FollowerLink.open(flags.workDir).catch((error: unknown) => {
       if (error instanceof OperationalError) return null
       throw error
     })
     if (link !== null) {
       const status = await link.status().finally(() => link.close())
-      show(flags, { isRunning: true, ...status }, () => statusText(status))
+      show(flags, { isRunning: true, ...status, loss, warnings }, () => withWarnings(statusText(status)))
       return
     }
     const load = await withTarget(migrate, target => loadOf(target, plan))
-    show(flags, { isRunning: false, load, plan }, () => `No follower runs. ${loadText(load)}`)
+    show(flags, { isRunning: false, load, plan, loss, warnings }, () => withWarnings(`No follower runs. ${loadText(load)}`))
     if (load?.state !== 'ended') process.exitCode = EXIT_REFUSED
   })
+}
+
+/** What a cut-over has left at the source. */
+async function sourceState(
+  workDir: string,
+  plan: Plan,
+): Promise<{ readonly loss: string | null; readonly warnings: readonly string[] }> {
+  const { loadId } = plan
+  let doubt: string | null = null
+  if (Pause.isNoted(workDir))
+    try {
+      const source = sourceOf(plan)
+      const pause = new Pause(workDir, loadId, source)
+      if (pause.hasClosed && pause.isFinished)
+        doubt = await lookAtClosed({ workDir, loadId }, source, pause, false)
+    } catch (error) {
+      if (!(error instanceof OperationalError)) throw error
+      doubt = `the source was not asked: ${error.message}`
+    }
+  const loss = readLoss(workDir, loadId)
+  return { loss, warnings: [loss, doubt].filter(text => text !== null) }
+}
+
+function lateText(lateWrites: number): string {
+  return `the source has taken ${counted(lateWrites, 'write')} or more since the end`
 }
 
 function loadText(load: LoadRecord | null): string {
@@ -127,7 +157,7 @@ function statusText(status: LinkStatus): string {
     phase !== 'ended' &&
       columns(['PRIMARY', 'ADDRESS', 'PHASE', 'OFFSET>', 'BEHIND>', 'LAG>'], rows),
     waiting !== null && `waiting: ${safeText(waiting)}`,
-    lateWrites > 0 && `the source has taken ${counted(lateWrites, 'write')} since the end`,
+    lateWrites > 0 && lateText(lateWrites),
   ]
     .filter(Boolean)
     .join('\n')

@@ -1,9 +1,11 @@
 // What follows from the decision of a cut-over. Any process can do it, also without a follower.
 
+import { OperationalError } from '../../base/errors.ts'
 import type { Executor } from '../../client/executor.ts'
 import { askLoad, endLoad } from '../load/target.ts'
 import { Refused } from '../refused.ts'
 import type { Source } from '../source/source.ts'
+import { mayHaveWritten, noteLoss } from './loss.ts'
 import type { Pause } from './pause.ts'
 
 /**
@@ -29,6 +31,31 @@ export async function finishDecided(
   } else if (!pause.isDecided) throw new Refused(`load ${loadId} was ended without a cut-over`)
   await endLoad(target, loadId)
   return true
+}
+
+/**
+ * Looks at a source that a cut-over has closed, and notes a loss if it takes writes.
+ *
+ * @param closes whether it is then closed again
+ * @returns what keeps it from refusing writes, as far as is known; null: it refuses them
+ */
+export async function lookAtClosed(
+  { workDir, loadId }: { readonly workDir: string; readonly loadId: number },
+  source: Source,
+  pause: Pause,
+  closes: boolean,
+): Promise<string | null> {
+  try {
+    const { primaries } = await source.discover()
+    const holds = await pause.holds(primaries)
+    if (!holds) noteLoss(workDir, loadId, mayHaveWritten('a primary has restarted or was opened'))
+    if (closes) await pause.closeAgain(primaries)
+    return holds || closes ? null : 'the source takes writes: `migrate cutover` closes it again'
+  } catch (error) {
+    const isOfSource = error instanceof OperationalError && error.code !== 'DISK'
+    if (!isOfSource && !(error instanceof Refused)) throw error
+    return `it is not known whether the source refuses writes: ${error.message}`
+  }
 }
 
 /** Makes the clients of the source connect anew, which lets them find a changed address. @returns warnings */

@@ -111,7 +111,27 @@ export class Pause {
       primaries.map(({ address }) => address),
       settingsOf,
     )
-    return settings.every(({ replicas, lag }) => replicas === PAUSED.replicas && lag !== '0')
+    return settings.every(isPaused)
+  }
+
+  /** Whether the cut-over is decided, and has changed the source's settings. */
+  get hasClosed(): boolean {
+    return this.isDecided && this.undoing.length > 0
+  }
+
+  /** Closes the servers that have forgotten the pause, or have joined since. Call it only if `hasClosed`. */
+  async closeAgain(primaries: readonly Primary[]): Promise<void> {
+    const close = async (client: RespClient): Promise<void> => {
+      const settings = await settingsOf(client)
+      if (isPaused(settings)) return
+      const journal = this.#journal as Journal
+      this.#write({ ...journal, servers: { [client.address]: settings, ...journal.servers } })
+      await configure(client, PAUSED)
+    }
+    await this.#each(
+      primaries.flatMap(({ address, replicas }) => [address, ...replicas]),
+      close,
+    )
   }
 
   /** Call it before the load is ended. */
@@ -171,6 +191,10 @@ export class Pause {
       client.close()
     }
   }
+}
+
+function isPaused({ replicas, lag }: Settings): boolean {
+  return replicas === PAUSED.replicas && lag !== '0'
 }
 
 async function settingsOf(client: RespClient): Promise<Settings> {

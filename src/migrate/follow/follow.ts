@@ -6,10 +6,12 @@ import { OperationalError } from '../../base/errors.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Executor } from '../../client/executor.ts'
 import { lockDirectory } from '../../system/directory-lock.ts'
+import { noteLoss } from '../cutover/loss.ts'
+import { Pause } from '../cutover/pause.ts'
 import { Load } from '../load/load.ts'
 import { Selection } from '../selection.ts'
 import type { Source } from '../source/source.ts'
-import { Follower, type Outcome } from './follower.ts'
+import { Follower, type FollowerStatus, type Outcome } from './follower.ts'
 import { serveLink, socketPathOf } from './link.ts'
 import { type PlanFlags, readPlan, writePlan } from './plan.ts'
 import { type SourceView, SourceWatch } from './source-watch.ts'
@@ -29,7 +31,7 @@ export type FollowOptions = {
   show(step: string, done: number): void
 }
 
-export type FollowResult = { readonly outcome: Outcome; readonly lateWrites: number }
+export type FollowResult = Pick<FollowerStatus, 'lateWrites' | 'loss'> & { readonly outcome: Outcome }
 
 /** Clients that nobody has pointed at the target show within this time, if the source takes writes again. */
 const LINGER_MS: Ms = 600_000
@@ -88,7 +90,12 @@ async function followInto(
   }
   const load = await Load.begin(target, { name: loadName, onWait })
   const selectionText = JSON.stringify([flags.db ?? [], flags.skipKeys ?? []])
-  const follower = new Follower({ ...options, load, selectionText, lingerMs: LINGER_MS }, view)
+  const pause = (): Pause => new Pause(workDir, load.id, options.source)
+  const onLoss = (text: string): void => noteLoss(workDir, load.id, text)
+  const follower = new Follower(
+    { ...options, load, selectionText, lingerMs: LINGER_MS, pause, onLoss },
+    view,
+  )
   const plan = { ...flags, loadName, loadId: load.id }
   writePlan(workDir, plan)
   say(`${load.isResumed ? 'resuming' : 'beginning'} load ${load.id}`)
@@ -98,7 +105,9 @@ async function followInto(
     const running = follower.run()
     if (signal.aborted) follower.stop()
     signal.addEventListener('abort', () => follower.stop())
-    return { outcome: await running, lateWrites: follower.status.lateWrites }
+    const outcome = await running
+    const { lateWrites, loss } = follower.status
+    return { outcome, lateWrites, loss }
   } finally {
     closeLink()
   }

@@ -33,6 +33,8 @@ export type PrimaryPorts = {
   say(text: string): void
   /** More has come. */
   wake(): void
+  /** The primary is another process than before, or a part of its stream is missing. */
+  interrupted(event: string): void
   fail(error: unknown): void
 }
 
@@ -133,6 +135,8 @@ export class FollowedPrimary implements PsyncHost {
   continued(from: Position, replid: string): History {
     this.history ??= new History(this.#ports.folder, from, null)
     this.history.replid = replid
+    if (replid !== from.replid)
+      this.#ports.interrupted(`${this.primary.address} has restarted or taken over`)
     this.#connected(`goes on at offset ${from.offset}`)
     return this.history
   }
@@ -145,6 +149,7 @@ export class FollowedPrimary implements PsyncHost {
     this.#connected(
       isAgain ? 'cannot go on at our offset, and sends all keys again' : 'sends all keys',
     )
+    this.#ports.interrupted(`${this.primary.address} has restarted or lost its stream`)
     return this.history
   }
 

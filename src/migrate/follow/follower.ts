@@ -5,9 +5,11 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { OperationalError } from '../../base/errors.ts'
 import type { Ms } from '../../base/types.ts'
+import { mayHaveWritten } from '../cutover/loss.ts'
+import type { Pause } from '../cutover/pause.ts'
 import { type Load, LoadError } from '../load/load.ts'
 import { askLoad } from '../load/target.ts'
-import { spellKey } from '../refused.ts'
+import { Refused, spellKey } from '../refused.ts'
 import { ReplyError } from '../source/reply-parser.ts'
 import type { Source } from '../source/source.ts'
 import { Applier, type ApplierPorts } from './applier.ts'
@@ -24,6 +26,10 @@ export type FollowerOptions = Pick<ApplierPorts, 'load' | 'selection' | 'say' | 
   readonly folder: SpoolFolder
   /** How long the source is read after the end of the load. */
   readonly lingerMs: Ms
+  /** The pause of a cut-over, as the work directory has it now. */
+  pause(): Pause
+  /** Gets the first reason why the target may lack writes of the source. */
+  onLoss(text: string): void
 }
 
 export type FollowerStatus = {
@@ -35,6 +41,8 @@ export type FollowerStatus = {
   readonly waiting: string | null
   /** Writes of the source that came after the end of the load. */
   readonly lateWrites: number
+  /** Why the target may lack writes of the source; null: nothing is known. */
+  readonly loss: string | null
   readonly spoolBytes: number
 }
 
@@ -71,6 +79,9 @@ export class Follower {
   /** Null: the load takes writes. Else when it began to end. Monotonic. */
   #endedAt: Ms | null = null
   #lateWrites = 0
+  #loss: string | null = null
+  /** Counts the events that may have made the source forget its pause, since it was last closed. */
+  #lapses = 0
   #wake: () => void = () => {}
   readonly #stop = new AbortController()
   #outcome: { readonly outcome: Outcome } | { readonly error: unknown } | null = null
@@ -101,6 +112,7 @@ export class Follower {
       primaries,
       waiting: [this.targetTrouble, ...troubles, this.#sourceTrouble, moving].find(Boolean) ?? null,
       lateWrites: this.#lateWrites,
+      loss: this.#loss,
       spoolBytes: this.#options.folder.bytes,
     }
   }
@@ -199,10 +211,38 @@ export class Follower {
       this.#sourceTrouble = null
       if (this.#outcome === null) this.#follow(view)
       else this.#watch.close()
+      if (this.#lapses > 0) await this.#closeSource(view)
     } catch (error) {
-      if (!(error instanceof OperationalError || error instanceof ReplyError)) throw error
-      this.#sourceTrouble = error.message
+      const isOfSource = [OperationalError, ReplyError, Refused].some(kind => error instanceof kind)
+      if (!isOfSource) throw error
+      this.#sourceTrouble = (error as Error).message
     }
+  }
+
+  async #closeSource({ map }: SourceView): Promise<void> {
+    const lapses = this.#lapses
+    const pause = this.#options.pause()
+    if (pause.hasClosed) {
+      await pause.closeAgain(map.primaries)
+      this.#options.say(
+        ['the source refuses writes again. To undo that, run:', ...pause.undoing].join('\n  '),
+      )
+    }
+    this.#lapses -= lapses
+  }
+
+  /** Clients reconnect sooner than this process, and their writes may be in an RDB, which tells nothing of them. */
+  #interrupted(event: string): void {
+    if (this.#endedAt === null) return
+    this.#lapses += 1
+    this.#lose(mayHaveWritten(event))
+  }
+
+  #lose(text: string): void {
+    this.#options.say(`warning: ${text}`)
+    if (this.#loss !== null) return
+    this.#loss = text
+    this.#options.onLoss(text)
   }
 
   /** The load may be ended or aborted by others. A target that does not answer is the matter of the PUTs. */
@@ -225,10 +265,9 @@ export class Follower {
       )
     this.#endedAt = performance.now()
     this.#load.close()
-    this.#options.say(
-      `another process has ended the load${isBehind ? ', and the target may lack writes of the source' : ''}`,
-    )
-    if (isBehind) this.#lateWrites += 1
+    if (isBehind)
+      this.#lose('another process has ended the load, and the target may lack writes of the source')
+    else this.#options.say('another process has ended the load')
   }
 
   /** Follows the primaries of `view`, but none whose slots move. */
@@ -245,7 +284,8 @@ export class Follower {
     if (performance.now() - this.#movedAt < CALM_MS || this.#endedAt !== null) return
     const wake = (): void => this.#wake()
     const fail = (error: unknown): void => this.#finish({ error })
-    const ports = { source, load: this.#load, folder, selectionText, say, wake, fail }
+    const interrupted = (event: string): void => this.#interrupted(event)
+    const ports = { source, load: this.#load, folder, selectionText, say, wake, interrupted, fail }
     for (const [name, primary] of named)
       if (!this.#followed.has(name))
         this.#followed.set(name, new FollowedPrimary(primary, ports, this.#outdated.has(name)))
@@ -259,6 +299,7 @@ export class Follower {
     if (why === SLOTS_MOVE) this.#movedAt = performance.now()
     if (this.#endedAt === null)
       this.#options.say(`${why}: ${followed.primary.address} will be copied again`)
+    else this.#interrupted(`the slots of ${followed.primary.address} have changed`)
   }
 
   async #applyLoop(): Promise<void> {
@@ -341,8 +382,8 @@ export class Follower {
     if (this.#lateWrites > LATE_WRITES_NAMED) return
     const key = keys?.[0]?.key
     const what = late?.argv.upper(0) ?? 'a write'
-    this.#options.say(
-      `warning: after the end of the load the source has run ${what}${key ? ` for the key ${spellKey(key)}` : ''}, which the target lacks`,
+    this.#lose(
+      `after the end of the load the source has run ${what}${key ? ` for the key ${spellKey(key)}` : ''}, which the target lacks`,
     )
   }
 }
