@@ -1,7 +1,5 @@
 // `slotcast migrate verify` and `cutover`. Both talk to the `follow` that runs with the same work directory.
 
-import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
 import type { Command } from 'commander'
 import { OperationalError } from '../../base/errors.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
@@ -11,7 +9,7 @@ import { readDuration } from '../../config/quantities.ts'
 import { type CutoverOutcome, cutOver } from '../../migrate/cutover/cutover.ts'
 import { disconnectClients, finishDecided, lookAtClosed } from '../../migrate/cutover/finish.ts'
 import { readLoss } from '../../migrate/cutover/loss.ts'
-import { Pause } from '../../migrate/cutover/pause.ts'
+import { lockComparing, Pause } from '../../migrate/cutover/pause.ts'
 import { FollowerLink } from '../../migrate/follow/link.ts'
 import type { Plan } from '../../migrate/follow/plan.ts'
 import { counted } from '../../migrate/refused.ts'
@@ -28,7 +26,6 @@ import {
   verify,
 } from '../../migrate/verify/verify.ts'
 import { Watch } from '../../migrate/verify/watch.ts'
-import { lockDirectory } from '../../system/directory-lock.ts'
 import { refuse, show } from '../ctl/output/output.ts'
 import { targetOf } from '../ctl/target.ts'
 import { loadOf, planIn } from './following.ts'
@@ -63,8 +60,7 @@ async function withParts(
 ): Promise<void> {
   const plan = planIn(workDir)
   const source = sourceOf(plan)
-  mkdirSync(join(workDir, 'comparing'), { recursive: true })
-  const lock = lockDirectory(join(workDir, 'comparing'), 'exclusive')
+  const lock = lockComparing(workDir)
   if (lock === null) refuse(`another \`verify\` or \`cutover\` uses ${workDir}`)
   const targets = new Map<number, Promise<Client>>()
   const openTarget = (database: number) =>

@@ -7,7 +7,7 @@ import { spellAge } from '../../base/readable.ts'
 import type { Client } from '../../client/client.ts'
 import { lookAtClosed } from '../../migrate/cutover/finish.ts'
 import { readLoss } from '../../migrate/cutover/loss.ts'
-import { Pause } from '../../migrate/cutover/pause.ts'
+import { Pause, REOPENED, unfinishedPause } from '../../migrate/cutover/pause.ts'
 import { type FollowResult, follow } from '../../migrate/follow/follow.ts'
 import { FollowerLink, type LinkStatus } from '../../migrate/follow/link.ts'
 import { type Plan, type PlanFlags, readPlan } from '../../migrate/follow/plan.ts'
@@ -74,6 +74,7 @@ export function followCommand(migrate: Command, given: FollowFlags): Promise<voi
     const { loss, lateWrites } = result
     if (loss !== null)
       throw new Refused(lateWrites > 0 ? `${loss}\n${lateText(lateWrites)}` : loss)
+    if (unfinishedPause(given.workDir)?.isAbandoned) throw new Refused(ENDINGS[result.outcome])
     show(given, { ok: true, ...result }, () => ENDINGS[result.outcome])
   })
 }
@@ -92,9 +93,11 @@ export function statusCommand(migrate: Command, flags: Flags): Promise<void> {
   return run(flags, async () => {
     const plan = planIn(flags.workDir)
     const { loss, warnings } = await sourceState(flags.workDir, plan)
+    const pause = unfinishedPause(flags.workDir)
+    if (pause !== null) warnings.push(pause.text)
     const withWarnings = (text: string): string =>
       [text, ...warnings.map(each => `warning: ${each}`)].join('\n')
-    if (loss !== null) process.exitCode = EXIT_REFUSED
+    if (loss !== null || pause?.isAbandoned) process.exitCode = EXIT_REFUSED
     const link = await FollowerLink.open(flags.workDir).catch((error: unknown) => {
       if (error instanceof OperationalError) return null
       throw error
@@ -114,7 +117,7 @@ export function statusCommand(migrate: Command, flags: Flags): Promise<void> {
 async function sourceState(
   workDir: string,
   plan: Plan,
-): Promise<{ readonly loss: string | null; readonly warnings: readonly string[] }> {
+): Promise<{ readonly loss: string | null; readonly warnings: string[] }> {
   const { loadId } = plan
   let doubt: string | null = null
   if (Pause.isNoted(workDir))
@@ -167,6 +170,7 @@ export function abortCommand(migrate: Command, flags: Flags): Promise<void> {
   return run(flags, async () => {
     const { workDir } = flags
     const plan = planIn(workDir)
+    const wasPaused = Pause.isNoted(workDir)
     const id = await withTarget(migrate, async target => {
       const load =
         (await loadOf(target, plan)) ??
@@ -182,6 +186,6 @@ export function abortCommand(migrate: Command, flags: Flags): Promise<void> {
     const lock = lockDirectory(workDir, 'exclusive')
     if (lock !== null) removeSpool(workDir)
     lock?.release()
-    show(flags, { ok: true, load: id }, () => `Load ${id} is aborted, and its keys are removed.`)
+    show(flags, { ok: true, load: id }, () => `Load ${id} is aborted, and its keys are removed${wasPaused ? `; ${REOPENED}` : ''}.`)
   })
 }

@@ -2,6 +2,7 @@
 
 import { OperationalError } from '../../base/errors.ts'
 import { SlotcastError } from '../../client/errors.ts'
+import { unfinishedPause } from '../../migrate/cutover/pause.ts'
 import { LoadError, LoadRefused } from '../../migrate/load/load.ts'
 import { Refused } from '../../migrate/refused.ts'
 import { ReplyError } from '../../migrate/source/reply-parser.ts'
@@ -15,7 +16,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /** Runs a command. An error that is no bug ends it with a message, and with `--json` also with `{ ok: false }`. */
 export async function run(
-  flags: { readonly json?: boolean },
+  flags: { readonly json?: boolean; readonly workDir?: string },
   command: (progress: Progress) => Promise<void>,
 ): Promise<void> {
   const progress = new Progress()
@@ -30,8 +31,19 @@ export async function run(
     progress.say(text)
     if (flags.json) process.stdout.write(`${toJson({ ok: false, error: text })}\n`)
     process.exitCode = error instanceof Refused || error instanceof LoadRefused ? EXIT_REFUSED : 1
+    sayPause(flags.workDir, progress)
   } finally {
     progress.clear()
+  }
+}
+
+/** Whatever has failed, the user must learn that the source refuses writes. */
+function sayPause(workDir: string | undefined, progress: Progress): void {
+  try {
+    const pause = workDir === undefined ? null : unfinishedPause(workDir)
+    if (pause !== null) progress.say(`warning: ${pause.text}`)
+  } catch (error) {
+    progress.say(`it is not known whether the source refuses writes: ${(error as Error).message}`)
   }
 }
 

@@ -6,7 +6,7 @@ import { askLoad, endLoad } from '../load/target.ts'
 import { Refused } from '../refused.ts'
 import type { Source } from '../source/source.ts'
 import { mayHaveWritten, noteLoss } from './loss.ts'
-import type { Pause } from './pause.ts'
+import { type Pause, REOPENED } from './pause.ts'
 
 /**
  * Finishes a cut-over whose process has ended after the decision.
@@ -22,8 +22,8 @@ export async function finishDecided(
 ): Promise<boolean> {
   const { load } = await askLoad(target, ['STATUS'])
   if (load?.id !== loadId || load.state.startsWith('abort')) {
-    await pause.undo()
-    throw new Refused(`load ${loadId} was aborted`)
+    const undone = (await pause.undo()) ? `; ${REOPENED}` : ''
+    throw new Refused(`load ${loadId} was aborted${undone}`)
   }
   if (load.state === 'open') {
     if (!pause.isDecided || load.flaw !== '' || pause.undoing.length === 0) return false

@@ -3,10 +3,11 @@
 // CLIENT PAUSE alone would not do: it holds writes, and acknowledges them when it ends. The old settings are on disk
 // before they are changed, so another process can restore them after a crash.
 
-import { existsSync } from 'node:fs'
+import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { OperationalError } from '../../base/errors.ts'
 import { escapeHidden } from '../../base/readable.ts'
+import { lockDirectory } from '../../system/directory-lock.ts'
 import { Refused } from '../refused.ts'
 import { itemsOf, ReplyError } from '../source/reply-parser.ts'
 import type { RespClient } from '../source/resp-client.ts'
@@ -31,6 +32,8 @@ type Journal = {
   /** The clients of the source are disconnected too. */
   readonly isFinished?: boolean
 }
+
+export const REOPENED = 'the source has its settings back, and takes writes again'
 
 export class Pause {
   readonly warnings: string[] = []
@@ -63,10 +66,7 @@ export class Pause {
 
   /** The commands that let the source take writes again, for its operator. */
   get undoing(): string[] {
-    return Object.entries(this.#journal?.servers ?? {}).flatMap(([address, { replicas, lag }]) => [
-      `${address}: CONFIG SET ${REPLICAS} ${replicas}`,
-      ...(lag === PAUSED.lag ? [] : [`${address}: CONFIG SET ${LAG} ${lag}`]),
-    ])
+    return undoingOf(this.#journal)
   }
 
   /** Replicas are paused too, and first, so that a failover opens no way for writes. @throws Refused */
@@ -143,10 +143,15 @@ export class Pause {
     if (this.#journal !== null) this.#write({ ...this.#journal, isFinished: true })
   }
 
-  /** Lets the source take writes again. @throws OperationalError with the commands that are left to do */
-  async undo(): Promise<void> {
+  /**
+   * Lets the source take writes again.
+   *
+   * @returns whether there was anything to undo
+   * @throws OperationalError with the commands that are left to do
+   */
+  async undo(): Promise<boolean> {
     await this.#setting
-    if (this.#journal === null) return
+    if (this.#journal === null) return false
     const servers = Object.entries(this.#journal.servers)
     const results = await Promise.allSettled(
       servers.map(([address, old]) => this.#at(address, client => restore(client, old))),
@@ -156,7 +161,7 @@ export class Pause {
     if (failure === undefined) {
       this.#file.remove()
       this.#journal = null
-      return
+      return servers.length > 0
     }
     this.#write({ ...this.#journal, servers: Object.fromEntries(left), isDecided: false })
     const text = `the source may still refuse writes (${(failure.reason as Error).message}). Run there:`
@@ -191,6 +196,39 @@ export class Pause {
       client.close()
     }
   }
+}
+
+/** The lock of the one `verify` or `cutover` that may run. Null: another process has it. */
+export function lockComparing(workDir: string): ReturnType<typeof lockDirectory> {
+  mkdirSync(join(workDir, 'comparing'), { recursive: true })
+  return lockDirectory(join(workDir, 'comparing'), 'exclusive')
+}
+
+/** What to tell the user of a pause that no cut-over has finished or undone. Null: there is none. */
+export function unfinishedPause(
+  workDir: string,
+): { readonly isAbandoned: boolean; readonly text: string } | null {
+  const read = (): string[] => {
+    const journal = new WorkFile<Journal>(join(workDir, FILE)).read()
+    return journal?.isFinished ? [] : undoingOf(journal)
+  }
+  if (!Pause.isNoted(workDir) || read().length === 0) return null
+  const lock = lockComparing(workDir)
+  if (lock === null)
+    return { isAbandoned: false, text: 'a cut-over has begun, and the source refuses writes' }
+  lock.release()
+  // The cut-over may have ended between the first look and the lock.
+  const undoing = read()
+  const text =
+    'a cut-over was interrupted, and the source may refuse writes: run `migrate cutover` again, or `migrate abort`, or there:'
+  return undoing.length === 0 ? null : { isAbandoned: true, text: [text, ...undoing].join('\n  ') }
+}
+
+function undoingOf(journal: Journal | null): string[] {
+  return Object.entries(journal?.servers ?? {}).flatMap(([address, { replicas, lag }]) => [
+    `${address}: CONFIG SET ${REPLICAS} ${replicas}`,
+    ...(lag === PAUSED.lag ? [] : [`${address}: CONFIG SET ${LAG} ${lag}`]),
+  ])
 }
 
 function isPaused({ replicas, lag }: Settings): boolean {

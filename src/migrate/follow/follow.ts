@@ -7,7 +7,7 @@ import type { Ms } from '../../base/types.ts'
 import type { Executor } from '../../client/executor.ts'
 import { lockDirectory } from '../../system/directory-lock.ts'
 import { noteLoss } from '../cutover/loss.ts'
-import { Pause } from '../cutover/pause.ts'
+import { Pause, REOPENED, unfinishedPause } from '../cutover/pause.ts'
 import { Load } from '../load/load.ts'
 import { Selection } from '../selection.ts'
 import type { Source } from '../source/source.ts'
@@ -35,6 +35,7 @@ export type FollowResult = Pick<FollowerStatus, 'lateWrites' | 'loss'> & { reado
 
 /** Clients that nobody has pointed at the target show within this time, if the source takes writes again. */
 const LINGER_MS: Ms = 600_000
+const PAUSE_LOOK_MS: Ms = 500
 
 /** @throws OperationalError, Refused, LoadRefused, LoadError */
 export async function follow(options: FollowOptions): Promise<FollowResult> {
@@ -101,14 +102,35 @@ async function followInto(
   say(`${load.isResumed ? 'resuming' : 'beginning'} load ${load.id}`)
   for (const text of options.scripts) load.script(text)
   const closeLink = await serveLink(workDir, follower, plan)
+  const watcher = watchPause(workDir, say)
   try {
     const running = follower.run()
     if (signal.aborted) follower.stop()
     signal.addEventListener('abort', () => follower.stop())
     const outcome = await running
+    clearInterval(watcher)
+    if (outcome === 'aborted' && (await pause().undo())) say(REOPENED)
     const { lateWrites, loss } = follower.status
     return { outcome, lateWrites, loss }
   } finally {
+    clearInterval(watcher)
     closeLink()
   }
+}
+
+/** Warns once of each pause that a killed `cutover` has left. */
+function watchPause(workDir: string, say: (text: string) => void): NodeJS.Timeout {
+  let hasWarned = false
+  return setInterval(() => {
+    try {
+      // Each look takes the lock for a moment, which would turn away the `cutover` that the user runs next.
+      if (hasWarned && Pause.isNoted(workDir)) return
+      const pause = unfinishedPause(workDir)
+      hasWarned = pause?.isAbandoned === true
+      if (hasWarned) say(`warning: ${pause?.text}`)
+    } catch (error) {
+      hasWarned = true
+      say(`warning: ${(error as Error).message}`)
+    }
+  }, PAUSE_LOOK_MS)
 }
