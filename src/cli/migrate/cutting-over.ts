@@ -116,9 +116,10 @@ export function cutoverCommand(migrate: Command, flags: CutoverFlags): Promise<v
     return withParts(migrate, flags.workDir, async parts => {
       const { plan, source, target } = parts
       const pause = new Pause(flags.workDir, plan.loadId, source)
+      const move = { workDir: flags.workDir, loadId: plan.loadId }
       const warnings: string[] = []
       let outcome: CutoverOutcome | null = null
-      if (!(await finishDecided(target, plan.loadId, source, pause))) {
+      if (!(await finishDecided(target, move, source, pause))) {
         // A run that was killed may have left the source paused.
         await pause.undo()
         const watch = await parts.watch()
@@ -133,10 +134,9 @@ export function cutoverCommand(migrate: Command, flags: CutoverFlags): Promise<v
             'Nothing was cut over: the source takes writes, and is still followed.',
           )
       }
-      const { loadId } = plan
       const doubt =
         outcome === null && pause.hasClosed
-          ? await lookAtClosed({ workDir: flags.workDir, loadId }, source, pause, true)
+          ? await lookAtClosed(move, source, pause, true)
           : null
       if (doubt !== null) warnings.push(doubt)
       if (!pause.isFinished) for (const text of await disconnectClients(source)) warnings.push(text)
@@ -145,7 +145,7 @@ export function cutoverCommand(migrate: Command, flags: CutoverFlags): Promise<v
         undoing: pause.undoing,
         warnings: [...warnings, ...pause.warnings],
         isClosed: pause.hasClosed && doubt === null,
-        loss: readLoss(flags.workDir, loadId),
+        loss: readLoss(flags.workDir, plan.loadId),
       })
     })
   })

@@ -5,18 +5,21 @@ import type { Executor } from '../../client/executor.ts'
 import { askLoad, endLoad } from '../load/target.ts'
 import { Refused } from '../refused.ts'
 import type { Source } from '../source/source.ts'
+import { verifiedFile } from '../verify/watch.ts'
 import { mayHaveWritten, noteLoss } from './loss.ts'
 import { type Pause, REOPENED } from './pause.ts'
+
+type Move = { readonly workDir: string; readonly loadId: number }
 
 /**
  * Finishes a cut-over whose process has ended after the decision.
  *
- * @returns false: nothing was decided, or the source has taken writes again since, so a cut-over must begin anew
+ * @returns false: nothing was decided, or the source was opened or copied again since, so a cut-over must begin anew
  * @throws Refused if the load was aborted; the source is then open again
  */
 export async function finishDecided(
   target: Executor,
-  loadId: number,
+  { workDir, loadId }: Move,
   source: Source,
   pause: Pause,
 ): Promise<boolean> {
@@ -27,6 +30,7 @@ export async function finishDecided(
   }
   if (load.state === 'open') {
     if (!pause.isDecided || load.flaw !== '' || pause.undoing.length === 0) return false
+    if (verifiedFile(workDir).read()?.loadId !== loadId) return false
     if (!(await pause.holds((await source.discover()).primaries))) return false
   } else if (!pause.isDecided) throw new Refused(`load ${loadId} was ended without a cut-over`)
   await endLoad(target, loadId)
@@ -40,7 +44,7 @@ export async function finishDecided(
  * @returns what keeps it from refusing writes, as far as is known; null: it refuses them
  */
 export async function lookAtClosed(
-  { workDir, loadId }: { readonly workDir: string; readonly loadId: number },
+  { workDir, loadId }: Move,
   source: Source,
   pause: Pause,
   closes: boolean,

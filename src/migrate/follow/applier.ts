@@ -9,6 +9,7 @@ import { RdbFile } from '../rdb/file.ts'
 import { counted, Refused } from '../refused.ts'
 import type { Selection } from '../selection.ts'
 import type { ChangedKeys } from './changed-keys.ts'
+import { refuseIfEmptied } from './emptied-source.ts'
 import type { FollowedPrimary } from './followed-primary.ts'
 import type { History } from './history.ts'
 import type { SpoolFile } from './spool.ts'
@@ -19,6 +20,8 @@ export type ApplierPorts = {
   readonly load: Load
   readonly selection: Selection
   readonly changes: ChangedKeys
+  /** Keys of the target are about to be replaced. */
+  onCopy(): void
   say(text: string): void
   /** @param done the share of the step, 0 to 1 */
   show(step: string, done: number): void
@@ -63,6 +66,8 @@ export class Applier {
     changes.add(null)
     const file = RdbFile.open(rdb.path)
     try {
+      await refuseIfEmptied(load, this.#followed, this.history.start.replid, file)
+      this.#ports.onCopy()
       // A restart between here and the end finds a shard without a position, and copies again.
       await load.forget(name)
       await this.#clear()

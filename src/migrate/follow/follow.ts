@@ -11,6 +11,7 @@ import { Pause, REOPENED, unfinishedPause } from '../cutover/pause.ts'
 import { Load } from '../load/load.ts'
 import { Selection } from '../selection.ts'
 import type { Source } from '../source/source.ts'
+import { verifiedFile } from '../verify/watch.ts'
 import { Follower, type FollowerStatus, type Outcome } from './follower.ts'
 import { serveLink, socketPathOf } from './link.ts'
 import { type PlanFlags, readPlan, writePlan } from './plan.ts'
@@ -93,8 +94,9 @@ async function followInto(
   const selectionText = JSON.stringify([flags.db ?? [], flags.skipKeys ?? []])
   const pause = (): Pause => new Pause(workDir, load.id, options.source)
   const onLoss = (text: string): void => noteLoss(workDir, load.id, text)
+  const onCopy = (): void => verifiedFile(workDir).remove()
   const follower = new Follower(
-    { ...options, load, selectionText, lingerMs: LINGER_MS, pause, onLoss },
+    { ...options, load, selectionText, lingerMs: LINGER_MS, pause, onLoss, onCopy },
     view,
   )
   const plan = { ...flags, loadName, loadId: load.id }

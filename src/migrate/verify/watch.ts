@@ -16,6 +16,11 @@ export type Follower = Pick<FollowerLink, 'status' | 'catchUp' | 'noteChanges' |
 /** A passed `verify`, and the keys that have changed since they were found equal. Null: any key may have. */
 type Verified = { readonly loadId: number; readonly changed: readonly KeyId[] | null }
 
+/** A new copy removes it. */
+export function verifiedFile(workDir: string): WorkFile<Verified> {
+  return new WorkFile(join(workDir, 'verified.json'))
+}
+
 export class Watch {
   readonly follower: Follower
   readonly sides: Sides
@@ -28,7 +33,7 @@ export class Watch {
   constructor(workDir: string, follower: Follower, sides: Sides) {
     this.follower = follower
     this.sides = sides
-    this.#file = new WorkFile(join(workDir, 'verified.json'))
+    this.#file = verifiedFile(workDir)
   }
 
   /** Makes all comparisons end with `reason`. */

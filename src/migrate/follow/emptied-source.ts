@@ -1,0 +1,48 @@
+// Keeps a new copy from wiping the target when the source has lost its keys: the target may hold the only copy.
+
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { TURN_BYTES } from '../import/load-file.ts'
+import { inspectTarget, type Load } from '../load/load.ts'
+import type { RdbFile } from '../rdb/file.ts'
+import { RdbScanner } from '../rdb/scanner.ts'
+import { counted, Refused } from '../refused.ts'
+import type { FollowedPrimary } from './followed-primary.ts'
+
+/** @param file the RDB with which the history `replid` begins @throws Refused */
+export async function refuseIfEmptied(
+  load: Load,
+  { name, primary }: FollowedPrimary,
+  replid: string,
+  file: RdbFile,
+): Promise<void> {
+  const positions = load.positionsOf(name).filter(position => position !== undefined)
+  if (positions.some(position => position.replid === replid)) return
+  const isAlone = primary.slots === null
+  if (!isAlone && positions.length === 0) return
+  const { keys } = await inspectTarget(load.target)
+  // Clients write to a restarted server before it is copied. In a cluster, a primary's share of the keys is not known.
+  const wanted = isAlone ? Math.ceil(keys / 2) : Math.min(keys, 1)
+  const found = await countKeys(file, wanted)
+  if (found >= wanted) return
+  throw new Refused(
+    [
+      `${primary.address} has come back with another history and ${counted(found, 'key')}. The target has ${counted(keys, 'key')}, perhaps the only copy, and stays as it is.`,
+      'To keep them, without the writes that had not arrived, run `slotcast ctl load end`.',
+      'To copy the source as it is now, run `slotcast migrate abort`, and `follow` again.',
+    ].join('\n  '),
+  )
+}
+
+async function countKeys(file: RdbFile, max: number): Promise<number> {
+  const scanner = new RdbScanner(file)
+  let count = 0
+  for (let turnAt = TURN_BYTES; count < max; ) {
+    const item = scanner.next()
+    if (item === null) break
+    if (item.kind === 'key') count += 1
+    if (scanner.offset < turnAt) continue
+    await nextTurn()
+    turnAt = scanner.offset + TURN_BYTES
+  }
+  return count
+}
