@@ -3,12 +3,14 @@
 import { randomBytes } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { OperationalError } from '../../base/errors.ts'
+import { escapeHidden } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Executor } from '../../client/executor.ts'
 import { lockDirectory } from '../../system/directory-lock.ts'
 import { noteLoss } from '../cutover/loss.ts'
 import { Pause, REOPENED, unfinishedPause } from '../cutover/pause.ts'
-import { Load } from '../load/load.ts'
+import { Load, LoadError, LoadRefused } from '../load/load.ts'
+import { Refused } from '../refused.ts'
 import { Selection } from '../selection.ts'
 import type { Source } from '../source/source.ts'
 import { verifiedFile } from '../verify/watch.ts'
@@ -56,10 +58,21 @@ export async function follow(options: FollowOptions): Promise<FollowResult> {
     const loadName = claim(workDir, flags)
     folder = new SpoolFolder(workDir, spoolBytes)
     return await followInto(loadName, { ...options, selection, folder }, view)
+  } catch (error) {
+    throw withWayOn(error)
   } finally {
     if (folder !== undefined) removeSpool(workDir)
     lock.release()
   }
+}
+
+/** A write that has failed in the target breaks the load, and `--skip-keys` alone cannot mend that. */
+function withWayOn(error: unknown): unknown {
+  const isOfLoad = error instanceof LoadError || error instanceof LoadRefused
+  if (!isOfLoad || !/load \d+ is broken/.test(error.message)) return error
+  return new Refused(
+    `${escapeHidden(error.message)}\n  To go on, run \`slotcast migrate abort\`, and then \`follow\` again, with --skip-keys PATTERN for a key that cannot come along.`,
+  )
 }
 
 async function firstView(source: Source): Promise<SourceView> {
