@@ -13,6 +13,7 @@ import { Load, LoadError, LoadRefused } from '../load/load.ts'
 import { Refused } from '../refused.ts'
 import { Selection } from '../selection.ts'
 import type { Source } from '../source/source.ts'
+import { parseSourceUrl } from '../source/url.ts'
 import { verifiedFile } from '../verify/watch.ts'
 import { Follower, type FollowerStatus, type Outcome } from './follower.ts'
 import { serveLink, socketPathOf } from './link.ts'
@@ -55,7 +56,7 @@ export async function follow(options: FollowOptions): Promise<FollowResult> {
   if (lock === null) throw new OperationalError('CONFIG', `another process uses ${workDir}`)
   let folder: SpoolFolder | undefined
   try {
-    const loadName = claim(workDir, flags)
+    const loadName = claim(workDir, flags, view)
     folder = new SpoolFolder(workDir, spoolBytes)
     return await followInto(loadName, { ...options, selection, folder }, view)
   } catch (error) {
@@ -85,12 +86,24 @@ async function firstView(source: Source): Promise<SourceView> {
 }
 
 /** @returns the name of the directory's load. It is stored before the load begins, so that no crash can lose it */
-function claim(workDir: string, flags: PlanFlags): string {
-  const known = readPlan(workDir)?.loadName
-  if (known !== undefined) return known
+function claim(workDir: string, flags: PlanFlags, view: SourceView): string {
+  const known = readPlan(workDir)
+  if (known !== null && known.loadId !== 0 && !isSameSource(known.from, flags.from, view))
+    throw new Refused(
+      `${workDir} belongs to the source ${known.from}. For another one, run \`slotcast migrate abort\`, and use a new --work-dir`,
+    )
+  if (known !== null) return known.loadName
   const loadName = `follow-${randomBytes(8).toString('hex')}`
   writePlan(workDir, { ...flags, loadName, loadId: 0 })
   return loadName
+}
+
+/** Another node of the same cluster, or another list of its Sentinels, names the same source. */
+function isSameSource(before: string, now: string, { map }: SourceView): boolean {
+  const [old, given] = [parseSourceUrl(before), parseSourceUrl(now)]
+  const servers = map.primaries.flatMap(({ address, replicas }) => [address, ...replicas])
+  const known = old.service === given.service ? [...given.seeds, ...servers] : servers
+  return old.seeds.some(seed => known.includes(seed))
 }
 
 async function followInto(
