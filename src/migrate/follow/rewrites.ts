@@ -2,6 +2,7 @@
 
 import { Argv } from '../../base/argv.ts'
 import type { Ms } from '../../base/types.ts'
+import { FIELD_EXPIRY_MAX } from '../../machine/hash/expiring-hash.ts'
 
 type Word = Buffer | string
 
@@ -18,7 +19,9 @@ export function wordsOf(argv: Argv, from = 0, to: number = argv.count): Word[] {
 /** Redis 6.2 sends times to live as it got them. They may be too large for a number. */
 function absolute(argv: Argv, i: number, unitMs: number, now: Ms): string {
   const text = argv.latin1(i)
-  return /^-?\d{1,19}$/.test(text) ? String(BigInt(text) * BigInt(unitMs) + BigInt(now)) : text
+  if (!/^-?\d{1,19}$/.test(text)) return text
+  const time = BigInt(text) * BigInt(unitMs) + BigInt(now)
+  return String(time > Number.MAX_SAFE_INTEGER ? Number.MAX_SAFE_INTEGER : time)
 }
 
 function expire(unitMs: number): Rewrite {
@@ -78,6 +81,20 @@ const restore: Rewrite = (argv, now) => {
   ]
 }
 
+/** Valkey allows later expiries of fields than Slotcast. They become the latest one. */
+function withFieldExpiry(argv: Argv, at: number): ReturnType<Rewrite> {
+  const isLater = Number(argv.latin1(at)) > FIELD_EXPIRY_MAX
+  return isLater ? [wordsOf(argv).with(at, `${FIELD_EXPIRY_MAX}`)] : null
+}
+
+const hpexpireat: Rewrite = argv => withFieldExpiry(argv, 2)
+
+const hsetex: Rewrite = argv => {
+  for (let i = 2; i < argv.count - 1 && !argv.is(i, 'FIELDS'); i += 1)
+    if (argv.is(i, 'PXAT')) return withFieldExpiry(argv, i + 1)
+  return null
+}
+
 /** Words that an option of XADD and XTRIM has after its name, beside `=`. */
 const STREAM_OPTIONS: Readonly<Record<string, number>> = {
   NOMKSTREAM: 0,
@@ -109,6 +126,8 @@ const REWRITES: ReadonlyMap<string, readonly [number, Rewrite]> = new Map([
   ['PSETEX', [4, setWith(1)]],
   ['EXPIRE', [3, expire(1000)]],
   ['PEXPIRE', [3, expire(1)]],
+  ['HPEXPIREAT', [3, hpexpireat]],
+  ['HSETEX', [4, hsetex]],
   ['MSET', [3, mset]],
   ['MSETNX', [3, mset]],
   ['MSETEX', [4, msetex]],

@@ -73,7 +73,8 @@ function begin(load: FileSink, item: RdbKey, scanner: RdbScanner, inventory: Inv
   }
   if (item.hasMetadata)
     inventory.warn('modules have attached data to some keys; the keys come along without it')
-  load.beginKey(inventory.options.selection.databaseOf(database), key, type.kind, expiry)
+  const held = Math.min(expiry, Number.MAX_SAFE_INTEGER)
+  load.beginKey(inventory.options.selection.databaseOf(database), key, type.kind, held)
   return true
 }
 

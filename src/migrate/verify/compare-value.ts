@@ -1,6 +1,7 @@
 // Compares the value of one key on both sides, page by page. Each function returns the first difference, or null.
 
 import { isDeepStrictEqual } from 'node:util'
+import { FIELD_EXPIRY_MAX } from '../../machine/hash/expiring-hash.ts'
 import { spellKey } from '../refused.ts'
 import { ReplyError } from '../source/reply-parser.ts'
 import { bytesOf, type KeyReads, listOf, type Plain } from './sides.ts'
@@ -11,6 +12,7 @@ const PAGE_BYTES = 1024 * 1024
 const PAGE_ELEMENTS_MAX = 1000
 /** Redis 6.2 tells only the time that is left, and sends a replica such times too. */
 const RELATIVE_EXPIRY_MS = 5_000
+const NO_FIELD = -2
 /** The header of a HyperLogLog, which ends with a cached count. PFCOUNT writes that on one side only. */
 const SKETCH_HEADER = /^(HYLL.{4}).{8}/s
 
@@ -49,11 +51,11 @@ export async function compareExpiry({ key, source, target }: KeyReads): Promise<
     ifKnown(source(['PEXPIRETIME', key])),
     target(['PEXPIRETIME', key]),
   ])
-  // Times beyond 2^53 ms are rounded.
+  const held = (time: number): number => Math.min(time, Number.MAX_SAFE_INTEGER)
   if (here !== undefined)
-    return Number(here) === Number(there) ? null : differs('the expiry', here, there)
+    return held(Number(here)) === Number(there) ? null : differs('the expiry', here, there)
   const left = Number(await source(['PTTL', key]))
-  const time = left < 0 ? left : Date.now() + left
+  const time = left < 0 ? left : held(Date.now() + left)
   const isNear = Math.abs(time - Number(there)) <= (left < 0 ? 0 : RELATIVE_EXPIRY_MS)
   return isNear ? null : differs('the expiry', `${time}`, there)
 }
@@ -126,6 +128,11 @@ export const compareSet = byScan('SCARD', 'SSCAN', async ({ key, target }, membe
   return missing < 0 ? null : `the target lacks the member ${spellKey(bytesOf(members[missing]))}`
 })
 
+/** A field that has expired at the source stays in the target until the source removes it. */
+function isSameExpiry(here: number, there: number): boolean {
+  return here === NO_FIELD ? there > 0 : Math.min(here, FIELD_EXPIRY_MAX) === there
+}
+
 export const compareHash = byScan('HLEN', 'HSCAN', async ({ key, source, target }, items) => {
   const fields = items.filter((_, i) => i % 2 === 0).map(bytesOf)
   const expiries = ['HPEXPIRETIME', key, 'FIELDS', fields.length, ...fields]
@@ -137,7 +144,7 @@ export const compareHash = byScan('HLEN', 'HSCAN', async ({ key, source, target 
   if (changed !== undefined) return `the field ${spellKey(changed)} differs`
   if (here === undefined) return null
   const there = listOf(await target(expiries))
-  const i = listOf(here).findIndex((expiry, at) => expiry !== there[at])
+  const i = listOf(here).findIndex((expiry, at) => !isSameExpiry(Number(expiry), Number(there[at])))
   const field = fields[i]
   return field
     ? differs(`the expiry of the field ${spellKey(field)}`, listOf(here)[i], there[i])
