@@ -135,9 +135,7 @@ export function cutoverCommand(migrate: Command, flags: CutoverFlags): Promise<v
           )
       }
       const doubt =
-        outcome === null && pause.hasClosed
-          ? await lookAtClosed(move, source, pause, true)
-          : null
+        outcome === null && pause.hasClosed ? await lookAtClosed(move, source, pause, true) : null
       if (doubt !== null) warnings.push(doubt)
       if (!pause.isFinished) for (const text of await disconnectClients(source)) warnings.push(text)
       pause.finish()

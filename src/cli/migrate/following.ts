@@ -72,8 +72,7 @@ export function followCommand(migrate: Command, given: FollowFlags): Promise<voi
       follow({ ...options, target, signal: stopping.signal, say, show: showStep }),
     ).finally(undo)
     const { loss, lateWrites } = result
-    if (loss !== null)
-      throw new Refused(lateWrites > 0 ? `${loss}\n${lateText(lateWrites)}` : loss)
+    if (loss !== null) throw new Refused(lateWrites > 0 ? `${loss}\n${lateText(lateWrites)}` : loss)
     if (unfinishedPause(given.workDir)?.isAbandoned) throw new Refused(ENDINGS[result.outcome])
     show(given, { ok: true, ...result }, () => ENDINGS[result.outcome])
   })
@@ -104,11 +103,15 @@ export function statusCommand(migrate: Command, flags: Flags): Promise<void> {
     })
     if (link !== null) {
       const status = await link.status().finally(() => link.close())
-      show(flags, { isRunning: true, ...status, loss, warnings }, () => withWarnings(statusText(status)))
+      show(flags, { isRunning: true, ...status, loss, warnings }, () =>
+        withWarnings(statusText(status)),
+      )
       return
     }
     const load = await withTarget(migrate, target => loadOf(target, plan))
-    show(flags, { isRunning: false, load, plan, loss, warnings }, () => withWarnings(`No follower runs. ${loadText(load)}`))
+    show(flags, { isRunning: false, load, plan, loss, warnings }, () =>
+      withWarnings(`No follower runs. ${loadText(load)}`),
+    )
     if (load?.state !== 'ended') process.exitCode = EXIT_REFUSED
   })
 }
@@ -186,6 +189,10 @@ export function abortCommand(migrate: Command, flags: Flags): Promise<void> {
     const lock = lockDirectory(workDir, 'exclusive')
     if (lock !== null) removeSpool(workDir)
     lock?.release()
-    show(flags, { ok: true, load: id }, () => `Load ${id} is aborted, and its keys are removed${wasPaused ? `; ${REOPENED}` : ''}.`)
+    show(
+      flags,
+      { ok: true, load: id },
+      () => `Load ${id} is aborted, and its keys are removed${wasPaused ? `; ${REOPENED}` : ''}.`,
+    )
   })
 }

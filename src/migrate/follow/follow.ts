@@ -16,7 +16,7 @@ import type { Source } from '../source/source.ts'
 import { parseSourceUrl } from '../source/url.ts'
 import { verifiedFile } from '../verify/watch.ts'
 import { Follower, type FollowerStatus, type Outcome } from './follower.ts'
-import { serveLink, socketPathOf } from './link.ts'
+import { type LinkServer, serveLink, socketPathOf } from './link.ts'
 import { type PlanFlags, readPlan, writePlan } from './plan.ts'
 import { type SourceView, SourceWatch } from './source-watch.ts'
 import { removeSpool, SpoolFolder } from './spool.ts'
@@ -35,7 +35,9 @@ export type FollowOptions = {
   show(step: string, done: number): void
 }
 
-export type FollowResult = Pick<FollowerStatus, 'lateWrites' | 'loss'> & { readonly outcome: Outcome }
+export type FollowResult = Pick<FollowerStatus, 'lateWrites' | 'loss'> & {
+  readonly outcome: Outcome
+}
 
 /** Clients that nobody has pointed at the target show within this time, if the source takes writes again. */
 const LINGER_MS: Ms = 600_000
@@ -129,8 +131,8 @@ async function followInto(
   writePlan(workDir, plan)
   say(`${load.isResumed ? 'resuming' : 'beginning'} load ${load.id}`)
   for (const text of options.scripts) load.script(text)
-  const closeLink = await serveLink(workDir, follower, plan)
-  const watcher = watchPause(workDir, say)
+  const link = await serveLink(workDir, follower, plan)
+  const watcher = watchPause(workDir, link, say)
   try {
     const running = follower.run()
     if (signal.aborted) follower.stop()
@@ -142,17 +144,21 @@ async function followInto(
     return { outcome, lateWrites, loss }
   } finally {
     clearInterval(watcher)
-    closeLink()
+    link.close()
   }
 }
 
 /** Warns once of each pause that a killed `cutover` has left. */
-function watchPause(workDir: string, say: (text: string) => void): NodeJS.Timeout {
+function watchPause(
+  workDir: string,
+  link: LinkServer,
+  say: (text: string) => void,
+): NodeJS.Timeout {
   let hasWarned = false
   return setInterval(() => {
     try {
-      // Each look takes the lock for a moment, which would turn away the `cutover` that the user runs next.
-      if (hasWarned && Pause.isNoted(workDir)) return
+      // Waiting for the lock of a `cutover` that runs would stall this process in the pause.
+      if (link.isInUse() || (hasWarned && Pause.isNoted(workDir))) return
       const pause = unfinishedPause(workDir)
       hasWarned = pause?.isAbandoned === true
       if (hasWarned) say(`warning: ${pause?.text}`)

@@ -19,7 +19,10 @@ import { type SourceView, SourceWatch } from './source-watch.ts'
 import type { SpoolFolder } from './spool.ts'
 import { SLOTS_MOVE, type Unit } from './translator.ts'
 
-export type FollowerOptions = Pick<ApplierPorts, 'load' | 'selection' | 'onCopy' | 'say' | 'show'> & {
+export type FollowerOptions = Pick<
+  ApplierPorts,
+  'load' | 'selection' | 'onCopy' | 'say' | 'show'
+> & {
   readonly source: Source
   /** The flags that `selection` was made of. */
   readonly selectionText: string

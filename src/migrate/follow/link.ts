@@ -18,6 +18,12 @@ const CATCH_UP_MS: Ms = 30_000
 
 export type LinkStatus = FollowerStatus & { readonly plan: Plan }
 
+export type LinkServer = {
+  /** Whether any process is connected, as a `cutover` is throughout its pause. */
+  isInUse(): boolean
+  close(): void
+}
+
 type Request =
   | readonly ['status' | 'noteChanges' | 'end']
   | readonly ['catchUp', Readonly<Record<string, number>>, Ms]
@@ -55,12 +61,12 @@ async function answer(follower: Follower, plan: Plan, request: Request): Promise
   }
 }
 
-/** Answers the requests of each connection in order. The caller has the directory's lock. @returns what ends it */
+/** Answers the requests of each connection in order. The caller has the directory's lock. */
 export async function serveLink(
   workDir: string,
   follower: Follower,
   plan: Plan,
-): Promise<() => void> {
+): Promise<LinkServer> {
   const path = socketPathOf(workDir)
   const sockets = new Set<Socket>()
   const converse = async (socket: Socket): Promise<void> => {
@@ -85,13 +91,14 @@ export async function serveLink(
     server.listen(path, done)
   })
   chmodSync(path, 0o600)
-  return () => {
+  const close = (): void => {
     server.close()
     // The reply to a request that has ended the follower is still to be written.
     setImmediate(() => {
       for (const socket of sockets) socket.destroySoon()
     })
   }
+  return { isInUse: () => sockets.size > 0, close }
 }
 
 export class FollowerLink {
