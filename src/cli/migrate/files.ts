@@ -3,11 +3,16 @@
 import type { Command } from 'commander'
 import type { Client } from '../../client/client.ts'
 import { pathOfFlag } from '../../config/command-line.ts'
-import { importFiles, importName, obstacleOf } from '../../migrate/import/import.ts'
+import {
+  importFiles,
+  importName,
+  obstacleOf,
+  stateOf,
+  type TargetState,
+} from '../../migrate/import/import.ts'
 import { readScripts } from '../../migrate/import/scripts.ts'
 import { surveyFiles } from '../../migrate/import/survey.ts'
 import type { Inventory } from '../../migrate/inventory.ts'
-import { inspectTarget } from '../../migrate/load/load.ts'
 import { RdbFile } from '../../migrate/rdb/file.ts'
 import { counted } from '../../migrate/refused.ts'
 import { Selection, type SelectionFlags } from '../../migrate/selection.ts'
@@ -55,13 +60,11 @@ export function check(migrate: Command, paths: readonly string[], flags: Flags):
 }
 
 /** Null if neither a flag, a variable nor a context names a target: files can be checked before there is one. */
-async function namedTarget(
-  migrate: Command,
-): Promise<Awaited<ReturnType<typeof inspectTarget>> | null> {
+async function namedTarget(migrate: Command): Promise<TargetState | null> {
   const isDefault = migrate.getOptionValueSource('address') === 'default'
   if (isDefault && `${targetOf(migrate).addresses}` === DEFAULT_ADDRESS) return null
   const client = await connectTarget(migrate)
-  return inspectTarget(client).finally(() => client.close())
+  return stateOf(client).finally(() => client.close())
 }
 
 export function importCommand(

@@ -5,6 +5,7 @@ import { basename } from 'node:path'
 import type { Executor } from '../../client/executor.ts'
 import { Inventory } from '../inventory.ts'
 import { inspectTarget, Load } from '../load/load.ts'
+import { HOW_TO_UPGRADE, isTooOld, TOO_OLD } from '../load/target.ts'
 import type { RdbFile } from '../rdb/file.ts'
 import { counted, Refused } from '../refused.ts'
 import type { Selection } from '../selection.ts'
@@ -30,11 +31,18 @@ export function importName(files: readonly RdbFile[]): string {
   return `import-${createHash('sha256').update(names.join('\n')).digest('hex').slice(0, 8)}`
 }
 
+export type TargetState = Awaited<ReturnType<typeof inspectTarget>> & { readonly isTooOld: boolean }
+
+export async function stateOf(target: Executor): Promise<TargetState> {
+  return { ...(await inspectTarget(target)), isTooOld: await isTooOld(target) }
+}
+
 /** Why a target cannot take the load `name`, or null. The load itself checks this again. */
 export function obstacleOf(
-  { keys, load }: Awaited<ReturnType<typeof inspectTarget>>,
+  { keys, load, isTooOld }: TargetState,
   name: string,
 ): { readonly text: string; readonly remedy: string } | null {
+  if (isTooOld) return { text: TOO_OLD, remedy: HOW_TO_UPGRADE }
   if (load?.state === 'open') {
     const text = `the target is busy with the load ${load.name}`
     const remedy = 'run its command again, or drop it with `slotcast ctl load abort`'
@@ -58,7 +66,7 @@ export async function importFiles(
 ): Promise<Inventory> {
   const { selection, onProgress = () => {}, say = () => {}, onLoad = () => {} } = options
   const name = importName(files)
-  const state = await inspectTarget(target)
+  const state = await stateOf(target)
   const obstacle = obstacleOf(state, name)
   if (obstacle !== null) throw new Refused(`${obstacle.text}. To go on, ${obstacle.remedy}`)
   const wanted = { selection, hasSlots: state.hasSlots, now: Date.now() }

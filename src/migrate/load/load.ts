@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
 import type { Database } from '../../base/database.ts'
-import { LEVELS, REDIS_8_LEVEL } from '../../base/level.ts'
+import { LEVELS } from '../../base/level.ts'
 import { SLOT_COUNT, slotOf } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Executor } from '../../client/executor.ts'
@@ -21,6 +21,7 @@ import {
   ask,
   askLoad,
   endLoad,
+  HOW_TO_UPGRADE,
   inspectTarget,
   isRefusal,
   LoadError,
@@ -31,6 +32,7 @@ import {
   shardStatus,
   type TargetShard,
   type TargetStatus,
+  TOO_OLD,
 } from './target.ts'
 
 export { abortLoad, endLoad, inspectTarget, LoadError, LoadRefused }
@@ -350,7 +352,7 @@ function hasPassed(feed: Feed, mark: Mark | undefined): boolean {
 }
 
 function refusalOf(text: string): LoadRefused {
-  const old = `a load needs cluster version ${REDIS_8_LEVEL}: \`slotcast ctl upgrade\` shows what is missing`
+  const old = `${TOO_OLD}. To go on, ${HOW_TO_UPGRADE}`
   return new LoadRefused(
     text.startsWith('not before') ? old : `the target refuses the load: ${text}`,
   )

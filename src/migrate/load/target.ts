@@ -1,6 +1,7 @@
 // The commands about a load as a whole, which any process may send, and their replies.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { REDIS_8_LEVEL } from '../../base/level.ts'
 import { SLOT_COUNT, slotOfKey } from '../../base/slot.ts'
 import type { Ranges } from '../../base/slot-ownership.ts'
 import type { Ms, ShardId, Slot } from '../../base/types.ts'
@@ -62,6 +63,9 @@ const CALL_MS: Ms = 10_000
 /** Commands about the load are repeated for so long. An election takes much less. */
 const RETRY_MS: Ms = 30_000
 export const PAUSE_MS: Ms = 50
+export const TOO_OLD = `the target is below cluster version ${REDIS_8_LEVEL}, which a load needs`
+export const HOW_TO_UPGRADE =
+  'upgrade all its nodes, and let the version rise: `slotcast ctl upgrade` shows what is missing'
 
 /** Whether the same call may succeed later. Every command of a load can be repeated. */
 export function isPassing(error: unknown): error is SlotcastError {
@@ -185,10 +189,19 @@ export async function shardStatus(target: Executor, shard: TargetShard): Promise
 export async function inspectTarget(target: Executor): Promise<TargetStatus & { keys: number }> {
   const status = await askLoad(target, ['STATUS']).catch((error: unknown) => {
     const isOld = error instanceof LoadError && error.message.startsWith('unknown subcommand')
-    throw isOld ? new LoadRefused('the target has no loads: upgrade it first') : error
+    throw isOld ? new LoadRefused(`${TOO_OLD}. To go on, ${HOW_TO_UPGRADE}`) : error
   })
   const shards = await Promise.all(status.shards.map(shard => shardStatus(target, shard)))
   return { ...status, keys: shards.reduce((sum, { keys }) => sum + keys, 0) }
+}
+
+/** Nodes that know loads may still keep to an earlier cluster version. False if the user may not ask. */
+export async function isTooOld(target: Executor): Promise<boolean> {
+  const reply = await ask(target, ['SLOTCAST', 'LEVEL']).catch((error: unknown) => {
+    if (error instanceof LoadError && error.cause instanceof ReplyError) return null
+    throw error
+  })
+  return reply !== null && fieldsOf(reply).number('level') < REDIS_8_LEVEL
 }
 
 /** Whether the cluster has answered with a refusal, as opposed to not at all. */
