@@ -96,7 +96,8 @@ export function verifyCommand(migrate: Command, flags: Flags): Promise<void> {
       const watch = await parts.watch()
       const outcome = await verify(watch, progress.show)
       progress.clear()
-      if (!isEqual(outcome)) return showDifferences(flags, outcome, 'The two sides differ.')
+      if (!isEqual(outcome))
+        return showDifferences(flags, parts.plan, outcome, 'The two sides differ.')
       const changed = watch.changed?.size ?? null
       const rest = changed === null ? 'too many keys' : counted(changed, 'key')
       show(flags, { ok: true, keys: outcome.keys, changed }, () =>
@@ -130,6 +131,7 @@ export function cutoverCommand(migrate: Command, flags: CutoverFlags): Promise<v
         if (!isEqual(outcome))
           return showDifferences(
             flags,
+            plan,
             outcome,
             'Nothing was cut over: the source takes writes, and is still followed.',
           )
@@ -189,9 +191,11 @@ async function copySourceUsers(
   return copyUsers(target, users, targetOf(migrate).access.username)
 }
 
-function showDifferences(flags: Flags, outcome: Outcome, verdict: string): void {
+function showDifferences(flags: Flags, plan: Plan, outcome: Outcome, verdict: string): void {
   const differences = listDifferences(outcome)
   const { countDifference } = outcome
+  const selection = new Selection(plan)
+  const isMerged = differences.some(({ database }) => selection.isShared(database))
   const more = differences.length - DIFFERENCES_SHOWN
   process.exitCode = EXIT_REFUSED
   show(flags, { ok: false, differences, countDifference }, () =>
@@ -204,6 +208,8 @@ function showDifferences(flags: Flags, outcome: Outcome, verdict: string): void 
         ),
       more > 0 && `and ${differences.length === DIFFERENCES_MAX ? 'at least ' : ''}${more} more`,
       countDifference,
+      isMerged &&
+        '--db merges databases, and a key that two of them have is overwritten: rename it at the source, or use --skip-keys.',
       `${verdict} To copy again, run \`migrate abort\` and \`migrate follow\`.`,
     ]
       .filter(Boolean)

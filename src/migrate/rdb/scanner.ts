@@ -169,7 +169,7 @@ export class RdbScanner {
     const { isNewer, header } = this.#file
     const remedy = isNewer
       ? `${header} is newer than this Slotcast knows: use a newer one`
-      : 'It is damaged or incomplete: copy or save it again'
+      : "Copy the file again, or run SAVE and take the server's own file"
     this.#refuse(`${why}. ${remedy}`, offset)
   }
 

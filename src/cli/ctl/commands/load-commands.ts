@@ -34,11 +34,15 @@ async function load(flags: ControlFlags, [action]: string[]): Promise<void> {
     refuse(`"${safeText(action)}" is not one of end, abort`)
   const cluster = await AnyNode.at(flags.address)
   const before = await ask(cluster, ['STATUS'])
-  const { id } = fieldsOf(before['load'])
+  const { id, state } = fieldsOf(before['load'])
   if (id === undefined) {
     if (action !== undefined) refuse('there is no load')
     return show(flags, { load: null, shards: [] }, () => 'There has been no load.')
   }
+  if (action === 'abort' && (state === 'ending' || state === 'ended'))
+    refuse(`no load is open: load ${id} has ended, and its keys stay. Nothing was removed`)
+  if (action === 'end' && (state === 'aborting' || state === 'aborted'))
+    refuse(`no load is open: load ${id} was aborted`)
   const status = action === undefined ? before : await ask(cluster, [action, `${id}`])
   const record = fieldsOf(status['load'])
   const shards = record['state'] === 'open' ? await shardsOf(cluster, status) : []
