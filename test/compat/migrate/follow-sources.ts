@@ -139,6 +139,13 @@ export class RealSource {
     }, 'the replica takes over')
   }
 
+  /** Kills a single server, and starts it again with what it has saved. */
+  async restart(): Promise<void> {
+    const address = this.addressOf()
+    await this.#kills.get(address)?.()
+    await this.#spawn(Number(address.split(':')[1]), [])
+  }
+
   async stop(): Promise<void> {
     for (const client of this.#clients.values()) client.close()
     await Promise.all([...this.#kills.values()].map(kill => kill()))
@@ -157,6 +164,11 @@ export class RealSource {
     const path = join(this.#directory, `${port}.settings`)
     const own = flags.length === 0 ? `dbfilename ${port}.rdb\n` : ''
     writeFileSync(path, `port ${port}\nbind 127.0.0.1\ndir ${this.#directory}\n${own}${settings}\n`)
+    return this.#spawn(port as number, flags)
+  }
+
+  async #spawn(port: number, flags: readonly string[]): Promise<string> {
+    const path = join(this.#directory, `${port}.settings`)
     const child = spawn(this.#program.path, [path, ...flags], { stdio: 'ignore' })
     const exit = once(child, 'exit')
     const address = `127.0.0.1:${port}`

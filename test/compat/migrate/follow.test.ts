@@ -1,17 +1,19 @@
 // `slotcast migrate follow` from real servers into one node. follow-faults.test.ts kills processes.
 
 import assert from 'node:assert/strict'
-import { existsSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, type TestContext, test } from 'node:test'
 import type { Client } from '../../../src/client/client.ts'
 import type { Executor } from '../../../src/client/executor.ts'
+import { Pause } from '../../../src/migrate/cutover/pause.ts'
 import { follow } from '../../../src/migrate/follow/follow.ts'
-import { inspectTarget } from '../../../src/migrate/load/load.ts'
+import { abortLoad, inspectTarget } from '../../../src/migrate/load/load.ts'
 import { startCluster, type TestCluster } from '../../../src/testing/cluster.ts'
 import { SlotcastProcess } from '../../integration/slotcast-process.ts'
 import { Prng } from '../../sim/prng.ts'
 import { REDIS_7, REDIS_8, VALKEY } from '../../support/redis-servers.ts'
+import { migrate } from './command-line.ts'
 import { Rig, writeRandomly } from './follow-rig.ts'
 import { eventually, RealSource } from './follow-sources.ts'
 
@@ -128,7 +130,9 @@ test('a lock that the source renews survives a lag that is longer than its life'
     () => rig.said.some(text => /has run SET for the key late/.test(text)),
     'a warning',
   )
-  assert.deepEqual(await rig.stop(), { outcome: 'ended', lateWrites: 1 })
+  const { outcome, lateWrites, loss } = (await rig.stop()) ?? {}
+  assert.deepEqual([outcome, lateWrites], ['ended', 1])
+  assert.match(`${loss}`, /has run SET/)
   assert.deepEqual(
     [await client.command('GET', 'lock'), await client.command('GET', 'late')],
     ['mine', null],
@@ -272,3 +276,127 @@ test('one follower has the directory, and the commands show and abort its load',
   assert.equal((await running).outcome, 'aborted')
   assert.equal((await inspectTarget(client)).keys, 0)
 })
+
+const loadId = async (): Promise<number> => (await inspectTarget(client)).load?.id ?? 0
+const hasSaid = (rig: Rig, text: RegExp): Promise<void> =>
+  eventually(() => rig.said.some(each => text.test(each)), `it says ${text}`)
+
+/** The exit code and the output of a command. */
+async function ended(name: string, { workDir }: Rig): Promise<string> {
+  const { code, stdout, stderr } = await migrate(cluster, [name, '--work-dir', workDir]).ended
+  return `${code} ${stdout}${stderr}`
+}
+
+/** Follows, and does what a cut-over does before it compares. */
+async function paused(rig: Rig): Promise<Pause> {
+  void rig.start()
+  await rig.catchUp()
+  const pause = new Pause(rig.workDir, await loadId(), rig.real.source)
+  await pause.begin(await rig.real.primaries())
+  return pause
+}
+
+for (const isSaved of [false, true])
+  test(`a source that restarts ${isSaved ? 'with' : 'without'} its history after the cut-over is reported and closed`, {
+    skip,
+  }, async t => {
+    const rig = await rigOf(t)
+    const pause = await paused(rig)
+    pause.decide()
+    await rig.ask(link => link.end())
+    pause.finish()
+    if (isSaved) await rig.real.call('SAVE')
+    await rig.real.restart()
+    await hasSaid(rig, /refuses writes again/)
+    await assert.rejects(rig.real.call('SET', 'lost', 1), /NOREPLICAS/)
+    assert.match(`${(await rig.stop())?.loss}`, /may have taken writes/)
+    if (isSaved) return
+    await rig.real.restart()
+    assert.match(await ended('status', rig), /^10 .*may have taken writes.*source takes writes/s)
+    assert.match(await ended('cutover', rig), /^10 .*may have taken writes.*refuses writes/s)
+    await assert.rejects(rig.real.call('SET', 'lost', 1), /NOREPLICAS/)
+  })
+
+test('a pause that a killed cut-over has left is reported, and an abort by others undoes it', {
+  skip,
+}, async t => {
+  const rig = await rigOf(t)
+  await paused(rig)
+  await hasSaid(rig, /a cut-over was interrupted/)
+  assert.match(await ended('status', rig), /^10 .*a cut-over was interrupted/s)
+  await abortLoad(client, await loadId())
+  await rig.result
+  assert.equal(await rig.real.call('SET', 'a', 1), 'OK')
+})
+
+test('a source that has lost its keys leaves the target as it is, and a new copy needs a new verify', {
+  skip,
+}, async t => {
+  const rig = await rigOf(t, 'enable-debug-command yes')
+  const verified = join(rig.workDir, 'verified.json')
+  await rig.real.call('MSET', 'a', 1, 'b', 1, 'c', 1)
+  void rig.start()
+  await rig.catchUp()
+  writeFileSync(verified, '{}')
+  await rig.real.call('DEBUG', 'CHANGE-REPL-ID')
+  await rig.real.call('CLIENT', 'KILL', 'TYPE', 'replica')
+  await eventually(() => !existsSync(verified), 'the verify is void')
+  await rig.catchUp()
+  await rig.stop()
+  await rig.real.restart()
+  await assert.rejects(rig.start(), /another history and 0 keys.*ctl load end.*migrate abort/s)
+  await rig.real.call('SET', 'early', 1)
+  await assert.rejects(rig.start(), /another history and 1 key/)
+  await client.command('SLOTCAST', 'LOAD', 'END', await loadId())
+  assert.deepEqual(await client.command('MGET', 'a', 'b', 'c'), ['1', '1', '1'])
+})
+
+test('a broken load names a way on that works, and the directory takes no other source', {
+  skip,
+}, async t => {
+  const rig = await rigOf(t)
+  const wayOn = /is broken.*big.*migrate abort.*--skip-keys/s
+  const flags = { from: rig.real.url, skipKeys: ['big'] }
+  await rig.real.call('SET', 'a', 1)
+  const stopped = rig.start()
+  await rig.catchUp()
+  await rig.real.call('SETRANGE', 'big', 20_000_000, 'x')
+  await assert.rejects(stopped, wayOn)
+  await assert.rejects(rig.start({ flags }), wayOn)
+  await abortLoad(client, await loadId())
+  void rig.start({ flags })
+  await rig.catchUp()
+  assert.deepEqual(await client.command('KEYS', '*'), ['a'])
+  await rig.stop()
+  const other = await RealSource.standalone(REDIS_7)
+  t.after(() => other.stop())
+  await assert.rejects(
+    rig.start({ source: other.source, flags: { from: other.url } }),
+    /belongs to the source/,
+  )
+})
+
+for (const program of [REDIS_8, VALKEY])
+  test(`${program.name}: far expiries are clamped, and a field that has just expired is no difference`, {
+    skip: program.missing,
+  }, async t => {
+    const real = await RealSource.standalone(program, 'enable-debug-command yes')
+    const rig = new Rig(t, real, client)
+    const never = `${2n ** 63n - 1n}`
+    const fieldNever = program === VALKEY ? never : 2 ** 46 - 1
+    const write = async (key: string): Promise<void> => {
+      await real.call('SET', key, 1, 'PXAT', never)
+      await real.call('HSETEX', `${key}:h`, 'PXAT', fieldNever, 'FIELDS', 1, 'f', 1)
+      await real.call('HSET', `${key}:h`, 'g', 1, 'short', 1)
+      await real.call('HPEXPIREAT', `${key}:h`, fieldNever, 'FIELDS', 1, 'g')
+    }
+    await real.call('DEBUG', 'SET-ACTIVE-EXPIRE', 0)
+    await write('copied')
+    void rig.start()
+    await rig.catchUp()
+    await write('followed')
+    await real.call('HPEXPIRE', 'followed:h', 5, 'FIELDS', 1, 'short')
+    await rig.catchUp()
+    assert.match(await ended('verify', rig), /^0 ok: compared 4 keys/)
+    assert.equal(await client.command('PEXPIRETIME', 'copied'), Number.MAX_SAFE_INTEGER)
+  })

@@ -6,7 +6,14 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, beforeEach, test } from 'node:test'
 import type { Client } from '../../../src/client/client.ts'
-import { type ImportOptions, importFiles, importName } from '../../../src/migrate/import/import.ts'
+import type { Executor } from '../../../src/client/executor.ts'
+import { Pairs } from '../../../src/client/session/value.ts'
+import {
+  type ImportOptions,
+  importFiles,
+  importName,
+  stateOf,
+} from '../../../src/migrate/import/import.ts'
 import { loadFile } from '../../../src/migrate/import/load-file.ts'
 import { Inventory } from '../../../src/migrate/inventory.ts'
 import { inspectTarget, Load } from '../../../src/migrate/load/load.ts'
@@ -86,6 +93,18 @@ test('functions come along, and a target with keys is refused', async () => {
     name: 'Refused',
     message: /must be empty.*has finished/,
   })
+})
+
+test('a target below cluster version 8 is refused with the way on', async () => {
+  const old: Executor = {
+    execute: async (args, options) =>
+      args[1] === 'LEVEL' ? new Pairs(['level', 7]) : client.execute(args, options),
+  }
+  assert.equal((await stateOf(client)).isTooOld, false)
+  await assert.rejects(
+    importFiles(old, [], { selection: new Selection() }),
+    /below cluster version 8.*ctl upgrade/,
+  )
 })
 
 test('nothing is loaded if the last file is damaged, or has a key that cannot come along', async () => {
