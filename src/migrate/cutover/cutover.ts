@@ -23,6 +23,7 @@ const ROUNDS_MAX = 8
 const WRITES_AT_ONCE = 500
 /** With `--writers-stopped`, the source must take no write for so long. */
 const QUIET_MS = 250
+const SLOW_OPENING_MS = 1_000
 
 export type CutoverOptions = {
   /** The longest pause. */
@@ -68,9 +69,17 @@ export async function cutOver(
     clearTimeout(timer)
     if (!pause.isDecided) await pause.undo()
   }
-  if (pause.isDecided) await watch.follower.end()
+  if (pause.isDecided) await openTarget(watch, options)
   else watch.forget()
   return { ...outcome, pausedMs: Math.round(performance.now() - began) }
+}
+
+/** `--timeout` cannot end this wait: the target may take writes at any moment, so the source must not. */
+async function openTarget({ follower }: Watch, { say }: CutoverOptions): Promise<void> {
+  const text =
+    'the target is slow to open. It may take over at any moment, so the source refuses writes beyond --timeout: see `slotcast ctl health`, and bring back its nodes'
+  const timer = setTimeout(() => say?.(text), SLOW_OPENING_MS)
+  await follower.end().finally(() => clearTimeout(timer))
 }
 
 /** Does all that needs no pause, and fills `streams`. */

@@ -225,6 +225,20 @@ test('a difference in a changed key, the timeout and a failing follower all rest
   await assertOpen()
 })
 
+test('a target that is slow to open is reported, and the source stays closed', { skip }, async () => {
+  const said: string[] = []
+  const end = async (): Promise<void> => {
+    await eventually(() => said.some(text => text.includes('slow to open')))
+    throw new Error('gone')
+  }
+  const decided = pause()
+  const options = { ...OPTIONS, say: (text: string) => void said.push(text) }
+  await assert.rejects(cutOver(watch({ end }), decided, options), /gone/)
+  assert.ok(await isPaused())
+  await decided.undo()
+  await passVerify()
+})
+
 test('--writers-stopped is refused while somebody writes', { skip }, async () => {
   const writing = watch({
     catchUp: offsets => ask('INCR busy').then(() => link.catchUp(offsets)),
