@@ -209,7 +209,7 @@ function showDifferences(flags: Flags, plan: Plan, outcome: Outcome, verdict: st
       more > 0 && `and ${differences.length === DIFFERENCES_MAX ? 'at least ' : ''}${more} more`,
       countDifference,
       isMerged &&
-        '--db merges databases, and a key that two of them have is overwritten: rename it at the source, or use --skip-keys.',
+        'If two databases that --db merges have a key, one overwrites the other: rename it at the source, or use --skip-keys.',
       `${verdict} To copy again, run \`migrate abort\` and \`migrate follow\`.`,
     ]
       .filter(Boolean)

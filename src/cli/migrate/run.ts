@@ -37,7 +37,7 @@ export async function run(
   }
 }
 
-/** Whatever has failed, the user must learn that the source refuses writes. */
+/** After any error, the user must learn that the source refuses writes. */
 function sayPause(workDir: string | undefined, progress: Progress): void {
   try {
     const pause = workDir === undefined ? null : unfinishedPause(workDir)

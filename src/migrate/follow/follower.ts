@@ -238,10 +238,10 @@ export class Follower {
   #interrupted(event: string): void {
     if (this.#endedAt === null) return
     this.#lapses += 1
-    this.#lose(mayHaveWritten(event))
+    this.#noteLoss(mayHaveWritten(event))
   }
 
-  #lose(text: string): void {
+  #noteLoss(text: string): void {
     this.#options.say(`warning: ${text}`)
     if (this.#loss !== null) return
     this.#loss = text
@@ -269,7 +269,9 @@ export class Follower {
     this.#endedAt = performance.now()
     this.#load.close()
     if (isBehind)
-      this.#lose('another process has ended the load, and the target may lack writes of the source')
+      this.#noteLoss(
+        'another process has ended the load, and the target may lack writes of the source',
+      )
     else this.#options.say('another process has ended the load')
   }
 
@@ -385,7 +387,7 @@ export class Follower {
     if (this.#lateWrites > LATE_WRITES_NAMED) return
     const key = keys?.[0]?.key
     const what = late?.argv.upper(0) ?? 'a write'
-    this.#lose(
+    this.#noteLoss(
       `after the end of the load the source has run ${what}${key ? ` for the key ${spellKey(key)}` : ''}, which the target lacks`,
     )
   }

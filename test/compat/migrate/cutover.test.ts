@@ -225,7 +225,9 @@ test('a difference in a changed key, the timeout and a failing follower all rest
   await assertOpen()
 })
 
-test('a target that is slow to open is reported, and the source stays closed', { skip }, async () => {
+test('a target that is slow to open is reported, and the source stays closed', {
+  skip,
+}, async () => {
   const said: string[] = []
   const end = async (): Promise<void> => {
     await eventually(() => said.some(text => text.includes('slow to open')))

@@ -274,6 +274,7 @@ test('one follower has the directory, and the commands show and abort its load',
   assert.match(await slotcast('ctl', 'load'), /is open.*\n.*\n1 +serving +1 +1 +0/)
   assert.match(await slotcast('migrate', 'abort', '--work-dir', workDir), /keys are removed/)
   assert.equal((await running).outcome, 'aborted')
+  assert.match(await slotcast('ctl', 'load', 'end'), /no load is open/)
   assert.equal((await inspectTarget(client)).keys, 0)
 })
 
@@ -377,7 +378,7 @@ test('a broken load names a way on that works, and the directory takes no other 
 })
 
 for (const program of [REDIS_8, VALKEY])
-  test(`${program.name}: far expiries are clamped, and a field that has just expired is no difference`, {
+  test(`${program.name}: far expiries are clamped, and an expired field that is not yet removed is no difference`, {
     skip: program.missing,
   }, async t => {
     const real = await RealSource.standalone(program, 'enable-debug-command yes')

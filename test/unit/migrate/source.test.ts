@@ -11,6 +11,8 @@ import {
 } from '../../../src/migrate/source/reply-parser.ts'
 import { parseClusterNodes } from '../../../src/migrate/source/source.ts'
 import { parseSourceUrl } from '../../../src/migrate/source/url.ts'
+import { compareHash } from '../../../src/migrate/verify/compare-value.ts'
+import type { KeyReads, Plain } from '../../../src/migrate/verify/sides.ts'
 import { parseUsers } from '../../../src/migrate/users.ts'
 
 test('a URL names servers or Sentinels, and never a password', () => {
@@ -105,4 +107,25 @@ test('progress says how long each step will take, in a log every five seconds', 
     'checking: 25 %, about 30 s left\n',
     'loading: 1 %, about 8 min left\n',
   ])
+})
+
+test('a field that expires at the source between two reads is no difference', async () => {
+  const side =
+    (expiry: string): KeyReads['source'] =>
+    async ([name]) => {
+      const replies: Record<string, Plain> = { HSCAN: ['0', ['f', 'v']], HMGET: ['v'] }
+      return replies[`${name}`] ?? [expiry]
+    }
+  const compared = (there: string) =>
+    compareHash(
+      {
+        key: Buffer.from('h'),
+        source: side('-2'),
+        target: side(there),
+        both: async () => ['1', '1'],
+      },
+      { bytes: 1, isQuick: false },
+    )
+  assert.equal(await compared('1800000000000'), null)
+  assert.match(`${await compared('-1')}`, /the expiry of the field f/)
 })
