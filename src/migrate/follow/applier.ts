@@ -66,7 +66,7 @@ export class Applier {
     changes.add(null)
     const file = RdbFile.open(rdb.path)
     try {
-      await refuseIfEmptied(load, this.#followed, this.history.start.replid, file)
+      await refuseIfEmptied(load, this.#followed, this.history, file)
       this.#ports.onCopy()
       // A restart between here and the end finds a shard without a position, and copies again.
       await load.forget(name)

@@ -7,21 +7,24 @@ import type { RdbFile } from '../rdb/file.ts'
 import { RdbScanner } from '../rdb/scanner.ts'
 import { counted, Refused } from '../refused.ts'
 import type { FollowedPrimary } from './followed-primary.ts'
+import type { History } from './history.ts'
 
-/** @param file the RDB with which the history `replid` begins @throws Refused */
+/** @param file the RDB with which the history begins @throws Refused */
 export async function refuseIfEmptied(
   load: Load,
   { name, primary }: FollowedPrimary,
-  replid: string,
+  { start, formerReplid }: History,
   file: RdbFile,
 ): Promise<void> {
   const positions = load.positionsOf(name).filter(position => position !== undefined)
-  if (positions.some(position => position.replid === replid)) return
+  if (positions.some(position => position.replid === start.replid)) return
   const isAlone = primary.slots === null
   if (!isAlone && positions.length === 0) return
   const { keys } = await inspectTarget(load.target)
-  // Clients write to a restarted server before it is copied. In a cluster, a primary's share of the keys is not known.
-  const wanted = isAlone ? Math.ceil(keys / 2) : Math.min(keys, 1)
+  // Clients write to a restarted server before it is copied, so a few keys prove nothing. But a new primary may just be
+  // behind, and in a cluster a primary's share of the keys is not known.
+  const isBranch = positions.some(position => position.replid === formerReplid)
+  const wanted = isAlone && !isBranch ? Math.ceil(keys / 2) : Math.min(keys, 1)
   const found = await countKeys(file, wanted)
   if (found >= wanted) return
   throw new Refused(

@@ -141,11 +141,12 @@ export class FollowedPrimary implements PsyncHost {
     return this.history
   }
 
-  restarted(start: Position): History {
+  restarted(start: Position, formerReplid: string): History {
     const { folder } = this.#ports
     const isAgain = this.known().length > 0
     this.history?.drop()
     this.history = new History(folder, start, new SpoolFile(folder, 'rdb'))
+    this.history.formerReplid = formerReplid
     this.#connected(
       isAgain ? 'cannot go on at our offset, and sends all keys again' : 'sends all keys',
     )

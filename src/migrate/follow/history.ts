@@ -13,6 +13,8 @@ export class History {
   readonly start: Position
   /** It changes with a failover. All that was received belongs to the history of the new one too. */
   replid: string
+  /** Of the history that this one has branched from before its RDB, as in a failover. */
+  formerReplid = ''
   /** The offset up to which the stream is in `stream`. */
   received: number
   readonly stream: Spool

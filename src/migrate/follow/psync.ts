@@ -30,8 +30,8 @@ export interface PsyncHost {
   known(): readonly Position[]
   /** The stream goes on after `from`, under `replid`. */
   continued(from: Position, replid: string): History
-  /** An RDB follows. */
-  restarted(start: Position): History
+  /** An RDB follows. @param formerReplid of the history that the primary's own has branched from */
+  restarted(start: Position, formerReplid: string): History
   /** More has come. */
   received(): void
 }
@@ -63,6 +63,7 @@ export class Psync {
   readonly #from: Position | null
   /** The primary's id when `#from` was chosen. */
   readonly #replid: string | undefined
+  readonly #formerReplid: string
   #fail: (error: unknown) => void = () => {}
   /** Takes bytes. @returns those that it leaves to the next state */
   #state: (bytes: Buffer) => Buffer | null = bytes => this.#line(bytes, line => this.#reply(line))
@@ -103,6 +104,7 @@ export class Psync {
     this.#host = host
     this.#from = resumeAt(host.known(), info)
     this.#replid = info.get(REPLICATION_ID_FIELD)
+    this.#formerReplid = info.get(FORMER_REPLICATION_ID_FIELD) ?? ''
     this.ended = new Promise((_, reject) => {
       this.#fail = error => {
         socket.destroy()
@@ -169,7 +171,7 @@ export class Psync {
     const from = this.#from
     if (full !== null) {
       const start = { replid: full[1] as string, offset: Number(full[2]), database: 0 }
-      this.#history = this.#host.restarted(start)
+      this.#history = this.#host.restarted(start, this.#formerReplid)
       this.#state = bytes => this.#line(bytes, head => this.#beginRdb(head))
     } else if (line.startsWith('+CONTINUE') && from !== null) {
       const replid = line.split(' ')[1] ?? from.replid

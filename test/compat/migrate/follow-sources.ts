@@ -130,7 +130,12 @@ export class RealSource {
 
   /** Kills the first primary, and waits until its replica has taken over. */
   async failOver(): Promise<void> {
-    const old = (await this.primaries())[0]?.address ?? ''
+    const { address: old = '', replicas: [replica = ''] = [] } = (await this.primaries())[0] ?? {}
+    // The follower stops for a new primary without keys.
+    await eventually(
+      async () => `${await this.at(replica, ['DBSIZE'])}` !== '0',
+      'the replica has keys',
+    )
     await this.#kills.get(old)?.()
     await eventually(async () => {
       const address = (await this.primaries())[0]?.address ?? old
