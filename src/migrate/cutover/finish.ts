@@ -54,7 +54,7 @@ export async function lookAtClosed(
     const holds = await pause.holds(primaries)
     if (!holds) noteLoss(workDir, loadId, mayHaveWritten('a primary has restarted or was opened'))
     if (closes) await pause.closeAgain(primaries)
-    return holds || closes ? null : 'the source takes writes: `migrate cutover` closes it again'
+    return holds || closes ? null : 'the source may take writes: `migrate cutover` closes it again'
   } catch (error) {
     const isOfSource = error instanceof OperationalError && error.code !== 'DISK'
     if (!isOfSource && !(error instanceof Refused)) throw error

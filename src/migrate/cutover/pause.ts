@@ -27,6 +27,8 @@ type Journal = {
   readonly loadId: number
   /** The old settings, by the address of a server. */
   readonly servers: Readonly<Record<string, Settings>>
+  /** The `run_id` of each server when it was closed. A later process may have taken writes. */
+  readonly runs?: Readonly<Record<string, string>>
   /** The load may have ended, so the source must not take writes again. */
   readonly isDecided: boolean
   /** The clients of the source are disconnected too. */
@@ -81,11 +83,12 @@ export class Pause {
 
   async #begin(replicas: readonly string[], primaries: readonly string[]): Promise<void> {
     const found = await this.#each([...replicas, ...primaries], async client => {
-      return [client.address, await settingsOf(client)] as const
+      return [client.address, await settingsOf(client), await runOf(client)] as const
     })
     // A server that an earlier run has paused shows that run's settings.
     const servers = { ...Object.fromEntries(found), ...this.#journal?.servers }
-    this.#write({ loadId: this.#loadId, servers, isDecided: false })
+    const runs = Object.fromEntries(found.map(([address, , run]) => [address, run]))
+    this.#write({ loadId: this.#loadId, servers, runs, isDecided: false })
     await this.#each(replicas, client => configure(client, PAUSED))
     await this.#each(primaries, client => this.#pausePrimary(client))
   }
@@ -105,13 +108,14 @@ export class Pause {
     await configure(client, PAUSED)
   }
 
-  /** Whether all these servers still refuse writes. A restart makes a server forget it. */
+  /** Whether all these servers have refused writes since they were closed. A restart makes a server forget it. */
   async holds(primaries: readonly Primary[]): Promise<boolean> {
-    const settings = await this.#each(
-      primaries.map(({ address }) => address),
-      settingsOf,
-    )
-    return settings.every(isPaused)
+    const holds = async (client: RespClient): Promise<boolean> => {
+      const [settings, run] = await Promise.all([settingsOf(client), runOf(client)])
+      return isPaused(settings) && run === this.#journal?.runs?.[client.address]
+    }
+    const addresses = primaries.map(({ address }) => address)
+    return (await this.#each(addresses, holds)).every(Boolean)
   }
 
   /** Whether the cut-over is decided, and has changed the source's settings. */
@@ -122,10 +126,12 @@ export class Pause {
   /** Closes the servers that have forgotten the pause, or have joined since. Call it only if `hasClosed`. */
   async closeAgain(primaries: readonly Primary[]): Promise<void> {
     const close = async (client: RespClient): Promise<void> => {
-      const settings = await settingsOf(client)
-      if (isPaused(settings)) return
+      const { address } = client
+      const [settings, run] = await Promise.all([settingsOf(client), runOf(client)])
       const journal = this.#journal as Journal
-      this.#write({ ...journal, servers: { [client.address]: settings, ...journal.servers } })
+      if (isPaused(settings) && run === journal.runs?.[address]) return
+      const servers = { [address]: settings, ...journal.servers }
+      this.#write({ ...journal, servers, runs: { ...journal.runs, [address]: run } })
       await configure(client, PAUSED)
     }
     await this.#each(
@@ -136,7 +142,8 @@ export class Pause {
 
   /** Call it before the load is ended. */
   decide(): void {
-    this.#write({ loadId: this.#loadId, servers: this.#journal?.servers ?? {}, isDecided: true })
+    const { servers = {}, runs = {} } = this.#journal ?? {}
+    this.#write({ loadId: this.#loadId, servers, runs, isDecided: true })
   }
 
   finish(): void {
@@ -233,6 +240,10 @@ function undoingOf(journal: Journal | null): string[] {
 
 function isPaused({ replicas, lag }: Settings): boolean {
   return replicas === PAUSED.replicas && lag !== '0'
+}
+
+async function runOf(client: RespClient): Promise<string> {
+  return (await client.info('server')).get('run_id') ?? ''
 }
 
 async function settingsOf(client: RespClient): Promise<Settings> {

@@ -313,10 +313,24 @@ for (const isSaved of [false, true])
     assert.match(`${(await rig.stop())?.loss}`, /may have taken writes/)
     if (isSaved) return
     await rig.real.restart()
-    assert.match(await ended('status', rig), /^10 .*may have taken writes.*source takes writes/s)
+    assert.match(await ended('status', rig), /^10 .*may have taken writes.*source may take writes/s)
     assert.match(await ended('cutover', rig), /^10 .*may have taken writes.*refuses writes/s)
     await assert.rejects(rig.real.call('SET', 'lost', 1), /NOREPLICAS/)
   })
+
+test('a cut-over that is finished later reports a source that was open meanwhile', {
+  skip,
+}, async t => {
+  const rig = await rigOf(t)
+  const pause = await paused(rig)
+  pause.decide()
+  await rig.ask(link => link.end())
+  await rig.stop()
+  await rig.real.restart()
+  await rig.real.call('SET', 'lost', 1)
+  await rig.real.call('CONFIG', 'SET', 'min-replicas-to-write', 1000)
+  assert.match(await ended('cutover', rig), /^10 .*may have taken writes/s)
+})
 
 test('a pause that a killed cut-over has left is reported, and an abort by others undoes it', {
   skip,
