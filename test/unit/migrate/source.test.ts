@@ -11,9 +11,9 @@ import {
 } from '../../../src/migrate/source/reply-parser.ts'
 import { parseClusterNodes } from '../../../src/migrate/source/source.ts'
 import { parseSourceUrl } from '../../../src/migrate/source/url.ts'
+import { parseUsers } from '../../../src/migrate/users.ts'
 import { compareHash } from '../../../src/migrate/verify/compare-value.ts'
 import type { KeyReads, Plain } from '../../../src/migrate/verify/sides.ts'
-import { parseUsers } from '../../../src/migrate/users.ts'
 
 test('a URL names servers or Sentinels, and never a password', () => {
   const plain = { isSecure: false, user: null, service: null }
