@@ -103,17 +103,12 @@ async function slowDisk(story: Story): Promise<void> {
 
 async function pausedLeaders(story: Story): Promise<void> {
   const { cluster } = story
-  const latest = (): { term: number; leader: string } =>
-    cluster.nodes
-      .flatMap(({ log }) => log.match(/^.*"shard":1,.*"the shard has a new leader"}$/gm) ?? [])
-      .map(line => JSON.parse(line))
-      .reduce((last, line) => (line.term > last.term ? line : last))
   await story.begin('LeadersChangeOften', 'NodeDown', 'ShardWithoutLeader')
   while ((await story.firing('LeadersChangeOften')).length === 0) {
-    const { term, leader } = latest()
-    const node = cluster.node(Number(leader.slice(1)))
+    const { term, node: leader } = cluster.newestLeader(1)
+    const node = cluster.node(leader)
     node.signal('SIGSTOP')
-    await until(() => latest().term > term, 'an election', PATIENCE_MS, 50)
+    await until(() => cluster.newestLeader(1).term > term, 'an election', PATIENCE_MS, 50)
     node.signal('SIGCONT')
   }
   await story.fires('LeadersChangeOften')

@@ -327,6 +327,16 @@ export class LocalCluster {
     throw new Error(`nobody leads slot ${slot}`)
   }
 
+  /** The last election in `shard` that a node has logged. */
+  newestLeader(shard: number): { readonly term: number; readonly node: number } {
+    const pattern = new RegExp(`^.*"shard":${shard},.*"the shard has a new leader"}$`, 'gm')
+    const { term, leader } = this.nodes
+      .flatMap(({ log }) => log.match(pattern) ?? [])
+      .map(line => JSON.parse(line))
+      .reduce((last, line) => (line.term > last.term ? line : last))
+    return { term, node: Number(leader.slice(1)) }
+  }
+
   /** The RESP port of the leader of `slot`, as `node` knows it, or null. */
   async #leaderPort(node: number, slot: number): Promise<number | null> {
     if (!this.#options.noSlots) return leaderIn(await this.#ask(node, ['CLUSTER', 'SLOTS']), slot)

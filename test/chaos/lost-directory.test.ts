@@ -4,6 +4,8 @@ import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { META_SHARD } from '../../src/base/types.ts'
+import { until } from '../support/until.ts'
 import { LocalCluster } from './cluster.ts'
 import { Load } from './load.ts'
 import { said, slotcast } from './operator.ts'
@@ -18,6 +20,9 @@ test('a node without its data directory is named, taken back, and counts again',
     const lost = cluster.node(1)
     await lost.kill()
     rmSync(lost.dataDir, { recursive: true })
+    // n1 may have led the map.
+    await until(() => cluster.newestLeader(META_SHARD).node !== 1, 'an election', 60_000, 50)
+    await cluster.awaitReady([2, 3])
     const address = ['--address', cluster.grpcAddress(2)]
     // One of them does not lead the map, and the next in the map is down.
     for (const asked of [2, 3]) {

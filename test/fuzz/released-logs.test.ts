@@ -18,7 +18,7 @@ import { fromProducer, type Part, ReleasedLog, transaction } from './released-lo
 import { NUMBER_USES, NUMBERS, run, STOPPED_SCRIPTS } from './released-scripts.ts'
 import { playKeyStates, RandomSteps } from './released-steps.ts'
 
-const { SLOTCAST_RELEASED_LOGS = '4' } = process.env
+const { SLOTCAST_RELEASED_LOGS = '8' } = process.env
 const STEPS = 400
 const KIB = 1024
 const MIB = 1024 * KIB

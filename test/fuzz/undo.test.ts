@@ -11,6 +11,7 @@ import { LEVELS } from '../../src/base/level.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../src/base/payload.ts'
 import { slotOfKey } from '../../src/base/slot.ts'
 import { writeTransaction } from '../../src/base/transaction.ts'
+import { LoadState } from '../../src/machine/load/shard-load.ts'
 import { ScriptTable } from '../../src/machine/scripts/script-table.ts'
 import { SnapshotCut } from '../../src/machine/snapshot.ts'
 import { blockEntriesWords } from '../../src/machine/stream/commands/block-entries.ts'
@@ -44,7 +45,9 @@ const OF_SCRIPTS = ['SELECT 1', 'SELECT 0', 'TIME', 'PUBLISH c m']
 /** All but the digest, the index, the election and the texts of scripts, which each entry changes. */
 function stateOf({ keyspace, ownership }) {
   const rest = { scripts: new ScriptTable(), digest: 0, index: 0, election: NO_ELECTION }
-  return Buffer.from(new SnapshotCut({ keyspace, ownership, ...rest }).next(1 << 22))
+  return Buffer.from(
+    new SnapshotCut({ keyspace, ownership, load: new LoadState(), ...rest }).next(1 << 22),
+  )
 }
 
 /** What snapshots do not show. */

@@ -4,7 +4,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type RunResult, runSeed } from './run.ts'
 
 /** Those by which most planted bugs are caught. */
@@ -46,9 +45,7 @@ function explain(result: RunResult): string {
 const totals = new Map<string, number>()
 
 for (const seed of SEEDS)
-  test(`seed ${seed} passes`, async () => {
-    // Lets the reporter hear of the seed before.
-    await nextTurn()
+  test(`seed ${seed} passes`, () => {
     const result = runSeed(seed)
     assert.equal(result.failure, null, explain(result))
     for (const [what, count] of result.counts) totals.set(what, (totals.get(what) ?? 0) + count)

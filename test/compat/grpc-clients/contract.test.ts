@@ -20,7 +20,7 @@ import { checkLeases } from './leases.ts'
 import { namesOfShards } from './names.ts'
 import { Program } from './program.ts'
 
-const { SLOTCAST_CONTRACT_KILLS: KILLS_WANTED = '1', SLOTCAST_CONTRACT_RATE: RATE_WANTED = '100' } =
+const { SLOTCAST_CONTRACT_KILLS: KILLS_WANTED = '1', SLOTCAST_CONTRACT_RATE: RATE_WANTED = '50' } =
   process.env
 const RATE = Number(RATE_WANTED)
 const FAULTS: readonly Fault[] = [

@@ -10,5 +10,5 @@ livesThrough({
   name: 'jedis',
   missing: () => missingMaven(FOLDER),
   build: () => buildMaven(FOLDER),
-  command: ['java', '-jar', `${FOLDER}/target/program.jar`],
+  command: ['java', '-XX:TieredStopAtLevel=1', '-jar', `${FOLDER}/target/program.jar`],
 })

@@ -48,7 +48,7 @@ const CLIENTS: readonly RedisClient[] = [
     name: 'jedis',
     missing: () => missingMaven(JEDIS),
     build: () => buildMaven(JEDIS),
-    command: ['java', '-cp', `${JEDIS}/target/program.jar`, 'Sentinel'],
+    command: ['java', '-XX:TieredStopAtLevel=1', '-cp', `${JEDIS}/target/program.jar`, 'Sentinel'],
   },
   {
     name: 'lettuce',

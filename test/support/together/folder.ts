@@ -1,8 +1,8 @@
-// Runs all unit tests of a folder in one process, each file as a suite.
+// Runs many test files in one process, each file as a suite.
 //
-// Most files of the large folders take longer to load the sources than to test them. So `npm test` leaves these
-// folders out of its pattern for test/unit, and runs the files beside this one. Their tests cannot use `await` at the
-// top level, and must undo what they change in the process.
+// Many files take longer to load the sources, and to have them optimized, than to test them. So scripts/test.mjs leaves
+// these out of its patterns, and runs the files beside this one. Their tests cannot use `await` at the top level, and
+// must undo what they change in the process.
 
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
@@ -14,8 +14,9 @@ const ROOT = join(import.meta.dirname, '../../..')
 // Unlike `import`, it runs a file at once, so the file's tests and hooks belong to the suite.
 const load = createRequire(import.meta.url)
 
-export function runFolder(folder: string): void {
-  const files = globSync(`${folder}/**/*.test.ts`, { cwd: ROOT }).sort()
+/** @param names a pattern for those of its files, without `.test.ts` */
+export function runFolder(folder: string, names = '**/*'): void {
+  const files = globSync(`${folder}/${names}.test.ts`, { cwd: ROOT }).sort()
   assert.ok(files.length > 0, `${folder} has no tests`)
   for (const file of files) describe(file, () => void load(join(ROOT, file)))
 }

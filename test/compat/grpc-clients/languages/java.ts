@@ -9,5 +9,5 @@ export const java: Language = {
   name: 'java',
   missing: () => missingMaven(FOLDER),
   build: () => buildMaven(FOLDER),
-  command: ['java', '-jar', `${FOLDER}target/contract.jar`],
+  command: ['java', '-XX:TieredStopAtLevel=1', '-jar', `${FOLDER}target/contract.jar`],
 }
