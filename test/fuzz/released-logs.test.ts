@@ -18,8 +18,10 @@ import { fromProducer, type Part, ReleasedLog, transaction } from './released-lo
 import { NUMBER_USES, NUMBERS, run, STOPPED_SCRIPTS } from './released-scripts.ts'
 import { playKeyStates, RandomSteps } from './released-steps.ts'
 
-const { SLOTCAST_RELEASED_LOGS = '8' } = process.env
+const { SLOTCAST_RELEASED_LOGS = '4' } = process.env
 const STEPS = 400
+/** A few writes, such as LSET, seldom succeed by chance. */
+const MORE_LOGS_MAX = 40
 const KIB = 1024
 const MIB = 1024 * KIB
 
@@ -32,19 +34,23 @@ function times<T>(count: number, make: (i: number) => T): T[] {
   return Array.from({ length: count }, (_, i) => make(i))
 }
 
-/** Plays a random log for each seed. @returns the commands that have succeeded */
-function playRandom(
-  count: number,
-  begin: (seed: number) => { log: ReleasedLog; hasDatabases: boolean },
-): string[] {
+/** @returns the commands that have succeeded */
+function playRandom(seed: number, log: ReleasedLog, hasDatabases: boolean): Iterable<string> {
+  new RandomSteps(log, seed, hasDatabases).play(STEPS)
+  log.restart()
+  return log.done
+}
+
+/** Plays a log for each seed, and goes on until each write of `build` has succeeded. */
+function playEveryWrite(build: ReleasedBuild, play: (seed: number) => Iterable<string>): void {
+  const count = Number(SLOTCAST_RELEASED_LOGS)
+  const writes = writesOf(build)
   const done = new Set<string>()
-  for (let seed = 1; seed <= count; seed += 1) {
-    const { log, hasDatabases } = begin(seed)
-    new RandomSteps(log, seed, hasDatabases).play(STEPS)
-    log.restart()
-    for (const name of log.done) done.add(name)
+  for (let seed = 1; seed <= count + MORE_LOGS_MAX; seed += 1) {
+    for (const name of play(seed)) done.add(name)
+    if (seed >= count && writes.every(name => done.has(name))) break
   }
-  return [...done].sort()
+  assert.deepEqual([...done].sort(), writes)
 }
 
 const first = await released(FIRST_RELEASE, 1)
@@ -57,8 +63,7 @@ describe(`a log of ${FIRST_RELEASE}`, { skip: first === null && NO_EARLIER_BUILD
     fromProducer({ id, epoch: 1, sequence }, part)
 
   test('with random commands, among them every write', () => {
-    const begin = () => ({ log: newLog(), hasDatabases: false })
-    assert.deepEqual(playRandom(Number(SLOTCAST_RELEASED_LOGS), begin), writesOf(build))
+    playEveryWrite(build, seed => playRandom(seed, newLog(), false))
   })
 
   test('with each write on keys that are missing, expired or of another type', () =>
@@ -119,22 +124,21 @@ describe(`a log of ${LAST_RELEASE}`, { skip: last === null && NO_EARLIER_BUILD }
   const newLog = (level = 6) => new ReleasedLog(build, level, 64 * MIB)
 
   test('with random commands, among them every write', () => {
-    const done = playRandom(Number(SLOTCAST_RELEASED_LOGS), seed => {
+    playEveryWrite(build, seed => {
       const log = newLog()
       // Then some commands find no room for their replies.
       if (seed % 4 === 0) log.replyBytes = 2 * KIB
       const { buffer } = moveCommand({ kind: 'own', ranges: [{ first: 0, last: 16383 }] })
       if (seed % 2 === 0) log.append([{ bytes: buffer, text: 'own', name: null }])
-      return { log, hasDatabases: seed % 2 === 1 }
+      return playRandom(seed, log, seed % 2 === 1)
     })
-    assert.deepEqual(done, writesOf(build))
   })
 
   test('with each write on keys that are missing, expired or of another type', () =>
     playKeyStates(newLog()))
 
   test('of a cluster that has not reached its highest version', () => {
-    playRandom(5, level => ({ log: newLog(level), hasDatabases: level === 5 }))
+    for (let level = 1; level <= 5; level += 1) playRandom(level, newLog(level), level === 5)
   })
 
   test('with fractional and huge numbers that scripts pass to commands', () => {
