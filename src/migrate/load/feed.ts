@@ -26,8 +26,8 @@ export interface FeedHost {
   failed(error: unknown): void
 }
 
-/** PUTs in flight: some 7,000 small keys for each round trip to the disks. */
-const WINDOW = 16
+/** PUTs in flight: some 2,000 small keys for each round trip to the disks. More make the nodes' turns longer. */
+const WINDOW = 4
 /** Applying so much work takes a few milliseconds. A word counts 1. */
 const WORK_MAX = 4_000
 /** The first is short, because a full target shows only at the deadline. It doubles for a slow network or disk. */

@@ -55,7 +55,7 @@ export type Write = { readonly database: Database } & (
 /** Where something ends in the replication stream of `source`. */
 export type Mark = Position & { readonly source: string }
 
-const PUT_BYTES = 128 * 1024
+const PUT_BYTES = 512 * 1024
 /** For the frames that all feeds gather, and again for the PUTs that are not applied. */
 const BUFFERED_BYTES_MAX = 16 * 1024 * 1024
 /** The work of a key or a write beside its words, in the units of `Feed.work`. */
