@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import { OperationalError } from '../../base/errors.ts'
 import type { Loss } from '../../machine/export/losses.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
+import { counted } from '../../migrate/refused.ts'
 import { parseRanges } from '../../topology/parse-ranges.ts'
 import { connectAs } from '../ctl/calls.ts'
 import { targetOf } from '../ctl/target.ts'
@@ -18,10 +19,6 @@ type ExportFlags = {
   readonly rdbVersion: string
   readonly lossy?: boolean
   readonly json?: boolean
-}
-
-function counted(count: number, one: string, many = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`
 }
 
 function lineOf({ text, count, keys }: Loss): string {
