@@ -55,22 +55,20 @@ test('a wrong option or a missing server ends the command with the cause', () =>
   }
 })
 
-/** Its clients send one write a second time under another name, as a retry without IDMP would. */
+/**
+ * Sends the first write again under another name, as a retry without IDMP would. It comes last, because the round
+ * compares a paused replica's length with the writes that it has sent itself.
+ */
 function doubling(system: System): System {
   return {
     ...system,
     async deploy(servers) {
       const deployment = await system.deploy(servers)
-      const connect = deployment.connect.bind(deployment)
-      deployment.connect = async server => {
-        const client = await connect(server)
-        return {
-          ...client,
-          async append(write) {
-            if (write.id === 'w0-1') await client.append({ ...write, writer: 'twin' })
-            await client.append(write)
-          },
-        }
+      const readAll = deployment.readAll.bind(deployment)
+      deployment.readAll = async primary => {
+        const client = await deployment.connect(primary)
+        await client.append({ writer: 'twin', id: 'w0-1' }).finally(() => client.close())
+        return readAll(primary)
       }
       return deployment
     },
