@@ -39,7 +39,10 @@ export function cutOf(parts: SnapshotParts): Cut {
   return { write: (writer, bytesMax) => parts.next({ writer, bytesMax }).done === true }
 }
 
-/** Restores a value from its parts. The bytes may come from a client (RESTORE), so it must check everything. */
+/**
+ * Restores a value from its parts, and checks that they can be read. Those of a client need a *wary* builder, which
+ * also checks all that commands rely on, part by part. The builders of streams and strings are always wary.
+ */
 export interface Builder<T> {
   /** Reads one complete part. @returns what is wrong with it, or null. No call may follow an error */
   read(reader: Reader): string | null

@@ -165,10 +165,18 @@ export class ExpiringHash extends Hash {
 
 /** Restores a hash of either kind from the parts of its cut. */
 export class AnyHashBuilder implements Builder<Hash> {
-  readonly #fields = new HashBuilder()
+  readonly #fields: HashBuilder
+  readonly #isWary: boolean
+  /** The result of `#fields`, from the first part of the expiries on. */
+  #hash: Hash | string | null = null
   /** Null: the hash is plain. */
   #expiries: SortedSetBuilder | null = null
   #isBegun = false
+
+  constructor(isWary = false) {
+    this.#fields = new HashBuilder(isWary)
+    this.#isWary = isWary
+  }
 
   read(reader: Reader): string | null {
     if (this.#isBegun && this.#expiries === null) return this.#fields.read(reader)
@@ -177,17 +185,26 @@ export class AnyHashBuilder implements Builder<Hash> {
       this.#isBegun = true
       if (form !== FIELDS_PART) return this.#fields.readFirst(form, reader)
     }
-    this.#expiries ??= new SortedSetBuilder()
-    if (form === FIELDS_PART) return this.#fields.read(reader)
-    if (form === EXPIRIES_PART) return this.#expiries.read(reader)
-    return `part ${form} of a hash is unknown`
+    this.#expiries ??= new SortedSetBuilder(this.#isWary, this.#flawOfExpiry.bind(this))
+    if (form === FIELDS_PART && this.#hash === null) return this.#fields.read(reader)
+    if (form !== EXPIRIES_PART) return `part ${form} of a hash is unknown`
+    this.#hash ??= this.#fields.finish()
+    return typeof this.#hash === 'string' ? this.#hash : this.#expiries.read(reader)
+  }
+
+  #flawOfExpiry(bytes: Buffer, from: number, to: number, expiry: number): string | null {
+    const isTime = Number.isInteger(expiry) && expiry > 0 && expiry <= FIELD_EXPIRY_MAX
+    return isTime && (this.#hash as Hash).get(bytes, from, to)
+      ? null
+      : 'an expiry is a time, and has its field'
   }
 
   finish(): Hash | string {
-    const hash = this.#fields.finish()
+    const hash = this.#hash ?? this.#fields.finish()
     if (typeof hash === 'string' || this.#expiries === null) return hash
     const expiries = this.#expiries.finish()
     if (typeof expiries === 'string') return expiries
+    if (expiries.size === 0) return 'an expiring hash has an expiry'
     if (expiries.size > hash.size) return 'a hash has no more expiries than fields'
     return new ExpiringHash(hash, expiries)
   }

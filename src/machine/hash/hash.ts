@@ -16,7 +16,15 @@ import { type Builder, type Cut, flawAtEnd } from '../encoding/part.ts'
 import type { Value } from '../keys/value.ts'
 import type { Prng } from '../prng.ts'
 import { fieldsOf, type HashSample, keep, valuesLength, valuesOf } from './alike-hashes.ts'
-import { arePacked, countOf, isListpack, LISTPACK_MAX, NO_FIELDS, packed } from './packed-fields.ts'
+import {
+  arePacked,
+  areSound,
+  countOf,
+  isListpack,
+  LISTPACK_MAX,
+  NO_FIELDS,
+  packed,
+} from './packed-fields.ts'
 
 const PACKED = 0
 const TABLE = 1
@@ -302,6 +310,11 @@ export class Hash implements Value {
 /** Restores a hash from the parts of its cut. */
 export class HashBuilder implements Builder<Hash> {
   #made: Hash | MemberTableBuilder | null = null
+  readonly #isWary: boolean
+
+  constructor(isWary = false) {
+    this.#isWary = isWary
+  }
 
   read(reader: Reader): string | null {
     if (this.#made instanceof Hash) return 'a packed hash has one part'
@@ -312,7 +325,7 @@ export class HashBuilder implements Builder<Hash> {
   readFirst(form: number, reader: Reader): string | null {
     if (form === PACKED) return this.#readPacked(reader)
     if (form !== TABLE) return `a hash of form ${form} is unknown`
-    this.#made = new MemberTableBuilder(true)
+    this.#made = new MemberTableBuilder(true, this.#isWary)
     return this.#made.read(reader)
   }
 
@@ -320,6 +333,8 @@ export class HashBuilder implements Builder<Hash> {
     const fields = reader.latin1()
     const values = reader.latin1()
     if (!arePacked(fields, values)) return 'a hash has as many fields and values as it says'
+    if (this.#isWary && !areSound(fields, values))
+      return 'a packed hash has distinct fields, and is within its limits'
     const kept = keep(fields, values)
     this.#made = new Hash(kept.fields, kept.values)
     return flawAtEnd(reader)

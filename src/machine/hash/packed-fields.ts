@@ -44,6 +44,24 @@ export function arePacked(fields: string, values: string): boolean {
   return count <= LISTPACK_MAX && hasWords(fields, HEAD_BYTES, count) && hasWords(values, 0, count)
 }
 
+/** The words of a text that `hasWords` has accepted. */
+function wordsOf(text: string, from: number): string[] {
+  const reader = new Reader(Buffer.from(text, 'latin1'), from)
+  const words: string[] = []
+  while (reader.left > 0) words.push(reader.latin1())
+  return words
+}
+
+/** Whether commands could have made two texts that `arePacked` has accepted. */
+export function areSound(fields: string, values: string): boolean {
+  const names = wordsOf(fields, HEAD_BYTES)
+  const words = names.concat(wordsOf(values, 0))
+  const bytes = words.reduce((sum, { length }) => sum + wordBytes(length), HEAD_BYTES)
+  if (bytes !== fields.length + values.length || new Set(names).size < names.length) return false
+  if (isListpack(fields)) return words.every(({ length }) => length <= LISTPACK_BYTES_MAX)
+  return names.length <= PACKED_MAX && bytes <= PACKED_BYTES_MAX
+}
+
 /** One text in a buffer. */
 class Words {
   readonly bytes = Buffer.allocUnsafeSlow(TEXT_BYTES_MAX)

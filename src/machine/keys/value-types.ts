@@ -25,17 +25,22 @@ export type ValueByType = {
 /** A value of any type, as a union discriminated by `type`. */
 export type AnyValue = ValueByType[ValueType]
 
-const BUILDERS: { readonly [T in ValueType]: () => Builder<ValueByType[T]> } = {
+const BUILDERS: { readonly [T in ValueType]: (isWary: boolean) => Builder<ValueByType[T]> } = {
   stream: () => new StreamBuilder(),
-  list: () => new ListBuilder(),
-  set: () => new MemberSetBuilder(),
+  list: isWary => new ListBuilder(isWary),
+  set: isWary => new MemberSetBuilder(isWary),
   string: () => new TextBuilder(),
-  hash: () => new AnyHashBuilder(),
-  zset: () => new SortedSetBuilder(),
+  hash: isWary => new AnyHashBuilder(isWary),
+  zset: isWary => new SortedSetBuilder(isWary),
 }
 
 /** @returns null if this build does not know the type */
 export function builderOf(number: number): Builder<Value> | null {
   const type = VALUE_TYPES[number]
-  return type === undefined ? null : BUILDERS[type]()
+  return type === undefined ? null : BUILDERS[type](false)
+}
+
+/** A builder for parts that come from a client. */
+export function waryBuilderOf(type: ValueType): Builder<AnyValue> {
+  return BUILDERS[type](true)
 }

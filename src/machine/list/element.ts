@@ -207,6 +207,31 @@ export function countElements(bytes: Uint8Array): number {
   return count
 }
 
+/** Room for the word of any element that is a number, and for that word as an element. */
+const numberWord = Buffer.alloc(32)
+const numberElement = Buffer.alloc(40)
+
+/** Whether all elements in `bytes`, which `countElements` has accepted, are as `put` writes their words. */
+export function areNormal(bytes: Buffer): boolean {
+  for (let at = 0; at < bytes.length; ) {
+    const head = bytes[at] as number
+    const end = endOf(bytes, at)
+    const length = wordLength(bytes, at)
+    if (head >= NUMBER && head !== HUGE_WORD) {
+      writeWord(bytes, at, length, numberWord, 0)
+      if (measure(numberWord, 0, length) !== end - at) return false
+      put(numberElement, 0, numberWord, 0, length)
+      for (let k = at; k < end; k += 1) if (bytes[k] !== numberElement[k - at]) return false
+    } else if (head >= WORD) {
+      const to = at + sizeAt(bytes, at)
+      if (length < 0 || measure(bytes, to - length, to) !== end - at || measuredWidth >= 0)
+        return false
+    }
+    at = end
+  }
+  return true
+}
+
 /** Where the element that ends at `end` begins. */
 export function beginOf(bytes: Uint8Array, end: number): number {
   let k = end - 1

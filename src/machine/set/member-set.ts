@@ -76,7 +76,11 @@ export class MemberSet extends MemberTable implements Value {
 
 /** Restores a set from the parts of its cut. */
 export class MemberSetBuilder implements Builder<MemberSet> {
-  readonly #table = new MemberTableBuilder(false)
+  readonly #table: MemberTableBuilder
+
+  constructor(isWary = false) {
+    this.#table = new MemberTableBuilder(false, isWary)
+  }
 
   read(reader: Reader): string | null {
     return this.#table.read(reader)

@@ -251,7 +251,8 @@ export class TextBuilder implements Builder<Text> {
     if (this.#content === null) {
       const kind = reader.u8()
       if (kind === INTEGER) {
-        this.#content = reader.signed()
+        this.#content = integerOf(String(reader.signed()))
+        if (this.#content === null) return 'an integer has 64 bits'
       } else if (kind === SHORT) {
         this.#content = reader.latin1()
       } else if (kind === BYTES) {

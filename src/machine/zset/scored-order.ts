@@ -6,7 +6,7 @@
 // A cut shares the blocks. After a cut, a block is copied before its first change.
 
 import { ScoredBlock, skipped } from './scored-block.ts'
-import type { Probe, VisitScored } from './scored-entry.ts'
+import { type Probe, readEntry, type VisitScored } from './scored-entry.ts'
 
 /** A block takes no entry beyond these, unless it is its only one. */
 const BLOCK_ENTRIES_MAX = 64
@@ -132,6 +132,15 @@ export class ScoredOrder {
     for (let b = this.#b - 1; b >= 0; b -= 1) rank += (blocks[b] as ScoredBlock).count
     for (let r = this.#r - 1; r >= 0; r -= 1) rank += (this.#rows[r] as Row).count
     return rank
+  }
+
+  /** Whether it has the entry of `probe`. */
+  has(probe: Probe): boolean {
+    if (this.size === 0) return false
+    this.#find(probe)
+    const { bytes, used } = this.#block
+    const at = this.#block.seek(probe)
+    return at < used && probe.compare(bytes, readEntry(bytes, at)) === 0
   }
 
   /** As `ScoredBlock.visit`. */

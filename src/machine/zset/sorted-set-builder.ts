@@ -7,6 +7,7 @@ import { ScoredBlock } from './scored-block.ts'
 import { countEntries } from './scored-entry.ts'
 import { ScoredOrder } from './scored-order.ts'
 import { SMALL_BYTES_MAX, SMALL_MEMBERS_MAX, SortedSet } from './sorted-set.ts'
+import { type JudgeEntry, SortedSetCheck } from './sorted-set-check.ts'
 import { LARGE, SMALL } from './sorted-set-cut.ts'
 
 /** Fewest bytes of a block. */
@@ -17,9 +18,32 @@ export class SortedSetBuilder implements Builder<SortedSet> {
   /** Blocks that are still to come; -1: the first part is. */
   #awaited = -1
   readonly #rows: ScoredBlock[][] = []
-  readonly #table = new MemberTableBuilder(true)
+  #madeOrder: ScoredOrder | null = null
+  readonly #table: MemberTableBuilder
+  readonly #check: SortedSetCheck | null
+
+  /** @param judge is asked only by a wary builder */
+  constructor(isWary = false, judge: JudgeEntry = () => null) {
+    const check = isWary ? new SortedSetCheck(judge) : null
+    this.#check = check
+    this.#table = new MemberTableBuilder(
+      true,
+      isWary,
+      check?.members(() => this.#order),
+    )
+  }
+
+  /** Only for after the last block. */
+  get #order(): ScoredOrder {
+    this.#madeOrder ??= new ScoredOrder(this.#rows)
+    return this.#madeOrder
+  }
 
   read(reader: Reader): string | null {
+    return this.#read(reader) ?? this.#check?.flaw ?? null
+  }
+
+  #read(reader: Reader): string | null {
     if (this.#small !== null) return 'a small sorted set has one part'
     if (this.#awaited === 0) return this.#table.read(reader)
     if (this.#awaited < 0) {
@@ -37,6 +61,7 @@ export class SortedSetBuilder implements Builder<SortedSet> {
       const entries = countEntries(bytes)
       const row = this.#rows.at(-1)
       if (entries < 1 || row === undefined) return 'a block has whole entries, and a row'
+      this.#check?.block(bytes)
       row.push(new ScoredBlock(bytes, entries, 0))
     }
     return flawAtEnd(reader)
@@ -47,6 +72,7 @@ export class SortedSetBuilder implements Builder<SortedSet> {
     const size = countEntries(bytes)
     if (size < 1 || size > SMALL_MEMBERS_MAX || bytes.length > SMALL_BYTES_MAX)
       return 'a small sorted set has a few whole entries'
+    this.#check?.small(bytes)
     this.#small = new SortedSet(bytes.latin1Slice(), size)
     return flawAtEnd(reader)
   }
@@ -55,7 +81,7 @@ export class SortedSetBuilder implements Builder<SortedSet> {
     if (this.#small !== null) return this.#small
     const table = this.#table.finish()
     if (typeof table === 'string') return table
-    const order = new ScoredOrder(this.#rows)
+    const order = this.#order
     if (order.size !== table.size)
       return 'the order and the table of a sorted set have the same size'
     return new SortedSet({ table, order }, order.size)

@@ -17,13 +17,13 @@ import { cutOfLarge, cutOfSmall } from './sorted-set-cut.ts'
 
 /** Redis' zset-max-listpack-entries and zset-max-listpack-value. */
 export const SMALL_MEMBERS_MAX = 128
-const SMALL_MEMBER_BYTES_MAX = 64
+export const SMALL_MEMBER_BYTES_MAX = 64
 /** Each entry has at most two bytes of lengths and eight of its score. */
 export const SMALL_BYTES_MAX = SMALL_MEMBERS_MAX * (SMALL_MEMBER_BYTES_MAX + 10)
 /** Approximate memory of a set besides its entries, its blocks and its table. */
 const SMALL_OVERHEAD_BYTES = 64
 const LARGE_OVERHEAD_BYTES = 320
-const SCORE_BYTES = 8
+export const SCORE_BYTES = 8
 /** From so many members, and 1 / SWEPT_SHARE of a set, one pass over it is faster. They decide the state. */
 const SWEPT_MIN = 1024
 const SWEPT_SHARE = 12
