@@ -359,6 +359,21 @@ export function withoutFirst(block: Block, count: number): Block {
   return new Block(bytes, base, namesEnd, cursor.at, end, block.count - count, first, last)
 }
 
+/** The entries of the block up to `id`, in a new buffer. It must have one. */
+export function upTo(block: Block, id: StreamId): Block {
+  const { bytes, base, namesEnd, start, first } = block
+  const front = new Block(bytes, base, namesEnd, start, start, 0, first, first)
+  const cursor = new BlockCursor()
+  cursor.open(block)
+  while (cursor.next() && !isBefore(id.ms, id.seq, cursor.ms, cursor.seq)) {
+    front.end = cursor.end
+    front.count += 1
+    front.lastMs = cursor.ms
+    front.lastSeq = cursor.seq
+  }
+  return moved(front, namesEnd + front.end - start)
+}
+
 /**
  * The block without some of its entries, in a new buffer. At least one must remain.
  *

@@ -18,6 +18,7 @@ import {
   isBefore,
   moved,
   namesBytesMax,
+  upTo,
   withEntry,
   withoutEntries,
   withoutFirst,
@@ -68,11 +69,11 @@ export class Stream implements Value {
   /** The highest ID ever added. Only XSETID sets it back. */
   lastId: StreamId = MIN_ID
   /**
-   * How often XSETID has set `lastId` back on this node: only then can a removed ID be added again.
+   * How often XSETID, an undo or a merge has gone back on this node: only then can a removed ID be there again.
    * Not part of the state.
    */
   setBacks = 0
-  /** The highest ID that XDEL removed. */
+  /** The highest ID that XDEL removed, or that a merge may have left out. */
   maxDeletedId: StreamId = MIN_ID
   /** Number of entries ever added, or the number from XSETID. At most 2^63 - 1. */
   entriesAdded: Half = 0
@@ -117,6 +118,11 @@ export class Stream implements Value {
   /** Whether it behaves as in Redis: neither the stream nor one of its groups has settings. */
   get isPlain(): boolean {
     return this.delivery === null && this.groups.managed.length === 0
+  }
+
+  /** See `Blocks.bytes`. */
+  get bytes(): number {
+    return this.#blocks.bytes
   }
 
   /** See `Blocks.countOver`. */
@@ -423,6 +429,21 @@ export class Stream implements Value {
   /** The blocks as of now, which never change. */
   frozenBlocks(): Block[] {
     return this.#blocks.frozen()
+  }
+
+  /** The entries up to `id`, as blocks that never change. */
+  blocksUpTo(id: StreamId): Block[] {
+    const blocks = this.#blocks.frozen()
+    const [edge] = blocks.splice(this.#blocks.find(id.ms, id.seq) - this.#blocks.head)
+    if (edge !== undefined && compareIds(edge.first, id) <= 0) blocks.push(upTo(edge, id))
+    return blocks
+  }
+
+  /** Takes over `blocks`, whose entries must be before all others, and not after `lastId`. */
+  prepend(blocks: readonly Block[]): void {
+    this.#blocks = new Blocks(blocks.concat(this.#blocks.frozen()))
+    for (const { count } of blocks) this.#length += count
+    this.setBacks += 1
   }
 
   /** Returns to earlier facts and entries. @param blocks from `frozenBlocks` */

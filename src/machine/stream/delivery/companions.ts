@@ -32,6 +32,20 @@ export function deadLetterKeyOf(key: string, name: string, group: Group): string
   return named === '' || named === key ? companionOf(key, `dead:${name}`) : named
 }
 
+/** Where the expired entries of the stream at `key` go, if its setting is `named`; null: it has no companions. */
+export function expiredKeyOf(key: string, named: string): string | null {
+  // RENAME can give a stream the name of its dead-letter stream.
+  return named === key ? companionOf(key, 'dead') : named
+}
+
+/** All dead-letter streams that the stream at `key` and its groups write to, each once. They need not exist. */
+export function deadLetterKeysOf(key: string, { groups, delivery }: Stream): string[] {
+  const keys = groups.managed.map(([name, group]) => deadLetterKeyOf(key, name, group))
+  const named = delivery?.retention.deadLetter ?? ''
+  if (named !== '') keys.push(expiredKeyOf(key, named))
+  return [...new Set(keys.filter(dead => dead !== null))]
+}
+
 /**
  * Replaces the dead-letter keys of a restored or copied stream by companions of `key`, unless they are some. Nobody has
  * checked their slot, or the client's right to write to them.

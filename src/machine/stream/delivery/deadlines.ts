@@ -66,6 +66,13 @@ export class Ends {
     return this.#byId.valid ? this.#byId.id() : null
   }
 
+  /** Whether an ID from `from` to `to` has an end. */
+  hasBetween(from: StreamId, to: StreamId): boolean {
+    const rows = this.#byId
+    rows.seek(from)
+    return rows.valid && compareIds(rows.id(), to) <= 0
+  }
+
   /** At most `count` entries with the time UNPLANNED. */
   unplanned(count: number): StreamId[] {
     const rows = this.#byTime

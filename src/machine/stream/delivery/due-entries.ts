@@ -8,7 +8,7 @@ import type { ErrorReply } from '../../replies/reply.ts'
 import { noteUnannounced } from '../../unannounced-change.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
 import { formatId, type StreamId } from '../stream-id.ts'
-import { companionOf, laterKeyOf, noCompanion } from './companions.ts'
+import { expiredKeyOf, laterKeyOf, noCompanion } from './companions.ts'
 import { type End, type EndKind, UNPLANNED } from './deadlines.ts'
 import { REFUSED_RETRY_MS } from './failing.ts'
 import { PENDING_BYTES } from './growth.ts'
@@ -79,8 +79,7 @@ function fittingTarget(
 function expire(step: DeliveryStep, end: End, entry: StreamEntry, deadLetter: string): void {
   const { key, stream, at } = step
   if (deadLetter !== '') {
-    // RENAME can give a stream the name of its dead-letter stream.
-    const targetKey = deadLetter === key ? companionOf(key, 'dead') : deadLetter
+    const targetKey = expiredKeyOf(key, deadLetter)
     const bytes = NOTES_BYTES + key.length + movedBytes(entry)
     const target = targetKey === null ? noCompanion : fittingTarget(step, targetKey, bytes, true)
     if (isError(target)) {

@@ -1,6 +1,7 @@
 // The entries that XGROUP REDRIVE has appended to a stream. Only the group that had failed them receives them.
 
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { limits } from '../../../base/limits.ts'
 import { compareIds, equalIds, type StreamId } from '../stream-id.ts'
 
 /** The entries above `after` and up to `last` are for `group` (latin1). It never changes, so cuts share it. */
@@ -59,6 +60,14 @@ export class Redrives {
   dropAfter(id: StreamId): void {
     const [cut] = this.#all.splice(this.#find(id))
     if (cut !== undefined && compareIds(cut.after, id) < 0) this.#all.push({ ...cut, last: id })
+  }
+
+  /** Puts `earlier` in front, as far as they are not known here. The oldest are left out if there are too many. */
+  prepend(earlier: Redrives): void {
+    const [first] = this.#all
+    const unknown = new Redrives(earlier.all())
+    if (first !== undefined) unknown.dropAfter(first.after)
+    this.#all = unknown.#all.concat(this.#all).slice(-limits.redrivesMax)
   }
 
   /**
