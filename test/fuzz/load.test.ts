@@ -3,13 +3,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { Writer } from '../../src/base/bytes.ts'
 import type { Wait } from '../../src/base/wait.ts'
-import { IF_EXISTS, KEY_KINDS } from '../../src/machine/load/frames.ts'
+import type { ValueType } from '../../src/machine/keys/value.ts'
+import { IF_EXISTS, KEY_KINDS, typeOfParts } from '../../src/machine/load/frames.ts'
 import type { Reply } from '../../src/machine/replies/reply.ts'
 import type { FrameWriter } from '../../src/migrate/load/frame-writer.ts'
 import { Prng } from '../sim/prng.ts'
-import { framesOf, LoadingShard } from '../unit/machine/load/loading-shard.ts'
+import { framesOf, LoadingShard, storedKey, storedOf } from '../unit/machine/load/loading-shard.ts'
+import { samples } from '../unit/machine/load/samples.ts'
 import { recordsOf, restored, snapshotBytes } from '../unit/machine/run.ts'
 import { assertSound } from '../unit/machine/soundness.ts'
 import { filled, KEYS, writes } from './arguments.ts'
@@ -27,19 +28,13 @@ class Pair extends LoadingShard {
   }
 }
 
-/** The parts of a stream that the shard has, or of none. */
-function partsOf(shard: Pair): Buffer[] {
-  const cut = recordsOf(shard.machine.keyspace)
-    .find(({ value }) => value.type === 'stream')
-    ?.value.cut()
-  const parts: Buffer[] = []
-  for (let isLast = cut === undefined; !isLast; ) {
-    const writer = new Writer()
-    isLast = cut?.write(writer, 64) === true
-    parts.push(writer.take())
-  }
-  cut?.close()
-  return parts
+const SAMPLES = [...samples().values()]
+
+/** The parts of a value that the shard has, or of a sample. */
+function partsOf(shard: Pair, type: ValueType, random: Prng): readonly Buffer[] {
+  const own = recordsOf(shard.machine.keyspace).find(({ value }) => value.type === type)
+  if (own !== undefined && random.chance(0.7)) return storedOf(own.value, 64).parts
+  return random.pick(SAMPLES.filter(sample => sample.type === type)).parts
 }
 
 /** Frames of one key, which may go into different PUTs. */
@@ -53,9 +48,10 @@ function keyFrames(shard: Pair, random: Prng): ((frames: FrameWriter) => void)[]
   const words = Array.from({ length: kind === 'string' ? 1 : random.pick([6, 6, 600]) }, (_, i) =>
     Buffer.from(`${i * 7}`),
   )
+  const type = typeOfParts(kind)
   const middle =
-    kind === 'stream'
-      ? partsOf(shard).map(part => (frames: FrameWriter) => frames.part(part))
+    type !== undefined
+      ? partsOf(shard, type, random).map(part => (frames: FrameWriter) => frames.part(part))
       : [words.slice(0, 3), words.slice(3)].map(some => (frames: FrameWriter) => {
           for (const word of some) frames.word(word)
         })
@@ -119,4 +115,28 @@ test('random and damaged PUTs leave the replicas sound and equal', () => {
     const [applied, flawed] = check(log)
     assert.ok(applied > STEPS / 5 && flawed > STEPS / 10, `${applied} applied, ${flawed} flawed`)
   }
+})
+
+test('a stored value with a damaged part is a flaw, or is sound and in snapshots', () => {
+  const random = new Prng(`${SLOTCAST_SEED}/stored`)
+  const shard = new LoadingShard()
+  let loaded = 0
+  for (let load = 1; load <= Number(SLOTCAST_LOAD_LOGS) * 100; load += 1) {
+    const { type, parts } = random.pick(SAMPLES)
+    const at = random.below(parts.length)
+    const stored = {
+      type,
+      parts: parts.with(at, damaged(Buffer.from(parts[at] as Buffer), random)),
+    }
+    shard.begin({ load, isExclusive: false })
+    // The last entry of the sample is the live one's first.
+    if (type === 'stream') shard.lines('XADD k 1000-1 f v')
+    shard.put(storedKey('k', stored, 'merge'))
+    loaded += shard.machine.load.state.loaded
+    for (const { value } of recordsOf(shard.machine.keyspace)) assertSound(value)
+    if (shard.machine.load.state.flaw === '') assert.ok(shard.machine.reload(), `load ${load}`)
+    shard.take({ kind: 'end', load })
+    shard.lines('DEL k')
+  }
+  assert.ok(loaded > 0)
 })

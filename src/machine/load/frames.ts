@@ -2,7 +2,7 @@
 //
 //   KEY      u8 database, u8 kind (KEY_KINDS), u8 what to do if it exists (IF_EXISTS), varint expiry or 0, key
 //   WORDS    ( varint length, bytes ) x n      words of the open key (encoding/rdb/makers.ts)
-//   PART     a part of the open stream         (stream/stream-builder.ts)
+//   PART     a part of the open key, as in a snapshot: for the kind `stream`, and the stored ones
 //   KEY_END  u8 1: the key appears; 0: it is dropped
 //   WRITE    a command as in the log           (base/database.ts)
 //   CLEAR    u8 database or ALL_DATABASES, ranges; without ranges all slots
@@ -12,6 +12,7 @@
 
 import type { Reader, Writer } from '../../base/bytes.ts'
 import { WORDS_KINDS } from '../encoding/rdb/makers.ts'
+import { VALUE_TYPES, type ValueType } from '../keys/value.ts'
 
 export const FRAME = {
   KEY: 1,
@@ -27,12 +28,19 @@ export const FRAME = {
 
 export const FRAME_HEAD_BYTES = 5
 
-/** By their numbers in the log. */
-export const KEY_KINDS = ['stream', ...WORDS_KINDS] as const
-export type KeyKind = (typeof KEY_KINDS)[number]
+const STORED_KINDS = VALUE_TYPES.map(type => `stored ${type}` as const)
 
 /** By their numbers in the log. */
-export const IF_EXISTS = ['fail', 'keep', 'replace'] as const
+export const KEY_KINDS = ['stream', ...WORDS_KINDS, ...STORED_KINDS] as const
+export type KeyKind = (typeof KEY_KINDS)[number]
+
+/** The type of a kind that comes in PARTs; undefined: it comes in WORDS. */
+export function typeOfParts(kind: KeyKind): ValueType | undefined {
+  return kind === 'stream' ? kind : VALUE_TYPES[(STORED_KINDS as readonly KeyKind[]).indexOf(kind)]
+}
+
+/** By their numbers in the log. */
+export const IF_EXISTS = ['fail', 'keep', 'replace', 'merge'] as const
 export type IfExists = (typeof IF_EXISTS)[number]
 
 export const ALL_DATABASES = 255

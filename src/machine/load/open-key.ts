@@ -6,10 +6,10 @@ import { Reader } from '../../base/bytes.ts'
 import { type Database, isDatabase } from '../../base/database.ts'
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
-import { MAKERS } from '../encoding/rdb/makers.ts'
-import type { Value } from '../keys/value.ts'
+import type { Builder } from '../encoding/part.ts'
+import { MAKERS, type WordsKind } from '../encoding/rdb/makers.ts'
+import { type AnyValue, waryBuilderOf } from '../keys/value-types.ts'
 import { Prng } from '../prng.ts'
-import { StreamBuilder } from '../stream/stream-builder.ts'
 import {
   FRAME,
   FRAME_HEAD_BYTES,
@@ -17,6 +17,7 @@ import {
   type IfExists,
   KEY_KINDS,
   type KeyKind,
+  typeOfParts,
 } from './frames.ts'
 
 type Head = {
@@ -33,7 +34,7 @@ export class OpenKey {
   readonly seed: number
   /** With their heads. Makers keep views of them, so they must never change. */
   readonly frames: Buffer[]
-  readonly #builder: StreamBuilder | ReturnType<(typeof MAKERS)['string']>
+  readonly #builder: Builder<AnyValue> | ReturnType<(typeof MAKERS)['string']>
   #words = 0
 
   private constructor(head: Head, seed: number, frame: Buffer) {
@@ -42,7 +43,8 @@ export class OpenKey {
     this.head = head
     this.seed = seed
     this.frames = [frame]
-    this.#builder = head.kind === 'stream' ? new StreamBuilder() : MAKERS[head.kind](prng)
+    const type = typeOfParts(head.kind)
+    this.#builder = type === undefined ? MAKERS[head.kind as WordsKind](prng) : waryBuilderOf(type)
   }
 
   /** @param frame a KEY @returns a text: its flaw */
@@ -65,9 +67,9 @@ export class OpenKey {
     const builder = this.#builder
     const reader = new Reader(frame, FRAME_HEAD_BYTES, frame.length, true)
     this.frames.push(frame)
-    if (builder instanceof StreamBuilder)
-      return frame[0] === FRAME.PART ? builder.read(reader) : 'a stream has no WORDS'
-    if (frame[0] !== FRAME.WORDS) return 'only a stream has a PART'
+    if ('read' in builder)
+      return frame[0] === FRAME.PART ? builder.read(reader) : `a ${this.head.kind} has no WORDS`
+    if (frame[0] !== FRAME.WORDS) return 'only a stream or a stored value has a PART'
     while (reader.left > 0) {
       const length = reader.count()
       const from = reader.at
@@ -83,7 +85,15 @@ export class OpenKey {
   }
 
   /** @returns a text: why it is no whole value */
-  finish(): Value | string {
-    return this.#builder.finish() ?? 'its value is empty or incomplete'
+  finish(): AnyValue | string {
+    const value = this.#builder.finish()
+    if (typeof value === 'string') return value
+    return value === null || isEmpty(value) ? 'its value is empty or incomplete' : value
   }
+}
+
+/** Only a stream or a string may be empty under a key. */
+function isEmpty(value: AnyValue): boolean {
+  if (value.type === 'stream' || value.type === 'string') return false
+  return (value.type === 'list' ? value.length : value.size) === 0
 }

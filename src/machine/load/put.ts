@@ -15,13 +15,16 @@ import type { CommandRunner } from '../command-runner.ts'
 import { COMMANDS, CommandTable } from '../commands/table.ts'
 import { EVENT } from '../keys/key-events.ts'
 import type { Keyspace } from '../keys/keyspace.ts'
+import type { Value } from '../keys/value.ts'
 import { keysOf } from '../keys-of.ts'
 import { TEXT_BYTES_MAX } from '../lua/limits.ts'
 import { ReplyRoom } from '../replies/reply-room.ts'
 import { scriptTooLong, tooManyScripts } from '../scripts/commands/scripts.ts'
 import { type ScriptTable, SHA_DIGITS } from '../scripts/script-table.ts'
 import { parseReplicatedXadd } from '../stream/commands/xadd.ts'
-import { confineDeadLetters, noCompanion } from '../stream/delivery/companions.ts'
+import { confineDeadLetters, deadLetterKeysOf, noCompanion } from '../stream/delivery/companions.ts'
+import { stepOn } from '../stream/delivery/step.ts'
+import { merge, mergeRefusal } from '../stream/merge.ts'
 import { Stream } from '../stream/stream.ts'
 import { ALL_DATABASES, FRAME, FRAME_HEAD_BYTES, readPosition } from './frames.ts'
 import { OpenKey } from './open-key.ts'
@@ -138,22 +141,42 @@ export class Put {
     if (frame[FRAME_HEAD_BYTES] === 0) return null
     const value = open.finish()
     if (typeof value === 'string') return value
-    if (value instanceof Stream && !value.isPlain && !confineDeadLetters(key, value))
-      return noCompanion.text
+    const flaw = value instanceof Stream ? this.#flawOfDeadLetters(open, value) : null
+    if (flaw !== null) return flaw
     const keyspace = this.#database(database)
     keyspace.pack()
     keyspace.shared.changeNumber += 1
-    if (ifExists !== 'replace' && keyspace.has(key)) {
-      state.kept += 1
-      return ifExists === 'keep' ? null : 'it exists already'
-    }
+    const exists = keyspace.has(key)
     // While clients cannot read, nobody needs to be woken for each key.
-    if (state.phase === 'copying' && !keyspace.has(key))
+    if (!exists && state.phase === 'copying')
       keyspace.adopt(key, value, keyspace.nextNumber, expiry, keyspace.shared.index)
-    else keyspace.place(key, value, expiry)
+    else if (!exists || ifExists === 'replace') keyspace.place(key, value, expiry)
+    else if (ifExists !== 'merge' || !this.#merge(keyspace, key, value)) {
+      state.kept += 1
+      return ifExists === 'fail' ? 'it exists already' : null
+    }
     keyspace.notify(EVENT.GENERIC, 'restore', key)
     state.loaded += 1
     return null
+  }
+
+  /** A stored stream keeps its dead-letter keys, and any other is confined to its companions. */
+  #flawOfDeadLetters({ head: { key, kind } }: OpenKey, stream: Stream): string | null {
+    if (stream.isPlain) return null
+    if (kind === 'stream') return confineDeadLetters(key, stream) ? null : noCompanion.text
+    if (!this.#state.hasSlots) return null
+    const foreign = deadLetterKeysOf(key, stream).find(dead => slotOfKey(dead) !== slotOfKey(key))
+    return foreign === undefined
+      ? null
+      : `its dead-letter key "${foreign.slice(0, SHOWN_LENGTH_MAX)}" is in another slot`
+  }
+
+  /** @returns whether `key`, which exists, has got entries of `old` */
+  #merge(keyspace: Keyspace, key: string, old: Value): boolean {
+    const live = keyspace.stream(key)
+    if (!(live instanceof Stream && old instanceof Stream)) return false
+    const at = this.#at
+    return mergeRefusal(live, old, at.now) === null && merge(stepOn(keyspace, key, live, at), old)
   }
 
   #write(frame: Buffer): string | null {

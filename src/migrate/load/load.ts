@@ -11,9 +11,16 @@ import { LEVELS } from '../../base/level.ts'
 import { SLOT_COUNT, slotOf } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Executor } from '../../client/executor.ts'
+import type { ValueType } from '../../machine/keys/value.ts'
 import { keysOf, soleKey } from '../../machine/keys-of.ts'
-import type { IfExists, KeyKind, Position } from '../../machine/load/frames.ts'
+import {
+  type IfExists,
+  type KeyKind,
+  type Position,
+  typeOfParts,
+} from '../../machine/load/frames.ts'
 import { writeSpecOf } from '../../machine/load/put.ts'
+import { PART_BLOCKS } from '../../machine/stream/stream-cut.ts'
 import { Feed, type FeedHost } from './feed.ts'
 import type { Scope } from './frame-writer.ts'
 import {
@@ -62,6 +69,9 @@ const BUFFERED_BYTES_MAX = 16 * 1024 * 1024
 const KEY_WORK = 6
 /** Bytes that a write such as SETRANGE adds beyond its words, for one unit of work. Memory is checked once a PUT. */
 const ADDED_BYTES_PER_WORK = 8 * 1024
+/** Bytes of a part for one unit of work, if its elements are as small as they get. Those of blocks are only skimmed. */
+const ELEMENT_BYTES_PER_WORK = 16
+const BLOCK_BYTES_PER_WORK = 128
 const BEGIN_MS: Ms = 30_000
 
 export class Load implements FeedHost {
@@ -80,6 +90,8 @@ export class Load implements FeedHost {
   #hasBacklog = false
   /** The feed of the open key. */
   #open: Feed | null = null
+  /** Its type, if it comes in parts. */
+  #openType: ValueType | undefined
   #failure: unknown = null
 
   private constructor(
@@ -133,6 +145,7 @@ export class Load implements FeedHost {
     feed.frames.key(database, key, kind, expiry, ifExists)
     feed.work += KEY_WORK
     this.#open = feed
+    this.#openType = typeOfParts(kind)
   }
 
   word(bytes: Uint8Array, from = 0, to: number = bytes.length): true {
@@ -148,6 +161,7 @@ export class Load implements FeedHost {
     // A part may have nearly the size of a whole PUT.
     if (bytes.length > PUT_BYTES) void feed.seal()
     feed.frames.part(bytes)
+    feed.work += workOfPart(this.#openType, bytes)
     feed.sealIfFull()
     return true
   }
@@ -345,6 +359,12 @@ export class Load implements FeedHost {
     feed.frames.endKey(appears)
     feed.sealIfFull()
   }
+}
+
+function workOfPart(type: ValueType | undefined, part: Uint8Array): number {
+  if (type === 'string') return 1
+  const hasBlocks = type === 'stream' && part[0] === PART_BLOCKS
+  return 1 + part.length / (hasBlocks ? BLOCK_BYTES_PER_WORK : ELEMENT_BYTES_PER_WORK)
 }
 
 function hasPassed(feed: Feed, mark: Mark | undefined): boolean {

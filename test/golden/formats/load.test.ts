@@ -38,6 +38,9 @@ test('frames, steps and snapshots keep their bytes', () => {
   assert.equal(frames.toString('hex'), FRAMES)
   assert.equal(begin.bytes(1).toString('hex'), '000203000100')
   assert.ok(snapshot.includes(SNAPSHOT), snapshot.slice(-400))
-  assert.equal(`${KEY_KINDS}`, 'stream,string,list,set,hash,zset,expiring-hash')
-  assert.equal(`${IF_EXISTS}`, 'fail,keep,replace')
+  assert.equal(
+    `${KEY_KINDS}`,
+    'stream,string,list,set,hash,zset,expiring-hash,stored stream,stored list,stored set,stored string,stored hash,stored zset',
+  )
+  assert.equal(`${IF_EXISTS}`, 'fail,keep,replace,merge')
 })

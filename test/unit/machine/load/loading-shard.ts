@@ -1,7 +1,10 @@
 // A machine that takes the steps of a load.
 
+import assert from 'node:assert/strict'
+import { Writer } from '../../../../src/base/bytes.ts'
 import { REDIS_8_LEVEL } from '../../../../src/base/level.ts'
-import type { KeyKind } from '../../../../src/machine/load/frames.ts'
+import type { Value, ValueType } from '../../../../src/machine/keys/value.ts'
+import type { IfExists, KeyKind } from '../../../../src/machine/load/frames.ts'
 import { type LoadStep, loadCommand } from '../../../../src/machine/load/steps.ts'
 import { FrameWriter } from '../../../../src/migrate/load/frame-writer.ts'
 import { plain, restored, snapshotBytes } from '../run.ts'
@@ -25,6 +28,29 @@ export function addKey(
   frames.key(0, Buffer.from(key), kind, expiry, 'fail')
   for (const word of words) frames.word(Buffer.from(word))
   frames.endKey()
+}
+
+/** A value as a backup has it. */
+export type Stored = { readonly type: ValueType; readonly parts: readonly Buffer[] }
+
+export function storedOf(value: Value | null, partBytes = 256): Stored {
+  assert.ok(value !== null)
+  const cut = value.cut()
+  const parts: Buffer[] = []
+  for (let isLast = false; !isLast; ) {
+    const writer = new Writer()
+    isLast = cut.write(writer, partBytes)
+    parts.push(writer.take())
+  }
+  return { type: value.type, parts }
+}
+
+export function storedKey(key: string, { type, parts }: Stored, ifExists: IfExists = 'fail'): Fill {
+  return frames => {
+    frames.key(0, Buffer.from(key), `stored ${type}`, 0, ifExists)
+    for (const part of parts) frames.part(part)
+    frames.endKey()
+  }
 }
 
 export class LoadingShard extends Shard {
@@ -59,6 +85,17 @@ export class LoadingShard extends Shard {
     return this.put(frames => {
       for (const line of lines) frames.write(0, line.split(' '))
     })
+  }
+
+  /** Runs lines as for `write`, but as a client. None may fail. @returns the last reply */
+  lines(...lines: readonly string[]): unknown {
+    const replies = lines.map(line => this.run(...line.split(' ')))
+    assert.doesNotMatch(replies.filter(reply => typeof reply === 'string').join('\n'), /^!/m)
+    return replies.at(-1)
+  }
+
+  stored(key: string): Stored {
+    return storedOf(this.machine.keyspace.inspect(key))
   }
 
   restart(): void {
