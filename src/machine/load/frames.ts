@@ -3,6 +3,7 @@
 //   KEY      u8 database, u8 kind (KEY_KINDS), u8 what to do if it exists (IF_EXISTS), varint expiry or 0, key
 //   WORDS    ( varint length, bytes ) x n      words of the open key (encoding/rdb/makers.ts)
 //   PART     a part of the open key, as in a snapshot: for the kind `stream`, and the stored ones
+//   PIECE    the next bytes of a part that is too large for one PUT. A PART has its last ones
 //   KEY_END  u8 1: the key appears; 0: it is dropped
 //   WRITE    a command as in the log           (base/database.ts)
 //   CLEAR    u8 database or ALL_DATABASES, ranges; without ranges all slots
@@ -24,6 +25,7 @@ export const FRAME = {
   SCRIPT: 7,
   OFFSET: 8,
   SERVE: 9,
+  PIECE: 10,
 } as const
 
 export const FRAME_HEAD_BYTES = 5

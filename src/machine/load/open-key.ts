@@ -20,6 +20,9 @@ import {
   typeOfParts,
 } from './frames.ts'
 
+/** A frame of a snapshot holds no more. */
+const PART_BYTES_MAX = 2 ** 32 - 1
+
 type Head = {
   readonly database: Database
   readonly kind: KeyKind
@@ -36,6 +39,9 @@ export class OpenKey {
   readonly frames: Buffer[]
   readonly #builder: Builder<AnyValue> | ReturnType<(typeof MAKERS)['string']>
   #words = 0
+  /** Of the part that is arriving. */
+  #pieces: Buffer[] = []
+  #partBytes = 0
 
   private constructor(head: Head, seed: number, frame: Buffer) {
     const prng = new Prng()
@@ -62,13 +68,12 @@ export class OpenKey {
     return new OpenKey({ database, kind, ifExists, expiry, key }, seed, frame)
   }
 
-  /** @param frame WORDS or a PART @returns its flaw, or null */
+  /** @param frame WORDS, a PIECE or a PART @returns its flaw, or null */
   add(frame: Buffer): string | null {
     const builder = this.#builder
     const reader = new Reader(frame, FRAME_HEAD_BYTES, frame.length, true)
     this.frames.push(frame)
-    if ('read' in builder)
-      return frame[0] === FRAME.PART ? builder.read(reader) : `a ${this.head.kind} has no WORDS`
+    if ('read' in builder) return this.#addPart(builder, frame)
     if (frame[0] !== FRAME.WORDS) return 'only a stream or a stored value has a PART'
     while (reader.left > 0) {
       const length = reader.count()
@@ -84,8 +89,22 @@ export class OpenKey {
     return null
   }
 
+  #addPart(builder: Builder<AnyValue>, frame: Buffer): string | null {
+    if (frame[0] === FRAME.WORDS) return `a ${this.head.kind} has no WORDS`
+    const bytes = frame.subarray(FRAME_HEAD_BYTES)
+    this.#pieces.push(bytes)
+    this.#partBytes += bytes.length
+    if (this.#partBytes > PART_BYTES_MAX) return `a part has more than ${PART_BYTES_MAX} bytes`
+    if (frame[0] === FRAME.PIECE) return null
+    const part = this.#pieces.length === 1 ? bytes : Buffer.concat(this.#pieces)
+    this.#pieces = []
+    this.#partBytes = 0
+    return builder.read(new Reader(part, 0, part.length, true))
+  }
+
   /** @returns a text: why it is no whole value */
   finish(): AnyValue | string {
+    if (this.#pieces.length > 0) return 'its last part is incomplete'
     const value = this.#builder.finish()
     if (typeof value === 'string') return value
     return value === null || isEmpty(value) ? 'its value is empty or incomplete' : value

@@ -97,6 +97,7 @@ export class Put {
         return open === null ? this.#beginKey(frame) : about(open.head.key, 'it has no KEY_END')
       case FRAME.WORDS:
       case FRAME.PART:
+      case FRAME.PIECE:
       case FRAME.KEY_END: {
         if (open === null) return 'a part of a value has no KEY'
         const flaw = frame[0] === FRAME.KEY_END ? this.#endKey(open, frame) : open.add(frame)

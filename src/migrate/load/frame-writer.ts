@@ -54,6 +54,10 @@ export class FrameWriter {
     this.#begin(FRAME.PART).raw(bytes)
   }
 
+  piece(bytes: Uint8Array): void {
+    this.#begin(FRAME.PIECE).raw(bytes)
+  }
+
   endKey(appears = true): void {
     this.#begin(FRAME.KEY_END).u8(Number(appears))
   }

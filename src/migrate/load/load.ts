@@ -158,16 +158,26 @@ export class Load implements FeedHost {
 
   part(bytes: Uint8Array): true {
     const feed = this.#open as Feed
-    // A part may have nearly the size of a whole PUT.
-    if (bytes.length > PUT_BYTES) void feed.seal()
-    feed.frames.part(bytes)
+    let at = 0
+    for (; bytes.length - at > PUT_BYTES; at += PUT_BYTES) {
+      feed.frames.piece(bytes.subarray(at, at + PUT_BYTES))
+      void feed.seal()
+    }
+    feed.frames.part(bytes.subarray(at))
     feed.work += workOfPart(this.#openType, bytes)
     feed.sealIfFull()
     return true
   }
 
-  endKey(): void {
+  /** @param mark the shard of the key gets this position together with it */
+  endKey(mark?: Mark): void {
+    if (mark !== undefined) this.positions.set(mark.source, mark)
     this.#closeKey(true)
+  }
+
+  /** Whether the shard of `key` has `mark` already, from this attempt or an earlier one. */
+  hasPassed(key: Buffer, mark: Mark): boolean {
+    return hasPassed(this.#feedOf(key, 0, key.length), mark)
   }
 
   /** The open key, if there is one, does not appear. */

@@ -80,7 +80,7 @@ export function asLoadError(error: unknown): unknown {
 export function send(
   target: Executor,
   words: readonly Word[],
-  key: string | null,
+  key: Word | null,
   deadlineMs: Ms,
 ): Promise<Value> {
   return target.execute(words, { key, marked: false, deadlineMs })
@@ -90,7 +90,7 @@ export function send(
 export async function ask(
   target: Executor,
   words: readonly Word[],
-  key: string | null = null,
+  key: Word | null = null,
 ): Promise<Value> {
   for (const end = performance.now() + RETRY_MS; ; await sleep(PAUSE_MS)) {
     try {
