@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { prometheusText } from '../../../../src/base/prometheus.ts'
 import { OVERVIEW } from '../../../../src/broker/queue-monitor/reports.ts'
 import { List } from '../../../../src/machine/list/list.ts'
 import { Group } from '../../../../src/machine/stream/groups/group.ts'
 import { Stream } from '../../../../src/machine/stream/stream.ts'
-import { prometheusText } from '../../../../src/server/http/prometheus.ts'
 import { QueueRig } from './rig.ts'
 
 /** Asks for the overview, and calls `between` before each of its slices. @returns their number, and the totals */

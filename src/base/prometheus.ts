@@ -1,7 +1,7 @@
 // Metrics for Prometheus: text exposition format 0.0.4.
 
-import { getOrMake } from '../../base/get-or-make.ts'
-import type { Gauge, Histogram, Labels, Metrics, Series } from '../../base/metrics.ts'
+import { getOrMake } from './get-or-make.ts'
+import type { Gauge, Histogram, Labels, Metrics, Series } from './metrics.ts'
 
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 

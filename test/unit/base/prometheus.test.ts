@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Metrics } from '../../../../src/base/metrics.ts'
-import { prometheusText } from '../../../../src/server/http/prometheus.ts'
+import { Metrics } from '../../../src/base/metrics.ts'
+import { prometheusText } from '../../../src/base/prometheus.ts'
 
 test('a counter has help, type and value, and our prefix', () => {
   const metrics = new Metrics()
