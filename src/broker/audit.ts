@@ -8,6 +8,7 @@ import type { Argv } from '../base/argv.ts'
 import type { Clock } from '../base/clock.ts'
 import { getOrMake } from '../base/get-or-make.ts'
 import type { Logger } from '../base/log.ts'
+import type { Ms } from '../base/types.ts'
 import type { CommandInfo } from '../machine/command.ts'
 import type { Reply } from '../machine/replies/reply.ts'
 import { shown } from '../machine/stream/commands/group-lookup.ts'
@@ -21,6 +22,7 @@ import { loggedWords, textsOf } from './stats/slow-log.ts'
 const FAILURES_PER_SECOND = 10
 /** Lines about what took effect, for each user and command. A flood of one command does not hide another one. */
 const CHANGES_PER_SECOND = 100
+const NEWS_MS: Ms = 10 * 60_000
 /** Rules of ACL SETUSER without a password. A word that is mistyped may be one. */
 const SAFE_RULE =
   /^(?:\(?[-+~%&][^<>#!]*|on|off|nopass|reset\w*|all(?:keys|commands|channels)|nocommands|clearselectors|(?:skip-)?sanitize-payload)$/i
@@ -61,6 +63,8 @@ export class Audit {
   #omitted = 0
   /** The audited commands without a reply, by session and position. */
   readonly #open = new Map<Session, Map<number, Entry>>()
+  /** For each user: when `isNews` has last said yes. Monotonic. */
+  readonly #news = new WeakMap<object, Map<string, Ms>>()
 
   constructor(clock: Pick<Clock, 'monotonic'>, logger: Logger) {
     this.#clock = clock
@@ -88,6 +92,15 @@ export class Audit {
     if (entries === undefined) return
     this.#open.delete(session)
     for (const entry of entries.values()) this.#write(entry, null)
+  }
+
+  /** Whether the user has not done `what` lately. For work that takes many commands, of which one line tells enough. */
+  isNews({ account }: Session, what: string): boolean {
+    const times = this.#news.get(account.usage) ?? new Map<string, Ms>()
+    const now = this.#clock.monotonic()
+    if (now - (times.get(what) ?? Number.NEGATIVE_INFINITY) < NEWS_MS) return false
+    this.#news.set(account.usage, times.set(what, now))
+    return true
   }
 
   /** A command ran within EXEC. */

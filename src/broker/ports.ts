@@ -17,6 +17,8 @@ import type { LuaPort } from '../machine/lua/port.ts'
 import type { Machine } from '../machine/machine.ts'
 import type { Reply } from '../machine/replies/reply.ts'
 import type { Calendar } from '../machine/stream/delivery/recurrence.ts'
+import type { BackupReader } from '../replica/backups/backup-reader.ts'
+import type { Pins } from '../replica/backups/pins.ts'
 import type { OpenRequests } from '../replica/open-requests.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { SnapshotRounds } from '../replica/snapshots/snapshot-rounds.ts'
@@ -81,6 +83,14 @@ export type SnapshotsPort = Pick<
   SnapshotRounds,
   'take' | 'running' | 'lastAt' | 'taken' | 'lastOk' | 'bytesSince'
 >
+
+/** What the backup agent reads, and leaves behind. */
+export type BackupPort = {
+  readonly reader: BackupReader
+  readonly pins: Pins
+  /** Bytes of memory that are left for data. */
+  readonly freeMemory: () => number
+}
 
 export type Shard = { readonly replica: ReplicaPort; readonly machine: MachinePort }
 
@@ -198,6 +208,8 @@ export type BrokerPorts = {
   readonly tellCommits?: () => void
   /** Absent: there is no disk. */
   readonly snapshots?: SnapshotsPort
+  /** Absent: there is no disk. */
+  readonly backups?: BackupPort
   /** Bytes of its log and snapshots, and those that can be written before it is full. Absent: there is no disk. */
   readonly disk?: { readonly usedBytes: number; readonly freeBytes: number }
   /** Stops this node in order. Absent: SHUTDOWN is refused. */

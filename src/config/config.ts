@@ -122,6 +122,7 @@ export type NodeConfig = {
     readonly raft: Section<'cluster.raft'>
     readonly limits: Section<'cluster.limits'>
     readonly storage: Section<'cluster.storage'>
+    readonly backup: Section<'cluster.backup'>
     readonly grpc: Section<'cluster.grpc'>
     readonly peers: Section<'cluster.peers'>
   }
@@ -358,6 +359,7 @@ function clusterConfigFrom(
     raft: sectionOf(settings, 'cluster.raft'),
     limits: sectionOf(settings, 'cluster.limits'),
     storage: sectionOf(settings, 'cluster.storage'),
+    backup: sectionOf(settings, 'cluster.backup'),
     grpc: sectionOf(settings, 'cluster.grpc'),
     peers: sectionOf(settings, 'cluster.peers'),
   }

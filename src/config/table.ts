@@ -245,6 +245,18 @@ export const OPTIONS = {
     range: [0, 64 * GiB],
     doc: 'Free disk space below which the node refuses to add data (`MISCONF`).',
   },
+  'cluster.backup.pin_bytes': {
+    kind: 'size',
+    default: 4 * GiB,
+    range: [0, 1024 * GiB],
+    doc: 'The most log that a node keeps for a backup agent that is behind, and never more than its disk has free. Beyond it the backup gets a gap.',
+  },
+  'cluster.backup.age_ms_max': {
+    kind: 'duration',
+    default: 0,
+    range: [0, 366 * 24 * 3_600_000],
+    doc: 'An older backup is a problem for `ctl health`, the console and the alerts. 0: no backup is expected.',
+  },
   'cluster.peers.buffer_bytes_max': {
     kind: 'size',
     default: 32 * MiB,

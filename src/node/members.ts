@@ -2,10 +2,14 @@
 
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/log.ts'
+import type { Metrics } from '../base/metrics.ts'
 import type { Ms, NodeId } from '../base/types.ts'
+import type { BackupPort } from '../broker/ports.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { MemberChanges } from '../control/member-changes.ts'
 import { ShardReports } from '../control/shard-reports.ts'
+import { BackupReader } from '../replica/backups/backup-reader.ts'
+import { Pins } from '../replica/backups/pins.ts'
 import type { Conditions } from '../replica/conditions.ts'
 import type { KnownLeaders } from '../replica/known-leaders.ts'
 import type { Turn } from '../replica/loop/turn.ts'
@@ -22,6 +26,7 @@ import type { NodeReplicas } from './replicas.ts'
 export type MembersPorts = {
   readonly clock: Clock
   readonly logger: Logger
+  readonly metrics: Metrics
   readonly storage: Storage
   readonly turn: Turn
   readonly leaders: KnownLeaders
@@ -37,6 +42,7 @@ export type MembersPorts = {
 export type NodeMembers = {
   readonly snapshots: Snapshots
   readonly rounds: SnapshotRounds
+  readonly backups: BackupPort
   readonly reports: ShardReports
   readonly changes: MemberChanges
 }
@@ -66,7 +72,13 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
   })
   const receiver = new SnapshotReceiver(storage, turn.outbox, logger, common.schedule)
   const repairs = new Repairs({ ...common, taker, sender }, replicas)
-  const snapshots = new Snapshots(taker, sender, receiver, repairs, replicas)
+  const pins = new Pins(ports, cluster.backup)
+  const reader = new BackupReader({
+    ...common,
+    wantSnapshot: shard => taker.want(shard),
+    spend: bytes => sender.spend(bytes, clock.monotonic()),
+  })
+  const snapshots = new Snapshots(taker, sender, receiver, repairs, pins, replicas)
   turn.useSnapshots(snapshots)
   const reports = new ShardReports({
     ...common,
@@ -81,6 +93,7 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
   return {
     snapshots,
     reports,
+    backups: { reader, pins, freeMemory: ports.freeMemory },
     rounds: new SnapshotRounds(clock, taker, replicas),
     changes: new MemberChanges(common),
   }

@@ -413,13 +413,13 @@ export class Node {
 
   #joinMembers(): NodeMembers {
     const { storage, turn, leaders } = this
-    const { clock, logger } = this.#ports
+    const { clock, logger, metrics } = this.#ports
     const announceMs = ANNOUNCE_TICKS * this.#config.cluster.raft.tickMs
     const ports = { clock, logger, storage, turn, leaders, announceMs, replicas: this.#replicas }
     const freeMemory = (): number => this.#memory.freeBytes
     const conditions = this.#conditions
     return joinMembers(
-      { ...ports, conditions, freeMemory, ask: this.control.requestMeta },
+      { ...ports, metrics, conditions, freeMemory, ask: this.control.requestMeta },
       this.#config,
     )
   }
@@ -462,6 +462,7 @@ export class Node {
       libraries: libraryStoreOf({ clock: this.#clock, random }, this.#replicas),
       settings,
       snapshots: this.#members.rounds,
+      backups: this.#members.backups,
       schedule: () => this.turn.schedule(),
       tellCommits: () => this.turn.outbox.flushAll(),
       ...(shutdown === undefined ? {} : { shutdown }),

@@ -359,6 +359,13 @@ export class Storage {
     return segments > CARRY_SEGMENTS_MIN ? segments * this.#options.segmentBytes : 0
   }
 
+  /** Bytes of the full segments that must stay as long as entry `index` does. */
+  bytesFrom(shard: ShardId, index: Index): number {
+    const { stored } = this.shard(shard)
+    if (!stored.has(index)) return 0
+    return (this.#wal.currentSegment - stored.segmentOf(index)) * this.#options.segmentBytes
+  }
+
   /** Updates `full`. Call it about once a second. */
   checkSpace(): void {
     this.#space.check()

@@ -71,6 +71,8 @@ export type Knobs = {
   readonly isStandalone: boolean
   /** One shard without slots on several nodes, and what its followers do with writes. Absent: there are slots. */
   readonly noSlots?: 'refuse' | 'forward'
+  /** `cluster.backup.pin_bytes`. Absent: its default. */
+  readonly pinBytes?: number
   /** `node.notify_keyspace_events`. Absent: none. */
   readonly keyspaceEvents?: string
   /** `cluster.redeliver_pops`. It is off in random runs, whose checks allow no second delivery. */

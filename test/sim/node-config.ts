@@ -79,6 +79,7 @@ export function configOf(
         scriptMemoryBytesMax: null,
       },
       storage: knobs.storage,
+      backup: { pinBytes: knobs.pinBytes ?? 2 ** 32, ageMsMax: 0 },
       // No servers here.
       grpc: { keepaliveMs: 0, keepaliveTimeoutMs: 1, streamsMax: 1, messageBytesMax: 1 },
       peers: { bufferBytesMax: knobs.links.bufferBytesMax },

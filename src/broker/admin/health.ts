@@ -1,9 +1,12 @@
 // SLOTCAST HEALTH: a verdict, the problems with their remedies, and notes.
 
 import { LEVELS } from '../../base/level.ts'
+import { spellAge } from '../../base/readable.ts'
 import { array, text } from '../../machine/replies/reply.ts'
+import type { Pins } from '../../replica/backups/pins.ts'
 import { runningLoad } from '../../topology/load-rules.ts'
 import type { SlotMap } from '../../topology/slot-map.ts'
+import type { BrokerPorts } from '../ports.ts'
 import { record } from '../record.ts'
 import { type ClusterProblem, diagnose } from './diagnosis.ts'
 import type { AdminOperation, Operate } from './operation.ts'
@@ -16,7 +19,7 @@ export const showHealth: Operate = operation => {
     problems: array(
       problems.map(({ text, advice = '', node = '' }) => record({ text, advice, node_id: node })),
     ),
-    notes: array(notesOf(operation.map).map(text)),
+    notes: array([...backupNotes(operation.ports), ...notesOf(operation.map)].map(text)),
   })
 }
 
@@ -37,9 +40,28 @@ function problemsOf(operation: AdminOperation): readonly ClusterProblem[] {
       text: `load ${load.id} is broken: ${load.flaw}`,
       advice: 'Run `slotcast ctl load abort`, and load the keys again',
     })
+  const pins = ports.backups?.pins
+  if (pins?.isOverdue === true)
+    problems.push({
+      text: backupText(pins),
+      advice: 'See that `slotcast backup run` runs, and read its output (docs/backup.md)',
+    })
   const notice = ports.recovery?.notice() ?? null
   if (notice !== null) problems.push({ text: notice, advice: 'See docs/recovery.md' })
   return problems
+}
+
+function backupText({ hasHeard, ageMs }: Pins): string {
+  const age = spellAge(ageMs ?? 0)
+  return hasHeard
+    ? `the newest backup is ${age} old`
+    : `no backup was made in the ${age} since this node has started`
+}
+
+function backupNotes({ backups }: BrokerPorts): readonly string[] {
+  return backups?.pins.hasHeard === true && !backups.pins.isOverdue
+    ? [backupText(backups.pins)]
+    : []
 }
 
 function notesOf(map: SlotMap): readonly string[] {

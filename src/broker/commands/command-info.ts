@@ -430,6 +430,8 @@ slotcast|history -2 7.0.0 readonly stale no_multi, categories stream list, tips 
   Returns rates, lag and latency of the last hour.
 slotcast|diagnose -3 7.0.0 admin loading stale no_multi
   Returns the last log lines, the configuration or the metrics of a node.
+slotcast|backup -3 8.0.0 admin noscript stale no_multi
+  Reads logs and snapshots for slotcast backup.
 slotcast|export -4 7.0.0 admin noscript no_multi
   Reads the data of a node for slotcast export.
 slotcast|token -2 7.0.0 admin stale no_multi

@@ -1,5 +1,6 @@
 // SLOTCAST: the commands that operate the cluster (docs/scaling.md). Any node answers them.
 
+import { type BackupContext, runBackup } from '../admin/backup.ts'
 import {
   createToken,
   removeNode,
@@ -34,7 +35,9 @@ import { OVERVIEW_REPORT } from '../queue-monitor/overview-report.ts'
 import { QUEUES_REPORT } from '../queue-monitor/queues-report.ts'
 import { type Behaviours, container, traitsOf } from './define.ts'
 
-const SUBCOMMANDS: Behaviours<CollectorContext & LoadContext & ExportContext> = {
+type Context = CollectorContext & LoadContext & ExportContext & BackupContext
+
+const SUBCOMMANDS: Behaviours<Context> = {
   health: onAnyNode(showHealth),
   nodes: onAnyNode(listNodes),
   shards: onAnyNode(listShards),
@@ -50,6 +53,7 @@ const SUBCOMMANDS: Behaviours<CollectorContext & LoadContext & ExportContext> = 
   overview: collected(OVERVIEW_REPORT),
   history: collected(HISTORY_REPORT),
   diagnose,
+  backup: { keyPatterns: READS_ALL_KEYS, run: runBackup },
   export: { keyPatterns: READS_ALL_KEYS, run: runExport },
   token: { auditedFrom: 2, run: onlyInCluster(createToken) },
   activate: { auditedFrom: 3, run: onlyInCluster(setNodeState('active')) },
@@ -68,7 +72,7 @@ const SUBCOMMANDS: Behaviours<CollectorContext & LoadContext & ExportContext> = 
 }
 
 /** In a pipeline each waits for the commands before it, so changes keep their order. */
-export const SLOTCAST_COMMAND = container<CollectorContext & LoadContext & ExportContext>(
+export const SLOTCAST_COMMAND = container<Context>(
   'slotcast',
   Object.fromEntries(
     Object.entries(SUBCOMMANDS).map(([word, own]) => [word, { barrier: true, ...traitsOf(own) }]),

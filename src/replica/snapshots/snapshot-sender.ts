@@ -191,7 +191,7 @@ export class SnapshotSender {
     if (transfer.sent >= window || transfer.sent > transfer.file.size) return
     const offset = transfer.sent
     const length = Math.min(limits.snapshotChunkBytes, transfer.file.size - offset)
-    if (transfer.isCopy && !this.#keepsLongLog(transfer) && !this.#spend(length, now)) {
+    if (transfer.isCopy && !this.#keepsLongLog(transfer) && !this.spend(length, now)) {
       // The receiver has nothing to acknowledge, so its silence is no failure.
       if (transfer.sentAt <= transfer.heardAt) transfer.heardAt = now
       return
@@ -221,8 +221,8 @@ export class SnapshotSender {
     return kept.bytes > Math.max(file.size, LOGS_KEPT_MAX * logBytes)
   }
 
-  /** @returns false: copies must wait */
-  #spend(bytes: number, now: Ms): boolean {
+  /** Takes bytes from the rate of copies. @returns false: they must wait */
+  spend(bytes: number, now: Ms): boolean {
     const perMs = this.#ports.copyBytesPerSecond() / 1_000
     this.#credit = Math.min(this.#credit + (now - this.#creditAt) * perMs, BURST_MS * perMs)
     this.#creditAt = now

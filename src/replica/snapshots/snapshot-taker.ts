@@ -177,7 +177,8 @@ export class SnapshotTaker {
       if (isDamaged || installed > index || storage.heldBytes(shard) <= allowed) continue
       const upTo = Math.min(index, busyUpTo(shard))
       if (upTo >= log.firstIndex()) storage.compact(shard, upTo)
-      if (applied > index && storage.heldBytes(shard) > allowed) this.want(shard)
+      // Another snapshot frees nothing while entries before this one are needed.
+      if (upTo === index && applied > index && storage.heldBytes(shard) > allowed) this.want(shard)
     }
   }
 

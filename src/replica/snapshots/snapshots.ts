@@ -3,6 +3,7 @@
 import { type Index, META_SHARD, type NodeId, type ShardId } from '../../base/types.ts'
 import { isMember } from '../../raft/membership.ts'
 import type { Message } from '../../raft/message.ts'
+import type { Pins } from '../backups/pins.ts'
 import type { SnapshotTraffic } from '../loop/channels.ts'
 import type { SnapshotAck, SnapshotChunk } from '../ports.ts'
 import type { Replica } from '../replica.ts'
@@ -18,8 +19,10 @@ export class Snapshots implements SnapshotTraffic {
   readonly #sender: SnapshotSender
   readonly #receiver: SnapshotReceiver
   readonly #repairs: Repairs
+  readonly #pins: Pins
   readonly #replicas: ReadonlyMap<ShardId, Held>
-  readonly #neededFrom = (shard: ShardId): Index => this.#sender.neededFrom(shard)
+  readonly #neededFrom = (shard: ShardId): Index =>
+    Math.min(this.#sender.neededFrom(shard), this.#pins.neededFrom(shard))
   readonly #isWanted = (shard: ShardId, { from, to, term }: Message): boolean => {
     const raft = this.#replicas.get(shard)?.raft
     return raft?.id === from && raft.term === term && isMember(raft.conf, to)
@@ -30,12 +33,14 @@ export class Snapshots implements SnapshotTraffic {
     sender: SnapshotSender,
     receiver: SnapshotReceiver,
     repairs: Repairs,
+    pins: Pins,
     replicas: ReadonlyMap<ShardId, Held>,
   ) {
     this.#taker = taker
     this.#sender = sender
     this.#receiver = receiver
     this.#repairs = repairs
+    this.#pins = pins
     this.#replicas = replicas
   }
 
@@ -49,6 +54,7 @@ export class Snapshots implements SnapshotTraffic {
   }
 
   slice(): void {
+    this.#pins.slice()
     this.#taker.slice(this.#replicas, this.#neededFrom)
     this.#sender.keepOnly(this.#isWanted)
     this.#sender.slice()
