@@ -1,0 +1,31 @@
+// The port for stores of objects that never change. An object is whole or absent, and durable once it is created.
+
+import { OperationalError } from '../base/errors.ts'
+
+export type ByteRange = { readonly offset: number; readonly length: number }
+
+/** Names have `/` between folders. All methods reject with a `StoreError`. */
+export interface ObjectStore {
+  /** For messages: a path or a URL. */
+  readonly location: string
+  /** Writes the object, unless it exists. */
+  create(name: string, bytes: Uint8Array): Promise<'created' | 'exists'>
+  /** Has fewer bytes than `range` if the object ends before. Null: there is no such object. */
+  read(name: string, range?: ByteRange): Promise<Buffer | null>
+  /**
+   * What lies directly in a folder, in order, and without the folder's name. The name of a folder ends with `/`.
+   *
+   * @param folder empty, or ending with `/`
+   * @param after  only later names
+   */
+  list(folder: string, after?: string): Promise<string[]>
+  /** An object that is absent is no error. */
+  remove(name: string): Promise<void>
+}
+
+/** The store does not answer, is full, or refuses. */
+export class StoreError extends OperationalError {
+  constructor(message: string, cause?: unknown) {
+    super('DISK', message, cause)
+  }
+}
