@@ -8,6 +8,7 @@ import { Command, Option } from 'commander'
 import { OperationalError } from './base/errors.ts'
 import { VERSION } from './base/version.ts'
 import { addAccessFlags } from './cli/access-flags.ts'
+import { addBackupCommands } from './cli/backup/command.ts'
 import { addBenchCommand } from './cli/bench/bench.ts'
 import { addCompletionCommand } from './cli/completion/command.ts'
 import { addControlCommands } from './cli/ctl/ctl.ts'
@@ -157,6 +158,7 @@ async function main(): Promise<void> {
   addControlCommands(program)
   addMigrateCommands(program)
   addExportCommand(program)
+  addBackupCommands(program)
   addBenchCommand(program)
   addCompletionCommand(program)
   try {

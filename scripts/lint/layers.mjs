@@ -28,7 +28,9 @@ const IMPORTS = {
   system: 'base topology storage config',
   recover: 'base raft machine storage topology replica broker config system',
   migrate: 'base machine topology broker client config system gen grpc',
-  cli: 'base api machine topology storage client config system recover migrate testing gen grpc',
+  objects: 'base',
+  backup: 'base machine topology replica broker client system migrate objects',
+  cli: 'base api machine topology storage client config system recover migrate objects backup testing gen grpc',
 }
 /** These folders reach the outside world only through their ports. */
 const PORTED = ['base', 'raft', 'machine', 'topology', 'storage', 'replica', 'control', 'broker']

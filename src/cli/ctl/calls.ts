@@ -25,14 +25,19 @@ const HINTS: ReadonlyMap<string | undefined, string> = new Map([
 let access: Access = {}
 const connections = new Map<string, Connection>()
 
+/** Makes all calls from now on connect with `given`. */
+export function useAccess(given: Access): void {
+  access = given
+}
+
 /**
- * Makes all calls from now on connect with `given`, and chooses the node to ask.
+ * Does `useAccess`, and chooses the node to ask.
  *
  * @returns the first of `addresses` whose node is in a cluster, else the first whose node answers
  * @throws OperationalError if there are several, and none answers
  */
 export async function connectAs(given: Access, addresses: readonly string[]): Promise<string> {
-  access = given
+  useAccess(given)
   if (addresses.length === 1) return addresses[0] as string
   const faults: string[] = []
   let unready: string | undefined

@@ -14,6 +14,9 @@ import { shellWord } from './shell-words.ts'
 
 export const DEFAULT_ADDRESS = '127.0.0.1:7101'
 
+/** The flags that say which cluster is meant, and as whom. */
+const REACHING: ReadonlySet<string> = new Set([...CONTEXT_FIELDS, 'context', 'database'])
+
 const RANKS: Readonly<Record<string, number>> = { env: 1, cli: 2 }
 
 type Given = AccessFlags & {
@@ -102,7 +105,7 @@ function inEffect(
 function invocationOf(ctl: Command): string {
   const words = ctl.options.flatMap(option => {
     const name = option.attributeName()
-    if (name === 'json' || ctl.getOptionValueSource(name) !== 'cli') return []
+    if (!REACHING.has(name) || ctl.getOptionValueSource(name) !== 'cli') return []
     return option.required ? [option.long, shellWord(ctl.getOptionValue(name))] : [option.long]
   })
   const runner = process.env['npm_command'] === 'exec' ? ['npx'] : []

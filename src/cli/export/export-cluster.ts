@@ -10,12 +10,12 @@ import { OperationalError } from '../../base/errors.ts'
 import type { Ranges } from '../../base/slot-ownership.ts'
 import { addressOf } from '../../client/routes/slot-cache.ts'
 import type { Reply } from '../../gen/slotcast/v1/reply.ts'
-import type { Loss } from '../../machine/export/losses.ts'
-import { RdbFileWriter } from '../../machine/export/rdb-file.ts'
+import type { RdbFileWriter } from '../../machine/export/rdb-file.ts'
 import { intersect, rangesText, subtract } from '../../topology/slot-ranges.ts'
 import { isTransient } from '../ctl/any-node.ts'
 import { asOperational, executeAt, topologyOf } from '../ctl/calls.ts'
-import { DraftFile } from './draft-file.ts'
+import type { DraftFile } from './draft-file.ts'
+import { type ExportOptions, type ExportOutcome, writeRdb } from './rdb-output.ts'
 
 /** For how long the cuts are tried. An election takes much less, and so does the end of a move. */
 const CUT_MS_MAX = 30_000
@@ -25,26 +25,6 @@ const KEEP_MS = 10_000
 /** A node that ends while it is read costs one. */
 const ATTEMPTS_MAX = 3
 const RANGES_SHOWN = 5
-
-export type ExportOptions = {
-  readonly path: string
-  readonly slots: Ranges
-  readonly version: number
-  /** Whether the file is written although it lacks something. */
-  readonly isLossy: boolean
-  readonly onRetry?: (why: string) => void
-  /** Ends the export in order, with the signal's reason as its error. */
-  readonly signal?: AbortSignal
-  readonly cutMsMax?: number
-}
-
-export type ExportOutcome = {
-  readonly isWritten: boolean
-  readonly keys: number
-  readonly libraries: number
-  readonly bytes: number
-  readonly losses: readonly Loss[]
-}
 
 type NodeCut = { readonly address: string; readonly ranges: Ranges }
 
@@ -115,21 +95,12 @@ class ClusterExport {
     await Promise.allSettled(this.#open.map(address => this.#ask(address, step)))
   }
 
-  async #attempt(): Promise<ExportOutcome> {
-    const { path, version, slots, isLossy } = this.#options
-    const draft = new DraftFile(path)
-    try {
-      const file = new RdbFileWriter(version, slots)
+  #attempt(): Promise<ExportOutcome> {
+    const { slots } = this.#options
+    return writeRdb(this.#options, async (file, draft) => {
       for (const { address, ranges } of await this.#cutAll())
         if (intersect(ranges, slots).length > 0) await this.#read(address, file, draft)
-      for (const piece of file.finish()) draft.write(piece)
-      const { keys, libraries, losses } = file
-      const isWritten = isLossy || losses.all.length === 0
-      if (isWritten) draft.commit()
-      return { isWritten, keys, libraries, bytes: draft.bytes, losses: losses.all }
-    } finally {
-      draft.discard()
-    }
+    })
   }
 
   async #cutAll(): Promise<readonly NodeCut[]> {

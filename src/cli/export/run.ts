@@ -4,22 +4,28 @@ import type { Command } from 'commander'
 import { OperationalError } from '../../base/errors.ts'
 import type { Loss } from '../../machine/export/losses.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
-import { counted } from '../../migrate/refused.ts'
+import { counted, Refused } from '../../migrate/refused.ts'
 import { parseRanges } from '../../topology/parse-ranges.ts'
+import { type MomentFlags, wantedOf } from '../backup/moment-flags.ts'
+import { type StoreFlags, withCatalog } from '../backup/store-flags.ts'
 import { connectAs } from '../ctl/calls.ts'
+import { refuse } from '../ctl/output/output.ts'
 import { targetOf } from '../ctl/target.ts'
 import { bytesText } from '../ctl/values.ts'
 import { exportCluster } from './export-cluster.ts'
+import type { ExportOptions, ExportOutcome } from './rdb-output.ts'
 
 const REFUSED = 10
 
-type ExportFlags = {
-  readonly out: string
-  readonly slots?: string
-  readonly rdbVersion: string
-  readonly lossy?: boolean
-  readonly json?: boolean
-}
+type ExportFlags = StoreFlags &
+  MomentFlags & {
+    readonly from?: string
+    readonly out: string
+    readonly slots?: string
+    readonly rdbVersion: string
+    readonly lossy?: boolean
+    readonly json?: boolean
+  }
 
 function lineOf({ text, count, keys }: Loss): string {
   const more = count > keys.length ? ', ...' : ''
@@ -34,21 +40,37 @@ function stopSignal(): AbortSignal {
   return controller.signal
 }
 
+async function exported(command: Command, options: ExportOptions): Promise<ExportOutcome> {
+  const flags = command.opts<ExportFlags>()
+  if (flags.from !== undefined) {
+    const { exportBackup } = await import('./export-backup.ts')
+    const wanted = wantedOf(flags)
+    return withCatalog(flags.from, flags, catalog => exportBackup(catalog, wanted, options))
+  }
+  if (flags.at !== undefined || flags.before !== undefined) refuse('--at and --before need --from')
+  const { access, addresses } = targetOf(command)
+  return exportCluster(await connectAs(access, addresses), options)
+}
+
 /** @returns the exit code. @throws OperationalError */
 export async function runExport(command: Command): Promise<number> {
   const flags = command.opts<ExportFlags>()
   const slots = flags.slots === undefined ? ALL_SLOTS : parseRanges(flags.slots)
   if (typeof slots === 'string') throw new OperationalError('CONFIG', `--slots: ${slots}`)
-  const { access, addresses } = targetOf(command)
   const version = Number(flags.rdbVersion)
-  const outcome = await exportCluster(await connectAs(access, addresses), {
+  const outcome = await exported(command, {
     path: flags.out,
     slots,
     version,
     isLossy: flags.lossy === true,
     signal: stopSignal(),
     onRetry: why => process.stderr.write(`slotcast: ${why}; beginning again\n`),
+  }).catch((error: unknown) => {
+    if (!(error instanceof Refused)) throw error
+    process.stderr.write(`slotcast: ${error.message}\n`)
+    return null
   })
+  if (outcome === null) return REFUSED
   const { isWritten, keys, libraries, bytes, losses } = outcome
   const lost = losses.map(lineOf).join('')
   if (flags.json === true) {

@@ -107,7 +107,7 @@ export class KeysCut implements Frames, KeyGuard {
   }
 }
 
-function writeHead(
+export function writeHead(
   writer: Writer,
   { number, key }: KeyRecord,
   { type, expiry, changed }: KeyCut,
@@ -122,7 +122,7 @@ function writeHead(
 }
 
 /** @returns whether it was the last one */
-function writePart(writer: Writer, cut: Cut): boolean {
+export function writePart(writer: Writer, cut: Cut): boolean {
   const from = beginFrame(writer, PART)
   const isLast = cut.write(writer, PART_BYTES)
   endFrame(writer, from)

@@ -67,6 +67,11 @@ export class ScriptTable {
     return this.#loaded.bytes + this.#evaluated.bytes
   }
 
+  /** Those of SCRIPT LOAD. */
+  get loaded(): Iterable<Script> {
+    return this.#loaded.scripts.values()
+  }
+
   /** The script with this SHA-1, or null. Changes nothing. */
   find(sha: string): Script | null {
     return this.#loaded.scripts.get(sha) ?? this.#evaluated.scripts.get(sha) ?? null

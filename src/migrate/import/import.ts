@@ -50,7 +50,7 @@ export function obstacleOf(
   }
   if (keys === 0) return null
   const isDone = load?.name === name && load.state.startsWith('end')
-  const done = isDone ? ' (an import of these files has finished there)' : ''
+  const done = isDone ? ' (the same command has finished there)' : ''
   const text = `the target must be empty, and has ${counted(keys, 'key')}${done}`
   return { text, remedy: 'use a new cluster, or remove the keys with FLUSHALL' }
 }

@@ -73,6 +73,17 @@ export class Ends {
     return rows.valid && compareIds(rows.id(), to) <= 0
   }
 
+  /** Number of ends up to `time`. */
+  countUntil(time: Ms, kind: EndKind): number {
+    let count = 0
+    for (this.#byTime.first(); this.#byTime.valid; this.#byTime.next()) {
+      const end = this.of(this.#byTime.id()) as End
+      if (end.at > time) break
+      if (end.kind === kind) count += 1
+    }
+    return count
+  }
+
   /** At most `count` entries with the time UNPLANNED. */
   unplanned(count: number): StreamId[] {
     const rows = this.#byTime

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { mergeObstacle } from '../../../../src/backup/merge-check.ts'
+import { mergeObstacle } from '../../../../src/backup/restore/merge-check.ts'
 import type { Executor } from '../../../../src/client/executor.ts'
 import type { Value } from '../../../../src/client/session/value.ts'
 import { setEnd } from '../../../../src/machine/stream/delivery/due-entries.ts'

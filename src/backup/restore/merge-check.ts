@@ -1,12 +1,12 @@
 // Asks a cluster whether it would refuse a merge (machine/stream/merge.ts), before anything is loaded.
 
-import { namedOf } from '../client/entry.ts'
-import type { Executor } from '../client/executor.ts'
-import type { Value } from '../client/session/value.ts'
-import { NO_LIMIT } from '../machine/stream/delivery/stream-delivery.ts'
-import { obstacleOf } from '../machine/stream/merge.ts'
-import type { Stream } from '../machine/stream/stream.ts'
-import { half, type StreamId } from '../machine/stream/stream-id.ts'
+import { namedOf } from '../../client/entry.ts'
+import type { Executor } from '../../client/executor.ts'
+import type { Value } from '../../client/session/value.ts'
+import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
+import { obstacleOf } from '../../machine/stream/merge.ts'
+import type { Stream } from '../../machine/stream/stream.ts'
+import { half, type StreamId } from '../../machine/stream/stream-id.ts'
 
 function idOf(value: Value | undefined): StreamId {
   const [ms = '', seq = ''] = String(value).split('-')

@@ -1,0 +1,219 @@
+// The nodes of the cluster, as the agent reads from them (broker/admin/backup.ts).
+
+import { OperationalError } from '../../base/errors.ts'
+import type { Index, Ms, NodeId, ShardId, Term } from '../../base/types.ts'
+import type { BaseReply, EndReply, MapReply } from '../../broker/admin/backup.ts'
+import { entryEnd } from '../../replica/backups/log-bytes.ts'
+import type { AgentPorts, NodeFailure } from './ports.ts'
+
+/** Once a node has answered, the others have so long. A node that hangs must not hold up each round. */
+const STRAGGLER_MS: Ms = 1_000
+const PAUSE_MS: Ms = 250
+/** Together longer than an election. */
+const TRIES_MAX = 16
+const TERM_BYTES = 8
+
+/** No node does what is asked now. */
+export class Unavailable extends OperationalError {
+  constructor(text: string) {
+    super('PEER', text)
+  }
+}
+
+type NodePorts = Pick<AgentPorts, 'ask' | 'seeds' | 'sleep'>
+type Words = readonly (string | number)[]
+
+export type LogPiece = { readonly termBefore: Term; readonly entries: Buffer }
+/** A snapshot that `address` keeps open. */
+export type OpenBase = BaseReply & { readonly address: string }
+
+const isFailure = (answer: Buffer | NodeFailure): answer is NodeFailure => 'reason' in answer
+
+export class Nodes {
+  readonly #ports: NodePorts
+  #map: MapReply | null = null
+  /** Those that have answered last, with their own maps. */
+  #up = new Map<NodeId, { readonly address: string; readonly map: MapReply }>()
+
+  constructor(ports: NodePorts) {
+    this.#ports = ports
+  }
+
+  /** What each node that is up says of itself. */
+  get maps(): readonly MapReply[] {
+    return [...this.#up.values()].map(({ map }) => map)
+  }
+
+  /** Finds out which nodes are up. @returns the newest map. @throws OperationalError */
+  async find(): Promise<MapReply> {
+    const { seeds } = this.#ports
+    // A seed stands for its node, since the address in the map may not be reachable from here.
+    const named = (): string[] =>
+      (this.#map?.nodes ?? [])
+        .filter(({ id }) => !seeds.includes(this.#up.get(id)?.address ?? ''))
+        .map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port}`)
+    const answers = await this.#askMaps([...new Set([...seeds, ...named()])])
+    this.#learn(answers)
+    const unasked = named().filter(address => !answers.has(address))
+    return this.#learn(new Map([...answers, ...(await this.#askMaps(unasked))]))
+  }
+
+  /** @throws Unavailable if the shard has no leader that answers */
+  async end(shard: ShardId): Promise<EndReply> {
+    const { answer } = await this.#askAny(shard, ['END', shard], 'leader')
+    return this.#facts(answer)
+  }
+
+  /** Whole entries from `from` on. @returns null: they are compacted. @throws Unavailable */
+  async log(shard: ShardId, from: Index, to: Index): Promise<LogPiece | null> {
+    const read = async (...words: Words): Promise<Buffer | null> => {
+      const found = await this.#tryAll(shard, ['LOG', shard, from, ...words], 'follower')
+      if (!Array.isArray(found)) return found.answer
+      if (found.some(isCompacted)) return null
+      throw unavailable(shard, found)
+    }
+    const first = await read(to)
+    if (first === null) return null
+    const termBefore = Number(first.readBigUInt64LE())
+    const pieces = [first.subarray(TERM_BYTES)]
+    const end = entryEnd(first, TERM_BYTES) - TERM_BYTES
+    // A large entry comes in pieces.
+    for (let offset = first.length - TERM_BYTES; offset < end; ) {
+      const more = await read(from, offset)
+      if (more === null) return null
+      if (more.length === TERM_BYTES) throw new Unavailable(`entry ${shard}/${from} is cut short`)
+      pieces.push(more.subarray(TERM_BYTES))
+      offset += more.length - TERM_BYTES
+    }
+    return {
+      termBefore,
+      entries: pieces.length > 1 ? Buffer.concat(pieces) : (pieces[0] as Buffer),
+    }
+  }
+
+  /** A replica's newest snapshot. @throws Unavailable */
+  async base(shard: ShardId): Promise<OpenBase> {
+    const { address, answer } = await this.#askAny(shard, ['BASE', shard], 'follower')
+    return { ...this.#facts<BaseReply>(answer), address }
+  }
+
+  /** Has one replica take a snapshot with entry `wanted`, unless it has one. @returns null: it is not there yet */
+  async newBase(shard: ShardId, wanted: Index): Promise<OpenBase | null> {
+    for (const address of this.#replicas(shard, 'follower')) {
+      const answer = await this.#ports.ask(address, ['BASE', shard, wanted])
+      if (!isFailure(answer)) return { ...this.#facts<BaseReply>(answer), address }
+      if (answer.reason.includes('has no snapshot')) break
+    }
+    return null
+  }
+
+  /** The next bytes of a snapshot's state. @throws Unavailable */
+  async state(shard: ShardId, { address, index }: OpenBase, offset: number): Promise<Buffer> {
+    for (;;) {
+      const answer = await this.#ports.ask(address, ['BASE', shard, index, offset])
+      if (!isFailure(answer)) return answer
+      // The node waits for the rate of copies. It closes a snapshot when it restarts.
+      if (!answer.reason.startsWith('TRYAGAIN')) throw unavailable(shard, [answer])
+      await this.#ports.sleep(PAUSE_MS)
+    }
+  }
+
+  /** Tells all nodes that are up. One that misses it keeps its last pins. */
+  async pin(store: string, time: Ms, stored: ReadonlyMap<ShardId, Index>): Promise<void> {
+    const words = ['PIN', store, time, ...[...stored].flat()]
+    await Promise.all([...this.#up.values()].map(({ address }) => this.#ports.ask(address, words)))
+  }
+
+  async #askMaps(addresses: readonly string[]): Promise<Map<string, Buffer | NodeFailure>> {
+    const { ask, sleep } = this.#ports
+    const answers = new Map<string, Buffer | NodeFailure>(
+      addresses.map(at => [at, { reason: '', text: `${at} does not answer`, isFinal: false }]),
+    )
+    const { promise: isLate, resolve } = Promise.withResolvers<unknown>()
+    const all = addresses.map(async address => {
+      const answer = await ask(address, ['MAP'])
+      answers.set(address, answer)
+      if (!isFailure(answer)) void sleep(STRAGGLER_MS, true).then(resolve)
+    })
+    await Promise.race([Promise.all(all), isLate])
+    return new Map(answers)
+  }
+
+  /** The first node that answers says which cluster it is. */
+  #learn(answers: ReadonlyMap<string, Buffer | NodeFailure>): MapReply {
+    const all = [...answers].flatMap(([address, answer]) =>
+      isFailure(answer) ? [] : { address, map: JSON.parse(answer.toString()) as MapReply },
+    )
+    const own = all.filter(({ map }) => map.cluster === all[0]?.map.cluster)
+    const [newest] = own.map(({ map }) => map).sort((a, b) => b.version - a.version)
+    if (newest === undefined) {
+      const failures = [...answers.values()].filter(isFailure)
+      const final = failures.find(({ isFinal }) => isFinal)
+      if (final !== undefined) throw new OperationalError('CONFIG', final.text)
+      throw new Unavailable(failures.map(({ text }) => text).join('; '))
+    }
+    this.#up = new Map(own.toReversed().map(each => [each.map.self, each]))
+    this.#map = newest
+    return newest
+  }
+
+  /** The addresses of the voters that are up, with the preferred ones first. */
+  #replicas(shard: ShardId, preferred: 'leader' | 'follower'): string[] {
+    const { voters = [], leader = 0 } = this.#map?.shards.find(({ id }) => id === shard) ?? {}
+    const ids = [...voters.filter(id => id !== leader), leader]
+    if (preferred === 'leader') ids.reverse()
+    return ids.flatMap(id => this.#up.get(id)?.address ?? [])
+  }
+
+  async #askAny(
+    shard: ShardId,
+    words: Words,
+    preferred: 'leader' | 'follower',
+  ): Promise<{ address: string; answer: Buffer }> {
+    const found = await this.#tryAll(shard, words, preferred)
+    if (Array.isArray(found)) throw unavailable(shard, found)
+    return found
+  }
+
+  /** Asks each replica in turn, for some seconds. @returns the last failures if none answers */
+  async #tryAll(
+    shard: ShardId,
+    words: Words,
+    preferred: 'leader' | 'follower',
+  ): Promise<{ address: string; answer: Buffer } | NodeFailure[]> {
+    const { ask, sleep } = this.#ports
+    for (let left = TRIES_MAX; ; left -= 1) {
+      const failures: NodeFailure[] = []
+      for (const address of this.#replicas(shard, preferred)) {
+        const answer = await ask(address, words)
+        if (!isFailure(answer)) return { address, answer }
+        failures.push(answer)
+      }
+      const isGone = this.#map?.shards.every(({ id }) => id !== shard) === true
+      const isHopeless = failures.length > 0 && failures.every(isCompacted)
+      if (left === 0 || isHopeless || (isGone && left < TRIES_MAX)) return failures
+      await sleep(PAUSE_MS)
+      const cluster = this.#map?.cluster
+      if ((await this.find()).cluster !== cluster) throw replaced()
+    }
+  }
+
+  #facts<T extends { readonly cluster: string }>(answer: Buffer): T {
+    const facts: T = JSON.parse(answer.toString())
+    if (facts.cluster !== this.#map?.cluster) throw replaced()
+    return facts
+  }
+}
+
+function replaced(): OperationalError {
+  return new OperationalError('PEER', 'another cluster has taken the place of the one before')
+}
+
+function isCompacted({ reason }: NodeFailure): boolean {
+  return reason.startsWith('ERR compacted')
+}
+
+function unavailable(shard: ShardId, failures: readonly NodeFailure[]): Unavailable {
+  const why = failures.map(({ text }) => text).join('; ') || 'none of its replicas is up'
+  return new Unavailable(`shard ${shard} cannot be read: ${why}`)
+}

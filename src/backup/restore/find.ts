@@ -1,0 +1,132 @@
+// Searches the stored logs for commands, so that a restore can stop before one.
+
+import type { Argv } from '../../base/argv.ts'
+import type { Database } from '../../base/database.ts'
+import { payloadCount, payloadNow } from '../../base/payload.ts'
+import { spellName } from '../../base/readable.ts'
+import { META_SHARD, type Ms, type ShardId } from '../../base/types.ts'
+import { type CommandSpec, isError } from '../../machine/command.ts'
+import { COMMANDS, CommandTable } from '../../machine/commands/table.ts'
+import type { Glob } from '../../machine/glob.ts'
+import { keysOf } from '../../machine/keys-of.ts'
+import { runScript } from '../../machine/scripts/commands/scripts.ts'
+import { askedCommand, askedWords } from '../../machine/scripts/script-run.ts'
+import { entriesIn } from '../../replica/backups/log-bytes.ts'
+import { asDamage, type Catalog, Damage } from '../store/catalog.ts'
+import { inOrder } from '../store/in-order.ts'
+import { type CommandId, visitCommands } from './commands.ts'
+
+const WORDS_SHOWN = 8
+const CHARACTERS_SHOWN = 48
+/** The entries of a point can be a little later than its time: the ends are read after it, and clocks differ. */
+const LATE_MS: Ms = 60_000
+
+/** Without the commands that only leaders propose. */
+const clientTable = new CommandTable(COMMANDS)
+
+export type Search = {
+  readonly since: Ms
+  readonly until: Ms
+  /** In lower case, such as `xgroup` or `xgroup|destroy`. None: any command. */
+  readonly commands: readonly string[]
+  /** One of the command's keys must match. Null: any key. */
+  readonly key: Glob | null
+  readonly limit: number
+}
+
+export type Found = CommandId & {
+  readonly time: Ms
+  readonly database: Database
+  /** Its first words, safe for a terminal. */
+  readonly text: string
+}
+
+export type Findings = {
+  /** The newest ones, in the order of time. */
+  readonly found: readonly Found[]
+  readonly hasMore: boolean
+  /** The time of the newest point; null: none can be read. */
+  readonly newest: Ms | null
+  /** What could not be searched. */
+  readonly unread: readonly string[]
+}
+
+export function isCommandName(name: string): boolean {
+  const all = COMMANDS.flatMap(spec => [spec, ...(spec.subcommands?.values() ?? [])])
+  return all.some(
+    spec => isNamed(spec, name) && (spec.apply !== undefined || spec.group === 'scripting'),
+  )
+}
+
+function isNamed(spec: CommandSpec, name: string): boolean {
+  return spec.name === name || spec.name.startsWith(`${name}|`)
+}
+
+export async function find(catalog: Catalog, search: Search): Promise<Findings> {
+  const { newest } = await catalog.extent()
+  const [oldest = newest] = await catalog.numbersIn('points/')
+  const unread = new Set<string>()
+  let found: Found[] = []
+  let hasMore = false
+  let reach: Ms | null = null
+  const trim = (): void => {
+    found.sort((a, b) => a.time - b.time || a.shard - b.shard || a.index - b.index)
+    hasMore ||= found.length > search.limit
+    found = found.slice(-search.limit)
+  }
+  for await (const point of catalog.points(newest, oldest, -1)) {
+    if (point instanceof Damage) {
+      unread.add(point.message)
+      continue
+    }
+    reach ??= point.time
+    const from = hasMore ? (found[0] as Found).time : search.since
+    if (point.time < from - LATE_MS) break
+    if (point.gap !== null && point.time >= search.since) unread.add(`a gap, because ${point.gap}`)
+    const shards = point.shards.filter(({ shard, section }) => shard !== META_SHARD && section)
+    const read = async ({ shard, section }: (typeof shards)[number]) => {
+      const bytes = section && (await catalog.entries(point, section).catch(asDamage))
+      return { shard, first: section?.first ?? 0, bytes }
+    }
+    for await (const { shard, first, bytes } of inOrder(shards, 4, read)) {
+      if (bytes instanceof Damage) unread.add(bytes.message)
+      else if (bytes !== null)
+        for (const each of matchesIn(shard, first, bytes, search)) found.push(each)
+      trim()
+    }
+  }
+  return { found, hasMore, newest: reach, unread: [...unread].slice(0, search.limit) }
+}
+
+function matchesIn(shard: ShardId, first: number, bytes: Buffer, search: Search): Found[] {
+  const found: Found[] = []
+  for (const { index, payload } of entriesIn(bytes, first)) {
+    const time = payload === null ? -1 : Math.floor(payloadNow(payload))
+    if (payload === null || time < search.since || time > search.until) continue
+    visitCommands(payload, payloadCount(payload), (argv, position, isInTransaction) => {
+      const last = found.at(-1)
+      if ((last?.index === index && last.position === position) || !matches(argv, search)) return
+      const text = `${textOf(askedWords(argv))}${isInTransaction ? ' (in a transaction)' : ''}`
+      found.push({ shard, index, position, time, database: argv.database, text })
+    })
+  }
+  return found
+}
+
+function matches(argv: Argv, { commands, key }: Search): boolean {
+  const isScript = argv.is(0, runScript.name.toUpperCase())
+  const spec = isScript ? askedCommand(argv) : clientTable.find(argv)
+  if (isError(spec) || !(isScript || spec.apply !== undefined)) return false
+  if (commands.length > 0 && !commands.some(name => isNamed(spec, name))) return false
+  // These change keys without naming them.
+  if (key === null || ['flushall', 'flushdb', 'swapdb'].includes(spec.name)) return true
+  const asked = askedWords(argv)
+  return keysOf(spec, asked).some(word => key.matches(asked.latin1(word)))
+}
+
+function textOf(argv: Argv): string {
+  const words = Array.from({ length: Math.min(argv.count, WORDS_SHOWN) }, (_, i) =>
+    i === 0 ? argv.upper(0) : spellName(argv.bytes(i), CHARACTERS_SHOWN),
+  )
+  return `${words.join(' ')}${argv.count > WORDS_SHOWN ? ' …' : ''}`
+}

@@ -1,0 +1,168 @@
+// What a store has of each shard between two complete points, and its replay into a state machine.
+
+import { payloadNow } from '../../base/payload.ts'
+import type { Index, Ms, ShardId, Term } from '../../base/types.ts'
+import { replayPorts } from '../../broker/scripts/replay-ports.ts'
+import { setKeySecret } from '../../machine/keys/key-settings.ts'
+import { Machine } from '../../machine/machine.ts'
+import type { ScriptPorts } from '../../machine/scripts/ports.ts'
+import { entriesIn } from '../../replica/backups/log-bytes.ts'
+import type { StateMachine } from '../../replica/ports.ts'
+import { luaPort } from '../../system/lua.ts'
+import { systemRandom } from '../../system/ports.ts'
+import { type Catalog, Damage } from '../store/catalog.ts'
+import {
+  type Base,
+  firstNeeded,
+  type Point,
+  partName,
+  pointName,
+  type Section,
+} from '../store/format.ts'
+import { inOrder } from '../store/in-order.ts'
+import { type CommandId, shortened } from './commands.ts'
+
+const SECTIONS_AT_ONCE = 8
+
+/** The entries of a shard in one point. */
+type Step = Pick<Point, 'number' | 'headerBytes'> & {
+  readonly section: Section
+  readonly last: Index
+  readonly digest: number | null
+}
+
+export type History = {
+  readonly shard: ShardId
+  readonly base: Base | null
+  readonly steps: Step[]
+  /** The bases that later points name. */
+  readonly laterBases: Base[]
+}
+
+/** Where a replay stops: before a command, or before the first entry that is later than `time`. */
+export type Stop = { readonly time: Ms } | Pick<CommandId, 'index' | 'position'>
+
+export type ReplayOptions = {
+  /** Null: after the last entry. */
+  readonly stop: Stop | null
+  /** Runs after the base, and after each entry. */
+  readonly after?: (index: Index) => void | Promise<void>
+  /** Is told of the bytes that were read. */
+  readonly onBytes?: (bytes: number) => void
+}
+
+type Replayed = Pick<StateMachine<unknown>, 'begin' | 'resume' | 'restore' | 'digest'>
+
+let scriptPorts: ScriptPorts | undefined
+
+/** An empty machine of a shard that can apply every entry. */
+export function newMachine(): Machine {
+  if (scriptPorts === undefined) setKeySecret(systemRandom.bytes(8))
+  scriptPorts ??= replayPorts(luaPort)
+  return Object.assign(new Machine(), { scriptPorts })
+}
+
+/**
+ * The shards of `end`, from the bases of `start` on. No gap may lie between the two.
+ *
+ * @throws Damage
+ */
+export async function historiesOf(catalog: Catalog, start: Point, end: Point): Promise<History[]> {
+  const starts = new Map(start.shards.map(record => [record.shard, record]))
+  const histories = new Map<ShardId, History>()
+  for (const { shard } of end.shards)
+    histories.set(shard, {
+      shard,
+      base: starts.get(shard)?.base ?? null,
+      steps: [],
+      laterBases: [],
+    })
+  let before: Point | null = null
+  for await (const point of catalog.points(firstNeeded(start), end.number)) {
+    if (point instanceof Damage) throw point
+    const { number, headerBytes, previous } = point
+    if (before !== null && previous !== before.hash)
+      throw new Damage(catalog, pointName(number), 'does not follow the point before it')
+    before = point
+    for (const { shard, section, last, digest, base } of point.shards) {
+      const history = histories.get(shard)
+      if (history === undefined || number < (starts.get(shard)?.from ?? start.number)) continue
+      const newest = history.laterBases.at(-1) ?? history.base
+      if (base !== null && base.index > (newest?.index ?? 0)) history.laterBases.push(base)
+      if (section !== null && last > (history.base?.index ?? 0))
+        history.steps.push({ number, headerBytes, section, last, digest })
+    }
+  }
+  return [...histories.values()]
+}
+
+export function bytesOf({ base, steps }: History): number {
+  return steps.reduce((sum, { section }) => sum + section.bytes, base?.bytes ?? 0)
+}
+
+/** Gives `machine` the state of a base. @throws Damage */
+export async function restoreBase(
+  catalog: Catalog,
+  shard: ShardId,
+  base: Base,
+  machine: Replayed,
+  onBytes?: (bytes: number) => void,
+): Promise<void> {
+  const builder = machine.restore()
+  const checked = (work: () => void): void => {
+    try {
+      work()
+    } catch (error) {
+      const flaw = `begins a base that cannot be read: ${(error as Error).message}`
+      throw new Damage(catalog, partName(shard, base, 0), flaw)
+    }
+  }
+  for await (const part of catalog.state(shard, base)) {
+    checked(() => builder.write(part))
+    onBytes?.(part.length)
+  }
+  checked(() => builder.finish())
+}
+
+/** Gives an empty machine the base and the entries. Checks every hash, and the digest at each point. @throws Damage */
+export async function replay(
+  catalog: Catalog,
+  { shard, base, steps }: History,
+  machine: Replayed,
+  { stop, after, onBytes }: ReplayOptions,
+): Promise<void> {
+  if (base !== null) await restoreBase(catalog, shard, base, machine, onBytes)
+  let applied = base?.index ?? 0
+  await after?.(applied)
+  const read = async (step: Step) => ({ step, bytes: await catalog.entries(step, step.section) })
+  for await (const { step, bytes } of inOrder(steps, SECTIONS_AT_ONCE, read)) {
+    const flawed = (flaw: string): Damage => new Damage(catalog, pointName(step.number), flaw)
+    const apply = (payload: Buffer, index: Index, term: Term): void => {
+      try {
+        machine.begin(payload, index, null, term)
+        while (!machine.resume(Number.MAX_SAFE_INTEGER));
+      } catch (error) {
+        throw flawed(`has entry ${shard}/${index}, which cannot be applied: ${error}`)
+      }
+    }
+    if (step.section.first > applied + 1) throw flawed(`lacks entry ${shard}/${applied + 1}`)
+    for (const { index, term, payload } of entriesIn(bytes, step.section.first)) {
+      if (index <= applied) continue
+      if (stop !== null && 'index' in stop && stop.index === index) {
+        if (payload !== null && stop.position > 0)
+          apply(shortened(payload, stop.position), index, term)
+        return
+      }
+      if (payload !== null) {
+        if (stop !== null && 'time' in stop && Math.floor(payloadNow(payload)) > stop.time) return
+        apply(payload, index, term)
+      }
+      applied = index
+      const waited = after?.(index)
+      if (waited !== undefined) await waited
+    }
+    if (step.digest !== null && step.digest !== machine.digest())
+      throw flawed(`gives shard ${shard} another state than the cluster had`)
+    onBytes?.(bytes.length)
+  }
+}

@@ -1,0 +1,120 @@
+// The state of a cluster at a moment of its backup.
+//
+// It holds one shard in memory at a time. So it replays twice: first to check all objects and to find the shard of each
+// slot, and then for whoever takes the keys.
+
+import type { Ranges } from '../../base/slot-ownership.ts'
+import { META_SHARD, type ShardId } from '../../base/types.ts'
+import type { Machine } from '../../machine/machine.ts'
+import { ALL_SLOTS } from '../../machine/slot-states.ts'
+import { MetaMachine } from '../../topology/meta-machine.ts'
+import type { Catalog } from '../store/catalog.ts'
+import { bytesOf, type History, historiesOf, newMachine, replay, type Stop } from './history.ts'
+import { type Moment, Unreachable } from './moment.ts'
+import { SlotSources, watchDrops } from './slot-sources.ts'
+
+/** A shard up to a stop. */
+type Source = { readonly history: History; readonly stop: Stop | null }
+
+/** The keys of `ranges` in `machine` are those of the cluster. It may have others too. */
+export type Piece = { readonly machine: Machine; readonly ranges: Ranges }
+
+export type OnProgress = (done: number) => void
+
+export class PastCluster {
+  readonly moment: Moment
+  /** Has the users, the libraries and the map. */
+  readonly meta = new MetaMachine()
+  readonly #catalog: Catalog
+  #slots = new Map<Source, Ranges>()
+  /** The state of the last replay. A cluster of one shard needs no second one. */
+  #held: { readonly source: Source; readonly machine: Machine } | null = null
+
+  constructor(catalog: Catalog, moment: Moment) {
+    this.#catalog = catalog
+    this.moment = moment
+  }
+
+  /**
+   * The first replay.
+   *
+   * @param inspect gets each state from which slots may come
+   * @returns what it has found in those that they do come from
+   * @throws Damage, Unreachable
+   */
+  async check<T>(
+    inspect: (machine: Machine) => Promise<T>,
+    onProgress: OnProgress,
+  ): Promise<{ readonly found: T; readonly ranges: Ranges }[]> {
+    const { start, end, time, stopOf } = this.moment
+    const all = await historiesOf(this.#catalog, start, end)
+    const histories = all.filter(({ shard }) => shard !== META_SHARD)
+    const founded = await this.#replayMeta(all[0] as History)
+    const total = histories.reduce((sum, history) => sum + bytesOf(history), 0)
+    const sources = new SlotSources<Source>()
+    const findings = new Map<Source, T>()
+    let done = 0
+    const onBytes = (bytes: number): void => {
+      done += bytes
+      onProgress(done / total)
+    }
+    for (const history of histories) {
+      const source = { history, stop: stopOf(history.shard) }
+      const machine = this.#hold(source)
+      const after = watchDrops(machine.ownership, (index, fence) =>
+        sources.addDropped({ history, stop: { index, position: 0 } }, fence),
+      )
+      await replay(this.#catalog, history, machine, { stop: source.stop, after, onBytes })
+      sources.add(source, machine.ownership, founded.get(history.shard) ?? [])
+      findings.set(source, await inspect(machine))
+    }
+    const slots = end.mode === 'cluster' ? sources.assign() : wholeOf(findings.keys())
+    const isRemoved = ({ id, ranges }: { id: ShardId; ranges: Ranges }): boolean =>
+      ranges.length > 0 && histories.every(({ shard }) => shard !== id)
+    if (slots === null || [...this.meta.map.shards.values()].some(isRemoved))
+      throw new Unreachable(time, 'some slots were in a shard of which the backup lacks that time')
+    this.#slots = slots
+    const results = []
+    for (const [source, ranges] of slots) {
+      if (!findings.has(source)) findings.set(source, await inspect(await this.#stateOf(source)))
+      results.push({ found: findings.get(source) as T, ranges })
+    }
+    return results
+  }
+
+  /** The second replay. The order is always the same. `take` must not keep the machine. @throws Damage */
+  async each(take: (piece: Piece) => Promise<void>): Promise<void> {
+    const held = this.#held?.source
+    const all = [...this.#slots].sort(([a], [b]) => Number(b === held) - Number(a === held))
+    for (const [source, ranges] of all) await take({ machine: await this.#stateOf(source), ranges })
+  }
+
+  #hold(source: Source): Machine {
+    this.#held = { source, machine: newMachine() }
+    return this.#held.machine
+  }
+
+  async #stateOf(source: Source): Promise<Machine> {
+    if (this.#held?.source === source) return this.#held.machine
+    const machine = this.#hold(source)
+    await replay(this.#catalog, source.history, machine, { stop: source.stop })
+    return machine
+  }
+
+  /** @returns the slots that each shard had when it was first seen */
+  async #replayMeta(history: History): Promise<Map<ShardId, Ranges>> {
+    const { meta } = this
+    const founded = new Map<ShardId, Ranges>()
+    const after = (): void => {
+      for (const { id, ranges } of meta.takeChanged() ? meta.map.shards.values() : [])
+        if (!founded.has(id)) founded.set(id, ranges)
+    }
+    await replay(this.#catalog, history, meta, { stop: this.moment.stopOf(META_SHARD), after })
+    return founded
+  }
+}
+
+/** A cluster without slots has one shard. */
+function wholeOf(sources: Iterable<Source>): Map<Source, Ranges> {
+  return new Map(Array.from(sources, source => [source, ALL_SLOTS]))
+}

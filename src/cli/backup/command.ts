@@ -1,0 +1,135 @@
+// `slotcast backup` and `slotcast restore`: their flags and their help. The code of a command is loaded when it runs.
+
+import { type Command, Option } from 'commander'
+import { addAccessFlags } from '../access-flags.ts'
+import { addAddressFlags } from '../ctl/target.ts'
+
+const EPILOGUE = `
+A store is a directory, or s3://BUCKET/PREFIX. Credentials for S3 come from the usual AWS variables, files and roles.
+Exit codes: 0 done, 1 failed, 10 the backup is damaged, lacks that time, or does not fit the cluster.
+See docs/backup.md.`
+
+const collect = (value: string, previous: readonly string[] = []): string[] => [...previous, value]
+
+export function addBackupCommands(program: Command): void {
+  // These flags may stand before or after the command.
+  const backup = addAccessFlags(addAddressFlags(program.command('backup')))
+    .description('back up a running cluster, and look into a backup')
+    .option('--json', 'print JSON')
+    .configureHelp({ showGlobalOptions: true })
+    .showHelpAfterError('(slotcast backup --help shows the commands)')
+    .addHelpText('afterAll', EPILOGUE)
+  addAgentCommands(backup)
+  addReadingCommands(backup)
+  addRestoreCommand(program)
+}
+
+function addAgentCommands(backup: Command): void {
+  const load = () => import('./backing-up.ts')
+  addAgentFlags(backup.command('now <store>'))
+    .description('store all that was acknowledged until now')
+    .option('--keep <duration>', 'then remove what no restore of so long a time needs')
+    .option('--full', 'store all data again, so that the new point needs no earlier object')
+    .action(async (store: string, _, command: Command) =>
+      (await load()).nowCommand(backup, store, command.optsWithGlobals()),
+    )
+  addAgentFlags(backup.command('run <store>'))
+    .description('go on storing new writes, until Ctrl-C')
+    .option('--every <duration>', 'time between two rounds', '10s')
+    .addOption(
+      new Option('--cron <rule>', "in place of --every, as in '0 3 * * * Europe/Berlin'").conflicts(
+        'every',
+      ),
+    )
+    .option('--keep <duration>', 'how far back a restore can go', '7d')
+    .option('--verify-every <duration>', 'check the store with a replay; 0: never', '24h')
+    .option('--metrics <host:port>', 'serve /metrics for Prometheus')
+    .action(async (store: string, _, command: Command) =>
+      (await load()).runCommand(backup, store, command.optsWithGlobals()),
+    )
+}
+
+function addReadingCommands(backup: Command): void {
+  const load = () => import('./reading.ts')
+  addStoreFlags(backup.command('list <store>'), true)
+    .description('show the times that can be restored')
+    .action(async (store: string, _, command: Command) =>
+      (await load()).listCommand(store, command.optsWithGlobals()),
+    )
+  addStoreFlags(backup.command('verify <store>'), true)
+    .description('read every object, and check its hash')
+    .option('--replay', 'also apply every entry, and compare the states with those of the cluster')
+    .action(async (store: string, _, command: Command) =>
+      (await load()).verifyCommand(store, command.optsWithGlobals()),
+    )
+  addStoreFlags(backup.command('find <store>'), true)
+    .description('search the stored writes, for `restore --before`')
+    .option('--since <when>', 'a time, or a duration before now', '1h')
+    .option('--until <when>', 'the same for the end')
+    .option('--command <name>', 'only this command; may be repeated', collect)
+    .option('--key <pattern>', 'only commands with such a key')
+    .option('--limit <n>', 'show only the newest ones', '100')
+    .action(async (store: string, _, command: Command) => {
+      // The flag of TLS has the same name, and takes the value. This command needs no TLS.
+      const isGiven = backup.getOptionValueSource('key') === 'cli'
+      const key: string | undefined = isGiven ? backup.getOptionValue('key') : undefined
+      await (await load()).findCommand(store, { ...command.optsWithGlobals(), key })
+    })
+}
+
+function addRestoreCommand(program: Command): void {
+  const command = addAccessFlags(addAddressFlags(program.command('restore <store>')))
+  const only = (flags: string, help: string, ...others: string[]): Option =>
+    new Option(flags, help).conflicts(others)
+  addMomentFlags(addStoreFlags(command, true))
+    .description('load a backup into an empty cluster, or some keys into one that serves')
+    .option('--dry-run', 'check the backup and the cluster, and say what would happen')
+    .addOption(only('--users', 'also set the users, except `default` and your own', 'keys'))
+    .addOption(only('--read-only', 'refuse writes and stop time, until `ctl load end`', 'keys'))
+    .option('--keys <pattern>', 'only these keys; those that exist stay; may be repeated', collect)
+    .addOption(
+      only(
+        '--rename <name>',
+        "if a key exists, use this name, as in '{%k}:old'",
+        'replace',
+        'merge',
+      ),
+    )
+    .addOption(only('--replace', 'if a key exists, replace it', 'merge'))
+    .option('--merge', 'if a stream exists, put the trimmed entries back in front of it')
+    .option('--yes', 'do not ask before keys are replaced')
+    .option('--json', 'print JSON')
+    .addHelpText('after', EPILOGUE)
+    .action(async (store: string) =>
+      (await import('./restoring.ts')).restoreCommand(command, store),
+    )
+}
+
+function addAgentFlags(command: Command): Command {
+  return addStoreFlags(command, false)
+    .option('--sparse', 'store snapshots and not all writes, so only the rounds can be restored')
+    .option('--single-agent', 'accept a store that ignores If-None-Match: no other agent uses it')
+}
+
+/** The flags of store-flags.ts. */
+export function addStoreFlags(command: Command, reads: boolean): Command {
+  command
+    .option('--s3-endpoint <url>', 'for another server than Amazon S3')
+    .option('--s3-region <name>', 'the region of the bucket')
+  return reads ? command.option('--cluster <id>', 'if the store has several clusters') : command
+}
+
+/** The flags of moment-flags.ts. */
+export function addMomentFlags(command: Command): Command {
+  return command
+    .option(
+      '--at <time>',
+      'the state at this time, as in 2026-12-26T14:02:00Z (default: the newest)',
+    )
+    .addOption(
+      new Option('--before <command...>', 'the state before these, from `backup find`').conflicts(
+        'at',
+      ),
+    )
+    .option('--work-dir <dir>', 'keep downloads there meanwhile, so that none is needed twice')
+}

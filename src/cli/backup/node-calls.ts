@@ -1,0 +1,28 @@
+// The agent's way to the nodes of a real cluster.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Command } from 'commander'
+import type { AgentPorts, AskNode } from '../../backup/agent/ports.ts'
+import { isTransient } from '../ctl/any-node.ts'
+import { asOperational, executeAt, useAccess } from '../ctl/calls.ts'
+import { targetOf } from '../ctl/target.ts'
+
+const ask: AskNode = async (address, words) => {
+  try {
+    const { kind } = await executeAt(address, ['SLOTCAST', 'BACKUP', ...words.map(String)])
+    return kind?.$case === 'bulk' ? kind.value : Buffer.alloc(0)
+  } catch (error) {
+    const reason = (error as Error).message
+    if (reason.startsWith('ERR unknown'))
+      return { reason, text: `${address} has a build without backups: upgrade it`, isFinal: true }
+    const failure = asOperational(address, error)
+    return { reason, text: failure.message, isFinal: !isTransient(failure) }
+  }
+}
+
+/** @param command has the flags of `ctl` */
+export function nodePorts(command: Command): Pick<AgentPorts, 'ask' | 'seeds' | 'sleep'> {
+  const { access, addresses } = targetOf(command)
+  useAccess(access)
+  return { ask, seeds: addresses, sleep: (ms, isIdle) => sleep(ms, undefined, { ref: !isIdle }) }
+}

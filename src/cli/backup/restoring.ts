@@ -1,0 +1,182 @@
+// `slotcast restore`.
+
+import { createInterface } from 'node:readline/promises'
+import type { Command } from 'commander'
+import { Nodes } from '../../backup/agent/nodes.ts'
+import type { Counts } from '../../backup/restore/forecast.ts'
+import {
+  type RestoreOptions,
+  type RestoreOutcome,
+  type RestorePlan,
+  type RestorePorts,
+  restore,
+} from '../../backup/restore/restore.ts'
+import { isoTime } from '../../base/clock.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { Client } from '../../client/client.ts'
+import { counted, spellBytes } from '../../migrate/refused.ts'
+import { refuse, show } from '../ctl/output/output.ts'
+import { targetOf } from '../ctl/target.ts'
+import { onSignals, run } from '../migrate/run.ts'
+import { connectTarget } from '../migrate/target.ts'
+import { globOf, latin1Of, type MomentFlags, wantedOf } from './moment-flags.ts'
+import { nodePorts } from './node-calls.ts'
+import { type StoreFlags, withCatalog } from './store-flags.ts'
+
+type Flags = StoreFlags &
+  MomentFlags & {
+    readonly keys?: readonly string[]
+    readonly rename?: string
+  } & {
+    readonly [Name in
+      | 'json'
+      | 'dryRun'
+      | 'users'
+      | 'readOnly'
+      | 'replace'
+      | 'merge'
+      | 'yes']?: boolean
+  }
+
+const KEPT_SHOWN_MAX = 20
+
+export function restoreCommand(command: Command, written: string): Promise<void> {
+  const flags = command.opts<Flags>()
+  return run({ json: flags.json === true }, async progress => {
+    const began = performance.now()
+    const { invocation: control, access } = targetOf(command)
+    const options: RestoreOptions = {
+      ...wantedOf(flags),
+      keys: keysOf(flags),
+      withUsers: flags.users === true,
+      username: access.username,
+      isReadOnly: flags.readOnly === true,
+    }
+    const wayOn = `run the same command again, or give up with \`${control} load abort\``
+    const clients = new Map<number, Promise<Client>>()
+    let isOpen = false
+    const ports: RestorePorts = {
+      database: database => getOrMake(clients, database, () => connectTarget(command, database)),
+      async nodes() {
+        const nodes = new Nodes(nodePorts(command))
+        await nodes.find()
+        return nodes.maps
+      },
+      onProgress: progress.show,
+      say: progress.say,
+      async proceeds(plan) {
+        progress.clear()
+        if (flags.dryRun === true || (flags.keys && keysIn(plan) === 0 && !plan.isResumed))
+          return false
+        if (plan.counts.replaced > 0 && flags.yes !== true) await confirm(plan)
+        // A process that is killed cannot say it later.
+        progress.say(
+          `${plan.isResumed ? 'going on with the load' : 'loading'}. If this stops, ${wayOn}`,
+        )
+        return true
+      },
+      onLoad(open) {
+        isOpen = open
+      },
+    }
+    const forget = onSignals(() => {
+      progress.say(isOpen ? `interrupted; the load is still open: ${wayOn}` : 'interrupted')
+      process.exit(1)
+    })
+    try {
+      const outcome = await withCatalog(written, flags, catalog => restore(catalog, options, ports))
+      progress.clear()
+      const seconds = (performance.now() - began) / 1000
+      show(flags, jsonOf(outcome), () => textOf(outcome, flags, seconds, control))
+    } finally {
+      if (isOpen) progress.say(`the load is still open: ${wayOn}`)
+      forget()
+      await Promise.allSettled([...clients.values()].map(async client => (await client).close()))
+    }
+  })
+}
+
+function keysOf({ keys, rename, replace, merge }: Flags): RestoreOptions['keys'] {
+  if (keys === undefined) {
+    if (rename !== undefined || replace || merge)
+      refuse("--rename, --replace and --merge need --keys. For all keys, give --keys '*'")
+    return null
+  }
+  for (const pattern of keys) globOf('--keys', pattern)
+  if (rename !== undefined && (!rename.includes('%k') || rename === '%k'))
+    refuse("--rename needs %k, which stands for the key, and something more, as in '{%k}:old'")
+  const simple = replace ? 'replace' : merge ? 'merge' : 'keep'
+  const conflict = rename === undefined ? simple : { rename: latin1Of(rename) }
+  return { patterns: keys.map(latin1Of), conflict }
+}
+
+async function confirm({ counts, time }: RestorePlan): Promise<void> {
+  const what = `${counted(counts.replaced, 'key')} would be replaced, and lose all writes since ${isoTime(time)}`
+  if (!process.stdin.isTTY) refuse(`${what}. To accept this, add --yes`)
+  const terminal = createInterface({ input: process.stdin, output: process.stderr })
+  const answer = await terminal.question(`${what}. Go on? [y/N] `).catch(() => '')
+  terminal.close()
+  if (!/^y(es)?$/i.test(answer.trim())) refuse('nothing was loaded')
+}
+
+function keysIn({ counts }: RestorePlan): number {
+  return counts.restored + counts.renamed + counts.replaced + counts.merged
+}
+
+function jsonOf({ time, keys, bytes, counts, keptNames, warnings }: RestoreOutcome): object {
+  const snake = ([name, count]: [string, number]) => [
+    name.replace(/[A-Z]/g, letter => `_${letter.toLowerCase()}`),
+    count,
+  ]
+  return {
+    ok: true,
+    time: isoTime(time),
+    loaded: keys?.loaded ?? 0,
+    bytes,
+    ...Object.fromEntries(Object.entries(counts).map(snake)),
+    kept_keys: keptNames,
+    warnings,
+  }
+}
+
+function textOf(outcome: RestoreOutcome, flags: Flags, seconds: number, control: string): string {
+  const { counts, keys, keptNames, warnings } = outcome
+  const what = `${counted(keys?.loaded ?? keysIn(outcome), 'key')} as of ${isoTime(outcome.time)}`
+  const size = `about ${spellBytes(outcome.bytes)}`
+  const lines = [
+    flags.dryRun
+      ? `Would restore ${what}, ${size}.`
+      : `Restored ${what} in ${seconds.toFixed(1)} s.`,
+    ...linesOf(counts, [
+      ['renamed', 'under a new name'],
+      ['replaced', 'in place of the live one'],
+      ['merged', 'merged with the live one'],
+    ]),
+  ]
+  if (flags.keys && keysIn(outcome) + counts.kept === 0) lines.push('No key of that time matches.')
+  if (counts.kept > 0) {
+    const more = counts.kept > KEPT_SHOWN_MAX ? ', ...' : ''
+    const names = keptNames.slice(0, KEPT_SHOWN_MAX).join(', ')
+    lines.push(
+      `Left as they are, because they exist: ${counted(counts.kept, 'key')} (${names}${more})`,
+    )
+  }
+  const late = (keys?.kept ?? 0) > 0 ? counted(keys?.kept ?? 0, 'key') : null
+  if (late !== null) lines.push(`Left as they are by the cluster, which has them: ${late}`)
+  const due = linesOf(counts, [
+    ['expiringKeys', 'expired keys are removed'],
+    ['endingLeases', 'leases end, and their entries are delivered again'],
+    ['arrivingEntries', 'delayed entries arrive'],
+    ['expiringEntries', 'entries reach the end of their TTL'],
+    ['trimmedEntries', 'entries are older than MAXAGE'],
+  ])
+  if (due.length > 0)
+    lines.push(['Time catches up when the cluster serves them:', ...due].join('\n'))
+  if (flags.readOnly && keys !== null)
+    lines.push(`Clients can read. \`${control} load end\` lets them write, and lets time go on.`)
+  return [...lines, ...warnings.map(warning => `warning: ${warning}`)].join('\n')
+}
+
+function linesOf(counts: Counts, rows: readonly [keyof Counts, string][]): string[] {
+  return rows.flatMap(([name, text]) => (counts[name] === 0 ? [] : `  ${text}: ${counts[name]}`))
+}
