@@ -5,6 +5,7 @@
 // simulator catches most within the seeds given, the rest is what other tests
 // are for. `npm run sim -- --planted` shows them all.
 
+import { backupBugs } from './planted-backup.ts'
 import type { Planted } from './planted-bug.ts'
 import { deliveryBugs } from './planted-delivery.ts'
 import { loadBugs } from './planted-load.ts'
@@ -556,4 +557,5 @@ export const PLANTED: readonly Planted[] = [
   ...deliveryBugs,
   ...scriptBugs,
   ...loadBugs,
+  ...backupBugs,
 ]

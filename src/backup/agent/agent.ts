@@ -86,12 +86,12 @@ export class Agent {
     for (const { shard, last, base: replaces } of due) {
       // With this entry in it, the base needs nothing of the points so far.
       let open = await this.#nodes.newBase(shard, last)
-      for (let left = SNAPSHOT_PAUSES_MAX; open === null && this.#isStored(shard); left -= 1) {
+      for (let left = SNAPSHOT_PAUSES_MAX; open === null; left -= 1) {
         if (left === 0) throw new Unavailable(`no replica of shard ${shard} takes a snapshot`)
         await this.#ports.sleep(SNAPSHOT_PAUSE_MS)
         open = await this.#nodes.newBase(shard, last)
       }
-      if (open === null || open.index === 0) continue
+      if (open.index === 0) continue
       const ports = { catalog, nodes: this.#nodes, random: this.#ports.random }
       const base = await uploadBase(ports, shard, open, replaces)
       if (catalog === this.catalog) this.#renewals.set(shard, { replaces, base, from: number + 1 })
@@ -103,10 +103,6 @@ export class Agent {
     const { baseAfterBytes, baseAfterMs } = this.#options
     if (logBytes > Math.max(baseAfterBytes, base?.bytes ?? 0)) return true
     return last > (base?.index ?? 0) && now - (base?.time ?? this.#firstTime) > baseAfterMs
-  }
-
-  #isStored(shard: ShardId): boolean {
-    return this.#head.point?.shards.some(record => record.shard === shard) === true
   }
 
   async #round(isWanted: boolean): Promise<Ms> {

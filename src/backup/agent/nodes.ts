@@ -189,9 +189,8 @@ export class Nodes {
         if (!isFailure(answer)) return { address, answer }
         failures.push(answer)
       }
-      const isGone = this.#map?.shards.every(({ id }) => id !== shard) === true
       const isHopeless = failures.length > 0 && failures.every(isCompacted)
-      if (left === 0 || isHopeless || (isGone && left < TRIES_MAX)) return failures
+      if (left === 0 || isHopeless) return failures
       await sleep(PAUSE_MS)
       const cluster = this.#map?.cluster
       if ((await this.find()).cluster !== cluster) throw replaced()

@@ -47,7 +47,6 @@ export class PointWriter {
     this.#pending.delete(shard)
     this.records.set(shard, {
       shard,
-      hasSlots: true,
       base,
       from: this.head.number + 1,
       logBytes: 0,

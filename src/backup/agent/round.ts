@@ -66,19 +66,18 @@ export class Round {
     const meta = await this.#attempt(() => this.#nodes.end(META_SHARD))
     const map = meta?.map ?? known
     this.#facts = { ...map, time: meta?.time ?? map.time }
-    if (meta !== null) this.#forgetRemoved(map)
-    const askEnd = async ({ id, hasSlots }: MapReply['shards'][number]) => {
+    const askEnd = async ({ id }: MapReply['shards'][number]) => {
       const end = id === META_SHARD ? meta : await this.#attempt(() => this.#nodes.end(id))
-      return { shard: id, hasSlots, end }
+      return { shard: id, end }
     }
     const ends = []
     for await (const end of inOrder(map.shards, ENDS_AT_ONCE, askEnd)) ends.push(end)
     let needsPass = false
-    for (const { shard, hasSlots, end } of ends) {
+    for (const { shard, end } of ends) {
       if (end === null) continue
       await this.#attempt(async () => {
         const gap = await this.#copy(shard, end)
-        if (gap === null) return this.#writer.change(shard, { hasSlots, digest: end.digest })
+        if (gap === null) return this.#writer.change(shard, { digest: end.digest })
         await this.#rebase(shard, gap)
         needsPass = true
       })
@@ -94,15 +93,6 @@ export class Round {
       if (!(error instanceof Unavailable)) throw error
       this.#failure ??= error
       return null
-    }
-  }
-
-  #forgetRemoved({ shards }: MapReply): void {
-    for (const { shard, hasSlots } of this.#writer.records.values()) {
-      if (shards.some(({ id }) => id === shard)) continue
-      this.#writer.records.delete(shard)
-      // Its last entries are gone with it. They do not matter if its slots had left before.
-      if (hasSlots) this.#noteGap(`shard ${shard} was removed`)
     }
   }
 
@@ -151,13 +141,9 @@ export class Round {
     const base = open.index === 0 ? null : await uploadBase(this.#ports, shard, open, after)
     writer.restart(shard, base)
     this.#rebased.add(shard)
-    if (writer.head.number > 0) this.#noteGap(gap)
-  }
-
-  #noteGap(why: string): void {
-    if (this.#writer.gap === null && why !== SPARSE) this.#ports.onGap(why)
-    this.#writer.gap ??= why
-    this.#writer.hasNews = true
+    if (writer.head.number === 0 || writer.gap !== null) return
+    writer.gap = gap
+    if (gap !== SPARSE) this.#ports.onGap(gap)
   }
 
   async #write(isComplete: boolean): Promise<void> {

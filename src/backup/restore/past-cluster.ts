@@ -69,10 +69,7 @@ export class PastCluster {
       findings.set(source, await inspect(machine))
     }
     const slots = end.mode === 'cluster' ? sources.assign() : wholeOf(findings.keys())
-    const isRemoved = ({ id, ranges }: { id: ShardId; ranges: Ranges }): boolean =>
-      ranges.length > 0 && histories.every(({ shard }) => shard !== id)
-    if (slots === null || [...this.meta.map.shards.values()].some(isRemoved))
-      throw new Unreachable(time, 'some slots were in a shard of which the backup lacks that time')
+    if (slots === null) throw new Unreachable(time, 'slots were moving just when a base was taken')
     this.#slots = slots
     const results = []
     for (const [source, ranges] of slots) {

@@ -48,7 +48,6 @@ export type Section = {
 /** How far the store has a shard. */
 export type ShardRecord = {
   readonly shard: ShardId
-  readonly hasSlots: boolean
   /** Null: the log is stored from its first entry on. */
   readonly base: Base | null
   /** No earlier point has entries after the base. */

@@ -33,7 +33,6 @@ export type MapReply = {
     readonly id: ShardId
     readonly leader: NodeId
     readonly voters: readonly NodeId[]
-    readonly hasSlots: boolean
   }[]
 }
 /** Only the meta shard's has a `map`, which is that of its end. */
@@ -127,11 +126,10 @@ function mapOf({ directory, options, clock, self }: BrokerPorts, backups: Backup
     self,
     freeBytes: Number.isFinite(freeBytes) ? freeBytes : null,
     nodes: [...map.nodes.values()].map(({ id, grpc }) => ({ id, ...grpc })),
-    shards: map.allShards().map(({ id, voters, ranges }) => ({
+    shards: map.allShards().map(({ id, voters }) => ({
       id,
       leader: directory.leaderOf(id),
       voters,
-      hasSlots: ranges.length > 0,
     })),
   }
 }
