@@ -347,3 +347,19 @@ test('retention keeps the time that it is told to, and a damaged head starts a n
   time = await story.run(agent.round(true))
   await story.expect({}, time - 1, Infinity)
 })
+
+test('a quiet shard that is stored keeps no log, and goes on without a gap', async () => {
+  const story = new BackupScenario('quiet', { storage })
+  const agent = story.agent()
+  const client = story.client()
+  story.ask(client, ['SET', '{b}', 'v'.repeat(300 * KiB)])
+  for (let i = 0; i < 300; i += 1) {
+    if (i % 10 === 0) await story.run(agent.round(true))
+    story.ask(client, ['SET', MOVING, 'v'.repeat(8 * KiB)])
+  }
+  const { usedBytes } = story.node(1).storage
+  assert.ok(usedBytes < 1024 * KiB, `${usedBytes} bytes`)
+  story.ask(client, ['SET', '{b}', 'v'])
+  await story.run(agent.round(true))
+  assert.equal(agent.gaps, 0)
+})

@@ -110,10 +110,11 @@ export class Round {
     const isSame = end.term === stored.term && end.digest === (stored.digest ?? end.digest)
     if (end.index <= stored.last) return end.index === stored.last && isSame ? null : forked
     if (await this.#skips(stored)) return SPARSE
-    // The last stored entry is read again, to see that the history is the same.
+    // The last stored entry is read again, to see that the history is the same. If it is gone, its term must do.
     let repeats = stored.lastEntry !== null
     for (let record = stored; record.last < end.index; record = recordOf(), repeats = false) {
       const piece = await this.#nodes.log(shard, record.last + (repeats ? 0 : 1), end.index)
+      if (piece === null && repeats) continue
       if (piece === null) return this.#ports.isSparse ? SPARSE : `shard ${shard} was compacted`
       const { entries, termBefore } = piece
       const from = repeats ? entryEnd(entries, 0) : 0

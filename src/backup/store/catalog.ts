@@ -74,7 +74,11 @@ export class Catalog {
     const all = await Catalog.all(store)
     const [only, ...more] = all.filter(each => each.cluster.startsWith(cluster ?? ''))
     if (only !== undefined && more.length === 0) return only
-    if (all.length === 0) throw new Refused(`${store.location} has no backup`)
+    if (all.length === 0) {
+      const isInside = (await store.list('')).includes('points/')
+      const why = isInside ? 'is the folder of one cluster: name the store above it' : 'has no backup'
+      throw new Refused(`${store.location} ${why}`)
+    }
     const lines = [`${store.location} has backups of these clusters. Name one with --cluster:`]
     for (const each of all) {
       const point = await each.newestComplete(await each.extent())

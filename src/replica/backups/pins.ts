@@ -109,8 +109,7 @@ export class Pins {
     let needed = NOT_NEEDED
     for (const { stored, newest } of this.#pins.values()) {
       const last = stored.get(shard) ?? (shard > newest ? 0 : NOT_NEEDED)
-      // The agent reads the last stored entry again, to see that the history is the same.
-      if (last + 1 >= first) needed = Math.min(needed, Math.max(first - 1, last - 1))
+      if (last + 1 >= first) needed = Math.min(needed, last)
     }
     return needed
   }
