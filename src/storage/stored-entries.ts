@@ -121,7 +121,8 @@ export class StoredEntries {
     const { first, count } = this.#index
     if (count === 0) return null
     const entries = this.#cache.read(first, first + count, bytesMax)
-    return entries?.length === count ? entries : null
+    // The cache gives the first entry whatever its size.
+    return entries?.length === count && (entries[0] as Entry).data.length <= bytesMax ? entries : null
   }
 
   /**

@@ -352,8 +352,9 @@ test('a quiet shard that is stored keeps no log, and goes on without a gap', asy
   const story = new BackupScenario('quiet', { storage })
   const agent = story.agent()
   const client = story.client()
+  await story.run(agent.round(true))
   story.ask(client, ['SET', '{b}', 'v'.repeat(300 * KiB)])
-  for (let i = 0; i < 300; i += 1) {
+  for (let i = 0; i < 200; i += 1) {
     if (i % 10 === 0) await story.run(agent.round(true))
     story.ask(client, ['SET', MOVING, 'v'.repeat(8 * KiB)])
   }

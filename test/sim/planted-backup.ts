@@ -46,6 +46,13 @@ export const backupBugs: readonly Planted[] = [
     'Infinity',
   ),
   bug(
+    'backup-pins-a-stored-entry',
+    'the last stored entry of a quiet shard keeps the log of all shards',
+    'src/replica/backups/pins.ts',
+    'needed = Math.min(needed, last)',
+    'needed = Math.min(needed, Math.max(first, last) - 1)',
+  ),
+  bug(
     'backup-prunes-a-needed-base',
     'retention removes the base of the oldest point that it keeps',
     'src/backup/store/retention.ts',
