@@ -23,8 +23,8 @@ const storage = {
   snapshotLogBytes: 4 * KiB,
   logTailBytes: 0,
 }
-/** Shards agree on the time within so much, if one clock is wrong. */
-const SKEW_MS = 250
+/** A node whose clock is wrong stamps a time that is off by 250 ms, and by the age of its peers' readings. */
+const SKEW_MS = 260
 const [FIRST_SEED = 1, LAST_SEED = 2] =
   process.env.SLOTCAST_BACKUP_SEEDS?.split('..').map(Number) ?? []
 
