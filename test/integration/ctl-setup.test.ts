@@ -150,6 +150,7 @@ test(
 /** What is typed, and the one word that the shell must make of its end. */
 const COMPLETIONS = [
   ['slotcast ver', 'verify'],
+  ['slotcast backup ver', 'verify'],
   ['slotcast ctl str', 'streams'],
   ['slotcast ctl --user top --json pen', 'pending'],
   ['slotcast ctl streams --so', '--sort'],
