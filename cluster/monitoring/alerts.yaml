@@ -181,3 +181,60 @@ groups:
           summary: "The group {{ $labels.group }} of {{ $labels.stream }} has {{ $value }} dead letters."
           action: Read their reasons in the console. Fix the cause, then redrive or delete them.
           runbook: docs/monitoring.md#slotcastdeadletters
+
+  - name: slotcast-backups
+    rules:
+      - alert: SlotcastBackupOverdue
+        # The oldest counts, since a node that has restarted counts from its start.
+        expr: max by (cluster) (slotcast_backup_age_seconds > (slotcast_backup_age_limit_seconds > 0))
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The newest backup is {{ $value | humanizeDuration }} old."
+          action: See that `slotcast backup run` runs, and read its output. It must reach the store and every node.
+          runbook: docs/monitoring.md#slotcastbackupoverdue
+
+      - alert: SlotcastBackupPinsHigh
+        expr: max by (cluster) (slotcast_backup_pinned_bytes / (slotcast_backup_pin_limit_bytes > 0)) > 0.5
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The log that a node keeps for the backup is at {{ $value | humanizePercentage }} of its limit."
+          action: Start the agent, repair its store, or let it run more often. At the limit the backup gets a gap.
+          runbook: docs/monitoring.md#slotcastbackuppinshigh
+
+      - alert: SlotcastBackupGap
+        # Most gaps come in an agent's first round, before its first sample. `increase` would miss those.
+        expr: |
+          sum by (cluster) (
+            slotcast_backup_gaps_total > 0
+            unless slotcast_backup_gaps_total == last_over_time(slotcast_backup_gaps_total[5m] offset 15m)
+          )
+        labels: { severity: warning }
+        annotations:
+          summary: The backup has a new gap, whose times cannot be restored.
+          action: "`slotcast backup list` shows the times and the cause. The backup goes on by itself."
+          runbook: docs/monitoring.md#slotcastbackupgap
+
+      - alert: SlotcastBackupDamaged
+        expr: max by (cluster) (slotcast_backup_damaged) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: The last verification of the backup has found damage.
+          action: "`slotcast backup verify` names the objects, and the times that can still be restored. Find out what has changed the store."
+          runbook: docs/monitoring.md#slotcastbackupdamaged
+
+      - alert: SlotcastBackupUnverified
+        # A backup that was never verified has no timestamp. Then it counts that an agent ran two days ago.
+        expr: |
+          time() - max by (cluster) (slotcast_backup_verified_timestamp_seconds) > 2 * 86400
+          or (
+            count by (cluster) (slotcast_backup_gaps_total)
+            and count by (cluster) (slotcast_backup_gaps_total offset 2d)
+            unless count by (cluster) (last_over_time(slotcast_backup_verified_timestamp_seconds[2d]))
+          )
+        labels: { severity: warning }
+        annotations:
+          summary: No verification of the backup has finished in two days.
+          action: Search the agent's output for "the verification could not finish". It needs the memory of the largest shard.
+          runbook: docs/monitoring.md#slotcastbackupunverified

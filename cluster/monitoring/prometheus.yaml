@@ -17,3 +17,8 @@ scrape_configs:
       # With the profile `grow`, add node-4:7304 and node-5:7305.
       - targets: [node-1:7301, node-2:7302, node-3:7303]
         labels: { cluster: demo }
+  # The agent of the profile `backup`. No alert needs this target to be up: the nodes report an agent that is missing.
+  - job_name: slotcast-backup
+    static_configs:
+      - targets: [backup:7501]
+        labels: { cluster: demo }

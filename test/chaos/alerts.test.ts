@@ -9,7 +9,9 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Authority } from '../support/authority.ts'
 import { dashboard, lacks, rules } from '../support/monitoring-files.ts'
+import { freePort } from '../support/ports.ts'
 import { until } from '../support/until.ts'
+import { BACKUP_SETTINGS, loseAgent, troubledBackup } from './alert-backup.ts'
 import { Story } from './alert-story.ts'
 import { LocalCluster } from './cluster.ts'
 import { Refused } from './connection.ts'
@@ -19,6 +21,7 @@ import { type SmallDisk, withSmallDisk } from './small-disk.ts'
 const MiB = 1024 * 1024
 const settings = {
   storage: { segment_bytes: 4 * MiB, disk_reserve_bytes: 16 * MiB },
+  backup: BACKUP_SETTINGS,
   limits: { memory_bytes_max: 160 * MiB },
 }
 const BUG = `process.on('SIGUSR2', () => { throw new TypeError('a planted bug') })`
@@ -116,7 +119,9 @@ async function pausedLeaders(story: Story): Promise<void> {
 
 async function fullMemoryAndDeadNodes(story: Story): Promise<void> {
   const { cluster, prometheus } = story
-  await prometheus.awaitData('sum(up) == 3 unless on () ALERTS{alertname="SlotcastNodeDown"}')
+  await prometheus.awaitData(
+    'sum(up{job="slotcast"}) == 3 unless on () ALERTS{alertname="SlotcastNodeDown"}',
+  )
   await story.begin('MemoryLow', 'MemoryFull')
   await cluster.node(3).kill()
   const large = 'x'.repeat(MiB)
@@ -143,15 +148,22 @@ async function checkDashboard({ prometheus }: Story): Promise<void> {
     }
 }
 
-async function provokeAll(story: Story, third: SmallDisk, expire: () => void): Promise<void> {
+async function provokeAll(
+  story: Story,
+  third: SmallDisk,
+  expire: () => void,
+  agent: string,
+): Promise<void> {
   const streams = await healthy(story)
+  // Its writes would not fit on the third disk later.
+  await loseAgent(story)
   await story.begin('CertificateExpires', 'InternalErrors', 'DiskLow')
   expire()
   story.cluster.node(2).signal('SIGUSR2')
   third.fill(28 * MiB)
   await Promise.all([
     troubledGroups(story, streams).then(() => newLeader(story, streams)),
-    hangingDisk(story),
+    troubledBackup(story, agent).then(() => hangingDisk(story)),
     story.fires('InternalErrors'),
     story.fires('DiskLow', { instance: story.instance(3) }),
     story.fires('CertificateExpires', { audience: 'clients' }),
@@ -183,10 +195,11 @@ test('each alert fires for its cause and not before, and each panel has data', o
       const dataDirs = { 3: join(directory, 'n3') }
       return LocalCluster.run({ settings, parent, dataDirs, flags, tls }, async cluster => {
         const targets = cluster.nodes.map(({ number }) => `127.0.0.1:${cluster.httpPort(number)}`)
-        const prometheus = await Prometheus.start(cluster.directory, targets)
+        const agent = `127.0.0.1:${await freePort()}`
+        const prometheus = await Prometheus.start(cluster.directory, targets, agent)
         const story = new Story(cluster, prometheus)
         try {
-          await provokeAll(story, third, expire)
+          await provokeAll(story, third, expire, agent)
         } finally {
           void story.endLoops()
           await prometheus.stop()

@@ -43,8 +43,15 @@ export class Prometheus {
     this.#port = port
   }
 
-  /** @param directory gets its files, its data and its log */
-  static async start(directory: string, targets: readonly string[]): Promise<Prometheus> {
+  /**
+   * @param directory gets its files, its data and its log
+   * @param agent where a backup agent may serve its metrics
+   */
+  static async start(
+    directory: string,
+    targets: readonly string[],
+    agent: string,
+  ): Promise<Prometheus> {
     const write = (name: string, text: string): string => {
       writeFileSync(join(directory, name), text)
       return join(directory, name)
@@ -55,6 +62,7 @@ export class Prometheus {
     config.global = { scrape_interval: '1s', evaluation_interval: '500ms' }
     config.scrape_configs[0].static_configs[0].targets = targets
     config.scrape_configs[0].basic_auth.password_file = write('password', 'any')
+    config.scrape_configs[1].static_configs[0].targets = [agent]
     const port = await freePort()
     const flags = [
       `--config.file=${write('prometheus.yaml', stringify(config))}`,

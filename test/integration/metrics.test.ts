@@ -3,8 +3,6 @@
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Client } from '../chaos/client.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
@@ -12,6 +10,7 @@ import type { Plain } from '../chaos/connection.ts'
 import { released } from '../golden/released/names.ts'
 import { Authority } from '../support/authority.ts'
 import { metricsFaults } from '../support/metrics-rules.ts'
+import { documentedMetrics } from '../support/monitoring-files.ts'
 import { until } from '../support/until.ts'
 
 const PATIENCE_MS = 60_000
@@ -85,11 +84,8 @@ test('the metrics of a cluster with hostile names', { timeout: 240_000 }, async 
     })
 
     await t.test('are those of docs/monitoring.md', () => {
-      const page = readFileSync(join(import.meta.dirname, '../../docs/monitoring.md'), 'utf8')
-      const cells = page.match(/^\| `(slotcast|process|nodejs)_[^|]+/gm) ?? []
-      const documented = cells.join().match(/(?<=`)(slotcast|process|nodejs)_\w+/g) ?? []
       const served = texts[0]?.match(/(?<=^# TYPE )\w+/gm) ?? []
-      assert.deepEqual(documented.toSorted(), served.toSorted())
+      assert.deepEqual(documentedMetrics('node'), served.toSorted())
     })
 
     await t.test('have the names of all releases', () => {
