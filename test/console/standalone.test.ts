@@ -9,21 +9,18 @@ import { ask, SlotcastProcess } from '../integration/slotcast-process.ts'
 import { freePortBase } from '../support/ports.ts'
 import { cells, goTo, launch, loaded, needsChromium, settles, visit } from './browser.ts'
 
+const HOUR_MS = 60 * 60_000
+
 test(
-  'a standalone node has every page, and offers no change of a cluster',
+  'a standalone node has every page, shows the age of its backup, and offers no change of a cluster',
   needsChromium,
   async t => {
     const directory = mkdtempSync(join(tmpdir(), 'slotcast-console-'))
     const base = await freePortBase(1)
-    const node = new SlotcastProcess([
-      'dev',
-      '--nodes',
-      '1',
-      '--data-dir',
-      directory,
-      '--port-base',
-      String(base),
-    ])
+    const node = new SlotcastProcess(
+      ['dev', '--nodes', '1', '--data-dir', directory, '--port-base', String(base)],
+      { SLOTCAST_CLUSTER_BACKUP_AGE_MS_MAX: '24h' },
+    )
     t.after(async () => {
       node.child.kill()
       await node.ended
@@ -34,6 +31,23 @@ test(
     await using browser = await launch()
     await visit(browser, url, async page => {
       await page.locator('.verdict.ok').waitFor()
+      for (const [hours, verdict] of [
+        [30, 'bad'],
+        [3, 'ok'],
+      ] as const) {
+        // What an agent says after a round.
+        await ask(base + 1, [
+          'SLOTCAST',
+          'BACKUP',
+          'PIN',
+          'store',
+          `${Date.now() - hours * HOUR_MS}`,
+        ])
+        await page
+          .locator(`.verdict.${verdict}`)
+          .getByText(`The newest backup is ${hours} h old`)
+          .waitFor()
+      }
       const headings = {
         'streams/orders': 'orders',
         channels: 'Channels',
