@@ -14,6 +14,8 @@ export type Context = {
   readonly plan: Plan
   /** Entries of the stream whose memory, snapshot and restart are measured. */
   readonly entries: number
+  /** Only to see that it runs. */
+  readonly isQuick: boolean
   say(text: string): void
   row(row: Row): void
 }

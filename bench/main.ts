@@ -8,6 +8,7 @@ import { loadavg, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command, InvalidArgumentError } from 'commander'
 import type { Context } from './bench-context.ts'
+import { backupPhase } from './phase-backup.ts'
 import { brokersPhase } from './phase-brokers.ts'
 import { bullmqPhase } from './phase-bullmq.ts'
 import { clientPhase } from './phase-client.ts'
@@ -80,6 +81,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   weight: weightPhase,
   move: movePhase,
   migrate: migratePhase,
+  backup: backupPhase,
   elastic: elasticPhase,
   idle: idlePhase,
   console: consolePhase,
@@ -115,6 +117,7 @@ async function main(): Promise<void> {
     directory: mkdtempSync(join(flags.dir, 'slotcast-bench-')),
     plan: { ...plan, rounds: flags.rounds ?? plan.rounds },
     entries: flags.quick === true ? QUICK_ENTRIES : ENTRIES,
+    isQuick: flags.quick === true,
     say: text => process.stderr.write(`  ${text}\n`),
     row: row => rows.push(row),
   }

@@ -2,7 +2,7 @@
 // a cut-over.
 
 import { randomBytes } from 'node:crypto'
-import { readFileSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { FollowerLink } from '../src/migrate/follow/link.ts'
 import { RespClient } from '../src/migrate/source/resp-client.ts'
@@ -10,7 +10,7 @@ import { PROGRAM } from '../test/support/program.ts'
 import { type Context, startCluster, VALUE_BYTES } from './bench-context.ts'
 import type { Cluster } from './cluster.ts'
 import { command, fillBy, Pipe } from './pipe.ts'
-import { pause, Service } from './processes.ts'
+import { pause, peakMiBOf, Service } from './processes.ts'
 import { hasRedis, RedisServer } from './redis.ts'
 import { type Bound, least, makeRow, most } from './report.ts'
 
@@ -90,9 +90,8 @@ async function importAll(
   await sides.cluster.metric(LOOP_DELAY)
   const from = performance.now()
   const tool = startTool(sides, ['import', join(sides.directory, 'dump.rdb')])
-  let peakMiB = 0
-  const sampler = setInterval(() => (peakMiB = Math.max(peakMiB, peakOf(tool.pid))), 100)
-  await succeeded(tool).finally(() => clearInterval(sampler))
+  const peakMiB = await peakMiBOf(tool)
+  await succeeded(tool)
   const seconds = (performance.now() - from) / 1000
   const stallMs = (await sides.cluster.metric(LOOP_DELAY)).reduce((a, b) => Math.max(a, b)) * 1000
   return [
@@ -100,17 +99,6 @@ async function importAll(
     [`${what}: memory of the tool`, 'MiB', peakMiB, most(256)],
     [`${what}: longest stall of a node`, 'ms', stallMs, most(50)],
   ]
-}
-
-/** The most memory that the process has had, in MiB; 0 once it has ended. */
-function peakOf(pid: number): number {
-  try {
-    return (
-      Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1] ?? 0) / 1024
-    )
-  } catch {
-    return 0
-  }
 }
 
 async function importKeys(sides: Sides, { entries }: Context): Promise<Figure[]> {

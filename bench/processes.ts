@@ -96,6 +96,22 @@ export function residentMiB(pid: number): number {
   return Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1] ?? Number.NaN) / 1024
 }
 
+/** Waits for its end. @returns the most resident memory that it has had */
+export async function peakMiBOf({ pid, ended }: Service): Promise<number> {
+  let kiB = 0
+  const sampler = setInterval(() => {
+    try {
+      const status = readFileSync(`/proc/${pid}/status`, 'latin1')
+      kiB = Math.max(kiB, Number(/VmHWM:\s+(\d+)/.exec(status)?.[1] ?? 0))
+    } catch {
+      // It ended meanwhile.
+    }
+  }, 100)
+  await ended
+  clearInterval(sampler)
+  return kiB / 1024
+}
+
 /** The process and what it started, the deepest last. */
 export function descendants(pid: number): number[] {
   const parents = new Map<number, number[]>()
