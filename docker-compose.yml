@@ -14,6 +14,12 @@
 #
 #   docker compose --profile monitoring up --build
 #
+# The profile `backup` adds the backup agent, with the volume `backup` as its store: docs/backup.md. The variable makes
+# the nodes report a backup that is older.
+#
+#   SLOTCAST_CLUSTER_BACKUP_AGE_MS_MAX=1min docker compose --profile backup up --build
+#   docker compose exec backup slotcast backup list /var/lib/slotcast
+#
 # Nodes dial each other by service name, and recognise each other by a secret that the first start makes. Clients are
 # sent to 127.0.0.1, where the ports are, and need no password, unless a new cluster begins with SLOTCAST_PASSWORD.
 # Begin with one if others share your network and Docker is older than 28: their machines can reach ports on 127.0.0.1
@@ -45,6 +51,7 @@ x-node: &node
 # Web pages that the browser's own machine serves: docs/http.md.
 x-environment: &environment
   SLOTCAST_NODE_ADMIN_ALLOW_ORIGINS: ${SLOTCAST_ALLOW_ORIGINS:-http://localhost:*, http://127.0.0.1:*, http://[::1]:*}
+  SLOTCAST_CLUSTER_BACKUP_AGE_MS_MAX: ${SLOTCAST_CLUSTER_BACKUP_AGE_MS_MAX:-0}
   # For `slotcast ctl`.
   SLOTCAST_PASSWORD_FILE: /etc/slotcast/password
 
@@ -142,6 +149,18 @@ services:
       - ${SLOTCAST_PUBLISH:-127.0.0.1}:7305:7305
       - ${SLOTCAST_PUBLISH:-127.0.0.1}:7405:7405
     volumes: ["data-5:/var/lib/slotcast", "secrets:/etc/slotcast:ro"]
+  backup:
+    <<: *node
+    profiles: [backup]
+    command: [backup, run, /var/lib/slotcast, --metrics, "0.0.0.0:7501"]
+    environment:
+      # All of them, since the addresses that they advertise are for the host. A node that does not run is left out.
+      SLOTCAST_ADDRESS: node-1:7101,node-2:7102,node-3:7103,node-4:7104,node-5:7105
+      SLOTCAST_PASSWORD_FILE: /etc/slotcast/password
+      SLOTCAST_HEALTH_PORT: "7501"
+    healthcheck:
+      test: [CMD, cluster/health, /metrics]
+    volumes: ["backup:/var/lib/slotcast", "secrets:/etc/slotcast:ro"]
   prometheus:
     image: prom/prometheus:v3.5.0
     profiles: [monitoring]
@@ -166,6 +185,7 @@ services:
       - ./cluster/monitoring/grafana-datasource.yaml:/etc/grafana/provisioning/datasources/slotcast.yaml:ro
 
 volumes:
+  backup:
   data-1:
   data-2:
   data-3:

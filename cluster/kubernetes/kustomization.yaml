@@ -1,6 +1,7 @@
 # kubectl apply -k cluster/kubernetes, after the steps of docs/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
+# Add backup.yaml for the backup agent.
 resources: [config.yaml, services.yaml, stateful-set.yaml, disruption-budget.yaml]
 images:
   - { name: slotcast, newName: slotcast, newTag: local }

@@ -51,7 +51,8 @@ before(() => {
   if (skip === false) compose('up', '-d', '--build')
 }, patience)
 after(() => {
-  if (skip === false) compose('--profile', 'grow', 'down', '-v', '--timeout', '6')
+  if (skip === false)
+    compose('--profile', 'grow', '--profile', 'backup', 'down', '-v', '--timeout', '6')
 }, patience)
 
 function clusterAt(port: number): Cluster {
@@ -186,4 +187,15 @@ test('the profile `grow` adds two nodes, which lead clients to all data', patien
   const client = clusterAt(7005)
   for (let i = 0; i < 50; i += 1) assert.equal(await client.xlen(`stream ${i}`), 1)
   client.disconnect()
+})
+
+test('the profile `backup` stores a point, and tells all five nodes', patience, async () => {
+  compose('--profile', 'backup', 'up', '-d', '--no-deps', 'backup')
+  for (const port of [7301, 7302, 7303, 7304, 7305])
+    await eventually(async () => {
+      const response = await fetch(`http://127.0.0.1:${port}/metrics`).catch(() => null)
+      return /^slotcast_backup_age_seconds /m.test((await response?.text()) ?? '')
+    })
+  const list = 'cluster/health /metrics && slotcast backup list /var/lib/slotcast'
+  assert.match(compose('exec', '-T', 'backup', 'sh', '-c', list), /can restore 2/)
 })

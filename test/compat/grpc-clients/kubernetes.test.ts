@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { parse, parseAllDocuments } from 'yaml'
+import { parseAddresses } from '../../../src/cli/ctl/target.ts'
 import { type NodeConfig, readConfig } from '../../../src/config/config.ts'
 import { refuseExposedStart } from '../../../src/config/exposure.ts'
 
@@ -23,7 +24,7 @@ execFileSync(join(ROOT, 'cluster/make-secrets'), [scratch])
 
 const read = (name: string): string => readFileSync(join(FOLDER, name), 'utf8')
 const kustomization = parse(read('kustomization.yaml'))
-const text: string = kustomization.resources.map(read).join('---\n')
+const text: string = [...kustomization.resources, 'backup.yaml'].map(read).join('---\n')
 const objects = parseAllDocuments(text).map(document => document.toJS())
 const find = (kind: string, name = 'slotcast') =>
   objects.find(each => each.kind === kind && each.metadata.name === name)
@@ -113,6 +114,25 @@ test('cluster/no-slots adds valid objects, and its nodes have no slots', {
     assert.ok(proxy.includes(`${host.replace('shop', '$(NAMESPACE)')}.cluster.local:${port}`))
   }
   assert.equal(configOf(3, '3', more).cluster.mode, 'no-slots')
+})
+
+test('the backup agent is optional, as confined as a node, and knows the founders', () => {
+  assert.ok(!kustomization.resources.includes('backup.yaml'))
+  const [agent, node] = [find('Deployment', 'slotcast-backup'), find('StatefulSet')].map(
+    ({ spec: { template } }) => ({ ...template.spec, ...template.metadata }),
+  )
+  // Otherwise services would send clients to it.
+  assert.notDeepEqual(agent.labels, node.labels)
+  for (const field of ['securityContext', 'automountServiceAccountToken', 'enableServiceLinks'])
+    assert.deepEqual(agent[field], node[field], field)
+  const [{ securityContext, env }] = agent.containers
+  assert.deepEqual(securityContext, node.containers[0].securityContext)
+  const { value } = env.find(({ name }: { name: string }) => name === 'SLOTCAST_ADDRESS')
+  const { seeds = [], grpc } = configOf(0).node
+  assert.deepEqual(
+    parseAddresses(value.replaceAll('$(NAMESPACE)', 'shop')),
+    seeds.map(({ host }) => `${host}:${grpc.advertise.port}`),
+  )
 })
 
 test('the secret has each file that the objects name', () => {

@@ -322,6 +322,7 @@ test('the variables of Kubernetes and of our own files get none', () => {
     'cluster/Dockerfile',
     'cluster/health',
     'cluster/kubernetes/stateful-set.yaml',
+    'cluster/kubernetes/backup.yaml',
   ]
   const names = files.flatMap(
     path => readFileSync(join(ROOT, path), 'utf8').match(/SLOTCAST_\w+/g) ?? [],
