@@ -137,57 +137,56 @@ test(
 )
 
 test('each alert of backups fires for its cause, and for nothing else', needsPromtool, t => {
-  type Series = Readonly<Record<string, string>>
-  const check = (interval: string, at: string) => (alert: string | null, series: Series) => ({
-    name: JSON.stringify(series),
-    interval,
-    input_series: [
-      { series: 'up{job="slotcast"}', values: '1x60' },
-      { series: 'up{job="slotcast-backup"}', values: '0x60' },
+  type Case = readonly [alert: string | null, series: Readonly<Record<string, string>>]
+  // Each case is a cluster, since promtool makes a database for each test.
+  const check = (interval: string, at: string, cases: readonly Case[]): void => {
+    const input_series = cases.flatMap(([, series], i) => [
+      { series: `up{job="slotcast", cluster="${i}"}`, values: '1x60' },
+      { series: `up{job="slotcast-backup", cluster="${i}"}`, values: '0x60' },
       ...Object.entries(series).map(([name, values]) => ({
-        series: `slotcast_backup_${name}`,
+        series: `slotcast_backup_${name}{cluster="${i}"}`,
         values,
       })),
-    ],
-    promql_expr_test: [
-      {
-        expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
-        eval_time: at,
-        exp_samples:
-          alert === null ? [] : [{ labels: `{alertname="SlotcastBackup${alert}"}`, value: 1 }],
-      },
-    ],
-  })
-  const after30m = check('1m', '30m')
-  testRules(t, [
-    after30m(null, {}),
-    after30m('Overdue', { age_seconds: '0+60x30', age_limit_seconds: '600x30' }),
-    after30m(null, { age_seconds: '599x30', age_limit_seconds: '600x30' }),
-    after30m(null, { age_seconds: '0+60x30', age_limit_seconds: '0x30' }),
-    after30m('PinsHigh', { pinned_bytes: '51x30', pin_limit_bytes: '100x30' }),
-    after30m(null, { pinned_bytes: '50x30', pin_limit_bytes: '100x30' }),
-    after30m(null, { pinned_bytes: '51x30', pin_limit_bytes: '0x30' }),
-    after30m('Gap', { gaps_total: '1x20 2x10' }),
+    ])
+    const exp_samples = cases.flatMap(([alert], i) =>
+      alert === null
+        ? []
+        : { labels: `{alertname="SlotcastBackup${alert}", cluster="${i}"}`, value: 1 },
+    )
+    const expr = 'count by (alertname, cluster) (ALERTS{alertstate="firing"})'
+    testRules(
+      t,
+      [{ interval, input_series, promql_expr_test: [{ expr, eval_time: at, exp_samples }] }],
+      interval,
+    )
+  }
+  check('1m', '30m', [
+    [null, {}],
+    ['Overdue', { age_seconds: '0+60x30', age_limit_seconds: '600x30' }],
+    [null, { age_seconds: '599x30', age_limit_seconds: '600x30' }],
+    [null, { age_seconds: '0+60x30', age_limit_seconds: '0x30' }],
+    ['PinsHigh', { pinned_bytes: '51x30', pin_limit_bytes: '100x30' }],
+    [null, { pinned_bytes: '50x30', pin_limit_bytes: '100x30' }],
+    [null, { pinned_bytes: '51x30', pin_limit_bytes: '0x30' }],
+    ['Gap', { gaps_total: '1x20 2x10' }],
     // In the first round of a new agent, and of one that has restarted.
-    after30m('Gap', { gaps_total: '_x25 1x5' }),
-    after30m('Gap', { gaps_total: '2x20 1x10' }),
-    after30m(null, { gaps_total: '1x20 0x10' }),
+    ['Gap', { gaps_total: '_x25 1x5' }],
+    ['Gap', { gaps_total: '2x20 1x10' }],
+    [null, { gaps_total: '1x20 0x10' }],
     // An old gap, and a scrape that failed 15 minutes ago.
-    after30m(null, { gaps_total: '0x5 1x8 stale 1x15' }),
-    after30m('Damaged', { damaged: '0x20 1x10' }),
-    after30m(null, { damaged: '1x20 0x10' }),
+    [null, { gaps_total: '0x5 1x8 stale 1x15' }],
+    ['Damaged', { damaged: '0x20 1x10' }],
+    [null, { damaged: '1x20 0x10' }],
   ])
-  const after49h = check('1h', '49h')
   const agent = { gaps_total: '0x49' }
-  const days = [
-    after49h('Unverified', { ...agent, verified_timestamp_seconds: '0x49' }),
-    after49h(null, { ...agent, verified_timestamp_seconds: '7200x49' }),
-    after49h('Unverified', agent),
-    after49h(null, { gaps_total: '_x2 0x47' }),
+  check('1h', '49h', [
+    ['Unverified', { ...agent, verified_timestamp_seconds: '0x49' }],
+    [null, { ...agent, verified_timestamp_seconds: '7200x49' }],
+    ['Unverified', agent],
+    [null, { gaps_total: '_x2 0x47' }],
     // An agent that has just restarted has not read the time yet.
-    after49h(null, { ...agent, verified_timestamp_seconds: '7200x47' }),
-  ]
-  testRules(t, days, '1h')
+    [null, { ...agent, verified_timestamp_seconds: '7200x47' }],
+  ])
 })
 
 function testRules(t: TestContext, tests: readonly object[], every = '15s'): void {
