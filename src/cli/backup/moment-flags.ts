@@ -22,7 +22,8 @@ export function wantedOf({ at, before }: MomentFlags): Wanted {
       `--before takes commands such as 1/88123+4 from \`backup find\`, not ${shellWord(text)}`,
     )
   }
-  const words = before?.flatMap(text => tidied(text).split(/[\s,]+/))
+  // An empty word stays, and is refused.
+  const words = before?.flatMap(text => tidied(text).match(/[^\s,]+/g) ?? '')
   return { at: at === undefined ? undefined : timeOf('--at', at), before: words?.map(commandOf) }
 }
 

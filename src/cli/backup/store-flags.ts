@@ -23,7 +23,10 @@ export type StoreFlags = {
 export async function openStore(written: string, flags: StoreFlags): Promise<ObjectStore> {
   const [, scheme, rest = ''] = /^([a-z][a-z\d+.-]*):\/\/(.*)$/is.exec(tidied(written)) ?? []
   if (scheme === undefined) {
-    if (/^s3:/i.test(written)) refuse('a store in S3 is written s3://BUCKET/PREFIX')
+    // An unset variable of a script must not mean the working directory.
+    if (tidied(written) === '')
+      refuse('the store is empty: give a directory, or s3://BUCKET/PREFIX')
+    if (/^s3:/i.test(tidied(written))) refuse('a store in S3 is written s3://BUCKET/PREFIX')
     if (flags.s3Endpoint !== undefined || flags.s3Region !== undefined)
       refuse('--s3-endpoint and --s3-region need a store such as s3://BUCKET/PREFIX')
     return new DirectoryStore(resolve(pathOfFlag('the store', written)))
@@ -36,6 +39,8 @@ export async function openStore(written: string, flags: StoreFlags): Promise<Obj
   const [bucket = '', ...folders] = rest.split('/')
   if (bucket.includes('@')) refuse('a store takes no login: set the AWS variables for credentials')
   if (!/^[\w.-]+$/.test(bucket)) refuse('the store needs the name of a bucket: s3://BUCKET/PREFIX')
+  // Servers and proxies disagree on what these mean in a name.
+  if (folders.some(folder => /^\.\.?$/.test(folder))) refuse('a prefix in S3 cannot have . or ..')
   const { S3Store } = await import('../../objects/s3-store.ts')
   return new S3Store({
     bucket,
@@ -50,7 +55,8 @@ function endpointOf(written: string): string {
   const url = URL.parse(textOfFlag('--s3-endpoint', written))
   if (url === null || !['http:', 'https:'].includes(url.protocol))
     refuse('--s3-endpoint must begin with https:// or http://')
-  if (url.username !== '') refuse('--s3-endpoint takes no login: set the AWS variables')
+  if (url.username + url.password !== '')
+    refuse('--s3-endpoint takes no login: set the AWS variables')
   return url.href
 }
 
@@ -87,8 +93,9 @@ export function storeWords(written: string, flags: StoreFlags): string[] {
   return [written, ...(pairs.flat() as string[])]
 }
 
+/** The same for a shell. Every second word is a flag, which needs no quotes. */
 export function storeText(written: string, flags: StoreFlags): string {
   return storeWords(written, flags)
-    .map(word => shellWord(word))
+    .map((word, i) => (i % 2 === 1 ? word : shellWord(word)))
     .join(' ')
 }
