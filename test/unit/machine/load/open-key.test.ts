@@ -55,6 +55,41 @@ for (const isExclusive of [true, false])
     )
   })
 
+test('a part may come in pieces, with a snapshot between any two', () => {
+  const stored = SAMPLES.get('set') as Stored
+  const shard = new LoadingShard()
+  shard.begin()
+  shard.put(frames => frames.key(0, Buffer.from('k'), 'stored set', 0, 'fail'))
+  for (const part of stored.parts) {
+    for (const piece of [part.subarray(0, 1), part.subarray(1, -1)]) {
+      shard.put(frames => frames.piece(piece))
+      shard.restart()
+    }
+    shard.put(frames => frames.part(part.subarray(-1)))
+  }
+  shard.put(frames => frames.endKey())
+  assert.deepEqual(shard.stored('k'), stored)
+})
+
+test('a piece without its part, or of a value that comes in words, is a flaw', () => {
+  const { parts } = SAMPLES.get('few') as Stored
+  for (const [kind, flaw] of [
+    ['stored set', /its last part is incomplete/],
+    ['set', /only a stream or a stored value/],
+    [null, /has no KEY/],
+  ] as const) {
+    const shard = new LoadingShard()
+    shard.begin()
+    const reply = shard.put(frames => {
+      if (kind !== null) frames.key(0, Buffer.from('k'), kind, 0, 'fail')
+      if (kind === 'stored set') for (const part of parts) frames.part(part)
+      frames.piece(Buffer.of(1))
+      frames.endKey()
+    })
+    assert.match(`${reply}`, flaw)
+  }
+})
+
 /** The sample `key`, with the first `from` (latin1) replaced. */
 function forged(key: string, from: string, to: string): Stored {
   const { type, parts } = SAMPLES.get(key) as Stored
