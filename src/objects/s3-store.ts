@@ -70,13 +70,15 @@ export class S3Store implements ObjectStore {
   }
 
   read(name: string, range?: ByteRange): Promise<Buffer | null> {
-    const part = range && { Range: `bytes=${range.offset}-${range.offset + range.length - 1}` }
+    // HTTP has no empty range, and a server answers a wrong one with the whole object.
+    const last = range && range.offset + Math.max(range.length, 1) - 1
+    const part = range && { Range: `bytes=${range.offset}-${last}` }
     const command = new GetObjectCommand({ ...this.#object(name), ...part })
     return this.#try('read', name, async abortSignal => {
       try {
         const { Body } = await this.#client.send(command, { abortSignal })
         const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array(0)
-        return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+        return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).subarray(0, range?.length)
       } catch (error) {
         if ((error as Error).name === 'NoSuchKey') return null
         if (statusOf(error) === RANGE_NOT_SATISFIABLE) return Buffer.alloc(0)
