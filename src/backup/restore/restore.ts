@@ -12,7 +12,6 @@ import { ALL_SLOTS } from '../../machine/slot-states.ts'
 import { obstacleOf, stateOf, type TargetState } from '../../migrate/import/import.ts'
 import { Load, type Mark } from '../../migrate/load/load.ts'
 import { Refused, spellBytes } from '../../migrate/refused.ts'
-import { copyUsers, parseUsers } from '../../migrate/users.ts'
 import type { Catalog } from '../store/catalog.ts'
 import { sha256Of } from '../store/format.ts'
 import { type Forecast, forecastsOf, totalOf } from './forecast.ts'
@@ -20,6 +19,7 @@ import { momentOf, namingTimes, type Wanted } from './moment.ts'
 import { PastCluster } from './past-cluster.ts'
 import { type KeyFilter, pastKeys } from './past-keys.ts'
 import { type Conflict, ifExistsOf, type Placed, placed, type Target } from './placement.ts'
+import { setUsers } from './users.ts'
 
 export type RestoreOptions = Pick<Wanted, 'at' | 'before'> & {
   /** Patterns as latin1 text. Null: all keys, into an empty cluster. */
@@ -154,7 +154,7 @@ class Restore {
     plan: RestorePlan,
   ): Promise<RestoreOutcome> {
     const { say, onLoad } = this.#ports
-    const { keys, isReadOnly } = this.#options
+    const { keys, isReadOnly, withUsers, username } = this.#options
     const onWait = (why: string | null): void => say(why === null ? 'going on' : `waiting: ${why}`)
     const load = await Load.begin(this.#executor, { name, isExclusive: keys === null, onWait })
     onLoad(true)
@@ -163,7 +163,8 @@ class Restore {
       for (const { code } of keys === null ? past.meta.libraries.rows.values() : [])
         await load.library(Buffer.from(code, 'base64'))
       await load.flush()
-      const warnings = [...plan.warnings, ...(await this.#setUsers(past))]
+      const users = withUsers ? past.meta.users.rows.values() : []
+      const warnings = [...plan.warnings, ...(await setUsers(this.#executor, users, username))]
       const counts = { loaded: 0, kept: 0 }
       for (const { loaded, kept } of await load.status()) {
         counts.loaded += loaded
@@ -196,9 +197,8 @@ class Restore {
         const mark = { source: SOURCE, replid: SOURCE, offset, database: 0 }
         const size = key.name.length + key.record.value.memoryBytes(1)
         const from = sent
-        // An earlier attempt may have given it either name.
-        const names = [key.name, key.record.key].map(each => Buffer.from(each, 'latin1'))
-        if (!names.some(each => load.hasPassed(each, mark)))
+        // Only the shard of the new name can tell: the others pass the mark without the key.
+        if (!load.hasPassed(Buffer.from(key.name, 'latin1'), mark))
           for (const partBytes of this.#add(load, key, ifExists, mark)) {
             sent = Math.min(from + size, sent + partBytes)
             if (!load.isFull) continue
@@ -226,14 +226,6 @@ class Restore {
       if (isLast) load.endKey(mark)
       yield part.length
     }
-  }
-
-  /** @returns warnings */
-  async #setUsers({ meta }: PastCluster): Promise<string[]> {
-    if (!this.#options.withUsers) return []
-    const text = (latin1: string): string => Buffer.from(latin1, 'latin1').toString()
-    const lines = Array.from(meta.users.rows.values(), row => text(`user ${row.name} ${row.rules}`))
-    return copyUsers(this.#executor, parseUsers(lines, 'the backup'), this.#options.username)
   }
 }
 
