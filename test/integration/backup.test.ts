@@ -1,0 +1,36 @@
+// Backups and restores through the command line, on two nodes that all cases share. The cases are in backup/.
+//
+// SLOTCAST_BACKUP_ALL=1 adds the largest values.
+
+import { test } from 'node:test'
+import { LocalCluster } from '../chaos/cluster.ts'
+import { DAY_MS } from '../support/backup/samples.ts'
+import { LARGE } from './backup/large.ts'
+import { MISTAKES } from './backup/mistakes.ts'
+import { OPERATING } from './backup/operating.ts'
+import { Rig } from './backup/rig.ts'
+import { SINGLE_KEYS } from './backup/single-keys.ts'
+import { WHOLE } from './backup/whole.ts'
+
+const CASES = {
+  ...OPERATING,
+  ...MISTAKES,
+  ...SINGLE_KEYS,
+  ...WHOLE,
+  ...(process.env['SLOTCAST_BACKUP_ALL'] && LARGE),
+}
+
+const PLAIN = { nodes: 1, noSlots: true, settings: { backup: { age_ms_max: DAY_MS } } }
+/** Its backup is always too old, and its memory is small. */
+const SLOTTED = {
+  nodes: 1,
+  settings: { backup: { age_ms_max: 1 }, limits: { memory_bytes_max: '64MiB' } },
+}
+
+test('backups of a node', t =>
+  LocalCluster.run(PLAIN, plain =>
+    LocalCluster.run(SLOTTED, async slotted => {
+      for (const [name, run] of Object.entries(CASES))
+        await t.test(name, async () => run(await Rig.emptied(plain), await Rig.emptied(slotted)))
+    }),
+  ))
