@@ -93,6 +93,10 @@ async function checkReadOnly(folder: string): Promise<void> {
     [],
   )
   assert.match(readFileSync(join(installed, 'lib/THIRD-PARTY-LICENSES.txt'), 'utf8'), /=== pino /)
+  // The client of S3 is compiled in, and gets as far as its first connection.
+  const s3 = `npx slotcast backup list s3://acme --s3-endpoint http://127.0.0.1:${(await freePortBase(1)) + 1}`
+  const keys = 'AWS_ACCESS_KEY_ID=a AWS_SECRET_ACCESS_KEY=b AWS_EC2_METADATA_DISABLED=true'
+  assert.match(await user.run(`${keys} ${s3} 2>&1 || true`, folder), /cannot list .*ECONNREFUSED/)
   const pages = files.filter(name => name.endsWith('.md') && !name.startsWith('docs/internals'))
   const brokenLinks = pages.flatMap(page =>
     [...readFileSync(join(installed, page), 'utf8').matchAll(/\]\(([^#):\s]+)[#)]/g)]

@@ -1,4 +1,4 @@
-// The real servers that tests compare with and migrate from. `.ci/run` installs them.
+// The real servers that tests compare with, migrate from and back up to. `.ci/run` installs them.
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -25,3 +25,4 @@ export const VALKEY = program(
   'VALKEY_SERVER',
   `${INSTALLED}/valkey/bin/valkey-server`,
 )
+export const SEAWEEDFS = program('SeaweedFS', 'SEAWEEDFS_SERVER', `${INSTALLED}/seaweedfs/bin/weed`)

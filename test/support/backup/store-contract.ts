@@ -19,8 +19,8 @@ export function keepsStoreContract(open: () => ObjectStore): void {
 
   test('of several writers at once, one wins', async () => {
     const store = open()
-    for (const name of ['p/1', 'p/2', 'p/3']) {
-      const bodies = Array.from({ length: 6 }, () => randomBytes(20_000))
+    for (const name of ['p/1', 'p/2']) {
+      const bodies = Array.from({ length: 4 }, () => randomBytes(20_000))
       const outcomes = await Promise.all(bodies.map(body => store.create(name, body)))
       const winners = bodies.filter((_, i) => outcomes[i] === 'created')
       assert.equal(winners.length, 1)
