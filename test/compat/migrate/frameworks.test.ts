@@ -3,10 +3,9 @@
 // It needs their packages and up to two minutes, so it runs only with SLOTCAST_TEST_CUTOVER=1.
 
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { startCluster } from '../../../src/testing/cluster.ts'
+import { startForwarder } from '../../support/forwarder.ts'
 import { Scratch } from '../../support/rdb-files.ts'
 import { eventually, until } from '../../support/until.ts'
 import { RedisServer } from '../conformance/server-target.ts'
@@ -23,24 +22,6 @@ const STAGE_JOBS = 100
 const DRAIN_MS = 240_000
 const skip =
   RedisServer.missing || (!process.env['SLOTCAST_TEST_CUTOVER'] && 'set SLOTCAST_TEST_CUTOVER=1')
-
-/** Stands for the address by which the programs find their server. */
-async function startForwarder(first: number) {
-  const sockets = new Set<Socket>()
-  let port = first
-  const server = createServer({ noDelay: true }, client => {
-    const upstream = connect({ port, host: '127.0.0.1', noDelay: true })
-    client.on('error', () => upstream.destroy()).pipe(upstream)
-    upstream.on('error', () => client.destroy()).pipe(client)
-    sockets.add(client)
-  })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const pointAt = (next: number): void => {
-    port = next
-    for (const socket of sockets) socket.destroy()
-  }
-  return { pointAt, port: (server.unref().address() as AddressInfo).port }
-}
 
 test('BullMQ and Celery lose no job in a cut-over', { skip }, async t => {
   const participants = PARTICIPANTS.filter(({ name }) => name === 'bullmq' || name === 'celery')
