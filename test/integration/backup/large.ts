@@ -2,21 +2,32 @@
 
 import assert from 'node:assert/strict'
 import { hash, randomBytes } from 'node:crypto'
+import { Redis } from 'ioredis'
 import { jsonOf } from '../../support/backup/command-line.ts'
 import type { Cases } from './rig.ts'
 
 const MIB = 1024 * 1024
-const random = (mib: number): string => randomBytes(mib * MIB).latin1Slice()
+const random = (mib: number): Buffer => randomBytes(mib * MIB)
 
 export const LARGE: Cases = {
   async 'the largest values come back, from the log and from a base'(rig) {
-    await rig.ask('SET', 'value', random(16))
-    await rig.ask('XADD', 'entry', '1-1', 'a', random(15), 'b', random(15))
-    for (let i = 0; i < 3; i += 1) await rig.ask('SADD', 'members', random(16))
+    // The plain connection of the tests would copy a large reply for each packet.
+    const redis = new Redis({
+      host: '127.0.0.1',
+      port: rig.cluster.respPort(1),
+      retryStrategy: null,
+    })
+    await redis.set('value', random(16))
+    await redis.xadd('entry', '1-1', 'a', random(15), 'b', random(15))
+    for (let i = 0; i < 3; i += 1) await redis.sadd('members', random(16))
     const digest = async (): Promise<string> => {
-      const members = ((await rig.lines('SMEMBERS members')) as string[]).toSorted()
-      const all = [await rig.lines('GET value'), await rig.lines('XRANGE entry - +'), members]
-      return hash('sha256', all.join())
+      const members = (await redis.smembersBuffer('members')).toSorted(Buffer.compare)
+      const all = [
+        await redis.getBuffer('value'),
+        await redis.xrangeBuffer('entry', '-', '+'),
+        members,
+      ]
+      return hash('sha256', Buffer.concat(all.flat(3) as Buffer[]))
     }
     const before = await digest()
     for (const flags of [[], ['--full']]) {
@@ -26,5 +37,6 @@ export const LARGE: Cases = {
       assert.equal(await digest(), before)
     }
     await jsonOf('backup', 'verify', rig.store, '--replay')
+    redis.disconnect()
   },
 }
