@@ -1,4 +1,4 @@
-// Restores a backup into a running cluster, by a load (docs/internals/load.md). Nothing is loaded before all is checked.
+// Restores a backup into a running cluster, by a load (docs/internals/load.md). It checks all before it loads.
 
 import { Writer } from '../../base/bytes.ts'
 import { slotsIn } from '../../base/slot-ownership.ts'

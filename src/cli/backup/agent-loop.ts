@@ -31,16 +31,16 @@ const PRUNE_MS: Ms = 60 * 60_000
 const VERIFY_RETRY_MS: Ms = 10 * 60_000
 
 /** Work beside the rounds, of which one runs at a time. */
-type Chore = { isRunning: boolean; notBefore: Ms }
+type Duty = { isRunning: boolean; notBefore: Ms }
 
 export class AgentLoop {
   readonly #agent: Agent
   readonly #schedule: Schedule
   readonly #say: (text: string) => void
   readonly #failures: Counter
-  readonly #renewing: Chore = { isRunning: false, notBefore: 0 }
-  readonly #pruning: Chore = { isRunning: false, notBefore: 0 }
-  readonly #verifying: Chore = { isRunning: false, notBefore: 0 }
+  readonly #renewing: Duty = { isRunning: false, notBefore: 0 }
+  readonly #pruning: Duty = { isRunning: false, notBefore: 0 }
+  readonly #verifying: Duty = { isRunning: false, notBefore: 0 }
   #verification: Verification | null = null
   #needsAllBases = false
   #child: ChildProcess | null = null
@@ -82,7 +82,7 @@ export class AgentLoop {
           this.#say(`${this.#agent.catalog?.location} can restore ${isoTime(time)}`)
         catalog = this.#agent.catalog as Catalog
         retryMs = 0
-        this.#beginChores(catalog)
+        this.#beginDuties(catalog)
       } catch (error) {
         const isFinal = error instanceof Refused || (error as OperationalError).code === 'CONFIG'
         if (isFinal && catalog === null) throw error
@@ -97,7 +97,7 @@ export class AgentLoop {
     this.#child?.kill()
   }
 
-  #beginChores(catalog: Catalog): void {
+  #beginDuties(catalog: Catalog): void {
     const { keepMs, verifyMs } = this.#schedule
     this.#begin(this.#renewing, 'a new base could not be stored', RETRY_MS_MAX, async () => {
       const isFull = this.#needsAllBases
@@ -117,15 +117,15 @@ export class AgentLoop {
   }
 
   /** @param work returns the time until it is due again */
-  #begin(chore: Chore, failure: string, retryMs: Ms, work: () => Promise<Ms>): void {
-    if (chore.isRunning || performance.now() < chore.notBefore) return
-    chore.isRunning = true
+  #begin(duty: Duty, failure: string, retryMs: Ms, work: () => Promise<Ms>): void {
+    if (duty.isRunning || performance.now() < duty.notBefore) return
+    duty.isRunning = true
     void work()
       .catch((error: unknown) => {
         this.#failed(failure, error)
         return retryMs
       })
-      .then(ms => Object.assign(chore, { isRunning: false, notBefore: performance.now() + ms }))
+      .then(ms => Object.assign(duty, { isRunning: false, notBefore: performance.now() + ms }))
   }
 
   /** A replay takes the memory of a shard and much time, so it gets a process of its own. */
@@ -156,7 +156,7 @@ export class AgentLoop {
   }
 }
 
-/** Looks at the clock each minute, since it may be set meanwhile. A clock that goes back to before `since` ends the wait. */
+/** Looks at the clock each minute, since it may be set. A clock that goes back to before `since` ends the wait. */
 async function sleepUntil(time: Ms, since: Ms): Promise<void> {
   for (let now = Date.now(); now >= since && now < time; now = Date.now())
     await sleep(Math.min(time - now, RETRY_MS_MAX))
