@@ -122,7 +122,9 @@ export class StoredEntries {
     if (count === 0) return null
     const entries = this.#cache.read(first, first + count, bytesMax)
     // The cache gives the first entry whatever its size.
-    return entries?.length === count && (entries[0] as Entry).data.length <= bytesMax ? entries : null
+    return entries?.length === count && (entries[0] as Entry).data.length <= bytesMax
+      ? entries
+      : null
   }
 
   /**

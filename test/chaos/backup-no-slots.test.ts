@@ -1,4 +1,4 @@
-// BullMQ works in database 1 of three replicas without slots, until a FLUSHALL. It finishes its jobs on a restored node.
+// BullMQ works in database 1 of three replicas without slots, until a FLUSHALL. A restored node finishes its jobs.
 //
 // It needs the packages of the frameworks, so it runs only with SLOTCAST_BACKUP_ALL=1.
 

@@ -101,7 +101,7 @@ async function momentBefore(
   return { time, start: end, end, stopOf }
 }
 
-/** The point and the time of each command, the newest first. Of two entries with one index, as after a return to old data, the newer counts. */
+/** The point and time of each command, the newest first. After a return to old data, a newer entry counts. */
 async function locate(
   catalog: Catalog,
   { newest }: Extent,

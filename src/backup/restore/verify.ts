@@ -47,7 +47,7 @@ async function replaySpan(
   }
 }
 
-/** Equal states have equal bytes, so each later base proves the log before it, and that replicas agree with a replay. */
+/** Equal states have equal bytes, so each later base proves the log before it, and its replay. */
 async function replayShard(catalog: Catalog, history: History): Promise<void> {
   const { shard, laterBases } = history
   const machine = shard === META_SHARD ? new MetaMachine() : newMachine()

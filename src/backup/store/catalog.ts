@@ -76,7 +76,9 @@ export class Catalog {
     if (only !== undefined && more.length === 0) return only
     if (all.length === 0) {
       const isInside = (await store.list('')).includes('points/')
-      const why = isInside ? 'is the folder of one cluster: name the store above it' : 'has no backup'
+      const why = isInside
+        ? 'is the folder of one cluster: name the store above it'
+        : 'has no backup'
       throw new Refused(`${store.location} ${why}`)
     }
     const lines = [`${store.location} has backups of these clusters. Name one with --cluster:`]

@@ -27,7 +27,7 @@ export type Schedule = {
 const RETRY_MS: Ms = 1_000
 const RETRY_MS_MAX: Ms = 60_000
 const PRUNE_MS: Ms = 60 * 60_000
-/** After a verification that could not finish. */
+/** After a verification that could not finish, and between two looks at the last one. */
 const VERIFY_RETRY_MS: Ms = 10 * 60_000
 
 /** Work beside the rounds, of which one runs at a time. */
@@ -42,6 +42,8 @@ export class AgentLoop {
   readonly #pruning: Duty = { isRunning: false, notBefore: 0 }
   readonly #verifying: Duty = { isRunning: false, notBefore: 0 }
   #verification: Verification | null = null
+  /** The store may refuse the note of a verification, which must not be repeated for that. */
+  #verifiedAt: Ms = 0
   #needsAllBases = false
   #child: ChildProcess | null = null
 
@@ -132,8 +134,9 @@ export class AgentLoop {
   async #verify(catalog: Catalog): Promise<Ms> {
     const { verifyMs, store } = this.#schedule
     this.#verification = await catalog.lastVerification()
-    const leftMs = (this.#verification?.time ?? 0) + verifyMs - Date.now()
-    if (leftMs > 0) return Math.min(leftMs, verifyMs)
+    const leftMs = Math.max(this.#verification?.time ?? 0, this.#verifiedAt) + verifyMs - Date.now()
+    // An operator may verify meanwhile, and the metrics should show that.
+    if (leftMs > 0) return Math.min(leftMs, verifyMs, VERIFY_RETRY_MS)
     const words = ['backup', 'verify', ...store, '--cluster', catalog.cluster, '--replay', '--json']
     const args = [...process.execArgv, process.argv[1] as string, ...words]
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'] })
@@ -146,7 +149,8 @@ export class AgentLoop {
     this.#say(code === 0 ? 'verified the backup' : `the backup is damaged: ${report.damage[0]}`)
     // Otherwise the coming points could not be restored either.
     this.#needsAllBases ||= report.newest_is_restorable === false
-    return verifyMs
+    this.#verifiedAt = Date.now()
+    return Math.min(verifyMs, VERIFY_RETRY_MS)
   }
 
   #failed(what: string, error: unknown): void {

@@ -60,7 +60,7 @@ function addReadingCommands(backup: Command): void {
     .description('read every object, and check its hash')
     .option('--replay', 'also apply every entry, and compare the states with those of the cluster')
     .action(async (store: string, _, command: Command) =>
-      (await load()).verifyCommand(store, command.optsWithGlobals()),
+      (await withHeap(load)).verifyCommand(store, command.optsWithGlobals()),
     )
   addStoreFlags(backup.command('find <store>'), true)
     .description('search the stored writes, for `restore --before`')
@@ -101,8 +101,15 @@ function addRestoreCommand(program: Command): void {
     .option('--json', 'print JSON')
     .addHelpText('after', EPILOGUE)
     .action(async (store: string) =>
-      (await import('./restoring.ts')).restoreCommand(command, store),
+      (await withHeap(() => import('./restoring.ts'))).restoreCommand(command, store),
     )
+}
+
+/** A replay holds a whole shard, so it needs the heap of a node. That may start the process anew. */
+export async function withHeap<T>(load: () => Promise<T>): Promise<T> {
+  const { giveHeap, machineMemory } = await import('../../config/memory-plan.ts')
+  giveHeap(machineMemory(), null)
+  return load()
 }
 
 function addAgentFlags(command: Command): Command {

@@ -3,7 +3,7 @@
 import { type Command, Option } from 'commander'
 import { pathOfFlag } from '../../config/command-line.ts'
 import { addAccessFlags } from '../access-flags.ts'
-import { addMomentFlags, addStoreFlags } from '../backup/command.ts'
+import { addMomentFlags, addStoreFlags, withHeap } from '../backup/command.ts'
 import { addAddressFlags } from '../ctl/target.ts'
 import { withChoices } from '../flag-values.ts'
 
@@ -28,7 +28,8 @@ export function addExportCommand(program: Command): void {
     .option('--json', 'print JSON')
     .addHelpText('after', EPILOGUE)
     .action(async (_flags: unknown, command: Command) => {
-      const { runExport } = await import('./run.ts')
+      const load = () => import('./run.ts')
+      const { runExport } = await (command.opts()['from'] === undefined ? load() : withHeap(load))
       process.exitCode = await runExport(command)
     })
 }

@@ -79,7 +79,7 @@ export class BackupReader {
   }
 
   /**
-   * The term of entry `from - 1` as u64, and then applied entries up to `to` (log-bytes.ts). A large first entry is cut.
+   * The term of entry `from - 1` as u64, then applied entries up to `to` (log-bytes.ts). A large first one is cut.
    *
    * @param offset bytes of the first entry that are left out
    */
