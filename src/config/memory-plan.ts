@@ -23,6 +23,11 @@ const DATA_BYTES_MIN = 160 * MiB
  * command with 2, and 5.2 us with 8 and with 16.
  */
 const YOUNG_FLAG = '--max-semi-space-size=8'
+/**
+ * Lets V8 collect young objects while it marks the heap in the background. Otherwise each such collection finishes the
+ * marking at once, which blocks for half a second with six million objects. Later versions of V8 lack the flag.
+ */
+const PHASE_FLAGS = process.versions.v8.startsWith('13.6.') ? ['--no-separate-gc-phases'] : []
 const HEAP_FLAG = /--max[-_](old[-_]space|heap)[-_]size/
 
 /** Bytes of the machine or, if that is less, of the container that this process is in. */
@@ -51,7 +56,8 @@ export function dataBytesOf(memory: number, heapLimit: number): number {
  */
 export function flagsFor(memory: number, dataBytes: number | null): readonly string[] {
   const heap = Math.max(memory * HEAP_SHARE, (dataBytes ?? 0) / DATA_SHARE)
-  return [YOUNG_FLAG, `--max-old-space-size=${Math.max(HEAP_MIB_MIN, Math.ceil(heap / MiB))}`]
+  const heapMiB = Math.max(HEAP_MIB_MIN, Math.ceil(heap / MiB))
+  return [YOUNG_FLAG, ...PHASE_FLAGS, `--max-old-space-size=${heapMiB}`]
 }
 
 /**
