@@ -6,8 +6,8 @@
 
 import type { Ms } from '../../base/types.ts'
 
-/** After this time a turn applies no more entries. */
-const TURN_MS_MAX: Ms = 50
+/** After this time a turn applies no more entries. It is one slice, or the slices of busy shards would add up. */
+const TURN_MS_MAX: Ms = 10
 
 /** The part of a `Replica` that applies entries and answers reads. */
 type Applying = { apply(): boolean; serveReads(): void; serveFollowerReads(): void }
