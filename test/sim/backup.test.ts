@@ -6,6 +6,7 @@ import { historiesOf, newMachine, replay } from '../../src/backup/restore/histor
 import { momentOf, namingTimes } from '../../src/backup/restore/moment.ts'
 import { verify } from '../../src/backup/restore/verify.ts'
 import { Catalog, Damage } from '../../src/backup/store/catalog.ts'
+import { firstNeeded, pointName } from '../../src/backup/store/format.ts'
 import { prune } from '../../src/backup/store/retention.ts'
 import { survey } from '../../src/backup/store/survey.ts'
 import { OperationalError } from '../../src/base/errors.ts'
@@ -188,7 +189,7 @@ test('a leader that has been replaced gives no end', async () => {
   // Its clock has stood still, so it has no reason to doubt that it leads.
   for (const replica of story.node(1).replicas()) replica.tick = () => {}
   story.cluster.machine(1).process?.resume()
-  await assert.rejects(story.run(agent.round(true)), /shard 0 cannot be read/)
+  await assert.rejects(story.run(agent.round(true)), /the meta shard cannot be read/)
 })
 
 test('the other shards are stored while one has no leader, in a point that is not complete', async () => {
@@ -248,6 +249,15 @@ test('pins keep the log while the store is down, and give it up at their limit',
     namingTimes(story.catalog, () => momentOf(story.catalog, { at: before + 1 })),
     new RegExp(`in a gap, because shard 2 was compacted[^]* to ${a}\\n  ${b}$`),
   )
+
+  // The other shards need the second point still, but only their own entries in it.
+  const second = await story.catalog.point(2)
+  const bytes = story.objects.get(`${story.map.clusterId}/${pointName(2)}`)
+  bytes[second.headerBytes + second.shards[SOURCE].section.offset] ^= 1
+  assert.ok(firstNeeded((await momentOf(story.catalog, {})).end) <= 2)
+  const left = await verify(story.catalog, true, () => {})
+  assert.deepEqual([left.damage.length, left.spans.map(({ to }) => to)], [1, [from, after]])
+  await story.expect({}, after - 1, Infinity)
 })
 
 test('a pinned shard takes no more snapshots than another', async () => {
@@ -363,4 +373,15 @@ test('a quiet shard that is stored keeps no log, and goes on without a gap', asy
   story.ask(client, ['SET', '{b}', 'v'])
   await story.run(agent.round(true))
   assert.equal(agent.gaps, 0)
+})
+
+test('a store that is emptied under an agent gets a whole backup again', async () => {
+  const story = new BackupScenario('emptied')
+  const agent = story.agent()
+  story.push(MOVING, 50)
+  for (let i = 0; i < 3; i += 1) await story.run(agent.round(true))
+  story.objects.clear()
+  const time = await story.run(agent.round(true))
+  assert.deepEqual((await verify(story.catalog, true, () => {})).damage, [])
+  await story.expect({}, time - 1, Infinity)
 })

@@ -40,7 +40,6 @@ export class Agent {
   readonly #options: AgentOptions
   readonly #nodes: Nodes
   #head = NO_HEAD
-  /** Up to when the store has all writes, as far as this agent has seen. */
   #storedAt: Ms = 0
   /** The time of the oldest point. It stands for the age of a log that has no base. */
   #firstTime: Ms = 0
@@ -50,6 +49,11 @@ export class Agent {
     this.#ports = ports
     this.#options = options
     this.#nodes = new Nodes(ports)
+  }
+
+  /** The cluster's time up to which the store has all writes; 0: no round has succeeded. */
+  get storedAt(): Ms {
+    return this.#storedAt
   }
 
   /**
@@ -157,7 +161,11 @@ export class Agent {
 
   /** Reads the newest point each time, since a round must not build on one that has been damaged or removed. */
   async #readHead(catalog: Catalog): Promise<Head> {
-    const number = await catalog.newestAfter(this.#head.number)
+    // The last known point is listed too, to see that the store has not been emptied or replaced.
+    const [newer] = (await catalog.numbersIn('points/', Math.max(0, this.#head.number - 1))).slice(
+      -1,
+    )
+    const number = newer ?? (await catalog.newestAfter(0))
     const point = number === 0 ? null : await catalog.point(number).catch(asDamage)
     return { number, point: point instanceof Damage ? null : point }
   }

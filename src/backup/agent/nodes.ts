@@ -1,7 +1,14 @@
 // The nodes of the cluster, as the agent reads from them (broker/admin/backup.ts).
 
 import { OperationalError } from '../../base/errors.ts'
-import type { Index, Ms, NodeId, ShardId, Term } from '../../base/types.ts'
+import {
+  type Index,
+  META_SHARD,
+  type Ms,
+  type NodeId,
+  type ShardId,
+  type Term,
+} from '../../base/types.ts'
 import type { BaseReply, EndReply, MapReply } from '../../broker/admin/backup.ts'
 import { entryEnd } from '../../replica/backups/log-bytes.ts'
 import type { AgentPorts, NodeFailure } from './ports.ts'
@@ -9,8 +16,8 @@ import type { AgentPorts, NodeFailure } from './ports.ts'
 /** Once a node has answered, the others have so long. A node that hangs must not hold up each round. */
 const STRAGGLER_MS: Ms = 1_000
 const PAUSE_MS: Ms = 250
-/** Together longer than an election. */
-const TRIES_MAX = 16
+/** Longer than an election. */
+const RETRY_MS: Ms = 4_000
 const TERM_BYTES = 8
 
 /** No node does what is asked now. */
@@ -182,7 +189,8 @@ export class Nodes {
     preferred: 'leader' | 'follower',
   ): Promise<{ address: string; answer: Buffer } | NodeFailure[]> {
     const { ask, sleep } = this.#ports
-    for (let left = TRIES_MAX; ; left -= 1) {
+    let isLate = false
+    for (let isFirst = true; ; isFirst = false) {
       const failures: NodeFailure[] = []
       for (const address of this.#replicas(shard, preferred)) {
         const answer = await ask(address, words)
@@ -190,7 +198,8 @@ export class Nodes {
         failures.push(answer)
       }
       const isHopeless = failures.length > 0 && failures.every(isCompacted)
-      if (left === 0 || isHopeless) return failures
+      if (isLate || isHopeless) return failures
+      if (isFirst) void sleep(RETRY_MS, true).then(() => (isLate = true))
       await sleep(PAUSE_MS)
       const cluster = this.#map?.cluster
       if ((await this.find()).cluster !== cluster) throw replaced()
@@ -213,6 +222,12 @@ function isCompacted({ reason }: NodeFailure): boolean {
 }
 
 function unavailable(shard: ShardId, failures: readonly NodeFailure[]): Unavailable {
-  const why = failures.map(({ text }) => text).join('; ') || 'none of its replicas is up'
-  return new Unavailable(`shard ${shard} cannot be read: ${why}`)
+  const others = failures.filter(({ reason }) => !reason.includes('does not lead'))
+  const why =
+    others.length < failures.length
+      ? 'it has no leader that answers. See `slotcast ctl health`'
+      : others.map(({ text }) => text).join('; ') || 'none of its replicas is up'
+  return new Unavailable(
+    `${shard === META_SHARD ? 'the meta shard' : `shard ${shard}`} cannot be read: ${why}`,
+  )
 }

@@ -11,7 +11,7 @@ import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { HALF_MAX } from '../../machine/stream/stream-id.ts'
 import { spellKey } from '../../migrate/refused.ts'
-import { mergeObstacle } from './merge-check.ts'
+import { foreseeMerge } from './merge-check.ts'
 import type { Placed, Target } from './placement.ts'
 
 const KEPT_NAMED_MAX = 1_000
@@ -26,6 +26,7 @@ export const NO_COUNTS = {
   renamed: 0,
   replaced: 0,
   merged: 0,
+  mergedEntries: 0,
   /** What happens at once when the cluster is open: keys, leases, and entries of streams. */
   expiringKeys: 0,
   endingLeases: 0,
@@ -66,9 +67,10 @@ export async function forecastsOf(
   for await (const key of keys) {
     const { record, name } = key
     const forecast = getOrMake(forecasts, record.slot, newForecast)
-    const obstacle = key.fate === 'merged' ? await unmergeable(key, target) : misfit(key, target)
-    // A companion comes along only as far as it can.
-    const fate = obstacle !== null && key.fate === 'merged' && key.parent ? 'kept' : key.fate
+    const merged = key.fate === 'merged' ? await mergedOf(key, target) : null
+    const obstacle = typeof merged === 'string' ? merged : misfit(key, target)
+    const fate = merged === 0 ? 'kept' : key.fate
+    if (typeof merged === 'number') forecast.counts.mergedEntries += merged
     forecast.counts[fate] += 1
     if (fate === 'kept') {
       named += 1
@@ -120,9 +122,9 @@ function misfit({ database, record, name, fate }: Placed, { hasSlots }: Target):
   return foreign === undefined ? null : `its dead letters go to ${spelled(foreign)} in another slot`
 }
 
-async function unmergeable(key: Placed, target: Target): Promise<string | null> {
+async function mergedOf(key: Placed, target: Target): Promise<number | string> {
   const executor = await target.database(key.database)
-  return mergeObstacle(executor, Buffer.from(key.name, 'latin1'), key.record.value as Stream)
+  return foreseeMerge(executor, Buffer.from(key.name, 'latin1'), key.record.value as Stream)
 }
 
 function countDue(stream: Stream, now: Ms, counts: Counts): void {

@@ -4,7 +4,7 @@ import { namedOf } from '../../client/entry.ts'
 import type { Executor } from '../../client/executor.ts'
 import type { Value } from '../../client/session/value.ts'
 import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
-import { obstacleOf } from '../../machine/stream/merge.ts'
+import { frontOf, obstacleOf } from '../../machine/stream/merge.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { half, type StreamId } from '../../machine/stream/stream-id.ts'
 
@@ -13,12 +13,12 @@ function idOf(value: Value | undefined): StreamId {
   return { ms: half(BigInt(ms)), seq: half(BigInt(seq)) }
 }
 
-/** Why `old` cannot be merged into the stream at `key`, and what lifts that; null: it can. */
-export async function mergeObstacle(
+/** @returns how many entries of `old` would go in front of the stream at `key`; or why none can, and what lifts that */
+export async function foreseeMerge(
   target: Executor,
   key: Buffer,
   old: Stream,
-): Promise<string | null> {
+): Promise<number | string> {
   const info = namedOf(await target.execute(['XINFO', 'STREAM', key], { key }))
   const settings = namedOf(await target.execute(['XINFO', 'SETTINGS', key], { key }))
   const trim = {
@@ -35,7 +35,8 @@ export async function mergeObstacle(
     firstId: () => idOf(info.get('recorded-first-entry-id')),
   }
   const obstacle = obstacleOf(live, trim, old, Date.now())
-  if (obstacle === null || obstacle.options.length === 0) return obstacle?.why ?? null
+  if (obstacle === null) return frontOf(live, old)?.length ?? 0
+  if (obstacle.options.length === 0) return obstacle.why
   const lifted = obstacle.options.map(option => `${option} ${NO_LIMIT}`).join(' ')
   return `${obstacle.why}: \`XCFGSET ${key} ${lifted}\` lifts it`
 }

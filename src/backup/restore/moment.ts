@@ -55,7 +55,11 @@ export async function momentOf(catalog: Catalog, { at, before, point }: Wanted):
   if (before !== undefined) return momentBefore(catalog, extent, before)
   if (at !== undefined) return momentAt(catalog, extent, at)
   // A damaged point is not passed over, since the user would get older data without a word.
-  for (let number = point ?? extent.newest; number >= extent.first; number -= 1) {
+  for (
+    let number = Math.min(point ?? Infinity, extent.newest);
+    number >= extent.first;
+    number -= 1
+  ) {
     const end = await catalog.point(number)
     if (end.isComplete) return { time: end.time, start: end, end, stopOf: () => null }
   }

@@ -60,7 +60,9 @@ async function place(key: PastKey, target: Target, conflict: Conflict): Promise<
   const type = await typeOf(key.record.key)
   if (type === 'none') return fated(key, 'restored')
   if (conflict === 'replace') return fated(key, 'replaced')
-  if (conflict === 'keep') return fated(key, 'kept')
+  // Entries leave a companion when they arrive or are redriven, and must not come back.
+  if (conflict === 'keep' || (conflict === 'merge' && key.parent !== null))
+    return fated(key, 'kept')
   if (conflict === 'merge')
     return fated(key, type === 'stream' && key.record.value instanceof Stream ? 'merged' : 'kept')
   const name = renamed(key, conflict.rename)

@@ -27,6 +27,8 @@ export type RestoreOptions = Pick<Wanted, 'at' | 'before'> & {
   readonly withUsers: boolean
   /** The user of the tool, which must keep its rights. */
   readonly username?: string | undefined
+  /** How the user runs `slotcast ctl` on the target. */
+  readonly control?: string
   /** Leaves the load open, so that clients can only read. */
   readonly isReadOnly: boolean
 }
@@ -91,11 +93,19 @@ class Restore {
     // The same command finds its load again, and the point of that load, even if the backup has gone on since.
     const same = JSON.stringify([this.#catalog.cluster, at, before, keys])
     const prefix = `restore-${sha256Of(Buffer.from(same)).slice(0, NAME_DIGITS)}-`
-    const isResumed = load?.state === 'open' && load.name.startsWith(prefix)
-    const point = isResumed ? Number(load.name.slice(prefix.length)) : undefined
+    const open = load?.state === 'open' ? load.name : ''
+    const point = open.startsWith(prefix)
+      ? Number.parseInt(open.slice(prefix.length), 10)
+      : undefined
     const moment = await momentOf(this.#catalog, { at, before, point })
-    const name = `${prefix}${moment.end.number}`
-    const obstacle = obstacleOf({ ...this.#state, ...(keys !== null && { keys: 0 }) }, name)
+    // Another store of the cluster has other points under the same numbers.
+    const name = `${prefix}${moment.end.number}-${moment.end.hash.slice(0, NAME_DIGITS)}`
+    const isResumed = name === open
+    const obstacle = obstacleOf(
+      { ...this.#state, ...(keys !== null && { keys: 0 }) },
+      name,
+      this.#options.control,
+    )
     if (obstacle !== null) throw new Refused(`${obstacle.text}. To go on, ${obstacle.remedy}`)
     const past = new PastCluster(this.#catalog, moment)
     const patterns = keys?.patterns.map(pattern => readGlob(pattern) as Glob) ?? null

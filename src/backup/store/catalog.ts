@@ -81,7 +81,8 @@ export class Catalog {
         : 'has no backup'
       throw new Refused(`${store.location} ${why}`)
     }
-    const lines = [`${store.location} has backups of these clusters. Name one with --cluster:`]
+    const has = only === undefined ? `has no cluster ${cluster}` : 'has backups of several clusters'
+    const lines = [`${store.location} ${has}. Name one of these with --cluster:`]
     for (const each of all) {
       const point = await each.newestComplete(await each.extent())
       lines.push(`  ${each.cluster}  ${point ? `up to ${isoTime(point.time)}` : 'not complete'}`)

@@ -51,8 +51,9 @@ class Surveyor {
   readonly #parts = new Map<ShardId, ReadonlySet<string>>()
   /** The base that each shard has named last. */
   readonly #checked = new Map<ShardId, { readonly name: string; readonly isSound: boolean }>()
-  /** The newest point so far that is damaged. */
+  /** The newest point so far that is damaged as a whole, and the newest one with damaged entries of each shard. */
   #lastDamaged = 0
+  readonly #lastDamagedOf = new Map<ShardId, number>()
   /** Why the newest span cannot go on. */
   #gap: string | null = null
 
@@ -91,26 +92,34 @@ class Surveyor {
     const flawed = (flaw: string): Damage => new Damage(this.#catalog, name, flaw)
     this.points += 1
     this.storedBytes += point.headerBytes
-    if (known?.object === name) return known
+    // Of a point that is known to be damaged, the entries of some shards may be sound.
+    const isKnown = known?.object === name
     if (before !== null && point.previous !== null && point.previous !== before.hash)
       return flawed('does not follow the point before it')
+    let isSound = true
     const ends = new Map(before?.shards.map(({ shard, last }) => [shard, last]))
     for (const { shard, section, base } of point.shards) {
       if (section === null) continue
       this.storedBytes += section.storedBytes
       const follows = [ends.get(shard), base?.index ?? 0].includes(section.first - 1)
       if (before !== null && !follows) return flawed(`lacks entries of shard ${shard}`)
-      const read = isDeep ? await this.#catalog.entries(point, section).catch(asDamage) : null
-      if (read instanceof Damage) return read
+      if (!isDeep && !isKnown) continue
+      const read = await this.#catalog.entries(point, section).catch(asDamage)
+      if (!(read instanceof Damage)) continue
+      if (isSound) this.#note(read)
+      this.#lastDamagedOf.set(shard, point.number)
+      isSound = false
     }
-    return null
+    return isKnown && isSound ? known : null
   }
 
   async #takeComplete(point: Point): Promise<void> {
     const { time, number, shards } = point
     this.isCurrent = firstNeeded(point) > this.#lastDamaged
-    for (const { shard, base } of shards)
-      if (base !== null && !(await this.#isSound(shard, base))) this.isCurrent = false
+    for (const { shard, base, from } of shards) {
+      const hasBase = base === null || (await this.#isSound(shard, base))
+      if (!hasBase || from <= (this.#lastDamagedOf.get(shard) ?? 0)) this.isCurrent = false
+    }
     if (!this.isCurrent) {
       this.#gap ??= 'an object is damaged'
       return

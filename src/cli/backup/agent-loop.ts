@@ -10,6 +10,7 @@ import { prune } from '../../backup/store/retention.ts'
 import { isoTime } from '../../base/clock.ts'
 import { OperationalError } from '../../base/errors.ts'
 import type { Counter, Metrics } from '../../base/metrics.ts'
+import { spellAge } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
 import { counted, Refused } from '../../migrate/refused.ts'
 import { EXIT_REFUSED } from '../migrate/run.ts'
@@ -26,6 +27,7 @@ export type Schedule = {
 
 const RETRY_MS: Ms = 1_000
 const RETRY_MS_MAX: Ms = 60_000
+const SLOW_MS: Ms = 30_000
 const PRUNE_MS: Ms = 60 * 60_000
 /** After a verification that could not finish, and between two looks at the last one. */
 const VERIFY_RETRY_MS: Ms = 10 * 60_000
@@ -57,6 +59,11 @@ export class AgentLoop {
       help: 'Gaps that this agent could not avoid.',
       read: () => agent.gaps,
     })
+    metrics.series({
+      name: 'backup_stored_timestamp_seconds',
+      help: 'The time up to which this store has all writes.',
+      read: () => (agent.storedAt === 0 ? [] : [[{}, agent.storedAt / 1000]]),
+    })
     const verified = (name: string, help: string, read: (last: Verification) => number): void =>
       metrics.series({
         name,
@@ -79,7 +86,7 @@ export class AgentLoop {
     for (let retryMs = 0; ; ) {
       const began = Date.now()
       try {
-        const time = await this.#agent.round(false)
+        const time = await this.#round()
         if (catalog !== this.#agent.catalog || retryMs > 0)
           this.#say(`${this.#agent.catalog?.location} can restore ${isoTime(time)}`)
         catalog = this.#agent.catalog as Catalog
@@ -93,6 +100,15 @@ export class AgentLoop {
       }
       await (retryMs > 0 ? sleep(retryMs) : sleepUntil(this.#schedule.next(began), began))
     }
+  }
+
+  /** A store that hangs gives no error for a long time. */
+  #round(): Promise<Ms> {
+    const began = performance.now()
+    const tell = (): void =>
+      this.#say(`the round has not ended after ${spellAge(performance.now() - began)}`)
+    const timer = setInterval(tell, SLOW_MS)
+    return this.#agent.round(false).finally(() => clearInterval(timer))
   }
 
   stop(): void {

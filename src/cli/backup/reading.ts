@@ -116,6 +116,7 @@ export function findCommand(written: string, flags: FindFlags): Promise<void> {
       key: flags.key === undefined ? null : globOf('--key', flags.key),
       limit: parseCount('--limit', flags.limit, FOUND_MAX),
     }
+    if (search.until < search.since) refuse('--until is before --since')
     const findings = await withCatalog(written, flags, catalog => find(catalog, search))
     const { found, hasMore, unread } = findings
     for (const text of unread) say(`not searched: ${text}`)

@@ -50,6 +50,7 @@ export function restoreCommand(command: Command, written: string): Promise<void>
       keys: keysOf(flags),
       withUsers: flags.users === true,
       username: access.username,
+      control,
       isReadOnly: flags.readOnly === true,
     }
     const wayOn = `run the same command again, or give up with \`${control} load abort\``
@@ -151,6 +152,7 @@ function textOf(outcome: RestoreOutcome, flags: Flags, seconds: number, control:
       ['renamed', 'under a new name'],
       ['replaced', 'in place of the live one'],
       ['merged', 'merged with the live one'],
+      ['mergedEntries', 'entries that are put back'],
     ]),
   ]
   if (flags.keys && keysIn(outcome) + counts.kept === 0) lines.push('No key of that time matches.')
@@ -161,8 +163,9 @@ function textOf(outcome: RestoreOutcome, flags: Flags, seconds: number, control:
       `Left as they are, because they exist: ${counted(counts.kept, 'key')} (${names}${more})`,
     )
   }
-  const late = (keys?.kept ?? 0) > 0 ? counted(keys?.kept ?? 0, 'key') : null
-  if (late !== null) lines.push(`Left as they are by the cluster, which has them: ${late}`)
+  const late = keys === null || outcome.isResumed ? 0 : keysIn(outcome) - keys.loaded
+  if (late > 0)
+    lines.push(`Left as they are, because clients wrote them meanwhile: ${counted(late, 'key')}`)
   const due = linesOf(counts, [
     ['expiringKeys', 'expired keys are removed'],
     ['endingLeases', 'leases end, and their entries are delivered again'],

@@ -50,7 +50,7 @@ export function check(migrate: Command, paths: readonly string[], flags: Flags):
             options,
             progress.show,
           )
-    const obstacle = target && obstacleOf(target, importName(files))
+    const obstacle = target && obstacleOf(target, importName(files), targetOf(migrate).invocation)
     if (obstacle) inventory.refuse('target', '', () => obstacle.text, obstacle.remedy)
     if (target === null && [...inventory.databases.keys()].some(database => database !== 0))
       inventory.warn('a cluster with slots has only database 0: use one without slots, or --db')
@@ -99,6 +99,7 @@ export function importCommand(
       client = target
       const inventory = await importFiles(target, files, {
         ...{ selection, scripts, onLoad, onProgress: progress.show, say: progress.say },
+        control: invocation,
         beforeKeys: async survey => {
           for (const warning of await copyUsers(target, users, access.username))
             survey.warn(warning)

@@ -29,7 +29,7 @@ function edgeOf(live: LiveFacts): StreamId | null {
 }
 
 /** The entries of `old` that go in front, as a stream that shares their blocks; null: there are none. */
-function frontOf(live: LiveFacts, old: Stream): Stream | null {
+export function frontOf(live: LiveFacts, old: Stream): Stream | null {
   const edge = edgeOf(live)
   const blocks = edge === null ? [] : old.blocksUpTo(edge)
   return blocks.length === 0 ? null : Stream.of(old, blocks, [], null)

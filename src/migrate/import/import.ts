@@ -16,6 +16,8 @@ export type ImportOptions = {
   readonly selection: Selection
   /** Texts for the script cache. */
   readonly scripts?: readonly Buffer[]
+  /** How the user runs `slotcast ctl` on the target. */
+  readonly control?: string
   readonly onProgress?: OnProgress
   /** Gets what the user should know meanwhile, such as why the import waits. */
   readonly say?: (text: string) => void
@@ -41,11 +43,12 @@ export async function stateOf(target: Executor): Promise<TargetState> {
 export function obstacleOf(
   { keys, load, isTooOld }: TargetState,
   name: string,
+  control = 'slotcast ctl',
 ): { readonly text: string; readonly remedy: string } | null {
   if (isTooOld) return { text: TOO_OLD, remedy: HOW_TO_UPGRADE }
   if (load?.state === 'open') {
     const text = `the target is busy with the load ${load.name}`
-    const remedy = 'run its command again, or drop it with `slotcast ctl load abort`'
+    const remedy = `run its command again, or drop it with \`${control} load abort\``
     return load.name === name ? null : { text, remedy }
   }
   if (keys === 0) return null
@@ -67,7 +70,7 @@ export async function importFiles(
   const { selection, onProgress = () => {}, say = () => {}, onLoad = () => {} } = options
   const name = importName(files)
   const state = await stateOf(target)
-  const obstacle = obstacleOf(state, name)
+  const obstacle = obstacleOf(state, name, options.control)
   if (obstacle !== null) throw new Refused(`${obstacle.text}. To go on, ${obstacle.remedy}`)
   const wanted = { selection, hasSlots: state.hasSlots, now: Date.now() }
   const survey = await surveyFiles(files, wanted, onProgress)

@@ -120,11 +120,12 @@ export const SINGLE_KEYS: Cases = {
     const [, advice = ''] =
       /`(XCFGSET .*)` lifts it/.exec(await rig.refusal(rig, 10, ...flags)) ?? []
     await rig.lines(advice)
-    assert.equal((await rig.restore(...flags)).merged, 1)
+    const { merged, merged_entries } = await rig.restore(...flags)
+    assert.deepEqual([merged, merged_entries], [1, 2])
     assert.deepEqual(await rig.values('orders'), ['1', '2', '3', '4'])
     const [group] = listOf(await rig.lines('XINFO GROUPS orders'))
     assert.equal(fieldOf(group, 'last-delivered-id'), '3-1')
-    await rig.restore(...flags)
+    assert.deepEqual((await rig.restore(...flags)).kept_keys, ['orders'])
     assert.equal(await rig.lines('XLEN orders'), 4)
   },
 }

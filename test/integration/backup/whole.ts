@@ -96,6 +96,19 @@ export const WHOLE: Cases = {
     await until(async () => (await lengths()) === '3,0,0', 'time catches up', WITHIN_MS)
   },
 
+  async 'an open restore does not go on from another store'(rig) {
+    const other = `${rig.store}-other`
+    await rig.lines('SET k old')
+    await jsonOf('backup', 'now', other, ...rig.address)
+    await rig.lines('SET k new')
+    await rig.backUp()
+    await rig.empty()
+    await jsonOf('restore', other, ...rig.address, '--read-only')
+    assert.match(await rig.refusal(rig, 10), /is busy with the load .* --address \S+ load abort/)
+    await jsonOf('restore', other, ...rig.address)
+    assert.equal(`${await rig.lines('GET k')}`, 'old')
+  },
+
   async 'a target with keys is refused'(rig) {
     await rig.lines('SET k v')
     await rig.backUp()

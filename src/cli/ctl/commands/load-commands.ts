@@ -1,4 +1,4 @@
-// `slotcast ctl load`: shows, ends or aborts the load of keys that `slotcast migrate` has begun.
+// `slotcast ctl load`: shows, ends or aborts the load of keys that `slotcast migrate` or `restore` has begun.
 
 import type { Value } from '../../../api/value.ts'
 import { AnyNode } from '../any-node.ts'
@@ -46,7 +46,7 @@ async function load(flags: ControlFlags, [action]: string[]): Promise<void> {
   const status = action === undefined ? before : await ask(cluster, [action, `${id}`])
   const record = fieldsOf(status['load'])
   const shards = record['state'] === 'open' ? await shardsOf(cluster, status) : []
-  show(flags, { load: record, shards }, () => loadText(record, shards))
+  show(flags, { load: record, shards }, () => loadText(record, shards, flags.invocation))
   const isUnfinished = record['state'] === 'ending' || record['state'] === 'aborting'
   if (isUnfinished || (record['state'] === 'open' && record['flaw'] !== ''))
     process.exitCode = EXIT_UNHEALTHY
@@ -68,6 +68,7 @@ async function shardsOf(cluster: AnyNode, status: Fields): Promise<Fields[]> {
 function loadText(
   { id, name, exclusive, state, flaw, since }: Fields,
   shards: readonly Fields[],
+  invocation: string,
 ): string {
   const age = ageText(Math.max(0, Date.now() - Number(since)))
   const lines = [`Load ${id} (${safeText(`${name}`)}) is ${state}. It began ${age} ago.`]
@@ -81,8 +82,8 @@ function loadText(
     ),
   )
   if (exclusive === 1)
-    lines.push('Clients cannot write. `slotcast ctl load abort` removes all keys.')
+    lines.push(`Clients cannot write. \`${invocation} load abort\` removes all keys.`)
   if (exclusive === 1 && flaw === '')
-    lines.push('`slotcast ctl load end` keeps the keys so far, also if some are missing.')
+    lines.push(`\`${invocation} load end\` keeps the keys so far, also if some are missing.`)
   return lines.join('\n')
 }

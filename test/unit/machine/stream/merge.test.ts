@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { mergeObstacle } from '../../../../src/backup/restore/merge-check.ts'
+import { foreseeMerge } from '../../../../src/backup/restore/merge-check.ts'
 import type { Executor } from '../../../../src/client/executor.ts'
 import type { Value } from '../../../../src/client/session/value.ts'
 import { setEnd } from '../../../../src/machine/stream/delivery/due-entries.ts'
@@ -196,7 +196,7 @@ test('the tool foresees what the machine refuses', async () => {
     shard.now += 10_000
     shard.lines('XADD s * f v', 'XTRIM s MAXLEN 1', `XCFGSET s ${settings}`)
     const target: Executor = { execute: async words => shard.run(...(words as Word[])) as Value }
-    assert.match(`${await mergeObstacle(target, Buffer.from('s'), old)}`, obstacle ?? /^null$/)
+    assert.match(`${await foreseeMerge(target, Buffer.from('s'), old)}`, obstacle ?? /^2$/)
     assert.deepEqual([shard.merge(old), shard.lines('XLEN s')], obstacle ? [false, 1] : [true, 3])
   }
 })
