@@ -28,6 +28,8 @@ export class Unavailable extends OperationalError {
 }
 
 type NodePorts = Pick<AgentPorts, 'ask' | 'seeds' | 'sleep'>
+/** Which replica is asked first. All shards of a node share its log, so one node reads less from disk than several. */
+type Preference = 'leader' | 'follower' | 'lowest'
 type Words = readonly (string | number)[]
 
 export type LogPiece = { readonly termBefore: Term; readonly entries: Buffer }
@@ -74,7 +76,7 @@ export class Nodes {
   /** Whole entries from `from` on. @returns null: they are compacted. @throws Unavailable */
   async log(shard: ShardId, from: Index, to: Index): Promise<LogPiece | null> {
     const read = async (...words: Words): Promise<Buffer | null> => {
-      const found = await this.#tryAll(shard, ['LOG', shard, from, ...words], 'follower')
+      const found = await this.#tryAll(shard, ['LOG', shard, from, ...words], 'lowest')
       if (!Array.isArray(found)) return found.answer
       if (found.some(isCompacted)) return null
       throw unavailable(shard, found)
@@ -165,17 +167,18 @@ export class Nodes {
   }
 
   /** The addresses of the voters that are up, with the preferred ones first. */
-  #replicas(shard: ShardId, preferred: 'leader' | 'follower'): string[] {
+  #replicas(shard: ShardId, preferred: Preference): string[] {
     const { voters = [], leader = 0 } = this.#map?.shards.find(({ id }) => id === shard) ?? {}
     const ids = [...voters.filter(id => id !== leader), leader]
     if (preferred === 'leader') ids.reverse()
+    if (preferred === 'lowest') ids.sort((a, b) => a - b)
     return ids.flatMap(id => this.#up.get(id)?.address ?? [])
   }
 
   async #askAny(
     shard: ShardId,
     words: Words,
-    preferred: 'leader' | 'follower',
+    preferred: Preference,
   ): Promise<{ address: string; answer: Buffer }> {
     const found = await this.#tryAll(shard, words, preferred)
     if (Array.isArray(found)) throw unavailable(shard, found)
@@ -186,7 +189,7 @@ export class Nodes {
   async #tryAll(
     shard: ShardId,
     words: Words,
-    preferred: 'leader' | 'follower',
+    preferred: Preference,
   ): Promise<{ address: string; answer: Buffer } | NodeFailure[]> {
     const { ask, sleep } = this.#ports
     let isLate = false
