@@ -30,6 +30,9 @@ export interface FeedHost {
 const WINDOW = 4
 /** Applying so much work takes a few milliseconds. A word counts 1. */
 const WORK_MAX = 4_000
+/** So many PUTs at the start are smaller and go one by one, if they have small keys. */
+const COLD_PUTS = 64
+const COLD_WORK_MAX = 500
 /** The first is short, because a full target shows only at the deadline. It doubles for a slow network or disk. */
 const FIRST_DEADLINE_MS: Ms = 2_500
 const DEADLINE_MAX_MS: Ms = 80_000
@@ -96,12 +99,18 @@ export class Feed {
     if (this.work >= WORK_MAX || this.frames.length >= this.#bytesMax) void this.seal()
   }
 
+  /** For the end of a key. Nodes take long for keys until they have compiled their code for them. */
+  sealIfCold(): void {
+    if (this.#number < COLD_PUTS && this.work >= COLD_WORK_MAX) void this.seal(1)
+  }
+
   /**
    * Makes a PUT of the frames and of the positions that have advanced, if there are any.
    *
+   * @param window it is sent once fewer than so many are in flight
    * @returns when all PUTs so far are applied, or the load has stopped: the keys that the last one has removed, or -1
    */
-  seal(): Promise<number> {
+  seal(window = WINDOW): Promise<number> {
     for (const [source, position] of this.#host.positions) {
       const known = this.sealed.get(source)
       if (known === position || (known !== undefined && known.offset > position.offset)) continue
@@ -111,17 +120,22 @@ export class Feed {
     this.work = 0
     if (this.frames.length === 0) return this.#open.at(-1) ?? Promise.resolve(-1)
     this.#number += 1
-    const put = this.#put(this.#number, this.frames.take(), new Map(this.sealed))
+    const put = this.#put(this.#number, this.frames.take(), new Map(this.sealed), window)
     this.#open.push(put)
     return put
   }
 
-  async #put(number: number, bytes: Buffer, positions: Feed['applied']): Promise<number> {
+  async #put(
+    number: number,
+    bytes: Buffer,
+    positions: Feed['applied'],
+    window: number,
+  ): Promise<number> {
     const before = this.#open.at(-1)
     this.#host.queued(bytes.length)
     let removed = -1
     try {
-      await this.#open.at(-WINDOW)
+      await this.#open.at(-window)
       if (bytes.length > PUT_BYTES_MAX)
         throw new LoadError(`writes that belong together have more than ${PUT_BYTES_MAX} bytes`)
       removed = await this.#deliver(number, bytes, before)

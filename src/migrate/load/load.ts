@@ -367,6 +367,7 @@ export class Load implements FeedHost {
     const feed = this.#open as Feed
     this.#open = null
     feed.frames.endKey(appears)
+    feed.sealIfCold()
     feed.sealIfFull()
   }
 }
