@@ -25,7 +25,8 @@ const DATA_BYTES_MIN = 160 * MiB
 const YOUNG_FLAG = '--max-semi-space-size=8'
 /**
  * Lets V8 collect young objects while it marks the heap in the background. Otherwise each such collection finishes the
- * marking at once, which blocks for half a second with six million objects. Later versions of V8 lack the flag.
+ * marking at once, which blocks for half a second with six million objects. An unknown flag would end the
+ * start, so only the version of V8 that it is tested with gets it.
  */
 const PHASE_FLAGS = process.versions.v8.startsWith('13.6.') ? ['--no-separate-gc-phases'] : []
 const HEAP_FLAG = /--max[-_](old[-_]space|heap)[-_]size/

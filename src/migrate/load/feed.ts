@@ -99,7 +99,7 @@ export class Feed {
     if (this.work >= WORK_MAX || this.frames.length >= this.#bytesMax) void this.seal()
   }
 
-  /** For the end of a key. Nodes take long for keys until they have compiled their code for them. */
+  /** Runs after each key. The nodes apply the first keys slowly, since their code is not optimized yet. */
   sealIfCold(): void {
     if (this.#number < COLD_PUTS && this.work >= COLD_WORK_MAX) void this.seal(1)
   }
