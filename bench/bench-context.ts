@@ -3,6 +3,7 @@
 import { join } from 'node:path'
 import { Cluster, type Leader } from './cluster.ts'
 import type { Contender, Driven, Plan } from './contender.ts'
+import type { HistoryPlan } from './history-plan.ts'
 import { ask, redisBenchmark, xadd } from './redis.ts'
 import type { Row } from './report.ts'
 
@@ -14,6 +15,7 @@ export type Context = {
   readonly plan: Plan
   /** Entries of the stream whose memory, snapshot and restart are measured. */
   readonly entries: number
+  readonly history: HistoryPlan
   /** Only to see that it runs. */
   readonly isQuick: boolean
   say(text: string): void

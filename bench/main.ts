@@ -8,6 +8,7 @@ import { loadavg, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command, InvalidArgumentError } from 'commander'
 import type { Context } from './bench-context.ts'
+import { HISTORY_PARTS } from './history-plan.ts'
 import { backupPhase } from './phase-backup.ts'
 import { brokersPhase } from './phase-brokers.ts'
 import { bullmqPhase } from './phase-bullmq.ts'
@@ -23,6 +24,7 @@ import { groupsPhase } from './phase-groups.ts'
 import { growthPhase } from './phase-growth.ts'
 import { sessionPhase, unaryPhase } from './phase-grpc.ts'
 import { handoffPhase } from './phase-handoff.ts'
+import { historyPhase } from './phase-history.ts'
 import { idlePhase } from './phase-idle.ts'
 import { jobsPhase } from './phase-jobs.ts'
 import { migratePhase } from './phase-migrate.ts'
@@ -45,6 +47,8 @@ const PLAN = { rounds: 5, seconds: 3, warmUpSeconds: 6 }
 const QUICK = { rounds: 2, seconds: 1, warmUpSeconds: 3 }
 const ENTRIES = 1_000_000
 const QUICK_ENTRIES = 200_000
+const HISTORY_GIB = 10
+const QUICK_HISTORY_GIB = 0.05
 
 type Flags = {
   json?: boolean
@@ -52,6 +56,9 @@ type Flags = {
   quick?: boolean
   dir: string
   rounds?: number
+  historyGib?: number
+  historyValueBytes: number
+  historyWithout: readonly string[]
 }
 
 const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
@@ -82,6 +89,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   move: movePhase,
   migrate: migratePhase,
   backup: backupPhase,
+  history: historyPhase,
   elastic: elasticPhase,
   idle: idlePhase,
   console: consolePhase,
@@ -89,20 +97,45 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
 }
 const NAMES: readonly string[] = [...Object.keys(PHASES), ...MILLION_PHASES]
 
-function phaseName(text: string, before: readonly string[]): string[] {
-  const names = text.split(',')
-  const unknown = names.find(name => !NAMES.includes(name))
-  if (unknown !== undefined) throw new InvalidArgumentError(`one of ${NAMES.join(', ')}`)
-  return [...before, ...names]
+function namesOf(known: readonly string[]): (text: string, before: readonly string[]) => string[] {
+  return (text, before) => {
+    const names = text.split(',')
+    const unknown = names.find(name => !known.includes(name))
+    if (unknown !== undefined) throw new InvalidArgumentError(`one of ${known.join(', ')}`)
+    return [...before, ...names]
+  }
+}
+
+function positive(text: string): number {
+  const number = Number(text)
+  if (!(Number.isFinite(number) && number > 0)) throw new InvalidArgumentError('a number above 0')
+  return number
 }
 
 function flagsOf(): Flags {
   return new Command('npm run bench --')
     .description('our cluster beside Redis, NATS and RabbitMQ, as ratios')
-    .option('--only <phase>', `of ${NAMES.join(', ')}; may be repeated`, phaseName, [])
+    .option('--only <phase>', `of ${NAMES.join(', ')}; may be repeated`, namesOf(NAMES), [])
     .option('--quick', 'few and short rounds: to see that it runs')
     .option('--rounds <n>', 'rounds of each measurement', Number)
     .option('--dir <dir>', 'on the filesystem to be measured', tmpdir())
+    .option(
+      '--history-gib <n>',
+      `values in the stream of history (default: ${HISTORY_GIB})`,
+      positive,
+    )
+    .option(
+      '--history-value-bytes <n>',
+      'of each of its values',
+      text => Math.ceil(positive(text)),
+      1024,
+    )
+    .option(
+      '--history-without <part>',
+      `of ${HISTORY_PARTS.join(', ')}; may be repeated`,
+      namesOf(HISTORY_PARTS),
+      [],
+    )
     .option('--json', 'print JSON')
     .parse()
     .opts<Flags>()
@@ -117,6 +150,11 @@ async function main(): Promise<void> {
     directory: mkdtempSync(join(flags.dir, 'slotcast-bench-')),
     plan: { ...plan, rounds: flags.rounds ?? plan.rounds },
     entries: flags.quick === true ? QUICK_ENTRIES : ENTRIES,
+    history: {
+      gib: flags.historyGib ?? (flags.quick === true ? QUICK_HISTORY_GIB : HISTORY_GIB),
+      valueBytes: flags.historyValueBytes,
+      parts: HISTORY_PARTS.filter(part => !flags.historyWithout.includes(part)),
+    },
     isQuick: flags.quick === true,
     say: text => process.stderr.write(`  ${text}\n`),
     row: row => rows.push(row),

@@ -10,8 +10,10 @@ import { freePortBase, isInstalled, pause, run, Service } from './processes.ts'
 
 const SERVERS = 3
 const START_SECONDS = 30
-const STREAM = 'BENCH'
-const SUBJECT = 'bench.orders'
+/** A server checks its files when it starts. */
+const RESTART_SECONDS = 300
+export const STREAM = 'BENCH'
+export const SUBJECT = 'bench.orders'
 /** A publish without an answer for so long is lost: JetStream says nothing of those it dropped. */
 const ANSWER_MS = 500
 const CRLF = Buffer.from('\r\n')
@@ -24,7 +26,8 @@ export async function canNatsSync(): Promise<boolean> {
 }
 
 export class NatsCluster {
-  readonly #services: Service[] = []
+  readonly #files: string[] = []
+  #services: Service[] = []
   #portBase = 0
   /** Where the stream's leader is: publishing there saves a hop. */
   leader = 0
@@ -50,15 +53,28 @@ export class NatsCluster {
           `cluster { name: bench, listen: 127.0.0.1:${cluster.#portBase + 10 + i}, routes: ${JSON.stringify(routes)} }`,
         ].join('\n'),
       )
-      cluster.#services.push(new Service(`nats-server ${i}`, 'nats-server', ['-c', file]))
+      cluster.#files.push(file)
     }
+    cluster.#spawn()
     await cluster.awaitLeader()
     return cluster
   }
 
+  #spawn(): void {
+    this.#services = this.#files.map(
+      (file, i) => new Service(`nats-server ${i}`, 'nats-server', ['-c', file]),
+    )
+  }
+
+  async restart(): Promise<void> {
+    await this.stop()
+    this.#spawn()
+    await this.awaitLeader(RESTART_SECONDS)
+  }
+
   /** Waits until the stream has a leader that acknowledges publishes. The servers elect after each pause. */
-  async awaitLeader(): Promise<void> {
-    await this.#services[0]?.until(() => this.#makeStream(), START_SECONDS)
+  async awaitLeader(seconds = START_SECONDS): Promise<void> {
+    await this.#services[0]?.until(() => this.#makeStream(), seconds)
   }
 
   pids(): number[] {
@@ -100,9 +116,9 @@ export class NatsCluster {
 }
 
 /** One request; resolves with the answer. */
-function natsRequest(port: number, subject: string, body: object): Promise<string> {
+export function natsRequest(port: number, subject: string, body: object | null): Promise<string> {
   return new Promise((resolve, reject) => {
-    const payload = JSON.stringify(body)
+    const payload = body === null ? '' : JSON.stringify(body)
     const connection = new NatsConnection(port, '_INBOX.ask', answer => {
       connection.close()
       resolve(answer.toString())
@@ -124,15 +140,15 @@ export function natsPublish(subject: string, reply: string, payload: Buffer): Bu
   ])
 }
 
-class NatsConnection {
+export class NatsConnection {
   readonly #socket: Socket
-  readonly #took: (payload: Buffer) => void
+  readonly #took: (payload: Buffer, line: string) => void
   #rest: Buffer = Buffer.alloc(0)
   failed: (error: Error) => void = () => {}
   /** After each piece of input. */
   read: () => void = () => {}
 
-  constructor(port: number, inbox: string, took: (payload: Buffer) => void) {
+  constructor(port: number, inbox: string, took: (payload: Buffer, line: string) => void) {
     this.#took = took
     this.#socket = connect({ port, host: '127.0.0.1', noDelay: true })
     this.#socket.on('error', error => this.failed(error))
@@ -142,6 +158,11 @@ class NatsConnection {
 
   write(bytes: Buffer): void {
     this.#socket.write(bytes)
+  }
+
+  /** Closes once all is sent. */
+  end(): void {
+    this.#socket.end()
   }
 
   close(): void {
@@ -158,7 +179,7 @@ class NatsConnection {
       if (line.startsWith('MSG ')) {
         const length = Number(line.slice(line.lastIndexOf(' ') + 1))
         if (end + 4 + length > input.length) break
-        this.#took(input.subarray(end + 2, end + 2 + length))
+        this.#took(input.subarray(end + 2, end + 2 + length), line)
         at = end + 4 + length
         continue
       }

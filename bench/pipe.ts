@@ -21,9 +21,11 @@ export class Pipe {
     socket.on('close', () => this.#fail(new Error('the connection was closed')))
   }
 
-  static open(port: number): Promise<Pipe> {
+  /** @param silentMs after so long without traffic it fails; 0: never */
+  static open(port: number, silentMs = 0): Promise<Pipe> {
     return new Promise((resolve, reject) => {
-      const socket = connect({ host: '127.0.0.1', port, noDelay: true })
+      const socket = connect({ host: '127.0.0.1', port, noDelay: true, timeout: silentMs })
+      socket.once('timeout', () => socket.destroy(new Error('no answer comes')))
       socket.once('error', reject)
       socket.once('connect', () => resolve(new Pipe(socket)))
     })
