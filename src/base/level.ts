@@ -17,6 +17,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'scripts move large backlogs and see microseconds, WATCH ignores the removal of other keys',
   'a script that is stopped changes nothing, dead letters and patterns have bounds, a last attempt is made alone',
   'hash fields expire, functions, HyperLogLog, more commands on strings',
+  'old entries of long streams move from memory to disk',
 ]
 
 /** The only level of builds that name none. */
@@ -41,6 +42,8 @@ export const BACKLOG_LEVEL: Level = 6
 export const UNDO_LEVEL: Level = 7
 /** From this level on hash fields expire, and there are functions, HyperLogLogs and more commands on strings. */
 export const REDIS_8_LEVEL: Level = 8
+/** From this level on old blocks of streams move into extents (docs/internals/extents.md). */
+export const EXTENTS_LEVEL: Level = 9
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

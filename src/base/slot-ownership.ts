@@ -57,6 +57,8 @@ export interface SlotOwnership {
 export interface SlotExport {
   /** All keys were returned: only changes follow. */
   readonly isCopied: boolean
+  /** It sends extents that were closed since it began, and must be faster than the writes that make them. */
+  readonly isChasing: boolean
   /** Bytes of the changes that were not returned yet. */
   readonly backlog: number
   /** The last fill was returned. */

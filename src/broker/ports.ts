@@ -67,6 +67,7 @@ export type MachinePort = Pick<
   | 'evaluate'
   | 'isFull'
   | 'query'
+  | 'prefetch'
   | 'replyBytesMax'
   | 'watch'
   | 'isChanged'

@@ -243,7 +243,25 @@ export const OPTIONS = {
     kind: 'size',
     default: 32 * MiB,
     range: [0, 64 * GiB],
-    doc: 'Free disk space below which the node refuses to add data (`MISCONF`).',
+    doc: 'Free disk space below which the node refuses to add data (`MISCONF`). It grows by an eighth of the node’s extents, up to 1 GiB more.',
+  },
+  'cluster.storage.extent_bytes': {
+    kind: 'size',
+    default: 4 * MiB,
+    range: [0, 16 * MiB],
+    doc: 'Size of the files, called extents, into which old entries of long streams move. A stream keeps up to twice as much in memory. With 0 no more entries move, and those on disk stay readable.',
+  },
+  'cluster.storage.extent_cache_bytes': {
+    kind: 'size',
+    default: 0,
+    range: [0, 64 * GiB],
+    doc: 'Memory for entries that were read from extents. 0 means an eighth of the limit for data, from 8 to 256 MiB.',
+  },
+  'cluster.storage.scrub_ms': {
+    kind: 'duration',
+    default: 7 * 86_400_000,
+    range: [0, 365 * 86_400_000],
+    doc: 'Each extent is read and checked once in this time, and repaired if it is damaged. 0 means never.',
   },
   'cluster.backup.pin_bytes': {
     kind: 'size',

@@ -24,6 +24,8 @@ export type HealthPorts = {
   readonly leaderOf: (shard: ShardId) => NodeId
   readonly conditions: Pick<Conditions, 'warnings'>
   readonly slowApplies: Pick<SlowApplyLogger, 'sentences'>
+  /** Absent: the node has none. */
+  readonly extents?: { readonly obstacle: string | null; readonly warnings: readonly string[] }
   /** The node does not know its users, and lets nobody in. */
   readonly lacksUsers: () => boolean
   /** The clients that are served without a password. */
@@ -63,6 +65,8 @@ export class Health {
     const { estrangement } = peerRuns
     if (estrangement !== null) return estrangement
     for (const replica of replicas()) if (replica.damage !== null) return describeDamage(replica)
+    const stall = this.#ports.extents?.obstacle ?? null
+    if (stall !== null) return stall
     if (map().epoch === 0)
       return peerRuns.knowsCluster
         ? 'waiting for the map, which shard 0 has'
@@ -107,6 +111,7 @@ export class Health {
       ...(isCutOff ? [CUT_OFF] : []),
       ...this.#leaderless,
       ...slowApplies.sentences,
+      ...(this.#ports.extents?.warnings ?? []),
       ...this.#access,
       ...(notice === null ? [] : [notice]),
     ]

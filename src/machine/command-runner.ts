@@ -10,6 +10,7 @@ import type { Exporter } from './moves/exporter.ts'
 import type { Ownership } from './moves/ownership.ts'
 import type { Queries } from './queries.ts'
 import type { Reply } from './replies/reply.ts'
+import { ReplyRoom } from './replies/reply-room.ts'
 import { Savepoint } from './undo/savepoint.ts'
 
 /** Spreads an index over 32 bits (2^32 / golden ratio). */
@@ -59,7 +60,21 @@ export class CommandRunner {
     return isError(args) ? args : this.query(spec, args, at)
   }
 
-  /** The same. @param args what `spec.parse` made of its words */
+  /** Runs a read only to see what it needs of extents. It takes no room, sends no event and is not counted. */
+  rehearse(spec: CommandSpec, argv: Argv, at: ApplyContext): void {
+    const { shared } = this.keyspace
+    const { listener, isAsked } = shared
+    const room = new ReplyRoom()
+    room.begin(at.room.left)
+    Object.assign(shared, { listener: null, isAsked: false })
+    try {
+      this.read(spec, argv, { ...at, room, kept: false })
+    } finally {
+      Object.assign(shared, { listener, isAsked })
+    }
+  }
+
+  /** The same as `read`. @param args what `spec.parse` made of its words */
   query(spec: CommandSpec, args: unknown, at: ApplyContext): Reply | Wait {
     const { shared } = this.keyspace
     const context = at.kept

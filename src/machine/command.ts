@@ -10,7 +10,8 @@
 //   3. Write it in the same folder with `command()`, and see that commands/table.ts lists it. Give it `apply` or
 //      `query`, never both, and a `level`: released builds do not know it.
 //   4. If it can wait, return Wait when it finds nothing, also when it runs again.
-//   5. If it visits elements that it does not name, estimate that in WORK (cost/work.ts).
+//   5. If it visits elements that it does not name, estimate that in WORK (cost/work.ts). A write that reads old
+//      entries of a stream needs a `forecast`.
 //   6. If it asks all shards or belongs in the audit log, add it to the broker's FAN_OUTS or AUDITED.
 //   7. Record its transcript under test/compat/conformance/.
 
@@ -99,6 +100,9 @@ export type ApplyContext = {
    */
   readonly taking: ReplyRoom
 }
+
+/** What a forecast knows of the circumstances. */
+export type Forecasting = Pick<ApplyContext, 'now'> & { readonly taking: Pick<ReplyRoom, 'left'> }
 
 /** What a command adds to a key, for commands that wait there. */
 export type Feed = {
@@ -248,6 +252,10 @@ export interface CommandFunctions<A> {
    * see the limit.
    */
   bounded?(args: A, argv: Argv, bytes: number): Argv | null
+  /** Asks for what `apply` will read of extents (stream/extents/forecasts.ts). Absent: nothing. */
+  forecast?(state: Keyspace, argv: Argv, at: Forecasting, args: A): void
+  /** False: `forecast` would ask for nothing. It spares a frequent command the attempt. */
+  mayRead?(state: Keyspace, argv: Argv, args: A): boolean
   /**
    * Changes the state, which is the selected database. Runs on every replica, so it must be deterministic: time and
    * random numbers come from `at`.

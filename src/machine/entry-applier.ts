@@ -39,6 +39,7 @@ import { slotAt } from './moves/command-slot.ts'
 import type { Ownership } from './moves/ownership.ts'
 import { applyStep } from './moves/steps.ts'
 import type { Observer } from './observer.ts'
+import { PausedCommand } from './paused-command.ts'
 import { blockingPop, scriptPop } from './pops.ts'
 import { Prng } from './prng.ts'
 import {
@@ -59,14 +60,23 @@ import { ScriptRunner } from './scripts/script-runner.ts'
 import { transactionSpent } from './scripts/shared-work.ts'
 import { setBlockEntries } from './stream/commands/block-entries.ts'
 import { type Election, isOutdated, NO_ELECTION } from './stream/delivery/election.ts'
+import { closeBlocks, rewriteExtent } from './stream/extents/closing.ts'
+import { Unreadable } from './stream/extents/extent-table.ts'
+import { StalledCommand, type Steps } from './stream/extents/stalled-command.ts'
 import { TransactionRun, type TransactionSteps } from './transaction-run.ts'
 
 const notAWrite = fail('ERR the command does not change anything')
 
-/** The commands that run during an exclusive load, beside steps. They concern no key. */
-const DURING_LOAD: readonly unknown[] = [loadScript, flushScripts, setBlockEntries]
+/** The commands that run during an exclusive load, beside steps. They change no key's content. */
+const DURING_LOAD: readonly unknown[] = [
+  loadScript,
+  flushScripts,
+  setBlockEntries,
+  closeBlocks,
+  rewriteExtent,
+]
 
-type Outcome = Reply | Wait | PausedScript
+type Outcome = Reply | Wait | PausedCommand
 
 type Entry = {
   readonly payload: Buffer
@@ -99,6 +109,8 @@ export class EntryApplier implements TransactionSteps {
   #transaction: TransactionRun | null = null
   /** The script that the next `resume` continues. Its command is in `#argv`. */
   #script: PausedScript | null = null
+  /** The command that waits for the disk. It is in `#argv` too. */
+  stalled: StalledCommand | null = null
   /** The time that the paused script has taken so far, as the observer has measured it. */
   #scriptMs: Ms = 0
   /** Whether this call of `resume`, or the last one, has run a script or another command that may take as long. */
@@ -149,6 +161,11 @@ export class EntryApplier implements TransactionSteps {
   /** See `Machine.abandon`. */
   abandon(): void {
     this.#script?.abandon()
+    if (this.stalled === null) return
+    this.stalled.abandon()
+    this.stalled = null
+    this.#transaction = null
+    this.#entry = null
   }
 
   /** See `Machine.begin`. */
@@ -193,7 +210,9 @@ export class EntryApplier implements TransactionSteps {
     const entry = this.#entry
     if (entry === null) return true
     const { payload, outcomes, count } = entry
-    if (this.#position > 0 || this.#isInStep) this.#observer?.resumed(this.#scriptMs)
+    this.#keyspace.shared.extents.isInEntry = true
+    if (this.#position > 0 || this.#isInStep || this.stalled !== null)
+      this.#observer?.resumed(this.#scriptMs)
     this.#keyspace.shared.begin(this.#at.now, this.index)
     this.#keyspace.shared.level = this.#at.level
     this.#keyspace.shared.isAsked = outcomes !== null
@@ -201,6 +220,7 @@ export class EntryApplier implements TransactionSteps {
     this.#repeats.forget()
     this.mustPause = false
     if (this.#script !== null && !this.#resumeScript(this.#script, most)) return this.#pause()
+    if (this.stalled !== null && !this.#resumeStalled(this.stalled, most)) return this.#pause()
     for (let left = most; this.#position < count; this.#position += 1) {
       if (left <= 0 || this.mustPause) return this.#pause()
       const from = this.#end
@@ -215,10 +235,11 @@ export class EntryApplier implements TransactionSteps {
       if (outcome === null) {
         const transaction = this.#transaction as unknown as TransactionRun
         left = transaction.run(this, left)
-        if (!transaction.isDone || this.#script !== null) return this.#pause()
+        if (!transaction.isDone || this.#script !== null || this.stalled !== null)
+          return this.#pause()
         this.#transaction = null
         outcome = transaction.end()
-      } else if (outcome instanceof PausedScript) {
+      } else if (outcome instanceof PausedCommand) {
         outcome.onEnd(reply => {
           outcomes?.push(reply)
           this.#position += 1
@@ -249,6 +270,30 @@ export class EntryApplier implements TransactionSteps {
     return true
   }
 
+  /** @returns whether it has run */
+  #resumeStalled(stalled: StalledCommand, most: number): boolean {
+    // Reads may have looked up other keys meanwhile.
+    this.#keyspace.lastSlot = NO_SLOT
+    const hasRun = stalled.resume(most === Number.POSITIVE_INFINITY)
+    if (hasRun) this.stalled = null
+    else this.mustPause = true
+    return hasRun
+  }
+
+  /** Runs a command now, or once the disk has caught up with it. */
+  #whenLoaded(steps: Steps): Outcome {
+    const outcome = StalledCommand.begin(this.#keyspace.shared.extents, steps)
+    if (!(outcome instanceof StalledCommand)) return outcome
+    this.stalled = outcome
+    this.mustPause = true
+    return outcome
+  }
+
+  /** For a command that may make an extent. */
+  #whenWritten(run: Steps['run']): Outcome {
+    return this.#whenLoaded({ forecast: () => {}, addsExtent: true, run })
+  }
+
   #pause(): false {
     this.#scriptMs = this.#observer?.paused() ?? 0
     this.#keyspace.shared.rest()
@@ -268,10 +313,12 @@ export class EntryApplier implements TransactionSteps {
     while (this.#entry !== null && (!this.mustPause || this.#isInStep)) this.#resumeFatally()
   }
 
-  /** Like `reachCommand`, for a reader of figures. Also stops within a script, and between those of a transaction. */
+  /** Like `reachCommand`, for a reader of figures. Also stops within a script or a transaction that has paused. */
   reachPause(): void {
-    while (this.#entry !== null && (!this.mustPause || this.#transaction?.scriptWork === null))
+    while (this.#entry !== null && this.stalled === null) {
+      if (this.mustPause && this.#transaction?.scriptWork !== null) return
       this.#resumeFatally()
+    }
   }
 
   /** Whether a script or a transaction has begun and not ended. */
@@ -370,8 +417,30 @@ export class EntryApplier implements TransactionSteps {
   /** Runs the command in `#argv`, which must be a write. */
   #execute(at: ApplyContext): Outcome {
     const spec = machineTable.find(this.#argv)
-    if (isError(spec)) return this.#applyStep() ?? this.#applyLoadStep() ?? spec
+    if (isError(spec))
+      return this.#whenWritten(() => this.#applyStep() ?? this.#applyLoadStep() ?? spec)
     if (spec.apply === undefined) return this.#executeScript(spec, at)
+    if (spec === closeBlocks) return this.#whenWritten(() => this.#write(spec, at))
+    return this.#mayRead(spec) ? this.#writeWhenLoaded(spec, at) : this.#write(spec, at)
+  }
+
+  /** Whether the write in `#argv` may read extents. @param args if they are known */
+  #mayRead(spec: CommandSpec, args?: unknown): boolean {
+    const { keyspace } = this.runner
+    if (spec.forecast === undefined || !keyspace.shared.extents.mayDefer) return false
+    return args === undefined || spec.mayRead?.(keyspace, this.#argv, args) !== false
+  }
+
+  /** Others may parse commands while it waits, so each step parses anew. */
+  #writeWhenLoaded(spec: CommandSpec, at: ApplyContext): Outcome {
+    const forecast = (): void => {
+      const args = spec.parse?.(this.#argv)
+      if (!isError(args)) spec.forecast?.(this.runner.keyspace, this.#argv, at, args)
+    }
+    return this.#whenLoaded({ forecast, run: () => this.#write(spec, at) })
+  }
+
+  #write(spec: CommandSpec, at: ApplyContext): Reply | Wait {
     const observer = this.#observer
     if (observer !== null) observer.begin(spec, this.#position)
     const args = spec.parse === undefined ? undefined : spec.parse(this.#argv)
@@ -425,8 +494,9 @@ export class EntryApplier implements TransactionSteps {
   }
 
   /** Runs the command in `#argv` with the spec and the parsed arguments of the one before. */
-  #executeRepeat(at: ApplyContext): Reply | Wait {
+  #executeRepeat(at: ApplyContext): Outcome {
     const spec = this.#repeats.spec as CommandSpec
+    if (spec === closeBlocks || this.#mayRead(spec, this.#repeats.args)) return this.#execute(at)
     const observer = this.#observer
     if (observer !== null) observer.begin(spec, this.#position)
     const outcome = this.runner.change(spec, this.#repeats.args, this.#argv, at)
@@ -445,38 +515,60 @@ export class EntryApplier implements TransactionSteps {
     return null
   }
 
-  runParsed(at: ApplyContext): Reply | PausedScript {
+  runParsed(at: ApplyContext): Outcome {
     const spec = machineTable.find(this.#argv)
     if (isError(spec)) return spec
     if (this.#transaction?.scriptWork?.admits(this.runner.keyspace, spec, this.#argv) === false)
       return transactionSpent
-    let outcome: Outcome
     if (spec.query === undefined) {
-      outcome = this.#execute(at)
-      if (outcome instanceof PausedScript) return outcome.onEnd(reply => this.#room.made(reply))
-      if (!(outcome instanceof Wait)) this.#room.made(outcome)
-    } else {
-      // Reads change nothing and have their own random numbers, so replicas without the client skip
-      // them. If the reply is kept, every replica runs them with the entry's random numbers.
-      if (!at.asked) return NULL_ARRAY
-      const observer = this.#observer
-      if (observer !== null) observer.begin(spec, this.#position)
-      outcome = this.#readInTransaction(spec, at)
-      if (observer !== null) observer.end(this.#argv, outcome)
+      const outcome = this.#execute(at)
+      if (outcome instanceof PausedCommand) return outcome.onEnd(late => this.#count(late))
+      this.#count(outcome)
+      return outcome
     }
-    return outcome instanceof Wait ? NULL_ARRAY : outcome
+    // Reads change nothing and have their own random numbers, so replicas without the client skip
+    // them. If the reply is kept, every replica runs them with the entry's random numbers.
+    if (!at.asked) return NULL_ARRAY
+    const { extents } = this.#keyspace.shared
+    const isOfStream = spec.group === 'stream' || spec.name === 'dump'
+    if (!isOfStream || !extents.mayDefer) return this.#readInTransaction(spec, at)
+    const isOptional = !at.kept
+    const reading =
+      <T>(read: () => T) =>
+      (): T => {
+        extents.isInEntry = !isOptional
+        try {
+          return read()
+        } finally {
+          extents.isInEntry = true
+        }
+      }
+    return this.#whenLoaded({
+      forecast: reading(() => this.runner.rehearse(spec, this.#argv, at)),
+      run: reading(() => this.#readInTransaction(spec, at)),
+      isOptional,
+    })
+  }
+
+  /** Takes room for the reply to a write in a transaction. */
+  #count(outcome: Reply | Wait): void {
+    if (!(outcome instanceof Wait)) this.#room.made(outcome)
   }
 
   /** A read that throws has changed nothing: the client gets an error, and the transaction continues. */
   #readInTransaction(spec: CommandSpec, at: ApplyContext): Reply | Wait {
+    const observer = this.#observer
+    observer?.begin(spec, this.#position)
+    let outcome: Reply | Wait = internalError
     try {
-      return this.runner.read(spec, this.#argv, at)
+      outcome = this.runner.read(spec, this.#argv, at)
     } catch (error) {
       const { faults } = this.#env
-      if (faults === null) throw error
+      if (faults === null || error instanceof Unreadable) throw error
       faults.survive(error, spec.name)
-      return internalError
     }
+    observer?.end(this.#argv, outcome)
+    return outcome
   }
 
   /** Whether a watched key has changed since `Machine.watch`. */
@@ -507,18 +599,27 @@ export class EntryApplier implements TransactionSteps {
     this.#keptAt ??= { ...this.#at, asked: true, kept: true }
     this.#keyspace.lastSlot = NO_SLOT
     const outcome = this.#applyOne(payload, end, this.#keptAt)
-    if (slot < 0 && ownership.isKnown) {
-      // Most commands find or create a key, which knows its slot.
-      slot = this.#keyspace.lastSlot
-      if (slot < 0) slot = Math.max(NO_SLOT, slotAt(payload, end))
-    }
-    if (outcome !== null && !(outcome instanceof PausedScript)) {
+    if (outcome instanceof StalledCommand)
+      return outcome.onEnd(late =>
+        this.#keep(sessions, known, sequence, this.#slotOfRun(slot, end), late),
+      )
+    slot = this.#slotOfRun(slot, end)
+    if (outcome !== null && !(outcome instanceof PausedCommand)) {
       this.#keep(sessions, known, sequence, slot, outcome)
       return outcome
     }
     const keep = this.#keep.bind(this, sessions, known, sequence, slot)
     if (outcome === null) (this.#transaction as TransactionRun).keep = keep
     return outcome?.onEnd(keep) ?? null
+  }
+
+  /** The slot of the command at `position`, which has just run. @param slot negative: it is not known yet */
+  #slotOfRun(slot: Slot, position: number): Slot {
+    if (slot >= 0 || !this.#ownership.isKnown) return slot
+    // Most commands find or create a key, which knows its slot.
+    const { lastSlot } = this.#keyspace
+    if (lastSlot >= 0) return lastSlot
+    return Math.max(NO_SLOT, slotAt((this.#entry as Entry).payload, position))
   }
 
   #keep(

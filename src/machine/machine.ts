@@ -1,8 +1,10 @@
 // The state machine of one shard: applies entries, answers queries, writes and restores snapshots.
 
 import type { Argv } from '../base/argv.ts'
+import type { Clock } from '../base/clock.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { type Database, qualifiedKey } from '../base/database.ts'
+import type { ExtentKeeper, PendingFetch } from '../base/extent.ts'
 import { type Faults, fatal } from '../base/faults.ts'
 import type { Grants } from '../base/grant.ts'
 import type { Level } from '../base/level.ts'
@@ -16,7 +18,7 @@ import {
 } from '../base/slot-ownership.ts'
 import type { Watched } from '../base/transaction.ts'
 import type { Index, Ms, Term } from '../base/types.ts'
-import type { Wait } from '../base/wait.ts'
+import { Wait } from '../base/wait.ts'
 import { Blocking } from './blocking.ts'
 import type { CommandSpec } from './command.ts'
 import { CommandRunner } from './command-runner.ts'
@@ -33,7 +35,7 @@ import { Ownership, slotHeld, slotMoved } from './moves/ownership.ts'
 import { estimate, type SlotSize, slotChecksum } from './moves/slot-measures.ts'
 import type { Observer } from './observer.ts'
 import { Queries } from './queries.ts'
-import type { Reply } from './replies/reply.ts'
+import type { ErrorReply, Reply } from './replies/reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './replies/reply-room.ts'
 import type { PausedScript } from './scripts/paused-script.ts'
 import type { ScriptPorts } from './scripts/ports.ts'
@@ -44,8 +46,15 @@ import { AlarmClock, type AlarmEnv } from './stream/delivery/alarm-clock.ts'
 import type { DeliveryCounters } from './stream/delivery/counters.ts'
 import type { Election } from './stream/delivery/election.ts'
 import type { Calendar } from './stream/delivery/recurrence.ts'
+import type { Extent } from './stream/extents/extent.ts'
+import type { ExtentTable } from './stream/extents/extent-table.ts'
+import { Fetch } from './stream/extents/fetch.ts'
+import { extentsOf } from './stream/extents/named.ts'
 
 const SWEEP = moveCommand({ kind: 'sweep' })
+const READ_ATTEMPTS_MAX = 256
+/** The outcome of a read that lacks a block. `tryRead` does not pass it on. */
+const DISCARDED = new Wait([], 0)
 
 export class Machine implements MachineEnv, AlarmEnv {
   observer: Observer | null = null
@@ -56,6 +65,9 @@ export class Machine implements MachineEnv, AlarmEnv {
   scriptPorts: ScriptPorts | null = null
   isFull: () => boolean = () => false
   grants: Grants | null = null
+  /** For the replica (replica/ports.ts). */
+  keeper: ExtentKeeper | null = null
+  lacksDisk: () => boolean = () => false
   /** Whether a leader on this node proposes to remove expired keys. They are dead either way. */
   activeExpire = true
   replyBytesMax: () => number = () => REPLY_BYTES_MAX
@@ -76,6 +88,9 @@ export class Machine implements MachineEnv, AlarmEnv {
   readonly blocking = new Blocking(this.#keyspace)
   /** What is due by time, for the leader. */
   readonly alarms = new AlarmClock(this)
+  readonly extents: ExtentTable = this.#keyspace.shared.extents
+  /** What the read that `tryRead` runs has asked for; null: none runs. */
+  #fetch: Fetch | null = null
   readonly #room = new ReplyRoom()
   readonly #expiry = new ActiveExpiry(this.#keyspace)
 
@@ -91,6 +106,11 @@ export class Machine implements MachineEnv, AlarmEnv {
   get keyspace(): Keyspace {
     this.#applier.reachPause()
     return this.#keyspace
+  }
+
+  /** For a look that may come in the middle of an entry, and must not hurry it. */
+  get databases(): readonly Keyspace[] {
+    return this.#keyspace.databases
   }
 
   /** When the last entry was proposed, by the cluster clock; 0: none was applied. */
@@ -148,6 +168,63 @@ export class Machine implements MachineEnv, AlarmEnv {
     return this.#applier.resume(most)
   }
 
+  /** Whether applying waits for the disk, or for a repair. */
+  get isStalled(): boolean {
+    const { stalled } = this.#applier
+    if (stalled !== null) return !stalled.isReady
+    return this.extents.suspects.size > 0 && !this.#applier.isApplying
+  }
+
+  /** The extent without which no more can be applied, although no replica could repair it; null: none. */
+  get lostExtent(): Extent | null {
+    return (
+      this.#applier.stalled?.lost ?? [...this.extents.suspects].find(each => each.isLost) ?? null
+    )
+  }
+
+  /** The extents that the state names. */
+  namedExtents(): readonly Extent[] {
+    return extentsOf(this.#ownership, this.load.state)
+  }
+
+  /**
+   * Begins to load what a write will read of extents, while its entry is replicated.
+   *
+   * @returns the refusal if that is lost, since the entry would stop the shard
+   */
+  prefetch(
+    spec: CommandSpec,
+    argv: Argv,
+    args: unknown,
+    clock: Pick<Clock, 'now'>,
+  ): ErrorReply | null {
+    if (spec.forecast === undefined || !this.extents.mayDefer) return null
+    const keyspace = this.#keyspace.database(argv.database)
+    if (spec.mayRead?.(keyspace, argv, args) === false) return null
+    const at = { now: Math.floor(clock.now()), taking: { left: this.replyBytesMax() } }
+    return this.extents.prefetch(() => spec.forecast?.(keyspace, argv, at, args))
+  }
+
+  /** See `StateMachine.tryRead`. */
+  tryRead<T>(read: () => T, earlier: PendingFetch | null): T | PendingFetch {
+    const fetch = (earlier as Fetch | null) ?? new Fetch(this.extents.cache, false)
+    fetch.begin()
+    // The state moves on between two attempts, so they might never end. The last one reads at once.
+    this.#fetch = fetch.attempts > READ_ATTEMPTS_MAX ? null : fetch
+    try {
+      const outcome = read()
+      if (fetch.isLacking) return fetch
+      if (earlier !== null || !fetch.isEmpty) fetch.release()
+      return outcome
+    } finally {
+      this.#fetch = null
+    }
+  }
+
+  get mayDefer(): boolean {
+    return this.extents.mayDefer
+  }
+
   /** The current entry will not be applied any further. */
   abandon(): void {
     this.#applier.abandon()
@@ -186,7 +263,10 @@ export class Machine implements MachineEnv, AlarmEnv {
     if (readRefusal !== null) return readRefusal
     if (room === null) this.#room.begin(this.replyBytesMax())
     const at = this.#queries.context(now, room ?? this.#room, this.clusterLevel())
-    return this.#queries.run(this.#keyspace.database(database), spec, args, at, quiet)
+    const keyspace = this.#keyspace.database(database)
+    if (this.#fetch === null) return this.#queries.run(keyspace, spec, args, at, quiet)
+    const run = (): Reply | Wait => this.#queries.run(keyspace, spec, args, at, quiet)
+    return this.extents.attempt(this.#fetch, run) ?? DISCARDED
   }
 
   /**
@@ -222,12 +302,15 @@ export class Machine implements MachineEnv, AlarmEnv {
    */
   exportSlots(move: number, ranges: Ranges): SlotExport | null {
     this.#applier.finish()
-    this.#keyspace.shared.savepoint?.release()
     const { states } = this.#keyspace
     const ownership = this.#ownership
     if (!ownership.isKnown || slotsIn(ranges).some(slot => states.hides(slot))) return null
     ownership.exporter?.close()
-    ownership.exporter = new Exporter(ownership, { move, ranges }, this.#applier.index, this.time)
+    ownership.exporter = new Exporter(ownership, { move, ranges }, () => {
+      if (this.#applier.isApplying) return null
+      this.#keyspace.shared.savepoint?.release()
+      return { index: this.#applier.index, now: this.time }
+    })
     return ownership.exporter
   }
 
@@ -321,7 +404,8 @@ export class Machine implements MachineEnv, AlarmEnv {
       this.#applier.runner.digest = digest
       this.#applier.index = index
       this.#applier.elected(election)
-    })
+      this.extents.suspects.clear()
+    }, this.extents)
   }
 
   /**

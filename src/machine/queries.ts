@@ -9,6 +9,7 @@ import type { Keyspace } from './keys/keyspace.ts'
 import { Prng } from './prng.ts'
 import type { Reply } from './replies/reply.ts'
 import { ReplyRoom, replyTooLarge } from './replies/reply-room.ts'
+import { Unreadable } from './stream/extents/extent-table.ts'
 
 export class Queries {
   /** Random numbers for queries, which need not agree between replicas. */
@@ -57,7 +58,14 @@ export class Queries {
     if (room.isSpent) return replyTooLarge
     keyspace.pack()
     keyspace.shared.begin(at.now, null, quiet)
-    const outcome = spec.query(keyspace, args, at)
+    let outcome: Reply | Wait
+    try {
+      outcome = spec.query(keyspace, args, at)
+    } catch (error) {
+      // What an entry reads may decide the state, so it cannot make do with an error.
+      if (!(error instanceof Unreadable) || keyspace.shared.extents.isInEntry) throw error
+      return error.reply
+    }
     if (room.isSpent) return replyTooLarge
     if (outcome instanceof Wait) {
       outcome.madeIn(keyspace.number, keyspace.shared.changeNumber)

@@ -49,6 +49,9 @@ import { cutOwnership, PRODUCER, readOwnership, sessionsRead } from './moves/own
 import { readProducer } from './producers/sessions.ts'
 import { SCRIPT_FRAME, ScriptTable } from './scripts/script-table.ts'
 import { type Election, NO_ELECTION } from './stream/delivery/election.ts'
+import type { Extent } from './stream/extents/extent.ts'
+import { ExtentTable } from './stream/extents/extent-table.ts'
+import { extentsOf } from './stream/extents/named.ts'
 import { BLOCK_ENTRIES } from './stream/stream.ts'
 
 /** Each state is written in the oldest version that can represent it. This one is for shards that know their slots. */
@@ -138,6 +141,8 @@ function recentRemovalsOf({ history: { removals } }: Keyspace): Frames[] {
 
 /** Reads the state as of the cut. */
 export class SnapshotCut {
+  /** Those that it names. Their bytes are not part of it. */
+  readonly extents: readonly Extent[]
   readonly #keys: KeysCut[] = []
   /** All before END. */
   readonly #frames: Required<Frames>
@@ -147,6 +152,7 @@ export class SnapshotCut {
   #checksum = 0
 
   constructor(state: State) {
+    this.extents = extentsOf(state.ownership, state.load)
     const parts = [headOf(state), ...electionOf(state.election), ...scriptTimeOf(state.keyspace)]
     for (const keyspace of state.keyspace.databases) {
       const keys = new KeysCut(keyspace)
@@ -213,9 +219,15 @@ export class SnapshotBuilder {
   #checksum = 0
   #ended = false
 
-  /** @param install gets the complete state */
-  constructor(install: (state: State) => void) {
+  /** @param install gets the complete state @param extents of the machine that gets it */
+  constructor(install: (state: State) => void, extents = new ExtentTable()) {
     this.#install = install
+    this.#keyspace.shared.extents = extents
+  }
+
+  /** The extents that the state names, once all of it is written. */
+  get extents(): readonly Extent[] {
+    return extentsOf(this.#ownership, this.#load)
   }
 
   write(chunk: Uint8Array): void {
@@ -229,7 +241,7 @@ export class SnapshotBuilder {
     assert(!this.#ended, 'nothing follows the end of a snapshot')
     if (type === PART) {
       assert(this.#key !== null, 'a part has a key')
-      const flaw = this.#key.builder.read(reader)
+      const flaw = this.#key.builder.read(reader, this.#keyspace.shared.extents)
       assert(flaw === null, () => `a snapshot has valid values: ${flaw}`)
       return
     }
@@ -243,7 +255,7 @@ export class SnapshotBuilder {
     else if (type === SCRIPT_FRAME) this.#scripts.read(reader)
     else if (type === PRODUCER) this.#readProducer(reader)
     else if (type === END) this.#readEnd(reader)
-    else if (isLoadFrame(type)) readLoad(this.#load, type, reader)
+    else if (isLoadFrame(type)) readLoad(this.#load, type, reader, this.#keyspace.shared.extents)
     else readOwnership(this.#ownership, type, reader)
     assert(reader.left === 0, 'a frame has no extra bytes')
   }

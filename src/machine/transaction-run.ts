@@ -3,9 +3,10 @@
 
 import { assert } from '../base/assert.ts'
 import type { TransactionHead } from '../base/transaction.ts'
+import { Wait } from '../base/wait.ts'
 import type { ApplyContext } from './command.ts'
-import { array, EMPTY_ARRAY, type Reply } from './replies/reply.ts'
-import { PausedScript } from './scripts/paused-script.ts'
+import { PausedCommand } from './paused-command.ts'
+import { array, EMPTY_ARRAY, NULL_ARRAY, type Reply } from './replies/reply.ts'
 import { SharedWork } from './scripts/shared-work.ts'
 
 /** Runs the commands of a transaction. */
@@ -14,8 +15,8 @@ export interface TransactionSteps {
   readonly mustPause: boolean
   /** Parses the command that begins at `position` of the entry. @returns where it ends */
   parseAt(position: number): number
-  /** Runs that command, which may also be a read. It never waits. */
-  runParsed(at: ApplyContext): Reply | PausedScript
+  /** Runs that command, which may also be a read. */
+  runParsed(at: ApplyContext): Reply | Wait | PausedCommand
 }
 
 export class TransactionRun {
@@ -56,10 +57,15 @@ export class TransactionRun {
       this.#left -= 1
       const reply = steps.runParsed(at)
       if (!at.asked) continue
-      if (reply instanceof PausedScript) reply.onEnd(late => this.#replies.push(late))
-      else this.#replies.push(reply)
+      if (reply instanceof PausedCommand) reply.onEnd(late => this.#note(late))
+      else this.#note(reply)
     }
     return more
+  }
+
+  /** A command that would wait answers as if its timeout were over. */
+  #note(outcome: Reply | Wait): void {
+    this.#replies.push(outcome instanceof Wait ? NULL_ARRAY : outcome)
   }
 
   /** @returns all replies. Those to a producer are kept as well */

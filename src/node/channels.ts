@@ -18,6 +18,7 @@ export function peerChannels(node: NodeParts): PeerChannels {
     facts: { receive: (from, bytes) => receiveNodeInfo(node, from, bytes) },
     pubsub: trafficOf(broker.pubsub, broker.faults),
     moves: node.moves,
+    extents: node.extents,
   }
 }
 

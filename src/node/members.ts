@@ -41,6 +41,8 @@ export type MembersPorts = {
 
 export type NodeMembers = {
   readonly snapshots: Snapshots
+  readonly taker: SnapshotTaker
+  readonly sender: SnapshotSender
   readonly rounds: SnapshotRounds
   readonly backups: BackupPort
   readonly reports: ShardReports
@@ -68,6 +70,7 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
     ...common,
     report: (shard, peer, ok) => replicas.get(shard)?.raft.reportSnapshot(peer, ok),
     logBytes,
+    holdExtents: shard => replicas.get(shard)?.machine.keeper?.holdRecorded() ?? null,
     copyBytesPerSecond: () => meta.map.settings.copyBytesPerSecond,
   })
   const receiver = new SnapshotReceiver(storage, turn.outbox, logger, common.schedule)
@@ -92,6 +95,8 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
   })
   return {
     snapshots,
+    taker,
+    sender,
     reports,
     backups: { reader, pins, freeMemory: ports.freeMemory },
     rounds: new SnapshotRounds(clock, taker, replicas),

@@ -14,6 +14,8 @@ import { YoungCollection } from '../broker/memory/young-collection.ts'
 import type { RuntimeSettings } from '../broker/runtime-settings.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { exposedAddress, isOpenToNodes } from '../config/exposure.ts'
+import { NodeExtents } from '../control/extents/node-extents.ts'
+import type { ExtentPorts } from '../control/extents/ports.ts'
 import { Health } from '../control/health.ts'
 import { Balancer } from '../control/leadership/balancer.ts'
 import { Handover } from '../control/leadership/handover.ts'
@@ -72,6 +74,7 @@ export class Node {
   readonly facts: NodeInfo
   readonly moves: Moves
   readonly control: NodeControl
+  readonly extents: NodeExtents
   readonly #ports: NodePorts
   /** The broker's clock. A bug in a timer of `#ports.clock` ends the process; one in the broker's does not. */
   readonly #clock: ClusterClock
@@ -121,11 +124,12 @@ export class Node {
     this.#conditions = this.#makeConditions(ports)
     this.turn = this.#makeTurn()
     const slowApplies = new SlowApplyLogger(clock, logger, this.#replicas.all)
+    const settings = settingsOf(config, ports.process, level => ports.setLogLevel?.(level))
+    this.extents = this.#makeExtents(settings)
     this.#health = this.#makeHealth(slowApplies)
     this.#members = this.#joinMembers()
 
     // What serves clients.
-    const settings = settingsOf(config, ports.process, level => ports.setLogLevel?.(level))
     this.#memory = this.#makeMemory(settings)
     this.broker = this.#makeBroker(settings)
     this.broker.forwarder.peers.links = {
@@ -307,12 +311,17 @@ export class Node {
         machine.replyBytesMax = () => this.broker.replyBytesMax
         machine.clusterLevel = () => this.map().level
         machine.faults = this.broker.faults
+        this.extents.prepare(machine, shard)
       },
       hosted: shard => {
         this.broker.keyspaceEvents.attach(shard)
         this.#marks.restore(shard)
+        this.extents.hosted(shard)
       },
-      dropped: shard => this.broker.dropped(shard),
+      dropped: shard => {
+        this.broker.dropped(shard)
+        this.extents.dropped(shard)
+      },
       forget: shard => this.#members.snapshots.forget(shard),
     })
   }
@@ -395,6 +404,25 @@ export class Node {
     )
   }
 
+  #makeExtents(settings: RuntimeSettings): NodeExtents {
+    const { storage, turn } = this
+    const ports: ExtentPorts = {
+      ...this.#ports,
+      storage,
+      self: this.facts.id,
+      map: () => this.map(),
+      isUp: peer => turn.isUp(peer),
+      memory: () => ({ bytesMax: settings.memoryBytesMax, usedShare: this.#memory.usedShare }),
+      isMemoryFull: shard => this.#memory.isFull(shard),
+      isDiskFull: peer => this.#conditions.isDiskFull(peer),
+      send: (peer, message) => this.#network?.send(peer, { ...EMPTY_ENVELOPE, extents: [message] }),
+      admits: (shard, peer, bytes) => this.#members.sender.admitsExtent(shard, peer, bytes),
+      wantSnapshot: shard => this.#members.taker.want(shard),
+      schedule: () => turn.schedule(),
+    }
+    return new NodeExtents(ports, this.#config.cluster.storage)
+  }
+
   #makeHealth(slowApplies: SlowApplyLogger): Health {
     return new Health({
       isStopping: () => this.#stopping,
@@ -404,6 +432,7 @@ export class Node {
       leaderOf: shard => this.leaders.of(shard),
       conditions: this.#conditions,
       slowApplies,
+      extents: this.extents,
       lacksUsers: () => this.broker.access.isLoading,
       openTo: () => this.broker.access.openTo,
       isExposed: exposedAddress(this.#config) !== null,
@@ -540,6 +569,7 @@ export class Node {
         askMeta: this.control.requestMeta,
         schedule: () => this.turn.schedule(),
       }),
+      extents: this.extents,
       broker: this.broker,
       replyMarks: this.#config.cluster.enabled ? null : this.#marks,
       network: this.#network,

@@ -108,6 +108,11 @@ export class AppliedState<R> {
     return this.#applier.hasWork
   }
 
+  /** See `Applier.isReady`. */
+  get isReady(): boolean {
+    return this.#applier.isReady
+  }
+
   /** Applies entries until none is left or the time is over. @returns whether none is left */
   run(): boolean {
     return this.#applier.run()

@@ -71,6 +71,11 @@ export class Applier<R> {
     return this.#work.length > 0
   }
 
+  /** Whether there is work that does not wait for the disk. */
+  get isReady(): boolean {
+    return this.#work.length > 0 && this.#machine.isStalled !== true
+  }
+
   add(work: Message): void {
     this.#work.push(work)
   }
@@ -83,14 +88,21 @@ export class Applier<R> {
     return isDone
   }
 
-  /** Applies all entries that are left, because a snapshot is about to replace the state. */
+  /**
+   * Applies all entries that are left, because a snapshot is about to replace the state. From one that waits for the
+   * disk on they are dropped, and Raft does not hear of them.
+   */
   finish(): void {
-    this.#run(() => true)
+    if (this.#run(() => true)) return
+    this.fail()
+    this.#work = []
+    this.#nextEntry = 0
   }
 
   #run(hasTime: () => boolean): boolean {
     for (let work = this.#work[0]; work !== undefined; work = this.#work[0]) {
       while (this.#nextEntry < work.entries.length) {
+        if (this.#machine.isStalled === true) return false
         const entry = work.entries[this.#nextEntry] as Entry
         if (this.#advance(entry)) {
           this.#nextEntry += 1

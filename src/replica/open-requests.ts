@@ -103,7 +103,7 @@ export class OpenRequests<R> {
     this.#retries = new Retries(this.#waiters, blocking, this.#buffer, key =>
       this.slots.servesKey(key),
     )
-    this.queries = new ReplicaQueries(host, options, raft, this.#waiters, this.slots)
+    this.queries = new ReplicaQueries(host, options, { raft, machine }, this.#waiters, this.slots)
     this.#reads = this.queries.rounds
     this.#putBacks = new PutBacks(blocking)
     if (options.redeliversPops && blocking !== null) {
@@ -154,6 +154,7 @@ export class OpenRequests<R> {
     if (!this.#leadership.isOurs || this.#isStopped) return 'not-leader'
     if (!fitsEntry(argv)) return 'too-large'
     if (grows && this.#host.diskFull) return 'disk-full'
+    if (grows && this.#machine.lacksDisk?.() === true) return 'peer-disk-full'
     if (this.#proposals.bytes + this.#buffer.bytes > this.#options.openBytesMax) return 'overloaded'
     this.pops?.proposing(requester, argv)
     if (producer === null && this.#isCaughtUp && this.#letWait(requester, tag, argv)) return null
@@ -288,6 +289,7 @@ export class OpenRequests<R> {
       this.#retries.isHeld ||
       (this.#leadership.isOurs && this.#leaderTasks.hasMore) ||
       this.queries.follower.isReady ||
+      this.queries.deferred.hasReady ||
       this.#reads.hasRest ||
       this.#reads.mayBegin(this.#buffer.size > 0)
     )
@@ -455,6 +457,7 @@ export class OpenRequests<R> {
     this.#buffer.failAll()
     this.#reads.failAll('moved')
     this.queries.follower.failAll()
+    this.queries.deferred.failAll('moved')
     this.#waiters.leaderKnown(this.#leadership.isKnown && !this.#leadership.isOurs)
     this.#waiters.failAll()
     this.#proposals.failAll('in-doubt')

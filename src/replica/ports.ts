@@ -3,6 +3,7 @@
 // `R` is the state machine's reply. A replica passes replies on and does not read them.
 
 import type { Argv } from '../base/argv.ts'
+import type { ExtentKeeper, ExtentName, PendingFetch } from '../base/extent.ts'
 import type { Grants } from '../base/grant.ts'
 import type { Pop } from '../base/pop.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
@@ -17,6 +18,8 @@ import type { Condition } from './conditions.ts'
 export interface SnapshotReader {
   /** About the next `bytesMax` bytes; null: that was all. Valid until the next call. */
   next(bytesMax: number): Uint8Array | null
+  /** The files that the state names. Absent: none. */
+  readonly extents?: readonly ExtentName[]
   /** Frees the memory that the old state takes. */
   close(): void
 }
@@ -24,6 +27,8 @@ export interface SnapshotReader {
 /** Builds a state from the chunks of a snapshot. */
 export interface SnapshotWriter {
   write(chunk: Uint8Array): void
+  /** After the last chunk: the files that the state names. Absent: none. */
+  readonly extents?: readonly ExtentName[]
   /** Replaces the machine's state with the new one. */
   finish(): void
 }
@@ -42,6 +47,8 @@ export interface StateMachine<R> {
   begin(payload: Buffer, index: Index, outcomes: (R | Wait)[] | null, term: Term): void
   /** Runs about `most` commands of the entry. @returns whether it is done */
   resume(most: number): boolean
+  /** Neither `begin` nor `resume` should be called now, because they need the disk. A turn follows when that ends. */
+  readonly isStalled?: boolean
   /** `resume` will not be called any more. */
   abandon?(): void
   /** A running hash over everything applied: equal index, equal digest, on every node. */
@@ -61,6 +68,19 @@ export interface StateMachine<R> {
   replyBytesMax?(): number
   /** Absent or null: the memory that an entry takes has no bound. */
   readonly grants?: Grants | null
+  /** Absent or null: the state names no files. */
+  readonly keeper?: ExtentKeeper | null
+  /** Whether the disk of another replica could not take more of its files. */
+  lacksDisk?(): boolean
+  /** Whether a read may need the disk, so that it should run through `tryRead`. */
+  readonly mayDefer?: boolean
+  /**
+   * Runs `read` without the disk.
+   *
+   * @param earlier what its last try has returned
+   * @returns its outcome, or what it lacks. It has had no effect then
+   */
+  tryRead?<T>(read: () => T, earlier: PendingFetch | null): T | PendingFetch
   /** Absent: no command ever answers `Wait`. */
   readonly blocking?: BlockingCommands<R>
   /** Set by a replica that keeps unanswered pops. */
@@ -152,6 +172,8 @@ export type FailureReason =
 export interface Requester<R> {
   /** The client is gone. Its waits end, and its replies are dropped. */
   readonly closed: boolean
+  /** Whether its reads must run in the order in which they came. */
+  readonly ordered?: boolean
   /** @param tag the requester's own number for the request */
   answer(tag: number, reply: R): void
   fail(tag: number, why: FailureReason): void
@@ -182,7 +204,12 @@ export interface Query<R> {
 }
 
 /** Why a replica does not take a request. */
-export type ReplicaRefusal = 'not-leader' | 'overloaded' | 'disk-full' | 'too-large'
+export type ReplicaRefusal =
+  | 'not-leader'
+  | 'overloaded'
+  | 'disk-full'
+  | 'peer-disk-full'
+  | 'too-large'
 
 /** A part of the snapshot at (index, term). */
 export type SnapshotChunk = {
@@ -293,6 +320,8 @@ export type Envelope = {
   readonly heartbeats?: CoalescedHeartbeats | null
   /** Messages of slot moves, as `control` encodes them. Null or absent: none. */
   readonly moves?: readonly Uint8Array[] | null
+  /** Requests for extents and their answers, as `control` encodes them. An envelope with these has nothing else. */
+  readonly extents?: readonly Uint8Array[] | null
   /** Forwarded commands and their replies, as the broker encodes them. Null or absent: none. */
   readonly forwarding?: Buffer | null
   /** The reply mark of the only shard of a cluster without slots. Absent: none. */

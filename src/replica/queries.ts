@@ -2,13 +2,15 @@
 // that finds nothing may become a waiter.
 
 import type { Clock } from '../base/clock.ts'
+import { PendingFetch } from '../base/extent.ts'
 import type { Index, Ms } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { Waiters } from './blocking/waiters.ts'
+import { type DeferredRead, DeferredReads } from './deferred-reads.ts'
 import { FollowerReads } from './follower-reads.ts'
 import type { Host } from './loop/host.ts'
-import type { Query, ReplicaRefusal, Requester } from './ports.ts'
+import type { Query, ReplicaRefusal, Requester, StateMachine } from './ports.ts'
 import { idIn, type PendingRead, Reads } from './reads.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import type { SlotGate } from './slot-gate.ts'
@@ -27,6 +29,9 @@ export type EarlierWrites = { readonly firstTime: Ms; readonly lastIndex: Index 
 export class ReplicaQueries<R> {
   readonly rounds = new Reads<R>()
   readonly follower: FollowerReads<R>
+  readonly deferred = new DeferredReads<R>()
+  readonly #machine: StateMachine<R>
+  readonly #raft: Raft
   readonly #waiters: Waiters<R>
   readonly #slots: SlotGate
   readonly #clock: Clock
@@ -37,11 +42,13 @@ export class ReplicaQueries<R> {
   constructor(
     host: Host,
     options: ReplicaOptions,
-    raft: Raft,
+    { raft, machine }: { readonly raft: Raft; readonly machine: StateMachine<R> },
     waiters: Waiters<R>,
     slots: SlotGate,
   ) {
     this.follower = new FollowerReads(host, raft, options.inDoubtAfter)
+    this.#machine = machine
+    this.#raft = raft
     this.#slots = slots
     this.#waiters = waiters
     this.#clock = host.clock
@@ -50,7 +57,7 @@ export class ReplicaQueries<R> {
 
   /** Reads that have no answer, and are no waiters. */
   get size(): number {
-    return this.rounds.size + this.follower.size
+    return this.rounds.size + this.follower.size + this.deferred.size
   }
 
   /** Whether a read would be one too many. */
@@ -91,7 +98,7 @@ export class ReplicaQueries<R> {
 
   /** Answers the reads whose index is confirmed and applied. @returns false: some are left for the next turn */
   serve(applied: Index, earlierThan: (now: Ms) => EarlierWrites | null): boolean {
-    if (this.#isSliceOver) return false
+    if (this.#isSliceOver || !this.#serveDeferred()) return false
     const reads = this.rounds.takeServable(applied)
     if (reads === null) return true
     const present = this.#clock.now()
@@ -139,9 +146,50 @@ export class ReplicaQueries<R> {
     return true
   }
 
-  #run(requester: Requester<R>, tag: number, query: Query<R>, now: Ms, stale: boolean): void {
+  /** Runs the reads whose blocks have come. @returns false: some are left for the next turn */
+  #serveDeferred(): boolean {
+    if (this.deferred.size === 0) return true
+    const until = this.#clock.monotonic() + SLICE_MS
+    const hasTime = (): boolean => this.#clock.monotonic() <= until
+    this.#isSliceOver = !this.deferred.serve(read => this.#runAgain(read), hasTime)
+    return !this.#isSliceOver
+  }
+
+  #runAgain(read: DeferredRead<R>): boolean {
+    const { requester, tag, query, fetch } = read
+    const { slot = -1 } = query
+    if (!requester.closed && (slot < 0 || this.#slots.has(slot))) return this.#try(read)
+    fetch?.release()
+    if (!requester.closed) requester.fail(tag, 'slot-moved')
+    return true
+  }
+
+  #run(requester: Requester<R>, tag: number, query: Query<R>, now: Ms, isStale: boolean): void {
+    const isHeld = this.deferred.holdsUp(requester)
+    if (isHeld || this.#machine.mayDefer === true) {
+      const read = { requester, tag, query, now, isStale, fetch: null }
+      if (isHeld || !this.#try(read)) this.deferred.add(read)
+      return
+    }
     const outcome = query.run(now)
-    if (outcome instanceof Wait) this.#waiters.add(requester, tag, outcome, query, stale)
+    if (outcome instanceof Wait) this.#waiters.add(requester, tag, outcome, query, isStale)
     else requester.answer(tag, outcome)
+  }
+
+  /** @returns false: it lacks blocks, which are on their way */
+  #try(read: DeferredRead<R>): boolean {
+    const { requester, tag, query, now, isStale } = read
+    const run = (): R | Wait => query.run(now)
+    const outcome =
+      this.#machine.tryRead === undefined ? run() : this.#machine.tryRead(run, read.fetch)
+    if (outcome instanceof PendingFetch) {
+      read.fetch = outcome
+      return false
+    }
+    if (!(outcome instanceof Wait)) requester.answer(tag, outcome)
+    else if (isStale || this.#raft.role === 'leader')
+      this.#waiters.add(requester, tag, outcome, query, isStale)
+    else requester.fail(tag, 'moved')
+    return true
   }
 }

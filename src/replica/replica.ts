@@ -277,6 +277,7 @@ export class Replica<R> {
   onDamaged(damage: Damage): void {
     this.repairState.begin(damage)
     this.requests.queries.follower.failAll()
+    this.requests.queries.deferred.failAll('moved')
     this.#eagerElection.end()
     this.#host.schedule()
   }
@@ -362,7 +363,7 @@ export class Replica<R> {
 
   /** Whether there is work for a turn. */
   get isReady(): boolean {
-    return this.raft.hasReady() || this.#state.hasWork || this.requests.isReady
+    return this.raft.hasReady() || this.#state.isReady || this.requests.isReady
   }
 
   /** Hands to Raft what clients asked for since the last turn. */
@@ -399,7 +400,7 @@ export class Replica<R> {
       return false
     }
     const isDone = this.#state.run()
-    if (!isDone) this.#host.schedule()
+    if (this.#state.isReady) this.#host.schedule()
     if (!this.isApplying) this.requests.applied()
     return isDone
   }

@@ -7,6 +7,7 @@
 //   reply-mark  which pops are answered, in a cluster without slots (reply-mark-file.ts)
 //   wal/        segments of the write-ahead log (segment.ts)
 //   snapshots/  snapshot files (snapshot-file.ts)
+//   extents/    old entries of long streams (extent-store.ts); made with the first of them
 //
 // A new directory gets its identity last. So an identity without a log means that the log was lost. A node
 // whose directory was lost comes back with another incarnation, which its peers refuse (raft.md 8).

@@ -9,7 +9,7 @@ const RECOVERY_FACTOR = 1.25
 export class DiskSpace {
   readonly #disk: Disk
   readonly #directory: string
-  readonly #reserveBytes: number
+  readonly #reserveBytes: () => number
   readonly #logger: Logger
   readonly #changed: (isLow: boolean) => void
   #isLow = false
@@ -22,7 +22,7 @@ export class DiskSpace {
   constructor(
     disk: Disk,
     directory: string,
-    reserveBytes: number,
+    reserveBytes: () => number,
     logger: Logger,
     changed: (isLow: boolean) => void,
   ) {
@@ -39,7 +39,7 @@ export class DiskSpace {
 
   /** Bytes beyond the reserve, as of the last check. */
   get freeBytes(): number {
-    return this.#isLow ? 0 : this.#free - this.#reserveBytes
+    return this.#isLow ? 0 : this.#free - this.#reserveBytes()
   }
 
   /** Asks the file system for its free space. */
@@ -50,7 +50,7 @@ export class DiskSpace {
       this.#logger.warn({ error: asDiskError(error).message }, 'cannot read the free disk space')
       return
     }
-    this.setLow(this.#free < this.#reserveBytes * (this.#isLow ? RECOVERY_FACTOR : 1))
+    this.setLow(this.#free < this.#reserveBytes() * (this.#isLow ? RECOVERY_FACTOR : 1))
   }
 
   /** For a write that failed for lack of space, whatever the file system says. */

@@ -10,6 +10,7 @@ import type { Ms, NodeId, ShardId } from '../base/types.ts'
 import { BatchEncoder } from './batch-encoder.ts'
 import { type DataDir, openDataDir, type Processes, unusable } from './data-dir.ts'
 import type { Disk } from './disk.ts'
+import { ExtentStore } from './extent-store.ts'
 import { type Doubt, writeIdentity } from './identity.ts'
 import { readSegmentHeader, SEGMENT_HEADER_BYTES, segmentNumber } from './segment.ts'
 import type { ShardLog } from './shard-log.ts'
@@ -40,6 +41,7 @@ export type StorageOptions = {
 export type OpenedStorage = {
   readonly dataDir: DataDir
   readonly snapshots: SnapshotStore
+  readonly extents: ExtentStore
   /** Where the write-ahead log continues. */
   readonly end: WalEnd
 }
@@ -72,6 +74,9 @@ export function openStorage(
     log.setDamaged(lost.reason, lost.damage)
     logs.set(shard, log)
   }
+  const extents = new ExtentStore(disk, opened.path)
+  for (const shard of extents.shards())
+    if (lost === null && !logs.has(shard)) extents.dropAll(shard)
   for (const log of logs.values()) {
     if (doubt !== null) log.setDamaged(log.damaged ?? doubt.reason, doubt.damage)
     reconcile(log, snapshots, logger)
@@ -82,7 +87,7 @@ export function openStorage(
   // log contains it for each shard.
   const dataDir = { ...opened, doubt, adopted: Math.max(opened.adopted, copied) }
   if (!opened.isNew) writeIdentity(disk, opened.path, dataDir)
-  return { dataDir, snapshots, end }
+  return { dataDir, snapshots, extents, end }
 }
 
 function doubtOf({ walPath }: DataDir, isCopied: boolean): Doubt | null {

@@ -1,4 +1,4 @@
-// The storage of one node: the write-ahead log of all its shards, their snapshots, and its identity.
+// The storage of one node: the write-ahead log of all its shards, their snapshots and extents, and its identity.
 //
 // The host gathers what all shards of a turn want to make durable and calls `write` once. When `done` runs,
 // all of it survives a crash, and the ShardLogs show it. After an error with `failed` the process must exit.
@@ -21,6 +21,7 @@ import { Birthmark } from './birthmark.ts'
 import { type DataDir, type DirectoryLock, lockDataDir } from './data-dir.ts'
 import { asDiskError, asOperationalError, type Disk, type DiskError } from './disk.ts'
 import { DiskSpace } from './disk-space.ts'
+import type { ExtentStore } from './extent-store.ts'
 import { type Doubt, LEVELS_FORMAT, writeIdentity } from './identity.ts'
 import { KnownPeers } from './known-peers.ts'
 import { openStorage, type StorageOptions } from './open-storage.ts'
@@ -35,12 +36,16 @@ import { Wal } from './wal.ts'
 export type { ShardWrite } from './staged-write.ts'
 
 const MiB = 1024 * 1024
+/** The reserve grows with the extents, because streams that have many can fill a disk between two checks. */
+const EXTENT_RESERVE_SHARE = 1 / 8
+const EXTENT_RESERVE_MAX = 1024 * MiB
 
 /** Shortest time between two batches that contain acknowledgements of other nodes (raft.md 8). */
 const ACKNOWLEDGED_EVERY_MS: Ms = 1_000
 
 export class Storage {
   readonly snapshots: SnapshotStore
+  readonly extents: ExtentStore
   readonly #disk: Disk
   readonly #options: StorageOptions
   readonly #lock: DirectoryLock
@@ -110,12 +115,15 @@ export class Storage {
     const opened = openStorage(disk, options, logger, this.#shards)
     this.#dataDir = opened.dataDir
     this.snapshots = opened.snapshots
+    this.extents = opened.extents
     const { walPath, incarnation } = opened.dataDir
     this.#birthmark = new Birthmark(disk, walPath)
     this.#knownPeers = new KnownPeers(disk, directory, logger)
     this.#wal = new Wal(disk, { directory: walPath, segmentBytes, nodeId, incarnation }, opened.end)
     const reserveBytes = options.reserveBytes ?? Math.max(64 * MiB, 2 * segmentBytes)
-    this.#space = new DiskSpace(disk, directory, reserveBytes, logger, isLow =>
+    const reserve = (): number =>
+      reserveBytes + Math.min(this.extents.bytes * EXTENT_RESERVE_SHARE, EXTENT_RESERVE_MAX)
+    this.#space = new DiskSpace(disk, directory, reserve, logger, isLow =>
       this.#wal.holdSpace(!isLow),
     )
     this.#syncSeconds = metrics.histogram(
@@ -213,6 +221,10 @@ export class Storage {
   /** The number of the write in flight, or 0. */
   get writing(): number {
     return this.#isBusy ? this.#writes : 0
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed
   }
 
   /** Whether a write failed. The process must exit. */
@@ -337,9 +349,9 @@ export class Storage {
     return this.#space.freeBytes
   }
 
-  /** Bytes of the log's segments and of the snapshots. */
+  /** Bytes of the log's segments, of the snapshots and of the extents. */
   get usedBytes(): number {
-    return this.#wal.bytes + this.snapshots.bytes
+    return this.#wal.bytes + this.snapshots.bytes + this.extents.bytes
   }
 
   /** Bytes written to the log since the start. */
@@ -388,8 +400,11 @@ export class Storage {
         this.snapshots.dropOlder(item.log.shard, item.snapshot.meta.index)
       }
     }
-    for (const shard of dropped) this.snapshots.dropAll(shard)
-    for (const shard of dropped) this.#dropping.delete(shard)
+    for (const shard of dropped) {
+      this.snapshots.dropAll(shard)
+      this.extents.dropAll(shard)
+      this.#dropping.delete(shard)
+    }
   }
 
   /** @param written number of the write that is durable now */

@@ -93,6 +93,7 @@ export function envelopeBytesMax(envelope: Envelope): number {
   }
   bytes += statusNumbers(envelope) * NUMBER_BYTES_MAX
   if (envelope.moves) for (const move of envelope.moves) bytes += ITEM_BYTES_MAX + move.length
+  if (envelope.extents) for (const part of envelope.extents) bytes += ITEM_BYTES_MAX + part.length
   for (const { message } of envelope.messages) bytes += messageBytesMax(message)
   for (const chunk of envelope.chunks) {
     bytes += ITEM_BYTES_MAX + confBytesMax(chunk.conf) + chunk.bytes.length
@@ -110,6 +111,7 @@ function confBytesMax(conf: ConfState): number {
 }
 
 const writer = new ProtobufWriter(EMPTY)
+const NO_PARTS: readonly Uint8Array[] = []
 
 /**
  * Writes the frame of `envelope` into `buffer`.
@@ -146,6 +148,11 @@ export function writeEnvelopeFrame(
     // The writer's own tags have one byte.
     writer.varint((16 << 3) | VARINT)
     writer.varint(envelope.replyMark.index - envelope.replyMark.ended + 1)
+  }
+  for (const part of envelope.extents ?? NO_PARTS) {
+    writer.varint((17 << 3) | BYTES)
+    writer.varint(part.length)
+    writer.raw(part, 0, part.length)
   }
   writer.close(at)
   return writer.position
@@ -216,7 +223,7 @@ function readEnvelope(reader: ProtobufReader): Envelope {
   let condition: Condition | null = null
   let wall = 0
   let freeBytes: number | undefined
-  let moves: Uint8Array[] | null = null
+  const lists: Record<'moves' | 'extents', Uint8Array[] | null> = { moves: null, extents: null }
   let forwarding: Buffer | null = null
   let heartbeats: CoalescedHeartbeats | null = null
   const mark = { index: 0, term: 0, open: 0 }
@@ -244,8 +251,10 @@ function readEnvelope(reader: ProtobufReader): Envelope {
         forwarding = reader.bytes()
         break
       case (15 << 3) | BYTES:
-        moves ??= []
-        moves.push(reader.bytes())
+        lists.moves = withPart(lists.moves, reader)
+        break
+      case (17 << 3) | BYTES:
+        lists.extents = withPart(lists.extents, reader)
         break
       case (9 << 3) | BYTES:
         standings.push(readStanding(reader))
@@ -276,8 +285,14 @@ function readEnvelope(reader: ProtobufReader): Envelope {
     }
   }
   // biome-ignore format: one line for each field would make the function too long
-  const envelope = { messages, chunks, acks, leads, standings, facts, pubsub, condition, wall, freeBytes, heartbeats, moves, forwarding }
+  const envelope = { messages, chunks, acks, leads, standings, facts, pubsub, condition, wall, freeBytes, heartbeats, moves: lists.moves, forwarding, extents: lists.extents }
   return mark.index === 0 ? envelope : { ...envelope, replyMark: replyMarkOf(mark) }
+}
+
+function withPart(parts: Uint8Array[] | null, reader: ProtobufReader): Uint8Array[] {
+  const all = parts ?? []
+  all.push(reader.bytes())
+  return all
 }
 
 function replyMarkOf({ index, term, open }: Record<'index' | 'term' | 'open', number>): ReplyMark {

@@ -168,6 +168,7 @@ export class PeerLink {
 
   /** @returns bytes taken; 0 when the envelope, or a part of it, is lost */
   send(envelope: Envelope): number {
+    if (envelope.extents) return this.#bulkOutbound?.send(envelope) ?? 0
     if (envelope.chunks.length === 0) return this.#outbound?.send(envelope) ?? 0
     const chunks = this.#bulkOutbound?.send({ ...EMPTY_ENVELOPE, chunks: envelope.chunks }) ?? 0
     if (hasOnly(envelope, PART.chunks)) return chunks

@@ -81,7 +81,7 @@ export type Knobs = {
   /** Absent: all. */
   readonly redeliverWindowFor?: NodeConfig['cluster']['redeliverWindowFor']
   readonly raft: NodeConfig['cluster']['raft']
-  readonly storage: NodeConfig['cluster']['storage']
+  readonly storage: NodeConfig['cluster']['storage'] & { readonly spanBytes?: number }
   readonly links: LinkKnobs
   readonly network: NetworkKnobs
   readonly actors: ActorKnobs
@@ -277,6 +277,10 @@ function drawStorage(prng: Prng): Knobs['storage'] {
     logTailBytes: prng.pick([0, 1_000, 1_000_000]),
     cacheBytes: prng.pick([0, 2_000, 1_000_000]),
     diskReserveBytes: 64 * KiB,
+    extentBytes: prng.pick([0, 256, 256, 2_000]),
+    spanBytes: prng.pick([1, 512]),
+    extentCacheBytes: prng.pick([1, 4_000, 1_000_000]),
+    scrubMs: prng.pick([0, 5_000]),
   }
 }
 

@@ -35,7 +35,7 @@ export const loadBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/load/load-frames.ts',
-        from: 'framesOf(LOAD_PART, open.frames.slice(1))',
+        from: 'open.cut(LOAD_PART)',
         to: 'framesOf(LOAD_PART, [])',
       },
     ],

@@ -8,7 +8,12 @@ import type { Ms, ShardId } from '../../base/types.ts'
 import type { CommandInfo } from '../../machine/command.ts'
 import { addsData } from '../../machine/load/frames.ts'
 import { loadCommand } from '../../machine/load/steps.ts'
-import { commandTooLarge, diskFull, outOfMemory } from '../../machine/replies/refusals.ts'
+import {
+  commandTooLarge,
+  diskFull,
+  outOfMemory,
+  peerDiskFull,
+} from '../../machine/replies/refusals.ts'
 import { array, fail, integer, NULL, type Reply } from '../../machine/replies/reply.ts'
 import { notUpgraded } from '../../machine/stream/commands/delivery-options.ts'
 import type { ReplicaRefusal } from '../../replica/ports.ts'
@@ -129,6 +134,7 @@ function atLeader(
   const refusal = shard === undefined ? 'not-leader' : request(shard)
   if (refusal === 'not-leader') session.fail(position, 'moved')
   else if (refusal === 'too-large') return commandTooLarge
+  else if (refusal === 'peer-disk-full') return peerDiskFull
   else if (refusal !== null) return refusal === 'disk-full' ? diskFull : overloaded
   return LATER
 }

@@ -7,7 +7,12 @@ import type { Counter } from '../../base/metrics.ts'
 import type { Mode } from '../../base/mode.ts'
 import { NO_NODE, type ShardId, type Slot } from '../../base/types.ts'
 import { keysOf } from '../../machine/keys-of.ts'
-import { commandTooLarge, diskFull, keyTooLong } from '../../machine/replies/refusals.ts'
+import {
+  commandTooLarge,
+  diskFull,
+  keyTooLong,
+  peerDiskFull,
+} from '../../machine/replies/refusals.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 import type { ReplicaRefusal } from '../../replica/ports.ts'
 import type { SlotGate } from '../../replica/slot-gate.ts'
@@ -221,6 +226,7 @@ export class Router {
     if (refusal === 'not-leader')
       return this.redirect(session.replies.slot(position), session.options.server)
     if (refusal === 'too-large') return commandTooLarge
+    if (refusal === 'peer-disk-full') return peerDiskFull
     return refusal === 'disk-full' ? diskFull : refusals.overloaded
   }
 

@@ -104,6 +104,11 @@ export class MemoryLimit {
     return isFar ? this.#bound * NEAR_SHARE - spareBytes : usedBytes(this.#process)
   }
 
+  /** The part of `maxmemory` that was in use at the last check, garbage included; 0 without a limit. */
+  get usedShare(): number {
+    return this.#bound === 0 ? 0 : NEAR_SHARE - this.spareBytes / this.#bound
+  }
+
   /** Bytes left below `maxmemory`, where garbage counts as used. 0 only while memory is full. */
   get freeBytes(): number {
     if (this.#bound === 0) return Number.POSITIVE_INFINITY

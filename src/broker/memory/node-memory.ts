@@ -85,6 +85,11 @@ export class NodeMemory {
     return this.#limit.freeBytes
   }
 
+  /** See `MemoryLimit.usedShare`. */
+  get usedShare(): number {
+    return this.#limit.usedShare
+  }
+
   /** See `MemoryLimit.expect`. @returns as `MemoryLimit.isFlooded` */
   expect(bytes: number): boolean {
     this.#limit.expect(bytes)

@@ -5,7 +5,7 @@ import { crc32c } from '../../base/crc32c.ts'
 import { bareKey, type Database, databaseOf, qualifiedKey } from '../../base/database.ts'
 import type { Labels } from '../../base/metrics.ts'
 import type { Ms } from '../../base/types.ts'
-import { figuresOf, type GroupFigures } from '../../machine/stream/delivery/figures.ts'
+import { figuresOf, type GroupFigures, roughNextId } from '../../machine/stream/delivery/figures.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { type QueueValue, queueAt } from './census.ts'
 import { ALL_KEYS } from './key-visibility.ts'
@@ -145,7 +145,9 @@ class Scraper {
         const tracker = trackerOf(database, key)
         const tracked = tracker?.streams.get(key)
         if (tracker === undefined || tracked === undefined) return []
-        const figures = group.management && figuresOf(tracker.keyspace, tracked, name, group, now)
+        const figures =
+          group.management &&
+          figuresOf(tracker.keyspace, tracked, name, group, now, roughNextId(tracked.stream, group))
         const labels = { stream: labelOf(key), group: labelOf(name), ...databaseLabel(database) }
         return { labels, row, now, figures }
       }),

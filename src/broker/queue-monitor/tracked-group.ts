@@ -2,6 +2,7 @@
 
 import type { Database } from '../../base/database.ts'
 import type { Ms } from '../../base/types.ts'
+import { roughNextId } from '../../machine/stream/delivery/figures.ts'
 import type { Group } from '../../machine/stream/groups/group.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { equalIds, MIN_ID, type StreamId } from '../../machine/stream/stream-id.ts'
@@ -78,10 +79,8 @@ export class TrackedGroup implements GroupObservation {
     if (lag <= passedCount || !equalIds(lastId, this.#lastId)) this.unreadSince = NEVER
     this.#lastId = lastId
     if (lag <= passedCount || this.unreadSince !== NEVER) return
-    stream.after(lastId, entry => {
-      this.unreadSince = Math.min(now, timeOfId(entry) ?? now)
-      return false
-    })
+    const next = roughNextId(stream, this.group)
+    if (next !== null) this.unreadSince = Math.min(now, timeOfId(next) ?? now)
   }
 
   noteSurvey(survey: GroupSurvey, now: Ms): void {

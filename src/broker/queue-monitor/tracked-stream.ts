@@ -98,8 +98,12 @@ export class TrackedStream {
         lagOf = lagCounter(this.stream)
         lagSlice = slicer.slice
       }
+      const counted = lagOf
+      const lag = this.stream.orElse(() => counted(name, group), null)
+      // The block that tells it is being loaded for the next look.
+      if (lag === null) dueAt = Math.min(dueAt, now)
       // As in Redis, a wrong count of the entries read can make the lag negative.
-      this.#count(row, Math.max(0, Number(lagOf(name, group))), context)
+      this.#count(row, Math.max(0, Number(lag ?? row.lag)), context)
       let verdict = new GroupVerdict(row, now, stuckAfter)
       if (verdict.needsReaders) {
         readers ??= yield* readersOn(this.key, context)

@@ -184,4 +184,8 @@ export class CopyAttempt {
 }
 
 /** What is full, by the refusal of a fill. */
-const FULL: Readonly<Record<string, string>> = { 'memory-full': 'memory', 'disk-full': 'disk' }
+const FULL: Readonly<Record<string, string>> = {
+  'memory-full': 'memory',
+  'disk-full': 'disk',
+  'peer-disk-full': 'disk',
+}

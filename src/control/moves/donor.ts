@@ -101,11 +101,11 @@ export class Donor {
 
   #sendMore(copy: SlotExport, now: Ms): void {
     while (!copy.isDone && this.#hasRoom(copy)) {
-      const { isCopied } = copy
-      if (!isCopied && !this.#throttle.allows(now)) return
+      const isThrottled = !copy.isCopied && !copy.isChasing
+      if (isThrottled && !this.#throttle.allows(now)) return
       const bytes = copy.next()
       if (bytes === null) return
-      if (!isCopied) this.#throttle.sent(bytes.length, now)
+      if (isThrottled) this.#throttle.sent(bytes.length, now)
       this.#sent += 1
       this.#owesStatus = true
       const fill = { number: this.#sent, bytes, at: now }
@@ -124,7 +124,8 @@ export class Donor {
   /** Whether it sends one fill at a time and rests after each, so that clients keep their throughput. */
   get #yields(): boolean {
     const copy = this.#export
-    return copy !== null && !copy.isCopied && copy.backlog < URGENT_BYTES && this.#throttle.isBusy
+    if (copy === null || copy.isCopied || copy.isChasing) return false
+    return copy.backlog < URGENT_BYTES && this.#throttle.isBusy
   }
 
   #send({ number, bytes }: Fill): void {

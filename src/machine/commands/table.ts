@@ -39,6 +39,7 @@ import { alarmCommands } from '../stream/commands/due.ts'
 import { streamCommands } from '../stream/commands/streams.ts'
 import { groupCommands } from '../stream/commands/xgroup.ts'
 import { xinfoCommands } from '../stream/commands/xinfo.ts'
+import { closeBlocks, rewriteExtent } from '../stream/extents/closing.ts'
 import { bitFieldCommands } from '../string/commands/bit-fields.ts'
 import { bitmapCommands } from '../string/commands/bitmaps.ts'
 import { conditionalCommands } from '../string/commands/conditional.ts'
@@ -217,6 +218,8 @@ export const COMMANDS: readonly CommandSpec[] = [
 export const machineTable = new CommandTable([
   ...COMMANDS,
   ...alarmCommands,
+  closeBlocks,
+  rewriteExtent,
   expireDueKeys,
   setBlockEntries,
   memoryInTransactions,

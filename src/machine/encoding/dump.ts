@@ -26,6 +26,7 @@ import type { Prng } from '../prng.ts'
 import { MemberSet } from '../set/member-set.ts'
 import type { Stream } from '../stream/stream.ts'
 import { StreamBuilder } from '../stream/stream-builder.ts'
+import { MIN_ID } from '../stream/stream-id.ts'
 import { contentFrom, Text } from '../string/text.ts'
 import { payloadOf } from './rdb/values.ts'
 
@@ -36,6 +37,8 @@ const CHECKSUM_BYTES = 4
 const PART_BYTES = 64 * 1024
 const WORD_BYTES_MIN = 1
 const PART_HEAD_BYTES = 4
+/** Redis' format has numbers in binary, and even a stream of nothing else does not shrink by this factor. */
+const SHRINKS_MAX = 3
 
 /** `value` at the time `now` as bytes, or null if they are more than `bytesMax`. */
 export function dump(
@@ -46,6 +49,10 @@ export function dump(
 ): Buffer | null {
   const any = value as AnyValue
   if (any.type === 'hash' || any.type === 'zset') return payloadOf(any, bytesMax, now)
+  if (any.type === 'stream') {
+    if (any.storedBytes > bytesMax * SHRINKS_MAX) return null
+    any.foresee({ from: MIN_ID, count: any.length, bytesMax: any.bytes })
+  }
   const isForRedis = level >= REDIS_8_LEVEL && (any.type !== 'stream' || any.isPlain)
   return (isForRedis ? payloadOf(any, bytesMax, now) : null) ?? ownDump(any, bytesMax)
 }
@@ -92,13 +99,17 @@ function writeSet(writer: Writer, set: MemberSet): void {
 
 function writeStream(writer: Writer, stream: Stream, end: number): void {
   const cut = stream.cut()
-  for (let last = false; !last && writer.length <= end; ) {
-    const at = writer.length
-    writer.u32(0)
-    last = cut.write(writer, PART_BYTES)
-    writer.patchU32(at, writer.length - at - PART_HEAD_BYTES)
+  cut.inline()
+  try {
+    for (let last = false; !last && writer.length <= end; ) {
+      const at = writer.length
+      writer.u32(0)
+      last = cut.write(writer, PART_BYTES)
+      writer.patchU32(at, writer.length - at - PART_HEAD_BYTES)
+    }
+  } finally {
+    cut.close()
   }
-  cut.close()
 }
 
 /** Whether `bytes` are a complete dump of a known version. */

@@ -7,6 +7,7 @@
 // builder reads the parts in the same order, each as a whole.
 
 import type { Reader, Writer } from '../../base/bytes.ts'
+import type { ExtentTable } from '../stream/extents/extent-table.ts'
 
 /** Size of the parts in snapshots and fills. Fixed, so that the bytes do not depend on the reader. */
 export const PART_BYTES = 64 * 1024
@@ -21,6 +22,10 @@ export interface Cut {
   write(writer: Writer, bytesMax: number): boolean
   /** Ends the cut before its last part, so that no more data is kept for it. */
   close?(): void
+  /** Before the first part: the parts have the blocks of extents, and not their names. */
+  inline?(): void
+  /** After `inline`: asks for the blocks of about the next `bytesMax` bytes (stream/extents/look-ahead.ts). */
+  foresee?(bytesMax: number): void
 }
 
 /**
@@ -44,8 +49,13 @@ export function cutOf(parts: SnapshotParts): Cut {
  * also checks all that commands rely on, part by part. The builders of streams and strings are always wary.
  */
 export interface Builder<T> {
-  /** Reads one complete part. @returns what is wrong with it, or null. No call may follow an error */
-  read(reader: Reader): string | null
+  /**
+   * Reads one complete part. No call may follow an error.
+   *
+   * @param extents of the shard; absent: the part may name none, because it comes from a client
+   * @returns what is wrong with it, or null
+   */
+  read(reader: Reader, extents?: ExtentTable): string | null
   /** The value after the last part, or a text: what is wrong with it. */
   finish(): T | string
 }

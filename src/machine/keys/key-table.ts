@@ -5,6 +5,7 @@
 import { assert } from '../../base/assert.ts'
 import type { Index, Ms } from '../../base/types.ts'
 import { Alarms } from '../stream/delivery/alarms.ts'
+import { LongStreams } from '../stream/extents/long-streams.ts'
 import { Stream } from '../stream/stream.ts'
 import { KeyGuards } from './key-guards.ts'
 import { placeOf } from './key-order.ts'
@@ -16,6 +17,7 @@ export class KeyTable {
   store = new KeyStore()
   /** Not part of the state. */
   alarms = new Alarms()
+  longStreams = new LongStreams()
   readonly guards = new KeyGuards()
   savepoint: Required<Omit<KeyGuard, 'afterReturn'>> | null = null
   /** The number of the next new key. */
@@ -27,7 +29,9 @@ export class KeyTable {
     const record = this.store.add(key, value, number, changed, used)
     this.nextNumber = number + 1
     if (expiry !== 0) this.store.setExpiry(record, expiry)
-    if (value instanceof Stream && !value.isPlain) this.alarms.adopt(key)
+    if (!(value instanceof Stream)) return record
+    if (!value.isPlain) this.alarms.adopt(key)
+    this.longStreams.note(key, value)
     return record
   }
 
@@ -42,12 +46,14 @@ export class KeyTable {
     this.savepoint?.beforeRemoval(record)
     this.store.remove(record)
     this.alarms.remove(record.key)
+    this.longStreams.remove(record.key)
   }
 
   /** Removes all keys without a visit to any. Their numbers are not used again. */
   clear(): void {
     this.store = new KeyStore()
     this.alarms = new Alarms()
+    this.longStreams = new LongStreams()
   }
 
   /** Visits all keys, also the expired and the hidden ones, in order. */

@@ -8,6 +8,7 @@ import { FIRST_LEVEL, type Level } from '../../base/level.ts'
 import type { Index, Ms } from '../../base/types.ts'
 import type { Micros } from '../replies/time-reply.ts'
 import { Growth } from '../stream/delivery/growth.ts'
+import { ExtentTable } from '../stream/extents/extent-table.ts'
 import { BLOCK_ENTRIES } from '../stream/stream.ts'
 import { TouchedKeys } from '../touched-keys.ts'
 import type { HeldEvents, KeyListener } from './key-events.ts'
@@ -65,6 +66,8 @@ export class KeyspaceShared {
   lookups: Lookups = { keyHits: 0, keyMisses: 0 }
   /** False while an entry is applied whose clients are at another node, or gone: its reads are not counted. */
   isAsked = true
+  /** The way to the files that hold old entries of streams. */
+  extents = new ExtentTable()
   /** The memory that delivery may still take in this entry. */
   readonly growth = new Growth()
   /** Nanoseconds of long work since the entry has paused. It only decides when the entry pauses next. */
@@ -115,6 +118,7 @@ export class KeyspaceShared {
   /** Ends the entry. Lookups from now on remove nothing, because they do not happen on all replicas. */
   rest(): void {
     this.applies = false
+    this.extents.isInEntry = false
     this.isAsked = true
   }
 

@@ -8,6 +8,7 @@
 import { assert } from '../../base/assert.ts'
 import { type Reader, Writer } from '../../base/bytes.ts'
 import { allFrames, type Frames, framesOf } from '../encoding/frames.ts'
+import type { ExtentTable } from '../stream/extents/extent-table.ts'
 import { readPosition, writePosition } from './frames.ts'
 import { OpenKey } from './open-key.ts'
 import { LOAD_PHASES, type LoadState } from './shard-load.ts'
@@ -42,11 +43,16 @@ function cutOpenKey(open: OpenKey | null): Frames[] {
   if (open === null) return []
   const writer = new Writer()
   writer.u32(open.seed)
-  writer.raw(open.frames[0] as Buffer)
-  return [framesOf(LOAD_KEY, [writer.take()]), framesOf(LOAD_PART, open.frames.slice(1))]
+  writer.raw(open.keyFrame)
+  return [framesOf(LOAD_KEY, [writer.take()]), open.cut(LOAD_PART)]
 }
 
-export function readLoad(state: LoadState, type: number, reader: Reader): void {
+export function readLoad(
+  state: LoadState,
+  type: number,
+  reader: Reader,
+  extents: ExtentTable,
+): void {
   if (type === LOAD) readHead(state, reader)
   else if (type === LOAD_KEY) {
     const seed = reader.u32()
@@ -54,7 +60,7 @@ export function readLoad(state: LoadState, type: number, reader: Reader): void {
     assert(typeof open !== 'string', () => `a snapshot has a valid open key: ${open}`)
     state.open = open
   } else {
-    const flaw = state.open?.add(reader.raw(reader.left))
+    const flaw = state.open?.add(reader.raw(reader.left), extents)
     assert(flaw === null, () => `a snapshot has a valid open key: ${flaw}`)
   }
 }

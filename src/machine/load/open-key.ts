@@ -1,15 +1,21 @@
 // A key of a load between its KEY and its KEY_END.
 //
 // It is kept twice: as the value that is being built, and as its frames, from which a snapshot builds it again.
+// Only the blocks of a stream are kept once, and move into extents while more arrive.
 
-import { Reader } from '../../base/bytes.ts'
+import { Reader, type Writer } from '../../base/bytes.ts'
 import { type Database, isDatabase } from '../../base/database.ts'
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
-import type { Builder } from '../encoding/part.ts'
+import { allFrames, beginFrame, endFrame, type Frames, framesOf } from '../encoding/frames.ts'
+import { type Builder, cutOf, PART_BYTES } from '../encoding/part.ts'
 import { MAKERS, type WordsKind } from '../encoding/rdb/makers.ts'
 import { type AnyValue, waryBuilderOf } from '../keys/value-types.ts'
 import { Prng } from '../prng.ts'
+import type { ExtentTable } from '../stream/extents/extent-table.ts'
+import type { Runs } from '../stream/runs.ts'
+import { StreamBuilder } from '../stream/stream-builder.ts'
+import { PART_BLOCKS, PART_RUNS, partsOfRuns } from '../stream/stream-cut.ts'
 import {
   FRAME,
   FRAME_HEAD_BYTES,
@@ -35,8 +41,8 @@ export class OpenKey {
   readonly head: Head
   /** Of the hash keys in its value. */
   readonly seed: number
-  /** With their heads. Makers keep views of them, so they must never change. */
-  readonly frames: Buffer[]
+  /** With their heads, and without the parts that have blocks. Makers keep views of them, so they never change. */
+  readonly #frames: Buffer[]
   readonly #builder: Builder<AnyValue> | ReturnType<(typeof MAKERS)['string']>
   #words = 0
   /** Of the part that is arriving. */
@@ -48,7 +54,7 @@ export class OpenKey {
     prng.seed(seed)
     this.head = head
     this.seed = seed
-    this.frames = [frame]
+    this.#frames = [frame]
     const type = typeOfParts(head.kind)
     this.#builder = type === undefined ? MAKERS[head.kind as WordsKind](prng) : waryBuilderOf(type)
   }
@@ -68,12 +74,42 @@ export class OpenKey {
     return new OpenKey({ database, kind, ifExists, expiry, key }, seed, frame)
   }
 
-  /** @param frame WORDS, a PIECE or a PART @returns its flaw, or null */
-  add(frame: Buffer): string | null {
+  /** The blocks so far; null: it is no stream. */
+  get runs(): Runs | null {
+    return this.#builder instanceof StreamBuilder ? this.#builder.runs : null
+  }
+
+  /** Its KEY, with its head. */
+  get keyFrame(): Buffer {
+    return this.#frames[0] as Buffer
+  }
+
+  /** The frames from which `add` builds the value so far again, each as the payload of a frame of `type`. */
+  cut(type: number): Frames {
+    const runs = this.runs?.frozen().filter(({ count }) => count > 0) ?? []
+    const parts = runs.length === 0 ? null : cutOf(partsOfRuns(runs))
+    let isLast = parts === null
+    const write = (writer: Writer): boolean => {
+      if (parts === null || isLast) return false
+      const [outer, inner] = [beginFrame(writer, type), beginFrame(writer, FRAME.PART)]
+      isLast = parts.write(writer, PART_BYTES)
+      endFrame(writer, inner)
+      endFrame(writer, outer)
+      return true
+    }
+    return allFrames([{ write }, framesOf(type, this.#frames.slice(1))])
+  }
+
+  /**
+   * @param frame   WORDS, a PIECE or a PART
+   * @param extents of the shard; absent: the frame comes from a client
+   * @returns its flaw, or null
+   */
+  add(frame: Buffer, extents?: ExtentTable): string | null {
     const builder = this.#builder
     const reader = new Reader(frame, FRAME_HEAD_BYTES, frame.length, true)
-    this.frames.push(frame)
-    if ('read' in builder) return this.#addPart(builder, frame)
+    this.#frames.push(frame)
+    if ('read' in builder) return this.#addPart(builder, frame, extents)
     if (frame[0] !== FRAME.WORDS) return 'only a stream or a stored value has a PART'
     while (reader.left > 0) {
       const length = reader.count()
@@ -89,7 +125,7 @@ export class OpenKey {
     return null
   }
 
-  #addPart(builder: Builder<AnyValue>, frame: Buffer): string | null {
+  #addPart(builder: Builder<AnyValue>, frame: Buffer, extents?: ExtentTable): string | null {
     if (frame[0] === FRAME.WORDS) return `a ${this.head.kind} has no WORDS`
     const bytes = frame.subarray(FRAME_HEAD_BYTES)
     this.#pieces.push(bytes)
@@ -97,9 +133,11 @@ export class OpenKey {
     if (this.#partBytes > PART_BYTES_MAX) return `a part has more than ${PART_BYTES_MAX} bytes`
     if (frame[0] === FRAME.PIECE) return null
     const part = this.#pieces.length === 1 ? bytes : Buffer.concat(this.#pieces)
+    if (this.runs !== null && (part[0] === PART_BLOCKS || part[0] === PART_RUNS))
+      this.#frames.length -= this.#pieces.length
     this.#pieces = []
     this.#partBytes = 0
-    return builder.read(new Reader(part, 0, part.length, true))
+    return builder.read(new Reader(part, 0, part.length, true), extents)
   }
 
   /** @returns a text: why it is no whole value */

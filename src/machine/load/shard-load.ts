@@ -4,6 +4,7 @@
 
 import type { Keyspace } from '../keys/keyspace.ts'
 import { array, type ErrorReply, fail, integer, OK, type Reply } from '../replies/reply.ts'
+import { closeExtent } from '../stream/extents/closing.ts'
 import type { Position } from './frames.ts'
 import type { OpenKey } from './open-key.ts'
 import type { LoadStep } from './steps.ts'
@@ -76,8 +77,15 @@ export class ShardLoad {
 
   apply(step: LoadStep, applyFrames: ApplyFrames): Reply {
     if (step.kind === 'put') return this.#put(step, applyFrames)
+    if (step.kind === 'close') return this.#close(step)
     const isTaken = step.kind === 'begin' ? this.#begin(step) : this.#end(step)
     return isTaken ? OK : fail(`ERR the step '${step.kind}' of a load is out of turn`)
+  }
+
+  #close({ number, pieces }: Extract<LoadStep, { kind: 'close' }>): Reply {
+    const runs = this.#state.open?.runs ?? null
+    if (runs !== null) closeExtent(runs, this.#keyspace.shared.extents, String(pieces[0]), number)
+    return OK
   }
 
   #begin({ load, attempt, isExclusive, hasSlots }: Extract<LoadStep, { kind: 'begin' }>): boolean {

@@ -14,11 +14,13 @@ export type LoadStep = Readonly<
   /** Numbers begin at 1 in each attempt. */
   | { kind: 'put'; load: number; attempt: number; number: number; pieces: readonly Buffer[] }
   | { kind: 'end' | 'abort'; load: number }
+  /** From level 9 on: `slotcast.close` for the open key. `number` has the bytes, and the one piece the id. */
+  | { kind: 'close'; load: number; number: number; pieces: readonly Buffer[] }
 >
 
 const NAME = 'SLOTCAST.LOAD'
 /** By their numbers in the log. */
-const KINDS = ['begin', 'put', 'end', 'abort'] as const
+const KINDS = ['begin', 'put', 'end', 'abort', 'close'] as const
 const ABSENT = { attempt: 0, number: 0, isExclusive: false, hasSlots: false, pieces: [] }
 
 export function loadCommand(step: LoadStep): Argv {

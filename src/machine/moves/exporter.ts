@@ -1,4 +1,4 @@
-// The donor's side of a move: makes the fills (fill-format.ts) from a cut of the slots and from their later changes.
+// The donor's side of a move: makes the fills (fill-format.ts) from the slots' extents, a cut, and later changes.
 
 import { Argv } from '../../base/argv.ts'
 import { Writer } from '../../base/bytes.ts'
@@ -27,6 +27,7 @@ import {
 import type { Reply } from '../replies/reply.ts'
 import { noteOutcome, noteWrite } from './changes.ts'
 import { slotOfCommand } from './command-slot.ts'
+import { ExtentCopy } from './extent-copy.ts'
 import { CHECKSUM_BYTES, FILL_HEAD_BYTES, FRAME, firstChecksum } from './fill-format.ts'
 import { SlotCut } from './slot-cut.ts'
 
@@ -47,6 +48,9 @@ export interface ExportSource {
   sessionsOf(slot: Slot): ProducerSessions
 }
 
+/** The last applied entry, and its time. */
+type Moment = { readonly index: Index; readonly now: Ms }
+
 export class Exporter implements SlotExport {
   readonly move: number
   readonly slots: ReadonlySet<Slot>
@@ -55,8 +59,11 @@ export class Exporter implements SlotExport {
   readonly #source: ExportSource
   readonly #firstChecksum: number
   #checksum: number
-  /** null: all of it is written. */
-  #cut: Required<Frames> | null
+  readonly #moment: () => Moment | null
+  /** null: the keys are cut. */
+  #extents: ExtentCopy | null
+  /** null: it has not begun, or all of it is written. */
+  #cut: Required<Frames> | null = null
   /** Frames that are ready for the next fills. */
   #ready: Buffer = Buffer.alloc(0)
   /** Noted changes, about a fill in each buffer, and their bytes. */
@@ -66,16 +73,28 @@ export class Exporter implements SlotExport {
   readonly #newest = new Writer()
   #newestCount = 0
 
-  /** @param index the last applied entry, and `now` its time */
-  constructor(source: ExportSource, { move, ranges }: Fence, index: Index, now: Ms) {
+  /** @param moment prepares the state for a cut; null: an entry is applied in part */
+  constructor(source: ExportSource, { move, ranges }: Fence, moment: () => Moment | null) {
     this.#source = source
+    this.#moment = moment
     this.move = move
     this.slots = new Set(slotsIn(ranges))
     this.#firstChecksum = firstChecksum({ move, ranges: rangesOfSlots(this.slots) })
     this.#checksum = this.#firstChecksum
+    this.#extents = new ExtentCopy(source.keyspace, this.slots)
+    this.#endRound(this.#extents)
+  }
+
+  /** Begins the next round of extents. If there is none, it cuts the keys, which then name only extents that were sent. */
+  #endRound(extents: ExtentCopy): void {
+    const moment = this.#moment()
+    if (moment === null || extents.beginRound()) return
+    extents.close()
+    this.#extents = null
+    const { index, now } = moment
     const begin = new Writer()
     begin.varint(index)
-    const keys = new SlotCut(source.keyspace, this.slots)
+    const keys = new SlotCut(this.#source.keyspace, this.slots)
     this.#cut = allFrames([framesOf(FRAME.BEGIN, [begin.take()]), ...this.#cutLedgers(now), keys])
   }
 
@@ -100,15 +119,20 @@ export class Exporter implements SlotExport {
   }
 
   get isCopied(): boolean {
-    return this.#cut === null && this.failure === null
+    return this.#extents === null && this.#cut === null && this.failure === null
+  }
+
+  get isChasing(): boolean {
+    return this.#extents !== null && this.#extents.rounds > 1
   }
 
   get backlog(): number {
-    return this.#changesBytes + this.#newest.length + (this.#cut === null ? this.#ready.length : 0)
+    return this.#changesBytes + this.#newest.length + (this.isCopied ? this.#ready.length : 0)
   }
 
   /** To be called before any write runs. */
   beforeWrite(spec: CommandSpec, argv: Argv, at: ApplyContext): void {
+    if (this.#extents !== null) return
     if (spec === expireDueKeys) this.#beforeExpiry(argv, at)
     else if (this.slots.has(slotOfCommand(spec, argv))) this.#noteWrite(argv, at)
   }
@@ -134,7 +158,7 @@ export class Exporter implements SlotExport {
 
   /** To be called with any outcome that is kept for a producer. */
   afterOutcome(producer: ProducerState, sequence: number, slot: Slot, outcome: Reply | Wait): void {
-    if (!this.slots.has(slot)) return
+    if (this.#extents !== null || !this.slots.has(slot)) return
     noteOutcome(this.#newest, producer, sequence, slot, outcome)
     this.#noted()
   }
@@ -157,6 +181,7 @@ export class Exporter implements SlotExport {
   /** A fill has about `bytesMax` bytes, and at most twice as many. */
   next(bytesMax = FILL_BYTES): Buffer | null {
     if (this.isDone || this.failure !== null) return null
+    if (this.#ready.length === 0 && this.#extents !== null) this.#readExtent(this.#extents)
     if (this.#ready.length === 0) this.#readCut(bytesMax)
     if (this.#ready.length === 0) this.#readChanges()
     const fits = FILL_HEAD_BYTES + this.#ready.length <= 2 * bytesMax
@@ -177,6 +202,12 @@ export class Exporter implements SlotExport {
   #isFenced(): boolean {
     const { fence } = this.#source
     return fence?.move === this.move && firstChecksum(fence) === this.#firstChecksum
+  }
+
+  #readExtent(extents: ExtentCopy): void {
+    if (extents.isRoundOver) this.#endRound(extents)
+    this.#ready = extents.next() ?? this.#ready
+    if (extents.lost !== null) this.fail(`extent ${extents.lost.name} is damaged on all replicas`)
   }
 
   #readCut(bytesMax: number): void {
@@ -205,6 +236,7 @@ export class Exporter implements SlotExport {
   fail(why: string): void {
     if (!this.isDone) this.failure ??= why
     if (this.#source.exporter === this) this.#source.exporter = null
+    this.#extents?.close()
     this.#cut?.close()
     this.#cut = null
     this.#ready = Buffer.alloc(0)

@@ -2,6 +2,7 @@
 //
 //   fill      := u32 checksum, u8 1 if it is the last one, bytes of the stream
 //
+//   EXTENT    its facts (stream/extents/extent.ts), its file. They come first, and the keys only name them
 //   BEGIN     varint index of the source's entry as of which the keys are cut
 //   LEDGER    ranges
 //   PRODUCER  a session of the last ledger
@@ -27,6 +28,7 @@ export const FRAME = {
   KEY_END: 6,
   WRITE: 7,
   OUTCOME: 8,
+  EXTENT: 9,
 } as const
 
 export const CHECKSUM_BYTES = 4

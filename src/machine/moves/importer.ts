@@ -20,6 +20,7 @@ import type { Keyspace } from '../keys/keyspace.ts'
 import type { Value } from '../keys/value.ts'
 import { builderOf } from '../keys/value-types.ts'
 import { readProducer } from '../producers/sessions.ts'
+import { type Extent, readFacts } from '../stream/extents/extent.ts'
 import { repeatOutcome, repeatWrite } from './changes.ts'
 import { CHECKSUM_BYTES, FILL_HEAD_BYTES, FRAME, firstChecksum } from './fill-format.ts'
 import { Ledger, Ledgers } from './ledgers.ts'
@@ -39,6 +40,8 @@ export class Importer implements Importing {
   readonly attempt: number
   readonly ranges: Ranges
   readonly ledgers = new Ledgers()
+  /** Those that have arrived for the keys, in order. */
+  readonly extents: Extent[] = []
   phase: ImportPhase = 'sweeping'
   fills = 0
   bytes = 0
@@ -77,7 +80,8 @@ export class Importer implements Importing {
   readFrames(bytes: Buffer, keyspace: Keyspace, index: Index): void {
     this.#frames.read(bytes, (type, reader, frame) => {
       if (type === FRAME.KEY) this.#beginKey(reader, frame)
-      else if (type === FRAME.PART) this.#readPart(reader, frame)
+      else if (type === FRAME.PART) this.#readPart(reader, frame, keyspace)
+      else if (type === FRAME.EXTENT) this.#readExtent(reader, keyspace)
       else if (type === FRAME.KEY_END) this.#endKey(keyspace, index)
       else if (type === FRAME.WRITE) repeatWrite(reader, frame, keyspace)
       else if (type === FRAME.OUTCOME) repeatOutcome(reader, this.ledgers)
@@ -95,9 +99,13 @@ export class Importer implements Importing {
     this.#open = { key, expiry: reader.count(), builder, frames: [frame] }
   }
 
-  #readPart(reader: Reader, frame: Buffer): void {
+  #readExtent(reader: Reader, { shared }: Keyspace): void {
+    this.extents.push(shared.extents.adopt(readFacts(reader), reader.raw(reader.left)))
+  }
+
+  #readPart(reader: Reader, frame: Buffer, { shared }: Keyspace): void {
     assert(this.#open !== null, 'a part has a key')
-    const flaw = this.#open.builder.read(reader)
+    const flaw = this.#open.builder.read(reader, shared.extents)
     assert(flaw === null, () => `a moving value is valid: ${flaw}`)
     this.#open.frames.push(frame)
   }

@@ -4,6 +4,7 @@
 //   OWNERSHIP  varint epoch, varint last move, varint move of the fence or 0, states of the slots (slot-states.ts)
 //   LEDGER     ranges, varint index and varint time of `take`. After IMPORT it belongs to the import
 //   IMPORT     the move that brings slots (importer.ts)
+//   ARRIVED    the facts of an extent that it has brought
 //   PENDING    bytes of its fills that have no effect yet
 
 import { assert } from '../../base/assert.ts'
@@ -12,6 +13,7 @@ import { rangesOfSlots, readRanges, slotsIn, writeRanges } from '../../base/slot
 import { allFrames, type Frames, framesOf } from '../encoding/frames.ts'
 import { ProducersCut } from '../producers/producers-cut.ts'
 import type { ProducerSessions } from '../producers/sessions.ts'
+import { type Extent, readFacts, writeFacts } from '../stream/extents/extent.ts'
 import { Importer } from './importer.ts'
 import { Ledger } from './ledgers.ts'
 import type { Ownership } from './ownership.ts'
@@ -21,6 +23,7 @@ const OWNERSHIP = 6
 const LEDGER = 7
 const IMPORT = 8
 const PENDING = 9
+const ARRIVED = 18
 
 const ANY_SLOT = { has: () => true }
 
@@ -36,9 +39,16 @@ export function cutOwnership(shard: Ownership): Required<Frames> {
     parts.push(
       framesOf(IMPORT, [importing.head()]),
       allFrames(importing.ledgers.all.flatMap(cutLedger)),
+      framesOf(ARRIVED, importing.extents.map(factsOf)),
       framesOf(PENDING, importing.pending()),
     )
   return allFrames(parts)
+}
+
+function factsOf(extent: Extent): Buffer {
+  const writer = new Writer()
+  writeFacts(writer, extent)
+  return writer.take()
 }
 
 function cutLedger({ slots, takenBy, takenAt, sessions }: Ledger): Frames[] {
@@ -70,6 +80,8 @@ export function readOwnership(shard: Ownership, type: number, reader: Reader): v
     ledgers.add(ledger)
   } else if (type === IMPORT) {
     shard.importing = Importer.ofHead(reader)
+  } else if (type === ARRIVED) {
+    shard.importing?.extents.push(shard.keyspace.shared.extents.adopt(readFacts(reader)))
   } else {
     assert(type === PENDING && shard.importing !== null, `snapshot frame ${type} is unknown`)
     shard.importing.readFrames(reader.raw(reader.left), shard.keyspace, 0)

@@ -1,25 +1,20 @@
-// A script that has not ended yet, and what has to follow it.
+// A script that has not ended yet.
 
 import type { Sliced } from '../../base/sliced.ts'
+import { PausedCommand } from '../paused-command.ts'
 import type { Reply } from '../replies/reply.ts'
 import type { EndedRun, UndoableRun } from './undoable-run.ts'
 
-export class PausedScript {
+export class PausedScript extends PausedCommand<Reply> {
   readonly #run: UndoableRun
   readonly #slices: Sliced<EndedRun>
   readonly #end: (ended: EndedRun) => Reply
-  readonly #followers: ((reply: Reply) => void)[] = []
 
   constructor(run: UndoableRun, end: (ended: EndedRun) => Reply) {
+    super()
     this.#run = run
     this.#slices = run.rest()
     this.#end = end
-  }
-
-  /** Calls `follower` with the reply, after those that were added before. */
-  onEnd(follower: (reply: Reply) => void): this {
-    this.#followers.push(follower)
-    return this
   }
 
   /**
@@ -31,10 +26,7 @@ export class PausedScript {
   resume(isUrgent: boolean): boolean {
     if (!isUrgent && this.#run.mustWait) return false
     const slice = this.#slices.next()
-    if (slice.done !== true) return false
-    const reply = this.#end(slice.value)
-    for (const follower of this.#followers) follower(reply)
-    return true
+    return slice.done === true && this.end(this.#end(slice.value))
   }
 
   /** Nobody will call `resume` any more, so other scripts must not wait for it. */

@@ -81,6 +81,11 @@ export class Block {
   }
 }
 
+/** Encoded bytes of a block's names and entries: the same on every replica. */
+export function bytesOf({ namesEnd, start, end }: Block): number {
+  return namesEnd + end - start
+}
+
 /** The distance between two halves, `high` not below `low`. */
 export function distance(high: Half, low: Half): Half {
   if (typeof high === 'number' && typeof low === 'number') return high - low
@@ -244,9 +249,13 @@ export class BlockCursor {
     this.end = block.start
   }
 
-  /** Leaves `block`, which is removed or replaced, so that its memory can be freed. */
-  close(block: Block): void {
-    if (this.#block !== block) return
+  /** The block that it is in, or null. */
+  get block(): Block | null {
+    return this.#block
+  }
+
+  /** Leaves its block, which is removed or replaced, so that its memory can be freed. */
+  close(): void {
     this.#block = null
     this.#bytes = NO_BYTES
   }
@@ -371,7 +380,7 @@ export function upTo(block: Block, id: StreamId): Block {
     front.lastMs = cursor.ms
     front.lastSeq = cursor.seq
   }
-  return moved(front, namesEnd + front.end - start)
+  return compacted(front)
 }
 
 /**
@@ -418,6 +427,11 @@ export function moved(block: Block, capacity: number): Block {
   block.bytes.copy(bytes, 0, 0, namesEnd)
   block.bytes.copy(bytes, namesEnd, start, end)
   return new Block(bytes, base, namesEnd, namesEnd, namesEnd + end - start, count, first, last)
+}
+
+/** A copy of the block in a buffer of just its size. */
+export function compacted(block: Block): Block {
+  return moved(block, bytesOf(block))
 }
 
 /** A Block of `bytes`. Reads all entries to find the first and last ID. */

@@ -1,55 +1,97 @@
-// The blocks of a stream, in the order of their entries.
+// Consecutive blocks of a stream that are in memory.
 //
 // Cuts share the blocks. So the last one, which grows, is replaced by a copy of its object whenever
 // another block becomes the last.
 
-import { type Block, BlockCursor, isBefore } from './block.ts'
-import { compareIds, type Half, type StreamId } from './stream-id.ts'
+import { type Block, BlockCursor, bytesOf, isBefore } from './block.ts'
+import { type Half, MIN_ID, type StreamId } from './stream-id.ts'
 
 /** Dropped blocks at the front before the array is compacted. */
 const DROPPED_MAX = 64
 
-/** Visits an entry. @returns false: stop */
-export type VisitEntry = (id: StreamId, bytes: Uint8Array, bounds: readonly number[]) => unknown
-
-function bytesOf({ namesEnd, start, end }: Block): number {
-  return namesEnd + end - start
+/** Consecutive blocks of a stream, in memory or in an extent. Their numbers rise from `head`, perhaps with gaps. */
+export interface Run {
+  readonly head: number
+  /** Above the number of the last block. */
+  readonly end: number
+  /** Of blocks. */
+  readonly count: number
+  /** Number of entries, and their encoded bytes: the same on every replica. */
+  readonly length: number
+  readonly bytes: number
+  /** ID of the first entry. */
+  readonly first: StreamId
+  /** No entry is after this ID, and no entry of a later run is at or before it. */
+  readonly limit: StreamId
+  /** The block after block i, or `end`. */
+  next(i: number): number
+  /** The block before number i, or a number below `head`. */
+  previous(i: number): number
+  /** The first block that may have an entry at or after ms-seq, or `end`. */
+  find(ms: Half, seq: Half): number
+  /** Block i, which must exist. The four methods after it do without the block where they can. */
+  at(i: number): Block
+  countAt(i: number): number
+  bytesAt(i: number): number
+  /** No entry of block i is outside these IDs. */
+  boundsAt(i: number): readonly [StreamId, StreamId]
+  /** Whether all entries of block i are before `id`. */
+  endsBefore(i: number, id: StreamId): boolean
+  /** Entries of the blocks from number i on. */
+  countFrom(i: number): number
+  /** Puts `block`, which has lost entries, in the place of block i. */
+  set(i: number, block: Block): void
+  remove(i: number): void
+  /** Puts `kept`, what is left of the blocks before `end`, in their place. */
+  replaceFront(end: number, kept: readonly Block[]): void
+  /** An equal run that does not see later changes of this one. */
+  fork(): Run
 }
 
-export class Blocks {
+export class Blocks implements Run {
   /** Places before `#head` are null: their blocks were dropped. */
   #blocks: (Block | null)[]
   #head = 0
-  /** Bytes of all blocks but the last one, which grows. */
+  /** Bytes and entries of all blocks but the last one, which grows. */
   #sealedBytes = 0
+  #sealedLength = 0
 
   constructor(blocks: Block[] = []) {
     this.#blocks = blocks
-    for (const block of blocks.slice(0, -1)) this.#sealedBytes += bytesOf(block)
+    for (const block of blocks.slice(0, -1)) this.#seal(block, 1)
   }
 
-  /** Encoded bytes of all entries: the same on every replica. */
+  /** @param sign 1: `block` is sealed from now on; -1: it no longer is */
+  #seal(block: Block, sign: number): void {
+    this.#sealedBytes += sign * bytesOf(block)
+    this.#sealedLength += sign * block.count
+  }
+
+  get sealedBytes(): number {
+    return this.#sealedBytes
+  }
+
   get bytes(): number {
     const last = this.last()
     return this.#sealedBytes + (last === null ? 0 : bytesOf(last))
   }
 
-  /** How many entries the oldest blocks have that must go for `bytesMax`, up to about `most`. The last block stays. */
-  countOver(bytesMax: number, most: number): number {
-    let count = 0
-    let { bytes } = this
-    for (let i = this.#head; i < this.end - 1 && bytes > bytesMax && count < most; i += 1) {
-      bytes -= bytesOf(this.at(i))
-      count += this.at(i).count
-    }
-    return count
+  get length(): number {
+    return this.#sealedLength + (this.last()?.count ?? 0)
+  }
+
+  get first(): StreamId {
+    return this.#blocks[this.#head]?.first ?? MIN_ID
+  }
+
+  get limit(): StreamId {
+    return this.last()?.last ?? MIN_ID
   }
 
   get head(): number {
     return this.#head
   }
 
-  /** Index after the last block. */
   get end(): number {
     return this.#blocks.length
   }
@@ -58,9 +100,43 @@ export class Blocks {
     return this.#blocks.length - this.#head
   }
 
-  /** Block i, which must exist. */
+  next(i: number): number {
+    return i + 1
+  }
+
+  previous(i: number): number {
+    return i - 1
+  }
+
   at(i: number): Block {
     return this.#blocks[i] as Block
+  }
+
+  countAt(i: number): number {
+    return this.at(i).count
+  }
+
+  bytesAt(i: number): number {
+    return bytesOf(this.at(i))
+  }
+
+  boundsAt(i: number): readonly [StreamId, StreamId] {
+    const { first, last } = this.at(i)
+    return [first, last]
+  }
+
+  endsBefore(i: number, id: StreamId): boolean {
+    const { lastMs, lastSeq } = this.at(i)
+    return isBefore(lastMs, lastSeq, id.ms, id.seq)
+  }
+
+  /** Counts from the nearer end. */
+  countFrom(i: number): number {
+    const isNearEnd = this.end - i <= i - this.#head
+    const [from, to] = isNearEnd ? [i, this.end] : [this.#head, i]
+    let count = 0
+    for (let k = from; k < to; k += 1) count += this.at(k).count
+    return isNearEnd ? count : this.length - count
   }
 
   /** The last block, or null if there is none. */
@@ -69,13 +145,16 @@ export class Blocks {
   }
 
   push(block: Block): void {
-    this.#sealedBytes = this.bytes
+    const last = this.last()
+    if (last !== null) this.#seal(last, 1)
     this.#blocks.push(block)
   }
 
-  /** Puts `block` in the place of block i. */
   set(i: number, block: Block): void {
-    if (i < this.end - 1) this.#sealedBytes += bytesOf(block) - bytesOf(this.at(i))
+    if (i < this.end - 1) {
+      this.#seal(this.at(i), -1)
+      this.#seal(block, 1)
+    }
     this.#blocks[i] = block
   }
 
@@ -83,7 +162,6 @@ export class Blocks {
     this.#blocks[this.#blocks.length - 1] = block
   }
 
-  /** Index of the first block that ends at or after ms-seq, or `end`. */
   find(ms: Half, seq: Half): number {
     let low = this.#head
     let high = this.#blocks.length
@@ -98,7 +176,7 @@ export class Blocks {
 
   /** Removes the first block. Compacts the array only now and then. */
   drop(): void {
-    if (this.count > 1) this.#sealedBytes -= bytesOf(this.at(this.#head))
+    if (this.count > 1) this.#seal(this.at(this.#head), -1)
     this.#blocks[this.#head] = null
     this.#head += 1
     if (this.#head === this.#blocks.length) {
@@ -115,12 +193,11 @@ export class Blocks {
       this.drop()
       return
     }
-    this.#sealedBytes -= bytesOf(this.at(Math.min(i, this.end - 2)))
+    this.#seal(this.at(Math.min(i, this.end - 2)), -1)
     this.#blocks.splice(i, 1)
     if (i === this.#blocks.length) this.setLast(this.at(i - 1).frozen())
   }
 
-  /** Puts `kept` in the place of the blocks before `end`. Blocks from `end` on stay where they are. */
   replaceFront(end: number, kept: readonly Block[]): void {
     const first = end - kept.length
     const hasLast = end === this.#blocks.length && kept.length > 0
@@ -129,81 +206,16 @@ export class Blocks {
     if (hasLast) this.setLast(this.at(this.#blocks.length - 1).frozen())
   }
 
-  /** See `Stream.range`. */
-  forwards(from: StreamId, to: StreamId, count: number, visit: VisitEntry): void {
-    const cursor = new BlockCursor()
-    let left = count
-    for (let i = this.find(from.ms, from.seq); i < this.end; i += 1) {
-      const block = this.at(i)
-      if (isBefore(to.ms, to.seq, block.firstMs, block.firstSeq)) return
-      cursor.open(block)
-      while (cursor.next()) {
-        if (isBefore(cursor.ms, cursor.seq, from.ms, from.seq)) continue
-        if (isBefore(to.ms, to.seq, cursor.ms, cursor.seq)) return
-        const id = { ms: cursor.ms, seq: cursor.seq }
-        if (visit(id, block.bytes, cursor.bounds()) === false) return
-        left -= 1
-        if (left === 0) return
-      }
-    }
-  }
-
-  backwards(from: StreamId, to: StreamId, count: number, visit: VisitEntry): void {
-    const cursor = new BlockCursor()
-    const starts: number[] = []
-    let left = count
-    for (let i = Math.min(this.find(to.ms, to.seq), this.end - 1); i >= this.head; i -= 1) {
-      const block = this.at(i)
-      if (isBefore(block.lastMs, block.lastSeq, from.ms, from.seq)) return
-      cursor.open(block)
-      // A block can only be read forwards, so collect the positions first.
-      starts.length = 0
-      while (cursor.next() && !isBefore(to.ms, to.seq, cursor.ms, cursor.seq))
-        if (!isBefore(cursor.ms, cursor.seq, from.ms, from.seq)) starts.push(cursor.at)
-      for (let k = starts.length - 1; k >= 0; k -= 1) {
-        cursor.seek(starts[k] as number)
-        const id = { ms: cursor.ms, seq: cursor.seq }
-        if (visit(id, block.bytes, cursor.bounds()) === false) return
-        left -= 1
-        if (left === 0) return
-      }
-    }
-  }
-
   /** The blocks as they are now, which never change: for a cut. */
-  frozen(): Block[] {
+  blocks(): Block[] {
     const blocks = this.#blocks.slice(this.#head) as Block[]
     const last = blocks[blocks.length - 1]
     if (last !== undefined) blocks[blocks.length - 1] = last.frozen()
     return blocks
   }
 
-  /**
-   * `countAfter` for many IDs, before anything changes. Each block is counted and read once, from the end of the
-   * stream to the block of the lowest ID. Without any ID there is no work.
-   *
-   * @returns how many entries come after an ID
-   */
-  counter(): (id: StreamId) => number {
-    const { end } = this
-    /** At i: entries of the last i blocks. */
-    const ofLast = [0]
-    const countBehind = (i: number): number => {
-      const blocks = end - 1 - i
-      for (let n = ofLast.length; n <= blocks; n += 1)
-        ofLast.push((ofLast[n - 1] as number) + this.at(end - n).count)
-      return ofLast[blocks] as number
-    }
-    const read = new Map<Block, readonly StreamId[]>()
-    return id => {
-      const i = this.find(id.ms, id.seq)
-      if (i === end) return 0
-      const block = this.at(i)
-      const ids = read.get(block) ?? idsOf(block)
-      read.set(block, ids)
-      const first = ids.findIndex(other => compareIds(other, id) > 0)
-      return (first < 0 ? 0 : ids.length - first) + countBehind(i)
-    }
+  fork(): Blocks {
+    return new Blocks(this.blocks())
   }
 }
 

@@ -10,6 +10,7 @@ import type { DeliveryStep } from './delivery/step.ts'
 import { NO_LIMIT, NO_RETENTION, type Retention } from './delivery/stream-delivery.ts'
 import type { Group } from './groups/group.ts'
 import { hasTombstoneFrom } from './groups/lag.ts'
+import { Runs } from './runs.ts'
 import { Stream } from './stream.ts'
 import { compareIds, type Half, half, previousId, type StreamId } from './stream-id.ts'
 
@@ -31,8 +32,8 @@ function edgeOf(live: LiveFacts): StreamId | null {
 /** The entries of `old` that go in front, as a stream that shares their blocks; null: there are none. */
 export function frontOf(live: LiveFacts, old: Stream): Stream | null {
   const edge = edgeOf(live)
-  const blocks = edge === null ? [] : old.blocksUpTo(edge)
-  return blocks.length === 0 ? null : Stream.of(old, blocks, [], null)
+  const runs = edge === null ? [] : old.runs.upTo(edge)
+  return runs.length === 0 ? null : Stream.of(old, Runs.of(runs), [], null)
 }
 
 function hasEnds({ delivery }: Stream, front: Stream): boolean {
@@ -84,7 +85,8 @@ export function merge(step: DeliveryStep, old: Stream): boolean {
   if (front === null) return false
   const edge = edgeOf(stream) as StreamId
   noteHoles(stream, old, edge)
-  stream.prepend(front.frozenBlocks())
+  stream.prepend(front.runs.frozen())
+  state.table.longStreams.note(key, stream)
   recount(stream, edge)
   const redrives = new Redrives(old.delivery?.redrives.all())
   redrives.dropBefore(front.firstId())

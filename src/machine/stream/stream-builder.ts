@@ -4,12 +4,15 @@ import type { Reader } from '../../base/bytes.ts'
 import { limits } from '../../base/limits.ts'
 import { type Builder, flawAtEnd } from '../encoding/part.ts'
 import { readId } from '../encoding/tagged-parts.ts'
-import { type Block, checked, isBefore } from './block.ts'
+import { checked } from './block.ts'
 import { readDelivery, type StreamDelivery } from './delivery/stream-delivery.ts'
+import type { ExtentTable } from './extents/extent-table.ts'
+import { StoredRun } from './extents/stored-run.ts'
 import type { Group } from './groups/group.ts'
 import { GroupBuilder } from './groups/group-builder.ts'
 import { COUNT_MAX } from './groups/lag.ts'
 import { type Idempotence, readIdempotence } from './idempotence.ts'
+import { Runs } from './runs.ts'
 import { Stream, type StreamFacts } from './stream.ts'
 import {
   PART_BLOCKS,
@@ -18,30 +21,36 @@ import {
   PART_GROUP_NAME,
   PART_HEAD,
   PART_IDEMPOTENCE,
+  PART_RUNS,
 } from './stream-cut.ts'
+import { compareIds, type StreamId } from './stream-id.ts'
 
 /** Fewest bytes of a block: an ID and three counts. */
 const BLOCK_BYTES_MIN = 5
 
 export class StreamBuilder implements Builder<Stream> {
+  /** The blocks so far. Others may move them into extents. */
+  readonly runs = new Runs()
   #facts: StreamFacts | null = null
   #idempotence: Idempotence | null = null
   #delivery: StreamDelivery | null = null
   #managedCount = 0
   #blockCount = 0
   #groupCount = 0
-  readonly #blocks: Block[] = []
+  /** No entry so far is after it; null: there is none. */
+  #limit: StreamId | null = null
   readonly #groups: (readonly [string, Group])[] = []
   #name = ''
   #group: GroupBuilder | null = null
 
-  read(reader: Reader): string | null {
+  read(reader: Reader, extents?: ExtentTable): string | null {
     const part = reader.u8()
     let flaw: string | null = null
     if (part === PART_HEAD && this.#facts === null) this.#readHead(reader)
     else if (part === PART_IDEMPOTENCE) flaw = this.#readIdempotence(reader)
     else if (part === PART_DELIVERY) flaw = this.#readDelivery(reader)
     else if (part === PART_BLOCKS) flaw = this.#readBlocks(reader)
+    else if (part === PART_RUNS && extents !== undefined) this.#readRuns(reader, extents)
     else if (part === PART_GROUP_NAME) flaw = this.#beginGroup(reader.latin1())
     else if (part === PART_GROUP && this.#group !== null) flaw = this.#group.read(reader)
     else flaw = `part ${part} of a stream is unknown here`
@@ -78,14 +87,20 @@ export class StreamBuilder implements Builder<Stream> {
       const entryBytes = reader.count()
       const block = checked(reader.raw(namesBytes + entryBytes), base, namesBytes, count)
       if (block === null) return 'a block has as many entries as it says'
-      const before = this.#blocks[this.#blocks.length - 1]
-      const rises =
-        before === undefined ||
-        isBefore(before.lastMs, before.lastSeq, block.firstMs, block.firstSeq)
-      if (!rises) return 'blocks have rising IDs'
-      this.#blocks.push(block)
+      if (this.#limit !== null && compareIds(this.#limit, block.first) >= 0)
+        return 'blocks have rising IDs'
+      this.#limit = block.last
+      this.runs.tail.push(block)
     }
     return null
+  }
+
+  #readRuns(reader: Reader, extents: ExtentTable): void {
+    for (let left = reader.u32(); left > 0; left -= 1) {
+      const run = StoredRun.read(reader, extents)
+      this.#limit = run.limit
+      this.runs.pushStored(run)
+    }
   }
 
   #beginGroup(name: string): string | null {
@@ -115,16 +130,12 @@ export class StreamBuilder implements Builder<Stream> {
     if (flaw !== null) return flaw
     const facts = this.#facts
     if (facts === null) return 'a stream has a head'
-    if (this.#blocks.length !== this.#blockCount) return 'a stream has all its blocks'
+    if (this.runs.blockCount !== this.#blockCount) return 'a stream has all its blocks'
     if (this.#groups.length !== this.#groupCount) return 'a stream has all its groups'
     if (facts.entriesAdded > COUNT_MAX) return 'a count of entries is within its limit'
-    const last = this.#blocks[this.#blocks.length - 1]
-    if (
-      last !== undefined &&
-      isBefore(facts.lastId.ms, facts.lastId.seq, last.lastMs, last.lastSeq)
-    )
+    if (this.#limit !== null && compareIds(facts.lastId, this.#limit) < 0)
       return 'no entry comes after the last ID'
-    const stream = Stream.of(facts, this.#blocks, this.#groups, this.#idempotence)
+    const stream = Stream.of(facts, this.runs, this.#groups, this.#idempotence)
     stream.delivery = this.#delivery
     stream.delivery?.ends.removeAfter(facts.lastId)
     stream.delivery?.redrives.dropAfter(facts.lastId)

@@ -3,21 +3,26 @@
 //   head   := 0, last ID, max deleted ID, entries added, count of blocks, count of groups
 //   blocks := 1, count, block x count
 //   block  := base ID, count of entries, name bytes, entry bytes    (as block.ts encodes them)
+//   runs   := 6, count, run x count                                   (extents/stored-run.ts; from level 9 on)
 //   name   := 2, name                                                 (begins a group)
 //   group  := 3, a part of the group begun last
 //   idmp   := 4, a part of the idempotent producers                   (idempotence.ts; omitted without any)
 //   more   := 5, a part of stream-delivery.ts                         (omitted in a stream without it)
 //
 // Blocks are written as they are in memory, without the space of trimmed entries. So a restored follower has
-// the same blocks as its leader.
+// the same blocks as its leader. Extents are only named, unless the cut is for a reader that has no access to them.
 
 import type { Writer } from '../../base/bytes.ts'
 import { type Cut, cutOf, type SnapshotParts, writeItems } from '../encoding/part.ts'
 import { writeId } from '../encoding/tagged-parts.ts'
 import type { Block } from './block.ts'
+import { Blocks, type Run } from './blocks.ts'
+import { foresee } from './extents/look-ahead.ts'
+import { StoredRun } from './extents/stored-run.ts'
 import type { GroupGuard, Groups } from './groups/groups.ts'
 import type { Referring } from './groups/references.ts'
-import type { Half, StreamId } from './stream-id.ts'
+import { Runs } from './runs.ts'
+import { type Half, MIN_ID, nextId, type StreamId } from './stream-id.ts'
 
 export const PART_HEAD = 0
 export const PART_BLOCKS = 1
@@ -25,6 +30,7 @@ export const PART_GROUP_NAME = 2
 export const PART_GROUP = 3
 export const PART_IDEMPOTENCE = 4
 export const PART_DELIVERY = 5
+export const PART_RUNS = 6
 
 type Cuttable = {
   readonly lastId: StreamId
@@ -44,19 +50,39 @@ function* partsOfCut(kind: number, cut: Cut): SnapshotParts {
   }
 }
 
-function* partsOfBlocks(blocks: readonly Block[]): SnapshotParts {
-  for (let next = 0; next < blocks.length; ) {
+function writeBlock(writer: Writer, block: Block): void {
+  writeId(writer, block.base)
+  writer.varint(block.count)
+  writer.varint(block.namesEnd)
+  writer.varint(block.end - block.start)
+  writer.raw(block.bytes, 0, block.namesEnd)
+  writer.raw(block.bytes, block.start, block.end)
+}
+
+function* partsOf<T>(
+  kind: number,
+  items: readonly T[],
+  write: (writer: Writer, item: T) => void,
+): SnapshotParts {
+  for (let next = 0; next < items.length; ) {
     const { writer, bytesMax } = yield
     const end = writer.length + bytesMax
-    writer.u8(PART_BLOCKS)
-    next = writeItems(writer, blocks, next, end, block => {
-      writeId(writer, block.base)
-      writer.varint(block.count)
-      writer.varint(block.namesEnd)
-      writer.varint(block.end - block.start)
-      writer.raw(block.bytes, 0, block.namesEnd)
-      writer.raw(block.bytes, block.start, block.end)
-    })
+    writer.u8(kind)
+    next = writeItems(writer, items, next, end, item => write(writer, item))
+  }
+}
+
+/** The blocks in memory, and the names of the extents. @param runs must not change any more */
+export function* partsOfRuns(runs: readonly Run[]): SnapshotParts {
+  let stored: StoredRun[] = []
+  for (const run of [...runs, new Blocks()]) {
+    if (run instanceof StoredRun) {
+      stored.push(run)
+      continue
+    }
+    yield* partsOf(PART_RUNS, stored, (writer, each) => each.write(writer))
+    yield* partsOf(PART_BLOCKS, (run as Blocks).blocks(), writeBlock)
+    stored = []
   }
 }
 
@@ -65,11 +91,25 @@ export class StreamCut implements Cut, GroupGuard {
   /** Cuts of groups that were about to change before they were written; null: the group is written. */
   readonly #early = new Map<Referring, Cut | null>()
   readonly #parts: Cut
+  readonly #runs: readonly Run[]
+  /** After `inline`: the runs, and the lowest ID that is not written yet. */
+  #inlined: { readonly runs: Runs; from: StreamId } | null = null
 
-  /** @param blocks must not change any more */
-  constructor(stream: Cuttable, blocks: readonly Block[]) {
+  /** @param runs must not change any more */
+  constructor(stream: Cuttable, runs: readonly Run[]) {
     this.#source = stream.groups
-    this.#parts = cutOf(this.#write(stream, blocks))
+    this.#runs = runs
+    this.#parts = cutOf(this.#write(stream))
+  }
+
+  inline(): void {
+    if (this.#runs.length > 1) this.#inlined ??= { runs: Runs.of(this.#runs), from: MIN_ID }
+  }
+
+  foresee(bytesMax: number): void {
+    if (this.#inlined === null) return
+    const { runs, from } = this.#inlined
+    foresee(runs, { from, count: Number.POSITIVE_INFINITY, bytesMax })
   }
 
   beforeGroup(group: Referring): void {
@@ -86,7 +126,7 @@ export class StreamCut implements Cut, GroupGuard {
     return isLast
   }
 
-  *#write(stream: Cuttable, blocks: readonly Block[]): SnapshotParts {
+  *#write(stream: Cuttable): SnapshotParts {
     const { lastId, maxDeletedId, entriesAdded } = stream
     const idempotence = stream.idempotence?.cut()
     const delivery = stream.delivery?.cut()
@@ -96,11 +136,11 @@ export class StreamCut implements Cut, GroupGuard {
     writeId(writer, lastId)
     writeId(writer, maxDeletedId)
     writer.varint(entriesAdded)
-    writer.varint(blocks.length)
+    writer.varint(this.#runs.reduce((sum, { count }) => sum + count, 0))
     writer.varint(groups.length)
     if (idempotence !== undefined) yield* partsOfCut(PART_IDEMPOTENCE, idempotence)
     if (delivery !== undefined) yield* partsOfCut(PART_DELIVERY, delivery)
-    yield* partsOfBlocks(blocks)
+    yield* this.#inlined === null ? partsOfRuns(this.#runs) : this.#partsOfAll(this.#inlined)
     groups.sort(([a], [b]) => (a < b ? -1 : 1))
     for (const [name, group] of groups) {
       const { writer } = yield
@@ -109,6 +149,26 @@ export class StreamCut implements Cut, GroupGuard {
       const cut = this.#early.get(group) ?? group.cut()
       this.#early.set(group, null)
       yield* partsOfCut(PART_GROUP, cut)
+    }
+  }
+
+  /** The same parts as those of a stream without extents. */
+  *#partsOfAll(inlined: { readonly runs: Runs; from: StreamId }): SnapshotParts {
+    const blocks = inlined.runs.blocks()
+    for (let left = inlined.runs.blockCount; left > 0; ) {
+      const { writer, bytesMax } = yield
+      const end = writer.length + bytesMax
+      writer.u8(PART_BLOCKS)
+      const countAt = writer.length
+      writer.u32(0)
+      let count = 0
+      for (; count < left && (count === 0 || writer.length < end); count += 1) {
+        const block = blocks.next().value as Block
+        writeBlock(writer, block)
+        inlined.from = nextId(block.last) ?? block.last
+      }
+      writer.patchU32(countAt, count)
+      left -= count
     }
   }
 }

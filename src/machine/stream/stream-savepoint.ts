@@ -6,7 +6,7 @@
 import { assert } from '../../base/assert.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
 import { type Cut, PART_BYTES } from '../encoding/part.ts'
-import type { Block } from './block.ts'
+import type { Run } from './blocks.ts'
 import { readDelivery } from './delivery/stream-delivery.ts'
 import type { Group } from './groups/group.ts'
 import { GroupBuilder } from './groups/group-builder.ts'
@@ -18,7 +18,7 @@ import type { Stream, StreamFacts } from './stream.ts'
 export class StreamSavepoint implements GroupGuard {
   readonly #stream: Stream
   readonly #facts: StreamFacts
-  readonly #blocks: Block[]
+  readonly #runs: readonly Run[]
   readonly #idempotence: Cut | null
   readonly #delivery: Cut | null
   readonly #groups: readonly (readonly [string, Group])[]
@@ -28,7 +28,7 @@ export class StreamSavepoint implements GroupGuard {
     const { lastId, maxDeletedId, entriesAdded } = stream
     this.#stream = stream
     this.#facts = { lastId, maxDeletedId, entriesAdded }
-    this.#blocks = stream.frozenBlocks()
+    this.#runs = stream.runs.frozen()
     this.#idempotence = stream.idempotence?.cut() ?? null
     this.#delivery = stream.delivery?.cut() ?? null
     this.#groups = stream.groups.guard(this)
@@ -44,7 +44,7 @@ export class StreamSavepoint implements GroupGuard {
 
   restore(): Stream {
     const stream = this.#stream
-    stream.rewind(this.#facts, this.#blocks)
+    stream.rewind(this.#facts, this.#runs)
     stream.idempotence = readBack(this.#idempotence, readIdempotence)
     stream.delivery = readBack(this.#delivery, readDelivery)
     stream.groups.replace(this.#groups.map(([name, group]) => [name, this.#restored(group)]))

@@ -4,6 +4,8 @@
 // (BLOCK_ENTRIES, or a setting) or when an entry would exceed BLOCK_BYTES_MAX. Then the full block is cut
 // or copied to its size. Block boundaries are part of the replicated state, because `~` trims whole blocks. So
 // they depend only on the count and encoded bytes of existing entries, which snapshots preserve.
+//
+// Old blocks of a long stream are in extents (runs.ts). That changes the time of a command, but never its result.
 
 import type { Argv } from '../../base/argv.ts'
 import type { Value } from '../keys/value.ts'
@@ -13,25 +15,30 @@ import {
   appendEntry,
   Block,
   BlockCursor,
+  bytesOf,
+  compacted,
   entryBytesMax,
   hasSameNames,
   isBefore,
   moved,
   namesBytesMax,
-  upTo,
   withEntry,
   withoutEntries,
   withoutFirst,
   writeNames,
 } from './block.ts'
-import { Blocks, idsOf, type VisitEntry } from './blocks.ts'
+import { Blocks, type Run } from './blocks.ts'
 import type { StreamDelivery } from './delivery/stream-delivery.ts'
+import { foresee, type Reading } from './extents/look-ahead.ts'
+import { StoredRun } from './extents/stored-run.ts'
 import type { Group } from './groups/group.ts'
 import { Groups } from './groups/groups.ts'
 import { increment } from './groups/lag.ts'
 import type { Idempotence } from './idempotence.ts'
+import { Runs, type VisitEntry } from './runs.ts'
 import { StreamCut } from './stream-cut.ts'
-import { compareIds, type Half, MIN_ID, type StreamId } from './stream-id.ts'
+import { compareIds, type Half, MIN_ID, nextId, type StreamId } from './stream-id.ts'
+import { Trimming } from './trimming.ts'
 
 /** Default of Redis' stream-node-max-entries: most entries of a block. 0: no limit. */
 export const BLOCK_ENTRIES = 100
@@ -49,6 +56,11 @@ const UNUSED_SHARE = 32
 /** Approximate memory of a block and of the stream, besides entries. */
 const BLOCK_OVERHEAD_BYTES = 224
 const STREAM_OVERHEAD_BYTES = 256
+
+/** Where the last `#seek` has found its entry. */
+const found = { run: 0, block: 0 }
+/** For blocks of extents. A stream's own cursor would keep one in memory after the cache has let it go. */
+const storedCursor = new BlockCursor()
 
 /** An entry. Its fields and values alternate: word i is in `bytes` from bounds[2i] to bounds[2i + 1]. */
 export type StreamEntry = {
@@ -85,14 +97,15 @@ export class Stream implements Value {
   writes: RateMeter | null = null
   notedIn = 0
   readonly groups = new Groups()
+  /** Others may read them, and move blocks between memory and extents. */
+  runs = new Runs()
   #length = 0
-  #blocks = new Blocks()
   readonly #cursor = new BlockCursor()
 
-  /** Takes over `blocks` from a snapshot. */
+  /** Takes over `runs`. */
   static of(
     facts: StreamFacts,
-    blocks: Block[],
+    runs: Runs,
     groups: readonly (readonly [string, Group])[],
     idempotence: Idempotence | null,
   ): Stream {
@@ -100,8 +113,7 @@ export class Stream implements Value {
     stream.lastId = facts.lastId
     stream.maxDeletedId = facts.maxDeletedId
     stream.entriesAdded = facts.entriesAdded
-    stream.#blocks = new Blocks(blocks)
-    for (const block of blocks) stream.#length += block.count
+    stream.#take(runs)
     for (const [name, group] of groups) stream.groups.add(name, group)
     stream.idempotence = idempotence
     return stream
@@ -120,30 +132,34 @@ export class Stream implements Value {
     return this.delivery === null && this.groups.managed.length === 0
   }
 
-  /** See `Blocks.bytes`. */
+  /** See `Runs.bytes`. */
   get bytes(): number {
-    return this.#blocks.bytes
+    return this.runs.bytes
   }
 
-  /** See `Blocks.countOver`. */
+  /** The part of `bytes` that is in extents. */
+  get storedBytes(): number {
+    return this.runs.storedBytes
+  }
+
+  /** See `Runs.countOver`. */
   countOver(bytesMax: number, most: number): number {
-    return this.#blocks.countOver(bytesMax, most)
+    return this.runs.countOver(bytesMax, most)
   }
 
   /** Number of blocks: what XINFO calls nodes. */
   get blockCount(): number {
-    return this.#blocks.count
+    return this.runs.blockCount
   }
 
   /** ID of the first entry; 0-0: there is none. */
   firstId(): StreamId {
-    if (this.#length === 0) return MIN_ID
-    return this.#blocks.at(this.#blocks.head).first
+    return this.runs.at(0).first
   }
 
   /** ID of the last entry; 0-0: there is none. */
   topId(): StreamId {
-    return this.#blocks.last()?.last ?? MIN_ID
+    return this.runs.tail.limit
   }
 
   /**
@@ -151,9 +167,10 @@ export class Stream implements Value {
    *
    * @param id           must be above `lastId`
    * @param blockEntries most entries of a block; 0: only its bytes are limited
+   * @returns whether it has begun a block
    */
-  append(id: StreamId, argv: Argv, first: number, blockEntries: number): void {
-    let block = this.#blocks.last()
+  append(id: StreamId, argv: Argv, first: number, blockEntries: number): boolean {
+    let block = this.runs.tail.last()
     let sameNames = true
     if (block !== null) {
       sameNames = hasSameNames(block, argv, first)
@@ -165,7 +182,7 @@ export class Stream implements Value {
         sameNames = true
       } else if (block.end + bytes > block.bytes.length) {
         block = moved(block, Math.max(CAPACITY_MIN, (block.namesEnd + live + bytes) * 2))
-        this.#blocks.setLast(block)
+        this.runs.tail.setLast(block)
       }
     } else {
       block = this.#begin(id, argv, first, null)
@@ -174,92 +191,77 @@ export class Stream implements Value {
     this.#length += 1
     this.lastId = id
     this.entriesAdded = increment(this.entriesAdded)
+    return block.count === 1
   }
 
   /** Begins a block, which will probably be as large as the one `before`. */
   #begin(id: StreamId, argv: Argv, first: number, before: Block | null): Block {
-    const like = before === null ? 0 : before.namesEnd + before.end - before.start
+    const like = before === null ? 0 : bytesOf(before)
     const needed = namesBytesMax(argv, first) + entryBytesMax(argv, first, true)
     const capacity = Math.max(needed, CAPACITY_MIN, Math.min(like + (like >> 6), BLOCK_BYTES_MAX))
     const bytes = before === null ? Buffer.allocUnsafeSlow(capacity) : this.#seal(before, capacity)
     const end = writeNames(bytes, argv, first)
     const block = new Block(bytes, id, end, end, end, 0, id, id)
-    this.#blocks.push(block)
+    this.runs.tail.push(block)
     return block
   }
 
   /** Ends the last block. @returns at least `capacity` bytes for the next one */
   #seal(block: Block, capacity: number): Buffer {
-    const { bytes, namesEnd, start, end } = block
-    const isLong = this.#blocks.count >= SLAB_BLOCKS_MIN
+    const { bytes, end } = block
+    const isLong = this.blockCount >= SLAB_BLOCKS_MIN
     if (isLong && bytes.length - end >= capacity) {
       // It may become the last block again, and must not grow into the next one then.
       block.bytes = bytes.subarray(0, end)
       return bytes.subarray(end)
     }
-    const used = namesEnd + end - start
+    const used = bytesOf(block)
     const isInSlab = isLong && bytes.byteOffset > 0
     if (!isInSlab && (bytes.length - used) * UNUSED_SHARE > used)
-      this.#blocks.setLast(moved(block, used))
+      this.runs.tail.setLast(compacted(block))
     return Buffer.allocUnsafeSlow(isLong && capacity <= BLOCK_BYTES_MAX ? SLAB_BYTES : capacity)
   }
 
-  /** Puts the cursor on the entry `id`. @returns the index of its block, or -1 */
-  #seek(id: StreamId): number {
-    const i = this.#blocks.find(id.ms, id.seq)
-    if (i === this.#blocks.end) return -1
-    const block = this.#blocks.at(i)
-    if (isBefore(id.ms, id.seq, block.firstMs, block.firstSeq)) return -1
-    const cursor = this.#cursor
+  /** The cursor on the entry `id`, or null. `found` then says where that is. */
+  #seek(id: StreamId): BlockCursor | null {
+    const r = this.runs.find(id)
+    const run = this.runs.at(r)
+    const isStored = run instanceof StoredRun
+    if (isStored && compareIds(id, run.first) < 0) return null
+    const i = run.find(id.ms, id.seq)
+    if (i === run.end || (isStored && compareIds(id, run.boundsAt(i)[0]) < 0)) return null
+    const block = run.at(i)
+    if (isBefore(id.ms, id.seq, block.firstMs, block.firstSeq)) return null
+    found.run = r
+    found.block = i
+    const cursor = isStored ? storedCursor : this.#cursor
     // Lookups are often in rising order, so continue at the last entry if possible.
     if (!cursor.resume(block, id.ms, id.seq)) cursor.open(block)
-    else if (cursor.ms === id.ms && cursor.seq === id.seq) return i
+    else if (cursor.ms === id.ms && cursor.seq === id.seq) return cursor
     while (cursor.next()) {
-      if (cursor.ms === id.ms && cursor.seq === id.seq) return i
-      if (isBefore(id.ms, id.seq, cursor.ms, cursor.seq)) return -1
+      if (cursor.ms === id.ms && cursor.seq === id.seq) return cursor
+      if (isBefore(id.ms, id.seq, cursor.ms, cursor.seq)) return null
     }
-    return -1
+    return null
   }
 
-  /** How many entries come after `id`. Counts whole blocks from the nearer end, and the entries of one block. */
+  /** See `Runs.countAfter`. */
   countAfter(id: StreamId): number {
-    const blocks = this.#blocks
-    const { head, end } = blocks
-    const at = blocks.find(id.ms, id.seq)
-    if (at === end) return 0
-    const block = blocks.at(at)
-    let count = this.#countAfterIn(block, id)
-    if (end - at <= at - head) {
-      for (let i = at + 1; i < end; i += 1) count += blocks.at(i).count
-      return count
-    }
-    count += this.#length - block.count
-    for (let i = head; i < at; i += 1) count -= blocks.at(i).count
-    return count
+    return this.runs.countAfter(id)
   }
 
-  /** See `Blocks.counter`. */
+  /** See `Runs.counter`. */
   counter(): (id: StreamId) => number {
-    return this.#blocks.counter()
-  }
-
-  #countAfterIn(block: Block, id: StreamId): number {
-    if (isBefore(id.ms, id.seq, block.firstMs, block.firstSeq)) return block.count
-    const cursor = this.#cursor
-    cursor.open(block)
-    let count = 0
-    while (cursor.next()) if (isBefore(id.ms, id.seq, cursor.ms, cursor.seq)) count += 1
-    return count
+    return this.runs.counter()
   }
 
   has(id: StreamId): boolean {
-    return this.#length > 0 && this.#seek(id) >= 0
+    return this.#seek(id) !== null
   }
 
   get(id: StreamId): StreamEntry | null {
-    const i = this.#length > 0 ? this.#seek(id) : -1
-    if (i < 0) return null
-    return { id, bytes: this.#blocks.at(i).bytes, bounds: this.#cursor.bounds() }
+    const cursor = this.#seek(id)
+    return cursor === null ? null : { id, bytes: cursor.bytes, bounds: cursor.bounds() }
   }
 
   /**
@@ -268,8 +270,8 @@ export class Stream implements Value {
    */
   range(from: StreamId, to: StreamId, count: number, reverse: boolean, visit: VisitEntry): void {
     if (this.#length === 0 || compareIds(from, to) > 0 || count <= 0) return
-    if (reverse) this.#blocks.backwards(from, to, count, visit)
-    else this.#blocks.forwards(from, to, count, visit)
+    if (reverse) this.runs.backwards(from, to, count, visit)
+    else this.runs.forwards(from, to, count, visit)
   }
 
   /**
@@ -278,87 +280,77 @@ export class Stream implements Value {
    */
   after(id: StreamId, visit: (entry: BlockCursor) => boolean): void {
     const { ms, seq } = id
-    const cursor = this.#cursor
-    const blocks = this.#blocks
-    for (let i = blocks.find(ms, seq); i < blocks.end; i += 1) {
-      const block = blocks.at(i)
+    this.runs.from(nextId(id) ?? id, (block, run) => {
+      const cursor = run instanceof StoredRun ? new BlockCursor() : this.#cursor
       if (!cursor.resume(block, ms, seq)) cursor.open(block)
-      while (cursor.next()) if (isBefore(ms, seq, cursor.ms, cursor.seq) && !visit(cursor)) return
-    }
+      while (cursor.next())
+        if (isBefore(ms, seq, cursor.ms, cursor.seq) && !visit(cursor)) return false
+      return true
+    })
+  }
+
+  /** ID of the first entry after `id`, or null. */
+  idAfter(id: StreamId): StreamId | null {
+    if (this.#length > 0 && compareIds(id, this.firstId()) < 0) return this.firstId()
+    let next: StreamId | null = null
+    this.after(id, ({ ms, seq }) => {
+      next = { ms, seq }
+      return false
+    })
+    return next
+  }
+
+  /** See extents/look-ahead.ts. */
+  foresee(reading: Reading): void {
+    foresee(this.runs, reading)
+  }
+
+  /** For figures, which can do without the disk: see `ExtentTable.orElse`. */
+  orElse<T>(read: () => T, otherwise: T): T {
+    const { table } = this.runs
+    return table === null ? read() : table.orElse(read, otherwise)
   }
 
   /** Gives the entry `id`, which must exist, the words of `argv` as its fields and values. */
   rewrite(id: StreamId, argv: Argv): void {
-    const i = this.#seek(id)
-    const block = this.#blocks.at(i)
-    const { at, end } = this.#cursor
-    this.#cursor.close(block)
-    this.#blocks.set(i, withEntry(block, at, end, id, argv))
+    const r = this.runs.find(id)
+    if (this.runs.at(r) instanceof StoredRun) this.runs.thaw(r)
+    const cursor = this.#seek(id) as BlockCursor
+    const block = withEntry(cursor.block as Block, cursor.at, cursor.end, id, argv)
+    cursor.close()
+    this.runs.change(found.run, run => run.set(found.block, block))
   }
 
   /** Removes an entry, as XDEL does. @returns whether it existed */
   delete(id: StreamId): boolean {
-    const i = this.#length > 0 ? this.#seek(id) : -1
-    if (i < 0) return false
-    const block = this.#blocks.at(i)
-    const { at, end } = this.#cursor
-    this.#cursor.close(block)
-    if (block.count === 1) this.#blocks.remove(i)
-    else if (at === block.start) this.#blocks.set(i, withoutFirst(block, 1))
-    else this.#blocks.set(i, withoutEntries(block, [at, end]))
+    const cursor = this.#seek(id)
+    if (cursor === null) return false
+    const { at, end } = cursor
+    const block = cursor.block as Block
+    const i = found.block
+    cursor.close()
+    this.runs.change(found.run, run => {
+      if (block.count === 1) run.remove(i)
+      else
+        run.set(i, at === block.start ? withoutFirst(block, 1) : withoutEntries(block, [at, end]))
+    })
     this.#length -= 1
     this.delivery?.ends.remove(id)
     if (compareIds(id, this.maxDeletedId) > 0) this.maxDeletedId = id
     return true
   }
 
-  /**
-   * Removes the oldest entries.
-   *
-   * @param max         how many may stay, if `minId` is null
-   * @param minId       otherwise: entries below it are removed
-   * @param approximate removes only whole blocks, as Redis removes only whole nodes: more may stay
-   * @param limit       stops before it removes more than this many; 0: no limit
-   * @returns how many were removed
-   */
+  /** Removes the oldest entries. `TrimBounds` explains the parameters. @returns how many were removed */
   trim(max: number, minId: StreamId | null, approximate: boolean, limit: number): number {
-    const before = this.#length
-    if (minId === null && before <= max) return 0
-    while (this.#length > 0) {
-      const block = this.#blocks.at(this.#blocks.head)
-      const { count } = block
-      if (minId === null ? this.#length <= max : !isFirstBefore(block, minId)) break
-      if (limit > 0 && before - this.#length + count > limit) break
-      if (minId === null ? this.#length - count >= max : isLastBefore(block, minId)) {
-        this.#length -= count
-        this.#blocks.drop()
-        this.#cursor.close(block)
-        continue
-      }
-      if (approximate) break
-      const few = minId === null ? this.#length - max : this.#countBeforeIn(block, minId)
-      this.#blocks.set(this.#blocks.head, withoutFirst(block, few))
-      this.#length -= few
-      this.#cursor.close(block)
-      break
-    }
-    return before - this.#length
+    if (minId === null && this.#length <= max) return 0
+    const removed = new Trimming(this.runs, { max, minId, approximate, limit }).run()
+    this.#length -= removed
+    const first = removed === 0 ? undefined : this.#cursor.block?.first
+    if (first && (this.#length === 0 || compareIds(first, this.firstId()) < 0)) this.#cursor.close()
+    return removed
   }
 
-  #countBeforeIn(block: Block, id: StreamId): number {
-    const cursor = this.#cursor
-    cursor.open(block)
-    let count = 0
-    while (cursor.next() && isBefore(cursor.ms, cursor.seq, id.ms, id.seq)) count += 1
-    return count
-  }
-
-  /**
-   * Removes the oldest entries with a policy for references. Otherwise as `trim`.
-   *
-   * @param policy 'acked': referenced entries stay, and newer ones are removed instead; 'drop': removes the
-   *               references as well
-   */
+  /** Like `trim`, with a policy for references (`Trimming.runByReferences`). */
   trimByReferences(
     max: number,
     minId: StreamId | null,
@@ -366,111 +358,73 @@ export class Stream implements Value {
     limit: number,
     policy: 'drop' | 'acked',
   ): number {
-    const { references } = this.groups
-    const before = this.#length
-    const kept: Block[] = []
-    let i = this.#blocks.head
-    for (let more = true; more && i < this.#blocks.end; i += 1) {
-      const block = this.#blocks.at(i)
-      const { count } = block
-      if (minId === null ? this.#length <= max : !isFirstBefore(block, minId)) break
-      if (limit > 0 && before - this.#length + count > limit) break
-      const whole = minId === null ? this.#length - count >= max : isLastBefore(block, minId)
-      if (approximate && !whole) break
-      if (policy === 'acked' && references.isAhead(block.first)) break
-      more = whole
-      if (policy === 'acked' && references.holdsAll(block, () => idsOf(block))) {
-        kept.push(block)
-        continue
-      }
-      const spans: number[] = []
-      const cursor = this.#cursor
-      cursor.open(block)
-      while (cursor.next()) {
-        const id = { ms: cursor.ms, seq: cursor.seq }
-        if (minId === null ? this.#length <= max : compareIds(id, minId) >= 0) break
-        if (policy === 'drop') references.drop(id)
-        else if (references.has(id)) continue
-        spans.push(cursor.at, cursor.end)
-        this.#length -= 1
-      }
-      cursor.close(block)
-      if (spans.length === 0) kept.push(block)
-      else if (spans.length < count * 2) kept.push(withoutEntries(block, spans))
-    }
-    if (this.#length < before) this.#blocks.replaceFront(i, kept)
-    return before - this.#length
+    const trimming = new Trimming(this.runs, { max, minId, approximate, limit })
+    const removed = trimming.runByReferences(this.groups, policy)
+    this.#length -= removed
+    if (removed > 0) this.#cursor.close()
+    return removed
   }
 
-  /** Approximate memory, extrapolated from the first `samples` blocks. */
+  /** Approximate memory, extrapolated from the first `samples` blocks. With extents it is that of what stays. */
   memoryBytes(samples: number): number {
-    const count = Math.min(this.blockCount, samples)
-    let bytes = 0
-    for (let i = 0; i < count; i += 1) {
-      const { namesEnd, start, end } = this.#blocks.at(this.#blocks.head + i)
-      bytes += BLOCK_OVERHEAD_BYTES + namesEnd + end - start
-    }
-    if (count > 0) bytes = Math.round((bytes * this.blockCount) / count)
+    let bytes = this.storedBytes > 0 ? this.#residentBytes() : this.#sampledBytes(samples)
     for (const [name, group] of this.groups) bytes += name.length + group.memoryBytes()
     bytes += this.delivery?.memoryBytes() ?? 0
     return STREAM_OVERHEAD_BYTES + bytes + (this.idempotence?.memoryBytes() ?? 0)
   }
 
+  #sampledBytes(samples: number): number {
+    const { tail } = this.runs
+    const count = Math.min(tail.count, samples)
+    let bytes = 0
+    for (let i = 0; i < count; i += 1) bytes += BLOCK_OVERHEAD_BYTES + tail.bytesAt(tail.head + i)
+    return count === 0 ? 0 : Math.round((bytes * tail.count) / count)
+  }
+
+  #residentBytes(): number {
+    const { bytes, storedBytes, blockCount, storedCount, storedMemory } = this.runs
+    return bytes - storedBytes + (blockCount - storedCount) * BLOCK_OVERHEAD_BYTES + storedMemory
+  }
+
+  /** The copy shares the extents. */
   copy(): Stream {
-    const blocks = this.#blocks
+    const runs = this.runs
       .frozen()
-      .map(block => moved(block, block.namesEnd + block.end - block.start))
+      .map(run => (run instanceof Blocks ? new Blocks(run.blocks().map(compacted)) : run))
     const groups = Array.from(this.groups, ([name, group]) => [name, group.copy()] as const)
-    const copy = Stream.of(this, blocks, groups, this.idempotence?.copy() ?? null)
+    const copy = Stream.of(this, Runs.of(runs), groups, this.idempotence?.copy() ?? null)
     copy.delivery = this.delivery?.copy() ?? null
     return copy
   }
 
-  /** The blocks as of now, which never change. */
-  frozenBlocks(): Block[] {
-    return this.#blocks.frozen()
-  }
-
-  /** The entries up to `id`, as blocks that never change. */
-  blocksUpTo(id: StreamId): Block[] {
-    const blocks = this.#blocks.frozen()
-    const [edge] = blocks.splice(this.#blocks.find(id.ms, id.seq) - this.#blocks.head)
-    if (edge !== undefined && compareIds(edge.first, id) <= 0) blocks.push(upTo(edge, id))
-    return blocks
-  }
-
-  /** Takes over `blocks`, whose entries must be before all others, and not after `lastId`. */
-  prepend(blocks: readonly Block[]): void {
-    this.#blocks = new Blocks(blocks.concat(this.#blocks.frozen()))
-    for (const { count } of blocks) this.#length += count
+  /** Takes over `runs`, whose entries must be before all others, and not after `lastId`. */
+  prepend(runs: readonly Run[]): void {
+    this.#take(Runs.of(runs.concat(this.runs.frozen())))
     this.setBacks += 1
   }
 
-  /** Returns to earlier facts and entries. @param blocks from `frozenBlocks` */
-  rewind({ lastId, maxDeletedId, entriesAdded }: StreamFacts, blocks: Block[]): void {
-    const last = blocks.pop()
+  /** Returns to earlier facts and entries. @param runs from `Runs.frozen` */
+  rewind({ lastId, maxDeletedId, entriesAdded }: StreamFacts, runs: readonly Run[]): void {
+    this.#take(Runs.of(runs))
+    const { tail } = this.runs
+    const last = tail.last()
     // Replies may still point at the bytes that were appended to it.
-    if (last !== undefined) blocks.push(moved(last, last.namesEnd + last.end - last.start))
-    this.#blocks = new Blocks(blocks)
-    this.#length = blocks.reduce((sum, { count }) => sum + count, 0)
+    if (last !== null) tail.setLast(compacted(last))
     this.lastId = lastId
     this.maxDeletedId = maxDeletedId
     this.entriesAdded = entriesAdded
     this.setBacks += 1
   }
 
+  #take(runs: Runs): void {
+    this.runs = runs
+    this.#length = runs.length
+  }
+
   /** The stream as of now, to be written while it changes. */
   cut(): StreamCut {
-    return new StreamCut(this, this.#blocks.frozen())
+    return new StreamCut(this, this.runs.frozen())
   }
-}
-
-function isFirstBefore(block: Block, id: StreamId): boolean {
-  return isBefore(block.firstMs, block.firstSeq, id.ms, id.seq)
-}
-
-function isLastBefore(block: Block, id: StreamId): boolean {
-  return isBefore(block.lastMs, block.lastSeq, id.ms, id.seq)
 }
 
 /** An entry as a reply: `[id, [field, value ...]]`. */

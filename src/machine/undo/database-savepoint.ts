@@ -9,6 +9,7 @@ import type { Keyspace } from '../keys/keyspace.ts'
 import type { Value } from '../keys/value.ts'
 import type { AnyValue } from '../keys/value-types.ts'
 import type { Alarms } from '../stream/delivery/alarms.ts'
+import type { LongStreams } from '../stream/extents/long-streams.ts'
 import { Stream } from '../stream/stream.ts'
 import { StreamSavepoint } from '../stream/stream-savepoint.ts'
 
@@ -32,6 +33,7 @@ export class DatabaseSavepoint {
   readonly #table: KeyTable
   readonly #store: KeyStore
   readonly #alarms: Alarms
+  readonly #longStreams: LongStreams
   /** Keys from this number on are new. */
   readonly #nextNumber: number
   readonly #swapped: Index
@@ -48,6 +50,7 @@ export class DatabaseSavepoint {
     this.#table = table
     this.#store = table.store
     this.#alarms = table.alarms
+    this.#longStreams = table.longStreams
     this.#nextNumber = table.nextNumber
     this.#swapped = history.swapped
     table.savepoint = this
@@ -96,6 +99,7 @@ export class DatabaseSavepoint {
     if (this.#keyspace.table === table && table.store === this.#store) return
     table.store = this.#store
     table.alarms = this.#alarms
+    table.longStreams = this.#longStreams
     this.#keyspace.take(table)
     this.#keyspace.shared.wakeAll()
   }
@@ -143,6 +147,7 @@ export class DatabaseSavepoint {
     this.#store.noteFields(record)
     if (record.value instanceof Stream && !record.value.isPlain) this.#alarms.adopt(key)
     else this.#alarms.remove(key)
+    if (record.value instanceof Stream) this.#longStreams.note(key, record.value)
     this.#keyspace.queues?.keys.count(record, 1)
     // A waiting command may have found the key empty during a pause.
     this.#keyspace.wake(key)

@@ -25,6 +25,7 @@ export type PeerChannels = {
   readonly facts?: PeerChannel<Uint8Array>
   readonly pubsub?: PubSubTraffic
   readonly moves?: PeerChannel<readonly Uint8Array[]>
+  readonly extents?: PeerChannel<readonly Uint8Array[]>
 }
 
 /** The channel of pub/sub, which also adds bytes to the envelopes of each turn. */

@@ -20,6 +20,7 @@ export const PART = {
   heartbeats: 2,
   /** What a node announces a few times a second. Its clock and its free bytes always come with its condition. */
   status: 4,
+  /** Parts of snapshots and of extents, which have a connection of their own. */
   chunks: 8,
   /** Forwarded commands and reply marks. */
   bypass: 16,
@@ -33,7 +34,7 @@ export function hasOnly(envelope: Envelope, parts: number): boolean {
   if (messages.length > 0) held |= PART.messages
   if (envelope.heartbeats) held |= PART.heartbeats
   if (leads.length > 0 || envelope.condition !== null) held |= PART.status
-  if (chunks.length > 0) held |= PART.chunks
+  if (chunks.length > 0 || envelope.extents) held |= PART.chunks
   if (envelope.forwarding || envelope.replyMark) held |= PART.bypass
   if (acks.length + standings.length + facts.length + pubsub.length > 0 || envelope.moves)
     held |= PART.other

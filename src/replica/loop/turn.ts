@@ -380,6 +380,7 @@ export class Turn implements Host, NetworkListener {
       this.#status.receiveLeads(from, leads)
       if (pubsub.length > 0) this.#channels.pubsub?.receive(from, bufferOf(pubsub))
       if (moves) this.#channels.moves?.receive(from, moves)
+      if (envelope.extents) this.#channels.extents?.receive(from, envelope.extents)
       for (const chunk of chunks) this.#snapshots?.receiveChunk(from, chunk)
       for (const ack of acks) this.#snapshots?.receiveAck(from, ack)
     }

@@ -1,9 +1,11 @@
 // Receives snapshots. Each chunk goes into a file and into a new state at the same time.
 //
 // The replica's own state does not change before the whole snapshot is durable and Raft has accepted it. A crash at any
-// point leaves the old state or the new one. An acknowledgement of size + 1 says that the file is durable.
+// point leaves the old state or the new one. An acknowledgement of size + 1 says that the file is
+// durable, with all extents that it names.
 
 import { crc32c } from '../../base/crc32c.ts'
+import type { ExtentKeeper } from '../../base/extent.ts'
 import type { Logger } from '../../base/log.ts'
 import type { NodeId, ShardId } from '../../base/types.ts'
 import { isMember } from '../../raft/membership.ts'
@@ -22,12 +24,17 @@ type Receiving = {
   readonly term: number
   readonly draft: SnapshotWriterFile
   readonly writer: SnapshotWriter
+  readonly keeper: ExtentKeeper | null
+  /** The last chunk was taken. */
+  isWhole: boolean
   /** Bytes that were taken, so the next chunk begins there; size + 1 once the file is durable. */
   offset: number
   /** Chunks that were taken and not written yet, in order. The sender's window bounds them. */
   readonly queue: SnapshotChunk[]
   /** A write of the file is in flight. */
   writing: boolean
+  /** Ends the copy of its extents; null: that has not begun. */
+  endCopy: (() => void) | null
   /** The whole file is on disk. */
   durable: boolean
 }
@@ -79,13 +86,15 @@ export class SnapshotReceiver {
       receiving = this.#begin(from, chunk, replica) ?? undefined
     }
     if (receiving === undefined) return
-    if (chunk.offset !== receiving.offset) {
+    // While extents are copied, the sender repeats the end, and the answers show it that the transfer is alive.
+    if (chunk.offset !== receiving.offset || receiving.isWhole) {
       // A repeated or early chunk. Tell the sender the offset, unless the write in flight will do so.
       if (!receiving.writing) this.#ack(from, chunk, receiving.offset, false)
       return
     }
     receiving.writer.write(chunk.bytes)
     receiving.offset += chunk.bytes.length
+    receiving.isWhole = chunk.last
     receiving.queue.push(chunk)
     if (!receiving.writing) this.#writeNext(from, receiving)
   }
@@ -141,6 +150,9 @@ export class SnapshotReceiver {
       term,
       draft,
       writer,
+      keeper: replica.machine.keeper ?? null,
+      isWhole: false,
+      endCopy: null,
       offset: 0,
       queue: [],
       writing: false,
@@ -160,12 +172,25 @@ export class SnapshotReceiver {
       if (error !== null) {
         this.#abort(chunk.shard, receiving)
         this.#ack(from, chunk, 0, true)
-      } else if (chunk.last) this.#commit(from, chunk, receiving)
+      } else if (chunk.last) this.#copyExtents(from, chunk, receiving)
       else {
         this.#ack(from, chunk, chunk.offset + chunk.bytes.length, false)
         this.#writeNext(from, receiving)
       }
     })
+  }
+
+  #copyExtents(from: NodeId, chunk: SnapshotChunk, receiving: Receiving): void {
+    const { keeper, index, writer } = receiving
+    const done = (isWhole: boolean): void => {
+      if (isWhole) this.#commit(from, chunk, receiving)
+      else {
+        this.#abort(chunk.shard, receiving)
+        this.#ack(from, chunk, 0, true)
+      }
+    }
+    if (keeper === null) done(true)
+    else receiving.endCopy = keeper.receive(from, index, writer.extents ?? [], done)
   }
 
   #commit(from: NodeId, chunk: SnapshotChunk, receiving: Receiving): void {
@@ -184,6 +209,7 @@ export class SnapshotReceiver {
 
   #abort(shard: ShardId, receiving: Receiving): void {
     this.#receiving.delete(shard)
+    receiving.endCopy?.()
     if (!receiving.durable) receiving.draft.abort()
   }
 

@@ -10,6 +10,7 @@
 import { assert } from '../../base/assert.ts'
 import type { Clock } from '../../base/clock.ts'
 import { crc32c } from '../../base/crc32c.ts'
+import { type HeldExtents, sizeOfAll } from '../../base/extent.ts'
 import { limits } from '../../base/limits.ts'
 import type { Logger } from '../../base/log.ts'
 import { nodeOf, type ReplicaId } from '../../base/replica-id.ts'
@@ -44,6 +45,9 @@ type Transfer = {
   readonly message: Message
   readonly meta: SnapshotMeta
   readonly file: SnapshotFile
+  /** The extents that it names, and their bytes. The receiver asks for those that it lacks. */
+  readonly held: HeldExtents | null
+  readonly extentBytes: { readonly total: number; sent: number }
   /** Bytes that the receiver has; size + 1: the file is durable there. Never falls. */
   acked: number
   /** Bytes that were sent; size + 1: all, with the end. Invariant: acked <= sent. */
@@ -65,6 +69,8 @@ export type SenderPorts = {
   /** Tells Raft how a transfer ended. */
   readonly report: (shard: ShardId, peer: ReplicaId, ok: boolean) => void
   readonly copyBytesPerSecond: () => number
+  /** See `ExtentKeeper.holdRecorded`. Absent or null: the shard has no extents. */
+  readonly holdExtents?: (shard: ShardId) => HeldExtents | null
   /** Bytes of log after which a shard takes a snapshot. */
   readonly logBytes: number
 }
@@ -95,7 +101,10 @@ export class SnapshotSender {
       return
     }
     const now = clock.monotonic()
+    const held = this.#ports.holdExtents?.(shard) ?? null
     this.#transfers.push({
+      held,
+      extentBytes: { total: sizeOfAll(held?.extents ?? []), sent: 0 },
       shard,
       to,
       isCopy,
@@ -138,8 +147,23 @@ export class SnapshotSender {
     const copy = this.#transfers.find(each => each.shard === shard && each.isCopy)
     if (copy === undefined) return null
     const ms = Math.max(this.#ports.clock.monotonic() - copy.begunAt, BURST_MS)
-    const bytesPerSecond = Math.round((copy.acked * 1_000) / ms)
-    return { node: copy.to, bytesSent: copy.acked, bytesTotal: copy.file.size, bytesPerSecond }
+    const { total, sent } = copy.extentBytes
+    const bytesSent = copy.acked + Math.min(sent, total)
+    const bytesPerSecond = Math.round((bytesSent * 1_000) / ms)
+    return { node: copy.to, bytesSent, bytesTotal: copy.file.size + total, bytesPerSecond }
+  }
+
+  /** Counts bytes of an extent for `to`. @returns false: they must wait for the rate of copies */
+  admitsExtent(shard: ShardId, to: NodeId, bytes: number): boolean {
+    const transfer = this.#find(shard, to)
+    if (transfer === undefined) return true
+    if (!this.#admits(transfer, bytes, this.#ports.clock.monotonic())) return false
+    transfer.extentBytes.sent += bytes
+    return true
+  }
+
+  #admits(transfer: Transfer, bytes: number, now: Ms): boolean {
+    return !transfer.isCopy || this.#keepsLongLog(transfer) || this.spend(bytes, now)
   }
 
   /** Ends the other transfers, without a report. */
@@ -191,7 +215,7 @@ export class SnapshotSender {
     if (transfer.sent >= window || transfer.sent > transfer.file.size) return
     const offset = transfer.sent
     const length = Math.min(limits.snapshotChunkBytes, transfer.file.size - offset)
-    if (transfer.isCopy && !this.#keepsLongLog(transfer) && !this.spend(length, now)) {
+    if (!this.#admits(transfer, length, now)) {
       // The receiver has nothing to acknowledge, so its silence is no failure.
       if (transfer.sentAt <= transfer.heardAt) transfer.heardAt = now
       return
@@ -213,12 +237,12 @@ export class SnapshotSender {
     })
   }
 
-  #keepsLongLog({ shard, kept, file }: Transfer): boolean {
+  #keepsLongLog({ shard, kept, file, extentBytes }: Transfer): boolean {
     const { storage, logBytes } = this.#ports
     const log = storage.shard(shard)
     kept.bytes += log.stored.dataBytes(kept.upTo + 1)
     kept.upTo = log.lastIndex()
-    return kept.bytes > Math.max(file.size, LOGS_KEPT_MAX * logBytes)
+    return kept.bytes > Math.max(file.size + extentBytes.total, LOGS_KEPT_MAX * logBytes)
   }
 
   /** Takes bytes from the rate of copies. @returns false: they must wait */
@@ -257,5 +281,6 @@ export class SnapshotSender {
     assert(at >= 0, 'a transfer ends once')
     this.#transfers.splice(at, 1)
     transfer.file.close()
+    transfer.held?.release()
   }
 }

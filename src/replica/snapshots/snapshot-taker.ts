@@ -198,7 +198,9 @@ export class SnapshotTaker {
     this.#wanted.delete(subject.shard)
     this.#confs.add(meta.conf)
     const begunAt = this.#clock.monotonic()
-    this.#taking = { subject, meta, reader: subject.machine.snapshot(), draft, begunAt, bytes: 0 }
+    const reader = subject.machine.snapshot()
+    subject.machine.keeper?.beginSnapshot(index, reader.extents ?? [])
+    this.#taking = { subject, meta, reader, draft, begunAt, bytes: 0 }
     subject.snapshotBegun()
     this.#schedule()
   }
@@ -229,7 +231,7 @@ export class SnapshotTaker {
     const chunk = taking.reader.next(limits.snapshotChunkBytes)
     this.#writing = true
     if (chunk === null) {
-      taking.draft.commit(error => this.#end(taking, error, busyUpTo))
+      this.#commit(taking, error => this.#end(taking, error, busyUpTo))
       return
     }
     taking.bytes += chunk.length
@@ -240,7 +242,16 @@ export class SnapshotTaker {
     })
   }
 
-  #end(taking: Taking, error: DiskError | null, busyUpTo: (shard: ShardId) => Index): void {
+  /** The log before the snapshot will go, so the extents that it names must be on disk first. */
+  #commit(taking: Taking, done: (error: Error | null) => void): void {
+    const { subject, reader, draft } = taking
+    const { keeper } = subject.machine
+    if (!keeper) draft.commit(done)
+    else
+      keeper.whenWritten(reader.extents ?? [], error => (error ? done(error) : draft.commit(done)))
+  }
+
+  #end(taking: Taking, error: Error | null, busyUpTo: (shard: ShardId) => Index): void {
     const { subject, meta, bytes } = taking
     const { shard } = subject
     this.#writing = false
@@ -273,7 +284,7 @@ export class SnapshotTaker {
     this.#schedule()
   }
 
-  #fail(shard: ShardId, error: DiskError): void {
+  #fail(shard: ShardId, error: Error): void {
     this.#notBefore = this.#clock.monotonic() + RETRY_MS
     this.#logger.warn({ shard, error: error.message }, 'a snapshot could not be written')
     this.#onEnd(shard, false)

@@ -28,7 +28,7 @@ const DISPUTED_BYTES_MIN = 16_378
 /** Whether a field or value has a length for which servers disagree about listpacks (packs.ts). */
 export function hasDisputedWord(stream: Stream): boolean {
   const cursor = new BlockCursor()
-  for (const block of stream.frozenBlocks()) {
+  for (const block of stream.runs.blocks()) {
     if (block.namesEnd + block.end - block.start < DISPUTED_BYTES_MIN) continue
     for (cursor.open(block); cursor.next(); ) {
       const bounds = cursor.bounds()
@@ -61,7 +61,7 @@ export function* writeStream(
 ): WriteSteps {
   const pack = new ListpackWriter(hasShortEnds)
   writer.count(stream.blockCount)
-  for (const block of stream.frozenBlocks()) {
+  for (const block of stream.runs.blocks()) {
     writer.count(RAW_ID_BYTES)
     writeRawId(writer, block.first)
     packBlock(pack, block)

@@ -101,6 +101,10 @@ memory|usage -3 4.0.0 readonly, key 2 RO
 swapdb 3 4.0.0 write fast, categories keyspace dangerous
   Swaps two databases.
   O(N) where N is the count of clients watching or blocking on keys from both databases.
+slotcast.close 4 1.0.0 write, key 1 RW UPDATE, traits isSlowWrite
+  Moves old blocks of a stream into an extent.
+slotcast.rewrite 3 1.0.0 write, key 1 RW UPDATE, traits isSlowWrite
+  Moves the entries that are left in an extent back into memory.
 slotcast.due -3 1.0.0 write, key 1 RW UPDATE
   Does the tasks of a stream that are due.
 slotcast.forget -4 1.0.0 write, key 1 RW DELETE

@@ -5,6 +5,7 @@ import { command } from '../../commands/command-info.ts'
 import { container } from '../../commands/containers.ts'
 import { parseInteger } from '../../integers.ts'
 import { type ErrorReply, integer, NULL, notInteger, syntaxError } from '../../replies/reply.ts'
+import { Stream } from '../../stream/stream.ts'
 import type { Value } from '../value.ts'
 
 /** Blocks of a value that are measured, unless SAMPLES is given. */
@@ -28,7 +29,9 @@ function parse(argv: Argv): Usage | ErrorReply {
 
 /** What MEMORY USAGE returns. */
 export function usedBytesOf(key: string, value: Value, samples = SAMPLES_DEFAULT): number {
-  return KEY_BYTES + key.length + value.memoryBytes(samples)
+  // A key counts the same wherever its entries are.
+  const stored = value instanceof Stream ? value.storedBytes : 0
+  return KEY_BYTES + key.length + value.memoryBytes(samples) + stored
 }
 
 export const memoryUsage = command('memory|usage', {

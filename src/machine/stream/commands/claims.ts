@@ -25,6 +25,7 @@ import {
 import { groupsChanged, trimAndReschedule } from '../delivery/reschedule.ts'
 import { settle } from '../delivery/settle.ts'
 import { ROW_WORK, stepOn } from '../delivery/step.ts'
+import { forecastIds, foreseeRows, storedAt } from '../extents/forecasts.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { parseId, parseRangeEnd, parseRangeStart } from '../id-text.ts'
@@ -382,6 +383,11 @@ const xautoclaim = command('xautoclaim', {
       justId,
     }
   },
+  forecast(state, _argv, _at, { key, group, start, count }) {
+    const stream = storedAt(state, key)
+    const pending = stream?.groups.get(group)?.pending
+    if (stream && pending) foreseeRows(stream, pending, start, count * ATTEMPTS_FACTOR)
+  },
   apply(state, args, at) {
     const found = findGroup(state, args.key, args.group)
     if ('kind' in found) return found
@@ -424,6 +430,6 @@ const xautoclaim = command('xautoclaim', {
 
 export const claimCommands: readonly CommandSpec[] = [
   command('xpending', { parse: parseXpending, query: queryXpending }),
-  command('xclaim', { parse: asIs, apply: applyXclaim }),
+  command('xclaim', { parse: asIs, forecast: forecastIds, apply: applyXclaim }),
   xautoclaim,
 ]

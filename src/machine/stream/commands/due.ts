@@ -22,6 +22,7 @@ import { readNotes } from '../delivery/notes.ts'
 import { TIME_MAX } from '../delivery/recurrence.ts'
 import { alarmAt, trimAndReschedule } from '../delivery/reschedule.ts'
 import { type DeliveryStep, stepOn, TaskBudget } from '../delivery/step.ts'
+import { forecastDue } from '../extents/forecasts.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import { Stream } from '../stream.ts'
@@ -49,6 +50,7 @@ export function forgetCommand(key: string, group: string, consumers: readonly st
 function alarmCommand(name: string, run: (step: DeliveryStep, argv: Argv) => void): CommandSpec {
   return command(name, {
     parse: asIs,
+    forecast: forecastDue,
     apply(state, argv, at) {
       const key = argv.latin1(1)
       const stream = state.stream(key)

@@ -3,6 +3,8 @@
 import type { Argv } from '../../../base/argv.ts'
 import { clampToSafe, parseInteger } from '../../integers.ts'
 import { type ErrorReply, fail, invalidStreamId, notInteger } from '../../replies/reply.ts'
+import { foreseeReferences } from '../extents/forecasts.ts'
+import { foreseeTrim } from '../extents/look-ahead.ts'
 import type { RefPolicy } from '../groups/references.ts'
 import { parseId } from '../id-text.ts'
 import type { Stream } from '../stream.ts'
@@ -123,6 +125,17 @@ export class Trim {
   #limitOf(blockEntries: number): number {
     if (this.#limitGiven || !this.approximate) return this.limit
     return blockEntries === 0 ? LIMIT_UNBOUND : Math.min(LIMIT_BLOCKS * blockEntries, LIMIT_MAX)
+  }
+
+  /** Asks for what `apply` will read of extents. @param added entries that the stream gets before */
+  foresee(stream: Stream, blockEntries: number, added: number): void {
+    if (this.strategy === 'none') return
+    const minId = this.strategy === 'minid' ? this.minId : null
+    const isByReferences = (this.#policy ?? 'keep') !== 'keep' && stream.groups.size > 0
+    const approximate = this.approximate && !isByReferences
+    const max = this.maxLength - added
+    foreseeTrim(stream.runs, { max, minId, approximate, limit: this.#limitOf(blockEntries) })
+    if (isByReferences && (minId !== null || stream.length > max)) foreseeReferences(stream)
   }
 
   /**

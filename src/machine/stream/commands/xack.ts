@@ -8,6 +8,7 @@ import { integer, invalidStreamId, type Reply, ZERO } from '../../replies/reply.
 import { PENDING_BYTES } from '../delivery/growth.ts'
 import { acknowledge } from '../delivery/settle.ts'
 import { stepOn } from '../delivery/step.ts'
+import { forecastAck } from '../extents/forecasts.ts'
 import { parseIds } from '../id-text.ts'
 import type { StreamId } from '../stream-id.ts'
 
@@ -36,4 +37,4 @@ function applyXack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   return integer(count)
 }
 
-export const xack = command('xack', { parse: asIs, apply: applyXack })
+export const xack = command('xack', { parse: asIs, forecast: forecastAck, apply: applyXack })

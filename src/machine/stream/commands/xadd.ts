@@ -15,8 +15,10 @@ import { laterKeyOf, noCompanion } from '../delivery/companions.ts'
 import { delay } from '../delivery/delaying.ts'
 import { setEnd } from '../delivery/due-entries.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
+import { foreseeStandingTrim } from '../delivery/standing-trim.ts'
 import { stepOn, TaskBudget } from '../delivery/step.ts'
 import { idsExhausted, targetOf } from '../delivery/target.ts'
+import { storedAt } from '../extents/forecasts.ts'
 import { hashFields } from '../field-hash.ts'
 import { isStar, parseId, parseTimeWithStar } from '../id-text.ts'
 import { Idempotence } from '../idempotence.ts'
@@ -231,7 +233,8 @@ function append(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
   if (equalIds(stream.lastId, MAX_ID)) return idsExhausted
   const id = idFor(stream, args, at.now)
   if (id === null) return notAboveTop
-  stream.append(id, argv, args.firstField, state.shared.blockEntries)
+  if (stream.append(id, argv, args.firstField, state.shared.blockEntries))
+    state.table.longStreams.note(key, stream)
   state.queues?.wrote(key, stream, 1, at)
   if (args.producer > 0 && first === null) remember(stream, args, id, at.now)
   const ttl = args.delivery?.ttl ?? null
@@ -330,5 +333,13 @@ export const xadd = command('xadd', {
     deliveryOf(argv)?.isDelayed === true
       ? []
       : [{ key: argv.latin1(1), count: 1, queue: isStreamQueue }],
+  mayRead: (state, argv, { trim }) =>
+    trim.strategy !== 'none' || storedAt(state, argv.key(1))?.delivery?.hasLimit === true,
+  forecast(state, argv, at, { trim }) {
+    const stream = storedAt(state, argv.key(1))
+    if (stream === null) return
+    trim.foresee(stream, state.shared.blockEntries, 1)
+    foreseeStandingTrim(stream, at.now)
+  },
   apply: applyXadd,
 })

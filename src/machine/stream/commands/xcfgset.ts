@@ -30,6 +30,7 @@ import {
   RETAINED_MAX,
   type Retention,
 } from '../delivery/stream-delivery.ts'
+import { forecastIds } from '../extents/forecasts.ts'
 import { parseId } from '../id-text.ts'
 import { DURATION_MAX, Idempotence, MAXSIZE_MAX } from '../idempotence.ts'
 import { Stream } from '../stream.ts'
@@ -177,6 +178,7 @@ const noSuchEntry = fail('ERR No such message in stream')
 const otherEntry = fail('ERR IID already exists for this producer with a different stream ID')
 
 export const xidmprecord = command('xidmprecord', {
+  forecast: forecastIds,
   parse(argv) {
     const id = parseId(argv, 4)
     if (id === null) return invalidStreamId

@@ -22,6 +22,7 @@ import {
 import { entriesRemoved } from '../delivery/reschedule.ts'
 import { acknowledge } from '../delivery/settle.ts'
 import { stepOn } from '../delivery/step.ts'
+import { forecastIds } from '../extents/forecasts.ts'
 import type { RefPolicy } from '../groups/references.ts'
 import { parseIds } from '../id-text.ts'
 import { Stream } from '../stream.ts'
@@ -102,6 +103,7 @@ function applyXdelex(state: Keyspace, removal: Removal, at: ApplyContext): Reply
 
 export const xdelex = command('xdelex', {
   parse: argv => parseRemoval(argv, 2),
+  forecast: forecastIds,
   apply: applyXdelex,
 })
 
@@ -127,4 +129,8 @@ function applyXackdel(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   return array(items)
 }
 
-export const xackdel = command('xackdel', { parse: asIs, apply: applyXackdel })
+export const xackdel = command('xackdel', {
+  parse: asIs,
+  forecast: forecastIds,
+  apply: applyXackdel,
+})

@@ -27,6 +27,7 @@ import { Lanes } from '../delivery/lanes.ts'
 import { FOR_EVER, Management } from '../delivery/management.ts'
 import { redrive } from '../delivery/redrive.ts'
 import { ROW_WORK, stepOn } from '../delivery/step.ts'
+import { forecastRedrive } from '../extents/forecasts.ts'
 import { type Group, INDEXED_MIN } from '../groups/group.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { isUpgraded, notUpgraded, parseBetween } from './delivery-options.ts'
@@ -220,6 +221,7 @@ export const groupSettingsCommands: readonly CommandSpec[] = [
   }),
   command('xgroup|redrive', {
     parse: parseRedrive,
+    forecast: forecastRedrive,
     level: () => DELIVERY_LEVEL,
     apply(state, { argv, count }, at) {
       if (!isUpgraded(at)) return notUpgraded

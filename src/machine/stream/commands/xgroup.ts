@@ -22,6 +22,7 @@ import {
 } from '../../replies/reply.ts'
 import { groupsChanged, trimAndReschedule } from '../delivery/reschedule.ts'
 import { ROW_WORK, stepOn } from '../delivery/step.ts'
+import { forecastGroupChange } from '../extents/forecasts.ts'
 import { Group } from '../groups/group.ts'
 import { parseId, parseOpenId } from '../id-text.ts'
 import { Stream } from '../stream.ts'
@@ -181,9 +182,17 @@ const xgroup = container(
       isThere: (state, argv) =>
         (groupThere(state, argv)?.consumer(argv.latin1(4)) ?? null) !== null,
     }),
-    command('xgroup|delconsumer', { parse: asIs, apply: applyDeleteConsumer }),
-    command('xgroup|destroy', { parse: asIs, apply: applyDestroy }),
-    command('xgroup|setid', { parse: argv => parseOptions(argv, false), apply: applySetid }),
+    command('xgroup|delconsumer', {
+      parse: asIs,
+      forecast: forecastGroupChange,
+      apply: applyDeleteConsumer,
+    }),
+    command('xgroup|destroy', { parse: asIs, forecast: forecastGroupChange, apply: applyDestroy }),
+    command('xgroup|setid', {
+      parse: argv => parseOptions(argv, false),
+      forecast: forecastGroupChange,
+      apply: applySetid,
+    }),
   ],
   [
     'CREATE <key> <groupname> <id|$> [option]',

@@ -43,6 +43,7 @@ function orNull(value: Half | null): Reply {
 
 function entries(stream: Stream, count: number, reverse: boolean, room: ReplyRoom): Reply[] {
   const items: Reply[] = []
+  stream.foresee({ from: MIN_ID, to: MAX_ID, count, bytesMax: room.left, isReverse: reverse })
   stream.range(MIN_ID, MAX_ID, count, reverse, (id, bytes, bounds) => {
     if (!room.entry(bounds)) return false
     items.push(entryReply(id, bytes, bounds))

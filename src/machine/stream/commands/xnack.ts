@@ -35,6 +35,7 @@ import { PENDING_BYTES } from '../delivery/growth.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { type DeliveryStep, stepOn } from '../delivery/step.ts'
 import { lacksMemory } from '../delivery/target.ts'
+import { forecastIds } from '../extents/forecasts.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { decrement } from '../groups/lag.ts'
 import { DELIVERIES_MAX, PENDING_COUNT } from '../groups/pending.ts'
@@ -263,6 +264,7 @@ function applyXnack(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
 
 export const xnack = command('xnack', {
   parse: asIs,
+  forecast: forecastIds,
   level(argv) {
     const args = parseXnack(argv, true)
     return !isError(args) && hasMore(args.more) ? DELIVERY_LEVEL : FIRST_LEVEL

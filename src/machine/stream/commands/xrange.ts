@@ -36,7 +36,9 @@ function rangeCommand(name: string, reverse: boolean): CommandSpec {
       // As in Redis, COUNT 0 on an existing stream returns the null array.
       if (args.count === 0) return NULL_ARRAY
       const items: Reply[] = []
-      stream.range(args.from, args.to, args.count, reverse, (id, bytes, bounds) => {
+      const { from, to, count } = args
+      stream.foresee({ from, to, count, bytesMax: room.left, isReverse: reverse })
+      stream.range(from, to, count, reverse, (id, bytes, bounds) => {
         if (!room.entry(bounds)) return false
         items.push(entryReply(id, bytes, bounds))
         return true

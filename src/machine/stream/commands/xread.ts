@@ -16,7 +16,7 @@ import {
 } from '../../replies/reply.ts'
 import { parseId } from '../id-text.ts'
 import { entryReply, Stream } from '../stream.ts'
-import { compareIds, MIN_ID, previousId, type StreamId } from '../stream-id.ts'
+import { compareIds, MIN_ID, nextId, previousId, type StreamId } from '../stream-id.ts'
 import { ReadBudget } from './read-budget.ts'
 import { parseRead, ReadArgs } from './read-options.ts'
 
@@ -81,6 +81,9 @@ function queryXread(state: Keyspace, args: XreadArgs, { room }: ApplyContext): R
     if (budget.isSpent) continue
     budget.beginStream(key)
     const entries: Reply[] = []
+    const count = Math.min(args.count, budget.entriesLeft)
+    const bytesMax = Math.min(args.maxSize, room.left)
+    stream.foresee({ from: nextId(after) ?? after, count, bytesMax })
     stream.after(after, entry => {
       const bounds = entry.bounds()
       // The next read returns the rest. At least one entry always fits.

@@ -27,6 +27,7 @@ import {
 import { goesAlone } from '../delivery/last-attempt.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { ROW_WORK, stepOn, TaskBudget } from '../delivery/step.ts'
+import { forecastGroupRead } from '../extents/forecasts.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import type { Stream } from '../stream.ts'
@@ -264,5 +265,6 @@ export const xreadgroup = command('xreadgroup', {
       ? DELIVERY_LEVEL
       : FIRST_LEVEL,
   bounded,
+  forecast: (state, _argv, at, args) => forecastGroupRead(state, args, at),
   apply: applyXreadgroup,
 })

@@ -5,6 +5,7 @@ import { EVENT } from '../../keys/key-events.ts'
 import { fail, integer, syntaxError, ZERO } from '../../replies/reply.ts'
 import { entriesRemoved } from '../delivery/reschedule.ts'
 import { stepOn } from '../delivery/step.ts'
+import { storedAt } from '../extents/forecasts.ts'
 import { Stream } from '../stream.ts'
 import { Trim } from './trim-options.ts'
 
@@ -21,6 +22,10 @@ export const xtrim = command('xtrim', {
       i = next
     }
     return trim.finish(trimRequired) ?? { key: argv.key(1), trim }
+  },
+  forecast(state, _argv, _at, { key, trim }) {
+    const stream = storedAt(state, key)
+    if (stream !== null) trim.foresee(stream, state.shared.blockEntries, 0)
   },
   apply(state, args, at) {
     const stream = state.stream(args.key)

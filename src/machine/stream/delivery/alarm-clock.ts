@@ -130,13 +130,15 @@ export class AlarmClock {
       const names = silentConsumers(group, group.management as Management, pass)
       if (names.length > 0) commands.push(commandIn(keyspace, forgetCommand(key, name, names)))
     }
-    const dueAt = taskAt(stream, now, election.at)
+    // If only an extent can tell, the command finds out.
+    const dueAt = stream.orElse(() => taskAt(stream, now, election.at), now)
     if (dueAt <= now) {
       pass.due.push({ keyspace, key })
       pass.isPunctual ||= now - dueAt <= BACKLOG_MS
     } else if (commands.length === known) {
       // The next pass does the work that this one had no room for.
-      keyspace.alarms.set(key, Math.max(now + 1, alarmAt(stream, now, election.at)))
+      const at = stream.orElse(() => alarmAt(stream, now, election.at), now)
+      keyspace.alarms.set(key, Math.max(now + 1, at))
       keyspace.shared.changeNumber += 1
       keyspace.wake(key)
     }

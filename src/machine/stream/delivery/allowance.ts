@@ -29,10 +29,10 @@ export function readyCountOf(group: Group, now: Ms): number {
 
 /** The most readers of the group that can get something at `now`. */
 export function servableOf(stream: Stream, group: Group, now: Ms): number {
-  if (group.management === null) return stream.countAfter(group.lastId)
   const allowance = allowanceOf(group, null, now)
   if (allowance === 0) return 0
-  return Math.min(allowance, readyCountOf(group, now) + stream.countAfter(group.lastId))
+  const unread = stream.orElse(() => stream.countAfter(group.lastId), stream.length)
+  return group.management === null ? unread : Math.min(allowance, readyCountOf(group, now) + unread)
 }
 
 /** The first time after `now` at which a retry, the end of a pause or the rate may serve a reader. */

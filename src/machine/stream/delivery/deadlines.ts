@@ -84,6 +84,17 @@ export class Ends {
     return count
   }
 
+  /** At most `count` entries whose ends are at `time` or before, the earliest first. */
+  until(time: Ms, count: number): StreamId[] {
+    const rows = this.#byTime
+    const ids: StreamId[] = []
+    for (rows.first(); rows.valid && ids.length < count; rows.next()) {
+      if (rows.word(0) * TWO_32 + rows.word(1) > time) break
+      ids.push(rows.id())
+    }
+    return ids
+  }
+
   /** At most `count` entries with the time UNPLANNED. */
   unplanned(count: number): StreamId[] {
     const rows = this.#byTime

@@ -34,26 +34,32 @@ export type GroupFigures = {
   readonly oldest: Ms
 }
 
-function oldestId(stream: Stream, group: Group): StreamId | null {
-  const ids = [group.management?.lanes?.firstId() ?? null]
+/** The next entry for `group`. If that is in an extent and not in memory, the last one that it got stands for it. */
+export function roughNextId(stream: Stream, { lastId }: Group): StreamId | null {
+  return stream.orElse(() => stream.idAfter(lastId), lastId)
+}
+
+function oldestId(group: Group, next: StreamId | null): StreamId | null {
+  const ids = [next, group.management?.lanes?.firstId() ?? null]
   group.pending.first()
   if (group.pending.valid) ids.push(group.pending.id())
-  stream.after(group.lastId, ({ ms, seq }) => ids.push({ ms, seq }) < 0)
   return ids.filter(id => id !== null).sort(compareIds)[0] ?? null
 }
 
+/** @param next the next entry for the group */
 export function figuresOf(
   state: Keyspace,
   { key, stream }: { readonly key: string; readonly stream: Stream },
   name: string,
   group: Group,
   now: Ms,
+  next = stream.idAfter(group.lastId),
 ): GroupFigures {
   const ready = readyCountOf(group, now)
   const readyInLanes = group.management?.lanes?.readyCount ?? 0
   const deadKey = deadLetterKeyOf(key, name, group)
   const dead = deadKey === null ? null : state.peek(deadKey)
-  const oldest = oldestId(stream, group)
+  const oldest = oldestId(group, next)
   return {
     ready,
     waiting: group.releasedCount - (ready - readyInLanes),

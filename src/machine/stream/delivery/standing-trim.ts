@@ -4,8 +4,10 @@
 // sweep visits each of them once and removes it unless a group references it. One that stays is removed when the last
 // group settles it.
 
+import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { EVENT } from '../../keys/key-events.ts'
+import { foreseeTrim } from '../extents/look-ahead.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, HALF_MAX, MAX_ID, MIN_ID, type StreamId } from '../stream-id.ts'
 import type { DeliveryStep } from './step.ts'
@@ -22,8 +24,8 @@ function candidateOf(stream: Stream, { retention, sweptTo }: StreamDelivery): St
   if (retention.policy !== 'acked') return stream.length === 0 ? null : stream.firstId()
   // A queue whose workers come later keeps its work.
   if (stream.groups.size === 0) return null
-  const [id] = idsAfter(stream, sweptTo, 1)
-  return id === undefined || stream.groups.references.isAhead(id) ? null : id
+  const id = stream.idAfter(sweptTo)
+  return id === null || stream.groups.references.isAhead(id) ? null : id
 }
 
 function idsAfter(stream: Stream, id: StreamId, count: number): StreamId[] {
@@ -58,6 +60,18 @@ export function trimsAt(stream: Stream, now: Ms): Ms {
   if (excessOf(stream, delivery, candidate, now, 1) > 0) return 0
   const { maxAge } = delivery.retention
   return maxAge === NO_LIMIT ? NEVER : Number(candidate.ms) + maxAge + AGE_SLACK_MS
+}
+
+/** Asks for what `trim` will read of extents, also after one more entry. */
+export function foreseeStandingTrim(stream: Stream, now: Ms): void {
+  const { delivery, groups, length, runs } = stream
+  const candidate = delivery?.hasLimit === true ? candidateOf(stream, delivery) : null
+  if (delivery === null || candidate === null) return
+  const most = limits.deliveryTasksMax * TRIMMED_A_TASK
+  const count = excessOf(stream, delivery, candidate, now, most) + 1
+  if (count <= 0) return
+  if (groups.size > 0) stream.foresee({ from: candidate, count })
+  else foreseeTrim(runs, { max: length - count, minId: null, approximate: false, limit: 0 })
 }
 
 /** Does what the limits ask for, as far as the budget goes. */

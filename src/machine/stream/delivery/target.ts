@@ -55,7 +55,8 @@ export function append(
   fields: EntryFields,
 ): StreamId {
   const id = idAt(stream.lastId, at.now) as StreamId
-  stream.append(id, asArgv(fields), 0, state.shared.blockEntries)
+  if (stream.append(id, asArgv(fields), 0, state.shared.blockEntries))
+    state.table.longStreams.note(key, stream)
   state.queues?.wrote(key, stream, 1, at)
   budget.spendOn(fields.bounds)
   state.touch(key)

@@ -97,6 +97,17 @@ export class DeliveryOrder {
     return rows.valid && keyHere(rows) <= RETRY_BASE + now ? rows.id() : null
   }
 
+  /** At most `count` released entries that may be delivered at `now`, in order. */
+  ready(now: Ms, count: number): StreamId[] {
+    const ids: StreamId[] = []
+    const rows = this.#rows
+    for (rows.first(); rows.valid && ids.length < count; rows.next()) {
+      if (keyHere(rows) > RETRY_BASE + now) break
+      ids.push(rows.id())
+    }
+    return ids
+  }
+
   /** How many released entries may be delivered at `now`. */
   countReady(now: Ms): number {
     this.#seek(false, RETRY_BASE + now + 1)

@@ -7,7 +7,7 @@
 // references give access to change one, and they tell the cuts first.
 
 import type { Management } from '../delivery/management.ts'
-import type { StreamId } from '../stream-id.ts'
+import { compareIds, type StreamId } from '../stream-id.ts'
 import type { Group } from './group.ts'
 import { References, type Referring } from './references.ts'
 
@@ -130,6 +130,17 @@ export class Groups {
       () => this.memory.spareBytes,
     )
     return this.#references
+  }
+
+  /** False: no entry from `first` to `last` is pending in a group, or held by one. */
+  holdBetween(first: StreamId, last: StreamId): boolean {
+    for (const { pending, management } of this.#byName.values()) {
+      const held = management?.lanes?.firstId() ?? null
+      if (held !== null && compareIds(held, last) <= 0) return true
+      pending.seek(first)
+      if (pending.valid && compareIds(pending.id(), last) <= 0) return true
+    }
+    return false
   }
 
   /** All groups, in any order. */

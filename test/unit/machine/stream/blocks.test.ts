@@ -15,7 +15,7 @@ function filled(count: number): Blocks {
 
 /** Time of the first entry of each block, divided by 10. */
 function content(blocks: Blocks): number[] {
-  return blocks.frozen().map(({ firstMs }) => Number(firstMs) / 10)
+  return blocks.blocks().map(({ firstMs }) => Number(firstMs) / 10)
 }
 
 test('a block is found by an ID, also after many blocks were dropped', () => {
@@ -49,7 +49,7 @@ test('a block that becomes the last one is a new object, because cuts share the 
   blocks.remove(2)
   assert.notEqual(blocks.last(), before)
   assert.deepEqual(blocks.last(), before)
-  const cut = blocks.frozen()
+  const cut = blocks.blocks()
   assert.notEqual(cut[1], blocks.last())
 })
 

@@ -519,6 +519,11 @@ export interface Envelope {
    * 0 if the sender's build knows neither this field nor pops by scripts.
    */
   replyMarkOpen: bigint;
+  /**
+   * Requests for extents and their answers (docs/internals/formats.md). Sent from level 9 on, on the stream for
+   * snapshot chunks.
+   */
+  extents: Buffer[];
 }
 
 /**
@@ -2386,6 +2391,7 @@ function createBaseEnvelope(): Envelope {
     replyMarkTerm: 0n,
     moves: [],
     replyMarkOpen: 0n,
+    extents: [],
   };
 }
 
@@ -2453,6 +2459,9 @@ export const Envelope: MessageFns<Envelope> = {
         throw new globalThis.Error("value provided for field message.replyMarkOpen of type uint64 too large");
       }
       writer.uint32(128).uint64(message.replyMarkOpen);
+    }
+    for (const v of message.extents) {
+      writer.uint32(138).bytes(v!);
     }
     return writer;
   },
@@ -2598,6 +2607,14 @@ export const Envelope: MessageFns<Envelope> = {
             message.replyMarkOpen = reader.uint64() as bigint;
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.extents.push(Buffer.from(reader.bytes()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2648,6 +2665,9 @@ export const Envelope: MessageFns<Envelope> = {
         : isSet(object.reply_mark_open)
         ? BigInt(object.reply_mark_open)
         : 0n,
+      extents: globalThis.Array.isArray(object?.extents)
+        ? object.extents.map((e: any) => Buffer.from(bytesFromBase64(e)))
+        : [],
     };
   },
 
@@ -2701,6 +2721,9 @@ export const Envelope: MessageFns<Envelope> = {
     if (message.replyMarkOpen !== 0n) {
       obj.replyMarkOpen = message.replyMarkOpen.toString();
     }
+    if (message.extents?.length) {
+      obj.extents = message.extents.map((e) => base64FromBytes(e));
+    }
     return obj;
   },
 
@@ -2737,6 +2760,7 @@ export const Envelope: MessageFns<Envelope> = {
     message.replyMarkOpen = (object.replyMarkOpen !== undefined && object.replyMarkOpen !== null)
       ? BigInt(object.replyMarkOpen)
       : 0n;
+    message.extents = object.extents?.map((e) => e) || [];
     return message;
   },
 };

@@ -1,0 +1,50 @@
+// What the layers outside the machine know of extents: the immutable files that hold the old entries of streams.
+
+import type { Index, NodeId } from './types.ts'
+
+export type ExtentName = {
+  /** Its id and its checksum. Equal names mean equal bytes, on every node and in every shard. */
+  readonly name: string
+  /** Bytes of the file. */
+  readonly size: number
+}
+
+/** A name is part of a path, so one from a peer or a directory is checked against this. */
+export const EXTENT_NAME = /^[0-9a-f]{16}-[0-9a-f]{8}$/
+
+/** What a command needs of extents and is not in memory yet. It stays there until `release`. */
+export abstract class PendingFetch {
+  /** Whether the command should run again. */
+  abstract get isReady(): boolean
+  abstract release(): void
+}
+
+export type HeldExtents = { readonly extents: readonly ExtentName[]; release(): void }
+
+/** Keeps the files of one replica in step with its snapshots. Callbacks may run at once. */
+export interface ExtentKeeper {
+  /** A snapshot at `index` has been cut, and names `extents`. */
+  beginSnapshot(index: Index, extents: readonly ExtentName[]): void
+  /** Calls `done` once `extents` are durable, or with the error of the disk. */
+  whenWritten(extents: readonly ExtentName[], done: (error: Error | null) => void): void
+  /**
+   * Copies what this node lacks of the `extents` of a snapshot that it has received.
+   *
+   * @param done gets whether all are durable here
+   * @returns what ends it without a call of `done`
+   */
+  receive(
+    from: NodeId,
+    index: Index,
+    extents: readonly ExtentName[],
+    done: (isWhole: boolean) => void,
+  ): () => void
+  /** The extents of the snapshot that the log has recorded. Their files stay until `release`. */
+  holdRecorded(): HeldExtents
+}
+
+export function sizeOfAll(extents: Iterable<ExtentName>): number {
+  let bytes = 0
+  for (const { size } of extents) bytes += size
+  return bytes
+}

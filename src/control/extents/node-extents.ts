@@ -1,0 +1,307 @@
+// The extents of all replicas on a node (docs/internals/extents.md): their cache, their files, and what peers ask for.
+
+import { sizeOfAll } from '../../base/extent.ts'
+import { EXTENTS_LEVEL } from '../../base/level.ts'
+import type { Histogram } from '../../base/metrics.ts'
+import type { Ms, NodeId, ShardId } from '../../base/types.ts'
+import type { Machine } from '../../machine/machine.ts'
+import type { ExtentOwner } from '../../machine/stream/extents/extent.ts'
+import { ExtentCache } from '../../machine/stream/extents/extent-cache.ts'
+import type { PeerChannel } from '../../replica/loop/channels.ts'
+import { READS_MAX } from '../../storage/extent-store.ts'
+import type { MovingShard } from '../moves/ports.ts'
+import { Closer } from './closer.ts'
+import { ExtentRepairs } from './extent-repairs.ts'
+import { ExtentWriter } from './extent-writer.ts'
+import { decodeMessage, type ExtentMessage, encodeMessage, PART_BYTES } from './message.ts'
+import type { ExtentOptions, ExtentPorts } from './ports.ts'
+import { ReplicaExtents, type SharedParts } from './replica-extents.ts'
+import { type Listed, Scrubber } from './scrubber.ts'
+
+const MiB = 1024 * 1024
+/** The cache takes this part of `maxmemory`, within the bounds, and the lower bound once memory is nearly full. */
+const CACHE_SHARE = 1 / 8
+const CACHE_BYTES_MIN = 8 * MiB
+const CACHE_BYTES_MAX = 256 * MiB
+const NEARLY_FULL_SHARE = 0.9
+/** Unwritten extents from which a leader closes no more, and from which a follower stops applying. */
+const UNWRITTEN_TO_CLOSE = 4
+const UNWRITTEN_TO_APPLY = 8
+/** For a node that closes none itself. */
+const USUAL_EXTENT_BYTES = 4 * MiB
+/** Parts that are being read for peers. */
+const SERVED_MAX = 16
+const REVIEW_MS: Ms = 2_000
+/** Files that no stream needs wait for a snapshot. It is taken for them when they have this many extents' bytes. */
+const DROPPED_EXTENTS_MIN = 4
+
+type Hosted = {
+  readonly extents: ReplicaExtents
+  readonly shard: MovingShard
+  readonly closer: Closer
+  /** As of the last review. */
+  reviewed: { readonly applied: number; readonly count: number; readonly namedBytes: number }
+}
+
+export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
+  readonly cache: ExtentCache
+  readonly writer: ExtentWriter
+  readonly repairs: ExtentRepairs
+  /** How long entries have waited for extents, in all. */
+  stalledMs: Ms = 0
+  readonly #ports: ExtentPorts
+  readonly #options: ExtentOptions
+  readonly #fullBytes: number
+  readonly #parts: SharedParts
+  readonly #scrubber: Scrubber
+  readonly #byTable = new Map<ExtentOwner, ReplicaExtents>()
+  readonly #hosted = new Map<ShardId, Hosted>()
+  readonly #readSeconds: Histogram
+  #capacity = CACHE_BYTES_MIN
+  #loading = 0
+  #serving = 0
+  /** Monotonic. Null: no entry waited at the end of the last turn. */
+  #stalledAt: Ms | null = null
+  #reviewAt: Ms = 0
+
+  constructor(ports: ExtentPorts, options: ExtentOptions) {
+    const { metrics } = ports
+    this.#ports = ports
+    this.#options = options
+    this.#fullBytes = options.extentBytes || USUAL_EXTENT_BYTES
+    this.cache = new ExtentCache({
+      capacity: () => this.#capacity,
+      spanBytes: options.spanBytes,
+      onWanted: () => this.#load(),
+    })
+    this.writer = new ExtentWriter(ports)
+    this.repairs = new ExtentRepairs(ports, () => !this.#hasUnwritten(UNWRITTEN_TO_CLOSE))
+    const counters = {
+      received: metrics.counter('snapshot_extents_received_total', 'Extents copied for snapshots.'),
+      repaired: metrics.counter('extents_repaired_total', 'Damaged or missing extents made whole.'),
+    }
+    this.#parts = {
+      writer: this.writer,
+      repairs: this.repairs,
+      // If the disk is full, the trim that would free it may be among the next entries.
+      isBacklogged: () => this.writer.failure === null && this.#hasUnwritten(UNWRITTEN_TO_APPLY),
+      count: how => counters[how].add(),
+    }
+    this.#scrubber = new Scrubber(ports, options.scrubMs, () => this.#list())
+    this.#readSeconds = metrics.histogram(
+      'extent_read_seconds',
+      'Time to read a part of an extent.',
+    )
+  }
+
+  /** Connects the machine of `shard` with its files, before it gets its state. */
+  prepare(machine: Machine, shard: ShardId): void {
+    const extents = new ReplicaExtents(this.#ports, this.#parts, shard, machine)
+    machine.extents.cache = this.cache
+    machine.extents.files = extents
+    machine.keeper = extents
+    machine.lacksDisk = () => machine.extents.known.size > 0 && this.#hasFullVoter(shard)
+    this.#byTable.set(machine.extents, extents)
+  }
+
+  hosted(shard: MovingShard): void {
+    const extents = this.#byTable.get(shard.machine.extents) as ReplicaExtents
+    const closer = new Closer(this.#ports, shard, this.#options.extentBytes)
+    const reviewed = { applied: -1, count: 0, namedBytes: 0 }
+    this.#hosted.set(extents.shard, { extents, shard, closer, reviewed })
+    this.#reviewAt = 0
+    extents.start()
+  }
+
+  dropped({ machine, replica }: MovingShard): void {
+    this.#byTable.get(machine.extents)?.stop()
+    this.#byTable.delete(machine.extents)
+    this.#hosted.delete(replica.shard)
+  }
+
+  /** Of the extents that streams need, as of the last review, and the bytes of other files. */
+  get figures(): { readonly count: number; readonly bytes: number; readonly droppedBytes: number } {
+    const sum = { count: 0, bytes: 0, droppedBytes: 0 }
+    for (const { reviewed } of this.#hosted.values()) {
+      sum.count += reviewed.count
+      sum.bytes += reviewed.namedBytes
+    }
+    sum.droppedBytes = Math.max(0, this.#ports.storage.extents.bytes - sum.bytes)
+    return sum
+  }
+
+  /** Why a shard here applies nothing any more; null: all go on. */
+  get obstacle(): string | null {
+    for (const [id, { shard }] of this.#hosted) {
+      const { lostExtent } = shard.machine
+      if (lostExtent !== null)
+        return `shard ${id} cannot go on without extent ${lostExtent.name}, which is damaged here and on every replica that is up: see docs/recovery.md`
+    }
+    return null
+  }
+
+  /** Problems that stop nothing, one sentence each. */
+  get warnings(): readonly string[] {
+    const lost =
+      this.repairs.size === 0 ? [] : this.#list().filter(({ extent }) => extent.isLostForGood)
+    const [first] = lost
+    const { failure } = this.writer
+    const more = lost.length > 1 ? `, and ${lost.length - 1} more,` : ''
+    return [
+      ...(failure === null ? [] : [`extents cannot be written: ${failure.message}`]),
+      ...(first === undefined
+        ? []
+        : [
+            `extent ${first.extent.name} of shard ${first.shard}${more} has entries that are damaged on all replicas: see docs/recovery.md`,
+          ]),
+    ]
+  }
+
+  /** Runs at the end of every turn. */
+  reconcile(): void {
+    const now = this.#ports.clock.monotonic()
+    let isStalled = false
+    let count = 0
+    for (const hosted of this.#hosted.values()) {
+      const { extents, shard, closer } = hosted
+      extents.reconcile()
+      if (shard.replica.isLeader && closer.isDue(now) && this.#mayClose(extents.shard))
+        closer.look(now)
+      count += extents.table.known.size
+      if (!shard.machine.isStalled) continue
+      isStalled = true
+      this.#giveUpIfBehind(hosted)
+    }
+    this.stalledMs += now - (this.#stalledAt ?? now)
+    this.#stalledAt = isStalled ? now : null
+    this.repairs.reconcile()
+    this.#scrubber.reconcile(now, count)
+    if (now >= this.#reviewAt) this.#review(now)
+  }
+
+  // ── peers ───────────────────────────────────────────────────────────────────
+
+  up(): void {
+    this.repairs.retryAll()
+  }
+
+  receive(from: NodeId, messages: readonly Uint8Array[]): void {
+    for (const message of messages.map(decodeMessage)) {
+      if (message?.kind === 'request') this.#serve(from, message)
+      else if (message !== null) this.repairs.receive(from, message)
+    }
+  }
+
+  #serve(peer: NodeId, { shard, name, number }: ExtentMessage): void {
+    const { storage, send, admits } = this.#ports
+    const reply = (fields: Pick<ExtentMessage, 'kind'> & Partial<ExtentMessage>): void =>
+      send(peer, encodeMessage({ shard, name, number, ...fields }))
+    const extents = this.#hosted.get(shard)?.extents
+    const extent = extents?.table.known.get(name)
+    const size = storage.extents.filesOf(shard).get(name) ?? extent?.image?.length
+    const offset = number * PART_BYTES
+    const length = Math.max(0, Math.min(PART_BYTES, (extent?.size ?? size ?? 0) - offset))
+    if (size === undefined)
+      reply({ kind: 'absent', number: extent === undefined ? (extents?.recordedIndex ?? 0) : 0 })
+    else if (this.#serving >= SERVED_MAX || !admits(shard, peer, length)) reply({ kind: 'busy' })
+    else if (extent?.image)
+      reply({ kind: 'part', bytes: extent.image.subarray(offset, offset + length) })
+    else {
+      this.#serving += 1
+      storage.extents.read(shard, name, offset, length, bytes => {
+        this.#serving -= 1
+        reply({ kind: 'part', bytes })
+      })
+    }
+  }
+
+  // ── own steps ───────────────────────────────────────────────────────────────
+
+  /** Begins the reads that the cache asks for. */
+  #load(): void {
+    const { clock, storage, schedule } = this.#ports
+    while (this.#loading < READS_MAX) {
+      const piece = this.cache.next()
+      if (piece === null) return
+      const { extent, offset, length } = piece
+      const since = clock.monotonic()
+      const shard = this.#byTable.get(extent.owner)?.shard ?? -1
+      this.#loading += 1
+      storage.extents.read(shard, extent.name, offset, length, bytes => {
+        this.#readSeconds.observe((clock.monotonic() - since) / 1000)
+        this.#loading -= 1
+        if (piece.pins > 0) schedule()
+        this.cache.fill(piece, bytes)
+        this.#load()
+      })
+    }
+  }
+
+  #hasUnwritten(extents: number): boolean {
+    return this.writer.bytes >= extents * this.#fullBytes
+  }
+
+  #hasFullVoter(shard: ShardId): boolean {
+    const { map, isUp, isDiskFull } = this.#ports
+    return (
+      map()
+        .shard(shard)
+        ?.voters.some(node => isDiskFull(node) && isUp(node)) === true
+    )
+  }
+
+  #mayClose(shard: ShardId): boolean {
+    const { map, storage } = this.#ports
+    if (this.#options.extentBytes === 0 || map().level < EXTENTS_LEVEL) return false
+    return !storage.full && !this.#hasUnwritten(UNWRITTEN_TO_CLOSE) && !this.#hasFullVoter(shard)
+  }
+
+  /** Peers that are past the entry may have removed what it needs. Only their snapshot helps then. */
+  #giveUpIfBehind({ extents, shard: { machine, replica } }: Hosted): void {
+    const lost = machine.lostExtent
+    if (lost === null || replica.isDamaged) return
+    if ((extents.droppedAt.get(lost) ?? 0) > replica.applied)
+      replica.markDamaged('lost', `extent ${lost.name} is damaged, and its peers have removed it`)
+  }
+
+  /** Sizes the cache, and has a snapshot taken where its sweep frees much, or the disk is nearly full. */
+  #review(now: Ms): void {
+    const { memory, storage, wantSnapshot } = this.#ports
+    const { bytesMax, usedShare } = memory()
+    const share = Math.max(CACHE_BYTES_MIN, bytesMax * CACHE_SHARE)
+    const usual = bytesMax === 0 ? CACHE_BYTES_MAX : Math.min(share, CACHE_BYTES_MAX)
+    const wanted = this.#options.extentCacheBytes || usual
+    this.#capacity = usedShare > NEARLY_FULL_SHARE ? Math.min(wanted, CACHE_BYTES_MIN) : wanted
+    this.cache.trim()
+    this.#reviewAt = now + REVIEW_MS
+    for (const [id, hosted] of this.#hosted) {
+      const { table, recordedIndex } = hosted.extents
+      const { machine, replica } = hosted.shard
+      if (hosted.reviewed.applied !== replica.applied) {
+        const named = table.known.size === 0 ? [] : machine.namedExtents()
+        hosted.reviewed = {
+          applied: replica.applied,
+          count: named.length,
+          namedBytes: sizeOfAll(named),
+        }
+      }
+      const dropped = table.bytes - hosted.reviewed.namedBytes
+      if (dropped === 0 || replica.applied <= recordedIndex) continue
+      const snapshot = storage.snapshots.newest(id)
+      const cost = snapshot === null ? 0 : storage.snapshots.size(id, snapshot)
+      const least = storage.full ? 0 : Math.max(cost, DROPPED_EXTENTS_MIN * this.#fullBytes)
+      if (dropped >= least) wantSnapshot(id)
+    }
+  }
+
+  #list(): Listed[] {
+    return [...this.#hosted].flatMap(
+      ([
+        shard,
+        {
+          shard: { machine },
+        },
+      ]) => machine.namedExtents().map(extent => ({ shard, table: machine.extents, extent })),
+    )
+  }
+}

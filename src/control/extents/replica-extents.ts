@@ -1,0 +1,326 @@
+// The extents of one replica: has them written and repaired, and removes their files (docs/internals/extents.md).
+//
+// A snapshot is committed only when all extents that it names are durable here. Once the log has recorded it, the sweep
+// removes each file that it does not name, unless the state has got that extent since, another snapshot in the making
+// names it, or a reader holds it. A start removes nothing, so a transfer that has broken off goes on with what it has.
+
+import {
+  type ExtentKeeper,
+  type ExtentName,
+  type HeldExtents,
+  sizeOfAll,
+} from '../../base/extent.ts'
+import { nodeOf } from '../../base/replica-id.ts'
+import { type Index, NO_NODE, type NodeId, type ShardId } from '../../base/types.ts'
+import type { Machine } from '../../machine/machine.ts'
+import type { Extent } from '../../machine/stream/extents/extent.ts'
+import { INDEX } from '../../machine/stream/extents/extent-file.ts'
+import type { ExtentFiles, ExtentTable } from '../../machine/stream/extents/extent-table.ts'
+import type { ExtentStore } from '../../storage/extent-store.ts'
+import type { DownloadResult } from './download.ts'
+import type { ExtentRepairs, RepairClient } from './extent-repairs.ts'
+import type { ExtentWriter } from './extent-writer.ts'
+import type { ExtentPorts } from './ports.ts'
+
+/** Snapshots that are not recorded yet: an own one, one that is installed, and one that arrives. */
+const CANDIDATES_MAX = 3
+
+/** The extents of a snapshot, and the table's serial when it was cut or received. */
+type Manifest = { readonly extents: readonly Extent[]; readonly serial: number }
+/** A snapshot that waits for its extents. Those that are not durable yet, the next one last. */
+type Waiting<Done> = { readonly left: Extent[]; readonly done: Done }
+type WrittenDone = (error: Error | null) => void
+type Arrival = Waiting<(isWhole: boolean) => void> & {
+  readonly from: NodeId
+  /** Those that only this snapshot needs. */
+  readonly asked: Set<Extent>
+}
+
+export type SharedParts = {
+  readonly writer: ExtentWriter
+  readonly repairs: ExtentRepairs
+  isBacklogged(): boolean
+  /** Counts an extent that has come from a peer. */
+  count(how: 'received' | 'repaired'): void
+}
+
+export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
+  readonly shard: ShardId
+  readonly machine: Machine
+  readonly table: ExtentTable
+  /** Index of the snapshot that the log has recorded. */
+  recordedIndex: Index = 0
+  /** The newest snapshot for which a peer has removed an extent that this replica still lacks. */
+  readonly droppedAt = new WeakMap<Extent, Index>()
+  readonly #ports: ExtentPorts
+  readonly #parts: SharedParts
+  readonly #store: ExtentStore
+  #recorded: Manifest = { extents: [], serial: 0 }
+  readonly #candidates = new Map<Index, Manifest>()
+  #taking: Waiting<WrittenDone> | null = null
+  #arrival: Arrival | null = null
+  #isSweepDue = false
+
+  constructor(ports: ExtentPorts, parts: SharedParts, shard: ShardId, machine: Machine) {
+    this.#ports = ports
+    this.#parts = parts
+    this.#store = ports.storage.extents
+    this.shard = shard
+    this.machine = machine
+    this.table = machine.extents
+  }
+
+  /** The machine has the state of its snapshot, and has applied nothing yet. */
+  start(): void {
+    const { shard, table } = this
+    const store = this.#store
+    this.recordedIndex = this.#indexInLog
+    this.#recorded = { extents: this.machine.namedExtents(), serial: table.serial }
+    for (const extent of this.#recorded.extents) {
+      if (store.isSuspect(shard, extent.name)) table.suspects.add(extent)
+      if (table.suspects.has(extent) || !this.#hasFile(extent)) table.noteFlaws(extent, [INDEX])
+    }
+    // The log has the entries of the others, so its replay writes them again.
+    for (const name of store.filesOf(shard).keys())
+      if (store.isSuspect(shard, name) && !table.known.has(name)) store.remove(shard, name)
+  }
+
+  /** The replica has left this node. Its files go when that is durable. */
+  stop(): void {
+    this.table.files = null
+    this.#taking?.done(new Error('the replica has left this node'))
+    for (const extent of this.table.known.values()) this.#forget(extent)
+  }
+
+  /** Runs at the end of every turn. */
+  reconcile(): void {
+    this.#noteRecord()
+    if (this.#taking !== null) this.#checkTaking(this.#taking)
+    if (this.#arrival !== null) this.#checkArrival(this.#arrival)
+    if (this.#isSweepDue) this.#sweep()
+  }
+
+  // ── for the machine ─────────────────────────────────────────────────────────
+
+  readNow({ name }: Extent, offset: number, length: number): Buffer {
+    return this.#store.readNow(this.shard, name, offset, length)
+  }
+
+  added(extent: Extent): void {
+    // A replay closes the same extents again.
+    if (extent.flaws === null && this.#hasFile(extent)) extent.image = null
+    else this.#write(extent, extent.image as Buffer)
+  }
+
+  damaged(extent: Extent, isNews: boolean): void {
+    const { shard } = this
+    if (isNews)
+      this.#ports.logger.warn({ shard, extent: extent.name }, 'an extent is damaged or missing')
+    this.#arrival?.asked.delete(extent)
+    this.#parts.repairs.want(this, extent, !isNews)
+  }
+
+  failed({ name }: Extent): void {
+    this.#store.suspect(this.shard, name)
+  }
+
+  isBacklogged(): boolean {
+    return this.#parts.isBacklogged()
+  }
+
+  // ── for snapshots ───────────────────────────────────────────────────────────
+
+  beginSnapshot(index: Index, extents: readonly ExtentName[]): void {
+    const candidates = this.#candidates
+    candidates.delete(index)
+    candidates.set(index, { extents: extents as readonly Extent[], serial: this.table.serial })
+    if (candidates.size > CANDIDATES_MAX) candidates.delete(candidates.keys().next().value as Index)
+  }
+
+  whenWritten(extents: readonly ExtentName[], done: WrittenDone): void {
+    this.#taking = { left: [...(extents as readonly Extent[])], done }
+    this.#checkTaking(this.#taking)
+  }
+
+  receive(
+    from: NodeId,
+    index: Index,
+    extents: readonly ExtentName[],
+    done: (isWhole: boolean) => void,
+  ): () => void {
+    this.#endArrival()
+    this.beginSnapshot(index, extents)
+    const all = extents as readonly Extent[]
+    const lacking = all.filter(each => each.image === null && !this.#hasFile(each))
+    const asked = new Set(lacking.filter(({ flaws }) => flaws === null))
+    const arrival = { from, left: all.toReversed(), asked, done }
+    this.#arrival = arrival
+    if (!this.#makeRoom(sizeOfAll(lacking), all)) {
+      this.#endArrival()
+      done(false)
+      return () => {}
+    }
+    for (const extent of lacking) extent.flaws = new Set([INDEX])
+    for (const extent of all.filter(({ flaws }) => flaws !== null)) {
+      Object.assign(extent, { isLost: false, isLostForGood: false })
+      this.#parts.repairs.cancel(extent)
+      this.#parts.repairs.want(this, extent, false)
+    }
+    this.#checkArrival(arrival)
+    return () => {
+      if (this.#arrival === arrival) this.#endArrival()
+    }
+  }
+
+  holdRecorded(): HeldExtents {
+    this.#noteRecord()
+    const { extents } = this.#recorded
+    return { extents, release: this.table.hold(extents) }
+  }
+
+  released(): void {
+    this.#isSweepDue = this.#recorded.serial > 0
+  }
+
+  /** A damaged extent does not hold up the snapshot: the one before names the same file. */
+  #checkTaking({ left, done }: Waiting<WrittenDone>): void {
+    const { writer } = this.#parts
+    while (left.length > 0 && !writer.has(left.at(-1) as Extent)) left.pop()
+    if (left.length > 0 && writer.failure === null) return
+    this.#taking = null
+    done(left.length > 0 ? writer.failure : null)
+  }
+
+  /** An acknowledgement counts as a copy of the data. Only what all replicas have lost may be absent from it. */
+  #checkArrival({ left, done }: Arrival): void {
+    const { writer } = this.#parts
+    const isHere = (extent: Extent): boolean =>
+      !writer.has(extent) && (extent.flaws === null || extent.isLostForGood)
+    while (left.length > 0 && isHere(left.at(-1) as Extent)) left.pop()
+    const next = left.at(-1)
+    const hasFailed = writer.failure !== null || (next?.isLost === true && !next.isLostForGood)
+    if (next !== undefined && !hasFailed) return
+    this.#endArrival()
+    done(next === undefined)
+  }
+
+  #endArrival(): void {
+    for (const extent of this.#arrival?.asked ?? []) {
+      if (extent.isLostForGood) continue
+      this.#parts.repairs.cancel(extent)
+      Object.assign(extent, { flaws: null, isLost: false })
+    }
+    this.#arrival = null
+  }
+
+  /**
+   * If only the files of the present state stand in the way, they go first. The snapshot is a later committed state, so
+   * nothing in them is needed any more, and a capped stream could otherwise never use more than half of the disk.
+   *
+   * @returns whether `bytes` fit
+   */
+  #makeRoom(bytes: number, needed: readonly Extent[]): boolean {
+    const { logger, storage } = this.#ports
+    const { shard, table } = this
+    if (bytes === 0 || bytes <= storage.freeBytes) return true
+    const kept = new Set([needed, ...table.holds].flat().map(({ name }) => name))
+    const others = [...this.#store.filesOf(shard)].filter(([name]) => !kept.has(name))
+    const room = others.reduce((sum, [, size]) => sum + size, storage.freeBytes)
+    if (bytes > room) {
+      logger.warn({ shard, bytes, room }, 'a snapshot cannot be received: its extents do not fit')
+      return false
+    }
+    for (const [name] of others) {
+      this.#store.remove(shard, name)
+      const extent = table.known.get(name)
+      if (extent?.image === null) extent.flaws = new Set([INDEX])
+    }
+    return true
+  }
+
+  // ── for repairs ─────────────────────────────────────────────────────────────
+
+  peers(): readonly NodeId[] {
+    const { map, self } = this.#ports
+    const { voters = [], learners = [] } = map().shard(this.shard)?.members ?? {}
+    const peers = new Set([this.#arrival?.from ?? NO_NODE, ...[...voters, ...learners].map(nodeOf)])
+    return [...peers].filter(node => node !== self && node !== NO_NODE)
+  }
+
+  downloaded(extent: Extent, { file, flaws, isFinal, droppedAt }: DownloadResult): void {
+    const { shard } = this
+    const { logger } = this.#ports
+    if (file !== null && flaws.length === 0) {
+      const isRepair = this.#arrival?.asked.delete(extent) !== true
+      if (isRepair) logger.info({ shard, extent: extent.name }, 'an extent is repaired')
+      this.#parts.count(isRepair ? 'repaired' : 'received')
+      this.#write(extent, file)
+      return
+    }
+    const isLostForGood = isFinal && droppedAt === 0
+    if (isLostForGood && !extent.isLostForGood)
+      logger.error({ shard, extent: extent.name }, 'an extent is damaged on all replicas')
+    Object.assign(extent, { isLost: true, isLostForGood })
+    this.droppedAt.set(extent, droppedAt)
+    const had = extent.flaws
+    if (file === null || (had !== null && !had.has(INDEX) && had.size <= flaws.length)) return
+    // The sound blocks can be read, although others are lost.
+    const done = (): void => {
+      extent.flaws = new Set(flaws)
+      this.table.cache.forget(extent)
+    }
+    this.#parts.writer.add({ shard, extent, bytes: file, done })
+  }
+
+  /** Commands read the image until the file is durable. */
+  #write(extent: Extent, image: Buffer): void {
+    extent.image = image
+    this.table.noteSound(extent)
+    this.#parts.repairs.cancel(extent)
+    this.#arrival?.asked.delete(extent)
+    const done = (): void => {
+      extent.image = null
+      this.#store.clearSuspicion(this.shard, extent.name)
+    }
+    this.#parts.writer.add({ shard: this.shard, extent, bytes: image, done })
+  }
+
+  // ── the sweep ───────────────────────────────────────────────────────────────
+
+  get #indexInLog(): Index {
+    return this.#ports.storage.find(this.shard)?.state.snapshot?.meta.index ?? 0
+  }
+
+  #noteRecord(): void {
+    const index = this.#indexInLog
+    if (index === this.recordedIndex) return
+    const manifest = this.#candidates.get(index)
+    this.recordedIndex = index
+    for (const other of this.#candidates.keys()) if (other <= index) this.#candidates.delete(other)
+    // Without its manifest all files stay until the next snapshot.
+    this.#recorded = manifest ?? { extents: [...this.table.known.values()], serial: 0 }
+    this.#isSweepDue = manifest !== undefined
+  }
+
+  #sweep(): void {
+    const { shard, table } = this
+    const { extents, serial } = this.#recorded
+    const lists = [...this.#candidates.values()].map(each => each.extents)
+    const named = new Set([extents, ...lists, ...table.holds].flat())
+    this.#isSweepDue = false
+    for (const extent of table.known.values())
+      if (extent.serial <= serial && !named.has(extent)) this.#forget(extent)
+    for (const name of this.#store.filesOf(shard).keys())
+      if (!table.known.has(name)) this.#store.remove(shard, name)
+  }
+
+  #forget(extent: Extent): void {
+    this.#parts.writer.cancel(extent)
+    this.#parts.repairs.cancel(extent)
+    this.table.forget(extent)
+  }
+
+  #hasFile({ name, size }: Extent): boolean {
+    return (this.#store.filesOf(this.shard).get(name) ?? 0) >= size
+  }
+}

@@ -1,0 +1,81 @@
+// The first part of an export: the extents of the moving slots, as frames of fill-format.ts.
+//
+// Extents never change, so they go before the keys are cut, and no writes pile up meanwhile. Those that are closed
+// during one round go in the next, until a round finds none.
+
+import { Writer } from '../../base/bytes.ts'
+import { slotOfKey } from '../../base/slot.ts'
+import type { Slot } from '../../base/types.ts'
+import { beginFrame, endFrame } from '../encoding/frames.ts'
+import type { Keyspace } from '../keys/keyspace.ts'
+import { type Extent, writeFacts } from '../stream/extents/extent.ts'
+import { Fetch } from '../stream/extents/fetch.ts'
+import { storedStreams } from '../stream/extents/named.ts'
+import { FRAME } from './fill-format.ts'
+
+/** More than a frame has beside the file. */
+const HEAD_BYTES = 64
+
+export class ExtentCopy {
+  /** Number of rounds that have begun. */
+  rounds = 0
+  readonly #keyspace: Keyspace
+  readonly #slots: ReadonlySet<Slot>
+  readonly #sent = new Set<string>()
+  /** The rest of this round, the next one last. */
+  #left: Extent[] = []
+  #release = (): void => {}
+  readonly #fetch: Fetch
+
+  constructor(keyspace: Keyspace, slots: ReadonlySet<Slot>) {
+    this.#keyspace = keyspace
+    this.#slots = slots
+    this.#fetch = new Fetch(keyspace.shared.extents.cache, true)
+  }
+
+  get isRoundOver(): boolean {
+    return this.#left.length === 0
+  }
+
+  /** The extent that cannot be sent, because it is damaged on all replicas; null: none. */
+  get lost(): Extent | null {
+    return this.#fetch.lost
+  }
+
+  /** @returns false: the slots have no extent that was not sent */
+  beginRound(): boolean {
+    const left = new Set<Extent>()
+    for (const [key, { runs }] of storedStreams(this.#keyspace))
+      for (const { extent } of this.#slots.has(slotOfKey(key)) ? runs.stored() : [])
+        if (!this.#sent.has(extent.name)) left.add(extent)
+    this.close()
+    this.#left = [...left].reverse()
+    this.#release = this.#keyspace.shared.extents.hold(this.#left)
+    this.rounds += 1
+    return left.size > 0
+  }
+
+  /** The next frame of the round; null: its file is being read. */
+  next(): Buffer | null {
+    const extent = this.#left.at(-1)
+    if (extent === undefined || !this.#fetch.isReady) return null
+    this.#fetch.begin()
+    const table = this.#keyspace.shared.extents
+    const file = table.attempt(this.#fetch, () => table.file(extent))
+    if (file === undefined) return null
+    this.#fetch.release()
+    this.#left.pop()
+    this.#sent.add(extent.name)
+    const writer = new Writer(HEAD_BYTES + file.length)
+    const from = beginFrame(writer, FRAME.EXTENT)
+    writeFacts(writer, extent)
+    writer.raw(file)
+    endFrame(writer, from)
+    return writer.view(0, writer.length)
+  }
+
+  close(): void {
+    this.#fetch.release()
+    this.#release()
+  }
+}

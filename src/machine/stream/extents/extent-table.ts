@@ -1,0 +1,267 @@
+// The extents that one replica knows, and the way to their bytes (docs/internals/extents.md).
+//
+// Reading an extent is a pure function, so it never changes a result, only the time. Within `attempt` nothing touches
+// the disk: what is not in memory is noted, and the command is tried again once it is loaded. Anywhere else a missing
+// piece is read at once, which blocks the node.
+
+import { sizeOfAll } from '../../../base/extent.ts'
+import { type ErrorReply, fail } from '../../replies/reply.ts'
+import type { Block } from '../block.ts'
+import { formatId, type StreamId } from '../stream-id.ts'
+import { Extent, type ExtentFacts, type ExtentOwner, nameOf } from './extent.ts'
+import { ExtentCache, FILE, type Piece } from './extent-cache.ts'
+import { type ExtentIndex, INDEX } from './extent-file.ts'
+import { Fetch } from './fetch.ts'
+
+/** The files of one replica. */
+export interface ExtentFiles {
+  /** Reads at once. Returns less than `length` bytes if the file is short, missing or unreadable. */
+  readNow(extent: Extent, offset: number, length: number): Buffer
+  /** `extent` has come with its image, which is to be written. */
+  added(extent: Extent): void
+  /** `extent` needs a repair. @param isNews false: that was known, and a command waits for it */
+  damaged(extent: Extent, isNews: boolean): void
+  /** An entry is applied in part and cannot go on without `extent`. The process is about to end. */
+  failed(extent: Extent): void
+  /** A hold has ended. */
+  released(): void
+  /** Whether so many images wait for the disk that no more should come. */
+  isBacklogged(): boolean
+}
+
+/** A part of an extent is damaged, and the reader cannot wait for its repair. */
+export class Unreadable extends Error {
+  readonly extent: Extent
+  /** The entries that it may hold; null: not known. */
+  range: readonly [StreamId, StreamId] | null = null
+
+  constructor(extent: Extent) {
+    super(`extent ${extent.name} is damaged`)
+    this.extent = extent
+  }
+
+  get reply(): ErrorReply {
+    const { extent, range } = this
+    const entries = range === null ? 'entries' : `the entries ${range.map(formatId).join(' to ')}`
+    const what = `${entries} are damaged on disk (extent ${extent.name})`
+    return extent.isLostForGood
+      ? fail(`DATALOSS ${what}, and no replica has a sound copy: see docs/recovery.md`)
+      : fail(`TRYAGAIN ${what}, and no other replica has sent them yet`)
+  }
+}
+
+/** Ends an attempt. It is no Error, because a stack trace would cost more than the attempt. */
+const LACKING = Symbol('lacking')
+const NO_BYTES = Buffer.alloc(0)
+
+export class ExtentTable implements ExtentOwner {
+  /** Null: the images stay in memory. */
+  files: ExtentFiles | null = null
+  cache = new ExtentCache({ capacity: () => 0 })
+  /** All that the state names or has named since the last sweep, and those of snapshots that arrive. */
+  readonly known = new Map<string, Extent>()
+  /** Rises with each extent that the state gets. */
+  serial = 0
+  /** An entry is being applied, so a read that fails must not become a reply. */
+  isInEntry = false
+  /** Lists whose files must stay, beside those of the state and its snapshots. */
+  readonly holds = new Set<readonly Extent[]>()
+  /** Damaged ones that have ended the process while an entry was applied. None is applied until they are repaired. */
+  readonly suspects = new Set<Extent>()
+  /** The attempt that is under way. */
+  #fetch: Fetch | null = null
+
+  /** Whether a command may have to wait for an extent. */
+  get mayDefer(): boolean {
+    return this.known.size > 0 && this.cache.isLoading
+  }
+
+  get isAttempting(): boolean {
+    return this.#fetch !== null
+  }
+
+  /** Bytes of all known files. */
+  get bytes(): number {
+    return sizeOfAll(this.known.values())
+  }
+
+  /** The one object for an extent that a state gets. @param image its file, unless that is here already */
+  adopt(facts: ExtentFacts, image: Buffer | null = null): Extent {
+    const extent = this.known.get(nameOf(facts)) ?? new Extent(this, facts)
+    this.known.set(extent.name, extent)
+    this.serial += 1
+    extent.serial = this.serial
+    if (image === null || extent.image !== null) return extent
+    extent.image = image
+    this.files?.added(extent)
+    return extent
+  }
+
+  /** Its file was removed. */
+  forget(extent: Extent): void {
+    this.known.delete(extent.name)
+    this.noteSound(extent)
+  }
+
+  /** Keeps the files of `extents`. @returns what ends that */
+  hold(extents: readonly Extent[]): () => void {
+    const own = [...extents]
+    this.holds.add(own)
+    return () => {
+      if (this.holds.delete(own) && own.length > 0) this.files?.released()
+    }
+  }
+
+  noteFlaws(extent: Extent, flaws: readonly number[]): void {
+    if (this.known.get(extent.name) !== extent || extent.image !== null) return
+    const isNews = extent.flaws === null
+    extent.flaws ??= new Set()
+    for (const flaw of flaws) extent.flaws.add(flaw)
+    this.files?.damaged(extent, isNews)
+  }
+
+  noteAwaited(extent: Extent): void {
+    if (extent.flaws !== null) this.files?.damaged(extent, false)
+  }
+
+  noteSound(extent: Extent): void {
+    extent.flaws = null
+    extent.isLost = false
+    extent.isLostForGood = false
+    this.suspects.delete(extent)
+    this.cache.forget(extent)
+  }
+
+  /**
+   * Runs `read`, which must change nothing, without the disk. `fetch` pins what it has used. Before it is tried
+   * again, call `fetch.begin`.
+   *
+   * @returns undefined: `fetch` lacks something, which is now on its way. Try again when it is ready
+   */
+  attempt<T>(fetch: Fetch, read: () => T): T | undefined {
+    const result = this.#try(fetch, read)
+    if (fetch.isLacking) this.cache.enqueue(fetch)
+    this.cache.load()
+    return fetch.isLacking ? undefined : result
+  }
+
+  /** The result of `read` if all that it needs is in memory, else `otherwise`. The rest is loaded for the next time. */
+  orElse<T>(read: () => T, otherwise: T): T {
+    if (!this.mayDefer) return read()
+    const fetch = new Fetch(this.cache, true)
+    const result = this.#try(fetch, read)
+    const { isLacking } = fetch
+    fetch.releaseAsHints()
+    return isLacking ? otherwise : (result as T)
+  }
+
+  /** Begins to load what `forecast` asks for. @returns the refusal if it asks for something that is lost */
+  prefetch(forecast: () => void): ErrorReply | null {
+    const fetch = new Fetch(this.cache, true)
+    this.#try(fetch, forecast)
+    if (fetch.isEmpty) return null
+    const { lost } = fetch
+    fetch.releaseAsHints()
+    return lost === null ? null : new Unreadable(lost).reply
+  }
+
+  #try<T>(fetch: Fetch, read: () => T): T | undefined {
+    const outer = this.#fetch
+    this.#fetch = this.cache.isLoading ? fetch : null
+    try {
+      return read()
+    } catch (error) {
+      if (error !== LACKING) throw error
+      return undefined
+    } finally {
+      this.#fetch = outer
+    }
+  }
+
+  // ── reading ─────────────────────────────────────────────────────────────────
+
+  index(extent: Extent): ExtentIndex {
+    return (this.#read(extent, INDEX, null, INDEX).content ?? this.#fail(extent)) as ExtentIndex
+  }
+
+  block(extent: Extent, index: ExtentIndex, i: number): Block {
+    const { blocks } = this.#read(extent, this.#spanOf(index, i), index, i)
+    return blocks.get(i) ?? this.#fail(extent, [index.first(i), index.last(i)])
+  }
+
+  /** The whole file, checked. */
+  file(extent: Extent): Buffer {
+    if (extent.image !== null) return extent.image
+    if (extent.flaws !== null) return this.#fail(extent)
+    return (this.#read(extent, FILE, null, INDEX).content ?? this.#fail(extent)) as Buffer
+  }
+
+  /** For a forecast: the index, if it is in memory. @param isHint the command can run without it */
+  foreseeIndex(extent: Extent, isHint: boolean): ExtentIndex | null {
+    return this.#foresee(extent, INDEX, null, INDEX, isHint)?.content as ExtentIndex | null
+  }
+
+  foreseeBlock(extent: Extent, index: ExtentIndex, i: number, isHint: boolean): void {
+    this.#foresee(extent, this.#spanOf(index, i), index, i, isHint)
+  }
+
+  #spanOf(index: ExtentIndex, i: number): number {
+    return Math.floor(index.offsetAt(i) / this.cache.spanBytes)
+  }
+
+  #foresee(
+    extent: Extent,
+    number: number,
+    index: ExtentIndex | null,
+    part: number,
+    isHint: boolean,
+  ): Pick<Piece, 'content'> {
+    if (extent.hasFlawAt(part)) {
+      if (!isHint) this.#fetch?.addFlawed(extent)
+      return { content: null }
+    }
+    const piece = this.cache.piece(extent, number, index)
+    if (!isHint) this.#pin(piece)
+    else if (extent.image === null) this.cache.hint(piece)
+    else this.#fillFromImage(piece)
+    return piece
+  }
+
+  #pin(piece: Piece): void {
+    this.#fillFromImage(piece)
+    this.#fetch?.add(piece)
+  }
+
+  /** With a copy, so that the image is freed once it is written. */
+  #fillFromImage(piece: Piece): void {
+    const { extent, offset, length } = piece
+    if (extent.image === null || !piece.isAwaited) return
+    const bytes = Buffer.allocUnsafeSlow(length)
+    extent.image.copy(bytes, 0, offset)
+    this.cache.fill(piece, bytes)
+  }
+
+  #read(
+    extent: Extent,
+    number: number,
+    index: ExtentIndex | null,
+    part: number,
+  ): Pick<Piece, 'content' | 'blocks'> {
+    if (extent.hasFlawAt(part)) return { content: null, blocks: new Map() }
+    const piece = this.cache.piece(extent, number, index)
+    this.#pin(piece)
+    if (!piece.isAwaited) return piece
+    if (this.#fetch !== null) throw LACKING
+    this.cache.counts.unforeseen += 1
+    this.cache.fill(piece, this.files?.readNow(extent, piece.offset, piece.length) ?? NO_BYTES)
+    return piece
+  }
+
+  #fail(extent: Extent, range: Unreadable['range'] = null): never {
+    this.#fetch?.addFlawed(extent)
+    if (this.#fetch?.isLacking === true) throw LACKING
+    this.noteAwaited(extent)
+    if (this.isInEntry && this.#fetch === null) this.files?.failed(extent)
+    throw Object.assign(new Unreadable(extent), { range })
+  }
+}

@@ -1,0 +1,155 @@
+// What writes will read of extents. A replica loads that before it applies the command (`CommandFunctions.forecast`).
+//
+// A forecast changes nothing and decides nothing. If it misses a block, the command reads it at once, which costs time.
+
+import type { Argv } from '../../../base/argv.ts'
+import { limits } from '../../../base/limits.ts'
+import type { Ms } from '../../../base/types.ts'
+import type { Forecasting } from '../../command.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import type { ReadArgs } from '../commands/read-options.ts'
+import { deadLetterKeyOf } from '../delivery/companions.ts'
+import { foreseeStandingTrim } from '../delivery/standing-trim.ts'
+import type { Group } from '../groups/group.ts'
+import { parseId } from '../id-text.ts'
+import type { Rows } from '../rows.ts'
+import type { Stream } from '../stream.ts'
+import { MIN_ID, nextId, type StreamId } from '../stream-id.ts'
+
+/** Single entries that one forecast looks up in a list. */
+const IDS_MAX = 10_000
+/** Every XADD may trim, so it looks at few pending entries of few groups. */
+const GROUPS_MAX = 8
+const REFERENCES_MAX = 16
+
+/** The stream at `key`, if it has extents. */
+export function storedAt(state: Keyspace, key: string): Stream | null {
+  const value = state.table.longStreams.hasExtents(key) ? state.inspect(key) : null
+  return value?.type === 'stream' && value.storedBytes > 0 ? value : null
+}
+
+function foreseeEntry(stream: Stream, id: StreamId): void {
+  stream.foresee({ from: id, to: id, count: 1 })
+}
+
+/** For a command on the stream in word 1 that reads the entries that it names. */
+export function forecastIds(state: Keyspace, argv: Argv, { now }: Forecasting): void {
+  const stream = storedAt(state, argv.key(1))
+  if (stream === null) return
+  for (let i = 2; i < Math.min(argv.count, IDS_MAX); i += 1) {
+    // Counts and times would pass for IDs too.
+    const id = argv.bytes(i).includes('-') ? parseId(argv, i) : null
+    if (id !== null) foreseeEntry(stream, id)
+  }
+  foreseeStandingTrim(stream, now)
+}
+
+/** An acknowledgement reads its entry only to remove it. */
+export function forecastAck(state: Keyspace, argv: Argv, at: Forecasting): void {
+  const policy = storedAt(state, argv.key(1))?.delivery?.retention.policy
+  if (policy === 'acked') forecastIds(state, argv, at)
+}
+
+/** The entries of `rows` from `from` on. */
+export function foreseeRows(stream: Stream, rows: Rows, from: StreamId, count: number): void {
+  rows.seek(from)
+  for (let left = Math.min(count, IDS_MAX); left > 0 && rows.valid; left -= 1, rows.next())
+    foreseeEntry(stream, rows.id())
+}
+
+/** The blocks at the front in which a trim by references finds some. */
+export function foreseeReferences(stream: Stream): void {
+  const groups = stream.groups.values()
+  for (let left = GROUPS_MAX; left > 0; left -= 1) {
+    const pending = groups.next().value?.pending
+    if (pending !== undefined) foreseeRows(stream, pending, stream.firstId(), REFERENCES_MAX)
+  }
+}
+
+/** The entries whose leases have ended. */
+function foreseeLeases(stream: Stream, group: Group, now: Ms): void {
+  const lease = group.management?.settings.lease ?? 0
+  if (lease === 0) return
+  for (const { id } of group.order.leases(0, now - lease, limits.deliveryTasksMax))
+    foreseeEntry(stream, id)
+}
+
+/** The tasks of the stream itself. */
+function foreseeTasks(stream: Stream, now: Ms): void {
+  for (const id of stream.delivery?.ends.until(now, limits.deliveryTasksMax) ?? [])
+    foreseeEntry(stream, id)
+  foreseeStandingTrim(stream, now)
+}
+
+/** For `slotcast.due`. */
+export function forecastDue(state: Keyspace, argv: Argv, { now }: Forecasting): void {
+  const stream = storedAt(state, argv.key(1))
+  if (stream === null) return
+  for (const [, group] of stream.groups.managed) foreseeLeases(stream, group, now)
+  foreseeTasks(stream, now)
+}
+
+/** For a subcommand of XGROUP that may let a standing trim go on. */
+export function forecastGroupChange(state: Keyspace, argv: Argv, { now }: Forecasting): void {
+  const stream = storedAt(state, argv.key(2))
+  if (stream !== null) foreseeStandingTrim(stream, now)
+}
+
+export function forecastRedrive(state: Keyspace, argv: Argv): void {
+  const [key, name] = [argv.key(2), argv.key(3)]
+  const value = state.inspect(key)
+  const group = value?.type === 'stream' ? value.groups.get(name) : undefined
+  const deadKey = group === undefined ? null : deadLetterKeyOf(key, name, group)
+  const from = group?.management?.searchedTo ?? MIN_ID
+  if (deadKey !== null) storedAt(state, deadKey)?.foresee({ from, count: IDS_MAX })
+}
+
+/** For XREADGROUP. */
+export function forecastGroupRead(
+  state: Keyspace,
+  args: Readonly<ReadArgs<StreamId | 'new'>>,
+  { now, taking }: Forecasting,
+): void {
+  const count = Math.min(args.count, args.maxCount)
+  for (const [i, key] of args.keys.entries()) {
+    const stream = storedAt(state, key)
+    const group = stream?.groups.get(args.group)
+    const after = args.after[i]
+    if (stream === null || group === undefined || after === undefined) continue
+    if (after === 'new') {
+      foreseeKnown(stream, group, count, args.minIdle, now)
+      foreseeNew(stream, group, count, Math.min(args.maxSize, taking.left))
+      continue
+    }
+    const consumer = group.consumer(args.consumer)
+    if (consumer !== null && !('kind' in after))
+      foreseeRows(stream, group.idsOf(consumer), after, count + 1)
+  }
+}
+
+/** The entries that the group has come to before. */
+function foreseeKnown(
+  stream: Stream,
+  group: Group,
+  count: number,
+  minIdle: Ms | null,
+  now: Ms,
+): void {
+  if (minIdle !== null) foreseeRows(stream, group.pending, MIN_ID, count)
+  foreseeTasks(stream, now)
+  if (group.management === null) return
+  foreseeLeases(stream, group, now)
+  for (const id of group.order.ready(now, Math.min(count, IDS_MAX))) foreseeEntry(stream, id)
+  const freed = group.management.lanes?.firstReady() ?? null
+  if (freed !== null) foreseeEntry(stream, freed)
+}
+
+function foreseeNew(stream: Stream, group: Group, count: number, bytesMax: number): void {
+  const { management, lastId } = group
+  const from = nextId(lastId)
+  // FILTER and ORDERBY pass over entries.
+  const passes =
+    management !== null && (management.lanes !== null || management.settings.filterField !== '')
+  const more = passes ? limits.deliveryTasksMax : 0
+  if (from !== null) stream.foresee({ from, count: count + more, bytesMax })
+}

@@ -1,0 +1,191 @@
+// The files of a node's extents: extents/SHARD-NAME.ext. Their bytes mean nothing here.
+//
+// A file is written under another name, synced and renamed, so one with its name is complete. SHARD-NAME.suspect beside
+// it says that it was found damaged while an entry was applied.
+//
+// The log's writes share the four threads of the process with these files. So one is written at a time, and two read.
+
+import { EXTENT_NAME } from '../base/extent.ts'
+import { getOrMake } from '../base/get-or-make.ts'
+import type { ShardId } from '../base/types.ts'
+import { asDiskError, type Disk, type DiskDone, type DiskFile, removeLeftover } from './disk.ts'
+
+const FILE_NAME = /^(\d+)-(.+)\.(ext|suspect)$/
+/** A write of the log waits for at most so much on the same disk. */
+const WRITE_BYTES = 1024 * 1024
+export const READS_MAX = 2
+const NO_BYTES = Buffer.alloc(0)
+const NO_FILES: ReadonlyMap<string, number> = new Map()
+
+/** Gets less than was asked for if the file is short, missing or unreadable. */
+type ReadDone = (bytes: Buffer) => void
+
+export class ExtentStore {
+  /** Of all files. */
+  bytes = 0
+  readonly #disk: Disk
+  readonly #parent: string
+  readonly #directory: string
+  /** The sizes of the durable files of each shard, by name. */
+  readonly #files = new Map<ShardId, Map<string, number>>()
+  readonly #suspects = new Set<string>()
+  readonly #reads: (() => void)[] = []
+  #reading = 0
+  #hasDirectory = false
+
+  /** Lists the files, and removes unfinished ones. It reads none. @param parent the data directory */
+  constructor(disk: Disk, parent: string) {
+    this.#disk = disk
+    this.#parent = parent
+    this.#directory = `${parent}/extents`
+    const entries = disk.list(this.#directory)
+    for (const entry of entries) {
+      const [, shard, name = '', kind] = FILE_NAME.exec(entry) ?? []
+      if (entry.endsWith('.tmp')) removeLeftover(disk, `${this.#directory}/${entry}`)
+      else if (!EXTENT_NAME.test(name)) continue
+      else if (kind === 'suspect') this.#suspects.add(this.#path(Number(shard), name, kind))
+      else this.#note(Number(shard), name, this.#use(Number(shard), name, file => file.size()) ?? 0)
+    }
+    // The last process may have ended between a rename and its sync.
+    if (entries.length > 0) disk.syncDirectory(this.#directory)
+  }
+
+  shards(): readonly ShardId[] {
+    return [...this.#files.keys()]
+  }
+
+  /** Names and sizes. A file may have zeros after its end. */
+  filesOf(shard: ShardId): ReadonlyMap<string, number> {
+    return this.#files.get(shard) ?? NO_FILES
+  }
+
+  /** Writes or replaces a file, durably. One call at a time. @param done may run at once with an error */
+  write(shard: ShardId, name: string, bytes: Buffer, done: DiskDone): void {
+    const disk = this.#disk
+    const temporary = this.#path(shard, name, 'tmp')
+    let file: DiskFile
+    try {
+      this.#makeDirectory()
+      if (disk.exists(temporary)) disk.remove(temporary)
+      file = disk.open(temporary, 'create')
+    } catch (error) {
+      done(asDiskError(error))
+      return
+    }
+    writeAndSync(file, bytes, 0, error => {
+      file.close()
+      try {
+        if (error !== null) throw error
+        disk.rename(temporary, this.#path(shard, name))
+      } catch (failure) {
+        removeLeftover(disk, temporary)
+        done(asDiskError(failure))
+        return
+      }
+      disk.syncDirectoryLater(this.#directory, failure => {
+        if (failure === null) this.#note(shard, name, bytes.length)
+        done(failure)
+      })
+    })
+  }
+
+  /** @param done may run at once */
+  read(shard: ShardId, name: string, offset: number, length: number, done: ReadDone): void {
+    this.#reads.push(() => {
+      const isBegun = this.#use(shard, name, file => {
+        file.readLater(offset, length, (error, bytes) => {
+          this.#reading -= 1
+          this.#readNext()
+          done(error === null ? bytes : NO_BYTES)
+        })
+        this.#reading += 1
+        return true
+      })
+      if (isBegun === null) done(NO_BYTES)
+    })
+    this.#readNext()
+  }
+
+  readNow(shard: ShardId, name: string, offset: number, length: number): Buffer {
+    return this.#use(shard, name, file => file.read(offset, length)) ?? NO_BYTES
+  }
+
+  remove(shard: ShardId, name: string): void {
+    const files = this.#files.get(shard)
+    this.clearSuspicion(shard, name)
+    if (files === undefined || !files.has(name)) return
+    this.bytes -= files.get(name) as number
+    files.delete(name)
+    this.#disk.removeLater(this.#path(shard, name))
+  }
+
+  dropAll(shard: ShardId): void {
+    for (const name of this.filesOf(shard).keys()) this.remove(shard, name)
+    this.#files.delete(shard)
+  }
+
+  isSuspect(shard: ShardId, name: string): boolean {
+    return this.#suspects.size > 0 && this.#suspects.has(this.#path(shard, name, 'suspect'))
+  }
+
+  /** Durable when this returns, unless the disk fails. Then the next start finds the damage in the same way. */
+  suspect(shard: ShardId, name: string): void {
+    const path = this.#path(shard, name, 'suspect')
+    try {
+      this.#makeDirectory()
+      if (!this.#disk.exists(path)) this.#disk.open(path, 'create').close()
+      this.#suspects.add(path)
+      this.#disk.syncDirectory(this.#directory)
+    } catch (error) {
+      asDiskError(error)
+    }
+  }
+
+  clearSuspicion(shard: ShardId, name: string): void {
+    const path = this.#path(shard, name, 'suspect')
+    if (this.#suspects.delete(path)) removeLeftover(this.#disk, path)
+  }
+
+  #readNext(): void {
+    while (this.#reading < READS_MAX && this.#reads.length > 0) this.#reads.shift()?.()
+  }
+
+  /** A read in flight keeps the file open. @returns null: it cannot be opened or read */
+  #use<T>(shard: ShardId, name: string, use: (file: DiskFile) => T): T | null {
+    let file: DiskFile | null = null
+    try {
+      file = this.#disk.open(this.#path(shard, name), 'read')
+      return use(file)
+    } catch (error) {
+      asDiskError(error)
+      return null
+    } finally {
+      file?.close()
+    }
+  }
+
+  #note(shard: ShardId, name: string, size: number): void {
+    const files = getOrMake(this.#files, shard, () => new Map<string, number>())
+    this.bytes += size - (files.get(name) ?? 0)
+    files.set(name, size)
+  }
+
+  #makeDirectory(): void {
+    if (this.#hasDirectory && this.#disk.exists(this.#directory)) return
+    this.#disk.makeDirectory(this.#directory)
+    this.#disk.syncDirectory(this.#parent)
+    this.#hasDirectory = true
+  }
+
+  #path(shard: ShardId, name: string, kind = 'ext'): string {
+    return `${this.#directory}/${shard}-${name}.${kind}`
+  }
+}
+
+function writeAndSync(file: DiskFile, bytes: Buffer, at: number, done: DiskDone): void {
+  if (at >= bytes.length) file.syncLater(done)
+  else
+    file.writeLater(bytes.subarray(at, at + WRITE_BYTES), at, error =>
+      error === null ? writeAndSync(file, bytes, at + WRITE_BYTES, done) : done(error),
+    )
+}
