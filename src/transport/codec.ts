@@ -218,11 +218,9 @@ function readEnvelope(reader: ProtobufReader): Envelope {
   const acks: SnapshotAck[] = []
   const leads: Lead[] = []
   const standings: ReplicaLogState[] = []
-  let facts: Uint8Array = EMPTY
-  let pubsub: Uint8Array = EMPTY
+  let [facts, pubsub]: [Uint8Array, Uint8Array] = [EMPTY, EMPTY]
   let condition: Condition | null = null
-  let wall = 0
-  let freeBytes: number | undefined
+  let [wall, freeBytes]: [number, number | undefined] = [0, undefined]
   const lists: Record<'moves' | 'extents', Uint8Array[] | null> = { moves: null, extents: null }
   let forwarding: Buffer | null = null
   let heartbeats: CoalescedHeartbeats | null = null

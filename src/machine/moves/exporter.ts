@@ -85,7 +85,7 @@ export class Exporter implements SlotExport {
     this.#endRound(this.#extents)
   }
 
-  /** Begins the next round of extents. If there is none, it cuts the keys, which then name only extents that were sent. */
+  /** Begins the next round of extents. If there is none it cuts the keys, so they name only sent extents. */
   #endRound(extents: ExtentCopy): void {
     const moment = this.#moment()
     if (moment === null || extents.beginRound()) return

@@ -301,7 +301,7 @@ export class Runs {
     return count
   }
 
-  /** How many entries come after `id`. Counts whole runs and blocks from the nearer end, and reads at most one block. */
+  /** How many entries come after `id`. Counts runs and blocks from the nearer end, and reads at most one block. */
   countAfter(id: StreamId): number {
     const r = this.find(id)
     const run = this.at(r)

@@ -157,7 +157,11 @@ export class StoredRun implements Run {
   set(i: number, block: Block): void {
     const index = this.#index
     if (block.count === this.countAt(i, index)) return
-    const deletions = this.#lose(i, this.countAt(i) - block.count, this.bytesAt(i) - bytesOf(block))
+    const deletions = this.#subtract(
+      i,
+      this.countAt(i) - block.count,
+      this.bytesAt(i) - bytesOf(block),
+    )
     const [all, kept] = [new BlockCursor(), new BlockCursor()]
     all.open(this.table.block(this.extent, index, i))
     kept.open(block)
@@ -210,7 +214,7 @@ export class StoredRun implements Run {
     const [entries, bytes] = [this.countAt(i), this.bytesAt(i)]
     this.count -= 1
     if (i !== this.head) {
-      this.#lose(i, entries, bytes)
+      this.#subtract(i, entries, bytes)
       return
     }
     // Trims remove whole blocks at the front, and need no bitmap.
@@ -219,7 +223,7 @@ export class StoredRun implements Run {
     this.head = this.next(i)
   }
 
-  #lose(i: number, entries: number, bytes: number): Deletions {
+  #subtract(i: number, entries: number, bytes: number): Deletions {
     if (this.#isShared) this.#deletions = this.#deletions?.copy() ?? null
     this.#isShared = false
     this.#deletions ??= Deletions.none(this.extent)

@@ -25,7 +25,7 @@ const EXPECTED: Readonly<Record<Trait, string>> = {
   givesSettings: 'restore restore-asking xcfgset xgroup|cfgset',
   stopsWhenFull: 'xrange xread xrevrange',
   makesHugeNumbers: 'append bitfield bitop restore restore-asking setbit setrange',
-  isSlowWrite: `bitop copy pfmerge sort restore restore-asking ${STORES}`,
+  isSlowWrite: `bitop copy pfmerge sort restore restore-asking slotcast.close slotcast.rewrite ${STORES}`,
   revealsData: 'xclaim xautoclaim',
   publishes: 'publish spublish',
   givesUp: 'discard quit reset unwatch',

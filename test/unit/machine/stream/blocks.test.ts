@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Block } from '../../../../src/machine/stream/block.ts'
 import { Blocks } from '../../../../src/machine/stream/blocks.ts'
+import { Runs } from '../../../../src/machine/stream/runs.ts'
 
 /** A block without bytes, whose entries have the times 10 * i to 10 * i + 9. */
 function block(i: number): Block {
@@ -58,7 +59,7 @@ test('counting entries reads only the blocks from the lowest ID on, each once', 
   const { end } = blocks
   let reads = 0
   const at = blocks.at.bind(blocks)
-  const countAfter = blocks.counter()
+  const countAfter = Object.assign(new Runs(), { tail: blocks }).counter()
   blocks.at = i => {
     reads += 1
     return at(i)
