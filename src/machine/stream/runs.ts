@@ -360,9 +360,11 @@ function countAfterIn(
   if (run.count === 0 || compareIds(id, run.first) < 0) return run.length
   const i = run.find(id.ms, id.seq)
   if (i === run.end) return 0
-  const [lowest, highest] = run.boundsAt(i)
-  if (compareIds(id, lowest) < 0) return countFrom(i)
-  if (compareIds(id, highest) >= 0) return countFrom(i + 1)
+  if (run instanceof StoredRun) {
+    const [lowest, highest] = run.boundsAt(i)
+    if (compareIds(id, lowest) < 0) return countFrom(i)
+    if (compareIds(id, highest) >= 0) return countFrom(i + 1)
+  }
   const ids = idsIn(run.at(i))
   const first = ids.findIndex(other => compareIds(other, id) > 0)
   return (first < 0 ? 0 : ids.length - first) + countFrom(i + 1)

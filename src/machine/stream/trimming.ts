@@ -84,7 +84,7 @@ export class Trimming {
   runByReferences(groups: Groups, policy: 'drop' | 'acked'): number {
     const runs = this.#runs
     const isFree = (first: StreamId, last: StreamId): boolean =>
-      !(policy === 'acked' && groups.references.isAhead(last)) && !groups.holdBetween(first, last)
+      sparesNone(groups, policy, first, last)
     let r = 0
     for (let more = runs.length > 0; more && r < runs.size; r += 1) {
       const run = runs.at(r)
@@ -136,6 +136,18 @@ export class Trimming {
     else if (spans.length < block.count * 2) kept.push(withoutEntries(block, spans))
     return isWhole
   }
+}
+
+/** True: a trim by references removes all entries from `first` to `last`, and changes no group by that. */
+export function sparesNone(
+  groups: Groups,
+  policy: 'drop' | 'acked',
+  first: StreamId,
+  last: StreamId,
+): boolean {
+  return (
+    !(policy === 'acked' && groups.references.isAhead(last)) && !groups.holdBetween(first, last)
+  )
 }
 
 function countBefore(block: Block, id: StreamId): number {

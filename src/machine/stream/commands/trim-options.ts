@@ -3,8 +3,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { clampToSafe, parseInteger } from '../../integers.ts'
 import { type ErrorReply, fail, invalidStreamId, notInteger } from '../../replies/reply.ts'
-import { foreseeReferences } from '../extents/forecasts.ts'
-import { foreseeTrim } from '../extents/look-ahead.ts'
+import { foreseeTrim, foreseeTrimByReferences } from '../extents/look-ahead.ts'
 import type { RefPolicy } from '../groups/references.ts'
 import { parseId } from '../id-text.ts'
 import type { Stream } from '../stream.ts'
@@ -131,11 +130,16 @@ export class Trim {
   foresee(stream: Stream, blockEntries: number, added: number): void {
     if (this.strategy === 'none') return
     const minId = this.strategy === 'minid' ? this.minId : null
-    const isByReferences = (this.#policy ?? 'keep') !== 'keep' && stream.groups.size > 0
-    const approximate = this.approximate && !isByReferences
-    const max = this.maxLength - added
-    foreseeTrim(stream.runs, { max, minId, approximate, limit: this.#limitOf(blockEntries) })
-    if (isByReferences && (minId !== null || stream.length > max)) foreseeReferences(stream)
+    const policy = this.#policy ?? 'keep'
+    const { approximate } = this
+    const bounds = {
+      max: this.maxLength - added,
+      minId,
+      approximate,
+      limit: this.#limitOf(blockEntries),
+    }
+    if (policy === 'keep' || stream.groups.size === 0) foreseeTrim(stream.runs, bounds)
+    else foreseeTrimByReferences(stream.runs, bounds, stream.groups, policy)
   }
 
   /**

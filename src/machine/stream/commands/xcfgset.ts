@@ -30,7 +30,7 @@ import {
   RETAINED_MAX,
   type Retention,
 } from '../delivery/stream-delivery.ts'
-import { forecastIds } from '../extents/forecasts.ts'
+import { forecastChange, forecastIds } from '../extents/forecasts.ts'
 import { parseId } from '../id-text.ts'
 import { DURATION_MAX, Idempotence, MAXSIZE_MAX } from '../idempotence.ts'
 import { Stream } from '../stream.ts'
@@ -164,6 +164,7 @@ function applyXcfgset(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
 
 export const xcfgset = command('xcfgset', {
   parse: asIs,
+  forecast: forecastChange,
   level: argv => (hasRetention(parseSettings(argv, true)) ? DELIVERY_LEVEL : FIRST_LEVEL),
   moreKeys(argv) {
     const settings = parseSettings(argv, true)

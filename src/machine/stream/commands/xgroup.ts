@@ -22,7 +22,7 @@ import {
 } from '../../replies/reply.ts'
 import { groupsChanged, trimAndReschedule } from '../delivery/reschedule.ts'
 import { ROW_WORK, stepOn } from '../delivery/step.ts'
-import { forecastGroupChange } from '../extents/forecasts.ts'
+import { forecastChange } from '../extents/forecasts.ts'
 import { Group } from '../groups/group.ts'
 import { parseId, parseOpenId } from '../id-text.ts'
 import { Stream } from '../stream.ts'
@@ -166,6 +166,7 @@ function groupThere(state: Keyspace, argv: Argv): Group | undefined {
 
 const create = command('xgroup|create', {
   parse: argv => parseOptions(argv, true),
+  forecast: forecastChange,
   apply: applyCreate,
   // Workers call it when they start, also when memory is full.
   isThere: (state, argv) => groupThere(state, argv) !== undefined,
@@ -184,13 +185,13 @@ const xgroup = container(
     }),
     command('xgroup|delconsumer', {
       parse: asIs,
-      forecast: forecastGroupChange,
+      forecast: forecastChange,
       apply: applyDeleteConsumer,
     }),
-    command('xgroup|destroy', { parse: asIs, forecast: forecastGroupChange, apply: applyDestroy }),
+    command('xgroup|destroy', { parse: asIs, forecast: forecastChange, apply: applyDestroy }),
     command('xgroup|setid', {
       parse: argv => parseOptions(argv, false),
-      forecast: forecastGroupChange,
+      forecast: forecastChange,
       apply: applySetid,
     }),
   ],

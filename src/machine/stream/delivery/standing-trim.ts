@@ -7,7 +7,6 @@
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { EVENT } from '../../keys/key-events.ts'
-import { foreseeTrim } from '../extents/look-ahead.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, HALF_MAX, MAX_ID, MIN_ID, type StreamId } from '../stream-id.ts'
 import type { DeliveryStep } from './step.ts'
@@ -64,14 +63,14 @@ export function trimsAt(stream: Stream, now: Ms): Ms {
 
 /** Asks for what `trim` will read of extents, also after one more entry. */
 export function foreseeStandingTrim(stream: Stream, now: Ms): void {
-  const { delivery, groups, length, runs } = stream
+  const { delivery } = stream
   const candidate = delivery?.hasLimit === true ? candidateOf(stream, delivery) : null
   if (delivery === null || candidate === null) return
   const most = limits.deliveryTasksMax * TRIMMED_A_TASK
-  const count = excessOf(stream, delivery, candidate, now, most) + 1
-  if (count <= 0) return
-  if (groups.size > 0) stream.foresee({ from: candidate, count })
-  else foreseeTrim(runs, { max: length - count, minId: null, approximate: false, limit: 0 })
+  const excess = excessOf(stream, delivery, candidate, now, most)
+  if (excess < -1) return
+  // The next entry may push out a whole block, and the one after that is the new candidate.
+  stream.foresee({ from: candidate, count: excess + 2 + stream.length / stream.blockCount })
 }
 
 /** Does what the limits ask for, as far as the budget goes. */

@@ -18,9 +18,6 @@ import { MIN_ID, nextId, type StreamId } from '../stream-id.ts'
 
 /** Single entries that one forecast looks up in a list. */
 const IDS_MAX = 10_000
-/** Every XADD may trim, so it looks at few pending entries of few groups. */
-const GROUPS_MAX = 8
-const REFERENCES_MAX = 16
 
 /** The stream at `key`, if it has extents. */
 export function storedAt(state: Keyspace, key: string): Stream | null {
@@ -57,15 +54,6 @@ export function foreseeRows(stream: Stream, rows: Rows, from: StreamId, count: n
     foreseeEntry(stream, rows.id())
 }
 
-/** The blocks at the front in which a trim by references finds some. */
-export function foreseeReferences(stream: Stream): void {
-  const groups = stream.groups.values()
-  for (let left = GROUPS_MAX; left > 0; left -= 1) {
-    const pending = groups.next().value?.pending
-    if (pending !== undefined) foreseeRows(stream, pending, stream.firstId(), REFERENCES_MAX)
-  }
-}
-
 /** The entries whose leases have ended. */
 function foreseeLeases(stream: Stream, group: Group, now: Ms): void {
   const lease = group.management?.settings.lease ?? 0
@@ -89,10 +77,13 @@ export function forecastDue(state: Keyspace, argv: Argv, { now }: Forecasting): 
   foreseeTasks(stream, now)
 }
 
-/** For a subcommand of XGROUP that may let a standing trim go on. */
-export function forecastGroupChange(state: Keyspace, argv: Argv, { now }: Forecasting): void {
-  const stream = storedAt(state, argv.key(2))
-  if (stream !== null) foreseeStandingTrim(stream, now)
+/** For a change of groups or settings, after which a standing trim may begin again at the front. */
+export function forecastChange(state: Keyspace, argv: Argv, { now }: Forecasting): void {
+  const isOfGroup = argv.is(0, 'XGROUP')
+  const stream = storedAt(state, argv.key(isOfGroup ? 2 : 1))
+  if (stream === null || (isOfGroup && stream.delivery?.hasLimit !== true)) return
+  stream.foresee({ from: MIN_ID, count: IDS_MAX })
+  foreseeStandingTrim(stream, now)
 }
 
 export function forecastRedrive(state: Keyspace, argv: Argv): void {

@@ -1,9 +1,10 @@
 // Asks for the blocks that a read of a stream will come to, without reading any. It has an effect only within
 // `ExtentTable.attempt`, which then loads them together. It may ask for too few or too many.
 
+import type { Groups } from '../groups/groups.ts'
 import type { Runs } from '../runs.ts'
 import { compareIds, MAX_ID, MIN_ID, type StreamId } from '../stream-id.ts'
-import type { TrimBounds } from '../trimming.ts'
+import { sparesNone, type TrimBounds } from '../trimming.ts'
 import { StoredRun } from './stored-run.ts'
 
 export type Reading = {
@@ -132,4 +133,39 @@ export function foreseeTrim(runs: Runs, { max, minId, approximate, limit }: Trim
   }
   const [first] = run.boundsAt(i)
   foresee(runs, { from: i === run.head ? MIN_ID : first, count: 1 })
+}
+
+/** The blocks in which a trim by references has to look at single entries. */
+export function foreseeTrimByReferences(
+  runs: Runs,
+  { max, minId, limit }: TrimBounds,
+  groups: Groups,
+  policy: 'drop' | 'acked',
+): void {
+  let excess = Math.min(minId === null ? runs.length - max : runs.length, limit || runs.length)
+  let bytes = 0
+  const isInRange = (count: number, last: StreamId): boolean =>
+    count <= excess && (minId === null || compareIds(last, minId) < 0)
+  for (let r = 0; r < runs.size - 1 && excess > 0; r += 1) {
+    const run = runs.at(r)
+    if (!(run instanceof StoredRun)) continue
+    if (minId !== null && compareIds(minId, run.first) <= 0) return
+    if (isInRange(run.length, run.limit) && sparesNone(groups, policy, run.first, run.limit)) {
+      excess -= run.length
+      continue
+    }
+    const index = run.table.foreseeIndex(run.extent, false)
+    if (index === null) return
+    for (let i = run.head; i < run.end; i = run.next(i)) {
+      const [first, last] = run.boundsAt(i)
+      const isWhole = isInRange(run.countAt(i), last)
+      const isFree = isWhole && sparesNone(groups, policy, first, last)
+      if (isFree || policy === 'drop') excess -= run.countAt(i)
+      if (isFree) continue
+      run.table.foreseeBlock(run.extent, index, i, false)
+      bytes += run.bytesAt(i)
+      if (!isWhole || bytes > BYTES_MAX) return
+      if (policy === 'acked' && groups.references.isAhead(first)) return
+    }
+  }
 }
