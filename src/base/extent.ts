@@ -21,6 +21,13 @@ export abstract class PendingFetch {
 
 export type HeldExtents = { readonly extents: readonly ExtentName[]; release(): void }
 
+/** The read of a whole file. */
+export type FileRead = {
+  /** The checked file; a text: why it cannot be read; null: it is being read or repaired. */
+  poll(): Buffer | string | null
+  close(): void
+}
+
 /** Keeps the files of one replica in step with its snapshots. Callbacks may run at once. */
 export interface ExtentKeeper {
   /** A snapshot at `index` has been cut, and names `extents`. */

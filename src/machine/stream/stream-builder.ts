@@ -4,7 +4,8 @@ import type { Reader } from '../../base/bytes.ts'
 import { limits } from '../../base/limits.ts'
 import { type Builder, flawAtEnd } from '../encoding/part.ts'
 import { readId } from '../encoding/tagged-parts.ts'
-import { checked } from './block.ts'
+import { type Block, checked } from './block.ts'
+import { Blocks } from './blocks.ts'
 import { readDelivery, type StreamDelivery } from './delivery/stream-delivery.ts'
 import type { ExtentTable } from './extents/extent-table.ts'
 import { StoredRun } from './extents/stored-run.ts'
@@ -42,6 +43,19 @@ export class StreamBuilder implements Builder<Stream> {
   readonly #groups: (readonly [string, Group])[] = []
   #name = ''
   #group: GroupBuilder | null = null
+
+  /** Number of blocks that the head announces, without those that were taken. */
+  get blockCount(): number {
+    return this.#blockCount
+  }
+
+  /** Takes the blocks so far, which the stream will lack. No part may have named an extent. */
+  takeBlocks(): Block[] {
+    const blocks = this.runs.tail.blocks()
+    this.runs.tail = new Blocks()
+    this.#blockCount -= blocks.length
+    return blocks
+  }
 
   read(reader: Reader, extents?: ExtentTable): string | null {
     const part = reader.u8()
