@@ -8,6 +8,7 @@ import type { BackupPort } from '../broker/ports.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { MemberChanges } from '../control/member-changes.ts'
 import { ShardReports } from '../control/shard-reports.ts'
+import { readWhole } from '../machine/stream/extents/whole-file.ts'
 import { BackupReader } from '../replica/backups/backup-reader.ts'
 import { Pins } from '../replica/backups/pins.ts'
 import type { Conditions } from '../replica/conditions.ts'
@@ -79,6 +80,7 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
   const reader = new BackupReader({
     ...common,
     wantSnapshot: shard => taker.want(shard),
+    readExtent: readWhole,
     spend: bytes => sender.spend(bytes, clock.monotonic()),
   })
   const snapshots = new Snapshots(taker, sender, receiver, repairs, pins, replicas)

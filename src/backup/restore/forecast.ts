@@ -6,8 +6,10 @@ import { slotOfKey } from '../../base/slot.ts'
 import { type Ranges, slotsIn } from '../../base/slot-ownership.ts'
 import type { Ms, Slot } from '../../base/types.ts'
 import { isDeadAt } from '../../machine/keys/key-record.ts'
+import type { Value } from '../../machine/keys/value.ts'
 import { deadLetterKeysOf } from '../../machine/stream/delivery/companions.ts'
 import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
+import { bytesToDisk } from '../../machine/stream/extents/resident.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { HALF_MAX } from '../../machine/stream/stream-id.ts'
 import { spellKey } from '../../migrate/refused.ts'
@@ -37,10 +39,13 @@ export const NO_COUNTS = {
 
 export type Counts = typeof NO_COUNTS
 
+/** Of keys: their memory, that of the largest one, and what they take on disk beside it. */
+type Size = { bytes: number; largest: number; stored: number }
+
 export type Forecast = {
   readonly counts: Counts
-  /** The memory that each slot of the target gets, and the largest value in it. */
-  readonly sizes: Map<Slot, { bytes: number; largest: number }>
+  /** By the slots of the target. */
+  readonly sizes: Map<Slot, Size>
   /** Of the keys that stay as they are. */
   readonly keptNames: string[]
   /** Why the restore is refused, one sentence each. */
@@ -56,11 +61,12 @@ const newForecast = (): Forecast => ({
 
 const spelled = (key: string): string => spellKey(Buffer.from(key, 'latin1'))
 
-/** By the slots of the backup. @param now the time of the target */
+/** By the slots of the backup. @param now the time of the target @param hasExtents see `InventoryOptions` */
 export async function forecastsOf(
   keys: Iterable<Placed> | AsyncIterable<Placed>,
   target: Target,
   now: Ms,
+  hasExtents: boolean,
 ): Promise<Map<Slot, Forecast>> {
   const forecasts = new Map<Slot, Forecast>()
   let named = 0
@@ -80,7 +86,9 @@ export async function forecastsOf(
     if (obstacle !== null && forecast.obstacles.length < OBSTACLES_MAX)
       forecast.obstacles.push(`${spelled(record.key)}: ${obstacle}`)
     const slot = name === record.key ? record.slot : slotOfKey(name)
-    addSize(forecast, slot, name.length + record.value.memoryBytes(BLOCK_SAMPLES))
+    const stored = hasExtents ? storedOf(record.value) : 0
+    const bytes = name.length + wholeBytesOf(record.value, BLOCK_SAMPLES) - stored
+    addSize(forecast, slot, { bytes, largest: bytes, stored })
     if (isDeadAt(record, now)) forecast.counts.expiringKeys += 1
     else if (record.value instanceof Stream && fate !== 'merged')
       countDue(record.value, now, forecast.counts)
@@ -97,7 +105,7 @@ export function totalOf(
     for (const each of slotsIn(ranges).flatMap(slot => found.get(slot) ?? [])) {
       for (const [name, count] of Object.entries(each.counts))
         total.counts[name as keyof Counts] += count
-      for (const [slot, { bytes, largest }] of each.sizes) addSize(total, slot, bytes, largest)
+      for (const [slot, size] of each.sizes) addSize(total, slot, size)
       for (const name of each.keptNames) total.keptNames.push(name)
       for (const text of each.obstacles) total.obstacles.push(text)
     }
@@ -106,8 +114,20 @@ export function totalOf(
   return total
 }
 
-function addSize({ sizes }: Forecast, slot: Slot, bytes: number, largest = bytes): void {
-  const size = getOrMake(sizes, slot, () => ({ bytes: 0, largest: 0 }))
+/** In memory and in extents together. */
+export function wholeBytesOf(value: Value, samples: number): number {
+  return value.memoryBytes(samples) + (value instanceof Stream ? value.storedBytes : 0)
+}
+
+/** What the target will move into extents. A stream of delayed entries stays in memory. */
+function storedOf(value: Value): number {
+  if (!(value instanceof Stream) || value.delivery?.ends.first()?.kind === 'arrives') return 0
+  return bytesToDisk(value.bytes)
+}
+
+function addSize({ sizes }: Forecast, slot: Slot, { bytes, largest, stored }: Size): void {
+  const size = getOrMake(sizes, slot, () => ({ bytes: 0, largest: 0, stored: 0 }))
+  size.stored += stored
   size.bytes += bytes
   size.largest = Math.max(size.largest, largest)
 }

@@ -1,15 +1,19 @@
 // What a store has of each shard between two complete points, and its replay into a state machine.
 
+import { tmpdir } from 'node:os'
+import { OperationalError } from '../../base/errors.ts'
 import { payloadNow } from '../../base/payload.ts'
 import type { Index, Ms, ShardId, Term } from '../../base/types.ts'
 import { replayPorts } from '../../broker/scripts/replay-ports.ts'
 import { setKeySecret } from '../../machine/keys/key-settings.ts'
 import { Machine } from '../../machine/machine.ts'
 import type { ScriptPorts } from '../../machine/scripts/ports.ts'
+import { ReplayFiles } from '../../machine/stream/extents/replay-files.ts'
 import { entriesIn } from '../../replica/backups/log-bytes.ts'
 import type { StateMachine } from '../../replica/ports.ts'
 import { luaPort } from '../../system/lua.ts'
 import { systemRandom } from '../../system/ports.ts'
+import { ScratchFile } from '../../system/scratch-file.ts'
 import { type Catalog, Damage } from '../store/catalog.ts'
 import {
   type Base,
@@ -20,6 +24,7 @@ import {
   type Section,
 } from '../store/format.ts'
 import { inOrder } from '../store/in-order.ts'
+import { BaseReader } from './base-reader.ts'
 import { type CommandId, shortened } from './commands.ts'
 
 const SECTIONS_AT_ONCE = 8
@@ -55,11 +60,27 @@ type Replayed = Pick<StateMachine<unknown>, 'begin' | 'resume' | 'restore' | 'di
 
 let scriptPorts: ScriptPorts | undefined
 
-/** An empty machine of a shard that can apply every entry. */
-export function newMachine(): Machine {
+/**
+ * An empty machine of a shard that can apply every entry.
+ *
+ * @param workDir holds its extents until `discard`; absent: the directory for temporary files does
+ */
+export function newMachine(workDir?: string): Machine {
   if (scriptPorts === undefined) setKeySecret(systemRandom.bytes(8))
   scriptPorts ??= replayPorts(luaPort)
-  return Object.assign(new Machine(), { scriptPorts })
+  const machine = Object.assign(new Machine(), { scriptPorts })
+  const remedy = workDir === undefined ? 'set TMPDIR to another one' : 'name another --work-dir'
+  machine.extents.files = new ReplayFiles(machine, new ScratchFile(workDir ?? tmpdir(), remedy))
+  return machine
+}
+
+/** Null: it is the machine of the meta shard. */
+function filesOf(machine: Replayed): ReplayFiles | null {
+  return machine instanceof Machine ? (machine.extents.files as ReplayFiles) : null
+}
+
+export function discard(machine: Replayed): void {
+  filesOf(machine)?.close()
 }
 
 /**
@@ -108,11 +129,13 @@ export async function restoreBase(
   machine: Replayed,
   onBytes?: (bytes: number) => void,
 ): Promise<void> {
-  const builder = machine.restore()
+  const files = filesOf(machine)
+  const builder = files === null ? machine.restore() : new BaseReader(machine as Machine, files)
   const checked = (work: () => void): void => {
     try {
       work()
     } catch (error) {
+      if (error instanceof OperationalError && error.code.startsWith('DISK')) throw error
       const flaw = `begins a base that cannot be read: ${(error as Error).message}`
       throw new Damage(catalog, partName(shard, base, 0), flaw)
     }
@@ -132,6 +155,7 @@ export async function replay(
   { stop, after, onBytes }: ReplayOptions,
 ): Promise<void> {
   if (base !== null) await restoreBase(catalog, shard, base, machine, onBytes)
+  const files = filesOf(machine)
   let applied = base?.index ?? 0
   await after?.(applied)
   const read = async (step: Step) => ({ step, bytes: await catalog.entries(step, step.section) })
@@ -142,8 +166,11 @@ export async function replay(
         machine.begin(payload, index, null, term)
         while (!machine.resume(Number.MAX_SAFE_INTEGER));
       } catch (error) {
+        files?.settle()
         throw flawed(`has entry ${shard}/${index}, which cannot be applied: ${error}`)
       }
+      files?.settle()
+      files?.sweep()
     }
     if (step.section.first > applied + 1) throw flawed(`lacks entry ${shard}/${applied + 1}`)
     for (const { index, term, payload } of entriesIn(bytes, step.section.first)) {

@@ -9,7 +9,15 @@ import type { Machine } from '../../machine/machine.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
 import { MetaMachine } from '../../topology/meta-machine.ts'
 import type { Catalog } from '../store/catalog.ts'
-import { bytesOf, type History, historiesOf, newMachine, replay, type Stop } from './history.ts'
+import {
+  bytesOf,
+  discard,
+  type History,
+  historiesOf,
+  newMachine,
+  replay,
+  type Stop,
+} from './history.ts'
 import { type Moment, Unreachable } from './moment.ts'
 import { SlotSources, watchDrops } from './slot-sources.ts'
 
@@ -26,11 +34,14 @@ export class PastCluster {
   /** Has the users, the libraries and the map. */
   readonly meta = new MetaMachine()
   readonly #catalog: Catalog
+  readonly #workDir: string | undefined
   #slots = new Map<Source, Ranges>()
   /** The state of the last replay. A cluster of one shard needs no second one. */
   #held: { readonly source: Source; readonly machine: Machine } | null = null
 
-  constructor(catalog: Catalog, moment: Moment) {
+  /** @param workDir see `newMachine` */
+  constructor(catalog: Catalog, moment: Moment, workDir?: string) {
+    this.#workDir = workDir
     this.#catalog = catalog
     this.moment = moment
   }
@@ -86,8 +97,15 @@ export class PastCluster {
     for (const [source, ranges] of all) await take({ machine: await this.#stateOf(source), ranges })
   }
 
+  /** Frees the temporary space of the last replay. */
+  close(): void {
+    if (this.#held !== null) discard(this.#held.machine)
+    this.#held = null
+  }
+
   #hold(source: Source): Machine {
-    this.#held = { source, machine: newMachine() }
+    this.close()
+    this.#held = { source, machine: newMachine(this.#workDir) }
     return this.#held.machine
   }
 

@@ -14,7 +14,7 @@ import { Load, type Mark } from '../../migrate/load/load.ts'
 import { Refused, spellBytes } from '../../migrate/refused.ts'
 import type { Catalog } from '../store/catalog.ts'
 import { sha256Of } from '../store/format.ts'
-import { type Forecast, forecastsOf, totalOf } from './forecast.ts'
+import { type Forecast, forecastsOf, totalOf, wholeBytesOf } from './forecast.ts'
 import { momentOf, namingTimes, type Wanted } from './moment.ts'
 import { PastCluster } from './past-cluster.ts'
 import { type KeyFilter, pastKeys } from './past-keys.ts'
@@ -31,6 +31,8 @@ export type RestoreOptions = Pick<Wanted, 'at' | 'before'> & {
   readonly control?: string
   /** Leaves the load open, so that clients can only read. */
   readonly isReadOnly: boolean
+  /** See `newMachine`. */
+  readonly workDir?: string | undefined
 }
 
 export type RestorePorts = {
@@ -107,12 +109,16 @@ class Restore {
       this.#options.control,
     )
     if (obstacle !== null) throw new Refused(`${obstacle.text}. To go on, ${obstacle.remedy}`)
-    const past = new PastCluster(this.#catalog, moment)
+    const past = new PastCluster(this.#catalog, moment, this.#options.workDir)
     const patterns = keys?.patterns.map(pattern => readGlob(pattern) as Glob) ?? null
     const filter = { time: moment.time, patterns }
-    const plan = await this.#plan(past, filter, isResumed)
-    if (!(await this.#ports.proceeds(plan))) return { ...plan, keys: null }
-    return this.#load(name, past, filter, plan)
+    try {
+      const plan = await this.#plan(past, filter, isResumed)
+      if (!(await this.#ports.proceeds(plan))) return { ...plan, keys: null }
+      return await this.#load(name, past, filter, plan)
+    } finally {
+      past.close()
+    }
   }
 
   async #plan(past: PastCluster, filter: KeyFilter, isResumed: boolean): Promise<RestorePlan> {
@@ -121,7 +127,7 @@ class Restore {
     const parts = await past.check(
       machine => {
         const keys = placed(pastKeys(machine, ALL_SLOTS, filter), this.#target, this.#conflict)
-        return forecastsOf(keys, this.#target, now)
+        return forecastsOf(keys, this.#target, now, this.#state.hasExtents)
       },
       done => this.#ports.onProgress('checking', done),
     )
@@ -134,7 +140,7 @@ class Restore {
     return {
       ...forecast,
       time: filter.time,
-      bytes: [...sizes.values()].reduce((sum, { bytes }) => sum + bytes, 0),
+      bytes: [...sizes.values()].reduce((sum, { bytes, stored }) => sum + bytes + stored, 0),
       isResumed,
       warnings: isLoading ? ['keys were being loaded at that time, so only some are there'] : [],
     }
@@ -205,7 +211,7 @@ class Restore {
         offset += 1
         if (key.fate === 'kept') continue
         const mark = { source: SOURCE, replid: SOURCE, offset, database: 0 }
-        const size = key.name.length + key.record.value.memoryBytes(1)
+        const size = key.name.length + wholeBytesOf(key.record.value, 1)
         const from = sent
         // Only the shard of the new name can tell: the others pass the mark without the key.
         if (!load.hasPassed(Buffer.from(key.name, 'latin1'), mark))
@@ -229,6 +235,7 @@ class Restore {
     load.beginKey(key.database, Buffer.from(key.name, 'latin1'), kind, expiry, ifExists)
     const part = this.#part
     const cut = value.cut()
+    cut.inline?.()
     for (let isLast = false; !isLast; ) {
       part.clear()
       isLast = cut.write(part, PART_BYTES)

@@ -8,7 +8,7 @@ import { MetaMachine } from '../../topology/meta-machine.ts'
 import { asDamage, type Catalog, Damage } from '../store/catalog.ts'
 import { partName } from '../store/format.ts'
 import { type Span, type Survey, survey } from '../store/survey.ts'
-import { type History, historiesOf, newMachine, replay, restoreBase } from './history.ts'
+import { discard, type History, historiesOf, newMachine, replay, restoreBase } from './history.ts'
 
 export async function verify(
   catalog: Catalog,
@@ -66,7 +66,7 @@ async function replayShard(catalog: Catalog, history: History): Promise<void> {
       )
   }
   const after = (index: number) => (index === laterBases[next]?.index ? compare() : undefined)
-  await replay(catalog, history, machine, { stop: null, after })
+  await replay(catalog, history, machine, { stop: null, after }).finally(() => discard(machine))
 }
 
 function hashOf(machine: Pick<StateMachine<unknown>, 'snapshot'>): string {

@@ -138,5 +138,5 @@ export function addMomentFlags(command: Command): Command {
         'at',
       ),
     )
-    .option('--work-dir <dir>', 'keep downloads there meanwhile, so that none is needed twice')
+    .option('--work-dir <dir>', 'keep downloads and long streams there meanwhile')
 }

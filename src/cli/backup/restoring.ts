@@ -21,7 +21,7 @@ import { onSignals, run } from '../migrate/run.ts'
 import { connectTarget } from '../migrate/target.ts'
 import { globOf, latin1Of, type MomentFlags, wantedOf } from './moment-flags.ts'
 import { nodePorts } from './node-calls.ts'
-import { type StoreFlags, withCatalog } from './store-flags.ts'
+import { type StoreFlags, withCatalog, workDirOf } from './store-flags.ts'
 
 type Flags = StoreFlags &
   MomentFlags & {
@@ -52,6 +52,7 @@ export function restoreCommand(command: Command, written: string): Promise<void>
       username: access.username,
       control,
       isReadOnly: flags.readOnly === true,
+      workDir: workDirOf(flags),
     }
     const wayOn = `run the same command again, or give up with \`${control} load abort\``
     const clients = new Map<number, Promise<Client>>()

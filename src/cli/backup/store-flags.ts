@@ -19,6 +19,10 @@ export type StoreFlags = {
   readonly workDir?: string
 }
 
+export function workDirOf({ workDir }: StoreFlags): string | undefined {
+  return workDir === undefined ? undefined : resolve(pathOfFlag('--work-dir', workDir))
+}
+
 /** @throws OperationalError CONFIG */
 export async function openStore(written: string, flags: StoreFlags): Promise<ObjectStore> {
   const [, scheme, rest = ''] = /^([a-z][a-z\d+.-]*):\/\/(.*)$/is.exec(tidied(written)) ?? []
@@ -67,9 +71,10 @@ export async function withCatalog<T>(
   work: (catalog: Catalog) => Promise<T>,
 ): Promise<T> {
   const catalog = await Catalog.of(await openStore(written, flags), clusterOf(flags))
-  if (flags.workDir === undefined) return work(catalog)
+  const workDir = workDirOf(flags)
+  if (workDir === undefined) return work(catalog)
   const folder = `slotcast-downloads-${catalog.cluster}`
-  const copies = join(resolve(pathOfFlag('--work-dir', flags.workDir)), folder)
+  const copies = join(workDir, folder)
   const store = new CachingStore(catalog.store, new DirectoryStore(copies))
   try {
     return await work(new Catalog(store, catalog.cluster))

@@ -2,10 +2,11 @@
 
 import { createHash } from 'node:crypto'
 import { basename } from 'node:path'
+import { EXTENTS_LEVEL } from '../../base/level.ts'
 import type { Executor } from '../../client/executor.ts'
 import { Inventory } from '../inventory.ts'
 import { inspectTarget, Load } from '../load/load.ts'
-import { HOW_TO_UPGRADE, isTooOld, TOO_OLD } from '../load/target.ts'
+import { HOW_TO_UPGRADE, isTooOld, levelOf, TOO_OLD } from '../load/target.ts'
 import type { RdbFile } from '../rdb/file.ts'
 import { counted, Refused } from '../refused.ts'
 import type { Selection } from '../selection.ts'
@@ -33,10 +34,14 @@ export function importName(files: readonly RdbFile[]): string {
   return `import-${createHash('sha256').update(names.join('\n')).digest('hex').slice(0, 8)}`
 }
 
-export type TargetState = Awaited<ReturnType<typeof inspectTarget>> & { readonly isTooOld: boolean }
+export type TargetState = Awaited<ReturnType<typeof inspectTarget>> & {
+  readonly isTooOld: boolean
+  readonly hasExtents: boolean
+}
 
 export async function stateOf(target: Executor): Promise<TargetState> {
-  return { ...(await inspectTarget(target)), isTooOld: await isTooOld(target) }
+  const hasExtents = (await levelOf(target)) >= EXTENTS_LEVEL
+  return { ...(await inspectTarget(target)), isTooOld: await isTooOld(target), hasExtents }
 }
 
 /** Why a target cannot take the load `name`, or null. The load itself checks this again. */
@@ -72,7 +77,12 @@ export async function importFiles(
   const state = await stateOf(target)
   const obstacle = obstacleOf(state, name, options.control)
   if (obstacle !== null) throw new Refused(`${obstacle.text}. To go on, ${obstacle.remedy}`)
-  const wanted = { selection, hasSlots: state.hasSlots, now: Date.now() }
+  const wanted = {
+    selection,
+    hasSlots: state.hasSlots,
+    hasExtents: state.hasExtents,
+    now: Date.now(),
+  }
   const survey = await surveyFiles(files, wanted, onProgress)
   if (survey.isRefused) return survey
   const onWait = (why: string | null): void => say(why === null ? 'going on' : `waiting: ${why}`)

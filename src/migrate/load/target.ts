@@ -1,7 +1,7 @@
 // The commands about a load as a whole, which any process may send, and their replies.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { REDIS_8_LEVEL } from '../../base/level.ts'
+import { LEVELS, type Level, REDIS_8_LEVEL } from '../../base/level.ts'
 import { SLOT_COUNT, slotOfKey } from '../../base/slot.ts'
 import type { Ranges } from '../../base/slot-ownership.ts'
 import type { Ms, ShardId, Slot } from '../../base/types.ts'
@@ -197,11 +197,16 @@ export async function inspectTarget(target: Executor): Promise<TargetStatus & { 
 
 /** Nodes that know loads may still keep to an earlier cluster version. False if the user may not ask. */
 export async function isTooOld(target: Executor): Promise<boolean> {
+  return (await levelOf(target)) < REDIS_8_LEVEL
+}
+
+/** The cluster version; the newest one if the user may not ask. */
+export async function levelOf(target: Executor): Promise<Level> {
   const reply = await ask(target, ['SLOTCAST', 'LEVEL']).catch((error: unknown) => {
     if (error instanceof LoadError && error.cause instanceof ReplyError) return null
     throw error
   })
-  return reply !== null && fieldsOf(reply).number('level') < REDIS_8_LEVEL
+  return reply === null ? LEVELS.max : fieldsOf(reply).number('level')
 }
 
 /** Whether the cluster has answered with a refusal, as opposed to not at all. */

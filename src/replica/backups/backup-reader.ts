@@ -1,12 +1,14 @@
 // Reads the logs and snapshots of this node for the backup agent (docs/internals/backup.md). It changes nothing.
 
 import type { Clock, Timer } from '../../base/clock.ts'
+import type { ExtentName, FileRead } from '../../base/extent.ts'
 import type { Index, Ms, ShardId, Term } from '../../base/types.ts'
 import type { Entry, SnapshotMeta } from '../../raft/message.ts'
 import { asDiskError } from '../../storage/disk.ts'
 import type { SnapshotFile } from '../../storage/snapshot-file.ts'
 import type { Storage } from '../../storage/storage.ts'
 import type { Replica } from '../replica.ts'
+import { BaseExtents } from './base-bytes.ts'
 import { entryHead } from './log-bytes.ts'
 
 /** So much is copied in one turn. */
@@ -19,6 +21,7 @@ const KEPT_MS: Ms = 60_000
 /** A replaced snapshot takes disk space while it is open. */
 const KEPT_AT_END_MS: Ms = 5_000
 const RATE_PAUSE_MS: Ms = 20
+const EXTENT_PAUSE_MS: Ms = 1
 /** Less than the agent waits for an answer. */
 const RATE_WAIT_MS_MAX: Ms = 2_000
 const TERM_BYTES = 8
@@ -44,11 +47,17 @@ type ReaderPorts = {
   readonly storage: Storage
   readonly replicas: ReadonlyMap<ShardId, Replica<unknown>>
   readonly wantSnapshot: (shard: ShardId) => void
+  readonly readExtent: (extent: ExtentName) => FileRead
   /** Takes bytes from the rate that copies share. @returns false: they must wait */
   readonly spend: (bytes: number) => boolean
 }
 
-type OpenFile = { readonly file: SnapshotFile; timer: Timer | null; reads: number }
+type OpenFile = {
+  readonly file: SnapshotFile
+  readonly extents: BaseExtents
+  timer: Timer | null
+  reads: number
+}
 
 export class BackupReader {
   readonly #ports: ReaderPorts
@@ -118,13 +127,13 @@ export class BackupReader {
     }
     if (typeof newest === 'string') return { index: 0, term: 0, bytes: 0 }
     const name = `${shard}/${newest.index}`
-    const open = this.#files.get(name) ?? this.#open(shard, newest)
+    const open = this.#files.get(name) ?? this.#open(replica, newest)
     if (typeof open === 'string') return open
     this.#closeAfter(KEPT_MS, name, open)
-    return { index: newest.index, term: newest.term, bytes: open.file.size }
+    return { index: newest.index, term: newest.term, bytes: open.file.size + open.extents.size }
   }
 
-  /** Some bytes of the state in a snapshot that `base` has opened. */
+  /** Some bytes of a base (base-bytes.ts) that `base` has opened. */
   state(
     shard: ShardId,
     index: Index,
@@ -136,35 +145,52 @@ export class BackupReader {
     const name = `${shard}/${index}`
     const open = this.#files.get(name)
     if (open === undefined) return `ERR snapshot ${name} is not open`
-    const length = Math.min(READ_BYTES, open.file.size - offset)
-    if (length <= 0) return `ERR snapshot ${name} has ${open.file.size} bytes`
+    const { file, extents } = open
+    const size = file.size + extents.size
+    if (offset >= size) return `ERR snapshot ${name} has ${size} bytes`
     this.#closeAfter(KEPT_MS, name, open)
     if (this.#reads >= READS_MAX || waitedMs > RATE_WAIT_MS_MAX) return BUSY
-    this.#reads += 1
-    if (!spend(length)) {
-      clock.after(RATE_PAUSE_MS, () => {
+    const againAfter = (ms: Ms): null => {
+      this.#reads += 1
+      clock.after(ms, () => {
         this.#reads -= 1
-        settle(this.state(shard, index, offset, done, waitedMs + RATE_PAUSE_MS), done)
+        settle(this.state(shard, index, offset, done, waitedMs + ms), done)
       })
       return null
     }
+    if (offset >= file.size) {
+      if (!this.#ports.replicas.has(shard)) return `ERR shard ${shard} has left this node`
+      const bytes = extents.poll(offset - file.size, READ_BYTES)
+      if (bytes === null) return againAfter(EXTENT_PAUSE_MS)
+      // After TRYAGAIN the agent would ask this node for ever.
+      if (typeof bytes === 'string') return `ERR ${bytes.replace(/^TRYAGAIN /, '')}`
+      if (!spend(bytes.length)) return againAfter(RATE_PAUSE_MS)
+      if (offset + bytes.length === size) this.#closeAfter(KEPT_AT_END_MS, name, open)
+      return bytes
+    }
+    const length = Math.min(READ_BYTES, file.size - offset)
+    if (!spend(length)) return againAfter(RATE_PAUSE_MS)
+    this.#reads += 1
     open.reads += 1
-    open.file.read(offset, length, (error, bytes) => {
+    file.read(offset, length, (error, bytes) => {
       this.#reads -= 1
       open.reads -= 1
-      if (offset + length === open.file.size) this.#closeAfter(KEPT_AT_END_MS, name, open)
+      if (offset + length === size) this.#closeAfter(KEPT_AT_END_MS, name, open)
       done(error === null ? bytes : `ERR ${error.message}`)
     })
     return null
   }
 
-  #open(shard: ShardId, meta: SnapshotMeta): OpenFile | string {
+  #open({ shard, machine }: Replica<unknown>, meta: SnapshotMeta): OpenFile | string {
     const [oldest] = this.#files
     if (this.#files.size >= FILES_MAX && oldest?.[1].reads === 0) this.#close(oldest[0], oldest[1])
     try {
-      const { snapshots } = this.#ports.storage
-      const file = this.#files.size < FILES_MAX ? snapshots.open(shard, meta) : null
-      return file === null ? BUSY : { file, timer: null, reads: 0 }
+      const { storage, readExtent } = this.#ports
+      const file = this.#files.size < FILES_MAX ? storage.snapshots.open(shard, meta) : null
+      if (file === null) return BUSY
+      const held = machine.keeper?.holdRecorded() ?? null
+      const extents = new BaseExtents(held, readExtent)
+      return { file, extents, timer: null, reads: 0 }
     } catch (error) {
       return `ERR ${asDiskError(error).message}`
     }
@@ -179,10 +205,11 @@ export class BackupReader {
     )
   }
 
-  #close(name: string, { timer, file }: OpenFile): void {
+  #close(name: string, { timer, file, extents }: OpenFile): void {
     this.#files.delete(name)
     timer?.cancel()
     file.close()
+    extents.close()
   }
 
   #sound(shard: ShardId): Replica<unknown> | string {
