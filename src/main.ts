@@ -144,7 +144,7 @@ function addNodeCommands(program: Command): void {
     .option('--json', 'print JSON')
     .action(async (flags: { dataDir: string; json?: boolean }) => {
       const { verifyDataDir } = await import('./cli/verify.ts')
-      process.exitCode = verifyDataDir(flags.dataDir, flags.json ?? false)
+      process.exitCode = await verifyDataDir(flags.dataDir, flags.json ?? false)
     })
 }
 

@@ -1,7 +1,12 @@
 // `slotcast verify`: reads all data of a stopped node, as a start would, and reports damage. It changes nothing.
 
 import { resolve } from 'node:path'
+import { OperationalError } from '../base/errors.ts'
+import { META_SHARD, type ShardId } from '../base/types.ts'
+import { type ExtentFacts, nameOf } from '../machine/stream/extents/extent.ts'
+import { checkExtents, lostText, machineOf } from '../recover/extent-copies.ts'
 import { openStopped } from '../recover/stopped-directory.ts'
+import type { Storage } from '../storage/storage.ts'
 
 /** Exit code: a start would have to repair data from peers. */
 const EXIT_DAMAGED = 10
@@ -14,6 +19,8 @@ type ShardReport = {
   readonly commit: number
   /** Index of the newest snapshot. 0: there is none. */
   readonly snapshot: number
+  /** Number of extents that this snapshot names. */
+  readonly extents: number
   readonly damaged: string | null
 }
 
@@ -26,40 +33,72 @@ type Report = {
 }
 
 /** @returns the exit code: 0 without damage, otherwise 10 */
-export function verifyDataDir(path: string, json: boolean): number {
+export async function verifyDataDir(path: string, json: boolean): Promise<number> {
   const directory = resolve(path)
-  const report = read(directory)
+  const report = await read(directory)
   process.stdout.write(json ? `${JSON.stringify(report, null, 2)}\n` : print(report, directory))
   const whole = report.faults.length === 0 && report.shards.every(shard => shard.damaged === null)
   return whole ? 0 : EXIT_DAMAGED
 }
 
-function read(directory: string): Report {
+/** Reads all extents of the newest snapshot. A start makes the later ones again from the log. */
+async function extentsOf(
+  storage: Storage,
+  shard: ShardId,
+): Promise<{ count: number; flaws: string[] }> {
+  const meta = shard === META_SHARD ? null : storage.snapshots.newest(shard)
+  if (meta === null) return { count: 0, flaws: [] }
+  const fileOf = (facts: ExtentFacts): Buffer =>
+    storage.extents.readNow(shard, nameOf(facts), 0, facts.size)
+  try {
+    const { extents, lost } = checkExtents(await machineOf(storage, shard, meta), shard, fileOf)
+    return {
+      count: extents.length,
+      flaws: lost.map(each => `${lostText(each)} is damaged or missing`),
+    }
+  } catch (error) {
+    if (!(error instanceof OperationalError)) throw error
+    return { count: 0, flaws: [error.message] }
+  }
+}
+
+async function read(directory: string): Promise<Report> {
   const { identity, storage, faults, close } = openStopped(directory)
-  const shards = storage.shards().map((id): ShardReport => {
+  const shards: ShardReport[] = []
+  const flaws: string[] = []
+  for (const id of storage.shards()) {
     const log = storage.shard(id)
     const { hardState } = log.initialState()
-    return {
+    const extents = await extentsOf(storage, id)
+    for (const flaw of extents.flaws) flaws.push(`shard ${id}: ${flaw}`)
+    shards.push({
       shard: id,
       first: log.firstIndex(),
       last: log.lastIndex(),
       term: hardState.term,
       commit: hardState.commit,
       snapshot: storage.snapshots.newest(id)?.index ?? 0,
-      damaged: log.damaged,
-    }
-  })
+      extents: extents.count,
+      damaged: log.damaged ?? (extents.flaws.length === 0 ? null : 'its snapshot lacks entries'),
+    })
+  }
   close()
-  return { node: `n${identity.nodeId}`, incarnation: identity.incarnation, shards, faults }
+  return {
+    node: `n${identity.nodeId}`,
+    incarnation: identity.incarnation,
+    shards,
+    faults: [...faults, ...flaws],
+  }
 }
 
 function print(report: Report, directory: string): string {
   const lines = [`${directory}: node ${report.node}, incarnation ${report.incarnation}`]
-  for (const { shard, first, last, term, commit, snapshot, damaged } of report.shards) {
+  for (const { shard, first, last, term, commit, snapshot, extents, damaged } of report.shards) {
     const name = shard === 0 ? 'meta shard' : `shard ${shard}`
     const entries = last < first ? 'no entries' : `entries ${first}..${last}`
+    const stored = extents === 0 ? '' : ` with ${extents} extents`
     lines.push(
-      `  ${name}: ${entries}, term ${term}, commit ${commit}, snapshot ${snapshot || 'none'}, ${damaged ?? 'intact'}`,
+      `  ${name}: ${entries}, term ${term}, commit ${commit}, snapshot ${snapshot || 'none'}${stored}, ${damaged ?? 'intact'}`,
     )
   }
   for (const fault of report.faults) lines.push(`  ${fault}`)

@@ -1,6 +1,7 @@
 // `slotcast recover`: its arguments and flags.
 
 import { type Command, InvalidArgumentError } from 'commander'
+import { EXTENT_NAME } from '../base/extent.ts'
 import { pathOfFlag } from '../config/command-line.ts'
 import type { ApplyFlags } from './recover.ts'
 import type { SkippedEntry } from './survey.ts'
@@ -13,6 +14,12 @@ function parseEntry(text: string): SkippedEntry {
     throw new InvalidArgumentError('It must be SHARD/INDEX, as in the last log line of the node.')
   }
   return { shard: Number(shard), index: Number(index) }
+}
+
+function addExtent(text: string, earlier: readonly string[] = []): string[] {
+  if (!EXTENT_NAME.test(text.trim()))
+    throw new InvalidArgumentError('It must be the name of an extent, as `recover plan` shows it.')
+  return [...earlier, text.trim()]
 }
 
 function directoriesOf(paths: readonly string[]): string[] {
@@ -30,7 +37,7 @@ export function addRecoverCommand(program: Command): void {
   recover
     .command('plan')
     .description(
-      'show what is left of each shard without changing it; exit code 10 if a majority is lost',
+      'show what is left of each shard without changing it; exit code 10 if a majority or an extent is lost',
     )
     .argument('<dir...>', DIRECTORIES)
     .action(async (paths: string[]) => {
@@ -49,6 +56,11 @@ export function addRecoverCommand(program: Command): void {
       'continue without the acknowledged writes that only the lost copies had',
     )
     .option('--skip <shard/index>', 'skip a log entry that no node can apply', parseEntry)
+    .option(
+      '--forget-extent <name>',
+      'drop the entries of an extent that has no sound copy; may be repeated',
+      addExtent,
+    )
     .option(
       '--forget-users',
       'remove all users and passwords; only local clients are served until you set a password',

@@ -44,6 +44,9 @@ export class OverlayDisk implements Disk {
   }
 
   open(path: string, mode: 'read' | 'write' | 'create'): DiskFile {
+    // Extents never change, and there may be more of them than a process can keep open.
+    if (mode === 'read' && path.endsWith('.ext') && !this.#files.has(path))
+      return this.#below.open(path, mode)
     const known = mode === 'create' ? new OverlayFile(null) : this.#files.get(path)
     if (known === null) throw new DiskError(`open ${path}: there is no such file`, false)
     const file = known ?? new OverlayFile(this.#openBelow(path))

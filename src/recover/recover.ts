@@ -10,6 +10,7 @@ import { lockDataDir } from '../storage/data-dir.ts'
 import { DiskError } from '../storage/disk.ts'
 import { NodeDisk } from '../storage/node-disk.ts'
 import { readingProcesses } from '../system/ports.ts'
+import { BaseExtents } from './base-extents.ts'
 import { readEntries } from './log-reader.ts'
 import { lossesOf, printSurvey } from './report.ts'
 import { openStopped, type StoppedDirectory } from './stopped-directory.ts'
@@ -27,6 +28,8 @@ export type ApplyFlags = {
   readonly skip?: SkippedEntry | null
   /** Drops all users, for a cluster into which nobody can log in any more. */
   readonly forgetUsers?: boolean
+  /** The extents without a sound copy, whose entries are given up. */
+  readonly forgetExtent?: readonly string[]
 }
 
 /** Prints one or more lines on standard output. */
@@ -36,8 +39,11 @@ type Say = (text: string) => void
 export async function plan(paths: readonly string[], say: Say): Promise<number> {
   return withDirectories(paths, async directories => {
     const found = await survey(directories, null)
-    say(printSurvey(found))
-    return found.shards.every(({ isServed }) => isServed) ? 0 : EXIT_NEEDED
+    const extents = await BaseExtents.of(found, directories)
+    say(printSurvey(found, extents))
+    return found.shards.every(({ isServed }) => isServed) && extents.lost.length === 0
+      ? 0
+      : EXIT_NEEDED
   })
 }
 
@@ -96,7 +102,12 @@ function lock(path: string): () => void {
 async function write(
   directories: readonly StoppedDirectory[],
   out: string,
-  { skip = null, acceptLoss = false, forgetUsers = false }: Omit<ApplyFlags, 'out'>,
+  {
+    skip = null,
+    acceptLoss = false,
+    forgetUsers = false,
+    forgetExtent = [],
+  }: Omit<ApplyFlags, 'out'>,
   say: Say,
 ): Promise<void> {
   const found = await survey(directories, skip)
@@ -106,16 +117,18 @@ async function write(
     throw new OperationalError('CONFIG', text)
   }
   const skipped = skip === null ? null : await dataOf(found, skip)
-  const losses = lossesOf(found, skip)
-  const report = printSurvey(found)
+  const extents = await BaseExtents.of(found, directories)
+  extents.refuseUnless(forgetExtent)
+  const losses = lossesOf(found, extents, skip)
+  const report = printSurvey(found, extents)
   const unfinished = `${out}.unfinished`
   discard(unfinished)
   try {
     disk.makeDirectory(unfinished)
-    refuseShortage(found, unfinished)
+    refuseShortage(found, extents, unfinished)
     const earlier = found.meta.map.recovery?.losses ?? []
     const recovery = { at: new Date().toISOString(), losses: [...earlier, ...losses] }
-    await writeDirectories(found, unfinished, recovery, skip, forgetUsers, text =>
+    await writeDirectories(found, extents, unfinished, recovery, skip, forgetUsers, text =>
       say(`writing ${text}`),
     )
     writeFile(join(unfinished, 'recovery.txt'), Buffer.from(`${report}\n`))
@@ -154,8 +167,12 @@ async function dataOf(
     : refuse('that entry has no commands')
 }
 
-function refuseShortage({ meta, shards }: RecoverySurvey, directory: string): void {
-  const needed = bytesNeeded(shards, meta.map.nodes.size)
+function refuseShortage(
+  { meta, shards }: RecoverySurvey,
+  extents: BaseExtents,
+  directory: string,
+): void {
+  const needed = bytesNeeded(shards, extents, meta.map.nodes.size)
   const free = disk.freeBytes(directory)
   if (needed <= free) return
   const text = `the new directories need ${inMiB(needed)}, there are ${inMiB(free)} free: name another --out`

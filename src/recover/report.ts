@@ -2,16 +2,20 @@
 
 import { META_SHARD, type ShardId } from '../base/types.ts'
 import { runningLoad } from '../topology/load-rules.ts'
+import type { BaseExtents } from './base-extents.ts'
+import { type LostExtent, lostText } from './extent-copies.ts'
 import type { RecoverySurvey, ShardCopy, ShardFinding, SkippedEntry } from './survey.ts'
 
 /** What a cluster that is restored from the best copies may lack, one sentence each. */
 export function lossesOf(
   { meta, shards }: RecoverySurvey,
+  extents: BaseExtents,
   skipped: SkippedEntry | null,
 ): readonly string[] {
   const losses = shards
     .filter(({ isServed }) => !isServed)
     .map(finding => `${nameOf(finding.shard)}: ${lossOf(finding)}`)
+  for (const lost of extents.lost) losses.push(`${nameOf(lost.shard)}: ${lostText(lost)} is lost`)
   const load = runningLoad(meta.map)
   if (load !== undefined)
     losses.push(
@@ -30,12 +34,19 @@ function lossOf({ shard, copies, newest, lost }: ShardFinding): string {
   return `${since} may be missing${lost === 0 ? '' : `, ${lost} acknowledged entries are`}`
 }
 
-export function printSurvey({ meta, shards }: RecoverySurvey): string {
+export function printSurvey({ meta, shards }: RecoverySurvey, extents: BaseExtents): string {
   const { clusterId, nodes } = meta.map
   const lines = [`cluster ${clusterId}, ${nodes.size} nodes, ${shards.length - 1} shards`]
   if (meta.users.rows.size > 0) lines.push(`users: ${[...meta.users.rows.keys()].join(', ')}`)
-  for (const finding of shards) lines.push('', printFinding(finding))
-  lines.push('', verdictOf(shards))
+  for (const finding of shards)
+    lines.push(
+      '',
+      printFinding(
+        finding,
+        extents.lost.filter(({ shard }) => shard === finding.shard),
+      ),
+    )
+  lines.push('', verdictOf(shards, extents))
   return lines.join('\n')
 }
 
@@ -43,15 +54,17 @@ function nameOf(shard: ShardId): string {
   return shard === META_SHARD ? 'shard 0, the map and the users' : `shard ${shard}`
 }
 
-function printFinding(finding: ShardFinding): string {
+function printFinding(finding: ShardFinding, lost: readonly LostExtent[]): string {
   const { shard, missing, copies, isServed } = finding
-  const verdict = isServed ? 'nothing is lost' : `NO MAJORITY, ${lossOf(finding)}`
+  const served = lost.length === 0 ? 'nothing is lost' : 'ENTRIES ARE LOST'
+  const verdict = isServed ? served : `NO MAJORITY, ${lossOf(finding)}`
   return [
     `${nameOf(shard)}: ${verdict}`,
     ...copies.map(
       (copy, i) => `  n${copy.node}${i === 0 ? ', the best copy' : ''}: ${printCopy(copy)}`,
     ),
     ...missing.map(node => `  n${node}: no directory was given`),
+    ...lost.map(each => `  no sound copy of ${lostText(each)}`),
   ].join('\n')
 }
 
@@ -60,10 +73,13 @@ function printCopy({ last, lastTerm, damage, reason }: ShardCopy): string {
   return `up to entry ${last} of term ${lastTerm}, ${state}`
 }
 
-function verdictOf(shards: readonly ShardFinding[]): string {
-  if (shards.every(({ isServed }) => isServed)) return 'Nothing is lost: start these nodes.'
+function verdictOf(shards: readonly ShardFinding[], extents: BaseExtents): string {
+  const isServed = shards.every(each => each.isServed)
+  const flags = `${isServed ? '' : '--accept-loss'} ${extents.flags}`.trim()
+  if (flags === '') return 'Nothing is lost: start these nodes.'
+  const what = isServed ? 'have lost entries' : 'cannot serve again by themselves'
   return [
-    'These nodes cannot serve again by themselves. If any other directory or copy is left, add it: it may have more.',
-    'To go on without what is missing: slotcast recover apply --accept-loss --out NEW_DIR DIR...',
+    `These nodes ${what}. If any other directory or copy is left, add it: it may have more.`,
+    `To go on without what is missing: slotcast recover apply ${flags} --out NEW_DIR DIR...`,
   ].join('\n')
 }

@@ -8,37 +8,39 @@ import { ELASTIC_LEVEL } from '../base/level.ts'
 import { SLOT_COUNT } from '../base/slot.ts'
 import { rangesOfSlots, type SlotOwnership, slotsIn } from '../base/slot-ownership.ts'
 import { META_SHARD, type ShardId, type Slot } from '../base/types.ts'
-import { replayPorts } from '../broker/scripts/replay-ports.ts'
-import { setKeySecret } from '../machine/keys/key-settings.ts'
-import { Machine } from '../machine/machine.ts'
-import { luaPort } from '../system/lua.ts'
-import { systemRandom } from '../system/ports.ts'
+import { ReplayFiles } from '../machine/stream/extents/replay-files.ts'
+import { ScratchFile } from '../system/scratch-file.ts'
 import type { SlotOwners } from '../topology/meta-machine.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
+import type { BaseExtents } from './base-extents.ts'
 import { type RecoverySurvey, replay, type SkippedEntry } from './survey.ts'
 
 /**
  * Builds the state of one shard after the other in memory, and compares their claims.
  *
+ * @param directory has room for the extents of one shard meanwhile
  * @returns null: no slot can have moved
  * @throws OperationalError CORRUPT when an entry cannot be applied
  */
 export async function slotOwnersOf(
   { meta: { map }, shards }: RecoverySurvey,
+  extents: BaseExtents,
   skipped: SkippedEntry | null,
+  directory: string,
 ): Promise<SlotOwners | null> {
   // The step that assigns the slots also ends a load, in which a shard's copy may be.
   const isAsFounded = map.lastMove === 0 && map.load === undefined && shards[0]?.isServed === true
   if (map.level < ELASTIC_LEVEL || isAsFounded) return null
-  setKeySecret(systemRandom.bytes(8))
   const claims = new SlotClaims(map)
-  const scriptPorts = replayPorts(luaPort)
-  for (const { shard, copies, base } of shards) {
+  for (const finding of shards) {
+    const { shard, copies, base } = finding
     const [best] = copies
     if (shard === META_SHARD || best === undefined) continue
-    const machine = new Machine()
-    machine.scriptPorts = scriptPorts
-    await replay(machine, base, best.log, skipped)
+    const machine = await extents.stateOf(finding)
+    const scratch = new ScratchFile(directory, 'name another --out')
+    const files = new ReplayFiles(machine, scratch, extent => extents.fileOf(extent))
+    machine.extents.files = files
+    await replay(machine, base, best.log, skipped, files).finally(() => files.close())
     claims.add(shard, machine.ownership)
   }
   return claims.owners()

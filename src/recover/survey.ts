@@ -18,6 +18,7 @@ import {
   type ShardId,
   type Term,
 } from '../base/types.ts'
+import type { ReplayFiles } from '../machine/stream/extents/replay-files.ts'
 import { confChangeOf } from '../raft/conf-change.ts'
 import { changeConf, isJoint } from '../raft/membership.ts'
 import type { SnapshotMeta } from '../raft/message.ts'
@@ -150,12 +151,18 @@ function refuseStrangers(
 
 async function metaOf(copy: ShardCopy, skipped: SkippedEntry | null): Promise<MetaMachine> {
   const machine = new MetaMachine()
-  await replay(machine, copy, copy.log, skipped)
+  const { directory, snapshot, log } = copy
+  if (snapshot !== null) {
+    const writer = machine.restore()
+    for await (const part of stateOf(directory.storage, META_SHARD, snapshot)) writer.write(part)
+    writer.finish()
+  }
+  await replay(machine, copy, log, skipped)
   return machine
 }
 
 /**
- * Gives `machine` the snapshot of `base`, and all entries of `log` after it.
+ * Gives `machine`, which has the snapshot of `base`, all entries of `log` after it.
  *
  * @throws OperationalError CORRUPT when an entry cannot be applied
  */
@@ -164,14 +171,9 @@ export async function replay<R>(
   base: ShardCopy | null,
   log: ShardLog,
   skipped: SkippedEntry | null,
+  files: ReplayFiles | null = null,
 ): Promise<void> {
   const { shard } = log
-  if (base?.snapshot) {
-    const writer = machine.restore()
-    for await (const part of stateOf(base.directory.storage, shard, base.snapshot))
-      writer.write(part)
-    writer.finish()
-  }
   for await (const entries of entriesOf(log, (base?.snapshot?.index ?? 0) + 1)) {
     for (const { index, term, kind, data } of entries) {
       if (kind !== 'normal' || data.length === 0) continue
@@ -180,10 +182,13 @@ export async function replay<R>(
         machine.begin(bufferOf(data), index, null, term)
         for (let isDone = false; !isDone; ) isDone = machine.resume(Number.MAX_SAFE_INTEGER)
       } catch (error) {
+        files?.settle()
         const name = shard === META_SHARD ? 'the meta shard' : `shard ${shard}`
         const text = `entry ${index} of ${name} cannot be applied: slotcast recover apply --skip ${shard}/${index}`
         throw new OperationalError('CORRUPT', text, error)
       }
+      files?.settle()
+      files?.sweep()
     }
   }
 }

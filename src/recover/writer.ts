@@ -11,6 +11,8 @@ import { Metrics } from '../base/metrics.ts'
 import { moveCommand } from '../base/move-steps.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../base/payload.ts'
 import { type Index, META_SHARD, type NodeId, type ShardId, type Term } from '../base/types.ts'
+import { nameOf } from '../machine/stream/extents/extent.ts'
+import { flawsOf } from '../machine/stream/extents/extent-file.ts'
 import type { Entry, SnapshotMeta } from '../raft/message.ts'
 import { plainConf } from '../replica/log-view.ts'
 import type { DiskDone, DiskFile } from '../storage/disk.ts'
@@ -20,6 +22,7 @@ import { systemProcesses, systemRandom } from '../system/ports.ts'
 import { rosterOfMap } from '../topology/map-roster.ts'
 import type { MetaMachine, SlotOwners } from '../topology/meta-machine.ts'
 import type { Recovery } from '../topology/slot-map.ts'
+import type { BaseExtents } from './base-extents.ts'
 import { entriesOf, stateOf } from './log-reader.ts'
 import { slotOwnersOf } from './slot-claims.ts'
 import type { RecoverySurvey, ShardFinding, SkippedEntry } from './survey.ts'
@@ -60,6 +63,7 @@ class TransferDisk extends NodeDisk {
  */
 export async function writeDirectories(
   survey: RecoverySurvey,
+  extents: BaseExtents,
   parent: string,
   recovery: Recovery,
   skipped: SkippedEntry | null,
@@ -67,7 +71,7 @@ export async function writeDirectories(
   progress: (text: string) => void,
 ): Promise<void> {
   const { cluster, meta, shards } = survey
-  const slots = await slotOwnersOf(survey, skipped)
+  const slots = await slotOwnersOf(survey, extents, skipped, parent)
   const nodes = new Map<NodeId, Storage>()
   try {
     for (const { id, name } of meta.map.nodes.values()) {
@@ -77,7 +81,7 @@ export async function writeDirectories(
       if (finding.shard === META_SHARD) continue
       for (const voter of finding.voters) {
         progress(`shard ${finding.shard} for n${voter}`)
-        await copyShard(nodes.get(voter) as Storage, finding, skipped, slots)
+        await copyShard(nodes.get(voter) as Storage, finding, extents, skipped, slots)
       }
     }
     const clusterId = Buffer.from(systemRandom.bytes(CLUSTER_ID_BYTES)).toString('hex')
@@ -97,12 +101,17 @@ export async function writeDirectories(
 }
 
 /** Upper estimate of the disk space that `writeDirectories` needs. */
-export function bytesNeeded(shards: readonly ShardFinding[], nodes: number): number {
+export function bytesNeeded(
+  shards: readonly ShardFinding[],
+  extents: BaseExtents,
+  nodes: number,
+): number {
   let bytes = nodes * 2 * SEGMENT_BYTES
   for (const { shard, voters, copies, base } of shards) {
     const from = (base?.snapshot?.index ?? 0) + 1
     const state = base?.snapshot ? base.directory.storage.snapshots.size(shard, base.snapshot) : 0
-    bytes += voters.length * (state + (copies[0]?.log.stored.dataBytes(from) ?? 0))
+    const stored = extents.keptIn(shard).reduce((sum, { size }) => sum + size, 0)
+    bytes += voters.length * (state + stored + (copies[0]?.log.stored.dataBytes(from) ?? 0))
   }
   return bytes
 }
@@ -129,6 +138,7 @@ function termOf({ copies }: ShardFinding): Term {
 async function copyShard(
   target: Storage,
   finding: ShardFinding,
+  extents: BaseExtents,
   skipped: SkippedEntry | null,
   slots: SlotOwners | null,
 ): Promise<void> {
@@ -140,7 +150,11 @@ async function copyShard(
   if (base?.snapshot) {
     const { directory } = base
     const snapshot = { ...base.snapshot, conf: plainConf(voters) }
-    await putSnapshot(target, shard, snapshot, stateOf(directory.storage, shard, snapshot))
+    await copyExtents(target, shard, extents)
+    const state = extents.isChanged(shard)
+      ? chunksOf((await extents.stateOf(finding)).snapshot())
+      : stateOf(directory.storage, shard, snapshot)
+    await putSnapshot(target, shard, snapshot, state)
     commit = snapshot.index
     await write(target, { shard, hardState: { term, vote: 0, commit }, entries: [], snapshot })
   }
@@ -160,6 +174,17 @@ async function copyShard(
     entries: [reset],
     snapshot: null,
   })
+}
+
+async function copyExtents(target: Storage, shard: ShardId, extents: BaseExtents): Promise<void> {
+  for (const facts of extents.keptIn(shard)) {
+    const name = nameOf(facts)
+    const file = extents.fileOf(facts)
+    const isSound = file !== null && flawsOf(facts, file).length === 0
+    if (!isSound && extents.lost.every(lost => lost.name !== name))
+      throw new OperationalError('DISK', `extent ${name} cannot be read any more: run this again`)
+    if (file !== null) await until(done => target.extents.write(shard, name, file, done))
+  }
 }
 
 /** The payload that ends the move of a shard, and gives it its slots. */
@@ -196,7 +221,9 @@ async function writeMeta(
   }
 }
 
-function* chunksOf(state: ReturnType<MetaMachine['snapshot']>): Generator<Uint8Array> {
+function* chunksOf(
+  state: Pick<ReturnType<MetaMachine['snapshot']>, 'next'>,
+): Generator<Uint8Array> {
   for (let chunk = state.next(CHUNK_BYTES); chunk !== null; chunk = state.next(CHUNK_BYTES)) {
     yield chunk
   }

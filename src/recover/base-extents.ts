@@ -1,0 +1,105 @@
+// The extents of the snapshots with which a recovered cluster begins. Those of later entries come from the log again.
+
+import { OperationalError } from '../base/errors.ts'
+import { EXTENTS_LEVEL } from '../base/level.ts'
+import { META_SHARD, type ShardId } from '../base/types.ts'
+import type { Machine } from '../machine/machine.ts'
+import { type ExtentFacts, nameOf } from '../machine/stream/extents/extent.ts'
+import { storedStreams } from '../machine/stream/extents/named.ts'
+import type { Storage } from '../storage/storage.ts'
+import {
+  bestFileOf,
+  checkExtents,
+  type LostExtent,
+  lostText,
+  machineOf,
+  newMachine,
+} from './extent-copies.ts'
+import type { StoppedDirectory } from './stopped-directory.ts'
+import type { RecoverySurvey, ShardFinding } from './survey.ts'
+
+export class BaseExtents {
+  /** Those without a sound copy. */
+  readonly lost: LostExtent[] = []
+  readonly #storages: readonly Storage[]
+  readonly #named = new Map<ShardId, readonly ExtentFacts[]>()
+
+  private constructor(directories: readonly StoppedDirectory[]) {
+    this.#storages = directories.map(({ storage }) => storage)
+  }
+
+  /** Reads each extent, and holds one snapshot in memory at a time. @throws OperationalError CORRUPT */
+  static async of(
+    { meta, shards }: RecoverySurvey,
+    directories: readonly StoppedDirectory[],
+  ): Promise<BaseExtents> {
+    const all = new BaseExtents(directories)
+    // The best copy of the map may be older than the shards.
+    const hasFiles = all.#storages.some(({ extents }) => extents.shards().length > 0)
+    if (meta.map.level < EXTENTS_LEVEL && !hasFiles) return all
+    for (const { shard, base } of shards) {
+      if (shard === META_SHARD || !base?.snapshot) continue
+      const machine = await machineOf(base.directory.storage, shard, base.snapshot)
+      const { extents, lost } = checkExtents(machine, shard, facts => all.fileOf(facts))
+      all.#named.set(shard, extents)
+      for (const each of lost) all.lost.push(each)
+    }
+    return all
+  }
+
+  /** See `bestFileOf`. */
+  fileOf(facts: ExtentFacts): Buffer | null {
+    return bestFileOf(facts, this.#storages)
+  }
+
+  /** @throws OperationalError CONFIG unless `forgotten` names exactly the lost ones */
+  refuseUnless(forgotten: readonly string[]): void {
+    const needless = forgotten.find(name => this.lost.every(lost => lost.name !== name))
+    if (needless !== undefined) {
+      const text = `--forget-extent ${needless}: it has a sound copy, or no snapshot needs it. Leave it out`
+      throw new OperationalError('CONFIG', text)
+    }
+    const left = this.lost.filter(({ name }) => !forgotten.includes(name))
+    if (left.length === 0) return
+    const lines = left.map(lost => `  shard ${lost.shard}: ${lostText(lost)}`)
+    const text = [
+      'no directory has a sound copy of:',
+      ...lines,
+      `To go on without, add ${this.flags}`,
+    ]
+    throw new OperationalError('CONFIG', text.join('\n'))
+  }
+
+  /** The flags that give up all lost extents. */
+  get flags(): string {
+    return [...new Set(this.lost.map(({ name }) => `--forget-extent ${name}`))].join(' ')
+  }
+
+  /** Whether the snapshot of `shard` must be written anew, from `stateOf`. */
+  isChanged(shard: ShardId): boolean {
+    return this.#lostIn(shard).length > 0
+  }
+
+  /** The state with which a shard begins: its snapshot, without the entries of lost extents. */
+  async stateOf({ shard, base }: ShardFinding): Promise<Machine> {
+    if (!base?.snapshot) return newMachine()
+    const machine = await machineOf(base.directory.storage, shard, base.snapshot)
+    for (const { name } of this.#lostIn(shard))
+      for (const keyspace of machine.databases)
+        for (const [key, stream] of [...storedStreams(keyspace)]) {
+          stream.forgetExtent(name)
+          keyspace.table.longStreams.note(key, stream)
+        }
+    return machine
+  }
+
+  /** Those that the new snapshot of `shard` names. A key that is arriving keeps a lost one, with its sound blocks. */
+  keptIn(shard: ShardId): readonly ExtentFacts[] {
+    const dropped = new Set(this.#lostIn(shard).map(({ name }) => name))
+    return (this.#named.get(shard) ?? []).filter(facts => !dropped.has(nameOf(facts)))
+  }
+
+  #lostIn(shard: ShardId): readonly LostExtent[] {
+    return this.lost.filter(lost => lost.shard === shard && lost.entries.length > 0)
+  }
+}
