@@ -22,9 +22,8 @@ import { Wait } from '../base/wait.ts'
 import { Blocking } from './blocking.ts'
 import type { CommandSpec } from './command.ts'
 import { CommandRunner } from './command-runner.ts'
-import type { Frames } from './encoding/frames.ts'
 import { EntryApplier } from './entry-applier.ts'
-import { cutOfShard } from './export/export-frames.ts'
+import { ShardCut } from './export/shard-cut.ts'
 import { ActiveExpiry } from './keys/active-expiry.ts'
 import { isDeadAt } from './keys/key-record.ts'
 import { Keyspace } from './keys/keyspace.ts'
@@ -388,10 +387,10 @@ export class Machine implements MachineEnv, AlarmEnv {
   }
 
   /** The keys as of now, for an export, read in frames while entries are applied. @param ranges the slots that count */
-  cutKeys(ranges: Ranges, now: Ms): Required<Frames> {
+  cutKeys(ranges: Ranges, now: Ms): ShardCut {
     this.#applier.finish()
     this.#keyspace.shared.savepoint?.release()
-    return cutOfShard(this.#keyspace, ranges, now)
+    return new ShardCut(this.#keyspace, this.namedExtents(), ranges, now)
   }
 
   /** Reads a snapshot's bytes. Its state replaces this one at `finish`. */

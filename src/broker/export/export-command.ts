@@ -18,7 +18,7 @@ import {
 } from '../../machine/replies/reply.ts'
 import { LATER, type RunCommand } from '../node-command.ts'
 import type { Session } from '../sessions/session.ts'
-import { type ExportContext, NodeExport } from './node-export.ts'
+import { type ExportContext, LOAD_PAUSE_MS, NodeExport } from './node-export.ts'
 
 const ID_BYTES_MAX = 64
 const READ_BYTES = 512 * 1024
@@ -55,6 +55,35 @@ function begin(
   return LATER
 }
 
+/** @returns null: blocks are being loaded */
+function read(open: NodeExport, offset: unknown): Reply | null {
+  if (open.closed) return open.failure ?? unknown
+  if (offset !== open.offset) return fail(`ERR the export is at offset ${open.offset}`)
+  const bytes = open.next(READ_BYTES)
+  return bytes === null ? open.failure : bulk(bytes)
+}
+
+function readLater(
+  { ports: { clock } }: ExportContext,
+  session: Session,
+  position: number,
+  attempt: () => Reply | null,
+): typeof LATER {
+  const again = (): void => {
+    if (session.closed) return
+    try {
+      const reply = attempt()
+      if (reply === null) clock.after(LOAD_PAUSE_MS, again)
+      else session.answer(position, reply)
+    } catch (error) {
+      session.answer(position, session.fault(error))
+    }
+  }
+  session.markWait(position, null)
+  clock.after(LOAD_PAUSE_MS, again)
+  return LATER
+}
+
 export const runExport: RunCommand<ExportContext> = (context, session, argv, position) => {
   const step = argv.upper(2)
   if (argv.count !== (step === 'READ' ? 5 : 4) || argv.length(3) > ID_BYTES_MAX) return syntaxError
@@ -63,11 +92,13 @@ export const runExport: RunCommand<ExportContext> = (context, session, argv, pos
   if (!['READ', 'KEEP', 'END'].includes(step)) return syntaxError
   const { current } = context.exports
   if (current?.client.id !== id) return step === 'END' ? OK : unknown
-  if (step === 'READ')
-    return parseInteger(argv, 4) === current.offset
-      ? bulk(current.next(READ_BYTES))
-      : fail(`ERR the export is at offset ${current.offset}`)
-  if (step === 'KEEP') current.hear()
-  else current.end()
+  current.hear()
+  if (step === 'READ') {
+    const offset = parseInteger(argv, 4)
+    return (
+      read(current, offset) ?? readLater(context, session, position, () => read(current, offset))
+    )
+  }
+  if (step === 'END') current.end()
   return OK
 }

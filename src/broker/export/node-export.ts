@@ -9,8 +9,10 @@ import type { Ranges } from '../../base/slot-ownership.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Frames } from '../../machine/encoding/frames.ts'
 import { framesOfNode } from '../../machine/export/export-frames.ts'
+import type { ShardCut } from '../../machine/export/shard-cut.ts'
 import { type ErrorReply, fail, OK, type Reply } from '../../machine/replies/reply.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
+import { Unreadable } from '../../machine/stream/extents/extent-table.ts'
 import type { Requester } from '../../replica/ports.ts'
 import { subtract } from '../../topology/slot-ranges.ts'
 import { type Functions, librariesUnknown } from '../functions/functions.ts'
@@ -18,6 +20,8 @@ import type { Shard, ShardsContext } from '../ports.ts'
 
 export const SILENT_MS_MAX: Ms = 60_000
 const CHECK_MS: Ms = 1_000
+/** The pause of a reader for which blocks are being loaded. */
+export const LOAD_PAUSE_MS: Ms = 1
 /** Each small key takes some microseconds. */
 const FRAMES_AT_ONCE_MAX = 8_192
 
@@ -54,9 +58,11 @@ export class NodeExport implements Requester<Reply> {
   ranges: Ranges = []
   /** Bytes that `next` has returned. */
   offset = 0
+  /** Why it was aborted; null: it was not. */
+  failure: ErrorReply | null = null
   readonly #context: ExportContext
   readonly #wasFull: boolean
-  readonly #cuts: Frames[] = []
+  readonly #cuts: ShardCut[] = []
   /** null: some cuts are awaited. */
   #frames: Frames | null = null
   #awaited = 0
@@ -133,12 +139,25 @@ export class NodeExport implements Requester<Reply> {
     this.#heardAt = this.#context.ports.clock.monotonic()
   }
 
-  /** About `bytesMax` bytes of frames, in their own memory; none: there are no more. */
-  next(bytesMax: number): Buffer {
-    this.hear()
+  /**
+   * About `bytesMax` bytes of frames, in their own memory; none: there are no more.
+   *
+   * @returns null: blocks are being loaded, or the export has a `failure` now
+   */
+  next(bytesMax: number): Buffer | null {
     const writer = new Writer()
-    for (let left = FRAMES_AT_ONCE_MAX; left > 0 && writer.length < bytesMax; left -= 1)
-      if (this.#frames?.write(writer) !== true) break
+    try {
+      for (let left = FRAMES_AT_ONCE_MAX; left > 0 && writer.length < bytesMax; left -= 1) {
+        const isPrepared = this.#cuts.every(cut => cut.prepare())
+        if (!isPrepared && writer.length === 0) return null
+        if (!isPrepared || this.#frames?.write(writer) !== true) break
+      }
+    } catch (error) {
+      if (!(error instanceof Unreadable)) throw error
+      this.abort(error.reply)
+      return null
+    }
+    this.hear()
     this.offset += writer.length
     return writer.take()
   }
@@ -160,6 +179,7 @@ export class NodeExport implements Requester<Reply> {
 
   abort(error: ErrorReply): void {
     if (this.closed) return
+    this.failure = error
     this.close()
     this.#context.ports.logger.warn({ reason: error.text }, 'an export has failed')
     this.client.failed(error)
@@ -170,7 +190,7 @@ export class NodeExport implements Requester<Reply> {
     if (this.closed) return
     this.closed = true
     this.#timer.cancel()
-    for (const cut of this.#cuts) cut.close?.()
+    for (const cut of this.#cuts) cut.close()
     this.#context.exports.current = null
   }
 }

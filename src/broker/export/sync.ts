@@ -10,7 +10,13 @@ import { type ErrorReply, fail, OK, syntaxError } from '../../machine/replies/re
 import { LATER, type RunCommand } from '../node-command.ts'
 import { SILENT } from '../sessions/reply-queue.ts'
 import type { Session } from '../sessions/session.ts'
-import { type ExportClient, type ExportContext, memoryFull, NodeExport } from './node-export.ts'
+import {
+  type ExportClient,
+  type ExportContext,
+  LOAD_PAUSE_MS,
+  memoryFull,
+  NodeExport,
+} from './node-export.ts'
 
 /** Redis 7.2 and later and Valkey read it. */
 const VERSION = 11
@@ -20,6 +26,8 @@ const LONG_CHUNK_BYTES = 1024 * 1024
 /** A value is copied while it is written. A node whose memory is full does that only up to this size. */
 const SMALL_VALUE_BYTES = 32 * 1024 * 1024
 const NOTHING = Buffer.alloc(0)
+/** Nothing, and the next step must wait for the disk. */
+const LOADING = Buffer.alloc(0)
 
 /** `redis-cli --replica` prints it and ends. */
 export const noReplication = fail(
@@ -85,6 +93,10 @@ class Transfer implements ExportClient {
     yield Buffer.from(`$EOF:${mark}\r\n`)
     while (this.#file.nodes === 0) {
       const chunk = open.next(STEP_BYTES)
+      if (chunk === null) {
+        yield LOADING
+        continue
+      }
       // A long element comes at once, and each copy of it gets a step.
       if (chunk.length > LONG_CHUNK_BYTES) yield NOTHING
       yield* this.#file.write(chunk)
@@ -100,10 +112,11 @@ class Transfer implements ExportClient {
     const { clock } = this.#context.ports
     const goOn = (): void => clock.soon(() => this.#step(open))
     try {
-      open.hear()
       this.#pieces ??= this.#allPieces(open)
       const { done, value } = this.#pieces.next()
+      if (value !== LOADING) open.hear()
       if (done === true) this.#end(open)
+      else if (value === LOADING) clock.after(LOAD_PAUSE_MS, () => this.#step(open))
       else if (value.length === 0) goOn()
       else this.#session.withClient(client => client.sendRaw?.(value, goOn))
     } catch (error) {

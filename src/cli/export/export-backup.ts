@@ -16,6 +16,7 @@ export function exportBackup(
   catalog: Catalog,
   wanted: Wanted,
   options: ExportOptions,
+  workDir?: string,
 ): Promise<ExportOutcome> {
   return writeRdb(options, (file, draft) =>
     namingTimes(catalog, async () => {
@@ -27,17 +28,21 @@ export function exportBackup(
           for (const piece of file.write(writer.take())) draft.write(piece)
         }
       }
-      const past = new PastCluster(catalog, await momentOf(catalog, wanted))
-      await past.check(
-        async () => null,
-        () => options.signal?.throwIfAborted(),
-      )
-      const rows = past.meta.libraries.rows.values()
-      const libraries = Array.from(rows, ({ code }) => Buffer.from(code, 'base64'))
-      await write(framesOfNode(libraries, []))
-      await past.each(({ machine, ranges }) =>
-        write(framesOfNode([], [machine.cutKeys(ranges, past.moment.time)])),
-      )
+      const past = new PastCluster(catalog, await momentOf(catalog, wanted), workDir)
+      try {
+        await past.check(
+          async () => null,
+          () => options.signal?.throwIfAborted(),
+        )
+        const rows = past.meta.libraries.rows.values()
+        const libraries = Array.from(rows, ({ code }) => Buffer.from(code, 'base64'))
+        await write(framesOfNode(libraries, []))
+        await past.each(({ machine, ranges }) =>
+          write(framesOfNode([], [machine.cutKeys(ranges, past.moment.time)])),
+        )
+      } finally {
+        past.close()
+      }
     }),
   )
 }

@@ -134,7 +134,10 @@ class ClusterExport {
     const { nodes } = file
     for (let offset = 0; file.nodes === nodes; ) {
       const { kind } = await this.#ask(address, 'READ', String(offset)).catch((error: unknown) => {
-        throw new Interrupted('PEER', asOperational(address, error).message, error)
+        const { message } = asOperational(address, error)
+        // Another attempt would come to the same block.
+        const Failure = message.includes('DATALOSS') ? OperationalError : Interrupted
+        throw new Failure('PEER', message, error)
       })
       const chunk = kind?.$case === 'bulk' ? kind.value : Buffer.alloc(0)
       if (chunk.length === 0) throw new Interrupted('PEER', `${address}: its data ends too early`)

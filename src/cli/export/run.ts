@@ -7,7 +7,7 @@ import { ALL_SLOTS } from '../../machine/slot-states.ts'
 import { counted, Refused } from '../../migrate/refused.ts'
 import { parseRanges } from '../../topology/parse-ranges.ts'
 import { type MomentFlags, wantedOf } from '../backup/moment-flags.ts'
-import { type StoreFlags, withCatalog } from '../backup/store-flags.ts'
+import { type StoreFlags, withCatalog, workDirOf } from '../backup/store-flags.ts'
 import { connectAs } from '../ctl/calls.ts'
 import { refuse } from '../ctl/output/output.ts'
 import { targetOf } from '../ctl/target.ts'
@@ -45,7 +45,9 @@ async function exported(command: Command, options: ExportOptions): Promise<Expor
   if (flags.from !== undefined) {
     const { exportBackup } = await import('./export-backup.ts')
     const wanted = wantedOf(flags)
-    return withCatalog(flags.from, flags, catalog => exportBackup(catalog, wanted, options))
+    return withCatalog(flags.from, flags, catalog =>
+      exportBackup(catalog, wanted, options, workDirOf(flags)),
+    )
   }
   if (flags.at !== undefined || flags.before !== undefined) refuse('--at and --before need --from')
   const { access, addresses } = targetOf(command)

@@ -3,7 +3,7 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import { spellName } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
-import { hasDisputedWord, STAND_IN } from '../encoding/rdb/stream-writer.ts'
+import { STAND_IN } from '../encoding/rdb/stream-writer.ts'
 import {
   earliestExpiry,
   FIELD_EXPIRY_VERSION,
@@ -38,7 +38,7 @@ export type Loss = {
   readonly keys: string[]
 }
 
-function lossesOfStream(stream: Stream, version: number, now: Ms): LossKind[] {
+function lossesOfStream(stream: Stream, isDisputed: boolean, version: number, now: Ms): LossKind[] {
   const { delivery, groups, idempotence } = stream
   const kinds: LossKind[] = []
   if (groups.managed.length > 0) kinds.push('groupSettings')
@@ -49,7 +49,7 @@ function lossesOfStream(stream: Stream, version: number, now: Ms): LossKind[] {
     if (first !== null) kinds.push(first.kind === 'arrives' ? 'delay' : 'entryExpiry')
   }
   if (version === WHOLE_STREAM_VERSION) return kinds
-  if (version < WHOLE_STREAM_VERSION && hasDisputedWord(stream)) kinds.push('disputed')
+  if (version < WHOLE_STREAM_VERSION && isDisputed) kinds.push('disputed')
   if ([...groups.values()].some(group => group.management === null && group.releasedCount > 0))
     kinds.push('released')
   if (idempotence === null) return kinds
@@ -66,12 +66,15 @@ export class Losses {
     return [...this.#byKind.values()]
   }
 
-  /** Notes what a key loses when it is written in that RDB version. */
+  /** Notes what a key that is no stream loses when it is written in that RDB version. */
   note(key: Buffer, value: AnyValue, version: number, now: Ms): void {
-    if (value.type === 'stream')
-      for (const kind of lossesOfStream(value, version, now)) this.#add(kind, key)
-    else if (version < FIELD_EXPIRY_VERSION && Number.isFinite(earliestExpiry(value, now)))
+    if (version < FIELD_EXPIRY_VERSION && Number.isFinite(earliestExpiry(value, now)))
       this.#add('fieldExpiry', key)
+  }
+
+  /** `note` for a stream, which may lack its entries. @param isDisputed see `hasDisputedWord` */
+  noteStream(key: Buffer, stream: Stream, isDisputed: boolean, version: number, now: Ms): void {
+    for (const kind of lossesOfStream(stream, isDisputed, version, now)) this.#add(kind, key)
   }
 
   #add(kind: LossKind, key: Buffer): void {

@@ -3,7 +3,7 @@
 //   file := "REDIS" and four digits | "VALKEY080", item x n, 0xff, CRC-64 of all before
 //   item := 0xf5, string of a library | 0xfe, length: the database | [0xfc, time of expiry] u8 type, key, value
 //
-// It holds one value at a time, which it builds from its parts.
+// It holds one value at a time, which it builds from its parts. The blocks of a stream are written as they come.
 
 import { Reader } from '../../base/bytes.ts'
 import { OperationalError } from '../../base/errors.ts'
@@ -13,13 +13,23 @@ import type { Ms } from '../../base/types.ts'
 import { FrameReader } from '../encoding/frames.ts'
 import type { Builder } from '../encoding/part.ts'
 import { crc64 } from '../encoding/rdb/crc64.ts'
+import { hasDisputedWord, writeAfterNodes, writeNodes } from '../encoding/rdb/stream-writer.ts'
 import { VALKEY_VERSION } from '../encoding/rdb/types.ts'
-import { typeNumberOf, writeValue } from '../encoding/rdb/value-writer.ts'
-import { COPIED_BYTES_MAX, RdbWriter } from '../encoding/rdb/writer.ts'
+import {
+  streamFormOf,
+  streamTypeOf,
+  typeNumberOf,
+  WHOLE_STREAM_VERSION,
+  writeValue,
+} from '../encoding/rdb/value-writer.ts'
+import { COPIED_BYTES_MAX, RdbWriter, type WriteSteps } from '../encoding/rdb/writer.ts'
 import { isDeadAt } from '../keys/key-record.ts'
 import type { Value } from '../keys/value.ts'
 import { type AnyValue, builderOf } from '../keys/value-types.ts'
 import { ALL_SLOTS } from '../slot-states.ts'
+import type { Stream } from '../stream/stream.ts'
+import { StreamBuilder } from '../stream/stream-builder.ts'
+import { MIN_ID, type StreamId } from '../stream/stream-id.ts'
 import { EXPORT_FRAME } from './export-frames.ts'
 import { Losses } from './losses.ts'
 
@@ -66,6 +76,9 @@ class PieceWriter extends RdbWriter {
 
 type OpenKey = { readonly key: Buffer; readonly expiry: Ms; readonly builder: Builder<Value> }
 
+/** What is written of the blocks of a stream. */
+type Nodes = { length: number; firstId: StreamId; isDisputed: boolean }
+
 function maskOf(ranges: Ranges): Uint8Array {
   const mask = new Uint8Array(SLOT_COUNT)
   for (const { first, last } of ranges) mask.fill(1, first, last + 1)
@@ -96,6 +109,8 @@ export class RdbFileWriter {
   #selected = -1
   /** null: the parts that come are not wanted. */
   #open: OpenKey | null = null
+  /** Null: the open key is no stream, or its head has not come yet. */
+  #nodes: Nodes | null = null
 
   /** @param slots the keys of other slots are left out */
   constructor(version: number, slots: Ranges = ALL_SLOTS) {
@@ -121,6 +136,8 @@ export class RdbFileWriter {
       if (type !== EXPORT_FRAME.PART && this.#open !== null) yield* this.#writeKey(this.#open)
       const flaw = this.#read(type, reader) ?? reader.flaw
       if (flaw !== null) throw unreadable(flaw)
+      if (type === EXPORT_FRAME.PART && this.#open?.builder instanceof StreamBuilder)
+        yield* this.#writeBlocks(this.#open, this.#open.builder)
       if (this.#writer.isFull) yield* this.#writer.pieces()
     }
   }
@@ -163,9 +180,39 @@ export class RdbFileWriter {
     const builder = builderOf(reader.u8())
     const expiry = reader.count()
     if (builder === null) return 'the type of a key is unknown'
+    // Nothing but its time ends a stream, and it is written before it is whole.
+    if (builder instanceof StreamBuilder && expiry !== 0 && expiry <= this.#now) return null
     const slot = slotOf(key, 0, key.length)
     if (this.#slots[slot] === 1 && this.#wanted[slot] === 1) this.#open = { key, expiry, builder }
     return null
+  }
+
+  *#writeBlocks({ key, expiry }: OpenKey, builder: StreamBuilder): Pieces {
+    const writer = this.#writer
+    if (this.#nodes === null) {
+      this.#writeHead(expiry, streamTypeOf(this.#version), key)
+      writer.count(builder.blockCount)
+      this.#nodes = { length: 0, firstId: MIN_ID, isDisputed: false }
+    }
+    const nodes = this.#nodes
+    const blocks = builder.takeBlocks()
+    if (blocks[0] === undefined) return
+    if (nodes.length === 0) nodes.firstId = blocks[0].first
+    for (const { count } of blocks) nodes.length += count
+    nodes.isDisputed ||= hasDisputedWord(blocks)
+    yield* this.#piecesOf(writeNodes(writer, blocks, this.#version >= WHOLE_STREAM_VERSION))
+    this.heldBytes = 0
+  }
+
+  *#endStream(key: Buffer, stream: Stream, nodes: Nodes): Pieces {
+    const [version, now] = [this.#version, this.#now]
+    yield* this.#piecesOf(writeAfterNodes(this.#writer, stream, nodes, streamFormOf(version), now))
+    this.losses.noteStream(key, stream, nodes.isDisputed, version, now)
+    this.keys += 1
+  }
+
+  *#piecesOf(steps: WriteSteps): Pieces {
+    for (const _ of steps) if (this.#writer.isFull) yield* this.#writer.pieces()
   }
 
   *#writeKey({ key, expiry, builder }: OpenKey): Pieces {
@@ -174,28 +221,30 @@ export class RdbFileWriter {
     const writer = this.#writer
     const version = this.#version
     const now = this.#now
-    if (!isDeadAt({ key: '', value, expiry, changed: 0 }, now)) {
-      this.#writeHead(expiry)
-      writer.u8(typeNumberOf(value, version, now))
-      writer.word(key)
-      for (const _ of writeValue(writer, value, version, now))
-        if (writer.isFull) yield* writer.pieces()
+    if (this.#nodes !== null) yield* this.#endStream(key, value as Stream, this.#nodes)
+    else if (!isDeadAt({ key: '', value, expiry, changed: 0 }, now)) {
+      this.#writeHead(expiry, typeNumberOf(value, version, now), key)
+      yield* this.#piecesOf(writeValue(writer, value, version, now))
       this.losses.note(key, value, version, now)
       this.keys += 1
     }
     this.#open = null
+    this.#nodes = null
     this.heldBytes = 0
   }
 
-  #writeHead(expiry: Ms): void {
+  #writeHead(expiry: Ms, type: number, key: Buffer): void {
     const writer = this.#writer
     if (this.#selected !== this.#database) {
       this.#selected = this.#database
       writer.u8(DATABASE)
       writer.count(this.#database)
     }
-    if (expiry === 0) return
-    writer.u8(EXPIRY)
-    writer.time(expiry)
+    if (expiry !== 0) {
+      writer.u8(EXPIRY)
+      writer.time(expiry)
+    }
+    writer.u8(type)
+    writer.word(key)
   }
 }

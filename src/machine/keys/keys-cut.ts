@@ -31,6 +31,7 @@ export class KeysCut implements Frames, KeyGuard {
   readonly #guards: KeyGuards
   readonly #store: KeyStore
   readonly #nextNumber: number
+  readonly #isInlined: boolean
   readonly #early = new EarlyKeys(writeAll)
   /** Keys that left the store before they were written. */
   readonly #removed = new Heap<Pending>(BY_NUMBER)
@@ -40,7 +41,9 @@ export class KeysCut implements Frames, KeyGuard {
   #begun = 0
   #current: Cut | null = null
 
-  constructor({ guards, store, nextNumber }: Keyspace) {
+  /** @param isInlined see `Cut.inline` */
+  constructor({ guards, store, nextNumber }: Keyspace, isInlined = false) {
+    this.#isInlined = isInlined
     this.#guards = guards
     this.#store = store
     this.#nextNumber = nextNumber
@@ -76,6 +79,11 @@ export class KeysCut implements Frames, KeyGuard {
     return key !== null
   }
 
+  /** Asks for the blocks of the next frame. */
+  foresee(): void {
+    this.#current?.foresee?.(PART_BYTES)
+  }
+
   close(): void {
     this.#current?.close?.()
     this.#early.close()
@@ -101,6 +109,7 @@ export class KeysCut implements Frames, KeyGuard {
     else {
       writeHead(writer, key as KeyRecord, kept)
       this.#current = kept.cut
+      if (this.#isInlined) kept.cut.inline?.()
     }
     this.#begun = key.number + 1
     this.count += 1

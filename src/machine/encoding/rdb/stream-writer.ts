@@ -26,9 +26,9 @@ const LONG_HEAD_BYTES = 5
 const DISPUTED_BYTES_MIN = 16_378
 
 /** Whether a field or value has a length for which servers disagree about listpacks (packs.ts). */
-export function hasDisputedWord(stream: Stream): boolean {
+export function hasDisputedWord(blocks: Iterable<Block>): boolean {
   const cursor = new BlockCursor()
-  for (const block of stream.runs.blocks()) {
+  for (const block of blocks) {
     if (block.namesEnd + block.end - block.start < DISPUTED_BYTES_MIN) continue
     for (cursor.open(block); cursor.next(); ) {
       const bounds = cursor.bounds()
@@ -42,7 +42,7 @@ export function hasDisputedWord(stream: Stream): boolean {
 
 /** The oldest form that holds all of a stream without settings, and that no server misreads. */
 export function oldestFormOf(stream: Stream): 2 | 3 | 5 {
-  if (stream.idempotence !== null || hasDisputedWord(stream)) return 5
+  if (stream.idempotence !== null || hasDisputedWord(stream.runs.blocks())) return 5
   let form: 2 | 3 = 2
   for (const group of stream.groups.values()) {
     if (group.releasedCount > 0) return 5
@@ -59,17 +59,37 @@ export function* writeStream(
   hasShortEnds: boolean,
   now: Ms,
 ): WriteSteps {
-  const pack = new ListpackWriter(hasShortEnds)
   writer.count(stream.blockCount)
-  for (const block of stream.runs.blocks()) {
+  yield* writeNodes(writer, stream.runs.blocks(), hasShortEnds)
+  const entries = { length: stream.length, firstId: stream.firstId() }
+  yield* writeAfterNodes(writer, stream, entries, form, now)
+}
+
+export function* writeNodes(
+  writer: RdbWriter,
+  blocks: Iterable<Block>,
+  hasShortEnds: boolean,
+): WriteSteps {
+  const pack = new ListpackWriter(hasShortEnds)
+  for (const block of blocks) {
     writer.count(RAW_ID_BYTES)
     writeRawId(writer, block.first)
     packBlock(pack, block)
     pack.finish(writer)
     yield
   }
-  writer.count(stream.length)
-  for (const id of [stream.lastId, stream.firstId(), stream.maxDeletedId]) writeId(writer, id)
+}
+
+/** @param stream its entries are not used, so it may lack them */
+export function* writeAfterNodes(
+  writer: RdbWriter,
+  stream: Stream,
+  { length, firstId }: { readonly length: number; readonly firstId: StreamId },
+  form: number,
+  now: Ms,
+): WriteSteps {
+  writer.count(length)
+  for (const id of [stream.lastId, firstId, stream.maxDeletedId]) writeId(writer, id)
   writer.count(stream.entriesAdded)
   writer.count(stream.groups.size)
   for (const [name, group] of stream.groups) {

@@ -41,14 +41,18 @@ export function oldestVersionOf(value: AnyValue, now: Ms): number {
   return Number.isFinite(earliestExpiry(value, now)) ? FIELD_EXPIRY_VERSION : OLDEST_VERSION
 }
 
-function streamFormOf(version: number): 2 | 3 | 5 {
+export function streamFormOf(version: number): 2 | 3 | 5 {
   if (version === WHOLE_STREAM_VERSION) return 5
   return version === STREAM_VERSIONS[2] ? 2 : 3
 }
 
+export function streamTypeOf(version: number): number {
+  return STREAM_TYPES[streamFormOf(version)]
+}
+
 /** The number of the type as which `value` is written in that version. */
 export function typeNumberOf(value: AnyValue, version: number, now: Ms): number {
-  if (value.type === 'stream') return STREAM_TYPES[streamFormOf(version)]
+  if (value.type === 'stream') return streamTypeOf(version)
   if (version < FIELD_EXPIRY_VERSION || !Number.isFinite(earliestExpiry(value, now)))
     return PLAIN_TYPES[value.type]
   return version === VALKEY_VERSION ? VALKEY_EXPIRING_TYPE : EXPIRING_TYPE
