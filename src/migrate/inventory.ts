@@ -3,6 +3,7 @@
 import { DATABASE_COUNT } from '../base/database.ts'
 import { limits } from '../base/limits.ts'
 import type { Ms } from '../base/types.ts'
+import { bytesToDisk } from '../machine/stream/extents/resident.ts'
 import { counted, spellBytes, spellKey } from './refused.ts'
 import type { Selection } from './selection.ts'
 
@@ -31,6 +32,8 @@ export type InventoryOptions = {
   readonly selection: Selection
   /** Of the target. */
   readonly hasSlots: boolean
+  /** Whether the target moves the old entries of streams to disk. Absent: it does, as a new cluster. */
+  readonly hasExtents?: boolean
   /** Keys that expire until then are left out. 0: none is. */
   readonly now: Ms
 }
@@ -47,6 +50,8 @@ export class Inventory {
   skipped = 0
   libraries = 0
   scripts = 0
+  /** What long streams will have on disk, and not in memory. */
+  storedBytes = 0
   largest: { readonly key: string; readonly bytes: number } | null = null
   readonly #obstacles = new Map<string, Obstacle>()
 
@@ -91,8 +96,12 @@ export class Inventory {
     return false
   }
 
-  /** Counts a key that comes along. @param bytes the memory that it takes */
-  add(database: number, key: Buffer, type: string, bytes: number): void {
+  /** Counts a key that comes along. @param wholeBytes the memory that all of it would take */
+  add(database: number, key: Buffer, type: string, wholeBytes: number): void {
+    const stored =
+      type === 'stream' && this.options.hasExtents !== false ? bytesToDisk(wholeBytes) : 0
+    const bytes = wholeBytes - stored
+    this.storedBytes += stored
     const target = this.options.selection.databaseOf(database)
     const sum = this.types.get(type)
     if (sum === undefined) this.types.set(type, { keys: 1, bytes })

@@ -5,7 +5,9 @@
 import { test } from 'node:test'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { DAY_MS } from '../support/backup/samples.ts'
+import { SMALL_EXTENTS } from '../support/long-stream.ts'
 import { LARGE } from './backup/large.ts'
+import { LONG_STREAMS } from './backup/long-streams.ts'
 import { MISTAKES } from './backup/mistakes.ts'
 import { OPERATING } from './backup/operating.ts'
 import { Rig } from './backup/rig.ts'
@@ -17,10 +19,15 @@ const CASES = {
   ...MISTAKES,
   ...SINGLE_KEYS,
   ...WHOLE,
+  ...LONG_STREAMS,
   ...(process.env['SLOTCAST_BACKUP_ALL'] && LARGE),
 }
 
-const PLAIN = { nodes: 1, noSlots: true, settings: { backup: { age_ms_max: DAY_MS } } }
+const PLAIN = {
+  nodes: 1,
+  noSlots: true,
+  settings: { backup: { age_ms_max: DAY_MS }, storage: SMALL_EXTENTS },
+}
 /** Its backup is always too old, and its memory is small. */
 const SLOTTED = {
   nodes: 1,

@@ -41,7 +41,8 @@ export function check(migrate: Command, paths: readonly string[], flags: Flags):
     const files = paths.map(RdbFile.open)
     const source = from === undefined ? null : sourceOf({ ...flags, from })
     const target = await namedTarget(migrate)
-    const options = { selection, hasSlots: target?.hasSlots ?? false, now: Date.now() }
+    const { hasSlots = false, hasExtents = true } = target ?? {}
+    const options = { selection, hasSlots, hasExtents, now: Date.now() }
     const inventory =
       source === null
         ? await surveyFiles(files, options, progress.show)

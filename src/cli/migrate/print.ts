@@ -10,6 +10,7 @@ export function inventoryJson(inventory: Inventory): object {
     ok: !inventory.isRefused,
     keys,
     memoryBytes: memoryOf(inventory),
+    diskBytes: inventory.storedBytes,
     types: Object.fromEntries(inventory.types),
     databases: Object.fromEntries(inventory.databases),
     ...{ largest, expired, skipped, libraries, scripts, refusals },
@@ -32,6 +33,8 @@ export function inventoryText(inventory: Inventory, verdict: string): string {
   )
   const spread = [...databases].map(([number, count]) => `${number} (${counted(count, 'key')})`)
   const facts = [
+    inventory.storedBytes > 0 &&
+      `old entries of streams, on disk only: ${spellBytes(inventory.storedBytes)}`,
     largest !== null && `largest key: ${largest.key} (${spellBytes(largest.bytes)})`,
     [...databases.keys()].some(number => number !== 0) && `databases: ${spread.join(', ')}`,
     libraries > 0 && `functions: ${counted(libraries, 'library', 'libraries')}`,
