@@ -2,17 +2,18 @@
 
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
-import { readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { test } from 'node:test'
 import { apply, plan } from '../../src/recover/recover.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { askAt, entriesOf } from '../chaos/connection.ts'
 import { exchange, slotcast } from '../chaos/operator.ts'
-import { asking, runLines } from '../support/backup/asking.ts'
+import { asking, moveSlot, runLines } from '../support/backup/asking.ts'
 import { addEntries, damage, extentFiles, SMALL_EXTENTS } from '../support/long-stream.ts'
+import { until } from '../support/until.ts'
 
-const OPTIONS = { nodes: 3, noSlots: true, settings: { storage: SMALL_EXTENTS } }
+const OPTIONS = { nodes: 3, settings: { storage: SMALL_EXTENTS } }
 
 test('recover mends extents from all directories, and drops a lost one only if it is named', () =>
   LocalCluster.run(OPTIONS, async cluster => {
@@ -28,10 +29,15 @@ test('recover mends extents from all directories, and drops a lost one only if i
         extentFiles(dirs[0]).find(path => readFileSync(path).includes(value)) as string,
       )
     }
-    const [torn, lost] = [holding(1), holding(500)]
+    const [torn, lost] = [holding(1), holding(300)]
     const pathIn = (dir: string, file: string): string => join(dir, 'extents', file)
     await runLines(ask, 'XDEL s 5-1 700-1')
     await addEntries(ask, dirs[0], 's', 1_001, 1_400)
+    // After a move, a recovery replays the logs, which read extents and close more.
+    await moveSlot(cluster, { slot: 16_000, shard: 2, node: 1 })
+    const hasBoth = (dir: string): boolean =>
+      [torn, lost].every(file => existsSync(pathIn(dir, file)))
+    await until(() => dirs.every(hasBoth), 'all nodes have the extents', 20_000)
     const before = await ids()
     for (const node of cluster.nodes) await node.kill()
 

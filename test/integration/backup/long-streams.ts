@@ -80,6 +80,14 @@ export const LONG_STREAMS: Cases = {
     const { code, stdout, stderr } = await command('backup', 'now', rig.store, ...rig.address)
     assert.notEqual(code, 0)
     assert.match(stdout + stderr, /DATALOSS/)
-    assert.equal(await rig.lines('XLEN s'), 1_000)
+    // The ways past it that docs/recovery.md names.
+    await rig.lines(
+      'XGROUP CREATE s g 0',
+      'XGROUP SETID s g 900',
+      'XREADGROUP GROUP g c STREAMS s >',
+    )
+    assert.equal(await rig.lines('XTRIM s MINID 951'), 950)
+    await rig.lines('SAVE')
+    await rig.backUp()
   },
 }
