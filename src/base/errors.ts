@@ -42,6 +42,7 @@ export type GrpcStatus =
   | 'UNKNOWN'
   | 'INTERNAL'
   | 'UNIMPLEMENTED'
+  | 'DATA_LOSS'
 
 const WAIT = 'Wait as long as RetryInfo says, then retry with backoff.'
 
@@ -140,6 +141,13 @@ export const ERROR_TABLE = {
     grpc: 'RESOURCE_EXHAUSTED',
     retry: 'later',
     advice: `The disk is full. Commands that free it (acks, trims, deletes) still work. ${WAIT}`,
+  },
+  DATALOSS: {
+    word: 'DATALOSS',
+    grpc: 'DATA_LOSS',
+    retry: 'useless',
+    advice:
+      'The command needs entries that are damaged on every replica, and has had no effect. See docs/recovery.md.',
   },
   INDOUBT: {
     word: 'INDOUBT',

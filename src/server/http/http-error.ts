@@ -19,6 +19,7 @@ const STATUS_BY_CODE: Readonly<Record<string, number>> = {
   TRYAGAIN: 503,
   OOM: 507,
   MISCONF: 507,
+  DATALOSS: 500,
   // It may have been done, so a proxy must not repeat it.
   INDOUBT: 500,
 }

@@ -71,6 +71,7 @@ test('only errors that may pass by waiting have RetryInfo', () => {
     ['OOM command not allowed', codes.RESOURCE_EXHAUSTED, true],
     ['ERR Background save already in progress', codes.ABORTED, true],
     ['ERR index out of range', codes.OUT_OF_RANGE, false],
+    ['DATALOSS entries are damaged', codes.DATA_LOSS, false],
     ["ERR unknown command 'NO', with args beginning with: ", codes.UNIMPLEMENTED, false],
     ['INDOUBT leadership went', codes.UNKNOWN, false],
     ['WRONGTYPE Operation against a key', codes.FAILED_PRECONDITION, false],
