@@ -363,6 +363,7 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xinfo|entry': words(stream, id),
   'xinfo|groups': words(stream),
   'xinfo|settings': words(stream, maybe(group)),
+  'xinfo|storage': words(stream),
   'xinfo|stream': words(stream, fc.constantFrom<ArgvBuilder>([], ['FULL'])),
   xlen: words(stream),
   xpending: words(stream, group, fc.oneof(fc.constant<ArgvBuilder>([]), words('-', '+', '9'))),

@@ -63,6 +63,9 @@ xinfo|help 2 5.0.0 loading stale
   Returns helpful text about the different subcommands.
 xinfo|settings -3 1.0.0 readonly, key 2 RO ACCESS, tips nondeterministic_output, traits replyShowsWork
   Returns the settings of a stream, or the settings and the state of a consumer group.
+xinfo|storage 3 1.0.0 readonly noscript, key 2 RO ACCESS, tips nondeterministic_output
+  Returns how much of a stream is in memory, and how much on disk.
+  O(N) where N is the number of the stream's extents.
 xinfo|stream -3 5.0.0 readonly, key 2 RO ACCESS, traits replyShowsWork
   Returns information about a stream.
 xlen 2 5.0.0 readonly fast, key 1 RO

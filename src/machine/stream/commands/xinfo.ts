@@ -26,6 +26,7 @@ import { entryReply, Stream } from '../stream.ts'
 import { type Half, MAX_ID, MIN_ID, type StreamId } from '../stream-id.ts'
 import { badSubcommand, nameReply, noSuchGroup } from './group-lookup.ts'
 import { deliveryInfoCommands } from './xinfo-delivery.ts'
+import { storageInfo } from './xinfo-storage.ts'
 
 /** Approximate size in a reply of a group or consumer, and of one pending entry. */
 const FIELDS_BYTES = 1024
@@ -222,6 +223,7 @@ export const xinfoCommands: readonly CommandSpec[] = [
         query: queryConsumers,
       }),
       ...deliveryInfoCommands,
+      storageInfo,
       command('xinfo|groups', { parse: keyOfSub, query: queryGroups }),
       command('xinfo|stream', {
         parse: argv => ({ key: argv.latin1(2), full: parseFull(argv) }),

@@ -231,5 +231,6 @@ export const WHOLE: Readonly<Record<string, string>> = {
   smembers: 'the whole set',
   'xinfo|groups': 'all groups',
   'xinfo|entry': 'all groups',
+  'xinfo|storage': 'all extents',
   'xgroup|redrive': 'all groups',
 }

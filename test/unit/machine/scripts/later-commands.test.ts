@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Level, REDIS_8_LEVEL, UNDO_LEVEL } from '../../../../src/base/level.ts'
+import { EXTENTS_LEVEL, type Level, REDIS_8_LEVEL, UNDO_LEVEL } from '../../../../src/base/level.ts'
 import { CALL, runOf, withScripts } from '../../../support/scripts.ts'
 import { Runner } from '../run.ts'
 
@@ -36,4 +36,24 @@ test('DUMP in a script has the format of its entry, whatever the node knows of t
     const words = Array.from({ length: argv.count }, (_, i) => argv.bytes(i))
     assert.equal(String(runner.run(...words)).slice(0, 3), head)
   }
+})
+
+test('XINFO STORAGE is unknown to a script below cluster version 9, and refused from then on', () => {
+  const mayCall = 'return {pcall(redis.acl_check_cmd, unpack(ARGV))}'
+  for (const text of [CALL, mayCall])
+    for (const key of [['s'], []])
+      assert.deepEqual(
+        run(REDIS_8_LEVEL, text, ['XINFO', 'STORAGE', ...key]),
+        run(REDIS_8_LEVEL, text, ['XINFO', 'NONE', ...key]),
+      )
+  const refusal = run(EXTENTS_LEVEL, CALL, ['XINFO', 'STORAGE', 's'])
+  assert.match(JSON.stringify(refusal), /not allowed from script/)
+})
+
+test('no script can call what only leaders propose', () => {
+  for (const words of [
+    ['slotcast.close', 's', '0123456789abcdef', '1'],
+    ['slotcast.rewrite', 's', 'name'],
+  ])
+    assert.deepEqual(run(EXTENTS_LEVEL, CALL, words), run(EXTENTS_LEVEL, CALL, ['NONE']))
 })
