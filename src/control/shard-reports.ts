@@ -12,6 +12,8 @@ import type { ShardRecord, SlotMap } from '../topology/slot-map.ts'
 
 type Led = Pick<Replica<unknown>, 'shard' | 'raft' | 'isLeader' | 'applied' | 'commands' | 'damage'>
 
+type Size = { readonly bytes: number; readonly diskBytes: number }
+
 export type ShardReportsPorts = {
   readonly clock: Pick<Clock, 'monotonic'>
   readonly self: NodeId
@@ -22,10 +24,11 @@ export type ShardReportsPorts = {
   readonly lastHeard: (peer: NodeId) => Ms | null
   readonly keysOf: (shard: ShardId) => number
   /** An estimate. It may take milliseconds. */
-  readonly bytesOf: (shard: ShardId) => number
+  readonly sizeOf: (shard: ShardId) => Size
   readonly copyOf: (shard: ShardId) => ShardReport['copy']
   /** The less of free memory and free disk space. May be infinite. */
   readonly freeBytes: () => number
+  readonly freeDiskBytes: () => number
   /** An announcement counts for so long, and a node without one is silent. */
   readonly validMs: Ms
 }
@@ -37,7 +40,7 @@ type Sample = {
   readonly load: number
 }
 
-type Estimate = { readonly until: Ms; readonly applied: Index; readonly bytes: number }
+type Estimate = { readonly until: Ms; readonly applied: Index; readonly size: Size }
 
 /** Committed entries that a member may lack and still be in sync. */
 const LAG_MAX = 1_000
@@ -55,6 +58,7 @@ export class ShardReports implements Reports {
     { readonly from: NodeId; readonly lead: Lead; readonly at: Ms }
   >()
   readonly #freeBytes = new Map<NodeId, number>()
+  readonly #freeDiskBytes = new Map<NodeId, number>()
   readonly #samples = new WeakMap<Led, Sample>()
   readonly #estimates = new WeakMap<Led, Estimate>()
 
@@ -77,8 +81,8 @@ export class ShardReports implements Reports {
       if (id === raft.id || (follows && raft.committed - match <= LAG_MAX)) list.push(nodeOf(id))
     }
     const { load } = this.#sample(replica)
-    const bytes = this.#bytesOf(replica)
-    return { inSync, learnersInSync, bytes, keys: keysOf(shard), load, copy: copyOf(shard) }
+    const size = this.#sizeOf(replica)
+    return { inSync, learnersInSync, ...size, keys: keysOf(shard), load, copy: copyOf(shard) }
   }
 
   onLead(from: NodeId, lead: Lead): void {
@@ -94,8 +98,13 @@ export class ShardReports implements Reports {
     return Math.ceil(Math.min(this.#ports.freeBytes(), FREE_BYTES_MAX))
   }
 
-  onFreeBytes(from: NodeId, bytes: number): void {
+  freeDiskBytes(): number {
+    return Math.ceil(Math.min(this.#ports.freeDiskBytes(), FREE_BYTES_MAX))
+  }
+
+  onFreeBytes(from: NodeId, bytes: number, diskBytes = bytes): void {
     this.#freeBytes.set(from, bytes)
+    this.#freeDiskBytes.set(from, diskBytes)
   }
 
   view(): ClusterView {
@@ -115,7 +124,8 @@ export class ShardReports implements Reports {
       if (view !== null && !silent.has(view.leader)) shards.set(shard.id, view)
     }
     const freeBytes = new Map(this.#freeBytes).set(self, this.freeBytes())
-    return { shards, silent, late, freeBytes }
+    const freeDiskBytes = new Map(this.#freeDiskBytes).set(self, this.freeDiskBytes())
+    return { shards, silent, late, freeBytes, freeDiskBytes }
   }
 
   #viewOf(shard: ShardRecord, now: Ms): ShardView | null {
@@ -141,16 +151,17 @@ export class ShardReports implements Reports {
     return { inSync, learnersInSync, bytes: 0, keys: keysOf(id), load: 0, copy: null }
   }
 
-  #bytesOf(replica: Led): number {
-    const { clock, keysOf, bytesOf } = this.#ports
+  #sizeOf(replica: Led): Size {
+    const { clock, keysOf, sizeOf } = this.#ports
     const { shard, applied } = replica
     const now = clock.monotonic()
     const last = this.#estimates.get(replica)
-    if (last !== undefined && (last.applied === applied || now < last.until)) return last.bytes
-    const bytes = Math.round(bytesOf(shard))
+    if (last !== undefined && (last.applied === applied || now < last.until)) return last.size
+    const { bytes, diskBytes } = sizeOf(shard)
+    const size = { bytes: Math.round(bytes), diskBytes }
     const until = now + Math.min(SAMPLE_MS + keysOf(shard), ESTIMATE_MS_MAX)
-    this.#estimates.set(replica, { until, applied, bytes })
-    return bytes
+    this.#estimates.set(replica, { until, applied, size })
+    return size
   }
 
   #sample(replica: Led): Sample {

@@ -318,7 +318,11 @@ export class Machine implements MachineEnv, AlarmEnv {
   estimate(ranges: Ranges): SlotSize {
     return this.#keyspace.databases
       .map(keyspace => estimate(keyspace, ranges))
-      .reduce((sum, { keys, bytes }) => ({ keys: sum.keys + keys, bytes: sum.bytes + bytes }))
+      .reduce((sum, { keys, bytes, diskBytes }) => ({
+        keys: sum.keys + keys,
+        bytes: sum.bytes + bytes,
+        diskBytes: sum.diskBytes + diskBytes,
+      }))
   }
 
   /** Checksum of the keys, values and expiries in `ranges`, hidden or not. A move does not change it. */

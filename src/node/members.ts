@@ -87,10 +87,14 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
     ...common,
     lastHeard: peer => turn.lastHeard(peer),
     keysOf: shard => shards.get(shard)?.machine.size ?? 0,
-    bytesOf: shard =>
-      shards.get(shard)?.machine.estimate(meta.map.shard(shard)?.ranges ?? []).bytes ?? 0,
+    sizeOf: shard =>
+      shards.get(shard)?.machine.estimate(meta.map.shard(shard)?.ranges ?? []) ?? {
+        bytes: 0,
+        diskBytes: 0,
+      },
     copyOf: shard => sender.copyOf(shard),
     freeBytes: () => Math.min(ports.freeMemory(), storage.freeBytes),
+    freeDiskBytes: () => storage.freeBytes,
     validMs: MISSED_ANNOUNCEMENTS * ports.announceMs,
   })
   return {

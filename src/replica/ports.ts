@@ -257,6 +257,8 @@ export type ShardReport = {
   readonly inSync: readonly NodeId[]
   readonly learnersInSync: readonly NodeId[]
   readonly bytes: number
+  /** The part of `bytes` that is in extents. Absent: none. */
+  readonly diskBytes?: number
   readonly keys: number
   /** Commands per second. */
   readonly load: number
@@ -316,6 +318,8 @@ export type Envelope = {
   readonly wall: Ms
   /** Size of the data that the sender can take in new replicas. Undefined: this envelope does not say. */
   readonly freeBytes?: number | undefined
+  /** The same for data that needs no memory. Undefined: this envelope does not say. */
+  readonly freeDiskBytes?: number | undefined
   /** Null or absent: none. */
   readonly heartbeats?: CoalescedHeartbeats | null
   /** Messages of slot moves, as `control` encodes them. Null or absent: none. */

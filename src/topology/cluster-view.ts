@@ -18,6 +18,8 @@ export type ShardView = {
   readonly learnersInSync: readonly NodeId[]
   /** Estimated size of the data. */
   readonly bytes: number
+  /** The part of `bytes` that is in extents, and needs no memory. Absent: none. */
+  readonly diskBytes?: number
   readonly keys: number
   /** Commands per second, over the last seconds. */
   readonly load: number
@@ -33,4 +35,6 @@ export type ClusterView = {
   readonly late?: ReadonlySet<NodeId>
   /** Size of the data that each node can take in new replicas. A node that is absent has named no limit. */
   readonly freeBytes?: ReadonlyMap<NodeId, number>
+  /** The same for data that needs no memory. */
+  readonly freeDiskBytes?: ReadonlyMap<NodeId, number>
 }

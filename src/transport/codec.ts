@@ -154,6 +154,10 @@ export function writeEnvelopeFrame(
     writer.varint(part.length)
     writer.raw(part, 0, part.length)
   }
+  if (envelope.freeDiskBytes !== undefined) {
+    writer.varint((18 << 3) | VARINT)
+    writer.varint(envelope.freeDiskBytes + 1)
+  }
   writer.close(at)
   return writer.position
 }
@@ -214,16 +218,13 @@ export function decodeEnvelopeFrame(frame: Buffer): Envelope {
 
 function readEnvelope(reader: ProtobufReader): Envelope {
   const messages: { shard: ShardId; message: Message }[] = []
-  const chunks: SnapshotChunk[] = []
-  const acks: SnapshotAck[] = []
-  const leads: Lead[] = []
-  const standings: ReplicaLogState[] = []
+  const [chunks, acks]: [SnapshotChunk[], SnapshotAck[]] = [[], []]
+  const [leads, standings]: [Lead[], ReplicaLogState[]] = [[], []]
   let [facts, pubsub]: [Uint8Array, Uint8Array] = [EMPTY, EMPTY]
   let condition: Condition | null = null
-  let [wall, freeBytes]: [number, number | undefined] = [0, undefined]
+  let [wall, freeBytes, freeDiskBytes]: [number, number?, number?] = [0]
   const lists: Record<'moves' | 'extents', Uint8Array[] | null> = { moves: null, extents: null }
-  let forwarding: Buffer | null = null
-  let heartbeats: CoalescedHeartbeats | null = null
+  let [forwarding, heartbeats]: [Buffer | null, CoalescedHeartbeats | null] = [null, null]
   const mark = { index: 0, term: 0, open: 0 }
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     switch (tag) {
@@ -275,6 +276,9 @@ function readEnvelope(reader: ProtobufReader): Envelope {
       case (16 << 3) | VARINT:
         mark.open = reader.uint()
         break
+      case (18 << 3) | VARINT:
+        freeDiskBytes = reader.uint() - 1
+        break
       case (10 << 3) | BYTES:
         heartbeats = readHeartbeats(reader)
         break
@@ -283,7 +287,7 @@ function readEnvelope(reader: ProtobufReader): Envelope {
     }
   }
   // biome-ignore format: one line for each field would make the function too long
-  const envelope = { messages, chunks, acks, leads, standings, facts, pubsub, condition, wall, freeBytes, heartbeats, moves: lists.moves, forwarding, extents: lists.extents }
+  const envelope = { messages, chunks, acks, leads, standings, facts, pubsub, condition, wall, freeBytes, freeDiskBytes, heartbeats, moves: lists.moves, forwarding, extents: lists.extents }
   return mark.index === 0 ? envelope : { ...envelope, replyMark: replyMarkOf(mark) }
 }
 

@@ -13,7 +13,7 @@ import type {
 import { exact, readPart, writePart } from './generated-parts.ts'
 
 /** A report without its lists takes no more bytes than so many numbers. */
-const REPORT_NUMBERS = 16
+const REPORT_NUMBERS = 17
 
 /** How many numbers the leads and standings have beside their plain fields. */
 export function statusNumbers({ leads, standings }: Envelope): number {
@@ -54,6 +54,7 @@ function reportToWire({ copy, ...report }: ShardReport): wire.ShardReport {
     inSync: [...report.inSync],
     learnersInSync: [...report.learnersInSync],
     bytes: BigInt(report.bytes),
+    diskBytes: BigInt(report.diskBytes ?? 0),
     keys: BigInt(report.keys),
     load: BigInt(report.load),
     copyNode: copy?.node ?? 0,
@@ -74,6 +75,7 @@ function reportOf(report: wire.ShardReport): ShardReport {
     inSync: report.inSync,
     learnersInSync: report.learnersInSync,
     bytes: exact(report.bytes),
+    ...(report.diskBytes > 0n && { diskBytes: exact(report.diskBytes) }),
     keys: exact(report.keys),
     load: exact(report.load),
     copy: copy.node === 0 ? null : copy,

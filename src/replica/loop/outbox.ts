@@ -31,6 +31,7 @@ type Draft = {
   condition: Condition | null
   wall: Ms
   freeBytes: number | undefined
+  freeDiskBytes: number | undefined
   heartbeats: { readonly sent: number[]; readonly answered: number[] } | null
   moves?: Uint8Array[]
 }
@@ -154,6 +155,7 @@ function newDraft(): Draft {
     condition: null,
     wall: 0,
     freeBytes: undefined,
+    freeDiskBytes: undefined,
     heartbeats: null,
   }
 }

@@ -31,7 +31,9 @@ export interface Reports {
   onLead(from: NodeId, lead: Lead): void
   /** Size of the data that this node can take in new replicas. */
   freeBytes(): number
-  onFreeBytes(from: NodeId, bytes: number): void
+  /** The same for data that needs no memory. */
+  freeDiskBytes(): number
+  onFreeBytes(from: NodeId, bytes: number, diskBytes?: number): void
 }
 
 export type StatusPorts = {
@@ -141,13 +143,14 @@ export class StatusExchange {
   }
 
   /** Takes what counts before Raft's messages of the same envelope. */
-  receive(from: NodeId, { wall, standings, condition, freeBytes }: Envelope, now: Ms): void {
+  receive(from: NodeId, envelope: Envelope, now: Ms): void {
+    const { wall, standings, condition, freeBytes, freeDiskBytes } = envelope
     this.#heardAt.set(from, now)
     // After a stall, messages arrive that have waited for its end. Their clocks would seem to be behind.
     if (wall > 0 && !this.#hasStalled) this.#ports.clocks.onPeerClock(from, wall)
     for (const logState of standings) this.#onLogState(from, logState)
     if (condition !== null) this.#ports.conditions.onPeerCondition(from, condition)
-    if (freeBytes !== undefined) this.#ports.reports?.().onFreeBytes(from, freeBytes)
+    if (freeBytes !== undefined) this.#ports.reports?.().onFreeBytes(from, freeBytes, freeDiskBytes)
   }
 
   #onLogState(peer: NodeId, sent: ReplicaLogState): void {
@@ -201,11 +204,13 @@ export class StatusExchange {
     )
     const wall = Math.floor(clocks.wall())
     const freeBytes = this.#ports.reports?.().freeBytes()
+    const freeDiskBytes = this.#ports.reports?.().freeDiskBytes()
     for (const peer of this.#up) {
       const envelope = this.#outbox.to(peer)
       envelope.condition = conditions.announced
       envelope.wall = wall
       envelope.freeBytes = freeBytes
+      envelope.freeDiskBytes = freeDiskBytes
       envelope.leads = leads
       this.#sendLogStates(peer, orphans)
     }

@@ -97,12 +97,14 @@ export class DryRun {
   readonly #view: ClusterView
   readonly #now: Ms
   readonly #bytes: Map<ShardId, number>
+  readonly #diskBytes: Map<ShardId, number>
 
   constructor(map: SlotMap, view: ClusterView, now: Ms) {
     this.map = map
     this.#view = view
     this.#now = now
     this.#bytes = new Map([...view.shards].map(([id, { bytes }]) => [id, bytes]))
+    this.#diskBytes = new Map([...view.shards].map(([id, { diskBytes = 0 }]) => [id, diskBytes]))
   }
 
   /** @returns null, or why it is refused */
@@ -127,6 +129,7 @@ export class DryRun {
         inSync,
         learnersInSync,
         bytes,
+        diskBytes: this.#diskBytes.get(id) ?? 0,
         keys: 0,
         load,
         copy: null,
@@ -142,11 +145,12 @@ export class DryRun {
     for (const { id, from, to, ranges, state } of this.map.moves.values()) {
       const working = [from, to].filter(shard => this.#hasMajority(this.map.shards.get(shard)))
       if (state === 'copying' && working.length === 2) {
-        const had = this.#bytes.get(from) ?? 0
-        const bytes = Math.floor(
-          (had * countSlots(ranges)) / countSlots(this.map.shards.get(from)?.ranges ?? ranges),
-        )
-        this.#bytes.set(from, had - bytes).set(to, (this.#bytes.get(to) ?? 0) + bytes)
+        const owned = countSlots(this.map.shards.get(from)?.ranges ?? ranges)
+        for (const sizes of [this.#bytes, this.#diskBytes]) {
+          const had = sizes.get(from) ?? 0
+          const bytes = Math.floor((had * countSlots(ranges)) / owned)
+          sizes.set(from, had - bytes).set(to, (sizes.get(to) ?? 0) + bytes)
+        }
         this.apply({ kind: 'COMMIT', move: id })
       }
       for (const shard of working) this.apply({ kind: 'DONE', move: id, shard })

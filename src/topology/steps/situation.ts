@@ -100,28 +100,38 @@ export class Situation {
     return time > 0 && Math.abs(this.now - time) < span
   }
 
-  /** Whether `node` has memory and disk space for `bytes` more of `shard`. Every node has the meta shard already. */
-  hasSpace(shard: ShardRecord, node: NodeId, bytes = this.bytesOf(shard)): boolean {
-    const free = this.view.freeBytes?.get(node)
-    return shard.id === META_SHARD || free === undefined || free > bytes
+  /**
+   * Whether `node` has memory and disk space for `shard`. Every node has the meta shard already.
+   * @param copies the shards whose data must fit
+   */
+  hasSpace(shard: ShardRecord, node: NodeId, copies: readonly ShardId[] = [shard.id]): boolean {
+    if (shard.id === META_SHARD) return true
+    const { shards, freeBytes, freeDiskBytes } = this.view
+    const sum = (of: 'bytes' | 'diskBytes'): number =>
+      copies.reduce((all, id) => all + (shards.get(id)?.[of] ?? 0), 0)
+    const fits = (bytes: number, free = Number.POSITIVE_INFINITY): boolean => free > bytes
+    return (
+      fits(sum('bytes') - sum('diskBytes'), freeBytes?.get(node)) &&
+      fits(sum('bytes'), freeDiskBytes?.get(node))
+    )
   }
 
   /** Whether the leader of `shard` and the node `to` can take on one more copy. */
   canCopy(shard: ShardRecord, to: NodeId): boolean {
     if (shard.id === META_SHARD) return true
     const from = this.view.shards.get(shard.id)?.leader
-    let [into, out, bytes] = [0, 0, this.bytesOf(shard)]
+    const into: ShardId[] = []
+    let out = 0
     for (const { id, change } of this.changing) {
       const leader = this.view.shards.get(id)?.leader
       if (id === META_SHARD || leader === undefined || change === null || change.add === null)
         continue
-      if (nodeOf(change.add) === to) {
-        into += 1
-        bytes += this.view.shards.get(id)?.bytes ?? 0
-      }
+      if (nodeOf(change.add) === to) into.push(id)
       if (leader === from) out += 1
     }
-    return into < COPIES_MAX && out < COPIES_MAX && this.hasSpace(shard, to, bytes)
+    return (
+      into.length < COPIES_MAX && out < COPIES_MAX && this.hasSpace(shard, to, [shard.id, ...into])
+    )
   }
 
   wait(): null {

@@ -196,7 +196,7 @@ function cancelStep(situation: Situation, shard: ShardRecord): PlacementStep | n
   const remove = change.remove && nodeOf(change.remove)
   const isGone = (node: NodeId): boolean => situation.silentFor(node) >= TARGET_SILENT_MS
   const isStuck = (node: NodeId): boolean =>
-    !situation.hasSpace(shard, node, 0) &&
+    !situation.hasSpace(shard, node, []) &&
     situation.view.shards.get(id)?.learnersInSync.includes(node) === false
   let reason: string
   if (add !== null && situation.isLeaving(add)) reason = `n${add} is leaving`

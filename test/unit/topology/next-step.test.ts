@@ -203,3 +203,22 @@ test('copies go to nodes with space, and those under way count', () => {
   assert.equal(stepsWith(0.5, 1.5, copying), 'nothing')
   assert.match(stepsWith(0.5, 2.5, copying), /shard 2 from n3 to n5/)
 })
+
+test('extents need disk space and no memory', () => {
+  const map = after(FIVE, state(3, 'draining'))
+  const stepWith = (memory: number, disk: number): string => {
+    const size = { bytes: 10.25 * GiB, diskBytes: 10 * GiB }
+    const shards = new Map([...viewOf(map).shards].map(([id, each]) => [id, { ...each, ...size }]))
+    shards.delete(0)
+    const onAll = (free: number) => new Map([1, 2, 3, 4, 5].map(node => [node, free * GiB]))
+    return next(map, {
+      ...viewOf(map),
+      shards,
+      freeBytes: onAll(memory),
+      freeDiskBytes: onAll(disk),
+    })
+  }
+  assert.match(stepWith(0.5, 11), /shard \d from n3 to n/)
+  assert.doesNotMatch(stepWith(0.2, 11), /from n3 to n/)
+  assert.doesNotMatch(stepWith(0.5, 10.1), /from n3 to n/)
+})

@@ -122,8 +122,14 @@ const envelope: fc.Arbitrary<Required<Envelope>> = fc.record({
   condition: fc.option(fc.constantFrom(...CONDITIONS)),
   wall: number,
   freeBytes: fc.constantFrom(undefined, 0, 1, 2 ** 48),
+  freeDiskBytes: fc.constantFrom(undefined, 0, 1, 2 ** 48),
   heartbeats: fc.option(fc.record({ sent: fc.array(number), answered: fc.array(number) })),
-  extents: fc.option(fc.array(fc.uint8Array({ minLength: 1 }), { minLength: 1, maxLength: 3 })),
+  extents: fc.option(
+    fc.array(
+      fc.uint8Array({ minLength: 1 }).map(each => Buffer.from(each)),
+      { minLength: 1, maxLength: 3 },
+    ),
+  ),
   moves: fc.option(
     fc.array(
       fc.uint8Array({ minLength: 1 }).map(each => Buffer.from(each)),

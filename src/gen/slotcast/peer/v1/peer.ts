@@ -524,6 +524,8 @@ export interface Envelope {
    * snapshot chunks.
    */
   extents: Buffer[];
+  /** Free disk space for new replicas, plus 1. Sent with `free_bytes`; 0 if the sender's build knows no extents. */
+  freeDiskBytes: bigint;
 }
 
 /**
@@ -939,6 +941,8 @@ export interface ShardReport {
   copyBytesTotal: bigint;
   /** The average rate of the transfer. */
   copyBytesPerSecond: bigint;
+  /** The part of `bytes` that is in extents, and needs no memory. */
+  diskBytes: bigint;
 }
 
 function createBaseStandbyRequest(): StandbyRequest {
@@ -2392,6 +2396,7 @@ function createBaseEnvelope(): Envelope {
     moves: [],
     replyMarkOpen: 0n,
     extents: [],
+    freeDiskBytes: 0n,
   };
 }
 
@@ -2462,6 +2467,12 @@ export const Envelope: MessageFns<Envelope> = {
     }
     for (const v of message.extents) {
       writer.uint32(138).bytes(v!);
+    }
+    if (message.freeDiskBytes !== 0n) {
+      if (BigInt.asUintN(64, message.freeDiskBytes) !== message.freeDiskBytes) {
+        throw new globalThis.Error("value provided for field message.freeDiskBytes of type uint64 too large");
+      }
+      writer.uint32(144).uint64(message.freeDiskBytes);
     }
     return writer;
   },
@@ -2615,6 +2626,14 @@ export const Envelope: MessageFns<Envelope> = {
             message.extents.push(Buffer.from(reader.bytes()));
             continue;
           }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.freeDiskBytes = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2668,6 +2687,11 @@ export const Envelope: MessageFns<Envelope> = {
       extents: globalThis.Array.isArray(object?.extents)
         ? object.extents.map((e: any) => Buffer.from(bytesFromBase64(e)))
         : [],
+      freeDiskBytes: isSet(object.freeDiskBytes)
+        ? BigInt(object.freeDiskBytes)
+        : isSet(object.free_disk_bytes)
+        ? BigInt(object.free_disk_bytes)
+        : 0n,
     };
   },
 
@@ -2724,6 +2748,9 @@ export const Envelope: MessageFns<Envelope> = {
     if (message.extents?.length) {
       obj.extents = message.extents.map((e) => base64FromBytes(e));
     }
+    if (message.freeDiskBytes !== 0n) {
+      obj.freeDiskBytes = message.freeDiskBytes.toString();
+    }
     return obj;
   },
 
@@ -2761,6 +2788,9 @@ export const Envelope: MessageFns<Envelope> = {
       ? BigInt(object.replyMarkOpen)
       : 0n;
     message.extents = object.extents?.map((e) => e) || [];
+    message.freeDiskBytes = (object.freeDiskBytes !== undefined && object.freeDiskBytes !== null)
+      ? BigInt(object.freeDiskBytes)
+      : 0n;
     return message;
   },
 };
@@ -5597,6 +5627,7 @@ function createBaseShardReport(): ShardReport {
     copyBytesSent: 0n,
     copyBytesTotal: 0n,
     copyBytesPerSecond: 0n,
+    diskBytes: 0n,
   };
 }
 
@@ -5654,6 +5685,12 @@ export const ShardReport: MessageFns<ShardReport> = {
         throw new globalThis.Error("value provided for field message.copyBytesPerSecond of type uint64 too large");
       }
       writer.uint32(72).uint64(message.copyBytesPerSecond);
+    }
+    if (message.diskBytes !== 0n) {
+      if (BigInt.asUintN(64, message.diskBytes) !== message.diskBytes) {
+        throw new globalThis.Error("value provided for field message.diskBytes of type uint64 too large");
+      }
+      writer.uint32(80).uint64(message.diskBytes);
     }
     return writer;
   },
@@ -5763,6 +5800,14 @@ export const ShardReport: MessageFns<ShardReport> = {
             message.copyBytesPerSecond = reader.uint64() as bigint;
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.diskBytes = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5810,6 +5855,11 @@ export const ShardReport: MessageFns<ShardReport> = {
         : isSet(object.copy_bytes_per_second)
         ? BigInt(object.copy_bytes_per_second)
         : 0n,
+      diskBytes: isSet(object.diskBytes)
+        ? BigInt(object.diskBytes)
+        : isSet(object.disk_bytes)
+        ? BigInt(object.disk_bytes)
+        : 0n,
     };
   },
 
@@ -5842,6 +5892,9 @@ export const ShardReport: MessageFns<ShardReport> = {
     if (message.copyBytesPerSecond !== 0n) {
       obj.copyBytesPerSecond = message.copyBytesPerSecond.toString();
     }
+    if (message.diskBytes !== 0n) {
+      obj.diskBytes = message.diskBytes.toString();
+    }
     return obj;
   },
 
@@ -5865,6 +5918,7 @@ export const ShardReport: MessageFns<ShardReport> = {
     message.copyBytesPerSecond = (object.copyBytesPerSecond !== undefined && object.copyBytesPerSecond !== null)
       ? BigInt(object.copyBytesPerSecond)
       : 0n;
+    message.diskBytes = (object.diskBytes !== undefined && object.diskBytes !== null) ? BigInt(object.diskBytes) : 0n;
     return message;
   },
 };
