@@ -134,6 +134,24 @@ groups:
           action: Enlarge the volume, remove other files from it, or trim streams. Never delete files in the data directory.
           runbook: docs/monitoring.md#slotcastdisklow
 
+      - alert: SlotcastExtentsMissing
+        expr: max by (cluster) (slotcast_extents_missing) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A node lacks {{ $value }} files with old entries of streams."
+          action: If the number falls, a copy is under way. Otherwise start the nodes that are down, and see `slotcast ctl health`.
+          runbook: docs/monitoring.md#slotcastextentsmissing
+
+      - alert: SlotcastUnforeseenReads
+        expr: max by (cluster) (rate(slotcast_extent_unforeseen_reads_total[5m])) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A node stops {{ $value | printf "%.0f" }} times a second to read old entries from its disk.'
+          action: Find the script that reads old entries of a stream, and read them with plain commands.
+          runbook: docs/monitoring.md#slotcastunforeseenreads
+
       - alert: SlotcastInternalErrors
         expr: sum by (cluster) (increase(slotcast_internal_errors_total[15m])) > 0
         labels: { severity: warning }

@@ -88,6 +88,12 @@ export class Metrics {
     return getOrMake(this.histograms, keyOf(name, labels), () => new Histogram(name, help, labels))
   }
 
+  /** The value of the counter or gauge `name`, which has no labels; 0 if there is none. */
+  read(name: string): number {
+    const value = this.counters.get(name)?.value ?? this.gauges.get(name)?.read()
+    return typeof value === 'number' ? value : 0
+  }
+
   gauge(gauge: Gauge): void {
     this.gauges.set(gauge.name, gauge)
   }

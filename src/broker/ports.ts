@@ -211,7 +211,7 @@ export type BrokerPorts = {
   readonly snapshots?: SnapshotsPort
   /** Absent: there is no disk. */
   readonly backups?: BackupPort
-  /** Bytes of its log and snapshots, and those that can be written before it is full. Absent: there is no disk. */
+  /** Bytes of its files, and those that can be written before it is full. Absent: there is no disk. */
   readonly disk?: { readonly usedBytes: number; readonly freeBytes: number }
   /** Stops this node in order. Absent: SHUTDOWN is refused. */
   readonly shutdown?: () => void

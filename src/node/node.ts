@@ -46,6 +46,7 @@ import { afterTurn } from './after-turn.ts'
 import { peerChannels } from './channels.ts'
 import { NodeControl } from './control.ts'
 import { deliveryMetrics } from './delivery-metrics.ts'
+import { addExtentMetrics } from './extent-metrics.ts'
 import { type Identified, identify } from './identity.ts'
 import { libraryStoreOf } from './libraries.ts'
 import { joinMembers, type NodeMembers } from './members.ts'
@@ -126,6 +127,7 @@ export class Node {
     const slowApplies = new SlowApplyLogger(clock, logger, this.#replicas.all)
     const settings = settingsOf(config, ports.process, level => ports.setLogLevel?.(level))
     this.extents = this.#makeExtents(settings)
+    addExtentMetrics(ports.metrics, this.extents)
     this.#health = this.#makeHealth(slowApplies)
     this.#members = this.#joinMembers()
 

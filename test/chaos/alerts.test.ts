@@ -12,6 +12,7 @@ import { dashboard, lacks, rules } from '../support/monitoring-files.ts'
 import { freePort } from '../support/ports.ts'
 import { until } from '../support/until.ts'
 import { BACKUP_SETTINGS, loseAgent, troubledBackup } from './alert-backup.ts'
+import { EXTENT_SETTINGS, longStream, troubledExtents } from './alert-extents.ts'
 import { Story } from './alert-story.ts'
 import { LocalCluster } from './cluster.ts'
 import { Refused } from './connection.ts'
@@ -20,7 +21,7 @@ import { type SmallDisk, withSmallDisk } from './small-disk.ts'
 
 const MiB = 1024 * 1024
 const settings = {
-  storage: { segment_bytes: 4 * MiB, disk_reserve_bytes: 16 * MiB },
+  storage: { segment_bytes: 4 * MiB, disk_reserve_bytes: 16 * MiB, ...EXTENT_SETTINGS },
   backup: BACKUP_SETTINGS,
   limits: { memory_bytes_max: 160 * MiB },
 }
@@ -125,7 +126,9 @@ async function fullMemoryAndDeadNodes(story: Story): Promise<void> {
   await story.begin('MemoryLow', 'MemoryFull')
   await cluster.node(3).kill()
   const large = 'x'.repeat(MiB)
-  story.loop(0, async () => (await story.add('large', large)) instanceof Refused && sleep(200))
+  // A list, because a stream would move to disk.
+  const push = () => story.ask('large', 'RPUSH', 'large', large)
+  story.loop(0, async () => (await push()) instanceof Refused && sleep(200))
   await story.fires('NodeDown', { instance: story.instance(3) })
   await story.fires('MemoryFull')
   await story.fires('MemoryLow')
@@ -157,13 +160,16 @@ async function provokeAll(
   const streams = await healthy(story)
   // Its writes would not fit on the third disk later.
   await loseAgent(story)
+  await longStream(story)
   await story.begin('CertificateExpires', 'InternalErrors', 'DiskLow')
   expire()
   story.cluster.node(2).signal('SIGUSR2')
   third.fill(28 * MiB)
   await Promise.all([
     troubledGroups(story, streams).then(() => newLeader(story, streams)),
-    troubledBackup(story, agent).then(() => hangingDisk(story)),
+    Promise.all([troubledBackup(story, agent), troubledExtents(story)]).then(() =>
+      hangingDisk(story),
+    ),
     story.fires('InternalErrors'),
     story.fires('DiskLow', { instance: story.instance(3) }),
     story.fires('CertificateExpires', { audience: 'clients' }),

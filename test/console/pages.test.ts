@@ -94,6 +94,8 @@ test(
       assert.equal(await figure(page, 'Length'), grouped(await run('orders', 'XLEN orders')))
       assert.equal(await figure(page, 'Last ID'), '1234-0')
       assert.equal(await figure(page, 'Size'), `${Math.round(kiB)} KiB`)
+      assert.equal(await figure(page, 'In memory'), `${Math.round(kiB)} KiB`)
+      assert.equal(await figure(page, 'On disk'), '0 B')
     })
   },
 )
@@ -105,7 +107,7 @@ test('rates, CPU and memory stand under their titles, in their units', needsChro
     const load = {
       ...{ commandRate: 1_234.4, clients: 7, cpu: 0.256, uptimeMs: 90_000 },
       ...{ memoryBytes: 3 * 2 ** 20, memoryLimitBytes: 2 ** 31 },
-      ...{ diskUsedBytes: 64 * 2 ** 20, diskFreeBytes: 5 * 2 ** 30 },
+      ...{ diskUsedBytes: 64 * 2 ** 20, diskFreeBytes: 5 * 2 ** 30, extentBytes: 48 * 2 ** 20 },
     }
     const json = {
       ...real,
@@ -116,10 +118,19 @@ test('rates, CPU and memory stand under their titles, in their units', needsChro
     await page.route('**/v1/overview', route => route.fulfill({ json }))
     await goTo(page, '')
     await page.reload()
-    const titles = ['Commands', 'Clients', 'CPU', 'Memory', 'Disk used', 'Disk free', 'Uptime']
+    const titles = [
+      'Commands',
+      'Clients',
+      'CPU',
+      'Memory',
+      'Disk used',
+      'Extents',
+      'Disk free',
+      'Uptime',
+    ]
     await settles(
       () => cells(section(page, 'Nodes'), ...titles),
-      [['1,234/s', '7', '26 %', '3 MiB of 2 GiB', '64 MiB', '5 GiB', '1.5 min']],
+      [['1,234/s', '7', '26 %', '3 MiB of 2 GiB', '64 MiB', '48 MiB', '5 GiB', '1.5 min']],
     )
     const charts = ['Written', 'Delivered', 'Write, p99'].map(title => figure(page, title))
     assert.deepEqual(await Promise.all(charts), ['200/s', '2.5/s', '24 ms'])

@@ -43,6 +43,7 @@ export const NodeLoad = z
     memoryLimitBytes: z.number(),
     diskFreeBytes: z.number(),
     diskUsedBytes: z.number(),
+    extentBytes: Count.nullable().describe('The part of `diskUsedBytes` with old entries.'),
     clients: Count,
     commandRate: z.number(),
     writeRate: z.number(),

@@ -177,9 +177,31 @@ export function persistence(context: InfoContext): InfoFields {
   ]
 }
 
-/** The value of a counter that another part of the node keeps. */
+/** The value of a metric that another part of the node keeps. */
 function counted(context: InfoContext, name: string): number {
-  return context.ports.metrics.counters.get(name)?.value ?? 0
+  return context.ports.metrics.read(name)
+}
+
+const EXTENT_METRICS = [
+  'extents',
+  'extent_bytes',
+  'extent_bytes_dropped',
+  'extent_bytes_unwritten',
+  'extent_cache_bytes',
+  'extent_cache_pinned_bytes',
+  'extent_cache_hits_total',
+  'extent_cache_misses_total',
+  'extent_unforeseen_reads_total',
+  'apply_waited_seconds_total',
+  'extents_missing',
+  'extents_repaired_total',
+  'extent_scrubbed_bytes_total',
+  'snapshot_extents_received_total',
+]
+
+/** A section that Redis does not have: the entries of streams on this node's disk. */
+export function extents(context: InfoContext): InfoFields {
+  return EXTENT_METRICS.map(name => [name, Number(counted(context, name).toFixed(3))])
 }
 
 /** Keys that expired in the shards that this node leads, since it has had their replicas. */

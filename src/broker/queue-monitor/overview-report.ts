@@ -20,6 +20,7 @@ function* loadOf({ cpu, commandRate }: Load, partContext: PartContext): Sliced<N
     memoryLimitBytes: settings.memoryBytesMax,
     diskFreeBytes: ports.disk?.freeBytes ?? 0,
     diskUsedBytes: ports.disk?.usedBytes ?? 0,
+    extentBytes: ports.metrics.read('extent_bytes'),
     clients: sessions.size,
   }
 }

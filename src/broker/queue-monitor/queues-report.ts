@@ -101,6 +101,7 @@ function rowOf(candidate: Candidate, sort: Sort, { now, node }: PartContext): Qu
     ...{ key, node, type: value.type, shard: tracker.id },
     length: figure('length'),
     bytes: figure('bytes'),
+    diskBytes: stream?.storedBytes ?? 0,
     writeRate: tracker.changes.writeRate(key, now) === null ? null : figure('rate'),
     oldestAt: stream && timeOfId(stream.firstId()),
     firstId: stream && formatId(stream.firstId()),

@@ -63,6 +63,8 @@ const QUEUE = recordOf({
   type: word<'stream' | 'list'>(),
   length: WHOLE,
   bytes: WHOLE,
+  /** The part of `bytes` that is in extents. Absent in the part of a node with an older build. */
+  diskBytes: orNull(WHOLE),
   writeRate: orNull(DECIMAL),
   oldestAt: orNull(WHOLE),
   firstId: orNull(TEXT),
@@ -130,6 +132,8 @@ const NODE_LOAD = recordOf({
   memoryLimitBytes: WHOLE,
   diskFreeBytes: WHOLE,
   diskUsedBytes: WHOLE,
+  /** Absent in the part of a node with an older build. */
+  extentBytes: orNull(WHOLE),
   clients: WHOLE,
   commandRate: DECIMAL,
   writeRate: DECIMAL,

@@ -130,7 +130,11 @@ function Nodes({ nodes }: { nodes: readonly OverviewNode[] }) {
         ),
         figure('Disk used', ({ load }) => size(load?.diskUsedBytes), {
           ...minor,
-          hint: 'Log and snapshots',
+          hint: 'Log, snapshots and extents',
+        }),
+        figure('Extents', ({ load }) => size(load?.extentBytes), {
+          ...minor,
+          hint: 'Old entries of streams, which are on disk and not in memory',
         }),
         figure('Disk free', ({ load }) => size(load?.diskFreeBytes), {
           hint: 'Excluding the reserve that the node keeps free',

@@ -23,6 +23,7 @@ export function queueFacts(queue: Queue) {
 
 /** @param nameMax longer names are cut */
 export function printQueues(queues: readonly Queue[], nameMax = Number.POSITIVE_INFINITY): string {
+  const hasDisk = queues.some(({ diskBytes }) => diskBytes > 0n)
   const rows = queues.map(queue => {
     const name = shownName(queue.key)
     const oldestAt = msOf(queue.oldestAt)
@@ -33,6 +34,7 @@ export function printQueues(queues: readonly Queue[], nameMax = Number.POSITIVE_
       `${queue.length}`,
       rateText(queue.writeRate),
       bytesText(queue.bytes),
+      ...(hasDisk ? [queue.diskBytes > 0n ? bytesText(queue.diskBytes) : '-'] : []),
       ageText(oldestAt === null ? null : Date.now() - oldestAt),
       ofGroups(queue.groupCount),
       ofGroups(queue.lag),
@@ -40,8 +42,9 @@ export function printQueues(queues: readonly Queue[], nameMax = Number.POSITIVE_
       stateText(queue.state, queue.deliveryRate) || '-',
     ]
   })
+  const sizes = hasDisk ? 'SIZE> ON-DISK>' : 'SIZE>'
   return columns(
-    'NAME TYPE LENGTH> IN/S> SIZE> OLDEST> GROUPS> LAG> PENDING> STATE'.split(' '),
+    `NAME TYPE LENGTH> IN/S> ${sizes} OLDEST> GROUPS> LAG> PENDING> STATE`.split(' '),
     rows,
   )
 }

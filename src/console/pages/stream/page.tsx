@@ -42,6 +42,8 @@ export function StreamPage({ name: key }: { name: Bytes }) {
             <Facts
               of={{
                 Size: size(data.bytes),
+                'In memory': size(data.bytes - (data.diskBytes ?? 0)),
+                'On disk': size(data.diskBytes),
                 'Oldest entry': data.oldestAt === null ? null : ago(data.oldestAt),
                 'Last ID': data.lastId,
                 Retention: data.settings && retentionOf(data.settings),

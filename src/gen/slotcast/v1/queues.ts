@@ -24,7 +24,7 @@ export interface Queue {
   type: string;
   /** The number of entries or elements. */
   length: bigint;
-  /** The estimated memory, as MEMORY USAGE returns it. */
+  /** The estimated size in memory and on disk together, as MEMORY USAGE returns it. */
   bytes: bigint;
   /** The entries added per second; unset if unknown. */
   writeRate?:
@@ -51,7 +51,11 @@ export interface Queue {
   /** The ID of the last entry; empty for lists and empty streams. */
   lastId: string;
   /** The entries that its groups deliver per second; unset if it has no groups. */
-  deliveryRate?: number | undefined;
+  deliveryRate?:
+    | number
+    | undefined;
+  /** The part of `bytes` that is only on disk: the old entries of a long stream. */
+  diskBytes: bigint;
 }
 
 /** Something that is wrong with a group. */
@@ -169,7 +173,7 @@ export interface NodeLoad {
   memoryLimitBytes: bigint;
   /** The free space on the disk of its data directory. */
   diskFreeBytes: bigint;
-  /** The size of its log and its snapshots. */
+  /** The size of its log, its snapshots and its extents. */
   diskUsedBytes: bigint;
   /** The number of client sessions. */
   clients: bigint;
@@ -179,6 +183,8 @@ export interface NodeLoad {
   writeRate: number;
   /** The entries delivered per second in the shards that it leads. */
   deliveryRate: number;
+  /** The size of its extents, the files with old entries of streams. */
+  extentBytes: bigint;
 }
 
 /** One figure over time. */
@@ -206,6 +212,7 @@ function createBaseQueue(): Queue {
     firstId: "",
     lastId: "",
     deliveryRate: undefined,
+    diskBytes: 0n,
   };
 }
 
@@ -270,6 +277,12 @@ export const Queue: MessageFns<Queue> = {
     }
     if (message.deliveryRate !== undefined) {
       writer.uint32(121).double(message.deliveryRate);
+    }
+    if (message.diskBytes !== 0n) {
+      if (BigInt.asUintN(64, message.diskBytes) !== message.diskBytes) {
+        throw new globalThis.Error("value provided for field message.diskBytes of type uint64 too large");
+      }
+      writer.uint32(128).uint64(message.diskBytes);
     }
     return writer;
   },
@@ -407,6 +420,14 @@ export const Queue: MessageFns<Queue> = {
             message.deliveryRate = reader.double();
             continue;
           }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.diskBytes = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -460,6 +481,11 @@ export const Queue: MessageFns<Queue> = {
         : isSet(object.delivery_rate)
         ? globalThis.Number(object.delivery_rate)
         : undefined,
+      diskBytes: isSet(object.diskBytes)
+        ? BigInt(object.diskBytes)
+        : isSet(object.disk_bytes)
+        ? BigInt(object.disk_bytes)
+        : 0n,
     };
   },
 
@@ -510,6 +536,9 @@ export const Queue: MessageFns<Queue> = {
     if (message.deliveryRate !== undefined) {
       obj.deliveryRate = floatToJson(message.deliveryRate);
     }
+    if (message.diskBytes !== 0n) {
+      obj.diskBytes = message.diskBytes.toString();
+    }
     return obj;
   },
 
@@ -537,6 +566,7 @@ export const Queue: MessageFns<Queue> = {
     message.firstId = object.firstId ?? "";
     message.lastId = object.lastId ?? "";
     message.deliveryRate = object.deliveryRate ?? undefined;
+    message.diskBytes = (object.diskBytes !== undefined && object.diskBytes !== null) ? BigInt(object.diskBytes) : 0n;
     return message;
   },
 };
@@ -1374,6 +1404,7 @@ function createBaseNodeLoad(): NodeLoad {
     commandRate: 0,
     writeRate: 0,
     deliveryRate: 0,
+    extentBytes: 0n,
   };
 }
 
@@ -1429,6 +1460,12 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     }
     if (message.deliveryRate !== 0) {
       writer.uint32(97).double(message.deliveryRate);
+    }
+    if (message.extentBytes !== 0n) {
+      if (BigInt.asUintN(64, message.extentBytes) !== message.extentBytes) {
+        throw new globalThis.Error("value provided for field message.extentBytes of type uint64 too large");
+      }
+      writer.uint32(104).uint64(message.extentBytes);
     }
     return writer;
   },
@@ -1542,6 +1579,14 @@ export const NodeLoad: MessageFns<NodeLoad> = {
             message.deliveryRate = reader.double();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.extentBytes = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1596,6 +1641,11 @@ export const NodeLoad: MessageFns<NodeLoad> = {
         : isSet(object.delivery_rate)
         ? globalThis.Number(object.delivery_rate)
         : 0,
+      extentBytes: isSet(object.extentBytes)
+        ? BigInt(object.extentBytes)
+        : isSet(object.extent_bytes)
+        ? BigInt(object.extent_bytes)
+        : 0n,
     };
   },
 
@@ -1637,6 +1687,9 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     if (message.deliveryRate !== 0) {
       obj.deliveryRate = floatToJson(message.deliveryRate);
     }
+    if (message.extentBytes !== 0n) {
+      obj.extentBytes = message.extentBytes.toString();
+    }
     return obj;
   },
 
@@ -1667,6 +1720,9 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     message.commandRate = object.commandRate ?? 0;
     message.writeRate = object.writeRate ?? 0;
     message.deliveryRate = object.deliveryRate ?? 0;
+    message.extentBytes = (object.extentBytes !== undefined && object.extentBytes !== null)
+      ? BigInt(object.extentBytes)
+      : 0n;
     return message;
   },
 };

@@ -32,6 +32,7 @@ function queueOf(queue: reports.Queue): messages.Queue {
     ...queue,
     ...counts(queue, 'length', 'bytes', 'groupCount', 'lag', 'pending'),
     key: bytesOf(queue.key),
+    diskBytes: BigInt(queue.diskBytes ?? 0),
     writeRate: queue.writeRate ?? undefined,
     oldestAt: timeOf(queue.oldestAt),
     state: queue.state ?? '',
@@ -78,6 +79,7 @@ function loadOf({ uptimeMs, ...load }: reports.NodeLoad): messages.NodeLoad {
   return {
     ...load,
     ...counts(load, 'memoryBytes', 'memoryLimitBytes', 'diskFreeBytes', 'diskUsedBytes', 'clients'),
+    extentBytes: BigInt(load.extentBytes ?? 0),
     uptime: timeOf(uptimeMs),
   }
 }

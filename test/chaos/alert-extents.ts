@@ -1,0 +1,42 @@
+// The causes of the alerts of extents, for alerts.test.ts.
+
+import assert from 'node:assert/strict'
+import { rmSync } from 'node:fs'
+import { until } from '../support/until.ts'
+import type { Story } from './alert-story.ts'
+import { Refused } from './connection.ts'
+import { awaitExtents, extentNames, extentPath } from './long-stream.ts'
+import { PATIENCE_MS } from './prometheus.ts'
+
+const KiB = 1024
+const KEY = 'history'
+
+/** The other streams of the story stay below this size of an extent. */
+export const EXTENT_SETTINGS = { extent_bytes: 1024 * KiB, extent_cache_bytes: 128 * KiB }
+
+/** Gives a stream one extent, which all nodes have written. */
+export async function longStream(story: Story): Promise<void> {
+  const { cluster } = story
+  for (let i = 0; i < 10; i += 1) await story.add(KEY, 'x'.repeat(256 * KiB))
+  await awaitExtents(cluster, KEY, 1)
+  const isWritten = (): boolean => cluster.nodes.every(node => extentNames(node).length > 0)
+  await until(isWritten, 'all nodes have an extent', PATIENCE_MS, 50)
+}
+
+/** After `longStream`, a script reads its history again and again. Then that is deleted on all nodes. */
+export async function troubledExtents(story: Story): Promise<void> {
+  await story.begin('UnforeseenReads', 'ExtentsMissing')
+  const script = "return #redis.call('XRANGE', KEYS[1], '-', '+')"
+  const isFiring = async (): Promise<boolean> => {
+    await story.ask(KEY, 'EVAL_RO', script, 1, KEY)
+    return (await story.firing('UnforeseenReads')).length > 0
+  }
+  await until(isFiring, 'UnforeseenReads', PATIENCE_MS, 200)
+  await story.fires('UnforeseenReads')
+  for (const node of story.cluster.nodes)
+    for (const name of extentNames(node)) rmSync(extentPath(node, name))
+  const reply = await story.ask(KEY, 'XRANGE', KEY, '-', '+')
+  assert.equal(reply instanceof Refused && reply.word, 'DATALOSS')
+  await story.fires('ExtentsMissing')
+  await story.ask(KEY, 'DEL', KEY)
+}
