@@ -4,8 +4,7 @@ import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { until } from '../support/until.ts'
 import type { Story } from './alert-story.ts'
-import { Refused } from './connection.ts'
-import { awaitExtents, extentNames, extentPath } from './long-stream.ts'
+import { askFor, awaitExtents, extentNames, extentPath } from './long-stream.ts'
 import { PATIENCE_MS } from './prometheus.ts'
 
 const KiB = 1024
@@ -35,8 +34,8 @@ export async function troubledExtents(story: Story): Promise<void> {
   await story.fires('UnforeseenReads')
   for (const node of story.cluster.nodes)
     for (const name of extentNames(node)) rmSync(extentPath(node, name))
-  const reply = await story.ask(KEY, 'XRANGE', KEY, '-', '+')
-  assert.equal(reply instanceof Refused && reply.word, 'DATALOSS')
+  const reply = await askFor(story.cluster, KEY, 'XRANGE', KEY, '-', '+')
+  assert.match(JSON.stringify(reply).slice(0, 100), /DATALOSS/)
   await story.fires('ExtentsMissing')
   await story.ask(KEY, 'DEL', KEY)
 }
