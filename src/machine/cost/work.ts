@@ -203,6 +203,8 @@ const WORK: Readonly<Record<string, Work>> = {
   'xinfo|entry': told,
   'xinfo|settings': stepped,
   'xinfo|groups': told,
+  // It looks at each extent, which usually holds a thousand entries or more.
+  'xinfo|storage': ({ size }) => Math.ceil(size / 1_000) * LOOK,
   'xinfo|stream': told,
   xpending: taken,
   xrange: entries,
