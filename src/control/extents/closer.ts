@@ -3,6 +3,7 @@
 // The rule is this node's own and may change at any time, because replicas only follow the log.
 
 import type { Argv } from '../../base/argv.ts'
+import { slotOfKey } from '../../base/slot.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import { loadCommand } from '../../machine/load/steps.ts'
@@ -98,7 +99,8 @@ export class Closer {
     const stream = keyspace.inspect(key)
     this.#budget.looks -= 1
     if (stream?.type !== 'stream' || hasDelayed(stream)) return
-    if (!this.#shard.replica.requests.slots.servesKey(key)) return
+    // The hidden keys of a move must stay as their source has them.
+    if (!this.#shard.replica.requests.slots.serves(slotOfKey(key))) return
     const inDatabase = (argv: Argv): Argv => Object.assign(argv, { database: keyspace.number })
     this.#close(stream.runs, (id, bytes) => inDatabase(closeCommand(key, id, bytes)))
     if (now === null) return
