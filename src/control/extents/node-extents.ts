@@ -5,7 +5,7 @@ import { EXTENTS_LEVEL } from '../../base/level.ts'
 import type { Histogram } from '../../base/metrics.ts'
 import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Machine } from '../../machine/machine.ts'
-import type { ExtentOwner } from '../../machine/stream/extents/extent.ts'
+import type { Extent, ExtentOwner } from '../../machine/stream/extents/extent.ts'
 import { ExtentCache } from '../../machine/stream/extents/extent-cache.ts'
 import type { PeerChannel } from '../../replica/loop/channels.ts'
 import { READS_MAX } from '../../storage/extent-store.ts'
@@ -40,7 +40,7 @@ type Hosted = {
   readonly shard: MovingShard
   readonly closer: Closer
   /** As of the last review. */
-  reviewed: { readonly applied: number; readonly count: number; readonly namedBytes: number }
+  reviewed: { readonly applied: number; readonly named: readonly Extent[]; readonly bytes: number }
 }
 
 export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
@@ -107,7 +107,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   hosted(shard: MovingShard): void {
     const extents = this.#byTable.get(shard.machine.extents) as ReplicaExtents
     const closer = new Closer(this.#ports, shard, this.#options.extentBytes)
-    const reviewed = { applied: -1, count: 0, namedBytes: 0 }
+    const reviewed = { applied: -1, named: [], bytes: 0 }
     this.#hosted.set(extents.shard, { extents, shard, closer, reviewed })
     this.#reviewAt = 0
     extents.start()
@@ -123,8 +123,8 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   get figures(): { readonly count: number; readonly bytes: number; readonly droppedBytes: number } {
     const sum = { count: 0, bytes: 0, droppedBytes: 0 }
     for (const { reviewed } of this.#hosted.values()) {
-      sum.count += reviewed.count
-      sum.bytes += reviewed.namedBytes
+      sum.count += reviewed.named.length
+      sum.bytes += reviewed.bytes
     }
     sum.droppedBytes = Math.max(0, this.#ports.storage.extents.bytes - sum.bytes)
     return sum
@@ -279,18 +279,17 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
       const { machine, replica } = hosted.shard
       if (hosted.reviewed.applied !== replica.applied) {
         const named = table.known.size === 0 ? [] : machine.namedExtents()
-        hosted.reviewed = {
-          applied: replica.applied,
-          count: named.length,
-          namedBytes: sizeOfAll(named),
-        }
+        hosted.reviewed = { applied: replica.applied, named, bytes: sizeOfAll(named) }
       }
-      const dropped = table.bytes - hosted.reviewed.namedBytes
-      if (dropped === 0 || replica.applied <= recordedIndex) continue
+      const dropped = hosted.extents.unneededBytes(replica.applied, hosted.reviewed.named)
+      if (dropped === 0) continue
       const snapshot = storage.snapshots.newest(id)
       const cost = snapshot === null ? 0 : storage.snapshots.size(id, snapshot)
       const least = storage.full ? 0 : Math.max(cost, DROPPED_EXTENTS_MIN * this.#fullBytes)
-      if (dropped >= least) wantSnapshot(id)
+      if (dropped < least) continue
+      // A full disk takes no writes, so a new entry for another snapshot may never come.
+      if (replica.applied > recordedIndex) wantSnapshot(id)
+      else if (storage.full && !replica.isDamaged) hosted.extents.sweepNow()
     }
   }
 

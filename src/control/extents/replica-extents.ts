@@ -59,6 +59,8 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   readonly #candidates = new Map<Index, Manifest>()
   #taking: Waiting<WrittenDone> | null = null
   #arrival: Arrival | null = null
+  /** The table's serial when a snapshot began to arrive whose list of extents is not complete yet. */
+  #expectedAfter = Infinity
   #isSweepDue = false
 
   constructor(ports: ExtentPorts, parts: SharedParts, shard: ShardId, machine: Machine) {
@@ -142,6 +144,13 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     this.#checkTaking(this.#taking)
   }
 
+  expect(): () => void {
+    this.#expectedAfter = this.table.serial
+    return () => {
+      this.#expectedAfter = Infinity
+    }
+  }
+
   receive(
     from: NodeId,
     index: Index,
@@ -150,6 +159,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   ): () => void {
     this.#endArrival()
     this.beginSnapshot(index, extents)
+    this.#expectedAfter = Infinity
     const all = extents as readonly Extent[]
     const lacking = all.filter(each => each.image === null && !this.#hasFile(each))
     const asked = new Set(lacking.filter(({ flaws }) => flaws === null))
@@ -302,11 +312,32 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     this.#isSweepDue = manifest !== undefined
   }
 
+  /** The lists of readers, and of the snapshots in the making that are later than `index`. */
+  #inUseAfter(index: Index): (readonly Extent[])[] {
+    const later = [...this.#candidates].filter(([other]) => other > index)
+    return [...later.map(([, { extents }]) => extents), ...this.table.holds]
+  }
+
+  /** Bytes that a snapshot at `index` with the extents `named` would free, also of files from before the start. */
+  unneededBytes(index: Index, named: readonly Extent[]): number {
+    const files = this.#store.filesOf(this.shard)
+    const { known } = this.table
+    if (files.size <= named.length && known.size <= named.length) return 0
+    const sizes = new Map(files)
+    for (const { name, size, image } of known.values()) if (image !== null) sizes.set(name, size)
+    for (const { name } of [named, ...this.#inUseAfter(index)].flat()) sizes.delete(name)
+    return [...sizes.values()].reduce((sum, size) => sum + size, 0)
+  }
+
+  /** Removes what the recorded snapshot does not need. That includes what a broken transfer has left. */
+  sweepNow(): void {
+    if (this.#expectedAfter === Infinity) this.#sweep()
+  }
+
   #sweep(): void {
     const { shard, table } = this
-    const { extents, serial } = this.#recorded
-    const lists = [...this.#candidates.values()].map(each => each.extents)
-    const named = new Set([extents, ...lists, ...table.holds].flat())
+    const serial = Math.min(this.#recorded.serial, this.#expectedAfter)
+    const named = new Set([this.#recorded.extents, ...this.#inUseAfter(0)].flat())
     this.#isSweepDue = false
     for (const extent of table.known.values())
       if (extent.serial <= serial && !named.has(extent)) this.#forget(extent)

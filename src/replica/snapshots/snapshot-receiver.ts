@@ -33,7 +33,7 @@ type Receiving = {
   readonly queue: SnapshotChunk[]
   /** A write of the file is in flight. */
   writing: boolean
-  /** Ends the copy of its extents; null: that has not begun. */
+  /** Tells the keeper that its extents are not needed any more. */
   endCopy: (() => void) | null
   /** The whole file is on disk. */
   durable: boolean
@@ -144,15 +144,16 @@ export class SnapshotReceiver {
       return null
     }
     const writer = replica.machine.restore()
+    const keeper = replica.machine.keeper ?? null
     const receiving: Receiving = {
       from,
       index,
       term,
       draft,
       writer,
-      keeper: replica.machine.keeper ?? null,
+      keeper,
       isWhole: false,
-      endCopy: null,
+      endCopy: keeper?.expect() ?? null,
       offset: 0,
       queue: [],
       writing: false,
