@@ -11,6 +11,7 @@ import { Metrics } from '../../src/base/metrics.ts'
 import { EXIT_REMOVED } from '../../src/base/roster.ts'
 import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId } from '../../src/base/types.ts'
+import { Unreadable } from '../../src/machine/stream/extents/extent-table.ts'
 import { type JoinPorts, joinCluster } from '../../src/node/join.ts'
 import type { Node } from '../../src/node/node.ts'
 import type { NodePorts } from '../../src/node/ports.ts'
@@ -21,6 +22,7 @@ import { strictFaults } from '../support/strict-faults.ts'
 import { type Build, PRESENT } from './build.ts'
 import type { World } from './client.ts'
 import type { ArgvBuilder, Front } from './connection.ts'
+import { ExtentInvariants } from './extent-invariants.ts'
 import { FakeDisk } from './fake-disk.ts'
 import type { InvariantFailure } from './findings.ts'
 import { MachineClock, Process } from './host.ts'
@@ -65,6 +67,8 @@ export class SimNode {
   build: Build = PRESENT
   installed: Build = PRESENT
   lives = 0
+  /** Of its last life. */
+  metrics = new Metrics()
   /** The node's disk was made to fail or to fill up: it may refuse to run. */
   diskTroubled = false
   /** The node's disk was damaged at rest: it may find itself corrupt. */
@@ -120,6 +124,7 @@ export class Cluster implements World {
   readonly links: Links
   readonly network: SimNetwork
   readonly invariants: Invariants
+  readonly extents: ExtentInvariants = new ExtentInvariants(this)
   readonly knobs: Knobs
   /** All machines that there ever were. A machine has the number of its node. */
   readonly nodes: NodeId[] = []
@@ -143,7 +148,9 @@ export class Cluster implements World {
     this.network.onAccept = (node, hello) => this.invariants.accepted(node, hello)
     while (this.nodes.length < knobs.nodes) this.addMachine()
     scheduler.afterEvent = node => {
-      if (node > 0 && node <= this.nodes.length) this.invariants.checkNode(node)
+      if (node <= 0 || node > this.nodes.length) return
+      this.invariants.checkNode(node)
+      this.extents.check(this.machine(node))
     }
   }
 
@@ -223,6 +230,7 @@ export class Cluster implements World {
         if (error !== null) throw error
         machine.node = machine.build.startNode(ports, config)
         this.invariants.began(id, machine.node)
+        this.extents.check(machine)
       }),
     )
   }
@@ -297,6 +305,7 @@ export class Cluster implements World {
   }
 
   #expireDue(machine: SimNode, dark: boolean): void {
+    this.extents.count(machine)
     machine.process?.kill()
     machine.process = null
     machine.node = null
@@ -317,8 +326,10 @@ export class Cluster implements World {
     const excused = isRemoved
       ? this.map.removed.has(machine.id)
       : (error instanceof Exit && machine.diskTroubled) ||
+        (error instanceof Unreadable && this.extents.mayLack(machine)) ||
         (error.name === 'OperationalError' && this.#isExcused(machine, error as OperationalError))
     if (!excused) throw this.#nameOf(error, machine.id)
+    if (error instanceof Unreadable) this.invariants.counts.add('ended by a damaged extent')
     this.scheduler.tell(machine.id, `ends: ${error.message}`)
     this.#expireDue(machine, false)
     machine.disk.kill()
@@ -351,12 +362,13 @@ export class Cluster implements World {
 
   #portsOf(machine: SimNode, process: Process): NodePorts {
     const pid = machine.id * 1_000 + machine.lives
+    machine.metrics = new Metrics()
     return {
       clock: process,
       random: this.#prng.fork(`node${machine.id}/${machine.lives}`),
       disk: machine.disk.view(),
       logger: new ScenarioLogger(this.scheduler, machine.id, {}),
-      metrics: new Metrics(),
+      metrics: machine.metrics,
       network: (listener, identity) =>
         this.network.attach(process, listener, identity, machine.build),
       processes: {

@@ -16,7 +16,7 @@ const WITHIN_US = 20_000_000
 const ATTEMPTS = 3
 
 /** Asks one node one thing after the other, as a client with READONLY does. */
-class NodeReader {
+export class NodeReader {
   readonly #cluster: Cluster
   readonly #connection: Connection
   #reply: Plain | undefined = undefined
@@ -38,7 +38,7 @@ class NodeReader {
   /** A leadership that moves meanwhile makes the answer a redirect; the next is the replica's own. */
   ask(args: ArgvBuilder): Plain {
     for (let left = ATTEMPTS; ; left -= 1) {
-      const reply = this.#askOnce(args)
+      const reply = this.tryAsk(args)
       if (reply !== undefined && !(reply instanceof Refused)) return reply
       const said = formatPlain(reply ?? 'nothing')
       if (left === 0 || !(reply instanceof Refused) || reply.word !== 'MOVED')
@@ -46,7 +46,8 @@ class NodeReader {
     }
   }
 
-  #askOnce(args: ArgvBuilder): Plain | undefined {
+  /** Undefined: no reply came. */
+  tryAsk(args: ArgvBuilder): Plain | undefined {
     const { scheduler } = this.#cluster
     this.#reply = undefined
     this.#tag += 1

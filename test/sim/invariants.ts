@@ -156,6 +156,14 @@ export class Invariants {
     }
   }
 
+  isWorn(id: NodeId): boolean {
+    return this.#worn.has(id)
+  }
+
+  get isMute(): boolean {
+    return this.#isMute
+  }
+
   /** From now on nothing is looked at: for what happens once promises were broken from outside. */
   mute(): void {
     this.#isMute = true

@@ -26,6 +26,7 @@ export type FaultName =
   | 'disk-full'
   | 'sync-error'
   | 'bit-flip'
+  | 'extent-rot'
   | 'wipe'
   | 'old-copy'
   | 'transfer'
@@ -90,6 +91,8 @@ export type Knobs = {
   readonly writers: number
   readonly consumers: number
   readonly padding: number
+  /** `stream-node-max-entries`. Only whole blocks go into extents. Absent: its default. */
+  readonly blockEntries?: number
   /** CPU time of one event of a node. */
   readonly eventCost: Us
   readonly drift: number
@@ -121,6 +124,7 @@ const FAULT_TABLE: readonly (readonly [FaultName, number, Us, Us])[] = [
   ['disk-full', 0.2, 2 * SECOND, 8 * SECOND],
   ['sync-error', 0.15, 3 * SECOND, 10 * SECOND],
   ['bit-flip', 0.2, 3 * SECOND, 10 * SECOND],
+  ['extent-rot', 0.4, SECOND / 5, 3 * SECOND],
   ['wipe', 0.06, 5 * SECOND, 15 * SECOND],
   ['old-copy', 0.12, SECOND, 8 * SECOND],
   ['transfer', 0.3, 1 * SECOND, 5 * SECOND],
@@ -173,6 +177,18 @@ export function withoutSlots(knobs: Knobs, noSlots: NonNullable<Knobs['noSlots']
   }
 }
 
+/** Turns a run into one whose streams have many extents. */
+export function withExtents(knobs: Knobs): Knobs {
+  const { storage, workloads, blockEntries = 1 } = knobs
+  const kept = [...workloads].filter(part => part === 'pairs' || EXTRAS.includes(part))
+  return {
+    ...knobs,
+    storage: { ...storage, extentBytes: storage.extentBytes === 256 ? 256 : 64 },
+    blockEntries: Math.min(blockEntries, 4),
+    workloads: new Set(['streams', 'groups', ...kept]),
+  }
+}
+
 /** Changes need time and a majority. So the run is longer, and has fewer faults and operations in a second. */
 function withOperator(knobs: Knobs, prng: Prng): Knobs {
   const verbs = new Map<Verb, Us>()
@@ -218,6 +234,7 @@ function drawCluster(seed: Prng): Knobs {
     writers: prng.between(2, 4),
     consumers: prng.between(2, 4),
     padding: prng.pick([0, 100, 2_000, 12_000]),
+    blockEntries: seed.fork('blocks').pick([1, 2, 3, 5, 100]),
     eventCost: prng.pick([0, 1, 5, 50, 300]),
     drift: prng.pick([0, 0, 0.0001, 0.01]),
     faults: drawFaults(seed.fork('faults')),
@@ -277,7 +294,7 @@ function drawStorage(prng: Prng): Knobs['storage'] {
     logTailBytes: prng.pick([0, 1_000, 1_000_000]),
     cacheBytes: prng.pick([0, 2_000, 1_000_000]),
     diskReserveBytes: 64 * KiB,
-    extentBytes: prng.pick([0, 256, 256, 2_000]),
+    extentBytes: prng.pick([0, 64, 256, 2_000]),
     spanBytes: prng.pick([1, 512]),
     extentCacheBytes: prng.pick([1, 4_000, 1_000_000]),
     scrubMs: prng.pick([0, 5_000]),

@@ -6,6 +6,7 @@
 //   --planted [--plant NAME]  every planted bug in turn, or one: each must be caught
 //   --operator                every seed has an operator, who changes the cluster (operator.ts)
 //   --no-slots refuse|forward every seed is a cluster without slots, whose followers do that with writes
+//   --extents                 every seed has streams with tiny extents
 //   --workers N               processes for --seeds
 //   --stop                    ends at the first failure
 //
@@ -28,6 +29,7 @@ const { values } = parseArgs({
     part: { type: 'string' },
     trace: { type: 'boolean', default: false },
     operator: { type: 'boolean', default: false },
+    extents: { type: 'boolean', default: false },
     'no-slots': { type: 'string' },
     stop: { type: 'boolean', default: false },
   },
@@ -38,12 +40,14 @@ if (noSlots !== undefined && noSlots !== 'refuse' && noSlots !== 'forward')
   throw new Error('--no-slots takes refuse or forward')
 const options: RunOptions = {
   ...(values.operator && { isOperated: true }),
+  ...(values.extents && { hasExtents: true }),
   ...(noSlots !== undefined && { noSlots }),
 }
 /** The flags that change a run. */
 const flags = [
   ...(values.plant === undefined ? [] : ['--plant', values.plant]),
   ...(values.operator ? ['--operator'] : []),
+  ...(values.extents ? ['--extents'] : []),
   ...(noSlots === undefined ? [] : ['--no-slots', noSlots]),
 ]
 

@@ -9,6 +9,7 @@ import type { NodeId } from '../../src/base/types.ts'
 import type { Client } from './client.ts'
 import { type Cluster, DATA_DIR, type SimNode } from './cluster.ts'
 import { DiskDamage } from './disk-damage.ts'
+import { EXTENTS_DIR } from './extent-invariants.ts'
 import { type FakeDisk, SHELF } from './fake-disk.ts'
 import { Counts } from './findings.ts'
 import type { FaultName } from './knobs.ts'
@@ -137,6 +138,7 @@ export class Nemesis {
     'disk-full': prng => this.#fillDisk(prng),
     'sync-error': prng => this.#failSync(prng),
     'bit-flip': prng => this.#damage(prng),
+    'extent-rot': prng => this.#rotExtent(prng),
     wipe: prng => this.#wipe(prng),
     'old-copy': prng => this.#goBack(prng),
     transfer: prng => this.#transfer(prng),
@@ -166,7 +168,7 @@ export class Nemesis {
     return true
   }
 
-  /** Power of `all` goes between a write of `node` to its log, or to the next segment, and the sync. */
+  /** Power of `all` goes between a write of `node` to its log, the next segment or an extent, and the sync. */
   #crashInWrite(prng: Prng, node: NodeId, all: readonly NodeId[]): boolean {
     const { scheduler } = this.#cluster
     const { faults } = this.#cluster.machine(node).disk
@@ -178,7 +180,7 @@ export class Nemesis {
       for (const each of all) this.#crash(prng, each, 'power')
     }
     faults.before = (operation, path) => {
-      if (operation !== 'write' || !path.includes('/wal/')) return
+      if (operation !== 'write' || !/\/(wal|extents)\//.test(path)) return
       faults.before = null
       // The sync comes later than this event.
       scheduler.after(0, 0, 'power cut', cut)
@@ -366,6 +368,22 @@ export class Nemesis {
     this.#cluster.invariants.damaged(machine.id)
     this.#cluster.scheduler.tell(machine.id, `bit ${target.bit} of ${target.path} flips`)
     this.#later(prng.logBetween(20_000, 2 * SECOND), () => this.#cluster.start(machine.id))
+    return true
+  }
+
+  /** Flips a bit in an extent of a fragile machine, or removes the file, while the node runs. */
+  #rotExtent(prng: Prng): boolean {
+    if (this.fragile.length === 0) return false
+    const { id, disk } = this.#cluster.machine(prng.pick(this.fragile))
+    const paths = disk.paths().filter(path => path.startsWith(EXTENTS_DIR) && path.endsWith('.ext'))
+    if (paths.length === 0) return false
+    const path = prng.pick(paths)
+    // The file's header has its size. Zeros may follow.
+    const bit = prng.chance(0.2) ? null : prng.below(disk.bytes(path).readUInt32LE(8) * 8 || 1)
+    if (bit === null || bit >= disk.inode(path).size * 8) disk.fail(path)
+    else disk.flipBit(path, bit)
+    this.#cluster.extents.damaged(id)
+    this.#cluster.scheduler.tell(id, bit === null ? `loses ${path}` : `bit ${bit} of ${path} flips`)
     return true
   }
 

@@ -6,7 +6,7 @@
 //   quiet      actors go on for a while: a cluster that only survives is not enough
 //   liveness   within ten election timeouts every operation is answered and all replicas are equal
 //   work       all that an operator began ends, and leaves nothing behind
-//   checks     last reads from every replica, and both checkers over the whole history
+//   checks     last reads from every replica, both checkers over the whole history, and a last sweep
 //
 // A run is one synchronous call. Whatever goes wrong ends it with a line that
 // says what, and the story of the last events.
@@ -20,11 +20,12 @@ import type { Actor } from './actor.ts'
 import { type Build, FIRST_LEVEL_ONLY, PRESENT } from './build.ts'
 import { CLIENTS_FROM, Client } from './client.ts'
 import { Cluster } from './cluster.ts'
+import { expectSwept, setBlockEntries } from './extent-steps.ts'
 import { askAll, readAll } from './final-reads.ts'
 import { Counts } from './findings.ts'
 import { groupTask } from './group-actors.ts'
 import { JobEnding } from './job-ending.ts'
-import { drawKnobs, formatKnobs, type Knobs, withoutSlots } from './knobs.ts'
+import { drawKnobs, formatKnobs, type Knobs, withExtents, withoutSlots } from './knobs.ts'
 import { CALM } from './links.ts'
 import { Nemesis } from './nemesis.ts'
 import { Operator } from './operator.ts'
@@ -54,6 +55,8 @@ export type RunOptions = {
   readonly onTrace?: (line: TraceLine) => void
   /** Whether there is an operator. Absent: the seed decides. */
   readonly isOperated?: boolean
+  /** Its streams have many extents. Absent: the seed decides. */
+  readonly hasExtents?: boolean
   /** The cluster has no slots. */
   readonly noSlots?: NonNullable<Knobs['noSlots']>
   /** The build with which the founders begin. */
@@ -120,7 +123,8 @@ class Run {
     // A run has few keys. They are packed after every command, or after some.
     keySettings.recentMax = (seed % 3) * 4
     this.#prng = new Prng(`seed ${seed}`)
-    const usual = drawKnobs(this.#prng, options.isOperated)
+    const any = drawKnobs(this.#prng, options.isOperated)
+    const usual = options.hasExtents === true ? withExtents(any) : any
     const drawn = options.noSlots === undefined ? usual : withoutSlots(usual, options.noSlots)
     this.#knobs = options.adjust?.(drawn) ?? drawn
     this.#scheduler.onTrace = options.onTrace ?? null
@@ -155,6 +159,9 @@ class Run {
     this.#heal()
     this.#settle()
     this.#check()
+    expectSwept(this.#cluster, this.#whole())
+    this.#cluster.extents.countAll()
+    this.#cluster.extents.expectForeseen()
   }
 
   result(failure: string | null): RunResult {
@@ -190,6 +197,7 @@ class Run {
     }
     const setup = new Client(this.#cluster, this.#prng.fork('setup'), CLIENTS_FROM)
     const { groups } = this.#workloads.keys
+    for (const node of nodes) setBlockEntries(this.#cluster, node)
     let left = groups.length
     for (const key of groups) setup.begin(groupTask(key), () => (left -= 1))
     if (!scheduler.runWhile(() => left > 0, scheduler.now + START_WITHIN))

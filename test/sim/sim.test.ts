@@ -36,6 +36,12 @@ const MUST_HAPPEN = [
   'imports with keys',
   'jobs finished',
   'jobs delivered again',
+  'extents closed',
+  'extent pieces fetched',
+  'extents received',
+  'extents repaired',
+  'extents recovered',
+  'extents moved',
 ]
 
 function explain(result: RunResult): string {
