@@ -3,8 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { META_SHARD } from '../../src/base/types.ts'
-import { addKey, type Fill, framesOf } from '../unit/machine/load/loading-shard.ts'
+import { addKey, type Fill, framesOf, LoadingShard } from '../unit/machine/load/loading-shard.ts'
+import { entriesOf } from './actor.ts'
 import { slotsOf } from './elastic-scenario.ts'
+import { TINY_EXTENTS } from './extent-scenario.ts'
+import { expectSwept } from './extent-steps.ts'
 import { MOVING, MoveScenario, SOURCE, TARGET } from './move-scenario.ts'
 import { formatPlain, type Plain, Refused } from './plain.ts'
 import { PLAIN_KNOBS } from './scenario.ts'
@@ -107,6 +110,42 @@ test('a load applies each PUT once through crashes and snapshots, and nothing ex
   assert.deepEqual([story.tell('GET', lock), story.tell('INCR', count)], [null, 14])
   story.moveSlots(slotsOf(MOVING), TARGET)
   story.finish([])
+})
+
+test('the blocks of an open key are closed while more arrive, through a snapshot and a power cut', () => {
+  const origin = new LoadingShard()
+  const ids = Array.from({ length: 1_200 }, (_, i) => `${i + 1}-1`)
+  origin.lines(...ids.map(id => `XADD s ${id} v ${id}`))
+  const { parts } = origin.stored('s')
+  const story = new LoadScenario('stored load', { storage: TINY_EXTENTS })
+  const { cluster } = story
+  const putParts = (from: number, to: number): void => {
+    for (const part of parts.slice(from, to)) story.put(frames => frames.part(part))
+    story.pass(100)
+  }
+  story.tell('SLOTCAST', 'LOAD', 'BEGIN', 'story')
+  story.put(frames => frames.key(0, Buffer.from(MOVING), 'stream', 0, 'fail'))
+  cluster.crash(1, 'kill')
+  putParts(0, parts.length >> 1)
+  assert.ok(story.node(SOURCE).storage.extents.bytes > 0, 'the open key has extents')
+  for (const id of story.running) story.say(story.line(id), 'SAVE')
+  cluster.start(1)
+  story.settle()
+  assert.ok((story.replica(1, SOURCE)?.installed ?? 0) > 0, 'n1 has installed a snapshot')
+  for (const id of story.running) cluster.crash(id, 'power')
+  for (const id of cluster.members) cluster.start(id)
+  story.settle()
+  story.lead(SOURCE, 1)
+  putParts(parts.length >> 1, parts.length)
+  story.put(frames => frames.endKey())
+  story.meta({ kind: 'END-LOAD', load: 1, isAborted: false })
+  story.awaitLoad('ended')
+  assert.deepEqual(
+    entriesOf(story.tell('XRANGE', MOVING, '-', '+')),
+    ids.map(id => ({ id, value: id })),
+  )
+  cluster.invariants.compareStates(story.running)
+  expectSwept(cluster, story.running)
 })
 
 test('no load begins during a move, and one for a cluster with keys aborts itself and removes none', () => {

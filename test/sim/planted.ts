@@ -8,6 +8,7 @@
 import { backupBugs } from './planted-backup.ts'
 import type { Planted } from './planted-bug.ts'
 import { deliveryBugs } from './planted-delivery.ts'
+import { extentBugs } from './planted-extents.ts'
 import { loadBugs } from './planted-load.ts'
 import { memberBugs } from './planted-members.ts'
 import { moveBugs } from './planted-moves.ts'
@@ -557,5 +558,6 @@ export const PLANTED: readonly Planted[] = [
   ...deliveryBugs,
   ...scriptBugs,
   ...loadBugs,
+  ...extentBugs,
   ...backupBugs,
 ]
