@@ -14,7 +14,7 @@ import type { Group } from '../groups/group.ts'
 import { parseId } from '../id-text.ts'
 import type { Rows } from '../rows.ts'
 import type { Stream } from '../stream.ts'
-import { MIN_ID, nextId, type StreamId } from '../stream-id.ts'
+import { equalIds, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
 
 /** Single entries that one forecast looks up in a list. */
 const IDS_MAX = 10_000
@@ -29,6 +29,13 @@ function foreseeEntry(stream: Stream, id: StreamId): void {
   stream.foresee({ from: id, to: id, count: 1 })
 }
 
+/** A run that loses its first entry needs the ID of the next, and with deletions that is only in its block. */
+function foreseeRemoval(stream: Stream, id: StreamId): void {
+  const { first, limit } = stream.runs.at(stream.runs.find(id))
+  if (equalIds(first, id)) stream.foresee({ from: id, to: limit, count: 2 })
+  else foreseeEntry(stream, id)
+}
+
 /** For a command on the stream in word 1 that reads the entries that it names. */
 export function forecastIds(state: Keyspace, argv: Argv, { now }: Forecasting): void {
   const stream = storedAt(state, argv.key(1))
@@ -36,7 +43,7 @@ export function forecastIds(state: Keyspace, argv: Argv, { now }: Forecasting): 
   for (let i = 2; i < Math.min(argv.count, IDS_MAX); i += 1) {
     // Counts and times would pass for IDs too.
     const id = argv.bytes(i).includes('-') ? parseId(argv, i) : null
-    if (id !== null) foreseeEntry(stream, id)
+    if (id !== null) foreseeRemoval(stream, id)
   }
   foreseeStandingTrim(stream, now)
 }

@@ -132,7 +132,7 @@ export function foreseeTrim(runs: Runs, { max, minId, approximate, limit }: Trim
       foresee(runs, { from: run.boundsAt(i)[0], to: run.boundsAt(i)[0], count: 1 })
   }
   const [first] = run.boundsAt(i)
-  foresee(runs, { from: i === run.head ? MIN_ID : first, count: 1 })
+  foresee(runs, { from: r === 0 && i === run.head ? MIN_ID : first, count: 1 })
 }
 
 /** The blocks in which a trim by references has to look at single entries. */
