@@ -31,7 +31,11 @@ function foreseeEntry(stream: Stream, id: StreamId): void {
 
 /** A run that loses its first entry needs the ID of the next, and with deletions that is only in its block. */
 function foreseeRemoval(stream: Stream, id: StreamId): void {
-  const { first, limit } = stream.runs.at(stream.runs.find(id))
+  const { runs } = stream
+  const { first, limit } = runs.at(runs.find(id))
+  // The block before returns if the tail is emptied.
+  if (runs.tail.count === 1 && equalIds(runs.tail.first, id))
+    foreseeEntry(stream, runs.at(runs.size - 2).limit)
   if (equalIds(first, id)) stream.foresee({ from: id, to: limit, count: 2 })
   else foreseeEntry(stream, id)
 }
