@@ -6,15 +6,13 @@ import type { DataDir } from './data-dir.ts'
 import type { Disk, DiskFile } from './disk.ts'
 import { findSynced, isZero } from './record-scan.ts'
 import {
+  BLANK_BYTES,
   readSegmentHeader,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
   segmentName,
   segmentNumber,
 } from './segment.ts'
-
-/** A segment that begins with so many zeros is empty: its first batch holds the state of every shard. */
-const UNUSED_BYTES = 1024 * 1024
 
 const NO_BYTES = Buffer.alloc(0)
 
@@ -74,9 +72,12 @@ export class FoundSegments {
     for (;;) {
       const last = this.list.at(-1)
       if (last === undefined || last.header !== null) return
-      const isUnused = isZero(last.file.read(0, UNUSED_BYTES), 0)
+      const isUnused = isZero(last.file.read(0, BLANK_BYTES), 0)
       const bytes = isUnused ? NO_BYTES : this.bytesOf(last)
-      if (!isUnused && (this.list.length === 1 || findSynced(bytes, 0, null) !== null)) return
+      const before = this.list.at(-2)?.header
+      // With its base known, records from an earlier use of the file prove nothing.
+      const base = before?.number === last.number - 1 ? before.base + before.allocated : null
+      if (!isUnused && (this.list.length === 1 || findSynced(bytes, 0, base) !== null)) return
       last.file.close()
       this.#disk.remove(`${this.#dataDir.walPath}/${segmentName(last.number)}`)
       this.list.pop()

@@ -14,26 +14,31 @@ import { type CheckedRecord, checkRecord, RECORD_HEADER_BYTES } from './record.t
  */
 export function findSynced(bytes: Buffer, offset: number, base: number | null): number | null {
   let highest: number | null = null
-  forEachRecord(bytes, offset, base, (record, at) => {
+  for (const { record, at } of recordsFrom(bytes, offset, base)) {
     const bad = (base ?? record.position - at) + offset
     if (record.mark > bad && record.mark > (highest ?? 0)) highest = record.mark
-  })
+  }
   return highest
 }
 
-/** Visits all valid records from `offset` on, whether or not they follow each other. `base` as above. */
-export function forEachRecord(
+/** Whether the first valid record from `offset` on is from an earlier use of the file, whose base is now `base`. */
+export function hasOldRecords(bytes: Buffer, offset: number, base: number): boolean {
+  const [first] = recordsFrom(bytes, offset, null)
+  return first !== undefined && first.record.position < base
+}
+
+/** All valid records from `offset` on, whether or not they follow each other. `base` as for `findSynced`. */
+export function* recordsFrom(
   bytes: Buffer,
   offset: number,
   base: number | null,
-  visit: (record: CheckedRecord, at: number) => void,
-): void {
+): Generator<{ readonly record: CheckedRecord; readonly at: number }> {
   let at = offset
   while (at + RECORD_HEADER_BYTES <= bytes.length) {
     const record = mayBeRecord(bytes, at)
       ? checkRecord(bytes, at, bytes.length, base === null ? readU64(bytes, at + 24) : base + at)
       : null
-    if (record !== null) visit(record, at)
+    if (record !== null) yield { record, at }
     // Records begin at multiples of 8.
     at = record?.next ?? at + 8
   }

@@ -1,4 +1,4 @@
-// Segments that the log no longer needs, kept to be filled with zeros and used again.
+// Segments that the log no longer needs, kept to be used again.
 //
 // Their blocks are allocated and their pages are in the page cache. With 300,000 XADD/s on three nodes of one
 // machine, new pages took a third of all CPU time.
@@ -24,7 +24,11 @@ export class RecycledSegments {
   /** Whether segments are kept at all. False while the disk is nearly full. */
   #holds = true
 
-  constructor(disk: Disk, directory: string, segmentBytes: number) {
+  /** Whether a segment may be used again with its old records in it, which saves writing it twice. */
+  readonly mayKeepRecords: () => boolean
+
+  constructor(disk: Disk, directory: string, segmentBytes: number, mayKeepRecords: () => boolean) {
+    this.mayKeepRecords = mayKeepRecords
     this.#disk = disk
     this.#directory = directory
     this.#segmentBytes = segmentBytes

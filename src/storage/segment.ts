@@ -12,8 +12,8 @@
 //   68  u64 born          when the file was made, in us since 1970; 0: not known
 //   76  u32 checksum      crc32c of bytes 0..75
 //
-// A file is filled with zeros and synced before it gets its name. So appending to it never changes its size,
-// and a sync has no metadata to write.
+// A file has its full size before it gets its name. So appending to it never changes its size, and a sync has no
+// metadata to write. It holds zeros, or after a blank beginning the records of a retired segment.
 //
 // The header is written together with the first records, and those contain the state of every shard
 // (shard-state.ts). So the log can be read from any segment on. A header of zeros means that nothing was
@@ -26,6 +26,8 @@ import type { DiskFile } from './disk.ts'
 
 export const WAL_VERSION = 1
 export const SEGMENT_HEADER_BYTES = 80
+/** A segment that begins with so many zeros is empty: its first batch holds the state of every shard. */
+export const BLANK_BYTES = 1024 * 1024
 const MAGIC = Buffer.from('SLOTWAL\0', 'latin1')
 const NAME = /^(\d{16})\.wal$/
 

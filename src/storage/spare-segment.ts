@@ -4,12 +4,13 @@
 // disk. Then it gets its name, its directory is synced, and it is ready (raft.md 4.1). If a batch needs it
 // sooner, `require` fills it without pauses.
 //
-// The file is one that the log no longer needs, if there is any (recycled-segments.ts), or a new one.
+// The file is one that the log no longer needs, if there is any (recycled-segments.ts), or a new one. An old file has
+// its blocks already, so it may be enough to erase its beginning.
 
 import { assert } from '../base/assert.ts'
 import { asDiskError, type Disk, type DiskError, type DiskFile, removeLeftover } from './disk.ts'
 import type { RecycledSegments } from './recycled-segments.ts'
-import { segmentName } from './segment.ts'
+import { BLANK_BYTES, segmentName } from './segment.ts'
 
 const SLICE_BYTES = 1024 * 1024
 const ZEROS = Buffer.alloc(SLICE_BYTES)
@@ -32,8 +33,10 @@ export class SpareSegment {
   #number = 0
   /** The spare segment's file. Null until the first slice is written. */
   #file: DiskFile | null = null
-  /** Bytes of zeros that are synced. */
+  /** Bytes that are prepared and synced. */
   #filled = 0
+  /** Whether the file is an old one whose records stay, after a blank beginning. */
+  #keepsOld = false
   /** Size that the segment will have. Only goes up until the segment is taken. */
   #target = 0
   /** Bytes that may be filled by now, by the growth of the current segment. */
@@ -126,7 +129,11 @@ export class SpareSegment {
       this.#fail(asDiskError(error))
       return
     }
-    const slice = ZEROS.subarray(0, Math.min(SLICE_BYTES, this.#target - this.#filled))
+    const keepsOld = this.#keepsOld && this.#filled === 0
+    const left = keepsOld
+      ? Math.min(BLANK_BYTES, Math.floor(this.#nominalBytes / 4))
+      : this.#target - this.#filled
+    const slice = ZEROS.subarray(0, Math.min(SLICE_BYTES, left))
     this.#isWorking = true
     file.writeLater(slice, this.#filled, error => {
       if (error !== null) {
@@ -134,7 +141,7 @@ export class SpareSegment {
         return
       }
       file.syncLater(failure => {
-        if (failure === null) this.#filled += slice.length
+        if (failure === null) this.#filled += keepsOld ? this.#nominalBytes : slice.length
         this.#settle(failure)
       })
     })
@@ -143,6 +150,7 @@ export class SpareSegment {
   /** Opens a new file, or one that the log no longer needs. */
   #open(): DiskFile {
     const old = this.#target === this.#nominalBytes ? this.#recycled.take() : null
+    this.#keepsOld = old !== null && this.#recycled.mayKeepRecords()
     if (old === null) return this.#disk.open(this.#temporary(), 'create')
     this.#disk.rename(old, this.#temporary())
     return this.#disk.open(this.#temporary(), 'write')

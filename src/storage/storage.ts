@@ -119,7 +119,10 @@ export class Storage {
     const { walPath, incarnation } = opened.dataDir
     this.#birthmark = new Birthmark(disk, walPath)
     this.#knownPeers = new KnownPeers(disk, directory, logger)
-    this.#wal = new Wal(disk, { directory: walPath, segmentBytes, nodeId, incarnation }, opened.end)
+    // Both came with cluster version 9, so no earlier build opens a log that has had extents beside it.
+    const mayKeepRecords = (): boolean => this.extents.bytes > 0
+    const wal = { directory: walPath, segmentBytes, nodeId, incarnation, mayKeepRecords }
+    this.#wal = new Wal(disk, wal, opened.end)
     const reserveBytes = options.reserveBytes ?? Math.max(64 * MiB, 2 * segmentBytes)
     const reserve = (): number =>
       reserveBytes + Math.min(this.extents.bytes * EXTENT_RESERVE_SHARE, EXTENT_RESERVE_MAX)

@@ -9,8 +9,8 @@
 //   damaged. A segment has its full size, durably, before it is used.
 // - If a later valid record has a synced mark above this place, the log is damaged. A batch is written only
 //   when the one before it is durable, so only the last batch can be torn, and no record knows of its sync.
-// - Otherwise this is a torn tail. Nobody was told that it is durable. It is overwritten with zeros, so that
-//   its records can never be taken for a part of a later batch.
+// - Otherwise this is a torn tail, or is left from an earlier use of the file. Nobody was told that it is durable.
+//   It is overwritten with zeros, so that its records can never be taken for a part of a later batch.
 //
 // wal-repair.ts repairs a damaged log. After that it is read again from the start.
 
@@ -23,7 +23,7 @@ import { type FoundSegment, FoundSegments } from './found-segments.ts'
 import { type Doubt, isAnotherBirth } from './identity.ts'
 import { LogReplay } from './log-replay.ts'
 import { checkRecord } from './record.ts'
-import { findSynced, isZero } from './record-scan.ts'
+import { findSynced, hasOldRecords, isZero } from './record-scan.ts'
 import { SEGMENT_HEADER_BYTES, type Segment, type SegmentHeader, segmentName } from './segment.ts'
 import type { ShardLog } from './shard-log.ts'
 import type { WalEnd } from './wal.ts'
@@ -173,10 +173,12 @@ class WalRecovery {
       if (witness !== null) {
         return `segment ${header.number} is bad at offset ${offset}, and synced up to ${witness - header.base}`
       }
-      logger.warn(
-        { segment: header.number, offset },
-        'torn tail cut: a batch that was never acknowledged',
-      )
+      if (!hasOldRecords(bytes, offset, header.base)) {
+        logger.warn(
+          { segment: header.number, offset },
+          'torn tail cut: a batch that was never acknowledged',
+        )
+      }
     }
     if (!isClean || isShort) zero(file, isClean ? bytes.length : offset, header.allocated)
     // The last batch may be in the page cache only: the process was killed during the write, or a sync failed.

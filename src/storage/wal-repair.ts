@@ -11,7 +11,7 @@ import type { DataDir } from './data-dir.ts'
 import type { Disk, DiskFile } from './disk.ts'
 import type { FoundSegments } from './found-segments.ts'
 import type { LogReplay } from './log-replay.ts'
-import { forEachRecord } from './record-scan.ts'
+import { recordsFrom } from './record-scan.ts'
 import { SEGMENT_HEADER_BYTES, segmentName } from './segment.ts'
 import { makeSegment } from './spare-segment.ts'
 
@@ -79,12 +79,14 @@ export function repairWal(
 
 /** Reads terms and votes from the good records after the break. */
 function salvage(found: FoundSegments, replay: LogReplay, broken: Break): void {
+  // Records below this position are from an earlier use of a file.
+  const oldest = found.list[0]?.header?.base ?? 0
   for (const [at, segment] of found.list.entries()) {
     if (at < broken.at) continue
     const bytes = found.bytesOf(segment)
-    forEachRecord(bytes, at === broken.at ? broken.offset : 0, null, record =>
-      replay.salvage(bytes, record),
-    )
+    for (const { record } of recordsFrom(bytes, at === broken.at ? broken.offset : 0, null)) {
+      if (record.position >= oldest) replay.salvage(bytes, record)
+    }
   }
 }
 

@@ -19,6 +19,8 @@ export type WalOptions = {
   readonly segmentBytes: number
   readonly nodeId: NodeId
   readonly incarnation: string
+  /** Whether every build that can open the log knows that old records may follow its end. */
+  readonly mayKeepRecords: () => boolean
 }
 
 /** Where the log continues after recovery. */
@@ -64,8 +66,8 @@ export class Wal {
     this.#offset = end.offset
     this.#previous = end.previous
     this.#mark = this.#current.base + end.offset
-    const { directory, segmentBytes } = options
-    this.#recycled = new RecycledSegments(disk, directory, segmentBytes)
+    const { directory, segmentBytes, mayKeepRecords } = options
+    this.#recycled = new RecycledSegments(disk, directory, segmentBytes, mayKeepRecords)
     this.#spare = new SpareSegment(disk, directory, segmentBytes, this.#recycled)
     this.#spare.begin(this.#current.number + 1)
   }

@@ -26,14 +26,14 @@ class Wal {
   readonly spare: SpareSegment
   readonly made: string[] = []
 
-  constructor(count: number, seed = 1) {
+  constructor(count: number, seed = 1, mayKeepRecords = false) {
     this.loop = new Loop(seed)
     this.disk = new FakeDisk(this.loop)
     for (let number = 1; number <= count; number += 1) {
       this.disk.plant(pathOf(number), Buffer.alloc(BYTES, number))
     }
     this.view = this.disk.view()
-    this.recycled = new RecycledSegments(this.view, DIRECTORY, BYTES)
+    this.recycled = new RecycledSegments(this.view, DIRECTORY, BYTES, () => mayKeepRecords)
     this.spare = new SpareSegment(this.view, DIRECTORY, BYTES, this.recycled)
     this.disk.faults.before = (operation, path) => {
       if (operation === 'create') this.made.push(path)
@@ -73,6 +73,24 @@ test('a retired segment is filled with zeros and becomes the next one, without a
   assert.deepEqual(wal.names, [segmentName(2), segmentName(3)])
   assert.equal(allocated, BYTES)
   assert.ok(file.read(0, BYTES).equals(Buffer.alloc(BYTES)))
+})
+
+test('where old records may stay, only the beginning of a retired segment is erased', () => {
+  for (const bytes of [BYTES, BYTES + 1_000]) {
+    const wal = new Wal(2, 1, true)
+    wal.view.zerosBehind = () => Buffer.alloc(0)
+    wal.retire(1, 1)
+    wal.loop.run()
+    wal.spare.begin(3)
+    wal.spare.advance(1)
+    wal.spare.require(bytes, error => assert.equal(error, null))
+    wal.loop.run()
+    const { file, allocated } = wal.spare.take()
+    assert.equal(allocated, bytes)
+    assert.ok(file.read(0, BYTES / 4).equals(Buffer.alloc(BYTES / 4)))
+    assert.equal(file.read(BYTES - 1, 1)[0], 1)
+    assert.ok(file.read(BYTES, 1_000).equals(Buffer.alloc(bytes - BYTES)))
+  }
 })
 
 test('a new file is made if there is no retired segment, or if another size is needed', () => {
@@ -219,6 +237,48 @@ function churn(rig: Rig, from: number, rounds: number): void {
     rig.write()
   }
 }
+
+/** A log beside an extent, whose segments have all been used before. */
+function reusedLog(seed: number): Rig {
+  const rig = new Rig({ segmentBytes: 32_768 }, seed)
+  rig.open().extents.write(1, 'name', Buffer.from('extent'), error => assert.equal(error, null))
+  rig.loop.run()
+  churn(rig, 1, 80)
+  return rig
+}
+
+test('old records in a segment are taken neither for a part of the log nor for damage', () => {
+  let tornHeaders = 0
+  for (let seed = 1; seed <= 150; seed += 1) {
+    const rig = reusedLog(seed)
+    // This batch does not fit, so it begins a segment.
+    rig.storage.write([append(1, entries(81, 1, 1, 20_000))], () => {})
+    for (let step = rig.loop.random.below(3); step > 0; step -= 1) rig.loop.step()
+    const log = rig.crash().shard(1)
+    assert.equal(log.damaged, null, `seed ${seed}`)
+    assert.ok([80, 81].includes(log.lastIndex()))
+    if (rig.logger.has('torn segment')) tornHeaders += 1
+  }
+  assert.ok(tornHeaders > 10, `${tornHeaders} torn headers`)
+})
+
+test('old records after the end of the log are no reason for a warning', () => {
+  const rig = reusedLog(1)
+  assert.ok(rig.disk.bytes(rig.segment()).subarray(-4_000).some(Boolean))
+  assert.equal(rig.restart().shard(1).lastIndex(), 80)
+  assert.ok(!rig.logger.has('torn tail'))
+})
+
+test('damage in a segment with old records is found, in its header too', () => {
+  for (const offset of [20, 100]) {
+    const rig = reusedLog(1)
+    const path = rig.segment()
+    const bytes = Buffer.from(rig.disk.bytes(path))
+    bytes[offset] ^= 1
+    rig.disk.plant(path, bytes)
+    assert.notEqual(rig.restart().shard(1).damaged, null)
+  }
+})
 
 test('a log that is trimmed as fast as it grows makes no new files after a while', () => {
   const rig = new Rig()
