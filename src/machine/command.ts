@@ -102,7 +102,9 @@ export type ApplyContext = {
 }
 
 /** What a forecast knows of the circumstances. */
-export type Forecasting = Pick<ApplyContext, 'now'> & { readonly taking: Pick<ReplyRoom, 'left'> }
+export type Forecasting = Pick<ApplyContext, 'now' | 'asked'> & {
+  readonly taking: Pick<ReplyRoom, 'left'>
+}
 
 /** What a command adds to a key, for commands that wait there. */
 export type Feed = {

@@ -200,7 +200,7 @@ export class Machine implements MachineEnv, AlarmEnv {
     if (spec.forecast === undefined || !this.extents.mayDefer) return null
     const keyspace = this.#keyspace.database(argv.database)
     if (spec.mayRead?.(keyspace, argv, args) === false) return null
-    const at = { now: Math.floor(clock.now()), taking: { left: this.replyBytesMax() } }
+    const at = { now: Math.floor(clock.now()), asked: true, taking: { left: this.replyBytesMax() } }
     return this.extents.prefetch(() => spec.forecast?.(keyspace, argv, at, args))
   }
 

@@ -98,11 +98,12 @@ export function checkExtents(
       }
   return {
     // An extent would keep its machine's table.
-    extents: named.map(({ id, size, blocks, entries, checksum }) => ({
+    extents: named.map(({ id, size, blocks, entries, indexBytes, checksum }) => ({
       id,
       size,
       blocks,
       entries,
+      indexBytes,
       checksum,
     })),
     lost: Array.from(lost, ([name, entries]) => ({ shard, name, entries })),

@@ -92,7 +92,7 @@ export function distance(high: Half, low: Half): Half {
   return half(BigInt(high) - BigInt(low))
 }
 
-function sum(a: Half, b: Half): Half {
+export function sum(a: Half, b: Half): Half {
   if (typeof a === 'number' && typeof b === 'number') {
     const value = a + b
     if (value <= Number.MAX_SAFE_INTEGER) return value
@@ -213,6 +213,12 @@ export function appendEntry(
   block.lastSeq = id.seq
 }
 
+/** The ID of an entry, and what decides the size of its reply. */
+export type EntryOutline = Pick<
+  BlockCursor,
+  'ms' | 'seq' | 'wordCount' | 'wordBytes' | 'lengthDigits'
+>
+
 /** Visits the entries of a block. A Cursor can be reused for other blocks. */
 export class BlockCursor {
   /** ID of the current entry. */
@@ -315,6 +321,15 @@ export class BlockCursor {
     for (let i = 0; i < names.length; i += 2)
       bytes += (names[i + 1] as number) - (names[i] as number)
     return bytes
+  }
+
+  /** Decimal digits of the lengths of the fields and values of the current entry. */
+  get lengthDigits(): number {
+    const bounds = this.bounds()
+    let digits = 0
+    for (let i = 0; i < bounds.length; i += 2)
+      digits += String((bounds[i + 1] as number) - (bounds[i] as number)).length
+    return digits
   }
 
   /** Begin and end of each field and value of the current entry in the block's bytes. */

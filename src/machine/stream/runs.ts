@@ -3,12 +3,20 @@
 // The last run, the tail, is always in memory, and is empty only if it is the only one. No other run is empty, and no
 // two runs in memory are neighbours. So a restored replica has the same runs as its leader.
 
-import { type Block, BlockCursor, bytesOf, compacted, isBefore, upTo } from './block.ts'
+import {
+  type Block,
+  BlockCursor,
+  bytesOf,
+  compacted,
+  type EntryOutline,
+  isBefore,
+  upTo,
+} from './block.ts'
 import { Blocks, idsOf, type Run } from './blocks.ts'
-import { encodeFile } from './extents/extent-file.ts'
+import { encodeFile, hasOutlines } from './extents/extent-file.ts'
 import type { ExtentTable } from './extents/extent-table.ts'
 import { StoredRun } from './extents/stored-run.ts'
-import { compareIds, type StreamId } from './stream-id.ts'
+import { compareIds, nextId, type StreamId } from './stream-id.ts'
 
 /** Visits an entry. @returns false: stop */
 export type VisitEntry = (id: StreamId, bytes: Uint8Array, bounds: readonly number[]) => unknown
@@ -237,6 +245,22 @@ export class Runs {
       for (let i = run.find(id.ms, id.seq); i < run.end; i = run.next(i)) {
         if (to !== null && compareIds(to, run.boundsAt(i)[0]) < 0) return
         if (!visit(run.at(i), run)) return
+      }
+    }
+  }
+
+  /** Visits the entries after `id`, and reads no block of which an extent has the outline. */
+  outlinesAfter(id: StreamId, visit: (entry: EntryOutline) => boolean): void {
+    const visitLater = (entry: EntryOutline): boolean =>
+      !isBefore(id.ms, id.seq, entry.ms, entry.seq) || visit(entry)
+    const cursor = new BlockCursor()
+    const from = nextId(id) ?? id
+    for (let r = this.find(from); r < this.size; r += 1) {
+      const run = this.at(r)
+      for (let i = run.find(from.ms, from.seq); i < run.end; i = run.next(i)) {
+        if (run instanceof StoredRun && hasOutlines(run.extent)) {
+          if (!run.outline(i, visitLater)) return
+        } else for (cursor.open(run.at(i)); cursor.next(); ) if (!visitLater(cursor)) return
       }
     }
   }

@@ -289,6 +289,11 @@ export class Stream implements Value {
     })
   }
 
+  /** Whether entries after `id` may be in extents. */
+  isStored(id: StreamId): boolean {
+    return this.runs.find(id) < this.runs.size - 1
+  }
+
   /** ID of the first entry after `id`, or null. */
   idAfter(id: StreamId): StreamId | null {
     if (this.#length > 0 && compareIds(id, this.firstId()) < 0) return this.firstId()

@@ -2,6 +2,7 @@
 
 import type { ApplyContext } from '../../command.ts'
 import { array, integer, NULL_ARRAY, type Reply } from '../../replies/reply.ts'
+import type { BlockCursor, EntryOutline } from '../block.ts'
 import type { DeliveryFilter } from '../delivery/delivery-filter.ts'
 import { type Growth, indexBytes, PENDING_BYTES } from '../delivery/growth.ts'
 import type { Consumer, Group } from '../groups/group.ts'
@@ -114,14 +115,15 @@ export function deliverNew(
   const known = group.referenceCount
   const { size } = group.pending
   const { asked, now } = at
-  const needsBounds = asked || budget.needsBounds
+  const extraBytes = asClaim ? CLAIM_NUMBERS_BYTES : 0
   let delivered = 0
   // Once the number of an entry is known and none after it was deleted, the numbers rise by one.
   let isCounted = false
-  stream.after(group.lastId, entry => {
+  /** @param whole the same entry, if its words are needed */
+  const visit = (entry: EntryOutline, whole: BlockCursor | null = null): boolean => {
     if (budget.isSpent) return false
     const id = { ms: entry.ms, seq: entry.seq }
-    const verdict = filter === null ? 'deliver' : filter.judge(id, entry)
+    const verdict = filter === null || whole === null ? 'deliver' : filter.judge(id, whole)
     if (verdict === 'stop') return false
     if (isCounted) {
       group.entriesRead = increment(group.entriesRead ?? 0)
@@ -133,18 +135,17 @@ export function deliverNew(
     if (verdict === 'pass') return true
     delivered += 1
     if (!noAck) group.deliver(id, consumer, now)
-    if (needsBounds) {
-      const bounds = entry.bounds()
-      budget.add(id, bounds, asClaim ? CLAIM_NUMBERS_BYTES : 0)
-      if (asked) {
-        const reply = entryReply(id, entry.bytes, bounds)
-        entries.push(asClaim ? claimReply(reply, 0, 0) : reply)
-      }
-    } else {
-      budget.addUnread(entry.wordCount, entry.wordBytes)
-    }
+    if (asked && whole !== null) {
+      const bounds = whole.bounds()
+      budget.add(id, bounds, extraBytes)
+      const reply = entryReply(id, whole.bytes, bounds)
+      entries.push(asClaim ? claimReply(reply, 0, 0) : reply)
+    } else budget.addUnread(id, entry, extraBytes)
     return delivered < most && !budget.isSpent
-  })
+  }
+  if (!asked && filter === null && stream.isStored(group.lastId))
+    stream.runs.outlinesAfter(group.lastId, visit)
+  else stream.after(group.lastId, entry => visit(entry, entry))
   growth.take((group.referenceCount - known) * PENDING_BYTES + indexBytes(size, group.pending.size))
   if (!noAck && (filter === null || delivered > 0)) consumer.activeTime = now
   if (at.counters !== null) at.counters.deliveries.first += delivered

@@ -5,6 +5,7 @@
 // progress.
 
 import type { ReplyRoom } from '../../replies/reply-room.ts'
+import type { EntryOutline } from '../block.ts'
 import { formatId, type StreamId } from '../stream-id.ts'
 import type { ReadArgs } from './read-options.ts'
 
@@ -13,8 +14,11 @@ const HEADS_BYTES = 4 + 4
 /** No entry takes less. */
 const ENTRY_BYTES_MIN = 16
 
+/** `$` and two line ends. */
+const BULK_FRAME_BYTES = 1 + 2 + 2
+
 function bulkBytes(length: number): number {
-  return 1 + String(length).length + 2 + length + 2
+  return BULK_FRAME_BYTES + String(length).length + length
 }
 
 /** The rest of both limits while one reply is built. */
@@ -59,16 +63,15 @@ export class ReadBudget {
       this.#bytes += HEADS_BYTES + bulkBytes(key.length)
   }
 
-  /** Whether `add` needs the bounds of each entry. Otherwise `addUnread` has the same effect. */
-  get needsBounds(): boolean {
-    return this.#maxSize !== Number.POSITIVE_INFINITY
-  }
-
-  /** Adds an entry that this node does not return. */
-  addUnread(words: number, bytes: number): void {
+  /** Like `add`, for an entry that this node does not return. */
+  addUnread(id: StreamId, entry: EntryOutline, extra: number): void {
+    const { wordCount, wordBytes } = entry
     this.entriesLeft -= 1
     this.#entries += 1
-    this.#room?.entryOf(words, bytes)
+    this.#room?.entryOf(wordCount, wordBytes)
+    if (this.#maxSize === Number.POSITIVE_INFINITY) return
+    const words = wordCount * BULK_FRAME_BYTES + entry.lengthDigits + wordBytes
+    this.#bytes += HEADS_BYTES + bulkBytes(formatId(id).length) + extra + words
   }
 
   /**

@@ -18,7 +18,7 @@ import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { foreseeStandingTrim } from '../delivery/standing-trim.ts'
 import { stepOn, TaskBudget } from '../delivery/step.ts'
 import { idsExhausted, targetOf } from '../delivery/target.ts'
-import { storedAt } from '../extents/forecasts.ts'
+import { foreseeAck, storedAt } from '../extents/forecasts.ts'
 import { hashFields } from '../field-hash.ts'
 import { isStar, parseId, parseTimeWithStar } from '../id-text.ts'
 import { Idempotence } from '../idempotence.ts'
@@ -333,9 +333,12 @@ export const xadd = command('xadd', {
     deliveryOf(argv)?.isDelayed === true
       ? []
       : [{ key: argv.latin1(1), count: 1, queue: isStreamQueue }],
-  mayRead: (state, argv, { trim }) =>
-    trim.strategy !== 'none' || storedAt(state, argv.key(1))?.delivery?.hasLimit === true,
-  forecast(state, argv, at, { trim }) {
+  mayRead: (state, argv, { trim, delivery }) =>
+    trim.strategy !== 'none' ||
+    (delivery !== null && delivery.acks.length > 0) ||
+    storedAt(state, argv.key(1))?.delivery?.hasLimit === true,
+  forecast(state, argv, at, { trim, delivery }) {
+    for (const { keyAt, id } of delivery?.acks ?? []) foreseeAck(state, argv.key(keyAt), id, at.now)
     const stream = storedAt(state, argv.key(1))
     if (stream === null) return
     trim.foresee(stream, state.shared.blockEntries, 1)

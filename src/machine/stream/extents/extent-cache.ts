@@ -32,6 +32,8 @@ export class Piece {
   /** `gone`: it has left the cache. */
   state: 'wanted' | 'loading' | 'loaded' | 'gone' = 'wanted'
   pins = 0
+  /** `ahead`: it was loaded for a reader that goes through the stream. `reached`: that reader has come to it. */
+  course: 'ahead' | 'reached' | null = null
 
   constructor(extent: Extent, number: number, index: ExtentIndex | null, spanBytes: number) {
     this.extent = extent
@@ -122,6 +124,15 @@ export class ExtentCache {
   pin(piece: Piece): void {
     piece.pins += 1
     if (this.#idle.delete(piece)) this.pinnedBytes += piece.memoryBytes
+    if (piece.course === 'ahead') this.#reach(piece)
+  }
+
+  /** Drops the spans that the reader has passed. A replay then evicts nothing, and its memory is freed young. */
+  #reach(piece: Piece): void {
+    piece.course = 'reached'
+    for (const other of this.#pieces.get(piece.extent)?.values() ?? [])
+      if (other.course === 'reached' && other.number < piece.number - 1 && this.#idle.has(other))
+        this.#remove(other)
   }
 
   unpin(piece: Piece): void {
@@ -140,6 +151,7 @@ export class ExtentCache {
     if (piece.state !== 'wanted' || this.#hints.has(piece)) return
     const room = this.#options.capacity() * HINTED_SHARE - this.#hintedBytes
     if (piece.length <= room && this.#hints.size < HINTS_MAX) {
+      if (piece.number >= 0 && piece.pins === 0) piece.course = 'ahead'
       this.#hints.add(piece)
       this.#hintedBytes += piece.length
     } else if (piece.pins === 0) this.#remove(piece)

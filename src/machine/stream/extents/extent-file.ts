@@ -1,38 +1,55 @@
 // The file of an extent: consecutive blocks of one stream, and their index. Little-endian.
 //
-//   header  "SLOTEXT", u8 version, u32 bytes of the file, u32 blocks, u32 entries, u32 checksum
+//   header  "SLOTEXT", u8 version, u32 bytes of the file, u32 blocks, u32 entries, u32 bytes of the index,
+//           u32 checksum
 //   blocks  back to back, each as names and entries (block.ts)
 //   index   for each block: base, first and last ID as two u64 each,
-//           u32 offset, u32 bytes of its names, u32 entries before it, u32 CRC-32C of the block
+//           u32 offset, u32 bytes of its names, u32 entries before it, u32 CRC-32C of the block,
+//           u32 offset of its outline among the outlines; then the outlines (outline.ts), unless the entries are small
 //
 // The state has the checksum of the index, and the index has those of the blocks. So nothing that a disk or a peer
 // returns is believed without the state's word. The file names no key, shard or node: all replicas write the same one.
 
+import { Writer } from '../../../base/bytes.ts'
 import { crc32c } from '../../../base/crc32c.ts'
 import { Block, bytesOf, isBefore } from '../block.ts'
 import { type Half, half, type StreamId } from '../stream-id.ts'
+import { OutlineCursor, writeOutline } from './outline.ts'
 
 /** What the state knows of a file. */
 export type FileFacts = {
   readonly size: number
   readonly blocks: number
   readonly entries: number
+  readonly indexBytes: number
   /** CRC-32C of the index. */
   readonly checksum: number
 }
 
 const MAGIC = Buffer.from('SLOTEXT\x01', 'latin1')
-const HEADER_BYTES = MAGIC.length + 16
-const ROW_BYTES = 64
-const ROW = { base: 0, first: 16, last: 32, offset: 48, names: 52, before: 56, checksum: 60 }
+const HEADER_BYTES = MAGIC.length + 20
+const ROW_BYTES = 68
+const ROW = {
+  base: 0,
+  first: 16,
+  last: 32,
+  offset: 48,
+  names: 52,
+  before: 56,
+  checksum: 60,
+  outline: 64,
+}
+/** Entries that are smaller on average are as cheap to read as an outline. It decides the bytes of the file. */
+const OUTLINED_BYTES_MIN = 256
 const TWO_32 = 0x1_0000_0000
 /** The high word of a half that is no safe integer any more. */
 const UNSAFE_HIGH = 2 ** 21
 
-function headerOf({ size, blocks, entries, checksum }: FileFacts): Buffer {
+function headerOf({ size, blocks, entries, indexBytes, checksum }: FileFacts): Buffer {
   const header = Buffer.alloc(HEADER_BYTES)
   let at = MAGIC.copy(header)
-  for (const value of [size, blocks, entries, checksum]) at = header.writeUInt32LE(value, at)
+  for (const value of [size, blocks, entries, indexBytes, checksum])
+    at = header.writeUInt32LE(value, at)
   return header
 }
 
@@ -49,14 +66,37 @@ function readHalf(bytes: Buffer, at: number): Half {
 }
 
 /** Where the index begins, and the blocks end. */
-export function indexOffset({ size, blocks }: Pick<FileFacts, 'size' | 'blocks'>): number {
-  return size - blocks * ROW_BYTES
+export function indexOffset({ size, indexBytes }: FileFacts): number {
+  return size - indexBytes
+}
+
+export function hasOutlines({ blocks, indexBytes }: FileFacts): boolean {
+  return indexBytes > blocks * ROW_BYTES
+}
+
+/** @returns them back to back, and where each begins */
+function outlinesOf(
+  blocks: readonly Block[],
+  bytes: number,
+): { all: Uint8Array; starts: number[] } {
+  const writer = new Writer()
+  const starts: number[] = []
+  const entries = blocks.reduce((sum, { count }) => sum + count, 0)
+  for (const block of bytes >= entries * OUTLINED_BYTES_MIN ? blocks : []) {
+    starts.push(writer.length)
+    writeOutline(writer, block)
+  }
+  return { all: writer.take(), starts }
 }
 
 export function encodeFile(blocks: readonly Block[]): { facts: FileFacts; file: Buffer } {
-  const size = blocks.reduce((sum, block) => sum + bytesOf(block) + ROW_BYTES, HEADER_BYTES)
+  const bytes = blocks.reduce((sum, block) => sum + bytesOf(block), 0)
+  const outlines = outlinesOf(blocks, bytes)
+  const indexBytes = blocks.length * ROW_BYTES + outlines.all.length
+  const size = HEADER_BYTES + bytes + indexBytes
   const file = Buffer.allocUnsafeSlow(size)
-  const index = file.subarray(indexOffset({ size, blocks: blocks.length }))
+  const index = file.subarray(size - indexBytes)
+  index.set(outlines.all, blocks.length * ROW_BYTES)
   let offset = HEADER_BYTES
   let entries = 0
   for (const [i, block] of blocks.entries()) {
@@ -71,10 +111,11 @@ export function encodeFile(blocks: readonly Block[]): { facts: FileFacts; file: 
     index.writeUInt32LE(block.namesEnd, row + ROW.names)
     index.writeUInt32LE(entries, row + ROW.before)
     index.writeUInt32LE(crc32c(file.subarray(offset, end)), row + ROW.checksum)
+    index.writeUInt32LE(outlines.starts[i] ?? 0, row + ROW.outline)
     offset = end
     entries += block.count
   }
-  const facts = { size, blocks: blocks.length, entries, checksum: crc32c(index) }
+  const facts = { size, blocks: blocks.length, entries, indexBytes, checksum: crc32c(index) }
   headerOf(facts).copy(file)
   return { facts, file }
 }
@@ -91,7 +132,7 @@ export class ExtentIndex {
 
   /** @param rows the file from `indexOffset` on @returns null: they are damaged */
   static of(facts: FileFacts, rows: Buffer): ExtentIndex | null {
-    const isSound = rows.length === facts.blocks * ROW_BYTES && crc32c(rows) === facts.checksum
+    const isSound = rows.length === facts.indexBytes && crc32c(rows) === facts.checksum
     return isSound ? new ExtentIndex(facts, rows) : null
   }
 
@@ -110,6 +151,12 @@ export class ExtentIndex {
 
   last(i: number): StreamId {
     return this.#id(i, ROW.last)
+  }
+
+  /** Before the first entry of block i. The extent must have outlines. */
+  outline(i: number): OutlineCursor {
+    const at = this.#facts.blocks * ROW_BYTES + this.#word(i, ROW.outline)
+    return new OutlineCursor(this.#rows, at, this.first(i).ms)
   }
 
   /** The first block that ends at or after ms-seq. */

@@ -185,7 +185,7 @@ export class ExtentTable implements ExtentOwner {
   }
 
   block(extent: Extent, index: ExtentIndex, i: number): Block {
-    const { blocks } = this.#read(extent, this.#spanOf(index, i), index, i)
+    const { blocks } = this.#read(extent, this.spanOf(index, i), index, i)
     return blocks.get(i) ?? this.#fail(extent, [index.first(i), index.last(i)])
   }
 
@@ -202,10 +202,10 @@ export class ExtentTable implements ExtentOwner {
   }
 
   foreseeBlock(extent: Extent, index: ExtentIndex, i: number, isHint: boolean): void {
-    this.#foresee(extent, this.#spanOf(index, i), index, i, isHint)
+    this.#foresee(extent, this.spanOf(index, i), index, i, isHint)
   }
 
-  #spanOf(index: ExtentIndex, i: number): number {
+  spanOf(index: ExtentIndex, i: number): number {
     return Math.floor(index.offsetAt(i) / this.cache.spanBytes)
   }
 

@@ -23,6 +23,7 @@ export class Extent implements ExtentFacts, ExtentName {
   readonly size: number
   readonly blocks: number
   readonly entries: number
+  readonly indexBytes: number
   readonly checksum: number
   /** The file, until it is durable. */
   image: Buffer | null = null
@@ -42,6 +43,7 @@ export class Extent implements ExtentFacts, ExtentName {
     this.size = facts.size
     this.blocks = facts.blocks
     this.entries = facts.entries
+    this.indexBytes = facts.indexBytes
     this.checksum = facts.checksum
   }
 
@@ -55,10 +57,11 @@ export function nameOf({ id, checksum }: ExtentFacts): string {
   return `${id}-${checksum.toString(16).padStart(8, '0')}`
 }
 
-/** id, varint size, varint blocks, varint entries, u32 checksum. */
+/** id, varint size, varint blocks, varint entries, varint bytes of the index, u32 checksum. */
 export function writeFacts(writer: Writer, facts: ExtentFacts): void {
   writer.latin1(facts.id)
-  for (const value of [facts.size, facts.blocks, facts.entries]) writer.varint(value)
+  for (const value of [facts.size, facts.blocks, facts.entries, facts.indexBytes])
+    writer.varint(value)
   writer.u32(facts.checksum)
 }
 
@@ -68,6 +71,7 @@ export function readFacts(reader: Reader): ExtentFacts {
     size: reader.count(),
     blocks: reader.count(),
     entries: reader.count(),
+    indexBytes: reader.count(),
     checksum: reader.u32(),
   }
 }

@@ -58,6 +58,14 @@ export function forecastAck(state: Keyspace, argv: Argv, at: Forecasting): void 
   if (policy === 'acked') forecastIds(state, argv, at)
 }
 
+/** The same for one that comes with another command. */
+export function foreseeAck(state: Keyspace, key: string, id: StreamId, now: Ms): void {
+  const stream = storedAt(state, key)
+  if (stream === null) return
+  if (stream.delivery?.retention.policy === 'acked') foreseeRemoval(stream, id)
+  foreseeStandingTrim(stream, now)
+}
+
 /** The entries of `rows` from `from` on. */
 export function foreseeRows(stream: Stream, rows: Rows, from: StreamId, count: number): void {
   rows.seek(from)
@@ -110,7 +118,7 @@ export function forecastRedrive(state: Keyspace, argv: Argv): void {
 export function forecastGroupRead(
   state: Keyspace,
   args: Readonly<ReadArgs<StreamId | 'new'>>,
-  { now, taking }: Forecasting,
+  { now, taking, asked }: Forecasting,
 ): void {
   const count = Math.min(args.count, args.maxCount)
   for (const [i, key] of args.keys.entries()) {
@@ -120,7 +128,7 @@ export function forecastGroupRead(
     if (stream === null || group === undefined || after === undefined) continue
     if (after === 'new') {
       foreseeKnown(stream, group, count, args.minIdle, now)
-      foreseeNew(stream, group, count, Math.min(args.maxSize, taking.left))
+      foreseeNew(stream, group, count, Math.min(args.maxSize, taking.left), asked)
       continue
     }
     const consumer = group.consumer(args.consumer)
@@ -141,17 +149,27 @@ function foreseeKnown(
   foreseeTasks(stream, now)
   if (group.management === null) return
   foreseeLeases(stream, group, now)
+  if (minIdle !== null)
+    for (const { id } of group.order.leases(0, now - minIdle, Math.min(count, IDS_MAX)))
+      foreseeEntry(stream, id)
   for (const id of group.order.ready(now, Math.min(count, IDS_MAX))) foreseeEntry(stream, id)
   const freed = group.management.lanes?.firstReady() ?? null
   if (freed !== null) foreseeEntry(stream, freed)
 }
 
-function foreseeNew(stream: Stream, group: Group, count: number, bytesMax: number): void {
+function foreseeNew(
+  stream: Stream,
+  group: Group,
+  count: number,
+  bytesMax: number,
+  asked: boolean,
+): void {
   const { management, lastId } = group
   const from = nextId(lastId)
   // FILTER and ORDERBY pass over entries.
   const passes =
     management !== null && (management.lanes !== null || management.settings.filterField !== '')
   const more = passes ? limits.deliveryTasksMax : 0
-  if (from !== null) stream.foresee({ from, count: count + more, bytesMax })
+  const takesOutlines = !asked && management === null && stream.delivery === null
+  if (from !== null) stream.foresee({ from, count: count + more, bytesMax, takesOutlines })
 }

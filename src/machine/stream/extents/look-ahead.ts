@@ -5,6 +5,7 @@ import type { Groups } from '../groups/groups.ts'
 import type { Runs } from '../runs.ts'
 import { compareIds, MAX_ID, MIN_ID, type StreamId } from '../stream-id.ts'
 import { sparesNone, type TrimBounds } from '../trimming.ts'
+import { hasOutlines } from './extent-file.ts'
 import { StoredRun } from './stored-run.ts'
 
 export type Reading = {
@@ -16,6 +17,8 @@ export type Reading = {
   readonly bytesMax?: number
   /** It begins at `to`. */
   readonly isReverse?: boolean
+  /** It takes an outline in place of its block, where there is one. */
+  readonly takesOutlines?: boolean
 }
 
 /** The most that is loaded for a read that names no bound of its own. */
@@ -74,11 +77,20 @@ class LookAhead {
       return this.#isWithin(run.first, run.limit) && this.#pass(run, run.length, run.bytes)
     const { ms, seq } = isReverse ? this.#to : from
     let i = isReverse ? run.previous(Math.min(run.find(ms, seq) + 1, run.end)) : run.find(ms, seq)
+    const needsBlocks = this.#reading.takesOutlines !== true || !hasOutlines(extent)
+    let hinted = -1
     for (; i >= run.head && i < run.end; i = isReverse ? run.previous(i) : run.next(i)) {
-      const [first, last] = [index.first(i), index.last(i)]
-      if (this.#isBeyond(first, last)) return false
-      table.foreseeBlock(extent, index, i, this.#hintsEnd > 0)
-      const count = this.#isWithin(first, last) ? run.countAt(i, index) : 0
+      const isHint = this.#hintsEnd > 0
+      const span = table.spanOf(index, i)
+      let count = 0
+      // A hint is for a whole span, and most blocks of a walk are only hinted.
+      if (span !== hinted) {
+        const [first, last] = [index.first(i), index.last(i)]
+        if (this.#isBeyond(first, last)) return false
+        if (needsBlocks) table.foreseeBlock(extent, index, i, isHint)
+        if (isHint) hinted = span
+        else if (this.#isWithin(first, last)) count = run.countAt(i, index)
+      }
       if (!this.#pass(run, count, run.bytesAt(i, index))) return false
     }
     return true

@@ -7,7 +7,7 @@
 
 import type { Reader, Writer } from '../../../base/bytes.ts'
 import { readId, writeId } from '../../encoding/tagged-parts.ts'
-import { type Block, BlockCursor, bytesOf, withoutEntries } from '../block.ts'
+import { type Block, BlockCursor, bytesOf, type EntryOutline, withoutEntries } from '../block.ts'
 import type { Run } from '../blocks.ts'
 import { compareIds, type Half, type StreamId } from '../stream-id.ts'
 import { Deletions } from './deletions.ts'
@@ -152,6 +152,18 @@ export class StoredRun implements Run {
       if (this.#deletions?.has(entry)) spans.push(cursor.at, cursor.end)
     recent = { run: this, i, block: withoutEntries(whole, spans) }
     return recent.block
+  }
+
+  /** Visits the entries of block i without reading it. The extent must have outlines. @returns false: `visit` did */
+  outline(i: number, visit: (entry: EntryOutline) => boolean): boolean {
+    const index = this.#index
+    const cursor = index.outline(i)
+    const end = index.entriesBefore(i + 1)
+    for (let entry = index.entriesBefore(i); entry < end; entry += 1) {
+      cursor.next()
+      if (this.#deletions?.has(entry) !== true && !visit(cursor)) return false
+    }
+    return true
   }
 
   set(i: number, block: Block): void {
