@@ -43,8 +43,8 @@ export interface ProcessPort {
   collectYoung(): void
   /** Collects garbage in the background, which takes seconds, and then calls `done`. */
   collectSoon(done: () => void): void
-  /** Whether used memory may grow threefold between two collections. If not, the engine chooses. */
-  growFreely(isFree: boolean): void
+  /** By how many percent used memory may grow between two collections. 0: the engine chooses. */
+  allowGrowth(percent: number): void
   /** Blocks the whole process. */
   stall(ms: Ms): void
   /** Text for a bug report. Absent: the node has no process of its own. */

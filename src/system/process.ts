@@ -9,12 +9,6 @@ import { dataBytesOf, heapLimit } from '../config/memory-plan.ts'
 
 const US_PER_SECOND = 1e6
 
-/**
- * V8 chooses how much used memory may grow between two collections. If they block the event loop only for a short time,
- * that is as little as 15 MiB, and at full load there were three collections per second.
- */
-const FREE_GROWTH_PERCENT = 200
-
 /** Assumed when the system does not report a limit. */
 const OPEN_FILES_DEFAULT = 1024
 
@@ -63,7 +57,7 @@ export function makeProcessPort(memoryBytes: number): ProcessPort {
   const gc = runInNewContext('gc') as (options?: { readonly type: 'minor' }) => void
   // Dead buffers count as used until the next collection of any kind begins.
   const freeBuffers = (): void => gc({ type: 'minor' })
-  let growsFreely = false
+  let growthPercent = 0
   const asleep = new Int32Array(new SharedArrayBuffer(4))
   return {
     pid: process.pid,
@@ -100,10 +94,10 @@ export function makeProcessPort(memoryBytes: number): ProcessPort {
         freeBuffers()
         done()
       }),
-    growFreely: isFree => {
-      if (isFree === growsFreely) return
-      growsFreely = isFree
-      setFlagsFromString(`--heap-growing-percent=${isFree ? FREE_GROWTH_PERCENT : 0}`)
+    allowGrowth: percent => {
+      if (percent === growthPercent) return
+      growthPercent = percent
+      setFlagsFromString(`--heap-growing-percent=${percent}`)
     },
     stall: ms => {
       Atomics.wait(asleep, 0, 0, ms)
@@ -126,8 +120,12 @@ export function tuneCompilers(): void {
  * By default every 64 MiB of new buffers start a full collection. At 120,000 XADD/s there were five per second, and
  * the marking threads took a quarter of each node's CPU. With buffers counted towards the limit of the heap there
  * is one in two seconds, for which one marking thread is enough.
+ *
+ * Once V8 has seen a batch of replies survive, it would also make all later ones in the old generation, where they keep
+ * their buffers until a full collection.
  */
 export function tuneMemory(): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit')
   setFlagsFromString('--concurrent-marking-max-worker-num=1')
+  setFlagsFromString('--no-allocation-site-pretenuring')
 }

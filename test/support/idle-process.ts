@@ -16,6 +16,6 @@ export const idleProcess: ProcessPort = {
   collect: () => {},
   collectYoung: () => {},
   collectSoon: done => done(),
-  growFreely: () => {},
+  allowGrowth: () => {},
   stall: () => {},
 }

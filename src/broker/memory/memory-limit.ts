@@ -12,6 +12,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { ProcessPort } from '../../base/process.ts'
 import type { Ms } from '../../base/types.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
+import { GarbageRoom } from './garbage-room.ts'
 
 const CHECK_EVERY_MS: Ms = 100
 const NEAR_CHECK_EVERY_MS: Ms = 10
@@ -39,8 +40,6 @@ const HOPELESS_SHARE = 2
 const COLLECTED_SOON_MS: Ms = 200
 /** Part of `maxmemory` that garbage may use beyond it until a background collection has ended. */
 export const GARBAGE_SHARE_MAX = 1 / 8
-/** Part of `maxmemory` up to which memory may grow threefold without a collection. So garbage never fills it. */
-const FREE_GROWTH_SHARE_MAX = 1 / 4
 /** Part of the engine's heap that objects may use. */
 const HEAP_SHARE_MAX = 0.8
 /** Part of the node's memory that the process may use while more than half of `maxmemory` is in use. */
@@ -58,6 +57,7 @@ export class MemoryLimit {
   readonly #settings: RuntimeSettings
   /** Bytes until memory is near the limit, as of the last check. */
   spareBytes = Number.POSITIVE_INFINITY
+  readonly #garbageRoom = new GarbageRoom()
   #full = false
   /** When the memory is checked next. */
   #checkAt: Ms = 0
@@ -145,9 +145,9 @@ export class MemoryLimit {
     const isBound = this.#bound > 0
     const used = isBound ? usedBytes(this.#process) : 0
     this.spareBytes = isBound ? this.#bound * NEAR_SHARE - used : Number.POSITIVE_INFINITY
-    this.#checkAt =
-      this.#clock.monotonic() + (this.spareBytes <= 0 ? NEAR_CHECK_EVERY_MS : CHECK_EVERY_MS)
-    this.#process.growFreely(isBound && used <= this.#bound * FREE_GROWTH_SHARE_MAX)
+    const now = this.#clock.monotonic()
+    this.#checkAt = now + (this.spareBytes <= 0 ? NEAR_CHECK_EVERY_MS : CHECK_EVERY_MS)
+    this.#process.allowGrowth(this.#garbageRoom.percent(now, used, this.#bound * NEAR_SHARE))
     this.#become(isBound && this.#isOver())
   }
 

@@ -15,6 +15,8 @@ export const FILE = -2
 /** Approximate memory of a block's objects. */
 const BLOCK_OVERHEAD_BYTES = 256
 const HINTS_MAX = 256
+/** Pieces that stay after they were loaded ahead and then used. If a slow reader loses one, it is loaded to stay. */
+const REACHED_MAX = 16
 /** Part of the cache that may be on its way for commands that have not asked yet. */
 const HINTED_SHARE = 1 / 4
 
@@ -32,8 +34,8 @@ export class Piece {
   /** `gone`: it has left the cache. */
   state: 'wanted' | 'loading' | 'loaded' | 'gone' = 'wanted'
   pins = 0
-  /** `ahead`: it was loaded for a reader that goes through the stream. `reached`: that reader has come to it. */
-  course: 'ahead' | 'reached' | null = null
+  /** It was loaded ahead of a reader that goes through the stream, and that reader has not come to it yet. */
+  isAhead = false
 
   constructor(extent: Extent, number: number, index: ExtentIndex | null, spanBytes: number) {
     this.extent = extent
@@ -103,6 +105,8 @@ export class ExtentCache {
   /** Pieces that will probably be needed soon, and their bytes. */
   readonly #hints = new Set<Piece>()
   #hintedBytes = 0
+  /** Pieces that were loaded ahead and then used, oldest first. */
+  readonly #reached = new Set<Piece>()
 
   constructor(options: CacheOptions) {
     this.#options = options
@@ -124,15 +128,18 @@ export class ExtentCache {
   pin(piece: Piece): void {
     piece.pins += 1
     if (this.#idle.delete(piece)) this.pinnedBytes += piece.memoryBytes
-    if (piece.course === 'ahead') this.#reach(piece)
+    if (piece.isAhead) this.#reach(piece)
   }
 
-  /** Drops the spans that the reader has passed. A replay then evicts nothing, and its memory is freed young. */
+  /** Drops the pieces that such readers have passed. A replay then evicts nothing, and its memory is freed young. */
   #reach(piece: Piece): void {
-    piece.course = 'reached'
-    for (const other of this.#pieces.get(piece.extent)?.values() ?? [])
-      if (other.course === 'reached' && other.number < piece.number - 1 && this.#idle.has(other))
-        this.#remove(other)
+    piece.isAhead = false
+    this.#reached.add(piece)
+    for (const oldest of this.#reached) {
+      if (this.#reached.size <= REACHED_MAX) return
+      this.#reached.delete(oldest)
+      if (this.#idle.has(oldest)) this.#remove(oldest)
+    }
   }
 
   unpin(piece: Piece): void {
@@ -151,7 +158,7 @@ export class ExtentCache {
     if (piece.state !== 'wanted' || this.#hints.has(piece)) return
     const room = this.#options.capacity() * HINTED_SHARE - this.#hintedBytes
     if (piece.length <= room && this.#hints.size < HINTS_MAX) {
-      if (piece.number >= 0 && piece.pins === 0) piece.course = 'ahead'
+      piece.isAhead = piece.number >= 0 && piece.pins === 0
       this.#hints.add(piece)
       this.#hintedBytes += piece.length
     } else if (piece.pins === 0) this.#remove(piece)
@@ -232,6 +239,7 @@ export class ExtentCache {
       if (!this.#idle.delete(piece)) this.pinnedBytes -= piece.memoryBytes
     }
     this.#unhint(piece)
+    this.#reached.delete(piece)
     piece.state = 'gone'
     const pieces = this.#pieces.get(piece.extent)
     pieces?.delete(piece.number)

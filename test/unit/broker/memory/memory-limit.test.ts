@@ -18,7 +18,7 @@ class Heap {
   objects = 0
   resident = 0
   collectMs = 0
-  growsFreely = false
+  growthPercent = 0
   clock: FakeClock | null = null
   /** Ends the collection that goes on beside the work. */
   collected: (() => void) | null = null
@@ -46,8 +46,8 @@ class Heap {
       collectSoon: done => {
         this.collected = done
       },
-      growFreely: isFree => {
-        this.growsFreely = isFree
+      allowGrowth: percent => {
+        this.growthPercent = percent
       },
     }
   }
@@ -99,17 +99,22 @@ test('memory is full while live data exceeds the limit', () => {
   assert.equal(limit.full, false)
 })
 
-test('memory may grow threefold between collections only if that fits well within the limit', () => {
+test('memory may grow between collections as far as that fits well within the limit', () => {
   const { pass, heap, settings } = made(100)
-  const growsWith = (used: number): boolean => {
+  const growsWith = (used: number, checks = 21): number => {
     heap.live = used
-    pass(100)
-    return heap.growsFreely
+    for (let i = 0; i < checks; i += 1) pass(100)
+    return heap.growthPercent
   }
-  assert.deepEqual([growsWith(25), growsWith(26), growsWith(20)], [true, false, true])
+  assert.deepEqual(
+    [25, 26, 37, 38, 20].map(used => growsWith(used)),
+    [200, 100, 100, 0, 200],
+  )
+  assert.equal(growsWith(60, 5), 200, 'what has come within a second may be garbage')
+  assert.equal(growsWith(75, 1), 0)
   settings.memoryBytesMax = 0
   settings.changed()
-  assert.equal(heap.growsFreely, false, 'without a limit the engine chooses')
+  assert.equal(heap.growthPercent, 0, 'without a limit the engine chooses')
 })
 
 test('while memory is full, garbage is collected once a second', () => {
