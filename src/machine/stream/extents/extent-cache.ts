@@ -28,7 +28,7 @@ export class Piece {
   readonly length: number
   /** Of a span: the index, and its blocks by number. A damaged one is absent. */
   readonly index: ExtentIndex | null
-  readonly blocks = new Map<number, Block>()
+  blocks = new Map<number, Block>()
   /** Of the index, or the file; null: it is damaged. */
   content: ExtentIndex | Buffer | null = null
   /** `gone`: it has left the cache. */
@@ -138,7 +138,10 @@ export class ExtentCache {
     for (const oldest of this.#reached) {
       if (this.#reached.size <= REACHED_MAX) return
       this.#reached.delete(oldest)
-      if (this.#idle.has(oldest)) this.#remove(oldest)
+      if (!this.#idle.has(oldest)) continue
+      this.#remove(oldest)
+      // Former tables of the sets still refer to the piece, and would keep its bytes until a full collection.
+      oldest.blocks = new Map()
     }
   }
 
