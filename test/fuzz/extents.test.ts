@@ -1,8 +1,8 @@
 // Commands on streams answer alike whether their entries are in memory or in extents.
 //
-// Three machines get the same log. One ignores the commands that close extents. One has them on a disk, behind a cache
+// Four machines get the same log. One ignores the commands that close extents. One has them on a disk, behind a cache
 // of no more than the block in use, and is written as a snapshot while it changes. One keeps their images, and is often
-// restored from a snapshot.
+// restored from a snapshot. One is like the second, but has no clients, so it delivers from outlines.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -15,6 +15,7 @@ import { machineTable } from '../../src/machine/commands/table.ts'
 import { dump } from '../../src/machine/encoding/dump.ts'
 import { OK } from '../../src/machine/replies/reply.ts'
 import { closeBlocks } from '../../src/machine/stream/extents/closing.ts'
+import { hasOutlines } from '../../src/machine/stream/extents/extent-file.ts'
 import { Prng } from '../sim/prng.ts'
 import { payloadOf } from '../support/delivery/leader.ts'
 import { StoredMachine } from '../support/memory-extents.ts'
@@ -49,7 +50,7 @@ function oldWrites(random: Prng): Make[] {
     d => `XNACK s ${d.group} ${d.of(['FAIL', 'FATAL'])} IDS 2 ${id(d)} ${id(d)} FORCE`,
     d => `XGROUP SETID s ${d.group} ${id(d)}`,
     d =>
-      `XREADGROUP GROUP ${d.group} ann COUNT ${d.of([1, 7])} ${d.of(['NOACK', 'MAXSIZE 99'])} STREAMS s >`,
+      `XREADGROUP GROUP ${d.group} ann COUNT ${d.of([1, 7])} ${d.of(['NOACK', `MAXSIZE ${random.below(d.of([200, 3000]))}`])} STREAMS s >`,
     d => `XTRIM s ${bound(d)} ${d.policy}`,
     d => `XTRIM s MAXLEN ~ 0 LIMIT ${random.below(12)} ${d.policy}`,
     d => `XADD s ${d.policy} ${bound(d)} * f v`,
@@ -72,7 +73,7 @@ function oldReads(random: Prng): Make[] {
 /** These tell where the entries are. */
 const TELLS_WHERE = /^(MEMORY USAGE|XINFO SETTINGS s$)/
 
-const seen = { extents: 0, deletions: 0, between: 0, entries: 0, unforeseen: 0 }
+const seen = { extents: 0, outlined: 0, deletions: 0, between: 0, entries: 0, unforeseen: 0 }
 
 class Log {
   readonly #random: Prng
@@ -82,6 +83,7 @@ class Log {
   readonly #said: string[] = []
   readonly #memory = withScripts()
   readonly #stored = new StoredMachine()
+  readonly #follower = new StoredMachine()
   readonly #images = withScripts()
   #index = 0
   /** A snapshot of `#stored` that is under way. */
@@ -92,11 +94,12 @@ class Log {
     const draw = new Draw(random)
     const { basics, others, reads } = draw.of(FAMILIES.slice(0, 4))
     const times = (choices: number[]) => make => Array(draw.of(choices)).fill(make)
+    const large = draw.of([[], [`f ${'v'.repeat(999)}`, `g 1 h ${'w'.repeat(1000)}`]])
     this.#random = random
     this.#draw = draw
     this.#said.push(name)
     this.#writes = [
-      ...times([20, 60])(d => `XADD s * ${d.of(['f v', 'f v', 'f w', 'g 1 h 22'])}`),
+      ...times([20, 60])(d => `XADD s * ${d.of(['f v', 'f v', 'f w', 'g 1 h 22', ...large])}`),
       ...basics.flatMap(times([1, 3])),
       ...others.flatMap(times([0, 0, 0, 1])),
       ...oldWrites(random).flatMap(times([0, 0, 1, 3])),
@@ -134,6 +137,7 @@ class Log {
     this.#memory.apply(payload, this.#index, inMemory)
     closeBlocks.apply = apply
     this.#stored.apply(payload, this.#index, stored)
+    this.#follower.apply(payload, this.#index, null)
     this.#images.apply(payload, this.#index, ofImages)
     this.#same(stored[0], inMemory[0])
     this.#same(ofImages[0], inMemory[0])
@@ -198,6 +202,7 @@ class Log {
     const { machine, disk, cache } = this.#stored
     const bytes = snapshotBytes(machine)
     assert.ok(bytes.equals(snapshotBytes(this.#images)), this.#scenario)
+    assert.ok(bytes.equals(snapshotBytes(this.#follower.machine)), this.#scenario)
     const builder = this.#images.restore()
     builder.write(bytes)
     builder.finish()
@@ -215,6 +220,7 @@ class Log {
       if (own?.type !== 'stream') continue
       assert.equal(own.bytes, other.bytes)
       seen.extents += own.runs.stored().length
+      seen.outlined += own.runs.stored().filter(run => hasOutlines(run.extent)).length
       seen.deletions += own.runs.stored().filter(run => run.hasDeletions).length
       seen.between += own.runs.size - 1 - own.runs.stored().length
     }
@@ -251,5 +257,5 @@ class Log {
 test('streams answer alike with a cache of one block and with all in memory', t => {
   for (let i = 0; i < Number(SLOTCAST_EXTENT_LOGS); i += 1) new Log(`${SLOTCAST_SEED}/${i}`).play()
   t.diagnostic(JSON.stringify(seen))
-  assert.ok(seen.extents > 0 && seen.deletions > 0 && seen.between > 0, JSON.stringify(seen))
+  assert.ok(seen.outlined > 0 && seen.deletions > 0 && seen.between > 0, JSON.stringify(seen))
 })

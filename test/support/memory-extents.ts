@@ -7,9 +7,10 @@ import { withScripts } from './scripts.ts'
 export class StoredMachine {
   readonly machine = withScripts()
   readonly disk = new Map<string, Buffer>()
-  readonly cache = new ExtentCache({ capacity: () => 0, spanBytes: 1, onWanted: () => {} })
+  readonly cache: ExtentCache
 
-  constructor() {
+  constructor(cache = new ExtentCache({ capacity: () => 0, spanBytes: 1, onWanted: () => {} })) {
+    this.cache = cache
     this.machine.extents.cache = this.cache
     this.machine.extents.files = {
       readNow: (extent, offset, length) => this.#read({ extent, offset, length }),
