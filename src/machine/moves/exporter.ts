@@ -207,7 +207,7 @@ export class Exporter implements SlotExport {
   #readExtent(extents: ExtentCopy): void {
     if (extents.isRoundOver) this.#endRound(extents)
     this.#ready = extents.next() ?? this.#ready
-    if (extents.lost !== null) this.fail(`extent ${extents.lost.name} is damaged on all replicas`)
+    if (extents.failure !== null) this.fail(extents.failure)
   }
 
   #readCut(bytesMax: number): void {

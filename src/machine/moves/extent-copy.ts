@@ -4,6 +4,7 @@
 // during one round go in the next, until a round finds none.
 
 import { Writer } from '../../base/bytes.ts'
+import { sizeOfAll } from '../../base/extent.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import type { Slot } from '../../base/types.ts'
 import { beginFrame, endFrame } from '../encoding/frames.ts'
@@ -15,10 +16,15 @@ import { FRAME } from './fill-format.ts'
 
 /** More than a frame has beside the file. */
 const HEAD_BYTES = 64
+/** So many rounds may be no smaller than the one before. Then the writes are at least as fast as the copy. */
+export const VAIN_ROUNDS_MAX = 100
+const VAIN_BYTES = 8 * 1024 * 1024
 
 export class ExtentCopy {
   /** Number of rounds that have begun. */
   rounds = 0
+  #vainRounds = 0
+  #roundBytes = 0
   readonly #keyspace: Keyspace
   readonly #slots: ReadonlySet<Slot>
   readonly #sent = new Set<string>()
@@ -37,9 +43,11 @@ export class ExtentCopy {
     return this.#left.length === 0
   }
 
-  /** The extent that cannot be sent, because it is damaged on all replicas; null: none. */
-  get lost(): Extent | null {
-    return this.#fetch.lost
+  /** Why the copy cannot end; null: it may. */
+  get failure(): string | null {
+    const { lost } = this.#fetch
+    if (lost !== null) return `extent ${lost.name} is damaged on all replicas`
+    return this.#vainRounds > VAIN_ROUNDS_MAX ? 'its streams grow faster than they are copied' : null
   }
 
   /** @returns false: the slots have no extent that was not sent */
@@ -51,6 +59,10 @@ export class ExtentCopy {
     this.close()
     this.#left = [...left].reverse()
     this.#release = this.#keyspace.shared.extents.hold(this.#left)
+    const bytes = sizeOfAll(left)
+    // A round that is larger counts for more, or a hundred of them could take days.
+    if (this.rounds > 1 && bytes >= this.#roundBytes) this.#vainRounds += 1 + (bytes - this.#roundBytes) / VAIN_BYTES
+    this.#roundBytes = bytes
     this.rounds += 1
     return left.size > 0
   }

@@ -11,6 +11,7 @@ import {
   FILL_ITEMS_MAX,
   SILENT_PRODUCERS_MAX,
 } from '../../../../src/machine/moves/exporter.ts'
+import { VAIN_ROUNDS_MAX } from '../../../../src/machine/moves/extent-copy.ts'
 import { LEDGERS_MAX } from '../../../../src/machine/moves/ledgers.ts'
 import { SWEPT_KEYS_MAX } from '../../../../src/machine/moves/steps.ts'
 import { PRODUCER_KEPT_MS } from '../../../../src/machine/producers/sessions.ts'
@@ -171,6 +172,22 @@ test('large values and commands come in small fills, with a snapshot after any o
     target.machine = restored(snapshotBytes(target.machine), 50_000)
   }
   move.finish()
+})
+
+test('an export fails when a stream gets extents as fast as they are copied', () => {
+  const [source, target] = shards()
+  let extents = 0
+  const grow = () => {
+    extents += 1
+    source.run('XADD', 'a', `${100 + extents}-0`, 'f', 'x'.repeat(20_000))
+    source.run('slotcast.close', 'a', String(extents).padStart(16, '0'), 1)
+  }
+  grow()
+  grow()
+  const move = new Move(source, target, A)
+  while (extents < 2 * VAIN_ROUNDS_MAX && move.export.next() !== null) grow()
+  assert.match(move.export.failure, /grow faster than they are copied/)
+  assert.ok(extents > VAIN_ROUNDS_MAX)
 })
 
 test('an export fails when it cannot tell all changes', () => {
