@@ -1,6 +1,6 @@
 // Decides how much garbage may pile up between two full collections.
 //
-// Left to itself, the engine allows a small heap as little as 15 MiB. At full load it then collects five times a second.
+// On its own the engine allows a small heap as little as 15 MiB. At full load that is five collections a second.
 
 import type { Ms } from '../../base/types.ts'
 
