@@ -47,6 +47,11 @@ export class Takeover {
     this.#asked = { term, reason: reason ?? 'handover' }
   }
 
+  /** Whether the last leader that asked this replica to campaign was stopping. */
+  get isAfterStop(): boolean {
+    return this.#asked?.reason === 'stop'
+  }
+
   /** Why the leader before `term` handed over to this replica; null: it did not. */
   handoverOf(term: Term): HandoverReason | null {
     return this.#asked?.term === term - 1 ? this.#asked.reason : null

@@ -17,7 +17,7 @@ import { type RankingLeader, successorsOf } from './successor.ts'
 /** A replica as the balancer sees it. */
 export interface Led extends RankingLeader {
   readonly isLeader: boolean
-  readonly takeover: Pick<Takeover, 'leadsSince'>
+  readonly takeover: Pick<Takeover, 'leadsSince' | 'isAfterStop'>
   /** Number of entries that `peer` is behind, or null when it is not replicating normally. */
   lagOf(peer: NodeId): number | null
   transferLeader(to: NodeId, reason: HandoverReason): void
@@ -95,7 +95,10 @@ export class Balancer {
   }
 
   #canTake(shard: ShardRecord, led: Led, node: NodeId): boolean {
-    const { self, map, conditions } = this.#ports
+    const { self, map, conditions, clock } = this.#ports
+    const { isAfterStop, leadsSince } = led.takeover
+    // A node that stops keeps its links while it hands over its other shards, and must not get this one back.
+    if (isAfterStop && Math.abs(clock.now() - leadsSince) < STEADY_MS) return false
     if (node === self || !mayLead(map(), node) || !plannedVoters(shard).includes(node)) return false
     const up = this.#upFor(node)
     const lag = led.lagOf(node)

@@ -26,6 +26,7 @@ function setUp(upFor: number | null, lag: number | null, isWelcome = true, pinne
   )
   const pin = { isPinned: pinnedAt !== undefined, changedAt: pinnedAt ?? 0 }
   const map = withShard(plain, { ...(plain.shard(1) as ShardRecord), ...pin })
+  const takeover = { leadsSince: 500, isAfterStop: false }
   const progress = new Map([1, 2, 3].map(id => [id, { match: 100 }]))
   const balancer = new Balancer({
     clock,
@@ -35,7 +36,7 @@ function setUp(upFor: number | null, lag: number | null, isWelcome = true, pinne
       shard,
       raft: { hears: () => true, status: () => ({ progress }) },
       isLeader: true,
-      takeover: { leadsSince: 500 },
+      takeover,
       lagOf: () => lag,
       transferLeader: (to, reason) => {
         transfers.push(to)
@@ -52,7 +53,7 @@ function setUp(upFor: number | null, lag: number | null, isWelcome = true, pinne
     clock.advance(Math.max(EVERY_MS, upFor ?? 0))
     balancer.reconcile()
   }
-  return { balancer, transfers, reasons, pass }
+  return { balancer, transfers, reasons, pass, takeover, clock }
 }
 
 test('a shard moves to its home when that is up for a while and up to date', () => {
@@ -78,6 +79,15 @@ test('a shard does not move to a home that is less fit to lead', () => {
   const { transfers, pass } = setUp(10_000, 0, false)
   pass()
   assert.deepEqual(transfers, [])
+})
+
+test('a shard that a stopping node has just handed over does not go back to it', () => {
+  const { transfers, pass, takeover, clock } = setUp(10_000, 0)
+  Object.assign(takeover, { isAfterStop: true, leadsSince: clock.now() + 10_000 })
+  pass()
+  assert.deepEqual(transfers, [])
+  pass()
+  assert.deepEqual(transfers, [2])
 })
 
 test('a stopping node moves nothing', () => {
