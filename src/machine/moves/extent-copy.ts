@@ -47,7 +47,9 @@ export class ExtentCopy {
   get failure(): string | null {
     const { lost } = this.#fetch
     if (lost !== null) return `extent ${lost.name} is damaged on all replicas`
-    return this.#vainRounds > VAIN_ROUNDS_MAX ? 'its streams grow faster than they are copied' : null
+    return this.#vainRounds > VAIN_ROUNDS_MAX
+      ? 'its streams grow faster than they are copied'
+      : null
   }
 
   /** @returns false: the slots have no extent that was not sent */
@@ -61,7 +63,8 @@ export class ExtentCopy {
     this.#release = this.#keyspace.shared.extents.hold(this.#left)
     const bytes = sizeOfAll(left)
     // A round that is larger counts for more, or a hundred of them could take days.
-    if (this.rounds > 1 && bytes >= this.#roundBytes) this.#vainRounds += 1 + (bytes - this.#roundBytes) / VAIN_BYTES
+    if (this.rounds > 1 && bytes >= this.#roundBytes)
+      this.#vainRounds += 1 + (bytes - this.#roundBytes) / VAIN_BYTES
     this.#roundBytes = bytes
     this.rounds += 1
     return left.size > 0

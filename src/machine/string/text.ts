@@ -31,6 +31,8 @@ const BUFFER_OVERHEAD_BYTES = 160
 const ASCII_LENGTH_MAX = 64
 /** Redis' limit for the encoding `embstr`. */
 const EMBEDDED_BYTES_MAX = 44
+/** How a small HyperLogLog begins. Redis never embeds one that it has made. */
+const SPARSE_HYPERLOGLOG = 'HYLL\x01\0\0\0'
 
 /** Word i as content, with its own memory. */
 export function contentOf(argv: Argv, i: number): Content {
@@ -85,7 +87,7 @@ export class Text implements Value {
     const content = this.#content
     if (typeof content === 'number' || typeof content === 'bigint') return 'int'
     const isEmbedded = typeof content === 'string' && content.length <= EMBEDDED_BYTES_MAX
-    return isEmbedded ? 'embstr' : 'raw'
+    return isEmbedded && !content.startsWith(SPARSE_HYPERLOGLOG) ? 'embstr' : 'raw'
   }
 
   get length(): number {

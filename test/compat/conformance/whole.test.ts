@@ -142,7 +142,10 @@ class Both {
       this.#theirs[2].ask(['COMMAND', 'LIST']),
     ])
     const known = new Set(textsOf(mine))
-    return textsOf(theirs).filter(name => known.has(name))
+    // Redis lists them in another order at each start, which would give a seed other commands.
+    return textsOf(theirs)
+      .filter(name => known.has(name))
+      .sort()
   }
 
   async close(): Promise<void> {
