@@ -105,6 +105,8 @@ test(`a cluster with ${ENTRIES} entries comes back from kill -9 with all of them
     await more
     for (const node of cluster.nodes) node.start()
     const ready = await cluster.awaitReady()
+    // A shard that returns to its home meanwhile would redirect the reads.
+    await cluster.awaitHome()
     let found = 0
     for (const filler of fillers) {
       const leader = await cluster.leaderOf(filler.key)
@@ -125,6 +127,7 @@ async function verify(connection: Connection, filler: Filler): Promise<number> {
   let from = '-'
   for (;;) {
     const reply = await connection.ask(['XRANGE', filler.key, from, '+', 'COUNT', PAGE], 60_000)
+    assert.ok(!(reply instanceof Refused), `XRANGE answers ${(reply as Refused).text}`)
     const page = entriesOf(reply)
     for (const { id, value } of page) {
       assert.equal(value, filler.value(at), `entry ${at} of ${filler.key}`)

@@ -428,8 +428,10 @@ function names(writesState: boolean): string[] {
 }
 
 test('every command of the table is among the random ones', () => {
+  // extents.test.ts has these.
+  const onExtents = ['slotcast.close', 'slotcast.rewrite']
   assert.deepEqual(
-    [...new Set([...WRITTEN, ...LEADER_TASKS, ...Object.keys(ACROSS)])].sort(),
+    [...new Set([...WRITTEN, ...LEADER_TASKS, ...onExtents, ...Object.keys(ACROSS)])].sort(),
     names(true),
   )
   assert.deepEqual([...READ].sort(), names(false))

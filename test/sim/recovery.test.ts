@@ -9,6 +9,7 @@ import { slotsIn } from '../../src/base/slot-ownership.ts'
 import type { NodeId, ShardId } from '../../src/base/types.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import { isJoint } from '../../src/raft/membership.ts'
+import { BaseExtents } from '../../src/recover/base-extents.ts'
 import { apply } from '../../src/recover/recover.ts'
 import { lossesOf } from '../../src/recover/report.ts'
 import { slotOwnersOf } from '../../src/recover/slot-claims.ts'
@@ -38,11 +39,12 @@ function save({ cluster }: ElasticScenario, node: NodeId): string {
 
 async function surveyed<T>(
   paths: readonly string[],
-  work: (found: RecoverySurvey) => Promise<T>,
+  work: (found: RecoverySurvey, extents: BaseExtents) => Promise<T>,
 ): Promise<T> {
   const directories = paths.map(openStopped)
   try {
-    return await work(await survey(directories, null))
+    const found = await survey(directories, null)
+    return await work(found, await BaseExtents.of(found, directories))
   } finally {
     for (const directory of directories) directory.close()
   }
@@ -116,8 +118,8 @@ test('majority-lost-in-the-middle-of-a-move: the slot goes to its newest keys, w
   assert.equal(s.add(s.client()).outcome, 'ok')
   const done = saveBoth()
   const ownerOf = (paths: readonly string[]): Promise<ShardId> =>
-    surveyed(paths, async found => {
-      const ranges = (await slotOwnersOf(found, null))?.ranges.get(to) ?? []
+    surveyed(paths, async (found, extents) => {
+      const ranges = (await slotOwnersOf(found, extents, null, parent))?.ranges.get(to) ?? []
       return slotsIn(ranges).includes(SLOTS[0]?.first ?? 0) ? to : from
     })
   for (const early of [idle, arriving, fenced, whole]) {
@@ -138,7 +140,10 @@ test('a recovery ends an open load, and says so', async () => {
   s.until('the shard has begun it', () => machineOf(s, 1).load.state.phase === 'copying')
   s.settle()
   const paths = [save(s, 1), save(s, 2)]
-  assert.match(`${await surveyed(paths, async found => lossesOf(found, null))}`, /load 1 was open/)
+  assert.match(
+    `${await surveyed(paths, async (found, extents) => lossesOf(found, extents, null))}`,
+    /load 1 was open/,
+  )
   await recovered(paths)
 })
 

@@ -17,5 +17,7 @@ export const idleProcess: ProcessPort = {
   collectYoung: () => {},
   collectSoon: done => done(),
   allowGrowth: () => {},
+  // The simulator also runs earlier builds.
+  ...{ growFreely: () => {} },
   stall: () => {},
 }
