@@ -107,6 +107,11 @@ export class ShardReports implements Reports {
     this.#freeDiskBytes.set(from, diskBytes)
   }
 
+  /** As `peer` has last told. Unlike its condition, this ends as soon as it has space again. */
+  isDiskFull(peer: NodeId): boolean {
+    return this.#freeDiskBytes.get(peer) === 0
+  }
+
   view(): ClusterView {
     const { clock, self, isUp, lastHeard, validMs } = this.#ports
     const map = this.#ports.map()

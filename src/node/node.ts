@@ -416,7 +416,7 @@ export class Node {
       isUp: peer => turn.isUp(peer),
       memory: () => ({ bytesMax: settings.memoryBytesMax, usedShare: this.#memory.usedShare }),
       isMemoryFull: shard => this.#memory.isFull(shard),
-      isDiskFull: peer => this.#conditions.isDiskFull(peer),
+      isDiskFull: peer => this.#members.reports.isDiskFull(peer),
       send: (peer, message) => this.#network?.send(peer, { ...EMPTY_ENVELOPE, extents: [message] }),
       admits: (shard, peer, bytes) => this.#members.sender.admitsExtent(shard, peer, bytes),
       wantSnapshot: shard => this.#members.taker.want(shard),

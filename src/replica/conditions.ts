@@ -127,11 +127,6 @@ export class Conditions {
     this.#peers.delete(peer)
   }
 
-  /** Whether `peer` has announced a full disk as its worst problem. */
-  isDiskFull(peer: NodeId): boolean {
-    return this.#peers.get(peer) === 'disk-full'
-  }
-
   /** Position of the condition of `peer` in CONDITIONS; 0: fit. A peer that has told nothing yet ranks after all. */
   rankOf(peer: NodeId): number {
     const condition = this.#peers.get(peer)

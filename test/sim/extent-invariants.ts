@@ -153,11 +153,16 @@ export class ExtentInvariants {
       if (!(machine instanceof Machine)) continue
       if (machine.extents.holds.size > 0)
         return `nothing-held: n${id} holds files of shard ${shard}`
+      // Without a scrubber, only a read or a start finds that a fault has removed a file.
       for (const extent of machine.namedExtents())
-        if (!files.delete(fileOf(shard, extent)))
+        if (!files.delete(fileOf(shard, extent)) && !this.#mayMiss(id))
           return `swept: n${id} lacks ${fileOf(shard, extent)}`
     }
     return files.size === 0 ? null : `swept: n${id} keeps ${[...files].slice(0, 4)}`
+  }
+
+  #mayMiss(id: NodeId): boolean {
+    return this.#damaged.has(id) && this.#cluster.knobs.storage.scrubMs === 0
   }
 
   #watch(host: SimNode, shard: ShardId, machine: Machine): Watched {

@@ -392,6 +392,8 @@ export class Nemesis {
     const machine = this.#cluster.machine(prng.pick(this.fragile))
     this.#cluster.crash(machine.id, 'kill')
     machine.wipe()
+    // After a readmission the cluster would refuse that copy, and rightly so.
+    this.#copies.delete(machine.id)
     this.#cluster.invariants.damaged(machine.id)
     this.#cluster.scheduler.tell(machine.id, 'loses its data directory')
     this.#later(prng.logBetween(20_000, 2 * SECOND), () => this.#cluster.start(machine.id))
