@@ -79,7 +79,7 @@ async function read(directory: string): Promise<Report> {
       commit: hardState.commit,
       snapshot: storage.snapshots.newest(id)?.index ?? 0,
       extents: extents.count,
-      damaged: log.damaged ?? (extents.flaws.length === 0 ? null : 'its snapshot lacks entries'),
+      damaged: log.damaged ?? (extents.flaws.length === 0 ? null : 'entries on disk are damaged'),
     })
   }
   close()
@@ -106,7 +106,7 @@ function print(report: Report, directory: string): string {
   lines.push(
     damaged === 0 && report.faults.length === 0
       ? 'ok: all records and snapshots are intact'
-      : `damaged: ${damaged} of ${report.shards.length} shards; starting the node repairs them from their leaders`,
+      : `damaged: ${damaged} of ${report.shards.length} shards; starting the node repairs them if another replica has a sound copy`,
   )
   return `${lines.join('\n')}\n`
 }

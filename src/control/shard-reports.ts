@@ -25,6 +25,7 @@ export type ShardReportsPorts = {
   readonly keysOf: (shard: ShardId) => number
   /** An estimate. It may take milliseconds. */
   readonly sizeOf: (shard: ShardId) => Size
+  readonly lostExtentsOf: (shard: ShardId) => number
   readonly copyOf: (shard: ShardId) => ShardReport['copy']
   /** The less of free memory and free disk space. May be infinite. */
   readonly freeBytes: () => number
@@ -81,7 +82,8 @@ export class ShardReports implements Reports {
       if (id === raft.id || (follows && raft.committed - match <= LAG_MAX)) list.push(nodeOf(id))
     }
     const { load } = this.#sample(replica)
-    const size = this.#sizeOf(replica)
+    const lostExtents = this.#ports.lostExtentsOf(shard)
+    const size = { ...this.#sizeOf(replica), ...(lostExtents > 0 && { lostExtents }) }
     return { inSync, learnersInSync, ...size, keys: keysOf(shard), load, copy: copyOf(shard) }
   }
 

@@ -186,6 +186,12 @@ export class Machine implements MachineEnv, AlarmEnv {
     return extentsOf(this.#ownership, this.load.state)
   }
 
+  /** Those of them with entries that are damaged on all replicas. */
+  lostExtents(): readonly Extent[] {
+    const isLost = ({ isLostForGood }: Extent): boolean => isLostForGood
+    return [...this.extents.unrepaired].some(isLost) ? this.namedExtents().filter(isLost) : []
+  }
+
   /**
    * Begins to load what a write will read of extents, while its entry is replicated.
    *

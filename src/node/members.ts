@@ -94,6 +94,7 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
         bytes: 0,
         diskBytes: 0,
       },
+    lostExtentsOf: shard => shards.get(shard)?.machine.lostExtents().length ?? 0,
     copyOf: shard => sender.copyOf(shard),
     freeBytes: () => Math.min(ports.freeMemory(), storage.freeBytes),
     freeDiskBytes: () => storage.freeBytes,

@@ -259,6 +259,8 @@ export type ShardReport = {
   readonly bytes: number
   /** The part of `bytes` that is in extents. Absent: none. */
   readonly diskBytes?: number
+  /** Extents with entries that are damaged on all replicas. Absent: none. */
+  readonly lostExtents?: number
   readonly keys: number
   /** Commands per second. */
   readonly load: number

@@ -20,6 +20,8 @@ export type ShardView = {
   readonly bytes: number
   /** The part of `bytes` that is in extents, and needs no memory. Absent: none. */
   readonly diskBytes?: number
+  /** Extents with entries that are damaged on all replicas. Absent: none. */
+  readonly lostExtents?: number
   readonly keys: number
   /** Commands per second, over the last seconds. */
   readonly load: number

@@ -43,12 +43,28 @@ test('bad-index: a group reads through a damaged index on the leader', () => {
   story.end()
 })
 
+const healthOf = (story, node = FOLLOWER) =>
+  formatPlain(story.say(story.line(node), 'SLOTCAST', 'HEALTH'))
+
+test('the error for an index that is damaged everywhere names all entries of its extent', () => {
+  const [story, extent] = stored('no index')
+  for (const node of story.running) story.damage(node, extent, 'index')
+  const lost = story.say(story.line(LEADER), 'XRANGE', STREAM, idOf(14), idOf(14))
+  assert.match(formatPlain(lost), /DATALOSS the entries 13-1 to 24-1/)
+  story.pass(1_000)
+  assert.match(healthOf(story), /damaged on all replicas/)
+})
+
 test('no-good-copy: only the block that is damaged everywhere answers DATALOSS', () => {
   const [story, extent] = stored('no copy')
   for (const node of story.running) story.damage(node, extent, 'block')
   const line = story.line(LEADER)
   const lost = story.say(line, 'XRANGE', STREAM, '-', '+')
   assert.match(formatPlain(lost), /DATALOSS the entries 13-1 to 16-1/)
+  const removal = story.say(line, 'XDEL', STREAM, idOf(14))
+  assert.match(formatPlain(removal), /DATALOSS the entries 13-1 to 16-1/)
+  story.pass(1_000)
+  assert.match(healthOf(story), /entries on disk are damaged on all replicas/)
   const range = (from: number, to: number) =>
     entriesOf(story.say(line, 'XRANGE', STREAM, idOf(from), idOf(to)))
   assert.deepEqual(range(1, 12), story.entries().slice(0, 12))
@@ -139,6 +155,7 @@ for (const [who, node] of [
     const story = large(`full ${who}`, 240)
     story.fillDisk(node, 60_000)
     story.until('the disk is full', () => story.node(node).storage.full)
+    assert.match(healthOf(story, node), new RegExp(`the disk of n${node} is full`))
     story.pass(1_000)
     const line = story.line(story.leaderOf(SOURCE))
     assert.match(formatPlain(story.say(line, 'XADD', STREAM, '*', 'v', 'x')), /disk/)

@@ -1,6 +1,6 @@
 // What is wrong with the cluster as this node sees it, and the command that mends it.
 
-import { ELASTIC_LEVEL } from '../../base/level.ts'
+import { ELASTIC_LEVEL, EXTENTS_LEVEL } from '../../base/level.ts'
 import type { ClusterView } from '../../topology/cluster-view.ts'
 import { shardsText } from '../../topology/shards-text.ts'
 import type { NodeRecord, ShardRecord, SlotMap } from '../../topology/slot-map.ts'
@@ -51,7 +51,23 @@ export function diagnose(
     [...map.shards.values()].filter(({ voters }) => voters.length < replicas),
     `fewer than ${replicas} replicas`,
   )
-  return [...problems, ...lackOfMetaVoters(map)]
+  add(
+    shards.filter(({ id }) => (view.shards.get(id)?.lostExtents ?? 0) > 0),
+    'entries on disk are damaged on all replicas',
+    'See "Damaged entries of a stream" in docs/recovery.md',
+  )
+  return [...problems, ...lackOfMetaVoters(map), ...fullDisks(map, view)]
+}
+
+/** Earlier builds tell only the less of their free memory and disk space. */
+function fullDisks(map: SlotMap, { silent, freeDiskBytes }: ClusterView): ClusterProblem[] {
+  if (map.level < EXTENTS_LEVEL) return []
+  return [...map.nodes.values()]
+    .filter(({ id }) => !silent.has(id) && freeDiskBytes?.get(id) === 0)
+    .map(({ name }) => ({
+      text: `the disk of ${name} is full`,
+      advice: 'Trim or delete streams, or enlarge the volume (docs/sizing.md)',
+    }))
 }
 
 /** The meta shard grows by one voter at a time. With two voters it needs both. */

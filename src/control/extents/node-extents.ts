@@ -63,6 +63,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   /** Monotonic. Null: no entry waited at the end of the last turn. */
   #stalledAt: Ms | null = null
   #reviewAt: Ms = 0
+  #reviewedFileBytes = 0
 
   constructor(ports: ExtentPorts, options: ExtentOptions) {
     const { metrics } = ports
@@ -119,14 +120,14 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     this.#hosted.delete(replica.shard)
   }
 
-  /** Of the extents that streams need, as of the last review, and the bytes of other files. */
+  /** Of the extents that streams need, and the bytes of other files, as of the last review. */
   get figures(): { readonly count: number; readonly bytes: number; readonly droppedBytes: number } {
     const sum = { count: 0, bytes: 0, droppedBytes: 0 }
     for (const { reviewed } of this.#hosted.values()) {
       sum.count += reviewed.named.length
       sum.bytes += reviewed.bytes
     }
-    sum.droppedBytes = Math.max(0, this.#ports.storage.extents.bytes - sum.bytes)
+    sum.droppedBytes = Math.max(0, this.#reviewedFileBytes - sum.bytes)
     return sum
   }
 
@@ -142,8 +143,9 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
 
   /** Problems that stop nothing, one sentence each. */
   get warnings(): readonly string[] {
-    const lost =
-      this.repairs.size === 0 ? [] : this.#list().filter(({ extent }) => extent.isLostForGood)
+    const lost = [...this.#hosted].flatMap(([id, { shard }]) =>
+      shard.machine.lostExtents().map(extent => ({ shard: id, extent })),
+    )
     const [first] = lost
     const { failure } = this.writer
     const more = lost.length > 1 ? `, and ${lost.length - 1} more,` : ''
@@ -274,6 +276,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     this.#capacity = usedShare > NEARLY_FULL_SHARE ? Math.min(wanted, CACHE_BYTES_MIN) : wanted
     this.cache.trim()
     this.#reviewAt = now + REVIEW_MS
+    this.#reviewedFileBytes = storage.extents.bytes
     for (const [id, hosted] of this.#hosted) {
       const { table, recordedIndex } = hosted.extents
       const { machine, replica } = hosted.shard

@@ -271,6 +271,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     if (isLostForGood && !extent.isLostForGood)
       logger.error({ shard, extent: extent.name }, 'an extent is damaged on all replicas')
     Object.assign(extent, { isLost: true, isLostForGood })
+    this.table.unrepaired.add(extent)
     this.droppedAt.set(extent, droppedAt)
     const had = extent.flaws
     if (file === null || (had !== null && !had.has(INDEX) && had.size <= flaws.length)) return

@@ -8,7 +8,7 @@ export const diskFull = fail(
   'MISCONF The disk of this node is full. Commands that add data are refused; reads, acknowledgements and trims go on.',
 )
 export const peerDiskFull = fail(
-  'MISCONF The disk of another replica of this shard is full. Commands that add data are refused; reads, acknowledgements and trims go on.',
+  'MISCONF The disk of another replica of this shard is full: `slotcast ctl health` names it. Commands that add data are refused; reads, acknowledgements and trims go on.',
 )
 export const keyTooLong = failAtLimit(`ERR key is longer than ${limits.keyBytesMax} bytes`)
 /** Replicas read commands within these limits only. */

@@ -191,7 +191,7 @@ test('an encoded envelope decodes to itself, and is no longer than envelopeBytes
 })
 
 test('a report tells the bytes in extents apart', () => {
-  const sizes = { bytes: 2 ** 40, diskBytes: 2 ** 39, keys: 1, load: 0 }
+  const sizes = { bytes: 2 ** 40, diskBytes: 2 ** 39, lostExtents: 2, keys: 1, load: 0 }
   const report = { inSync: [1], learnersInSync: [], ...sizes, copy: null }
   const leads = [{ shard: 2, term: 3, applied: 9, digest: 5, acknowledged: [], report }]
   const frame = encodeEnvelopeFrame({ ...sample(Buffer.alloc(1)), leads })

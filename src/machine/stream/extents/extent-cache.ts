@@ -213,7 +213,9 @@ export class ExtentCache {
     this.bytes += piece.memoryBytes
     if (piece.pins > 0) this.pinnedBytes += piece.memoryBytes
     else this.#idle.add(piece)
-    if (flaws.length > 0) piece.extent.owner.noteFlaws(piece.extent, flaws)
+    const { extent, index, content } = piece
+    if (flaws.length > 0) extent.owner.noteFlaws(extent, flaws)
+    if (extent.flaws !== null) extent.keptIndex ??= content instanceof ExtentIndex ? content : index
     this.trim()
   }
 

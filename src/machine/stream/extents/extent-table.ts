@@ -7,8 +7,8 @@
 import { sizeOfAll } from '../../../base/extent.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import type { Block } from '../block.ts'
-import { formatId, type StreamId } from '../stream-id.ts'
-import { Extent, type ExtentFacts, type ExtentOwner, nameOf } from './extent.ts'
+import { formatId } from '../stream-id.ts'
+import { Extent, type ExtentFacts, type ExtentOwner, type IdRange, nameOf } from './extent.ts'
 import { ExtentCache, FILE, type Piece } from './extent-cache.ts'
 import { type ExtentIndex, INDEX } from './extent-file.ts'
 import { Fetch } from './fetch.ts'
@@ -32,23 +32,30 @@ export interface ExtentFiles {
 /** A part of an extent is damaged, and the reader cannot wait for its repair. */
 export class Unreadable extends Error {
   readonly extent: Extent
-  /** The entries that it may hold; null: not known. */
-  range: readonly [StreamId, StreamId] | null = null
+  /** The entries of the damaged block; null: it is not known which. */
+  readonly range: IdRange | null
 
-  constructor(extent: Extent) {
+  constructor(extent: Extent, range: IdRange | null) {
     super(`extent ${extent.name} is damaged`)
     this.extent = extent
+    this.range = range
   }
 
   get reply(): ErrorReply {
     const { extent, range } = this
-    const entries = range === null ? 'entries' : `the entries ${range.map(formatId).join(' to ')}`
+    const ids = (range ?? extent.ids)?.map(formatId).join(' to ')
+    const isWhole = range !== null || extent.hasFlawAt(INDEX)
+    const entries = ids === undefined ? 'entries' : `${isWhole ? '' : 'some of '}the entries ${ids}`
     const what = `${entries} are damaged on disk (extent ${extent.name})`
     return extent.isLostForGood
       ? fail(`DATALOSS ${what}, and no replica has a sound copy: see docs/recovery.md`)
       : fail(`TRYAGAIN ${what}, and no other replica has sent them yet`)
   }
 }
+
+const nearDamage = fail(
+  'TRYAGAIN entries near these are damaged on disk, and the node is finding out which',
+)
 
 /** Ends an attempt. It is no Error, because a stack trace would cost more than the attempt. */
 const LACKING = Symbol('lacking')
@@ -68,6 +75,8 @@ export class ExtentTable implements ExtentOwner {
   readonly holds = new Set<readonly Extent[]>()
   /** Damaged ones that have ended the process while an entry was applied. None is applied until they are repaired. */
   readonly suspects = new Set<Extent>()
+  /** Those whose repair has failed. */
+  readonly unrepaired = new Set<Extent>()
   /** The attempt that is under way. */
   #fetch: Fetch | null = null
 
@@ -125,7 +134,9 @@ export class ExtentTable implements ExtentOwner {
   }
 
   noteSound(extent: Extent): void {
+    this.unrepaired.delete(extent)
     extent.flaws = null
+    extent.keptIndex = null
     extent.isLost = false
     extent.isLostForGood = false
     this.suspects.delete(extent)
@@ -160,9 +171,11 @@ export class ExtentTable implements ExtentOwner {
     const fetch = new Fetch(this.cache, true)
     this.#try(fetch, forecast)
     if (fetch.isEmpty) return null
-    const { lost } = fetch
+    const { lost, isInDoubt } = fetch
+    const doubt = isInDoubt ? nearDamage : null
+    const refusal = lost === null ? doubt : new Unreadable(lost, fetch.rangeOf(lost)).reply
     fetch.releaseAsHints()
-    return lost === null ? null : new Unreadable(lost).reply
+    return refusal
   }
 
   #try<T>(fetch: Fetch, read: () => T): T | undefined {
@@ -181,6 +194,7 @@ export class ExtentTable implements ExtentOwner {
   // ── reading ─────────────────────────────────────────────────────────────────
 
   index(extent: Extent): ExtentIndex {
+    if (extent.keptIndex !== null) return extent.keptIndex
     return (this.#read(extent, INDEX, null, INDEX).content ?? this.#fail(extent)) as ExtentIndex
   }
 
@@ -198,6 +212,7 @@ export class ExtentTable implements ExtentOwner {
 
   /** For a forecast: the index, if it is in memory. @param isHint the command can run without it */
   foreseeIndex(extent: Extent, isHint: boolean): ExtentIndex | null {
+    if (extent.keptIndex !== null) return extent.keptIndex
     return this.#foresee(extent, INDEX, null, INDEX, isHint)?.content as ExtentIndex | null
   }
 
@@ -217,7 +232,7 @@ export class ExtentTable implements ExtentOwner {
     isHint: boolean,
   ): Pick<Piece, 'content'> {
     if (extent.hasFlawAt(part)) {
-      if (!isHint) this.#fetch?.addFlawed(extent)
+      if (!isHint) this.#fetch?.addFlawed(extent, index && [index.first(part), index.last(part)])
       return { content: null }
     }
     const piece = this.cache.piece(extent, number, index)
@@ -257,11 +272,11 @@ export class ExtentTable implements ExtentOwner {
     return piece
   }
 
-  #fail(extent: Extent, range: Unreadable['range'] = null): never {
-    this.#fetch?.addFlawed(extent)
+  #fail(extent: Extent, range: IdRange | null = null): never {
+    this.#fetch?.addFlawed(extent, range)
     if (this.#fetch?.isLacking === true) throw LACKING
     this.noteAwaited(extent)
     if (this.isInEntry && this.#fetch === null) this.files?.failed(extent)
-    throw Object.assign(new Unreadable(extent), { range })
+    throw new Unreadable(extent, range)
   }
 }

@@ -2,12 +2,16 @@
 
 import type { Reader, Writer } from '../../../base/bytes.ts'
 import type { ExtentName } from '../../../base/extent.ts'
-import { type FileFacts, INDEX } from './extent-file.ts'
+import { compareIds, type StreamId } from '../stream-id.ts'
+import { type ExtentIndex, type FileFacts, INDEX } from './extent-file.ts'
 
 export type ExtentFacts = FileFacts & {
   /** Sixteen hexadecimal digits, drawn by the leader that closed it. */
   readonly id: string
 }
+
+/** The first and the last ID. */
+export type IdRange = readonly [StreamId, StreamId]
 
 /** The table of its replica (extent-table.ts). */
 export interface ExtentOwner {
@@ -25,12 +29,16 @@ export class Extent implements ExtentFacts, ExtentName {
   readonly entries: number
   readonly indexBytes: number
   readonly checksum: number
+  /** Of the entries that streams have had in it here, for errors while its index is unreadable. */
+  ids: IdRange | null = null
   /** The file, until it is durable. */
   image: Buffer | null = null
   /** The table's `serial` when the state last got it. */
   serial = 0
   /** The parts of the file that are known to be damaged (extent-file.ts); null: none. */
   flaws: Set<number> | null = null
+  /** Kept while blocks are damaged, so that a leader can tell at once which writes need them. */
+  keptIndex: ExtentIndex | null = null
   /** It has flaws, and the last attempt to repair them has failed. */
   isLost = false
   /** That attempt has had an answer from every replica. */
@@ -45,6 +53,12 @@ export class Extent implements ExtentFacts, ExtentName {
     this.entries = facts.entries
     this.indexBytes = facts.indexBytes
     this.checksum = facts.checksum
+  }
+
+  /** A stream has the entries from `first` to `last` in it. */
+  noteIds(first: StreamId, last: StreamId): void {
+    const [low, high] = this.ids ?? [first, last]
+    this.ids = [compareIds(first, low) < 0 ? first : low, compareIds(last, high) > 0 ? last : high]
   }
 
   /** Whether block i, or the index, is known to be unreadable. */

@@ -1,8 +1,9 @@
 // What one command needs of extents. It is gathered while the command is tried, and pinned until it has run.
 
 import { PendingFetch } from '../../../base/extent.ts'
-import type { Extent } from './extent.ts'
+import type { Extent, IdRange } from './extent.ts'
 import type { ExtentCache, Piece } from './extent-cache.ts'
+import { INDEX } from './extent-file.ts'
 
 export class Fetch extends PendingFetch {
   /** It is for an entry of the log, which all later ones wait for, and which cannot do without a lost block. */
@@ -13,7 +14,7 @@ export class Fetch extends PendingFetch {
   readonly #pinned = new Set<Piece>()
   /** As of the last attempt: the pieces that were not loaded, and the extents that were damaged where it reads. */
   #missing: Piece[] = []
-  #flawed: Extent[] = []
+  #flawed: { readonly extent: Extent; readonly range: IdRange | null }[] = []
 
   constructor(cache: ExtentCache, isUrgent: boolean) {
     super()
@@ -35,7 +36,7 @@ export class Fetch extends PendingFetch {
   }
 
   get isReady(): boolean {
-    return !this.isLoading && !this.#flawed.some(extent => this.#awaits(extent))
+    return !this.isLoading && !this.#flawed.some(({ extent }) => this.#awaits(extent))
   }
 
   /** The next piece to load for it. */
@@ -45,7 +46,17 @@ export class Fetch extends PendingFetch {
 
   /** The extent that it waits for although no replica could repair it. */
   get lost(): Extent | null {
-    return this.#flawed.find(({ isLost }) => isLost) ?? null
+    return this.#flawed.find(({ extent }) => extent.isLost)?.extent ?? null
+  }
+
+  /** Whether it lacks the index that would tell if it needs a lost block. */
+  get isInDoubt(): boolean {
+    return this.#missing.some(({ extent, number }) => extent.isLost && number === INDEX)
+  }
+
+  /** The entries of the first damaged block that it reads of `extent`; null: not known. */
+  rangeOf(extent: Extent): IdRange | null {
+    return this.#flawed.find(each => each.extent === extent)?.range ?? null
   }
 
   begin(): void {
@@ -63,9 +74,9 @@ export class Fetch extends PendingFetch {
   }
 
   /** The command reads a damaged part of `extent`. */
-  addFlawed(extent: Extent): void {
-    if (!this.#awaits(extent) || this.#flawed.includes(extent)) return
-    this.#flawed.push(extent)
+  addFlawed(extent: Extent, range: IdRange | null): void {
+    if (!this.#awaits(extent) || this.#flawed.some(each => each.extent === extent)) return
+    this.#flawed.push({ extent, range })
     extent.owner.noteAwaited(extent)
   }
 

@@ -48,6 +48,7 @@ export class StoredRun implements Run {
     this.first = fields.first
     this.limit = fields.limit
     this.#deletions = deletions
+    extent.noteIds(fields.first, fields.limit)
   }
 
   static read(reader: Reader, table: ExtentTable): StoredRun {

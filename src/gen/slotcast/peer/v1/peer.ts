@@ -943,6 +943,8 @@ export interface ShardReport {
   copyBytesPerSecond: bigint;
   /** The part of `bytes` that is in extents, and needs no memory. */
   diskBytes: bigint;
+  /** The number of extents with entries that are damaged on all replicas. */
+  lostExtents: number;
 }
 
 function createBaseStandbyRequest(): StandbyRequest {
@@ -5628,6 +5630,7 @@ function createBaseShardReport(): ShardReport {
     copyBytesTotal: 0n,
     copyBytesPerSecond: 0n,
     diskBytes: 0n,
+    lostExtents: 0,
   };
 }
 
@@ -5691,6 +5694,9 @@ export const ShardReport: MessageFns<ShardReport> = {
         throw new globalThis.Error("value provided for field message.diskBytes of type uint64 too large");
       }
       writer.uint32(80).uint64(message.diskBytes);
+    }
+    if (message.lostExtents !== 0) {
+      writer.uint32(88).uint32(message.lostExtents);
     }
     return writer;
   },
@@ -5808,6 +5814,14 @@ export const ShardReport: MessageFns<ShardReport> = {
             message.diskBytes = reader.uint64() as bigint;
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.lostExtents = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5860,6 +5874,11 @@ export const ShardReport: MessageFns<ShardReport> = {
         : isSet(object.disk_bytes)
         ? BigInt(object.disk_bytes)
         : 0n,
+      lostExtents: isSet(object.lostExtents)
+        ? globalThis.Number(object.lostExtents)
+        : isSet(object.lost_extents)
+        ? globalThis.Number(object.lost_extents)
+        : 0,
     };
   },
 
@@ -5895,6 +5914,9 @@ export const ShardReport: MessageFns<ShardReport> = {
     if (message.diskBytes !== 0n) {
       obj.diskBytes = message.diskBytes.toString();
     }
+    if (message.lostExtents !== 0) {
+      obj.lostExtents = Math.round(message.lostExtents);
+    }
     return obj;
   },
 
@@ -5919,6 +5941,7 @@ export const ShardReport: MessageFns<ShardReport> = {
       ? BigInt(object.copyBytesPerSecond)
       : 0n;
     message.diskBytes = (object.diskBytes !== undefined && object.diskBytes !== null) ? BigInt(object.diskBytes) : 0n;
+    message.lostExtents = object.lostExtents ?? 0;
     return message;
   },
 };
