@@ -13,6 +13,7 @@ import type { Runs } from '../../machine/stream/runs.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import type { MovingShard } from '../moves/ports.ts'
 import { requesterOf } from '../moves/step-proposer.ts'
+import { Bursts } from './bursts.ts'
 import type { ExtentPorts } from './ports.ts'
 
 const ID_BYTES = 8
@@ -35,6 +36,7 @@ export class Closer {
   readonly #ports: ExtentPorts
   readonly #shard: MovingShard
   readonly #extentBytes: number
+  readonly #bursts = new Bursts()
   /** Commands without an answer. */
   #open = 0
   /** What this round may still do. */
@@ -81,6 +83,11 @@ export class Closer {
     return this.#budget.bytes <= 0 || this.#budget.looks <= 0
   }
 
+  get #isShort(): boolean {
+    const { memory, isMemoryFull } = this.#ports
+    return memory().usedShare > 1 / 2 || isMemoryFull(this.#shard.replica.shard)
+  }
+
   /** The pass finds what no write shows: sparse extents, and streams that fit until memory became short. */
   #goOnWithPass(now: Ms): void {
     if (now >= this.#passAt) this.#pass ??= longStreamsOf(this.#shard.machine.databases)
@@ -102,6 +109,8 @@ export class Closer {
     // The hidden keys of a move must stay as their source has them.
     if (!this.#shard.replica.requests.slots.serves(slotOfKey(key))) return
     const inDatabase = (argv: Argv): Argv => Object.assign(argv, { database: keyspace.number })
+    const { clock, memory } = this.#ports
+    if (!this.#isShort && this.#bursts.spares(stream, clock.monotonic(), memory().bytesMax)) return
     this.#close(stream.runs, (id, bytes) => inDatabase(closeCommand(key, id, bytes)))
     if (now === null) return
     this.#budget.looks -= stream.runs.size / SHORT_PARTS
@@ -117,8 +126,8 @@ export class Closer {
   #close(runs: Runs, commandOf: (id: string, bytes: number) => Argv): void {
     const full = this.#extentBytes
     if (runs.bytes - runs.storedBytes < full / SHORT_PARTS && runs.size === 1) return
-    const { memory, isMemoryFull, random } = this.#ports
-    const isShort = memory().usedShare > 1 / 2 || isMemoryFull(this.#shard.replica.shard)
+    const { random } = this.#ports
+    const isShort = this.#isShort
     const small = Math.ceil(Math.min(Math.max(runs.bytes, full) / SHORT_PARTS, full))
     const bytes = isShort ? small : full
     const inTail = Math.floor(runs.tail.sealedBytes / bytes) - Number(!isShort)
