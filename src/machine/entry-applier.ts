@@ -428,6 +428,7 @@ export class EntryApplier implements TransactionSteps {
   #mayRead(spec: CommandSpec, args?: unknown): boolean {
     const { keyspace } = this.runner
     if (spec.forecast === undefined || !keyspace.shared.extents.mayDefer) return false
+    if (keyspace.table.longStreams.stored.size === 0) return false
     return args === undefined || spec.mayRead?.(keyspace, this.#argv, args) !== false
   }
 

@@ -205,6 +205,7 @@ export class Machine implements MachineEnv, AlarmEnv {
   ): ErrorReply | null {
     if (spec.forecast === undefined || !this.extents.mayDefer) return null
     const keyspace = this.#keyspace.database(argv.database)
+    if (keyspace.table.longStreams.stored.size === 0) return null
     if (spec.mayRead?.(keyspace, argv, args) === false) return null
     const at = { now: Math.floor(clock.now()), asked: true, taking: { left: this.replyBytesMax() } }
     return this.extents.prefetch(() => spec.forecast?.(keyspace, argv, at, args))
