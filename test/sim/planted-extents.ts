@@ -135,8 +135,8 @@ export const extentBugs: readonly Planted[] = [
   }),
   bug('eviction-ignores-pins', 'a piece that a command waits for is evicted', CRASHES, {
     file: `${EXTENTS}/extent-cache.ts`,
-    from: 'else this.#idle.add(piece)\n    if (flaws',
-    to: 'this.#idle.add(piece)\n    if (flaws',
+    from: 'else this.#idle.add(piece)\n    const { extent',
+    to: 'this.#idle.add(piece)\n    const { extent',
   }),
   bug(
     'snapshot-keeps-waiting-entries',
