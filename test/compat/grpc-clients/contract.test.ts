@@ -9,6 +9,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../../chaos/cluster.ts'
+import { Connection } from '../../chaos/connection.ts'
 import { LOGIN, withUser } from '../../support/application-user.ts'
 import { makeCertificates } from '../../support/certificates.ts'
 import { checkTlsWasUsed } from '../../support/tls-clients.ts'
@@ -89,6 +90,8 @@ async function scenario(
     note(await happen(cluster, programs, fault, keys[i % keys.length] ?? ''))
     await sleep(REST_MS)
   }
+  await handOverHeldWrites(cluster, keys[0] ?? '')
+  await moveOn(programs, 'everything goes on at the new leader')
   for (const program of programs) program.say('stop')
   const seconds = (performance.now() - since) / 1_000
   for (const program of programs) {
@@ -124,15 +127,38 @@ async function happen(
   const wentOnMs = performance.now() - since
   fault.heal(node)
   await cluster.awaitReady([number])
-  const home = performance.now() + HOME_MS_MAX
-  while ((await cluster.leaderOf(key)) !== number) {
-    if (performance.now() > home) throw new Error(`${what}: it does not lead ${key} again`)
-    await sleep(50)
-  }
+  await awaitLeader(cluster, key, number)
   const back = performance.now()
   await moveOn(programs, `${what}: all goes on when it is back`)
   const backMs = performance.now() - back
   return `${what}: all went on ${Math.round(wentOnMs)} ms later, and ${Math.round(backMs)} ms after it led again`
+}
+
+/**
+ * Moves the first shard, which has `key`, while its leader holds the writes of all programs. Each is then redirected,
+ * even one that watches the map, and so learns of most new leaders before it writes to an old one.
+ */
+async function handOverHeldWrites(cluster: LocalCluster, key: string): Promise<void> {
+  const leader = await cluster.leaderOf(key)
+  const heir = (leader % cluster.nodes.length) + 1
+  const atLeader = await Connection.open(cluster.respPort(leader))
+  const atHeir = await Connection.open(cluster.respPort(heir))
+  const pause = ['CLIENT', 'PAUSE', String(HOME_MS_MAX), 'WRITE']
+  assert.equal(await atLeader.ask(pause, HOME_MS_MAX), 'OK')
+  await sleep(REST_MS)
+  await atHeir.ask(['SLOTCAST', 'TRANSFER', '1', `n${heir}`], HOME_MS_MAX)
+  await awaitLeader(cluster, key, heir)
+  assert.equal(await atLeader.ask(['CLIENT', 'UNPAUSE'], HOME_MS_MAX), 'OK')
+  atLeader.close()
+  atHeir.close()
+}
+
+async function awaitLeader(cluster: LocalCluster, key: string, number: number): Promise<void> {
+  const end = performance.now() + HOME_MS_MAX
+  while ((await cluster.leaderOf(key)) !== number) {
+    if (performance.now() > end) throw new Error(`n${number} does not lead ${key}`)
+    await sleep(50)
+  }
 }
 
 /** Holds once every stream has entries that were appended and processed from now on, every channel messages. */

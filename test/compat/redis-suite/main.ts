@@ -57,29 +57,29 @@ async function runInHalves(
   )
 }
 
-/** @returns whether all is well */
+/** @returns what went wrong */
 async function runOne(
   source: Source,
   earlier: readonly Source[],
   directory: string,
-): Promise<boolean> {
+): Promise<string[]> {
   const own = unitsNewIn(source, earlier, units)
   // Without files the suite would run all that it has.
-  if (own.length === 0) return true
+  if (own.length === 0) return []
   const skips = skipsOf(source.version)
   const runs = await runInHalves(source, own, earlier.length, skips, directory)
   console.log(`Redis ${source.full}`)
   runs.forEach(printUnits)
   const outcomes = runs.flatMap(run => run.outcomes)
   const wrong = outcomes.filter(({ kind }) => kind === 'err' || kind === 'exception')
-  for (const { unit, test, text } of wrong) console.log(`FAILED ${unit}: ${test}\n${text}\n`)
   // Of some files alone, most of the list is about others.
   const unused = units === UNITS ? unusedSkips(skips, outcomes) : []
-  for (const { pattern } of unused) console.log(`skipped.txt: no test is named ${pattern}`)
   const cut = runs.filter(run => !/The End/.test(run.output) || count(run.outcomes, 'ok') === 0)
-  for (const { output } of cut)
-    console.log(`the suite did not come to its end:\n${output.slice(-2_000)}`)
-  return cut.length === 0 && wrong.length === 0 && unused.length === 0
+  return [
+    ...wrong.map(({ unit, test, text }) => `${unit}: ${test}\n${text}`),
+    ...unused.map(({ pattern }) => `skipped.txt: no test is named ${pattern}`),
+    ...cut.map(({ output }) => `the suite did not come to its end:\n${output.slice(-2_000)}`),
+  ]
 }
 
 function printReasons(versions: readonly string[]): void {
@@ -114,9 +114,13 @@ async function main(): Promise<number> {
     const runs = sources.map((source, i) =>
       runOne(source, sources.slice(0, i), join(directory, `run-${i}`)),
     )
-    const results = await Promise.all(runs)
+    const failures = (await Promise.all(runs)).flat()
     printReasons(sources.map(({ version }) => version))
-    return results.every(Boolean) ? 0 : 1
+    if (failures.length === 0) return 0
+    // As the test reporter prints them, so that .ci/run repeats them at its end.
+    console.log(`Failed: ${failures.length}`)
+    for (const [i, failure] of failures.entries()) console.log(`${i + 1}) ${failure}`)
+    return 1
   } finally {
     rmSync(directory, { recursive: true, force: true })
   }
