@@ -29,7 +29,9 @@ const SHUTDOWN_WORDS = ['NOSAVE', 'SAVE', 'NOW', 'FORCE', 'ABORT']
 
 const time: RunCommand<ServerContext> = context => {
   const { lastTime, ports } = context
-  lastTime.micros = microsAfter(lastTime.micros, ports.clock.now())
+  const now = ports.clock.now()
+  // Never a whole millisecond: Redis' own tests take 0 microseconds for an overflow.
+  lastTime.micros = microsAfter(Math.max(lastTime.micros, now * 1000), now)
   return timeReply(lastTime.micros)
 }
 

@@ -245,9 +245,9 @@ test('INFO returns the requested sections and counts blocked clients', () => {
 test('TIME, ROLE and WAIT', () => {
   const rig = new Rig()
   const ask = requester(rig)
-  assert.deepEqual(ask('TIME'), [String(rig.clock.time / 1000), '0'])
-  // Clients order their messages by it.
   assert.deepEqual(ask('TIME'), [String(rig.clock.time / 1000), '1'])
+  // Clients order their messages by it.
+  assert.deepEqual(ask('TIME'), [String(rig.clock.time / 1000), '2'])
   assert.equal((ask('ROLE') as unknown[]).length, 3)
   assert.equal(ask('WAIT 1 100'), 1, 'a majority of three has one replica beside the leader')
   assert.equal(ask('WAIT 2 -1'), '-ERR timeout is negative')
