@@ -12,7 +12,7 @@ export interface Clock {
   now(): Ms
   /** Monotonic ms since an arbitrary start, with fractions. For durations and timeouts. */
   monotonic(): Ms
-  /** Runs `callback` once, after at least `delay` ms. */
+  /** Runs `callback` once, after `delay` ms. Node counts whole ms, so it can be up to one early. */
   after(delay: Ms, callback: () => void): Timer
   /** Runs `callback` after the pending input has been handled (Node: setImmediate). */
   soon(callback: () => void): void

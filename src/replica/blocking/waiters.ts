@@ -22,6 +22,8 @@ const ALARM_MAX: Ms = 1000
 
 /** Longer waits take several timers, because Node's timers count milliseconds in 31 bits. */
 const TIMER_MS_MAX = 0x7fff_ffff
+/** A timer that is earlier than this is set again, since a client may check that it has waited for long enough. */
+const ROUNDING_MS: Ms = 0.01
 
 /** Waiters that are told in a row that their waits ended: some milliseconds of work. */
 const TOLD_AT_ONCE = 1_000
@@ -202,9 +204,9 @@ export class Waiters<R> {
   }
 
   #arm(waiter: Waiter<R>, timeout: Ms): void {
-    const delay = Math.min(timeout, TIMER_MS_MAX)
-    waiter.timer = this.#clock.after(delay, () => {
-      if (delay < timeout) this.#arm(waiter, timeout - delay)
+    waiter.timer = this.#clock.after(Math.min(timeout, TIMER_MS_MAX), () => {
+      const left = waiter.endsAt - this.#clock.monotonic()
+      if (left > ROUNDING_MS) this.#arm(waiter, Math.ceil(left))
       else {
         if (waiter.isUntried) this.#serveDue(waiter)
         this.#expire(waiter)

@@ -75,6 +75,18 @@ test('a wait ends by its timeout, once', () => {
   assert.equal(table.count, 0)
 })
 
+test('a wait lasts its whole timeout although its timer is early', () => {
+  const { clock, advance } = fakeClock()
+  const after = (delay, callback) => clock.after(Math.max(1, delay - 1), callback)
+  const table = new Waiters<string>({ ...clock, after }, none)
+  const client = new Client()
+  table.add(client, 1, new Wait(['k'], 50), query)
+  advance(49)
+  assert.deepEqual(client.heard, [])
+  advance(1)
+  assert.deepEqual(client.heard, ['1!timeout'])
+})
+
 test('a write that times out while in flight is answered by what applying it says', () => {
   const { clock, advance } = fakeClock()
   const table = new Waiters<string>(clock, none)
