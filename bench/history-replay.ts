@@ -1,13 +1,15 @@
 // One consumer of a new group reads a whole stream and acknowledges it, with several reads in flight.
 //
-// Replies are taken apart as they arrive. `Pipe` would copy and scan a long one anew for each piece of it.
+// Replies are taken apart as they arrive, in one buffer. With a new one for each piece, this process would collect its
+// garbage on all cores several times a second, and delay the writes whose latency is measured.
 
-import { connect } from 'node:net'
+import { connect, type Socket } from 'node:net'
 import { batchOf, STALL_MS, WINDOW } from './history-plan.ts'
 import { command } from './pipe.ts'
 
 const GROUP = 'replay'
 const CR = 0x0d
+const READ_BYTES = 256 * 1024
 
 /** @returns entries a second; rejects unless exactly `length` whole entries came, in order */
 export function replay(
@@ -19,8 +21,16 @@ export function replay(
   const from = performance.now()
   const batch = batchOf(valueBytes)
   const read = command('XREADGROUP', 'GROUP', GROUP, 'c', 'COUNT', batch, 'STREAMS', key, '>')
-  const socket = connect({ host: '127.0.0.1', port, noDelay: true, timeout: STALL_MS })
-  let rest: Buffer = Buffer.alloc(0)
+  const buffer = Buffer.allocUnsafe(READ_BYTES + valueBytes)
+  /** Bytes at the start of `buffer` that wait for the end of their item. */
+  let rest = 0
+  const socket: Socket = connect({
+    ...{ host: '127.0.0.1', port, noDelay: true, timeout: STALL_MS },
+    onread: {
+      buffer: () => buffer.subarray(rest),
+      callback: bytes => socket.emit('read', bytes),
+    },
+  })
   let ids: string[] = []
   let last = { ms: -1, sequence: -1 }
   let received = 0
@@ -44,8 +54,8 @@ export function replay(
     ids = []
     bulks = 0
   }
-  const take = (piece: Buffer): void => {
-    const input = rest.length === 0 ? piece : Buffer.concat([rest, piece])
+  const take = (bytes: number): void => {
+    const input = buffer.subarray(0, rest + bytes)
     let at = 0
     for (let end = input.indexOf(CR); end >= 0; end = input.indexOf(CR, at)) {
       const line = input.latin1Slice(at, end)
@@ -61,16 +71,16 @@ export function replay(
       if (bulks % 3 === 2) takeId(input.latin1Slice(end + 2, next - 2))
       else if (bulks % 3 === 1 && bulks > 1) takeValue(number)
     }
-    rest = input.subarray(at)
+    rest = input.copy(buffer, 0, at)
   }
 
   return new Promise<number>((resolve, reject) => {
     socket.on('error', reject)
     socket.on('close', () => reject(new Error('the connection was closed')))
     socket.on('timeout', () => reject(new Error(`the replay stalls after ${received} entries`)))
-    socket.on('data', piece => {
+    socket.on('read', (bytes: number) => {
       try {
-        take(piece as Buffer)
+        take(bytes)
         if (acknowledged === length) resolve((length * 1000) / (performance.now() - from))
       } catch (error) {
         reject(error)
