@@ -5,7 +5,7 @@ import type { Operation } from '../support/checkers/history.ts'
 import { Actor, baseOf, entriesOf, type Stage } from './actor.ts'
 import type { Ending, Task } from './client.ts'
 import type { Connection } from './connection.ts'
-import { listOf, textOf } from './plain.ts'
+import { listOf, Refused, textOf } from './plain.ts'
 import type { Prng } from './prng.ts'
 
 /** Two keys in the same slot. They always have the same elements in the same order. */
@@ -13,6 +13,7 @@ export const PAIR = ['{pair}:a', '{pair}:b'] as const
 /** Each entry is added by who found as many entries as stand before it. */
 export const COUNT = '{pair}:count'
 const READS = 0.4
+const AWAITS_REPAIR = /^TRYAGAIN .* are damaged on disk/
 
 function exec(commands: readonly (readonly string[])[], more: Partial<Task> = {}): Task {
   return {
@@ -66,7 +67,10 @@ export class PairWriter extends Actor {
   #read(): void {
     const commands = PAIR.map(key => ['XRANGE', key, '-', '+'])
     this.perform(exec(commands, { repeatable: true }), ending => {
-      const both = listOf(ending.outcome === 'ok' ? ending.reply : []).map(entriesOf)
+      const replies = listOf(ending.outcome === 'ok' ? ending.reply : [])
+      // The client repeats a lone read that waits for a repair, but EXEC has that error among its replies.
+      if (replies.some(reply => reply instanceof Refused && AWAITS_REPAIR.test(reply.text))) return
+      const both = replies.map(entriesOf)
       for (const [i, entries] of both.entries())
         this.record({ ...baseOf(this.client, PAIR[i] as string, ending), op: 'range', entries })
       const [a, b] = both.map(entries => entries.map(({ value }) => value).join())
