@@ -4,7 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { slotOfKey } from '../../src/base/slot.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
-import { Connection, Refused, textOf } from '../chaos/connection.ts'
+import { Connection, listOf, Refused, textOf } from '../chaos/connection.ts'
+import { until } from '../support/until.ts'
 
 const NODES = [1, 2, 3]
 const WAIT_MS = 120_000
@@ -21,6 +22,14 @@ test('other shards, PING and heartbeats go on during an endless script', {
       Promise.all(
         NODES.map(async node => (await cluster.metrics(node)).match(/^slotcast_shard_term.*/gm)),
       )
+    // A node that starts late gets its shards only after a while.
+    const areAtHome = async () => {
+      const ranges = listOf(await nodes[0].ask(['CLUSTER', 'SLOTS']))
+      const ports = ranges.map(range => range[2][1])
+      return NODES.every(node => ports.filter(port => port === cluster.respPort(node)).length === 2)
+    }
+    await until(areAtHome, 'each node leads two shards', WAIT_MS, 50)
+    await cluster.awaitReady()
     // More than two election timeouts.
     for (const node of nodes) await node.ask(['CONFIG', 'SET', 'script-work-max', '2500'])
     const [own] = nodes
