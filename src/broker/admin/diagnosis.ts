@@ -59,7 +59,7 @@ export function diagnose(
   return [...problems, ...lackOfMetaVoters(map), ...fullDisks(map, view)]
 }
 
-/** Earlier builds tell only the less of their free memory and disk space. */
+/** Earlier builds report one figure for free memory and disk space, so a 0 could be either. */
 function fullDisks(map: SlotMap, { silent, freeDiskBytes }: ClusterView): ClusterProblem[] {
   if (map.level < EXTENTS_LEVEL) return []
   return [...map.nodes.values()]
