@@ -7,7 +7,8 @@
 //
 // All other code works for one client: it parses a command, reads, or encodes a reply. Its callers
 // catch errors and pass them to `survive`: the bug is logged and counted, the client gets an error,
-// and other clients are not affected.
+// and other clients are not affected. Meters, logs and traces change no state, so their errors are
+// survived even in the middle of an entry.
 
 import type { Clock } from './clock.ts'
 import type { Logger } from './log.ts'
@@ -95,6 +96,21 @@ export class Faults {
   /** Number of errors survived since the start. */
   get count(): number {
     return this.#count.value
+  }
+
+  /** Wraps `work`, which only measures, logs or traces: its errors are survived. */
+  guarded<A extends readonly unknown[]>(
+    work: (...given: A) => void,
+    where: string,
+  ): (...given: A) => void {
+    return (...given) => {
+      try {
+        // biome-ignore lint/plugin: as many as `work` names
+        work(...given)
+      } catch (error) {
+        this.survive(error, where)
+      }
+    }
   }
 
   /**

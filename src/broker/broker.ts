@@ -11,10 +11,11 @@ import { Faults } from '../base/faults.ts'
 import type { Mode } from '../base/mode.ts'
 import { slotOfKey } from '../base/slot.ts'
 import type { Tracer } from '../base/tracing.ts'
-import type { NodeId, ShardId } from '../base/types.ts'
+import type { Ms, NodeId, ShardId } from '../base/types.ts'
 import type { CommandSpec } from '../machine/command.ts'
 import { COMMANDS } from '../machine/commands/table.ts'
 import type { Lookups } from '../machine/keys/keyspace-shared.ts'
+import type { Observer } from '../machine/observer.ts'
 import type { Reply } from '../machine/replies/reply.ts'
 import type { ScriptPorts } from '../machine/scripts/ports.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
@@ -58,7 +59,9 @@ import type { SessionOptions } from './sessions/session-options.ts'
 import { Sessions } from './sessions/sessions.ts'
 import { ArgumentRing } from './stats/argument-ring.ts'
 import { exposeMetrics } from './stats/broker-metrics.ts'
+import { EntryMeter } from './stats/entry-meter.ts'
 import { ErrorCounts } from './stats/error-counts.ts'
+import { GuardedObserver } from './stats/guarded-observer.ts'
 import { Monitors } from './stats/monitors.ts'
 import { Rate } from './stats/rates.ts'
 import { ReplyTimeMetrics } from './stats/reply-time-metrics.ts'
@@ -119,6 +122,7 @@ export class Broker {
     for (const listener of this.#userListeners) this.#guard(listener, 'users')
   }
   readonly #onKeyspaceEvents = () => this.keyspaceEvents.flush()
+  readonly #onTraces = () => this.#tracing?.flush()
   readonly #onTracking = () => this.#context.tracking.flush()
   readonly #onScripts = () => this.#context.scripts.observer.flush()
   readonly #onFunctions = () => this.#context.scripts.functions.settle()
@@ -194,7 +198,7 @@ export class Broker {
       queues: this.queues,
       kill: (session: Session, reason: string) => this.#sessions.kill(session, reason),
     }
-    this.#context = { ...parts, scripts: new Scripts(parts, index, this.#wake) }
+    this.#context = { ...parts, scripts: new Scripts({ ...parts, faults }, index, this.#wake) }
     const gate = new Gate(ports, rights, throttle, parts.pause, settings, this.#context.scripts)
     this.#router = router
     this.#channels = new ChannelOwners(ports, router, this.pubsub)
@@ -246,7 +250,7 @@ export class Broker {
 
   #makeTracing({ clock, random }: BrokerPorts, tracer: Tracer, index: CommandIndex): Tracing {
     const wantFlush = (): void => this.#sessions.wantFlush()
-    return new Tracing({ clock, random, tracer, index, wantFlush })
+    return new Tracing({ clock, random, tracer, index, wantFlush, faults: this.faults })
   }
 
   #throttle(
@@ -260,6 +264,11 @@ export class Broker {
       pause: (session, ms) => logins.penalize(session, ms),
       cut: (session, reason) => this.#sessions.cut(session, reason),
     })
+  }
+
+  /** Makes the meter for the machine of one shard. */
+  makeObserver(): Observer {
+    return new GuardedObserver(new EntryMeter(this.#context.ports.clock, this.meter), this.faults)
   }
 
   /** The counters of key hits and misses, which the machines raise. */
@@ -381,13 +390,21 @@ export class Broker {
     this.#guard(this.#onLeader, 'a change of the leader')
     this.#guard(this.#onScripts, 'messages of scripts')
     this.#guard(this.#onFunctions, 'functions')
-    this.#context.commandRate.sample(now, this.#context.tally.commands)
-    this.#context.readTimes.flush()
-    this.#context.writeTimes.flush()
+    this.#flushMeters(now)
     this.#guard(this.#onHeld, 'held commands')
     this.#sessions.flush(now)
     for (const listener of this.#flushListeners) this.#guard(listener, 'flush')
-    this.#tracing?.flush()
+    this.#guard(this.#onTraces, 'traces')
+  }
+
+  #flushMeters(now: Ms): void {
+    try {
+      this.#context.commandRate.sample(now, this.#context.tally.commands)
+      this.#context.readTimes.flush()
+      this.#context.writeTimes.flush()
+    } catch (error) {
+      this.faults.survive(error, 'meters')
+    }
   }
 
   /** Calls code that works for clients. A bug in it does not end the turn. */

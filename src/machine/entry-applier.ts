@@ -206,7 +206,7 @@ export class EntryApplier implements TransactionSteps {
   }
 
   /** See `Machine.resume`. */
-  resume(most: number): boolean {
+  resume(most: number, isAlone = false): boolean {
     const entry = this.#entry
     if (entry === null) return true
     const { payload, outcomes, count } = entry
@@ -219,7 +219,8 @@ export class EntryApplier implements TransactionSteps {
     // Others may have called a command's `parse` in the meantime.
     this.#repeats.forget()
     this.mustPause = false
-    if (this.#script !== null && !this.#resumeScript(this.#script, most)) return this.#pause()
+    const isUrgent = isAlone || most === Number.POSITIVE_INFINITY
+    if (this.#script !== null && !this.#resumeScript(this.#script, isUrgent)) return this.#pause()
     if (this.stalled !== null && !this.#resumeStalled(this.stalled, most)) return this.#pause()
     for (let left = most; this.#position < count; this.#position += 1) {
       if (left <= 0 || this.mustPause) return this.#pause()
@@ -262,10 +263,10 @@ export class EntryApplier implements TransactionSteps {
   }
 
   /** @returns whether it has ended */
-  #resumeScript(script: PausedScript, most: number): boolean {
+  #resumeScript(script: PausedScript, isUrgent: boolean): boolean {
     this.#observer?.begin(askedCommand(this.#argv), this.#position)
     this.mustPause = true
-    if (!script.resume(most === Number.POSITIVE_INFINITY)) return false
+    if (!script.resume(isUrgent)) return false
     this.#script = null
     return true
   }

@@ -161,10 +161,16 @@ export class Machine implements MachineEnv, AlarmEnv {
    * Runs the next commands of the current entry, about `most` of them and at most one slow write, short script
    * or slice of a long one.
    *
+   * @param isAlone see `StateMachine.resume`
    * @returns true if the entry is done, or if there is none
    */
-  resume(most: number): boolean {
-    return this.#applier.resume(most)
+  resume(most: number, isAlone = false): boolean {
+    return this.#applier.resume(most, isAlone)
+  }
+
+  /** See `StateMachine.settling`. */
+  settling(requesters: readonly unknown[]): void {
+    this.observer?.settling(requesters)
   }
 
   /** Whether applying waits for the disk, or for a repair. */

@@ -8,7 +8,7 @@ import type { Reply } from './replies/reply.ts'
 
 /**
  * Called for each command of an entry for which this node has clients, one after the other. It counts
- * and measures, and cannot change what the commands do.
+ * and measures, must not throw, and cannot change what the commands do. It serves one shard only.
  */
 export interface Observer {
   /** The commands of an entry begin. */
@@ -22,4 +22,6 @@ export interface Observer {
   /** @param spent what `paused` has returned */
   resumed(spent: Ms): void
   entryDone(): void
+  /** Names the clients of the entry that was just applied, by their places in it. */
+  settling(senders: readonly unknown[]): void
 }

@@ -19,7 +19,7 @@ export function afterTurn(node: NodeParts): void {
   node.extents.reconcile()
   node.youngCollection.collectIfDue()
   node.memory.check(node.replicas.shards)
-  node.slowApplies.flush()
+  node.logSlowApplies()
   node.handover.reconcile()
   node.balancer.reconcile()
 }

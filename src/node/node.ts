@@ -4,7 +4,7 @@
 // production process (serve.ts) and a node of the simulator. Once it runs, the turn calls its parts in two places:
 // channels.ts hands them data from peers, and after-turn.ts lets them work at the end of each turn.
 
-import { fatalClock } from '../base/faults.ts'
+import { Faults, fatalClock } from '../base/faults.ts'
 import type { JoinAnswer, JoinRequest } from '../base/roster.ts'
 import { META_SHARD, type NodeId } from '../base/types.ts'
 import { firstUserRules } from '../broker/acl/first-user.ts'
@@ -79,6 +79,7 @@ export class Node {
   readonly #ports: NodePorts
   /** The broker's clock. A bug in a timer of `#ports.clock` ends the process; one in the broker's does not. */
   readonly #clock: ClusterClock
+  readonly #faults: Faults
   readonly #config: NodeConfig
   readonly #replicas: NodeReplicas
   readonly #peers: NodePeers
@@ -106,6 +107,7 @@ export class Node {
       () => this.#replicas.logTime,
     )
     this.#ports = { ...ports, clock: fatalClock(this.#clock) }
+    this.#faults = ports.faults ?? new Faults({ ...ports, clock: this.#clock })
     this.#config = config
     const { node, cluster } = config
     const { clock, logger } = this.#ports
@@ -121,7 +123,12 @@ export class Node {
 
     // The loop that drives the replicas, and what watches them.
     this.leaderChanges = this.#makeLeaderChangeLogger()
-    this.leaders = new KnownLeaders(this.leaderChanges.changed.bind(this.leaderChanges))
+    this.leaders = new KnownLeaders(
+      this.#faults.guarded(
+        this.leaderChanges.changed.bind(this.leaderChanges),
+        'the log of leader changes',
+      ),
+    )
     this.#conditions = this.#makeConditions(ports)
     this.turn = this.#makeTurn()
     const slowApplies = new SlowApplyLogger(clock, logger, this.#replicas.all)
@@ -290,8 +297,6 @@ export class Node {
 
   #makeReplicas(): NodeReplicas {
     const { logger, exit, tracer } = this.#ports
-    const settling = (requesters: readonly unknown[]): void =>
-      this.broker.meter.settling(requesters)
     const counters = deliveryMetrics(this.#ports.metrics)
     return new NodeReplicas({
       storage: this.storage,
@@ -299,7 +304,7 @@ export class Node {
       logger,
       exit,
       options: {
-        ...replicaOptionsOf(this.#config, settling),
+        ...replicaOptionsOf(this.#config),
         level: () => this.map().level,
         isTraced: Boolean(tracer),
       },
@@ -309,7 +314,7 @@ export class Node {
         machine.scriptPorts = this.broker.scriptPorts
         this.#memory.bound(machine, shard, () => this.turn.diskFull)
         machine.keyspace.shared.lookups = this.broker.lookups
-        machine.observer = this.broker.meter
+        machine.observer = this.broker.makeObserver()
         machine.replyBytesMax = () => this.broker.replyBytesMax
         machine.clusterLevel = () => this.map().level
         machine.faults = this.broker.faults
@@ -465,7 +470,7 @@ export class Node {
   }
 
   #makeBroker(settings: RuntimeSettings): Broker {
-    const { random, logger, metrics, process, shutdown, faults, tracer = null } = this.#ports
+    const { random, logger, metrics, process, shutdown, tracer = null } = this.#ports
     const self = this.#config.node.id
     return new Broker({
       clock: this.#clock,
@@ -497,7 +502,7 @@ export class Node {
       schedule: () => this.turn.schedule(),
       tellCommits: () => this.turn.outbox.flushAll(),
       ...(shutdown === undefined ? {} : { shutdown }),
-      ...(faults === undefined ? {} : { faults }),
+      faults: this.#faults,
       disk: this.storage,
       operations: this,
       readmit: (name, done) => this.readmit(name, done),
@@ -580,7 +585,7 @@ export class Node {
         writtenBytes: () => this.storage.writtenBytes,
         releaseEntries: () => this.#replicas.releaseEntries(),
       }),
-      slowApplies,
+      logSlowApplies: this.#faults.guarded(() => slowApplies.flush(), 'the log of slow entries'),
       handover: this.#handover,
       balancer: this.#balancer,
     }

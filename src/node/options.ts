@@ -47,10 +47,7 @@ export function nodeInfoOf({ node }: NodeConfig, incarnation: string): NodeInfo 
   }
 }
 
-export function replicaOptionsOf(
-  { cluster, node }: NodeConfig,
-  settling: ReplicaOptions['settling'],
-): ReplicaOptions {
+export function replicaOptionsOf({ cluster, node }: NodeConfig): ReplicaOptions {
   const { raft } = cluster
   return {
     self: node.id,
@@ -80,7 +77,6 @@ export function replicaOptionsOf(
     redeliversPops: cluster.mode === 'no-slots' && cluster.redeliverPops,
     redeliverWindowMs: cluster.redeliverWindowMs,
     isWindowForAll: cluster.redeliverWindowFor === 'all',
-    ...(settling === undefined ? {} : { settling }),
   }
 }
 

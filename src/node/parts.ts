@@ -12,7 +12,6 @@ import type { Moves } from '../control/moves/moves.ts'
 import type { PeerRoster } from '../control/peer-roster.ts'
 import type { Reconciler } from '../control/reconciler.ts'
 import type { SentinelPorts } from '../control/sentinel-ports.ts'
-import type { SlowApplyLogger } from '../control/slow-apply-logger.ts'
 import type { Network } from '../replica/ports.ts'
 import type { NodeControl } from './control.ts'
 import type { NodeReplicas } from './replicas.ts'
@@ -34,7 +33,7 @@ export type NodeParts = {
   readonly network: Network | null
   readonly memory: NodeMemory
   readonly youngCollection: YoungCollection
-  readonly slowApplies: SlowApplyLogger
+  readonly logSlowApplies: () => void
   readonly handover: Handover
   readonly balancer: Balancer
 }

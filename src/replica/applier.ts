@@ -83,7 +83,7 @@ export class Applier<R> {
   /** Applies entries until none is left or the time is over. @returns whether none is left */
   run(): boolean {
     const start = this.#clock.monotonic()
-    const isDone = this.#run(() => this.#clock.monotonic() < start + this.#msMax)
+    const isDone = this.#run(() => this.#clock.monotonic() < start + this.#msMax, false)
     this.spentMs += this.#clock.monotonic() - start
     return isDone
   }
@@ -93,18 +93,19 @@ export class Applier<R> {
    * disk on they are dropped, and Raft does not hear of them.
    */
   finish(): void {
-    if (this.#run(() => true)) return
+    if (this.#run(() => true, true)) return
     this.fail()
     this.#work = []
     this.#nextEntry = 0
   }
 
-  #run(hasTime: () => boolean): boolean {
+  #run(hasTime: () => boolean, isAlone: boolean): boolean {
     for (let work = this.#work[0]; work !== undefined; work = this.#work[0]) {
       while (this.#nextEntry < work.entries.length) {
         if (this.#machine.isStalled === true) return false
         const entry = work.entries[this.#nextEntry] as Entry
-        if (this.#advance(entry)) {
+        if (this.#advance(entry, isAlone)) {
+          this.#settle()
           this.#nextEntry += 1
           this.#host.applied(entry.index)
         }
@@ -119,9 +120,9 @@ export class Applier<R> {
   }
 
   /** `#resume` with errors that name the entry, because it may end the node again at each start. */
-  #advance(entry: Entry): boolean {
+  #advance(entry: Entry, isAlone: boolean): boolean {
     try {
-      return this.#resume(entry)
+      return this.#resume(entry, isAlone)
     } catch (error) {
       const name = `${this.#host.shard}/${entry.index}`
       throw fatal(error, `entry ${name} of the log cannot be applied (docs/recovery.md)`)
@@ -129,7 +130,7 @@ export class Applier<R> {
   }
 
   /** Applies the next commands of `entry`. @returns whether it is done */
-  #resume(entry: Entry): boolean {
+  #resume(entry: Entry, isAlone: boolean): boolean {
     if (this.#open === null) {
       const next = this.#host.begin(entry)
       if (next === null) return true
@@ -137,11 +138,15 @@ export class Applier<R> {
       this.#open = { batch, outcomes: batch === null ? null : [] }
       this.#machine.begin(payload, entry.index, this.#open.outcomes, entry.term)
     }
-    if (!this.#machine.resume(Math.max(1, this.#msMax * COMMANDS_A_MS))) return false
+    return this.#machine.resume(Math.max(1, this.#msMax * COMMANDS_A_MS), isAlone)
+  }
+
+  /** Answers the clients of the entry that is done. An error here is not the entry's, so `#advance` does not name it. */
+  #settle(): void {
+    if (this.#open === null) return
     const { batch, outcomes } = this.#open
     this.#open = null
     if (batch !== null && outcomes !== null) this.#host.settle(batch, outcomes)
-    return true
   }
 
   /** Fails the requests of the entry that is applied in part. */

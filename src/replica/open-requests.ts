@@ -381,7 +381,7 @@ export class OpenRequests<R> {
       outcomes.length === requesters.length,
       () => `${outcomes.length} outcomes for ${requesters.length} commands`,
     )
-    this.#options.settling?.(requesters)
+    this.#machine.settling?.(requesters)
     for (let i = 0; i < requesters.length; i += 1) {
       const requester = requesters[i] as Requester<R>
       const outcome = outcomes[i] as R | Wait

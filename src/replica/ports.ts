@@ -45,8 +45,15 @@ export interface StateMachine<R> {
    * @param outcomes  gets one outcome for each command; null where nobody waits for replies
    */
   begin(payload: Buffer, index: Index, outcomes: (R | Wait)[] | null, term: Term): void
-  /** Runs about `most` commands of the entry. @returns whether it is done */
-  resume(most: number): boolean
+  /**
+   * Runs about `most` commands of the entry.
+   *
+   * @param isAlone no other shard runs until the entry is done, so it must not wait for one
+   * @returns whether it is done
+   */
+  resume(most: number, isAlone?: boolean): boolean
+  /** Gets the requesters of an entry once it is applied, before they are answered. */
+  settling?(requesters: readonly unknown[]): void
   /** Neither `begin` nor `resume` should be called now, because they need the disk. A turn follows when that ends. */
   readonly isStalled?: boolean
   /** `resume` will not be called any more. */

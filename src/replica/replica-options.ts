@@ -27,6 +27,4 @@ export type ReplicaOptions = {
   readonly isWindowForAll?: boolean
   /** Requesters are told how far their writes are (`Requester.reaches`). */
   readonly isTraced?: boolean
-  /** Gets the requesters of an entry once it is applied, before they are answered. */
-  readonly settling?: (requesters: readonly unknown[]) => void
 }

@@ -2,6 +2,7 @@
 
 import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js'
 import { pino } from 'pino'
+import { described } from '../base/faults.ts'
 import type { LogFields, Logger } from '../base/log.ts'
 import type { LogLevel } from '../config/config.ts'
 import { RecentLines } from './recent-lines.ts'
@@ -22,12 +23,19 @@ export type SystemLog = {
 /**
  * Makes a logger that writes one JSON object per line to standard output.
  *
- * It writes synchronously. Lines are rare, and the lines before a crash must not be lost.
+ * It writes synchronously. Lines are rare, and the lines before a crash must not be lost. It never throws: a line that
+ * cannot be written is dropped.
  */
 export function makeLog(level: LogLevel, name: string): SystemLog {
   let node = name
   const named = deferSourceNames()
-  const destination = pino.destination({ dest: 1, sync: true })
+  // After an error, such as a full disk, a destination would keep all lines in memory. A new one drops them.
+  const open = (): ReturnType<typeof pino.destination> =>
+    pino.destination({ dest: 1, sync: true }).on('error', () => {
+      hasFailed = true
+    })
+  let hasFailed = false
+  let destination = open()
   const recent = new RecentLines()
   const root = pino(
     {
@@ -40,16 +48,22 @@ export function makeLog(level: LogLevel, name: string): SystemLog {
     },
     {
       write: line => {
-        destination.write(line)
         recent.add(line)
+        destination.write(line)
+        if (hasFailed) destination = open()
+        hasFailed = false
       },
     },
   )
   let least = RANKS[level]
   // Audit lines are written at every level. Otherwise, CONFIG SET loglevel could hide what follows.
   const write: Write = (at, fields, message) => {
-    if (RANKS[at] >= least || fields['audit'] === true)
+    if (RANKS[at] < least && fields['audit'] !== true) return
+    try {
       root[at]({ node, ...withoutOwnKeys(fields) }, message)
+    } catch (error) {
+      root[at]({ node, unlogged: described(error).error }, message)
+    }
   }
   return {
     logger: loggerOf(write, {}),

@@ -5,6 +5,7 @@
 // PUBLISH.
 
 import type { Argv } from '../../base/argv.ts'
+import type { Faults } from '../../base/faults.ts'
 import type { Counter } from '../../base/metrics.ts'
 import type { Ms } from '../../base/types.ts'
 import type { CommandInfo } from '../../machine/command.ts'
@@ -35,6 +36,7 @@ const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const
 export type ScriptObserverContext = {
   readonly ports: BrokerPorts
   readonly commands: CommandTable
+  readonly faults: Faults
   readonly meter: WorkMeter
   readonly monitors: Monitors
   readonly rights: Rights
@@ -49,8 +51,6 @@ export class ClientScriptObserver implements ScriptObserver {
   /** The broker's own commands by those that scripts call. Statistics belong to the former. */
   readonly #commands = new Map<CommandInfo, CommandInfo>()
   #messages: { readonly argv: Argv; readonly isSharded: boolean }[] = []
-  /** Commands that the current run has called. */
-  #called = 0
   #linesLeft = LINES_MAX
   #linesUntil: Ms = 0
 
@@ -72,21 +72,28 @@ export class ClientScriptObserver implements ScriptObserver {
     this.#runs.add()
     this.#work.add(work)
     if (isStopped) this.#stopped.add()
-    this.#called = 0
   }
 
-  called(command: CommandInfo, argv: Argv, reply: Reply): void {
-    const { meter, monitors, ports } = this.#context
-    const own = this.#own(command)
-    meter.stop(own, -1, reply)
-    this.#called += 1
-    if (this.#called === LONG_RUN_COMMANDS) ports.tellCommits?.()
-    if (monitors.isWatched && this.#called <= SHOWN_MAX) monitors.showOfScript(own, argv)
+  called(command: CommandInfo, argv: Argv, reply: Reply, count: number): void {
+    const { meter, monitors, ports, faults } = this.#context
+    if (count === LONG_RUN_COMMANDS) ports.tellCommits?.()
+    try {
+      const own = this.#own(command)
+      meter.stop(own, -1, reply)
+      if (monitors.isWatched && count <= SHOWN_MAX) monitors.showOfScript(own, argv)
+    } catch (error) {
+      faults.survive(error, 'the meter of scripts')
+    }
   }
 
   refused(command: CommandInfo, denied: Denied | null): void {
-    this.#context.meter.rejected(this.#own(command))
-    if (denied !== null) this.#context.rights.noteOfScript(denied, denied.username)
+    const { meter, rights, faults } = this.#context
+    try {
+      meter.rejected(this.#own(command))
+      if (denied !== null) rights.noteOfScript(denied, denied.username)
+    } catch (error) {
+      faults.survive(error, 'the meter of scripts')
+    }
   }
 
   #own(command: CommandInfo): CommandInfo {

@@ -324,9 +324,7 @@ export class Session implements Requester<Reply>, Subscriber {
     const marks = this.replies.marks(position)
     if ((marks & READS) !== 0) this.reads -= 1
     this.tracker?.reads.get(position)?.answered(reply, (marks & READS) !== 0)
-    if ((marks & AUDITED) !== 0) this.#owner.audited(this, position, reply)
-    if ((marks & TIMED) !== 0) this.replies.stopTiming(position, this.blocked.has(position))
-    if ((marks & TRACED) !== 0) this.replies.traceAnswer(position, reply)
+    if ((marks & (AUDITED | TIMED | TRACED)) !== 0) this.#record(position, reply, marks)
     if ((marks & WAITS) !== 0) {
       if (this.waits.get(position)) this.account.usage.waits -= 1
       this.waits.delete(position)
@@ -347,6 +345,17 @@ export class Session implements Requester<Reply>, Subscriber {
       this.#keepEarly(position, reply)
     }
     this.#owner.settled(this, reply, (marks & EXECS) !== 0)
+  }
+
+  /** Tells the audit log, the meter and the trace of a reply, which leaves even if they fail. */
+  #record(position: number, reply: Reply, marks: number): void {
+    try {
+      if ((marks & AUDITED) !== 0) this.#owner.audited(this, position, reply)
+      if ((marks & TIMED) !== 0) this.replies.stopTiming(position, this.blocked.has(position))
+      if ((marks & TRACED) !== 0) this.replies.traceAnswer(position, reply)
+    } catch (error) {
+      this.fault(error)
+    }
   }
 
   /** Early replies count as unread. */
@@ -389,7 +398,11 @@ export class Session implements Requester<Reply>, Subscriber {
   }
 
   reaches(position: number, stage: 'commit' | 'apply' | 'wait'): void {
-    this.replies.traceOf(position)?.enter(stage)
+    try {
+      this.replies.traceOf(position)?.enter(stage)
+    } catch (error) {
+      this.fault(error)
+    }
   }
 
   follows(position: number, moved: MovedWait<Reply>): boolean {

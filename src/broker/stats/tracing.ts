@@ -2,6 +2,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import type { Clock } from '../../base/clock.ts'
+import type { Faults } from '../../base/faults.ts'
 import type { Random } from '../../base/random.ts'
 import {
   type CommandRecord,
@@ -26,6 +27,7 @@ export type TracingPorts = {
   readonly clock: Clock
   readonly random: Random
   readonly tracer: Tracer
+  readonly faults: Faults
   readonly index: CommandIndex
   /** Asks for a call of `flush`. */
   wantFlush(): void
@@ -50,6 +52,14 @@ export class Tracing {
 
   /** A command has arrived. A client that sends a trace context decides whether it is traced. */
   begin(session: Session, position: number, argv: Argv): void {
+    try {
+      this.#begin(session, position, argv)
+    } catch (error) {
+      this.#ports.faults.survive(error, 'traces')
+    }
+  }
+
+  #begin(session: Session, position: number, argv: Argv): void {
     const parent = parentOf(session, argv)
     if (!(parent === null ? this.#isDrawn() : parent.isSampled)) return
     const { clock, index } = this.#ports

@@ -1,26 +1,19 @@
 // Measures how long commands take to execute, without the wait for disks and the majority.
 //
-// Reading the clock costs a tenth of a cheap command. So `brief` commands are applied in runs of up to RUN_MAX that
-// share one reading, and all others are timed alone. Of commands with Redis' flag `fast` that come singly, one in
-// SAMPLE_EVERY is timed. If a run takes longer than the slow log's limit, its longest command is logged. Then the next
-// ALONE_MAX commands are timed alone, so that the log names the next slow one exactly. If the limit is below a
-// millisecond, every command is always timed alone.
+// Reading the clock costs a tenth of a cheap command. So commands of the log are timed in runs (entry-meter.ts), and of
+// commands with Redis' flag `fast` that come singly, one in SAMPLE_EVERY is timed. After a slow run the next ALONE_MAX
+// commands are timed alone, so that the slow log names the next slow one exactly. If its limit is below a millisecond,
+// every command is always timed alone.
 
-import { Argv } from '../../base/argv.ts'
 import type { Clock } from '../../base/clock.ts'
-import { parseMultibulk } from '../../base/multibulk.ts'
 import type { Ms } from '../../base/types.ts'
-import { Wait } from '../../base/wait.ts'
 import type { CommandInfo } from '../../machine/command.ts'
-import type { Observer } from '../../machine/observer.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
-import { askedWords } from '../../machine/scripts/script-run.ts'
 import type { RuntimeSettings } from '../runtime-settings.ts'
 import { type CommandStats, StatsTable } from './command-stats.ts'
 import { LatencyMonitor } from './latency-monitor.ts'
-import { loggedWords, type SlowEntry, SlowLog, textsOf } from './slow-log.ts'
+import { loggedWords, type SlowEntry, SlowLog } from './slow-log.ts'
 
-const RUN_MAX = 64
 const SAMPLE_EVERY = 16
 const ALONE_BELOW_MICROS = 1_000
 /** How long commands are timed alone after a slow run. */
@@ -36,135 +29,20 @@ export type Sender = {
   readonly name: string
 }
 
-export class WorkMeter implements Observer {
+export class WorkMeter {
   readonly stats = new StatsTable()
   readonly slowLog: SlowLog
   readonly monitor = new LatencyMonitor()
   readonly #clock: Clock
   readonly #settings: RuntimeSettings
-  /** The stats of the run's commands. Its length never changes, so it is not allocated again. */
-  readonly #run: (CommandStats | null)[] = new Array<CommandStats | null>(RUN_MAX).fill(null)
-  /** Commands in the run. Range: 0 to RUN_MAX - 1 between commands. */
-  #runLength = 0
-  /** Offsets of the run's commands in `#bytes`, and their places in the entry. */
-  readonly #starts = new Int32Array(RUN_MAX)
-  readonly #positions = new Int32Array(RUN_MAX)
-  #bytes: Buffer = EMPTY
-  #since: Ms = 0
   #aloneUntil: Ms = 0
   /** Commands that may still be timed alone until then. Below 0: the last entry had more. */
   #aloneLeft = 0
-  #current: CommandStats | null = null
-  #position = 0
-  #isAlone = false
-  /** Slow commands of the entry whose clients are not known yet. */
-  #withoutClient: { readonly position: number; readonly entry: SlowEntry }[] = []
 
   constructor(clock: Clock, settings: RuntimeSettings) {
     this.#clock = clock
     this.#settings = settings
     this.slowLog = new SlowLog(settings.slowLogLengthMax)
-  }
-
-  // ── commands that a shard applies ──────────────────────────────
-
-  entry(): void {
-    this.#since = this.#clock.monotonic()
-    this.#isAlone = this.#timesAlone(this.#since)
-    this.#withoutClient = []
-  }
-
-  begin(command: CommandInfo, position: number): void {
-    const stats = this.stats.of(command)
-    this.#current = stats
-    this.#position = position
-    if (this.#runLength > 0 && (this.#isAlone || !stats.brief)) this.#endRun()
-  }
-
-  end(argv: Argv, outcome: Reply | Wait): void {
-    const stats = this.#current
-    if (stats === null) return
-    this.#current = null
-    // A command that waits is counted when it is served.
-    if (outcome instanceof Wait) return
-    stats.calls += 1
-    if (outcome.kind === 'error') stats.failed += 1
-    this.#bytes = argv.buffer
-    const at = this.#runLength
-    this.#starts[at] = argv.start
-    this.#positions[at] = this.#position
-    this.#run[at] = stats
-    this.#runLength = at + 1
-    if (this.#isAlone || !stats.brief || at + 1 === RUN_MAX) this.#endRun()
-  }
-
-  paused(): Ms {
-    if (this.#runLength > 0) this.#endRun()
-    const spent = this.#current === null ? 0 : this.#clock.monotonic() - this.#since
-    this.#current = null
-    return spent
-  }
-
-  resumed(spent: Ms): void {
-    this.#since = this.#clock.monotonic() - spent
-  }
-
-  entryDone(): void {
-    if (this.#runLength > 0) this.#endRun()
-    this.#bytes = EMPTY
-  }
-
-  /** Names the clients of the entry that was just applied, by their places in the entry. */
-  settling(senders: readonly unknown[]): void {
-    if (this.#withoutClient.length === 0) return
-    for (const { position, entry } of this.#withoutClient) name(entry, senders[position])
-    this.#withoutClient = []
-  }
-
-  #endRun(): void {
-    const now = this.#clock.monotonic()
-    const elapsed = now - this.#since
-    this.#since = now
-    if (this.#isAlone) this.#aloneLeft -= 1
-    const run = this.#run
-    const length = this.#runLength
-    const share = (elapsed * NS_PER_MS) / length
-    const { latencyTracking } = this.#settings
-    let from = 0
-    for (let i = 1; i <= length; i += 1) {
-      if (i < length && run[i] === run[from]) continue
-      run[from]?.time(share, i - from, latencyTracking)
-      from = i
-    }
-    if (this.#isSlow(elapsed)) this.#noteRun(now, elapsed)
-    this.#runLength = 0
-  }
-
-  /** In a slow run, the command with the most bytes is taken for the slow one. */
-  #noteRun(now: Ms, elapsed: Ms): void {
-    const length = this.#runLength
-    if (length > 1 && now >= this.#aloneUntil) {
-      this.#aloneUntil = now + ALONE_FOR_MS
-      this.#aloneLeft = ALONE_MAX
-      this.#isAlone = true
-    }
-    const argv = new Argv()
-    let longest = 0
-    let bytes = -1
-    for (let i = 0; i < length; i += 1) {
-      const from = this.#starts[i] as number
-      const end = parseMultibulk(argv, this.#bytes, from, this.#bytes.length)
-      if (end - from <= bytes) continue
-      bytes = end - from
-      longest = i
-    }
-    const from = this.#starts[longest] as number
-    parseMultibulk(argv, this.#bytes, from, this.#bytes.length)
-    const words = askedWords(argv)
-    const stats = this.#run[longest] as CommandStats
-    const entry = this.#note(stats, elapsed, textsOf(words), words.count)
-    if (entry !== null)
-      this.#withoutClient.push({ position: this.#positions[longest] as number, entry })
   }
 
   // ── reads, and commands of the node ────────────────────────────
@@ -189,8 +67,8 @@ export class WorkMeter implements Observer {
     if (outcome !== null && outcome.kind === 'error') stats.failed += 1
     if (since < 0) return -1
     const elapsed = this.#clock.monotonic() - since
-    stats.time(elapsed * NS_PER_MS, 1, this.#settings.latencyTracking)
-    return this.#isSlow(elapsed) ? elapsed : -1
+    this.addTime(stats, elapsed, 1)
+    return this.isSlow(elapsed) ? elapsed : -1
   }
 
   /** @param args the first arguments of the command, which has `count` in all */
@@ -201,8 +79,8 @@ export class WorkMeter implements Observer {
     count: number,
     sender: Sender,
   ): void {
-    const entry = this.#note(this.stats.of(command), elapsed, args, count)
-    if (entry !== null) name(entry, sender)
+    const entry = this.logSlow(this.stats.of(command), elapsed, args, count)
+    if (entry !== null) nameClient(entry, sender)
   }
 
   /** A command was refused before it ran. */
@@ -217,20 +95,40 @@ export class WorkMeter implements Observer {
     stats.failed += 1
   }
 
-  #timesAlone(now: Ms): boolean {
+  // ── also for the meters of shards ──────────────────────────────
+
+  /** `calls` calls have taken `each`. */
+  addTime(stats: CommandStats, each: Ms, calls: number): void {
+    stats.time(each * NS_PER_MS, calls, this.#settings.latencyTracking)
+  }
+
+  /** A run of several commands was slow. @returns whether commands are timed alone because of it */
+  beginTimingAlone(now: Ms): boolean {
+    if (now < this.#aloneUntil) return false
+    this.#aloneUntil = now + ALONE_FOR_MS
+    this.#aloneLeft = ALONE_MAX
+    return true
+  }
+
+  countTimedAlone(): void {
+    this.#aloneLeft -= 1
+  }
+
+  timesAlone(now: Ms): boolean {
     const { slowerThanMicros: bound } = this.#settings
     return (
       (bound >= 0 && bound < ALONE_BELOW_MICROS) || (now < this.#aloneUntil && this.#aloneLeft > 0)
     )
   }
 
-  #isSlow(elapsed: Ms): boolean {
+  isSlow(elapsed: Ms): boolean {
     const { slowerThanMicros, latencyThreshold } = this.#settings
     if (latencyThreshold > 0 && elapsed >= latencyThreshold) return true
     return slowerThanMicros >= 0 && elapsed * MICROS_PER_MS >= slowerThanMicros
   }
 
-  #note(
+  /** @returns the entry of the slow log, without its client; null: there is none */
+  logSlow(
     stats: CommandStats,
     elapsed: Ms,
     args: readonly string[],
@@ -246,11 +144,8 @@ export class WorkMeter implements Observer {
   }
 }
 
-const EMPTY = Buffer.alloc(0)
-
 /** A requester that is no session, such as a fan-out, has no name. */
-function name(entry: SlowEntry, sender: unknown): void {
-  const { options, name: clientName } = sender as Partial<Sender>
+export function nameClient(entry: SlowEntry, { options, name }: Partial<Sender>): void {
   entry.client = options?.address ?? ''
-  entry.clientName = clientName ?? ''
+  entry.clientName = name ?? ''
 }

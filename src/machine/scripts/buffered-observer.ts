@@ -37,8 +37,8 @@ export class BufferedObserver implements ScriptObserver {
     this.#observer.ran(work, isStopped)
   }
 
-  called(command: CommandInfo, argv: Argv, reply: Reply): void {
-    if (this.#isNew()) this.#observer.called(command, argv, reply)
+  called(command: CommandInfo, argv: Argv, reply: Reply, count: number): void {
+    if (this.#isNew()) this.#observer.called(command, argv, reply, count)
   }
 
   refused(command: CommandInfo, denied: Denied | null): void {

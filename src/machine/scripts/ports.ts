@@ -32,8 +32,8 @@ export interface ScriptRights {
 export interface ScriptObserver {
   /** A script has run. @param work in the units of lua/limits.ts */
   ran(work: number, isStopped: boolean): void
-  /** @param argv valid during the call */
-  called(command: CommandInfo, argv: Argv, reply: Reply): void
+  /** @param argv valid during the call @param count commands of this run so far. Runs of several shards interleave */
+  called(command: CommandInfo, argv: Argv, reply: Reply, count: number): void
   /** The script's command was refused before it ran. */
   refused(command: CommandInfo, denied: Denied | null): void
   /** @param argv PUBLISH or SPUBLISH, valid during the call */

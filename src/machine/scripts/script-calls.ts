@@ -131,6 +131,8 @@ export class ScriptCalls implements ScriptHost {
   addedBytes = 0
   #extensions = 0
   #commands = 0
+  /** For the observer: also those that were refused. */
+  #calls = 0
   readonly hasShortNumbers: boolean
   /** Only for a run in the log at BACKLOG_LEVEL. */
   readonly #allowance: WorkAllowance | null
@@ -178,7 +180,8 @@ export class ScriptCalls implements ScriptHost {
     meter.add(Math.ceil(rights.steps) * RIGHTS_STEP)
     const refusal = denied?.reply ?? this.#refusal(command, argv)
     const reply = refusal ?? this.#run(command, argv, meter)
-    if (refusal === null) observer?.called(command.spec, argv, reply)
+    this.#calls += 1
+    if (refusal === null) observer?.called(command.spec, argv, reply, this.#calls)
     else observer?.refused(command.spec, denied)
     // Redis lets a script that has begun to write fill the memory. Delivery here does not.
     if (reply.kind === 'error' && (reply.isLimit || (reply === outOfMemory && refusal === null)))

@@ -74,7 +74,6 @@ export class RigShard implements ReplicaPort {
   forgotten: Requester<Reply>[] = []
   /** Other voters that have all entries. */
   followers = 1
-  settling: (requesters: readonly unknown[]) => void = () => {}
 
   constructor(shard: ShardId, clock: Clock) {
     this.shard = shard
@@ -176,7 +175,7 @@ export class RigShard implements ReplicaPort {
       this.author = work.requester
       this.machine.apply(work.payload, this.applied, outcomes)
       this.author = null
-      this.settling([work.requester])
+      this.machine.settling([work.requester])
       outcome = outcomes[0]
     } else outcome = work.query?.run(this.clock.now())
     if (outcome instanceof Wait) {
@@ -355,10 +354,9 @@ export class Rig {
 
   #watch(shard: RigShard): void {
     shard.machine.keyspace.shared.lookups = this.broker.lookups
-    shard.machine.observer = this.broker.meter
+    shard.machine.observer = this.broker.makeObserver()
     shard.machine.scriptPorts = this.broker.scriptPorts
     this.broker.keyspaceEvents.attach({ replica: shard, machine: shard.machine })
-    shard.settling = requesters => this.broker.meter.settling(requesters)
   }
 
   shard(id: ShardId = 1): RigShard {
