@@ -100,12 +100,8 @@ export class Node {
   /** Parts need each other in cycles. An earlier part gets a later one through a function, which it calls later. */
   constructor(ports: NodePorts, given: NodeConfig) {
     const { config, roster } = identify(ports.disk, given)
-    this.#clock = new ClusterClock(
-      ports.clock,
-      ports.logger,
-      ports.metrics,
-      () => this.#replicas.logTime,
-    )
+    const logTime = (): number => this.#replicas.logTime
+    this.#clock = new ClusterClock(ports.clock, ports.logger, ports.metrics, logTime)
     this.#ports = { ...ports, clock: fatalClock(this.#clock) }
     this.#faults = ports.faults ?? new Faults({ ...ports, clock: this.#clock })
     this.#config = config
@@ -123,12 +119,7 @@ export class Node {
 
     // The loop that drives the replicas, and what watches them.
     this.leaderChanges = this.#makeLeaderChangeLogger()
-    this.leaders = new KnownLeaders(
-      this.#faults.guarded(
-        this.leaderChanges.changed.bind(this.leaderChanges),
-        'the log of leader changes',
-      ),
-    )
+    this.leaders = this.#makeKnownLeaders()
     this.#conditions = this.#makeConditions(ports)
     this.turn = this.#makeTurn()
     const slowApplies = new SlowApplyLogger(clock, logger, this.#replicas.all)
@@ -371,10 +362,16 @@ export class Node {
     })
   }
 
+  #makeKnownLeaders(): KnownLeaders {
+    const log = this.leaderChanges.changed.bind(this.leaderChanges)
+    return new KnownLeaders(this.#faults.guarded(log, 'the log of leader changes'))
+  }
+
   #makeConditions(ports: NodePorts): Conditions {
     const { storage } = this
     const signs = {
       writing: () => storage.writing,
+      written: () => storage.written,
       diskFull: () => storage.full,
       shut: () => this.#health.isShut,
     }

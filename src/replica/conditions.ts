@@ -5,8 +5,9 @@
 // to a fitter one (control/leadership/handover.ts). If all are equally unfit, no leadership moves.
 //
 // One slow write does not make a node slow. The time that writes take beyond what is usual is added up, tick by tick,
-// and forgotten slowly. A node is slow when an election timeout's worth has been lost. Once a problem is found, it
-// counts for a while after its last sign, and longer each time it returns.
+// and forgotten slowly. A node is slow when an election timeout's worth has been lost. It is stuck when one write
+// takes several. Once a problem has ended, the node is recovering for a while, and longer each time the problem returns.
+// It then gets no shard back, but votes in time and takes the shards of a node that is ill now.
 //
 // A change of users can shut all nodes at once, or open them. So a node acts on it half an election timeout after it
 // has told its peers that it is shut, and tells them as much later that it is open.
@@ -17,14 +18,16 @@ import type { Metrics } from '../base/metrics.ts'
 import type { Ms, NodeId } from '../base/types.ts'
 
 /** From the best to the worst. A node with several problems has the worst of them as its condition. */
-export const CONDITIONS = ['fit', 'disk-full', 'slow', 'shut'] as const
+export const CONDITIONS = ['fit', 'recovering', 'disk-full', 'slow', 'stuck', 'shut'] as const
 export type Condition = (typeof CONDITIONS)[number]
-type Problem = Exclude<Condition, 'fit' | 'shut'>
+type Problem = 'disk-full' | 'slow'
 
 /** What is looked at once a tick. */
 export type Signs = {
   /** Number of the log's write that is in flight; 0: none. */
   readonly writing: () => number
+  /** Number of the last write that has ended. */
+  readonly written: () => number
   readonly diskFull: () => boolean
   /** This node refuses all clients on other machines. */
   readonly shut: () => boolean
@@ -36,11 +39,17 @@ const USUAL_PART = 1 / 5
 const STALL_PART = 1 / 4
 /** Lost ticks that are forgotten in each tick without trouble. */
 const FORGET = 1 / 4
+/** Election timeouts that a write takes on a node that is stuck. */
+const STUCK_TIMEOUTS = 3
+/** Peers hear so much later that a problem has ended, so that no shard moves when it ends for all. */
+const RELIEF_DELAY_MS: Ms = 2_000
 /** How long a problem counts after its last sign: at first, and at most. */
 const REST_MS: Ms = 10_000
 const REST_MAX_MS: Ms = 300_000
 /** A problem that returns within this time after its last sign counts for twice as long as before. */
 const RELAPSE_MS: Ms = 600_000
+
+const UNWELCOME: readonly (Condition | undefined)[] = ['recovering', 'slow', 'stuck']
 
 const WORDS: Readonly<Record<Problem, string>> = {
   slow: 'the log cannot be written in time: the disk or the machine is slow or stuck',
@@ -55,6 +64,8 @@ type Episode = {
   signAt: Ms
   /** How long the problem counts after its last sign. Range: REST_MS to REST_MAX_MS. */
   readonly rest: Ms
+  /** When the problem was last there beyond doubt. Monotonic. */
+  acuteAt: Ms
   isOver: boolean
 }
 
@@ -75,6 +86,11 @@ export class Conditions {
   #write = 0
   /** Ticks in a row at which `#write` was in flight, but for the first. */
   #writeTicks = 0
+  /** Number of the last write that has ended, and the ticks that it took. */
+  #written = 0
+  #writtenTicks = 0
+  /** Whether an election timeout was lost, and the log has not been written in time since. */
+  #isSlowNow = false
   /** Ticks that slow writes and stalls have cost lately. Range: 0 to `#limitTicks`. */
   #lost = 0
   /** Ticks that this node has been shut for. Counts down when it is open again. Range: 0 to `#limitTicks`. */
@@ -90,7 +106,7 @@ export class Conditions {
     this.#signs = signs
     this.#limitTicks = electionTicks
     this.#usualTicks = Math.max(2, Math.ceil(electionTicks * USUAL_PART))
-    for (const problem of CONDITIONS.slice(1)) {
+    for (const problem of ['disk-full', 'slow', 'shut'] as const) {
       ports.metrics.gauge({
         name: `node_ill_${problem.replace('-', '_')}`,
         help: `1 while this node is not eligible to lead because of its condition: ${problem}.`,
@@ -110,6 +126,11 @@ export class Conditions {
    */
   get announced(): Condition {
     return this.#announced
+  }
+
+  /** Whether this node is slow, or was lately. */
+  get wasSlow(): boolean {
+    return this.#has('slow')
   }
 
   /** The problems of this node, and since when it has them (Unix ms). */
@@ -135,7 +156,7 @@ export class Conditions {
 
   /** Whether `peer` may get back a shard whose home it is. With slow disks any change of leaders costs seconds. */
   isWelcome(peer: NodeId): boolean {
-    return this.#peers.get(peer) !== 'slow' && this.rankOf(peer) <= this.ownRank
+    return !UNWELCOME.includes(this.#peers.get(peer)) && this.rankOf(peer) <= this.ownRank
   }
 
   get ownRank(): number {
@@ -151,21 +172,53 @@ export class Conditions {
   tick(elapsed: number): boolean {
     this.#countLost(elapsed)
     const isSlow = this.#has('slow') ? this.#lost > 0 : this.#lost >= this.#limitTicks
-    this.#note('slow', isSlow)
-    this.#note('disk-full', this.#signs.diskFull())
+    const isLate = this.#lost > 0 || this.#writtenTicks >= this.#usualTicks
+    this.#isSlowNow = this.#isSlowNow ? isLate : this.#lost >= this.#limitTicks
+    const isFull = this.#signs.diskFull()
+    this.#note('slow', isSlow || this.#isSlowNow, this.#isSlowNow)
+    this.#note('disk-full', isFull, isFull)
     const shut = this.#shut + (this.#signs.shut() ? 1 : -1)
     this.#shut = Math.min(Math.max(shut, 0), this.#limitTicks)
-    this.#own = CONDITIONS.findLast(each => this.#has(each)) ?? 'fit'
-    const half = this.#limitTicks / 2
-    const announced = this.#shut > half ? 'shut' : this.#lost > half ? 'slow' : this.#own
+    this.#own = this.#judgeOwn(isFull)
+    const announced = this.#judgeAnnounced()
     const isNews = announced !== this.#announced
     this.#announced = announced
     return isNews
   }
 
+  #judgeOwn(isFull: boolean): Condition {
+    if (this.#has('shut')) return 'shut'
+    if (this.#stuckShare >= 1) return 'stuck'
+    if (this.#isSlowNow) return 'slow'
+    if (isFull) return 'disk-full'
+    return this.#has('slow') || this.#has('disk-full') ? 'recovering' : 'fit'
+  }
+
+  #judgeAnnounced(): Condition {
+    const half = this.#limitTicks / 2
+    if (this.#shut > half) return 'shut'
+    if (this.#stuckShare > 1 / 2) return 'stuck'
+    if (this.#lost > half || this.#wasJustAcute('slow')) return 'slow'
+    return this.#wasJustAcute('disk-full') ? 'disk-full' : this.#own
+  }
+
+  /** The time of the write in flight, or of the last one, as a part of what makes a node stuck. */
+  get #stuckShare(): number {
+    return Math.max(this.#writeTicks, this.#writtenTicks) / (STUCK_TIMEOUTS * this.#limitTicks)
+  }
+
+  #wasJustAcute(problem: Problem): boolean {
+    const episode = this.#episodes.get(problem)
+    return episode?.isOver === false && this.#clock.monotonic() - episode.acuteAt < RELIEF_DELAY_MS
+  }
+
   /** Counts the ticks that a slow write or a stall has cost. */
   #countLost(elapsed: number): void {
     const write = this.#signs.writing()
+    const written = this.#signs.written()
+    if (written !== this.#written)
+      this.#writtenTicks = written === this.#write ? this.#writeTicks : 0
+    this.#written = written
     this.#writeTicks = write !== 0 && write === this.#write ? this.#writeTicks + 1 : 0
     this.#write = write
     let lost = -FORGET
@@ -177,24 +230,30 @@ export class Conditions {
   }
 
   /** Whether this node is in `condition`, or was lately. */
-  #has(condition: Condition): boolean {
-    if (condition === 'fit') return true
+  #has(condition: Problem | 'shut'): boolean {
     if (condition === 'shut') return this.#shut === this.#limitTicks
     return this.#episodes.get(condition)?.isOver === false
   }
 
   /** @param isThere there is a sign of `problem` now */
-  #note(problem: Problem, isThere: boolean): void {
+  #note(problem: Problem, isThere: boolean, isAcute: boolean): void {
     const episode = this.#episodes.get(problem)
     if (!isThere && (episode === undefined || episode.isOver)) return
     const now = this.#clock.monotonic()
     if (episode === undefined || episode.isOver) {
       const isRelapse = episode !== undefined && now - episode.signAt < RELAPSE_MS
       const rest = isRelapse ? Math.min(episode.rest * 2, REST_MAX_MS) : REST_MS
-      this.#episodes.set(problem, { since: this.#clock.now(), signAt: now, rest, isOver: false })
+      this.#episodes.set(problem, {
+        since: this.#clock.now(),
+        signAt: now,
+        acuteAt: now,
+        rest,
+        isOver: false,
+      })
       this.#logger.warn({ condition: problem }, `${WORDS[problem]}: others lead if they can`)
     } else if (isThere) {
       episode.signAt = now
+      if (isAcute) episode.acuteAt = now
     } else if (now - episode.signAt >= episode.rest) {
       episode.isOver = true
       this.#logger.info({ condition: problem }, 'this node is eligible to lead again')

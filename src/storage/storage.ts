@@ -226,6 +226,11 @@ export class Storage {
     return this.#isBusy ? this.#writes : 0
   }
 
+  /** Number of the last write that has ended. */
+  get written(): number {
+    return this.#isBusy ? this.#writes - 1 : this.#writes
+  }
+
   get isClosed(): boolean {
     return this.#isClosed
   }

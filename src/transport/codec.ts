@@ -7,7 +7,6 @@ import { BYTES, ProtobufError, ProtobufReader, VARINT } from '../base/protobuf-r
 import { ProtobufWriter } from '../base/protobuf-writer.ts'
 import type { ShardId } from '../base/types.ts'
 import type { ConfState, Entry, EntryKind, Message, MessageType } from '../raft/message.ts'
-import { CONDITIONS, type Condition } from '../replica/conditions.ts'
 import type {
   CoalescedHeartbeats,
   Envelope,
@@ -17,6 +16,7 @@ import type {
   SnapshotAck,
   SnapshotChunk,
 } from '../replica/ports.ts'
+import { conditionNumber, conditionOf, exactConditionNumber } from './condition-codec.ts'
 import {
   readAck,
   readChunk,
@@ -133,7 +133,7 @@ export function writeEnvelopeFrame(
   for (const lead of envelope.leads) writeLead(writer, lead)
   writer.bytes(5, envelope.facts)
   writer.bytes(6, envelope.pubsub)
-  if (envelope.condition !== null) writer.uint(7, CONDITIONS.indexOf(envelope.condition) + 1)
+  if (envelope.condition !== null) writer.uint(7, conditionNumber(envelope.condition))
   writer.uint(8, envelope.wall)
   for (const standing of envelope.standings) writeStanding(writer, standing)
   if (envelope.heartbeats) writeHeartbeats(writer, envelope.heartbeats)
@@ -157,6 +157,11 @@ export function writeEnvelopeFrame(
   if (envelope.freeDiskBytes !== undefined) {
     writer.varint((18 << 3) | VARINT)
     writer.varint(envelope.freeDiskBytes + 1)
+  }
+  const exactCondition = exactConditionNumber(envelope.condition)
+  if (exactCondition > 0) {
+    writer.varint((19 << 3) | VARINT)
+    writer.varint(exactCondition)
   }
   writer.close(at)
   return writer.position
@@ -216,12 +221,13 @@ export function decodeEnvelopeFrame(frame: Buffer): Envelope {
   return envelope
 }
 
+// biome-ignore lint/complexity/noExcessiveLinesPerFunction: one case for each field
 function readEnvelope(reader: ProtobufReader): Envelope {
   const messages: { shard: ShardId; message: Message }[] = []
   const [chunks, acks]: [SnapshotChunk[], SnapshotAck[]] = [[], []]
   const [leads, standings]: [Lead[], ReplicaLogState[]] = [[], []]
   let [facts, pubsub]: [Uint8Array, Uint8Array] = [EMPTY, EMPTY]
-  let condition: Condition | null = null
+  let [nearCondition, exactCondition] = [0, 0]
   let [wall, freeBytes, freeDiskBytes]: [number, number?, number?] = [0]
   const lists: Record<'moves' | 'extents', Uint8Array[] | null> = { moves: null, extents: null }
   let [forwarding, heartbeats]: [Buffer | null, CoalescedHeartbeats | null] = [null, null]
@@ -259,7 +265,10 @@ function readEnvelope(reader: ProtobufReader): Envelope {
         standings.push(readStanding(reader))
         break
       case (7 << 3) | VARINT:
-        condition = CONDITIONS[reader.uint() - 1] ?? null
+        nearCondition = reader.uint()
+        break
+      case (19 << 3) | VARINT:
+        exactCondition = reader.uint()
         break
       case (8 << 3) | VARINT:
         wall = reader.uint()
@@ -286,6 +295,7 @@ function readEnvelope(reader: ProtobufReader): Envelope {
         reader.skip(tag)
     }
   }
+  const condition = conditionOf(nearCondition, exactCondition)
   // biome-ignore format: one line for each field would make the function too long
   const envelope = { messages, chunks, acks, leads, standings, facts, pubsub, condition, wall, freeBytes, freeDiskBytes, heartbeats, moves: lists.moves, forwarding, extents: lists.extents }
   return mark.index === 0 ? envelope : { ...envelope, replyMark: replyMarkOf(mark) }

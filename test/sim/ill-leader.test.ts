@@ -55,6 +55,41 @@ for (const ms of [250, 700, 5_000, NEVER]) {
   })
 }
 
+for (const count of [1, 2]) {
+  for (const since of [0, 4_000, 12_000]) {
+    test(`a hung leader hands over ${since} ms after ${count} followers were slow for the second time`, () => {
+      const scenario = new Scenario(`slow earlier ${count} ${since}`)
+      const client = scenario.client()
+      const leader = scenario.leader()
+      const earlier = scenario.followers().slice(0, count)
+      for (const rest of [20_000, since]) {
+        for (const node of earlier) slow(scenario, node, 1_250)
+        scenario.addLater(client)
+        scenario.pass(2_500)
+        for (const node of earlier) scenario.cluster.machine(node).mendDisk()
+        scenario.pass(rest)
+      }
+      assert.equal(scenario.leader(), leader)
+      slow(scenario, leader, NEVER)
+      scenario.addLater(client)
+      const within = since === 12_000 ? 2_000 : 5_000
+      scenario.until('another node leads', () => scenario.leader() !== leader, within)
+      assert.equal(scenario.add(scenario.client()).outcome, 'ok')
+    })
+  }
+}
+
+test('a hung leader hands over to followers that are slow', () => {
+  const scenario = new Scenario('hung among slow')
+  const client = scenario.client()
+  const leader = scenario.leader()
+  for (const node of scenario.followers()) slow(scenario, node, 300)
+  addAll(scenario, client, 20)
+  slow(scenario, leader, NEVER)
+  scenario.addLater(client)
+  scenario.until('another node leads', () => scenario.leader() !== leader, 8_000)
+})
+
 for (const other of ['slow', 'down']) {
   test(`ill-leader-alone: with one follower ${other}, nobody could be elected, and a slow leader stays`, () => {
     const scenario = new Scenario(`two ill, ${other}`)

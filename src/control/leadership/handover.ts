@@ -56,6 +56,7 @@ const PAUSE_MAX = 32
 const STOP_MS: Ms = 2_000
 const STOP_POLL_MS: Ms = 20
 const SLOW = CONDITIONS.indexOf('slow')
+const STUCK = CONDITIONS.indexOf('stuck')
 /** Rank of a peer that has told nothing yet. */
 const UNKNOWN = CONDITIONS.length
 
@@ -106,18 +107,20 @@ export class Handover {
 
   /**
    * Whether a majority can vote soon. Each vote needs a write to the log. If most disks are slow, an election
-   * takes longer than a candidate waits, and the shard would have no leader at all.
+   * takes longer than a candidate waits, and the shard would have no leader at all. A leader that is stuck is no better
+   * than none, so it counts on slow disks too.
    */
   #isElectable(replica: Leading): boolean {
     const { self, isUp, conditions } = this.#ports
     let voters = 1
-    let ready = conditions.own === 'slow' ? 0 : 1
+    const votesSoon = (rank: number): boolean =>
+      rank === SLOW ? conditions.own === 'stuck' : rank !== STUCK && rank !== UNKNOWN
+    let ready = votesSoon(conditions.ownRank) ? 1 : 0
     for (const [id, { learner, recentActive }] of replica.raft.status().progress) {
       const peer = nodeOf(id)
       if (peer === self || learner) continue
       voters += 1
-      const rank = conditions.rankOf(peer)
-      if (isUp(peer) && recentActive && rank !== SLOW && rank !== UNKNOWN) ready += 1
+      if (isUp(peer) && recentActive && votesSoon(conditions.rankOf(peer))) ready += 1
     }
     return ready > voters / 2
   }

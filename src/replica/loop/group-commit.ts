@@ -17,7 +17,7 @@ const SPACE_EVERY_MS: Ms = 1_000
 
 export type GroupCommitPorts = {
   readonly storage: Pick<Storage, 'busy' | 'failed' | 'hasChanges' | 'write' | 'checkSpace'>
-  readonly conditions: Pick<Conditions, 'own'>
+  readonly conditions: Pick<Conditions, 'wasSlow'>
   /** There is work for a turn. */
   readonly schedule: () => void
   /** A write is durable, and the messages that rest on it are released. The disk is free. */
@@ -127,7 +127,7 @@ export class GroupCommit {
     }
     // A slow disk is tried at most once a second, and not while the log rests. Without writes this node would never see
     // that it is well again.
-    const isTrial = this.#spaceCheckedAt === now && conditions.own === 'slow'
+    const isTrial = this.#spaceCheckedAt === now && conditions.wasSlow
     const batch = commits()
     if (batch.length === 0 && !this.#isMarkDue && !storage.hasChanges && !isTrial) return
     // This write carries the mark of the batch before it. It needs none itself if it only has commit indexes and what

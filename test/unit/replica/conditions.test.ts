@@ -17,6 +17,7 @@ class Patient {
     { clock: this.clock, logger: quiet, metrics: new Metrics() },
     {
       writing: () => this.signs.writing,
+      written: () => Math.max(0, this.signs.writing - 1),
       diskFull: () => this.signs.diskFull,
       shut: () => this.signs.shut,
     },

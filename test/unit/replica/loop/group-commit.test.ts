@@ -29,7 +29,7 @@ function rig() {
       done = end
     },
   }
-  const conditions: { own: 'fit' | 'slow' } = { own: 'fit' }
+  const conditions = { wasSlow: false }
   let turns = 0
   const schedule = (): void => {
     turns += 1
@@ -151,7 +151,7 @@ test('commit indexes are written when the log is idle', () => {
 
 test('a slow disk is tried once a second, as is the space on it', () => {
   const { commit, conditions, end, take } = rig()
-  conditions.own = 'slow'
+  conditions.wasSlow = true
   for (let now = 100; now <= 2_000; now += 100) {
     commit.tick(now, () => [])
     end()

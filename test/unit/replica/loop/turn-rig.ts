@@ -67,6 +67,7 @@ export class TurnRig implements Network {
     this.storage = Storage.open(this.disk.view(), options, logger, metrics)
     const signs = {
       writing: () => this.storage.writing,
+      written: () => this.storage.written,
       diskFull: () => this.storage.full,
       shut: () => false,
     }

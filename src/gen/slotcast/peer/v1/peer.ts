@@ -45,6 +45,10 @@ export const Condition = {
   CONDITION_SLOW: 3,
   /** CONDITION_SHUT - The node refuses all clients on other machines. */
   CONDITION_SHUT: 4,
+  /** CONDITION_RECOVERING - The node was slow or full lately. It ranks after CONDITION_FIT. Only in `exact_condition`. */
+  CONDITION_RECOVERING: 5,
+  /** CONDITION_STUCK - One write of the log takes several election timeouts. It ranks after CONDITION_SLOW. Only in `exact_condition`. */
+  CONDITION_STUCK: 6,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -56,6 +60,8 @@ export namespace Condition {
   export type CONDITION_DISK_FULL = typeof Condition.CONDITION_DISK_FULL;
   export type CONDITION_SLOW = typeof Condition.CONDITION_SLOW;
   export type CONDITION_SHUT = typeof Condition.CONDITION_SHUT;
+  export type CONDITION_RECOVERING = typeof Condition.CONDITION_RECOVERING;
+  export type CONDITION_STUCK = typeof Condition.CONDITION_STUCK;
   export type UNRECOGNIZED = typeof Condition.UNRECOGNIZED;
 }
 
@@ -76,6 +82,12 @@ export function conditionFromJSON(object: any): Condition {
     case 4:
     case "CONDITION_SHUT":
       return Condition.CONDITION_SHUT;
+    case 5:
+    case "CONDITION_RECOVERING":
+      return Condition.CONDITION_RECOVERING;
+    case 6:
+    case "CONDITION_STUCK":
+      return Condition.CONDITION_STUCK;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -95,6 +107,10 @@ export function conditionToJSON(object: Condition): string {
       return "CONDITION_SLOW";
     case Condition.CONDITION_SHUT:
       return "CONDITION_SHUT";
+    case Condition.CONDITION_RECOVERING:
+      return "CONDITION_RECOVERING";
+    case Condition.CONDITION_STUCK:
+      return "CONDITION_STUCK";
     case Condition.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
@@ -526,6 +542,8 @@ export interface Envelope {
   extents: Buffer[];
   /** Free disk space for new replicas, plus 1. Sent with `free_bytes`; 0 if the sender's build knows no extents. */
   freeDiskBytes: bigint;
+  /** Replaces `condition` with a value that builds up to level 9 do not know. */
+  exactCondition: Condition;
 }
 
 /**
@@ -2399,6 +2417,7 @@ function createBaseEnvelope(): Envelope {
     replyMarkOpen: 0n,
     extents: [],
     freeDiskBytes: 0n,
+    exactCondition: 0,
   };
 }
 
@@ -2475,6 +2494,9 @@ export const Envelope: MessageFns<Envelope> = {
         throw new globalThis.Error("value provided for field message.freeDiskBytes of type uint64 too large");
       }
       writer.uint32(144).uint64(message.freeDiskBytes);
+    }
+    if (message.exactCondition !== 0) {
+      writer.uint32(152).int32(message.exactCondition);
     }
     return writer;
   },
@@ -2636,6 +2658,14 @@ export const Envelope: MessageFns<Envelope> = {
             message.freeDiskBytes = reader.uint64() as bigint;
             continue;
           }
+          case 19: {
+            if (tag !== 152) {
+              break;
+            }
+
+            message.exactCondition = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2694,6 +2724,11 @@ export const Envelope: MessageFns<Envelope> = {
         : isSet(object.free_disk_bytes)
         ? BigInt(object.free_disk_bytes)
         : 0n,
+      exactCondition: isSet(object.exactCondition)
+        ? conditionFromJSON(object.exactCondition)
+        : isSet(object.exact_condition)
+        ? conditionFromJSON(object.exact_condition)
+        : 0,
     };
   },
 
@@ -2753,6 +2788,9 @@ export const Envelope: MessageFns<Envelope> = {
     if (message.freeDiskBytes !== 0n) {
       obj.freeDiskBytes = message.freeDiskBytes.toString();
     }
+    if (message.exactCondition !== 0) {
+      obj.exactCondition = conditionToJSON(message.exactCondition);
+    }
     return obj;
   },
 
@@ -2793,6 +2831,7 @@ export const Envelope: MessageFns<Envelope> = {
     message.freeDiskBytes = (object.freeDiskBytes !== undefined && object.freeDiskBytes !== null)
       ? BigInt(object.freeDiskBytes)
       : 0n;
+    message.exactCondition = object.exactCondition ?? 0;
     return message;
   },
 };
