@@ -45,7 +45,7 @@ export const UNDO_LEVEL: Level = 7
 export const REDIS_8_LEVEL: Level = 8
 /** From this level on old blocks of streams move into extents (docs/internals/extents.md). */
 export const EXTENTS_LEVEL: Level = 9
-/** From this level on leaders pause replicas whose disks are full (control/pauses.ts). */
+/** From this level on leaders pause replicas whose disks are full (control/disks/pauses.ts). */
 export const PAUSE_LEVEL: Level = 10
 
 /** The levels that this build knows. */

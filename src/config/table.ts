@@ -243,7 +243,13 @@ export const OPTIONS = {
     kind: 'size',
     default: 32 * MiB,
     range: [0, 64 * GiB],
-    doc: 'Free disk space below which the node refuses to add data (`MISCONF`). It grows by an eighth of the node’s extents, up to 1 GiB more.',
+    doc: 'Free disk space below which the node refuses to add data (`MISCONF`). It grows by an eighth of the node’s extents, up to 1 GiB more, and by the room for the next snapshots.',
+  },
+  'cluster.storage.pause_full_after_ms': {
+    kind: 'duration',
+    default: 3_000,
+    range: [0, 3_600_000],
+    doc: 'How long a replica’s disk may be full before its shard [goes on without it](../sizing.md#a-full-disk). There is no wait once it falls behind or has used half of its reserve. 0 means never.',
   },
   'cluster.storage.extent_bytes': {
     kind: 'size',

@@ -26,6 +26,10 @@ export type HealthPorts = {
   readonly slowApplies: Pick<SlowApplyLogger, 'sentences'>
   /** Absent: the node has none. */
   readonly extents?: { readonly obstacle: string | null; readonly warnings: readonly string[] }
+  /** Why the node's memory is too small; null or absent: it is not. */
+  readonly lackOfMemory?: () => string | null
+  /** Further warnings. */
+  readonly problems?: () => readonly string[]
   /** The node does not know its users, and lets nobody in. */
   readonly lacksUsers: () => boolean
   /** The clients that are served without a password. */
@@ -65,7 +69,7 @@ export class Health {
     const { estrangement } = peerRuns
     if (estrangement !== null) return estrangement
     for (const replica of replicas()) if (replica.damage !== null) return describeDamage(replica)
-    const stall = this.#ports.extents?.obstacle ?? null
+    const stall = this.#ports.extents?.obstacle ?? this.#ports.lackOfMemory?.() ?? null
     if (stall !== null) return stall
     if (map().epoch === 0)
       return peerRuns.knowsCluster
@@ -108,6 +112,7 @@ export class Health {
     const own = conditions.warnings.map(({ what, since }) => `${what}, since ${isoTime(since)}`)
     return [
       ...own,
+      ...(this.#ports.problems?.() ?? []),
       ...(isCutOff ? [CUT_OFF] : []),
       ...this.#leaderless,
       ...slowApplies.sentences,

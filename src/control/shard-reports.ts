@@ -2,6 +2,8 @@
 
 import { assert } from '../base/assert.ts'
 import type { Clock } from '../base/clock.ts'
+import { PAUSE_LEVEL } from '../base/level.ts'
+import type { NodeStatus } from '../base/node-status.ts'
 import { nodeOf } from '../base/replica-id.ts'
 import type { Index, Ms, NodeId, ShardId } from '../base/types.ts'
 import type { Reports } from '../replica/loop/status-exchange.ts'
@@ -30,6 +32,7 @@ export type ShardReportsPorts = {
   /** The less of free memory and free disk space. May be infinite. */
   readonly freeBytes: () => number
   readonly freeDiskBytes: () => number
+  readonly ownStatus: () => NodeStatus
   /** An announcement counts for so long, and a node without one is silent. */
   readonly validMs: Ms
 }
@@ -60,6 +63,7 @@ export class ShardReports implements Reports {
   >()
   readonly #freeBytes = new Map<NodeId, number>()
   readonly #freeDiskBytes = new Map<NodeId, number>()
+  readonly #statuses = new Map<NodeId, NodeStatus>()
   readonly #samples = new WeakMap<Led, Sample>()
   readonly #estimates = new WeakMap<Led, Estimate>()
 
@@ -76,7 +80,9 @@ export class ShardReports implements Reports {
     const { raft } = replica
     const inSync: NodeId[] = []
     const learnersInSync: NodeId[] = []
+    const paused: NodeId[] = []
     for (const [id, { state, match, learner }] of raft.status().progress) {
+      if (raft.isSuspended(id)) paused.push(nodeOf(id))
       const follows = isUp(nodeOf(id)) && raft.hears(id) && state === 'replicate'
       const list = learner ? learnersInSync : inSync
       if (id === raft.id || (follows && raft.committed - match <= LAG_MAX)) list.push(nodeOf(id))
@@ -84,7 +90,8 @@ export class ShardReports implements Reports {
     const { load } = this.#sample(replica)
     const lostExtents = this.#ports.lostExtentsOf(shard)
     const size = { ...this.#sizeOf(replica), ...(lostExtents > 0 && { lostExtents }) }
-    return { inSync, learnersInSync, ...size, keys: keysOf(shard), load, copy: copyOf(shard) }
+    const members = { inSync, learnersInSync, ...(paused.length > 0 && { paused }) }
+    return { ...members, ...size, keys: keysOf(shard), load, copy: copyOf(shard) }
   }
 
   onLead(from: NodeId, lead: Lead): void {
@@ -114,6 +121,28 @@ export class ShardReports implements Reports {
     return this.#freeDiskBytes.get(peer) === 0
   }
 
+  status(): NodeStatus | undefined {
+    const { self, ownStatus, map } = this.#ports
+    const status = ownStatus()
+    this.#statuses.set(self, status)
+    return map().level >= PAUSE_LEVEL ? status : undefined
+  }
+
+  onStatus(from: NodeId, status: NodeStatus): void {
+    this.#statuses.set(from, status)
+  }
+
+  /** What `node` has announced last. Undefined: it is down, or has announced none. */
+  statusOf(node: NodeId): NodeStatus | undefined {
+    const { self, isUp } = this.#ports
+    return node === self || isUp(node) ? this.#statuses.get(node) : undefined
+  }
+
+  /** The newest report of another node on `shard`, however old. */
+  lastReport(shard: ShardId): ShardReport | undefined {
+    return this.#announced.get(shard)?.lead.report
+  }
+
   view(): ClusterView {
     const { clock, self, isUp, lastHeard, validMs } = this.#ports
     const map = this.#ports.map()
@@ -132,7 +161,10 @@ export class ShardReports implements Reports {
     }
     const freeBytes = new Map(this.#freeBytes).set(self, this.freeBytes())
     const freeDiskBytes = new Map(this.#freeDiskBytes).set(self, this.freeDiskBytes())
-    return { shards, silent, late, freeBytes, freeDiskBytes }
+    const statuses = new Map(
+      [...this.#statuses].filter(([id]) => map.nodes.has(id) && !silent.has(id)),
+    )
+    return { shards, silent, late, freeBytes, freeDiskBytes, statuses }
   }
 
   #viewOf(shard: ShardRecord, now: Ms): ShardView | null {

@@ -16,6 +16,7 @@ export function afterTurn(node: NodeParts): void {
   node.replyMarks?.send(node.network, node.broker.forwarder.peers)
   // No reply of this turn depends on the rest, so clients do not wait for it.
   node.loads.reconcile()
+  node.disks.reconcile()
   node.extents.reconcile()
   node.youngCollection.collectIfDue()
   node.memory.check(node.replicas.shards)

@@ -3,9 +3,11 @@
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/log.ts'
 import type { Metrics } from '../base/metrics.ts'
-import type { Ms, NodeId } from '../base/types.ts'
+import type { NodeStatus } from '../base/node-status.ts'
+import type { Ms, NodeId, ShardId } from '../base/types.ts'
 import type { BackupPort } from '../broker/ports.ts'
 import type { NodeConfig } from '../config/config.ts'
+import { FullDisks } from '../control/disks/full-disks.ts'
 import { MemberChanges } from '../control/member-changes.ts'
 import { ShardReports } from '../control/shard-reports.ts'
 import { readWhole } from '../machine/stream/extents/whole-file.ts'
@@ -36,6 +38,7 @@ export type MembersPorts = {
   readonly ask: AskMeta
   /** Bytes of memory that are left for data. */
   readonly freeMemory: () => number
+  readonly ownStatus: () => NodeStatus
   /** Longest time between two announcements of a leader. */
   readonly announceMs: Ms
 }
@@ -47,11 +50,20 @@ export type NodeMembers = {
   readonly rounds: SnapshotRounds
   readonly backups: BackupPort
   readonly reports: ShardReports
+  readonly disks: FullDisks
   readonly changes: MemberChanges
 }
 
 /** A node is silent when so many of its announcements are missing. */
 const MISSED_ANNOUNCEMENTS = 4
+
+function sizeOf(
+  { shards, meta }: NodeReplicas,
+  shard: ShardId,
+): { bytes: number; diskBytes: number } {
+  const ranges = meta.map.shard(shard)?.ranges ?? []
+  return shards.get(shard)?.machine.estimate(ranges) ?? { bytes: 0, diskBytes: 0 }
+}
 
 export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig): NodeMembers {
   const { clock, logger, storage, turn } = ports
@@ -69,7 +81,10 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
   const taker = new SnapshotTaker(storage, { logBytes, tailBytes }, logger, turn)
   const sender = new SnapshotSender({
     ...common,
-    report: (shard, peer, ok) => replicas.get(shard)?.raft.reportSnapshot(peer, ok),
+    report: (shard, peer, ok) => {
+      replicas.get(shard)?.raft.reportSnapshot(peer, ok)
+      if (!ok) disks.onSnapshotFailed(shard, peer)
+    },
     logBytes,
     holdExtents: shard => replicas.get(shard)?.machine.keeper?.holdRecorded() ?? null,
     copyBytesPerSecond: () => meta.map.settings.copyBytesPerSecond,
@@ -89,22 +104,26 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
     ...common,
     lastHeard: peer => turn.lastHeard(peer),
     keysOf: shard => shards.get(shard)?.machine.size ?? 0,
-    sizeOf: shard =>
-      shards.get(shard)?.machine.estimate(meta.map.shard(shard)?.ranges ?? []) ?? {
-        bytes: 0,
-        diskBytes: 0,
-      },
+    sizeOf: shard => sizeOf(ports.replicas, shard),
     lostExtentsOf: shard => shards.get(shard)?.machine.lostExtents().length ?? 0,
     copyOf: shard => sender.copyOf(shard),
     freeBytes: () => Math.min(ports.freeMemory(), storage.freeBytes),
     freeDiskBytes: () => storage.freeBytes,
     validMs: MISSED_ANNOUNCEMENTS * ports.announceMs,
   })
+  const parts = { snapshots, taker, sender, reports }
+  const disks: FullDisks = new FullDisks({
+    ...common,
+    ...parts,
+    receiver,
+    estimate: shard => sizeOf(ports.replicas, shard),
+    reserveBytes: cluster.storage.diskReserveBytes,
+    pauseAfterMs: cluster.storage.pauseFullAfterMs,
+  })
+  ports.leaders.onChange(() => disks.reviewSoon())
   return {
-    snapshots,
-    taker,
-    sender,
-    reports,
+    ...parts,
+    disks,
     backups: { reader, pins, freeMemory: ports.freeMemory },
     rounds: new SnapshotRounds(clock, taker, replicas),
     changes: new MemberChanges(common),

@@ -5,11 +5,13 @@
 // channels.ts hands them data from peers, and after-turn.ts lets them work at the end of each turn.
 
 import { Faults, fatalClock } from '../base/faults.ts'
+import type { NodeStatus } from '../base/node-status.ts'
 import type { JoinAnswer, JoinRequest } from '../base/roster.ts'
-import { META_SHARD, type NodeId } from '../base/types.ts'
+import { META_SHARD, type NodeId, type ShardId } from '../base/types.ts'
 import { firstUserRules } from '../broker/acl/first-user.ts'
 import { Broker } from '../broker/broker.ts'
 import { NodeMemory } from '../broker/memory/node-memory.ts'
+import { SmallNodes } from '../broker/memory/small-nodes.ts'
 import { YoungCollection } from '../broker/memory/young-collection.ts'
 import type { RuntimeSettings } from '../broker/runtime-settings.ts'
 import type { NodeConfig } from '../config/config.ts'
@@ -23,6 +25,7 @@ import { LeaderChangeLogger } from '../control/leadership/leader-change-logger.t
 import { Loads } from '../control/loads.ts'
 import type { MapPorts } from '../control/map-leader.ts'
 import { Moves } from '../control/moves/moves.ts'
+import { NodeProblems, type Symptoms } from '../control/node-problems.ts'
 import { type Applicant, readmit } from '../control/readmission.ts'
 import { encodeNodeInfo, Reconciler } from '../control/reconciler.ts'
 import { acknowledgeRecovery, noticeOf } from '../control/recovery-mark.ts'
@@ -91,6 +94,7 @@ export class Node {
   readonly #conditions: Conditions
   readonly #members: NodeMembers
   readonly #memory: NodeMemory
+  readonly #smallNodes: SmallNodes
   readonly #sentinelPorts: SentinelPorts
   readonly #health: Health
   readonly #marks: NodeReplyMarks
@@ -127,10 +131,11 @@ export class Node {
     this.extents = this.#makeExtents(settings)
     addExtentMetrics(ports.metrics, this.extents)
     this.#health = this.#makeHealth(slowApplies)
-    this.#members = this.#joinMembers()
+    this.#members = this.#joinMembers(this.#makeStatus(settings))
 
     // What serves clients.
     this.#memory = this.#makeMemory(settings)
+    this.#smallNodes = this.#makeSmallNodes()
     this.broker = this.#makeBroker(settings)
     this.broker.forwarder.peers.links = {
       levelsOf: this.control.levelsOf,
@@ -418,7 +423,7 @@ export class Node {
       isUp: peer => turn.isUp(peer),
       memory: () => ({ bytesMax: settings.memoryBytesMax, usedShare: this.#memory.usedShare }),
       isMemoryFull: shard => this.#memory.isFull(shard),
-      isDiskFull: peer => this.#members.reports.isDiskFull(peer),
+      isDiskFull: (peer, shard) => this.#members.disks.holdsUp(peer, shard),
       send: (peer, message) => this.#network?.send(peer, { ...EMPTY_ENVELOPE, extents: [message] }),
       admits: (shard, peer, bytes) => this.#members.sender.admitsExtent(shard, peer, bytes),
       wantSnapshot: shard => this.#members.taker.want(shard),
@@ -437,6 +442,16 @@ export class Node {
       conditions: this.#conditions,
       slowApplies,
       extents: this.extents,
+      // Without slots, load balancers must go on finding the leader, or nobody could delete data.
+      lackOfMemory: () =>
+        !this.#config.cluster.enabled &&
+        [...this.#replicas.shards.values()].some(({ replica }) => replica.isLeader)
+          ? null
+          : this.#smallNodes.obstacle,
+      problems: () =>
+        (this.#members.reports.statusOf(this.facts.id)?.problems ?? [])
+          .filter(({ kind }) => kind === 'paused' || kind === 'small-memory')
+          .map(({ text, cure }) => `${text}. ${cure}`),
       lacksUsers: () => this.broker.access.isLoading,
       openTo: () => this.broker.access.openTo,
       isExposed: exposedAddress(this.#config) !== null,
@@ -444,7 +459,30 @@ export class Node {
     })
   }
 
-  #joinMembers(): NodeMembers {
+  #makeStatus(settings: RuntimeSettings): () => NodeStatus {
+    const shardsWhere = (holds: (replica: Replica<unknown>) => boolean): ShardId[] =>
+      [...this.replicas()].filter(holds).map(({ shard }) => shard)
+    const symptoms: Symptoms = {
+      isDiskFull: () => this.storage.full,
+      pausedShards: () => shardsWhere(({ requests }) => requests.isPaused),
+      warnings: {
+        'small-memory': () => this.#smallNodes.warnings,
+        slow: () => this.#conditions.slowness,
+        extents: () => this.extents.warnings,
+        resolver: () => [],
+      },
+    }
+    const problems = new NodeProblems(this.facts.name, symptoms, this.#ports.metrics)
+    return () => ({
+      ...this.#members.disks.diskStatus,
+      replicas: this.#members.disks.replicaStatuses,
+      memoryBytesMax: Math.floor(Math.min(settings.memoryBytesMax, Number.MAX_SAFE_INTEGER)),
+      problems: problems.all,
+      unrepaired: [],
+    })
+  }
+
+  #joinMembers(ownStatus: () => NodeStatus): NodeMembers {
     const { storage, turn, leaders } = this
     const { clock, logger, metrics } = this.#ports
     const announceMs = ANNOUNCE_TICKS * this.#config.cluster.raft.tickMs
@@ -452,7 +490,7 @@ export class Node {
     const freeMemory = (): number => this.#memory.freeBytes
     const conditions = this.#conditions
     return joinMembers(
-      { ...ports, metrics, conditions, freeMemory, ask: this.control.requestMeta },
+      { ...ports, metrics, conditions, freeMemory, ownStatus, ask: this.control.requestMeta },
       this.#config,
     )
   }
@@ -463,6 +501,17 @@ export class Node {
       isUp: peer => this.turn.isUp(peer),
       isTakingSnapshot: () => this.#members.snapshots.isTaking,
       send: facts => this.turn.setFacts(facts),
+    })
+  }
+
+  #makeSmallNodes(): SmallNodes {
+    const self = this.facts.id
+    return new SmallNodes({
+      self,
+      process: this.#ports.process,
+      map: () => this.map(),
+      isFull: node => (node === self ? this.#memory.isFull(null) : this.#memory.isPeerFull(node)),
+      limitOf: node => this.#members.reports.statusOf(node)?.memoryBytesMax,
     })
   }
 
@@ -485,6 +534,7 @@ export class Node {
       shard: id => this.#replicas.shards.get(id),
       health: () => this.ready(),
       memoryFull: shard => this.#memory.isFull(shard),
+      memoryRefusal: shard => this.#smallNodes.refusal(shard),
       expectMemory: bytes => this.#memory.expect(bytes),
       process,
       sha256,
@@ -574,6 +624,7 @@ export class Node {
         schedule: () => this.turn.schedule(),
       }),
       extents: this.extents,
+      disks: this.#members.disks,
       broker: this.broker,
       replyMarks: this.#config.cluster.enabled ? null : this.#marks,
       network: this.#network,

@@ -3,6 +3,7 @@
 import type { Broker } from '../broker/broker.ts'
 import type { NodeMemory } from '../broker/memory/node-memory.ts'
 import type { YoungCollection } from '../broker/memory/young-collection.ts'
+import type { FullDisks } from '../control/disks/full-disks.ts'
 import type { NodeExtents } from '../control/extents/node-extents.ts'
 import type { Balancer } from '../control/leadership/balancer.ts'
 import type { Handover } from '../control/leadership/handover.ts'
@@ -27,6 +28,7 @@ export type NodeParts = {
   readonly moves: Moves
   readonly loads: Loads
   readonly extents: NodeExtents
+  readonly disks: FullDisks
   readonly broker: Broker
   /** Null in a cluster with slots, which redelivers no pops. */
   readonly replyMarks: NodeReplyMarks | null

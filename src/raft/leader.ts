@@ -89,7 +89,7 @@ export function tickLeader(core: Core, isLast: boolean): void {
  * (raft.md 3.10).
  */
 export function transferLeader(core: Core, target: Progress): void {
-  if (target.learner || core.transferee === target.id) return
+  if (target.learner || target.suspended || core.transferee === target.id) return
   core.transferee = NO_NODE
   if (target.id === core.id) return
   // The transfer has one election timeout from now on.

@@ -42,6 +42,8 @@ export class Progress {
    * `replicate` when `inflights` is full. Any heartbeat response clears it, since the append may be lost.
    */
   flowPaused = false
+  /** Whether the host lets the member have only heartbeats. It still counts in every quorum (raft.md 4.5). */
+  suspended = false
   /** Whether the member has no vote. Its `match` does not count towards commitment. */
   learner: boolean
 
@@ -61,6 +63,7 @@ export class Progress {
     this.sentCommit = 0
     this.recentActive = false
     this.wasActive = false
+    this.suspended = false
   }
 
   becomeProbe(): void {
@@ -134,7 +137,7 @@ export class Progress {
   }
 
   get paused(): boolean {
-    return this.state === 'snapshot' || this.flowPaused
+    return this.state === 'snapshot' || this.flowPaused || this.suspended
   }
 
   #enter(state: ProgressState): void {

@@ -34,7 +34,12 @@ import {
   storageApplyResponse,
 } from './ready.ts'
 import { applyConfChange } from './reconfigure.ts'
-import { handleSnapshotStatus, handleUnreachable, resumeAppends } from './replication.ts'
+import {
+  handleSnapshotStatus,
+  handleUnreachable,
+  resumeAppends,
+  resumeMember,
+} from './replication.ts'
 import { type RaftStatus, statusOf } from './status.ts'
 import { step } from './step.ts'
 
@@ -188,14 +193,15 @@ export class Raft {
   /** For leaders: the last entry that `peer` has acknowledged. Null: it is probed, or gets a snapshot. */
   matchOf(peer: NodeId): Index | null {
     const progress = this.#core.tracker.get(peer)
-    return progress?.state === 'replicate' ? progress.match : null
+    return progress?.state === 'replicate' && !progress.suspended ? progress.match : null
   }
 
   /** The last entry that this node need not send to any member. */
   get matchMin(): Index {
     let index = this.lastIndex
     if (this.#core.role !== 'leader') return index
-    for (const { match } of this.#core.tracker.all) index = Math.min(index, match)
+    for (const { match, suspended } of this.#core.tracker.all)
+      if (!suspended) index = Math.min(index, match)
     return index
   }
 
@@ -204,10 +210,29 @@ export class Raft {
     return this.matchOf(peer) === this.lastIndex
   }
 
-  /** For leaders: whether `peer` has answered since the quorum check before the last one. */
+  /** For leaders: whether `peer` has answered since the quorum check before the last one, and is not suspended. */
   hears(peer: NodeId): boolean {
     const progress = this.#core.tracker.get(peer)
-    return progress !== undefined && (progress.recentActive || progress.wasActive)
+    return progress?.suspended === false && (progress.recentActive || progress.wasActive)
+  }
+
+  /** For leaders: sends `peer` neither entries nor snapshots, until `resume` or the end of the term. */
+  suspend(peer: NodeId): void {
+    const progress = this.#core.tracker.get(peer)
+    if (!progress || this.#core.role !== 'leader') return
+    handleSnapshotStatus(progress, false)
+    handleUnreachable(progress)
+    progress.suspended = true
+  }
+
+  /** See `resumeMember`. */
+  resume(peer: NodeId, withSnapshot: boolean): void {
+    const progress = this.#core.tracker.get(peer)
+    if (progress?.suspended) resumeMember(this.#core, progress, withSnapshot)
+  }
+
+  isSuspended(peer: NodeId): boolean {
+    return this.#core.tracker.get(peer)?.suspended === true
   }
 
   /** Campaigns now, if this node may. */

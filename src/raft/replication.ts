@@ -135,6 +135,13 @@ export function handleSnapshotStatus(peer: Progress, ok: boolean): void {
   peer.flowPaused = true
 }
 
+/** Ends a member's suspension. @param withSnapshot it gets the newest snapshot, even if the log has what it lacks */
+export function resumeMember(core: Core, peer: Progress, withSnapshot: boolean): void {
+  peer.suspended = false
+  const isHeard = peer.recentActive || peer.wasActive
+  if (withSnapshot && isHeard && typeof core.log.snapshot() !== 'string') sendSnapshot(core, peer)
+}
+
 /** Tells the target of a leadership transfer to campaign now. */
 export function sendTimeoutNow(core: Core, to: NodeId): void {
   core.leaseVoid = true
@@ -144,7 +151,10 @@ export function sendTimeoutNow(core: Core, to: NodeId): void {
 /** Sends the newest snapshot. @returns false if there is none that the member can use */
 function maybeSendSnapshot(core: Core, peer: Progress): boolean {
   // The member may be down, and a snapshot is large.
-  if (!peer.recentActive) return false
+  return peer.recentActive && sendSnapshot(core, peer)
+}
+
+function sendSnapshot(core: Core, peer: Progress): boolean {
   const snapshot = core.log.snapshot()
   assert(snapshot === 'not-now' || typeof snapshot !== 'string', 'a compacted log has a snapshot')
   // A member that was added after the snapshot would refuse a configuration without itself. The host must

@@ -133,6 +133,12 @@ export class Conditions {
     return this.#has('slow')
   }
 
+  /** A warning while this node is slow, and for the shortest rest after it. */
+  get slowness(): readonly string[] {
+    const acuteAt = this.#episodes.get('slow')?.acuteAt ?? -Infinity
+    return this.#clock.monotonic() - acuteAt < REST_MS ? [WORDS.slow] : []
+  }
+
   /** The problems of this node, and since when it has them (Unix ms). */
   get warnings(): readonly { readonly what: string; readonly since: Ms }[] {
     return [...this.#episodes]

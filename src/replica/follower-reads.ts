@@ -57,6 +57,8 @@ export class FollowerReads<R> {
   #isCheckDue = false
   /** Reads that have no answer yet. */
   size = 0
+  /** The replica gets no entries, so it serves no reads. */
+  isPaused = false
 
   constructor(
     host: Pick<Host, 'clock' | 'random' | 'schedule'>,
@@ -103,6 +105,7 @@ export class FollowerReads<R> {
 
   /** Once in a turn: asks the leader for the reads that need it, and ends the waits that lead nowhere. */
   submit(): void {
+    if (this.isPaused) this.failAll('lagging')
     if (this.size === 0) return
     const now = this.#host.clock.monotonic()
     const isCheckDue = this.#isCheckDue
@@ -184,11 +187,11 @@ export class FollowerReads<R> {
   }
 
   /** The replica stops, or cannot be trusted any more. */
-  failAll(): void {
+  failAll(why: FailureReason = 'moved'): void {
     const open = this.#rounds.flatMap(({ reads, taken }) => reads.slice(taken)).concat(this.#fresh)
     this.#rounds = []
     this.#fresh = []
-    this.#fail(open, 'moved')
+    this.#fail(open, why)
   }
 
   #fail(reads: readonly PendingRead<R>[], why: FailureReason): void {

@@ -55,6 +55,8 @@ const DUE_AGAIN_MS: Ms = 20
 export class OpenRequests<R> {
   /** Linearizable reads since the start. */
   reads = 0
+  /** A voter's disk is full, and the shard cannot go on without it. */
+  isPeerDiskFull = false
   /** The broker asks it before it proposes or reads. */
   readonly slots: SlotGate
   readonly queries: ReplicaQueries<R>
@@ -76,6 +78,8 @@ export class OpenRequests<R> {
   readonly #alarms: AlarmTimer<R> | null
   readonly #deposed: DeposedLeader<R>
   #isStopped = false
+  /** What all writes get while a full disk lets nothing commit. */
+  #stall: ReplicaRefusal | null = null
 
   constructor(
     host: Host,
@@ -153,7 +157,9 @@ export class OpenRequests<R> {
   ): ReplicaRefusal | null {
     if (!this.#leadership.isOurs || this.#isStopped) return 'not-leader'
     if (!fitsEntry(argv)) return 'too-large'
+    if (this.#stall !== null) return this.#stall
     if (grows && this.#host.diskFull) return 'disk-full'
+    if (grows && this.isPeerDiskFull) return 'peer-disk-full'
     if (grows && this.#machine.lacksDisk?.() === true) return 'peer-disk-full'
     if (this.#proposals.bytes + this.#buffer.bytes > this.#options.openBytesMax) return 'overloaded'
     this.pops?.proposing(requester, argv)
@@ -260,6 +266,37 @@ export class OpenRequests<R> {
     }
     const waiter = this.#waiters.add(requester, tag, wait, work)
     if (waiter !== null) this.#serveDue(waiter)
+  }
+
+  // ── called for full disks ───────────────────────────────────────────────────
+
+  /** Whether the leader sends this replica no entries. */
+  get isPaused(): boolean {
+    return this.queries.follower.isPaused
+  }
+
+  /** A paused replica sends its readers to the leader, also those that wait for data. */
+  setPaused(isPaused: boolean): void {
+    this.queries.follower.isPaused = isPaused
+    if (!isPaused) return
+    this.#waiters.leaderKnown(true)
+    this.#waiters.failAll()
+    this.#host.schedule()
+  }
+
+  /** Nothing commits for lack of disk space: answers what is open, and refuses writes until `endStall`. */
+  stall(refusal: ReplicaRefusal): void {
+    this.#stall = refusal
+    // Only a new leader puts back pops that nobody has received, so their clients must go on waiting.
+    if (this.pops !== null) return
+    this.#proposals.failAll('in-doubt')
+    this.#buffer.failAll()
+    this.#reads.failAll('moved')
+    this.#host.schedule()
+  }
+
+  endStall(): void {
+    this.#stall = null
   }
 
   // ── called for slot moves ───────────────────────────────────────────────────

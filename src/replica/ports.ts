@@ -5,6 +5,7 @@
 import type { Argv } from '../base/argv.ts'
 import type { ExtentKeeper, ExtentName, PendingFetch } from '../base/extent.ts'
 import type { Grants } from '../base/grant.ts'
+import type { NodeStatus } from '../base/node-status.ts'
 import type { Pop } from '../base/pop.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
 import type { ReplicaId } from '../base/replica-id.ts'
@@ -263,6 +264,8 @@ export type ShardReport = {
   /** Nodes of the voters that answer and have caught up, the leader's among them. */
   readonly inSync: readonly NodeId[]
   readonly learnersInSync: readonly NodeId[]
+  /** Nodes of the voters that get no entries, for lack of disk space. Absent: none. */
+  readonly paused?: readonly NodeId[]
   readonly bytes: number
   /** The part of `bytes` that is in extents. Absent: none. */
   readonly diskBytes?: number
@@ -329,6 +332,8 @@ export type Envelope = {
   readonly freeBytes?: number | undefined
   /** The same for data that needs no memory. Undefined: this envelope does not say. */
   readonly freeDiskBytes?: number | undefined
+  /** Undefined: this envelope does not say. */
+  readonly status?: NodeStatus | undefined
   /** Null or absent: none. */
   readonly heartbeats?: CoalescedHeartbeats | null
   /** Messages of slot moves, as `control` encodes them. Null or absent: none. */

@@ -19,7 +19,7 @@ import {
   type Term,
 } from '../base/types.ts'
 import { makeMessage } from '../raft/core.ts'
-import { isVoter, membersOf } from '../raft/membership.ts'
+import { isVoter, membersOf, votersOf } from '../raft/membership.ts'
 import { APPEND_THREAD, APPLY_THREAD, type LogStorage, type Message } from '../raft/message.ts'
 import { voteResult } from '../raft/quorum.ts'
 import { Raft } from '../raft/raft.ts'
@@ -122,6 +122,17 @@ export class Replica<R> {
   /** False for a new replica until it has caught up, and for one that knows of its removal. */
   get isVoter(): boolean {
     return isVoter(this.raft.conf, this.id)
+  }
+
+  /** Of both halves of a joint configuration. */
+  get voters(): readonly ReplicaId[] {
+    return votersOf(this.raft.conf)
+  }
+
+  /** Whether the voters that `count` are a quorum. */
+  isQuorum(count: (id: ReplicaId) => boolean): boolean {
+    const { voters, votersOutgoing } = this.raft.conf
+    return voteResult(voters, votersOutgoing, count) === 'won'
   }
 
   /** Whether it was removed from this node, or the node stops. */
@@ -301,6 +312,7 @@ export class Replica<R> {
   receive(message: Message): void {
     // It may be for an earlier or a later replica on this node.
     if (message.to !== this.id) return
+    if (this.#host.diskBlocked && this.#wouldWait(message)) return
     if (!this.repairState.admits(message)) return
     if (provesLoss(message, this.raft)) {
       const { lastIndex } = this.raft
@@ -452,6 +464,12 @@ export class Replica<R> {
 
   // ── own steps ───────────────────────────────────────────────────────────────
 
+  /** Whether the answer would wait in memory for the disk. The leader sends such a message again. */
+  #wouldWait({ type, term }: Message): boolean {
+    if (term !== this.raft.term || this.raft.leader === NO_NODE) return false
+    return type === 'append' || (type === 'heartbeat' && this.#persistence.holds)
+  }
+
   #renewContact(): void {
     const now = this.#host.clock.monotonic()
     const limit = CUT_OFF_AFTER * this.#options.inDoubtAfter
@@ -463,10 +481,9 @@ export class Replica<R> {
   }
 
   #hearsMajority(since: Ms): boolean {
-    const { voters, votersOutgoing } = this.raft.conf
     const isHeard = (id: ReplicaId): boolean =>
       id === this.id || (this.#host.lastHeard(nodeOf(id)) ?? since) > since
-    return voteResult(voters, votersOutgoing, isHeard) === 'won'
+    return this.isQuorum(isHeard)
   }
 
   /** Data that might have been old turned out to be as new as that of all voters. */

@@ -3,43 +3,53 @@
 import type { Logger } from '../base/log.ts'
 import { asDiskError, type Disk } from './disk.ts'
 
-/** Space must exceed the reserve by this factor before commands are accepted again. It prevents flapping. */
-const RECOVERY_FACTOR = 1.25
+/** A full disk needs this part of its fixed reserve as room before it takes data again. It prevents flapping. */
+const RECOVERY_SHARE = 1 / 4
+/** Less room is enough once so many checks in a row have found it. */
+const RECOVERY_CHECKS = 10
+/** A new segment takes at most this part of the free space, and is at least this part of the usual size. */
+const SEGMENT_FREE_SHARE = 1 / 8
+const SEGMENT_SHARE_MIN = 1 / 256
+const PAGE_BYTES = 4096
+
+/** The size for a new segment. Small ones let the log go on within the reserve, and give their space back sooner. */
+export function fittingSegmentBytes(usualBytes: number, freeBytes: number): number {
+  const bytes = Math.max(freeBytes * SEGMENT_FREE_SHARE, usualBytes * SEGMENT_SHARE_MIN)
+  return Math.min(usualBytes, Math.ceil(bytes / PAGE_BYTES) * PAGE_BYTES)
+}
 
 export class DiskSpace {
+  /** Bytes that are reserved beyond the fixed reserve, for the snapshots without which the log cannot be freed. */
+  snapshotReserve: () => number = () => 0
   readonly #disk: Disk
   readonly #directory: string
   readonly #reserveBytes: () => number
   readonly #logger: Logger
-  readonly #changed: (isLow: boolean) => void
   #isLow = false
   #free = Number.POSITIVE_INFINITY
+  #room = Number.POSITIVE_INFINITY
+  #checksWithRoom = 0
 
-  /**
-   * @param reserveBytes free bytes below which space is low
-   * @param changed runs when space becomes low, or enough again
-   */
-  constructor(
-    disk: Disk,
-    directory: string,
-    reserveBytes: () => number,
-    logger: Logger,
-    changed: (isLow: boolean) => void,
-  ) {
+  /** @param reserveBytes the fixed reserve */
+  constructor(disk: Disk, directory: string, reserveBytes: () => number, logger: Logger) {
     this.#disk = disk
     this.#directory = directory
     this.#reserveBytes = reserveBytes
     this.#logger = logger
-    this.#changed = changed
   }
 
   get isLow(): boolean {
     return this.#isLow
   }
 
-  /** Bytes beyond the reserve, as of the last check. */
+  /** What the file system had free at the last check. */
   get freeBytes(): number {
-    return this.#isLow ? 0 : this.#free - this.#reserveBytes()
+    return this.#free
+  }
+
+  /** Bytes beyond both reserves at the last check. Positive unless space is low. */
+  get room(): number {
+    return this.#isLow ? Math.min(0, this.#room) : Math.max(1, this.#room)
   }
 
   /** Asks the file system for its free space. */
@@ -50,14 +60,17 @@ export class DiskSpace {
       this.#logger.warn({ error: asDiskError(error).message }, 'cannot read the free disk space')
       return
     }
-    this.setLow(this.#free < this.#reserveBytes() * (this.#isLow ? RECOVERY_FACTOR : 1))
+    const reserve = this.#reserveBytes()
+    this.#room = this.#free - reserve - this.snapshotReserve()
+    this.#checksWithRoom = this.#isLow && this.#room >= 0 ? this.#checksWithRoom + 1 : 0
+    const needsMargin = this.#isLow && this.#checksWithRoom < RECOVERY_CHECKS
+    this.setLow(this.#room < (needsMargin ? reserve * RECOVERY_SHARE : 0))
   }
 
   /** For a write that failed for lack of space, whatever the file system says. */
   setLow(isLow: boolean): void {
     if (isLow === this.#isLow) return
     this.#isLow = isLow
-    this.#changed(isLow)
     if (isLow) this.#logger.warn({}, 'disk is nearly full: commands that add data are refused')
     else this.#logger.info({}, 'disk has space again')
   }

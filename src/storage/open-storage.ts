@@ -9,7 +9,8 @@ import type { Random } from '../base/random.ts'
 import type { Ms, NodeId, ShardId } from '../base/types.ts'
 import { BatchEncoder } from './batch-encoder.ts'
 import { type DataDir, openDataDir, type Processes, unusable } from './data-dir.ts'
-import type { Disk } from './disk.ts'
+import { asDiskError, type Disk } from './disk.ts'
+import { fittingSegmentBytes } from './disk-space.ts'
 import { ExtentStore } from './extent-store.ts'
 import { type Doubt, writeIdentity } from './identity.ts'
 import { readSegmentHeader, SEGMENT_HEADER_BYTES, segmentNumber } from './segment.ts'
@@ -97,8 +98,9 @@ function doubtOf({ walPath }: DataDir, isCopied: boolean): Doubt | null {
 }
 
 /** Makes the first segment of a new directory. The identity comes last (data-dir.ts). */
-export function beginDataDir(disk: Disk, dataDir: DataDir, segmentBytes: number): void {
+export function beginDataDir(disk: Disk, dataDir: DataDir, usualBytes: number): void {
   refuseOrphans(disk, dataDir)
+  const segmentBytes = fittingSegmentBytes(usualBytes, freeBytesOf(disk, dataDir.path))
   const { nodeId, incarnation } = dataDir
   const place = { number: 1, base: 0 }
   const header = { nodeId, incarnation, ...place, allocated: segmentBytes, mark: 0, predecessor: 0 }
@@ -110,6 +112,16 @@ export function beginDataDir(disk: Disk, dataDir: DataDir, segmentBytes: number)
   }
   makeSegment(disk, dataDir.walPath, 1, segmentBytes, partsOf)
   writeIdentity(disk, dataDir.path, dataDir)
+}
+
+/** Infinite if the file system does not tell. */
+function freeBytesOf(disk: Disk, directory: string): number {
+  try {
+    return disk.freeBytes(directory)
+  } catch (error) {
+    asDiskError(error)
+    return Infinity
+  }
 }
 
 /**

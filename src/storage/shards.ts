@@ -168,6 +168,11 @@ export class Shards {
    */
   oldestNeeded(currentSegment: number): number | null {
     if (this.#changed.size === 0 && this.#dropped.length === 0) return null
+    return this.oldestInUse(currentSegment)
+  }
+
+  /** The oldest segment that holds an entry of some log, or `currentSegment`. */
+  oldestInUse(currentSegment: number): number {
     let needed = currentSegment
     for (const log of this.#logs.values()) {
       needed = Math.min(needed, log.stored.oldestSegment ?? needed)

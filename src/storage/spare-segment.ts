@@ -26,7 +26,7 @@ export type ReadySpare = {
 export class SpareSegment {
   readonly #disk: Disk
   readonly #directory: string
-  /** Size of a segment, unless a batch needs a larger one. */
+  /** Size of a segment, unless a batch needs a larger one or the disk is short of space. */
   readonly #nominalBytes: number
   readonly #recycled: RecycledSegments
   /** Number of the segment that is being prepared. 0: none yet. */
@@ -37,7 +37,9 @@ export class SpareSegment {
   #filled = 0
   /** Whether the file is an old one whose records stay, after a blank beginning. */
   #keepsOld = false
-  /** Size that the segment will have. Only goes up until the segment is taken. */
+  /** Whether the file is an old one, which has its blocks already. */
+  #isRecycled = false
+  /** Size that the segment will have. Never less than `#filled`. */
   #target = 0
   /** Bytes that may be filled by now, by the growth of the current segment. */
   #allowed = 0
@@ -51,7 +53,19 @@ export class SpareSegment {
   /** The batch that waits for this segment. */
   #waiting: ((error: DiskError | null) => void) | null = null
 
-  constructor(disk: Disk, directory: string, nominalBytes: number, recycled: RecycledSegments) {
+  /** The size that the disk has room for. */
+  readonly #fittingBytes: () => number
+  /** What the waiting batch needs. */
+  #required = 0
+
+  constructor(
+    disk: Disk,
+    directory: string,
+    nominalBytes: number,
+    recycled: RecycledSegments,
+    fittingBytes = (): number => nominalBytes,
+  ) {
+    this.#fittingBytes = fittingBytes
     this.#disk = disk
     this.#directory = directory
     this.#nominalBytes = nominalBytes
@@ -59,11 +73,12 @@ export class SpareSegment {
   }
 
   /** Begins to prepare the segment `number`. The one before must have been taken. */
-  begin(number: number, bytes: number = this.#nominalBytes): void {
+  begin(number: number): void {
     this.#number = number
     this.#file = null
     this.#filled = 0
-    this.#target = bytes
+    this.#target = this.#nominalBytes
+    this.#required = 0
     this.#allowed = 0
     this.#isNamed = false
     this.#isReady = false
@@ -89,6 +104,7 @@ export class SpareSegment {
     assert(this.#waiting === null, 'only one batch waits for a segment')
     assert(this.readyBytes < bytes, 'the segment is not large enough yet')
     this.#waiting = done
+    this.#required = bytes
     this.#isReady = false
     this.#target = Math.max(this.#target, bytes)
     this.#allowed = this.#target
@@ -104,6 +120,16 @@ export class SpareSegment {
     return { number: this.#number, allocated: this.#target, file }
   }
 
+  /** Disk space that `release` would free. */
+  get bytes(): number {
+    return this.#filled
+  }
+
+  /** Removes the file, unless it is in use. The next write begins another, of a size that fits. */
+  release(): void {
+    if (!this.#isWorking && this.#waiting === null && this.#file !== null) this.#discard()
+  }
+
   close(): void {
     this.#isClosed = true
     this.#waiting = null
@@ -113,11 +139,18 @@ export class SpareSegment {
   /** Starts the next step, if there is one and none is in flight. */
   #work(): void {
     if (this.#isWorking || this.#isReady || this.#isClosed || this.#number === 0) return
+    if (this.#file !== null) this.#shrink()
     if (this.#filled < this.#target) {
       if (this.#filled <= this.#allowed) this.#fill()
     } else {
       this.#name()
     }
+  }
+
+  #shrink(): void {
+    if (this.#isRecycled) return
+    const bytes = Math.max(this.#fittingBytes(), this.#filled, this.#required)
+    this.#target = Math.min(this.#target, bytes)
   }
 
   #fill(): void {
@@ -151,6 +184,8 @@ export class SpareSegment {
   #open(): DiskFile {
     const old = this.#target === this.#nominalBytes ? this.#recycled.take() : null
     this.#keepsOld = old !== null && this.#recycled.mayKeepRecords()
+    this.#isRecycled = old !== null
+    this.#shrink()
     if (old === null) return this.#disk.open(this.#temporary(), 'create')
     this.#disk.rename(old, this.#temporary())
     return this.#disk.open(this.#temporary(), 'write')
@@ -195,10 +230,14 @@ export class SpareSegment {
    * Removes the file, which holds nothing yet. The next call begins again. If the removal fails, the next
    * start repeats it: the file has no header.
    */
-  #fail(error: DiskError): void {
+  #discard(): void {
     this.#file?.close()
     removeLeftover(this.#disk, this.#isNamed ? this.#path() : this.#temporary())
-    this.begin(this.#number, this.#target)
+    this.begin(this.#number)
+  }
+
+  #fail(error: DiskError): void {
+    this.#discard()
     const waiting = this.#waiting
     this.#waiting = null
     waiting?.(error)

@@ -20,7 +20,7 @@ import type { BatchItem } from './batch-encoder.ts'
 import { Birthmark } from './birthmark.ts'
 import { type DataDir, type DirectoryLock, lockDataDir } from './data-dir.ts'
 import { asDiskError, asOperationalError, type Disk, type DiskError } from './disk.ts'
-import { DiskSpace } from './disk-space.ts'
+import { DiskSpace, fittingSegmentBytes } from './disk-space.ts'
 import type { ExtentStore } from './extent-store.ts'
 import { type Doubt, LEVELS_FORMAT, writeIdentity } from './identity.ts'
 import { KnownPeers } from './known-peers.ts'
@@ -39,6 +39,8 @@ const MiB = 1024 * 1024
 /** The reserve grows with the extents, because streams that have many can fill a disk between two checks. */
 const EXTENT_RESERVE_SHARE = 1 / 8
 const EXTENT_RESERVE_MAX = 1024 * MiB
+/** Old segments are kept for reuse only while so many new ones would fit. */
+const RECYCLING_ROOM = 4
 
 /** Shortest time between two batches that contain acknowledgements of other nodes (raft.md 8). */
 const ACKNOWLEDGED_EVERY_MS: Ms = 1_000
@@ -46,13 +48,13 @@ const ACKNOWLEDGED_EVERY_MS: Ms = 1_000
 export class Storage {
   readonly snapshots: SnapshotStore
   readonly extents: ExtentStore
+  readonly space: DiskSpace
   readonly #disk: Disk
   readonly #options: StorageOptions
   readonly #lock: DirectoryLock
   readonly #logger: Logger
   readonly #shards: Shards
   readonly #wal: Wal
-  readonly #space: DiskSpace
   readonly #knownPeers: KnownPeers
   readonly #birthmark: Birthmark
   readonly #syncSeconds: Histogram
@@ -72,6 +74,9 @@ export class Storage {
   #retirable = 0
   /** Monotonic time of the last batch with acknowledgements of other nodes. */
   #acknowledgedAt: Ms = 0
+  /** Segments before this one are to go without waiting for the shards' next writes. */
+  #released = 0
+  #isBlocked = false
   #isBusy = false
   /** Number of the last write that was begun, from 1 on. */
   #writes = 0
@@ -121,14 +126,20 @@ export class Storage {
     this.#knownPeers = new KnownPeers(disk, directory, logger)
     // Both came with cluster version 9, so no earlier build opens a log that has had extents beside it.
     const mayKeepRecords = (): boolean => this.extents.bytes > 0
-    const wal = { directory: walPath, segmentBytes, nodeId, incarnation, mayKeepRecords }
+    const fittingBytes = (): number => fittingSegmentBytes(segmentBytes, this.space.freeBytes)
+    const wal = {
+      directory: walPath,
+      segmentBytes,
+      nodeId,
+      incarnation,
+      mayKeepRecords,
+      fittingBytes,
+    }
     this.#wal = new Wal(disk, wal, opened.end)
     const reserveBytes = options.reserveBytes ?? Math.max(64 * MiB, 2 * segmentBytes)
     const reserve = (): number =>
       reserveBytes + Math.min(this.extents.bytes * EXTENT_RESERVE_SHARE, EXTENT_RESERVE_MAX)
-    this.#space = new DiskSpace(disk, directory, reserve, logger, isLow =>
-      this.#wal.holdSpace(!isLow),
-    )
+    this.space = new DiskSpace(disk, directory, reserve, logger)
     this.#syncSeconds = metrics.histogram(
       'wal_sync_seconds',
       'Time of one durable write of the log.',
@@ -218,7 +229,12 @@ export class Storage {
 
   /** Whether something changed without a write. The next write contains it, even an empty one. */
   get hasChanges(): boolean {
-    return this.#shards.hasChanges
+    return this.#shards.hasChanges || this.#released > this.#wal.oldestSegment
+  }
+
+  /** Whether the last write has found no room for a segment. */
+  get isBlocked(): boolean {
+    return this.#isBlocked
   }
 
   /** The number of the write in flight, or 0. */
@@ -280,13 +296,14 @@ export class Storage {
       headItems: () => this.#shards.segmentHead(this.#wal.currentSegment),
       sent: items => {
         sent = items
-        needed = this.#shards.oldestNeeded(this.#wal.currentSegment) ?? 0
+        needed = this.#shards.oldestNeeded(this.#wal.currentSegment) ?? this.#released
         dropped = this.#shards.takeDropped()
         doubt = this.#dataDir.doubt
       },
       done: error => {
         if (this.#isClosed) return
         this.#isBusy = false
+        this.#isBlocked = error?.full === true
         if (error === null) {
           this.#show(sent, dropped)
           this.#settleRepairs(number)
@@ -298,7 +315,9 @@ export class Storage {
             this.#syncSeconds.observe((this.#options.monotonic() - since) / 1000)
           }
         } else if (error.full) {
-          this.#space.setLow(true)
+          if (!this.full) this.checkSpace()
+          this.space.setLow(true)
+          this.#wal.holdSpace(false)
         }
         done(error)
       },
@@ -349,12 +368,33 @@ export class Storage {
 
   /** Whether free space is low. Refuse commands that add data, so that votes and snapshots go on. */
   get full(): boolean {
-    return this.#space.isLow
+    return this.space.isLow
   }
 
   /** Bytes that can be written before it is `full`. */
   get freeBytes(): number {
-    return this.#space.freeBytes
+    return Math.max(0, this.space.room)
+  }
+
+  /** Bytes of the segments before the current one. */
+  get oldLogBytes(): number {
+    return this.#wal.bytesFrom(0)
+  }
+
+  /** Bytes of the next segment that are written ahead. */
+  get spareBytes(): number {
+    return this.#wal.spare.bytes
+  }
+
+  /** Gives up `spareBytes` for a snapshot that frees more. */
+  releaseSpare(): void {
+    this.#wal.spare.release()
+  }
+
+  /** Has the segments removed that no log needs, even if no shard writes any more. */
+  releaseSegments(): void {
+    // The entries of a write in flight are in the current segment or a later one.
+    this.#released = this.#shards.oldestInUse(this.#wal.currentSegment)
   }
 
   /** Bytes of the log's segments, of the snapshots and of the extents. */
@@ -376,19 +416,20 @@ export class Storage {
   heldBytes(shard: ShardId): number {
     const current = this.#wal.currentSegment
     const segments = current - (this.shard(shard).stored.oldestSegment ?? current)
-    return segments > CARRY_SEGMENTS_MIN ? segments * this.#options.segmentBytes : 0
+    return segments > CARRY_SEGMENTS_MIN ? this.#wal.bytesFrom(current - segments) : 0
   }
 
   /** Bytes of the full segments that must stay as long as entry `index` does. */
   bytesFrom(shard: ShardId, index: Index): number {
     const { stored } = this.shard(shard)
     if (!stored.has(index)) return 0
-    return (this.#wal.currentSegment - stored.segmentOf(index)) * this.#options.segmentBytes
+    return this.#wal.bytesFrom(stored.segmentOf(index))
   }
 
   /** Updates `full`. Call it about once a second. */
   checkSpace(): void {
-    this.#space.check()
+    this.space.check()
+    this.#wal.holdSpace(this.freeBytes > RECYCLING_ROOM * this.#options.segmentBytes)
   }
 
   /** Closes all files and releases the lock. The callback of a write in flight does not run. */

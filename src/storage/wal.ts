@@ -21,6 +21,8 @@ export type WalOptions = {
   readonly incarnation: string
   /** Whether every build that can open the log knows that old records may follow its end. */
   readonly mayKeepRecords: () => boolean
+  /** The size of a segment that the disk has room for. */
+  readonly fittingBytes: () => number
 }
 
 /** Where the log continues after recovery. */
@@ -68,7 +70,13 @@ export class Wal {
     this.#mark = this.#current.base + end.offset
     const { directory, segmentBytes, mayKeepRecords } = options
     this.#recycled = new RecycledSegments(disk, directory, segmentBytes, mayKeepRecords)
-    this.#spare = new SpareSegment(disk, directory, segmentBytes, this.#recycled)
+    this.#spare = new SpareSegment(
+      disk,
+      directory,
+      segmentBytes,
+      this.#recycled,
+      options.fittingBytes,
+    )
     this.#spare.begin(this.#current.number + 1)
   }
 
@@ -80,6 +88,16 @@ export class Wal {
   /** Size of their files. */
   get bytes(): number {
     return this.#segments.reduce((sum, { allocated }) => sum + allocated, 0)
+  }
+
+  /** Size of the full segments from `number` on. */
+  bytesFrom(number: number): number {
+    const { base } = this.#current
+    return base - (this.#segments[Math.max(0, number - this.oldestSegment)]?.base ?? base)
+  }
+
+  get spare(): Pick<SpareSegment, 'bytes' | 'release'> {
+    return this.#spare
   }
 
   /** Number of the oldest segment. */

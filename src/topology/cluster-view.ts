@@ -1,5 +1,6 @@
 // What one node sees of the running cluster, beside the map: its links, and what the leaders announce.
 
+import type { NodeStatus } from '../base/node-status.ts'
 import type { Ms, NodeId, ShardId } from '../base/types.ts'
 
 /** The copy of a shard to a new replica. */
@@ -16,6 +17,8 @@ export type ShardView = {
   readonly inSync: readonly NodeId[]
   /** Nodes of the learners that have caught up. A joining node becomes active when the meta shard names it here. */
   readonly learnersInSync: readonly NodeId[]
+  /** Nodes of the voters that get no entries, for lack of disk space. They are never in sync. Absent: none. */
+  readonly paused?: readonly NodeId[]
   /** Estimated size of the data. */
   readonly bytes: number
   /** The part of `bytes` that is in extents, and needs no memory. Absent: none. */
@@ -39,4 +42,6 @@ export type ClusterView = {
   readonly freeBytes?: ReadonlyMap<NodeId, number>
   /** The same for data that needs no memory. */
   readonly freeDiskBytes?: ReadonlyMap<NodeId, number>
+  /** Of this node, and from cluster version 10 on of all that are up. */
+  readonly statuses?: ReadonlyMap<NodeId, NodeStatus>
 }

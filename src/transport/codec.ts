@@ -26,9 +26,11 @@ import {
   writeSnapshotMeta,
 } from './snapshot-codec.ts'
 import {
+  encodeStatus,
   readHeartbeats,
   readLead,
   readStanding,
+  readStatus,
   statusNumbers,
   writeHeartbeats,
   writeLead,
@@ -91,6 +93,7 @@ export function envelopeBytesMax(envelope: Envelope): number {
     const numbers = heartbeats.sent.length + heartbeats.answered.length
     bytes += ITEM_BYTES_MAX + numbers * NUMBER_BYTES_MAX
   }
+  if (envelope.status) bytes += ITEM_BYTES_MAX + encodeStatus(envelope.status).length
   bytes += statusNumbers(envelope) * NUMBER_BYTES_MAX
   if (envelope.moves) for (const move of envelope.moves) bytes += ITEM_BYTES_MAX + move.length
   if (envelope.extents) for (const part of envelope.extents) bytes += ITEM_BYTES_MAX + part.length
@@ -149,11 +152,7 @@ export function writeEnvelopeFrame(
     writer.varint((16 << 3) | VARINT)
     writer.varint(envelope.replyMark.index - envelope.replyMark.ended + 1)
   }
-  for (const part of envelope.extents ?? NO_PARTS) {
-    writer.varint((17 << 3) | BYTES)
-    writer.varint(part.length)
-    writer.raw(part, 0, part.length)
-  }
+  for (const part of envelope.extents ?? NO_PARTS) writeHighField(17, part)
   if (envelope.freeDiskBytes !== undefined) {
     writer.varint((18 << 3) | VARINT)
     writer.varint(envelope.freeDiskBytes + 1)
@@ -163,8 +162,16 @@ export function writeEnvelopeFrame(
     writer.varint((19 << 3) | VARINT)
     writer.varint(exactCondition)
   }
+  if (envelope.status) writeHighField(20, encodeStatus(envelope.status))
   writer.close(at)
   return writer.position
+}
+
+/** For a field whose tag has two bytes. */
+function writeHighField(field: number, bytes: Uint8Array): void {
+  writer.varint((field << 3) | BYTES)
+  writer.varint(bytes.length)
+  writer.raw(bytes, 0, bytes.length)
 }
 
 function writeMessage(shard: ShardId, message: Message): void {
@@ -227,6 +234,7 @@ function readEnvelope(reader: ProtobufReader): Envelope {
   const [chunks, acks]: [SnapshotChunk[], SnapshotAck[]] = [[], []]
   const [leads, standings]: [Lead[], ReplicaLogState[]] = [[], []]
   let [facts, pubsub]: [Uint8Array, Uint8Array] = [EMPTY, EMPTY]
+  let status: Envelope['status']
   let [nearCondition, exactCondition] = [0, 0]
   let [wall, freeBytes, freeDiskBytes]: [number, number?, number?] = [0]
   const lists: Record<'moves' | 'extents', Uint8Array[] | null> = { moves: null, extents: null }
@@ -288,6 +296,9 @@ function readEnvelope(reader: ProtobufReader): Envelope {
       case (18 << 3) | VARINT:
         freeDiskBytes = reader.uint() - 1
         break
+      case (20 << 3) | BYTES:
+        status = readStatus(reader)
+        break
       case (10 << 3) | BYTES:
         heartbeats = readHeartbeats(reader)
         break
@@ -297,7 +308,7 @@ function readEnvelope(reader: ProtobufReader): Envelope {
   }
   const condition = conditionOf(nearCondition, exactCondition)
   // biome-ignore format: one line for each field would make the function too long
-  const envelope = { messages, chunks, acks, leads, standings, facts, pubsub, condition, wall, freeBytes, freeDiskBytes, heartbeats, moves: lists.moves, forwarding, extents: lists.extents }
+  const envelope = { messages, chunks, acks, leads, standings, facts, pubsub, condition, wall, freeBytes, freeDiskBytes, status, heartbeats, moves: lists.moves, forwarding, extents: lists.extents }
   return mark.index === 0 ? envelope : { ...envelope, replyMark: replyMarkOf(mark) }
 }
 

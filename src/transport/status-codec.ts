@@ -1,5 +1,6 @@
 // What nodes tell each other about themselves and their shards, as parts of an envelope: leads, standings, heartbeats.
 
+import type { NodeStatus } from '../base/node-status.ts'
 import type { ProtobufReader } from '../base/protobuf-reader.ts'
 import type { ProtobufWriter } from '../base/protobuf-writer.ts'
 import * as wire from '../gen/slotcast/peer/v1/peer.ts'
@@ -21,6 +22,7 @@ export function statusNumbers({ leads, standings }: Envelope): number {
   for (const { acknowledged, report } of leads) {
     count += acknowledged.length
     if (report) count += REPORT_NUMBERS + report.inSync.length + report.learnersInSync.length
+    count += report?.paused?.length ?? 0
   }
   for (const { voters } of standings) count += voters?.length ?? 0
   return count
@@ -53,6 +55,7 @@ function reportToWire({ copy, ...report }: ShardReport): wire.ShardReport {
   return {
     inSync: [...report.inSync],
     learnersInSync: [...report.learnersInSync],
+    paused: [...(report.paused ?? [])],
     bytes: BigInt(report.bytes),
     diskBytes: BigInt(report.diskBytes ?? 0),
     lostExtents: report.lostExtents ?? 0,
@@ -75,12 +78,51 @@ function reportOf(report: wire.ShardReport): ShardReport {
   return {
     inSync: report.inSync,
     learnersInSync: report.learnersInSync,
+    ...(report.paused.length > 0 && { paused: report.paused }),
     bytes: exact(report.bytes),
     ...(report.diskBytes > 0n && { diskBytes: exact(report.diskBytes) }),
     ...(report.lostExtents > 0 && { lostExtents: report.lostExtents }),
     keys: exact(report.keys),
     load: exact(report.load),
     copy: copy.node === 0 ? null : copy,
+  }
+}
+
+/** All peers get the same status, and its size is needed before it is written. */
+const encoded = new WeakMap<NodeStatus, Uint8Array>()
+
+export function encodeStatus(status: NodeStatus): Uint8Array {
+  const bytes =
+    encoded.get(status) ??
+    wire.NodeStatus.encode({
+      ...status,
+      room: BigInt(status.room),
+      freeBytes: BigInt(status.freeBytes),
+      memoryBytesMax: BigInt(status.memoryBytesMax),
+      replicas: status.replicas.map(each => ({
+        ...each,
+        bytes: BigInt(each.bytes),
+        commit: BigInt(each.commit),
+      })),
+      problems: [...status.problems],
+      unrepaired: [...status.unrepaired],
+    }).finish()
+  encoded.set(status, bytes)
+  return bytes
+}
+
+export function readStatus(reader: ProtobufReader): NodeStatus {
+  const status = readPart(reader, wire.NodeStatus)
+  return {
+    ...status,
+    room: exact(status.room),
+    freeBytes: exact(status.freeBytes),
+    memoryBytesMax: exact(status.memoryBytesMax),
+    replicas: status.replicas.map(each => ({
+      ...each,
+      bytes: exact(each.bytes),
+      commit: exact(each.commit),
+    })),
   }
 }
 

@@ -153,6 +153,9 @@ for (const [who, node] of [
 ] as const)
   test(`full-then-trimmed: XTRIM frees the full disk of a ${who}`, () => {
     const story = large(`full ${who}`, 240)
+    // A node that is short of space first frees its log.
+    story.fillDisk(node, 150_000)
+    story.pass(4_000)
     story.fillDisk(node, 60_000)
     story.until('the disk is full', () => story.node(node).storage.full)
     assert.match(healthOf(story, node), new RegExp(`the disk of n${node} is full`))

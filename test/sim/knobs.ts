@@ -294,6 +294,7 @@ function drawStorage(prng: Prng): Knobs['storage'] {
     logTailBytes: prng.pick([0, 1_000, 1_000_000]),
     cacheBytes: prng.pick([0, 2_000, 1_000_000]),
     diskReserveBytes: 64 * KiB,
+    pauseFullAfterMs: 1_000,
     extentBytes: prng.pick([0, 64, 256, 2_000]),
     spanBytes: prng.pick([1, 512]),
     extentCacheBytes: prng.pick([1, 4_000, 1_000_000]),

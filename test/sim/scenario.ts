@@ -48,6 +48,7 @@ export const PLAIN_KNOBS: Knobs = {
     extentBytes: 4 * MiB,
     extentCacheBytes: 0,
     scrubMs: 0,
+    pauseFullAfterMs: 3_000,
   },
   links: CALM,
   network: { ghosts: 0.5, reconnect: 20_000, refusal: 2_000 },

@@ -1,6 +1,7 @@
 // What is wrong with the cluster as this node sees it, and the command that mends it.
 
 import { ELASTIC_LEVEL, EXTENTS_LEVEL } from '../../base/level.ts'
+import { CURES } from '../../base/node-status.ts'
 import type { ClusterView } from '../../topology/cluster-view.ts'
 import { shardsText } from '../../topology/shards-text.ts'
 import type { NodeRecord, ShardRecord, SlotMap } from '../../topology/slot-map.ts'
@@ -56,7 +57,16 @@ export function diagnose(
     'entries on disk are damaged on all replicas',
     'See "Damaged entries of a stream" in docs/recovery.md',
   )
-  return [...problems, ...lackOfMetaVoters(map), ...fullDisks(map, view)]
+  return [...problems, ...lackOfMetaVoters(map), ...fullDisks(map, view), ...sickNodes(view)]
+}
+
+/** What the nodes say of themselves. `fullDisks` also knows the full disks of earlier builds. */
+function sickNodes({ statuses }: ClusterView): ClusterProblem[] {
+  return [...(statuses ?? [])]
+    .sort(([a], [b]) => a - b)
+    .flatMap(([, { problems }]) => problems)
+    .filter(({ kind }) => kind !== 'disk-full')
+    .map(({ text, cure }) => ({ text, advice: cure }))
 }
 
 /** Earlier builds report one figure for free memory and disk space, so a 0 could be either. */
@@ -66,7 +76,7 @@ function fullDisks(map: SlotMap, { silent, freeDiskBytes }: ClusterView): Cluste
     .filter(({ id }) => !silent.has(id) && freeDiskBytes?.get(id) === 0)
     .map(({ name }) => ({
       text: `the disk of ${name} is full`,
-      advice: 'Trim or delete streams, or enlarge the volume (docs/sizing.md)',
+      advice: CURES['disk-full'],
     }))
 }
 
@@ -88,12 +98,16 @@ function hasMajority(view: ClusterView, { voters }: ShardRecord): boolean {
 function lagOf(map: SlotMap, view: ClusterView, { id, name, state }: NodeRecord): ClusterProblem[] {
   if (state === 'joining')
     return [{ text: `${name} has not finished joining; if this persists, see its log` }]
+  const own = view.statuses?.get(id)?.replicas ?? []
+  const isPaused = (shard: ShardRecord): boolean =>
+    own.some(each => each.shard === shard.id && each.isPaused)
   const behind = map
     .allShards()
     .filter(
       shard =>
         shard.voters.includes(id) && view.shards.get(shard.id)?.inSync.includes(id) === false,
     )
+    .filter(shard => !isPaused(shard))
   return behind.length === 0
     ? []
     : [

@@ -130,7 +130,8 @@ export class Gate {
    * @param shard the shard that it would add to; null: not known yet, or none
    */
   memory(grows: boolean, shard: ShardId | null): ErrorReply | null {
-    return grows && this.#ports.memoryFull(shard) ? outOfMemory : null
+    if (!grows || !this.#ports.memoryFull(shard)) return null
+    return this.#ports.memoryRefusal?.(shard) ?? outOfMemory
   }
 
   /**

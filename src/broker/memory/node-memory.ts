@@ -119,6 +119,10 @@ export class NodeMemory {
     return voters.some(node => this.#fullPeers.has(node) && this.#cluster.isUp(node))
   }
 
+  isPeerFull(peer: NodeId): boolean {
+    return this.#fullPeers.has(peer)
+  }
+
   /** Handles the `NodeInfo` that a peer sent. @returns it without the mark of a full memory */
   receive(from: NodeId, bytes: Uint8Array): Uint8Array {
     const info = bytes.subarray(0, Math.max(0, bytes.length - FULL_WORD.length))

@@ -248,7 +248,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     return (
       map()
         .shard(shard)
-        ?.voters.some(node => isDiskFull(node) && isUp(node)) === true
+        ?.voters.some(node => isDiskFull(node, shard) && isUp(node)) === true
     )
   }
 

@@ -32,7 +32,7 @@ export type ExtentPorts = {
   readonly memory: () => { readonly bytesMax: number; readonly usedShare: number }
   /** Whether a node that holds `shard` has no memory left. */
   readonly isMemoryFull: (shard: ShardId) => boolean
-  readonly isDiskFull: (peer: NodeId) => boolean
+  readonly isDiskFull: (peer: NodeId, shard: ShardId) => boolean
   /** Sends a message of message.ts, which may be lost. */
   readonly send: (peer: NodeId, message: Buffer) => void
   /** Counts bytes for `peer`. @returns false: they must wait for the rate of copies */

@@ -100,7 +100,7 @@ export class Pins {
     const newest = [...stored.keys()].reduce((a, b) => Math.max(a, b), 0)
     if (stored.size > 0) this.#pins.set(store, { stored, newest })
     if (this.#pins.size > STORES_MAX) this.#dropOldest()
-    this.#keepLimit()
+    this.keepLimit()
   }
 
   /** The entries of `shard` after this index must stay. A pin whose next entry is gone already keeps nothing. */
@@ -117,10 +117,11 @@ export class Pins {
   /** Runs in every turn. */
   slice(): void {
     if (this.#pins.size > 0 && this.#segment !== this.#ports.storage.currentSegment)
-      this.#keepLimit()
+      this.keepLimit()
   }
 
-  #keepLimit(): void {
+  /** Drops the pins that keep more than the limit, or than the disk has room for. */
+  keepLimit(): void {
     const { storage, logger } = this.#ports
     this.#segment = storage.currentSegment
     const limit = Math.min(this.#options.pinBytes, storage.freeBytes)

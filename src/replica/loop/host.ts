@@ -13,6 +13,8 @@ export interface Host {
   readonly random: Random
   /** Little space is left: commands that enlarge the state are refused. */
   readonly diskFull: boolean
+  /** The log has no room for its next write. */
+  readonly diskBlocked?: boolean
   /** Whether this node is fit to lead. If not, others try first. */
   readonly isFit: boolean
   /** A write of the log is in flight. */

@@ -32,6 +32,7 @@ type Draft = {
   wall: Ms
   freeBytes: number | undefined
   freeDiskBytes: number | undefined
+  status?: Envelope['status']
   heartbeats: { readonly sent: number[]; readonly answered: number[] } | null
   moves?: Uint8Array[]
 }

@@ -5,11 +5,13 @@
 //   standings   how far the logs of its replicas reach, when the link comes up and for shards without a leader
 //   condition   how fit it is to lead
 //   free bytes  how much data it can take in new replicas
+//   status      its disk, its memory and its problems
 //   wall clock  for the time of the cluster
 //
 // All but the facts are told a few times a second, and at once when something changed.
 
 import type { Clock } from '../../base/clock.ts'
+import type { NodeStatus } from '../../base/node-status.ts'
 import { generationOf, replicaId } from '../../base/replica-id.ts'
 import { type Ms, NO_NODE, type NodeId, type ShardId } from '../../base/types.ts'
 import { votersOf } from '../../raft/membership.ts'
@@ -34,6 +36,9 @@ export interface Reports {
   /** The same for data that needs no memory. */
   freeDiskBytes(): number
   onFreeBytes(from: NodeId, bytes: number, diskBytes?: number): void
+  /** Undefined: the cluster version has none. */
+  status(): NodeStatus | undefined
+  onStatus(from: NodeId, status: NodeStatus): void
 }
 
 export type StatusPorts = {
@@ -151,6 +156,7 @@ export class StatusExchange {
     for (const logState of standings) this.#onLogState(from, logState)
     if (condition !== null) this.#ports.conditions.onPeerCondition(from, condition)
     if (freeBytes !== undefined) this.#ports.reports?.().onFreeBytes(from, freeBytes, freeDiskBytes)
+    if (envelope.status) this.#ports.reports?.().onStatus(from, envelope.status)
   }
 
   #onLogState(peer: NodeId, sent: ReplicaLogState): void {
@@ -205,12 +211,14 @@ export class StatusExchange {
     const wall = Math.floor(clocks.wall())
     const freeBytes = this.#ports.reports?.().freeBytes()
     const freeDiskBytes = this.#ports.reports?.().freeDiskBytes()
+    const status = this.#ports.reports?.().status()
     for (const peer of this.#up) {
       const envelope = this.#outbox.to(peer)
       envelope.condition = conditions.announced
       envelope.wall = wall
       envelope.freeBytes = freeBytes
       envelope.freeDiskBytes = freeDiskBytes
+      if (status) envelope.status = status
       envelope.leads = leads
       this.#sendLogStates(peer, orphans)
     }

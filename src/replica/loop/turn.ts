@@ -154,6 +154,10 @@ export class Turn implements Host, NetworkListener {
     return this.#ports.storage.full
   }
 
+  get diskBlocked(): boolean {
+    return this.#ports.storage.isBlocked
+  }
+
   get isFit(): boolean {
     return this.#ports.conditions.own === 'fit'
   }

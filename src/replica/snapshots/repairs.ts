@@ -88,7 +88,7 @@ export class Repairs {
     if (this.#requests.some(each => each.shard === shard && each.peer === peer)) return
     if (this.#ports.sender.isSending(shard, peer)) return
     const to = source.memberOn(peer)
-    if (to === NO_NODE) return
+    if (to === NO_NODE || source.raft.isSuspended(to)) return
     // With an empty entry more, the snapshot is also newer than everything that the peer has applied. The peer may
     // have the whole log, and Raft accepts only a newer snapshot.
     if (source.raft.propose([NOTHING]) !== null) return

@@ -116,7 +116,7 @@ export class SnapshotReceiver {
     replica.offerSnapshot(message, () => receiving.writer.finish())
   }
 
-  /** The replica of `shard` was removed. @returns false: a file is being written, ask again */
+  /** The replica of `shard` was removed or paused. @returns false: a file is being written, ask again */
   forget(shard: ShardId): boolean {
     const receiving = this.#receiving.get(shard)
     if (receiving?.writing === false) this.#abort(shard, receiving)
@@ -134,6 +134,7 @@ export class SnapshotReceiver {
     const { shard, index, term, conf } = chunk
     const old = this.#receiving.get(shard)
     if (old !== undefined) this.#abort(shard, old)
+    if (this.#storage.full) this.#storage.releaseSpare()
     let draft: SnapshotWriterFile
     try {
       draft = this.#storage.snapshots.create(shard, { index, term, conf })

@@ -142,6 +142,11 @@ export class SnapshotSender {
     return this.#find(shard, to) !== undefined
   }
 
+  keepsLongLogFor(shard: ShardId, to: NodeId): boolean {
+    const transfer = this.#find(shard, to)
+    return transfer !== undefined && this.#keepsLongLog(transfer)
+  }
+
   /** The progress of the copy of `shard`; null: there is none. */
   copyOf(shard: ShardId): ShardReport['copy'] {
     const copy = this.#transfers.find(each => each.shard === shard && each.isCopy)

@@ -75,6 +75,8 @@ export class SnapshotTaker {
   #taking: Taking | null = null
   /** A write of the file is in flight. */
   #writing = false
+  /** Snapshots whose records in the log are not durable yet. */
+  #recording = 0
   /** Shards whose snapshot was asked for. */
   readonly #wanted = new Set<ShardId>()
   /** No snapshot begins before this time: the last one failed, most often because the disk is full. Monotonic. */
@@ -107,6 +109,25 @@ export class SnapshotTaker {
     return this.#taking !== null
   }
 
+  /** Whether a snapshot is being written, or the log has yet to record it. */
+  get isBusy(): boolean {
+    return this.#taking !== null || this.#recording > 0
+  }
+
+  /** Of the snapshot that is being written. */
+  get writtenBytes(): number {
+    return this.#taking?.bytes ?? 0
+  }
+
+  /** Drops all of a shard's log that its snapshot covers, up to `neededFrom`. */
+  dropTail({ shard, installed, isDamaged }: Subject, neededFrom: Index): void {
+    const log = this.#storage.shard(shard)
+    const meta = log.snapshot()
+    if (typeof meta === 'string' || isDamaged || installed > meta.index) return
+    const upTo = Math.min(meta.index, neededFrom)
+    if (upTo >= log.firstIndex()) this.#storage.compact(shard, upTo)
+  }
+
   /**
    * Writes the next chunk, or begins a snapshot that is due.
    *
@@ -116,7 +137,9 @@ export class SnapshotTaker {
     if (this.#writing) return
     if (this.#taking === null) {
       if (this.#segment !== this.#storage.currentSegment) this.#freeSegments(subjects, busyUpTo)
-      if (this.#clock.monotonic() < this.#notBefore) return
+      // Files that the log cannot record would only pile up.
+      if (this.#clock.monotonic() < this.#notBefore || (this.#storage.isBlocked && this.isBusy))
+        return
       for (const subject of subjects.values()) {
         if (!this.#due(subject)) continue
         this.#begin(subject)
@@ -272,9 +295,11 @@ export class SnapshotTaker {
       return
     }
     const write = { shard, hardState: null, entries: [], snapshot: meta }
+    this.#recording += 1
     this.#persist({
       write,
       done: () => {
+        this.#recording -= 1
         this.#logger.info({ shard, index: meta.index, bytes }, 'snapshot taken')
         this.#compact(taking, busyUpTo(shard))
         this.#storage.snapshots.dropOlder(shard, meta.index)

@@ -544,6 +544,50 @@ export interface Envelope {
   freeDiskBytes: bigint;
   /** Replaces `condition` with a value that builds up to level 9 do not know. */
   exactCondition: Condition;
+  /** The sender's disk, memory and problems. Sent with `free_bytes`, from level 10 on. */
+  status: NodeStatus | undefined;
+}
+
+/** What a node tells its peers about its disk, its memory and its problems. */
+export interface NodeStatus {
+  /** Free disk space beyond the reserve. The disk is full unless it is positive. */
+  room: bigint;
+  /** Free disk space, including the reserve. */
+  freeBytes: bigint;
+  /** Whether the disk has enough room to go on without a replica on another node. */
+  isAmple: boolean;
+  /** Whether most of the reserve is used up. */
+  isCritical: boolean;
+  /** The replicas that are not in sync, or all while the disk is full. */
+  replicas: ReplicaStatus[];
+  /** The memory limit for data; 0 if there is none. */
+  memoryBytesMax: bigint;
+  /** What an operator must mend on this node. */
+  problems: NodeProblem[];
+  /** The shards in which the node lacks a block of an extent that another replica may have. */
+  unrepaired: number[];
+}
+
+/** What a leader needs to decide whether a replica has room to catch up. */
+export interface ReplicaStatus {
+  /** The Raft group. */
+  shard: number;
+  /** The disk space that the replica takes or reserves. */
+  bytes: bigint;
+  /** Its commit index. */
+  commit: bigint;
+  /** Whether its last leader has paused it. */
+  isPaused: boolean;
+}
+
+/** A problem of one node. */
+export interface NodeProblem {
+  /** The label `kind` of the metric `slotcast_node_problem`. */
+  kind: string;
+  /** A sentence that names the node. */
+  text: string;
+  /** What the operator should do. */
+  cure: string;
 }
 
 /**
@@ -963,6 +1007,8 @@ export interface ShardReport {
   diskBytes: bigint;
   /** The number of extents with entries that are damaged on all replicas. */
   lostExtents: number;
+  /** The nodes of the voters that get no entries, for lack of disk space. Sent from level 10 on. */
+  paused: number[];
 }
 
 function createBaseStandbyRequest(): StandbyRequest {
@@ -2418,6 +2464,7 @@ function createBaseEnvelope(): Envelope {
     extents: [],
     freeDiskBytes: 0n,
     exactCondition: 0,
+    status: undefined,
   };
 }
 
@@ -2497,6 +2544,9 @@ export const Envelope: MessageFns<Envelope> = {
     }
     if (message.exactCondition !== 0) {
       writer.uint32(152).int32(message.exactCondition);
+    }
+    if (message.status !== undefined) {
+      NodeStatus.encode(message.status, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -2666,6 +2716,14 @@ export const Envelope: MessageFns<Envelope> = {
             message.exactCondition = reader.int32() as any;
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.status = NodeStatus.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2729,6 +2787,7 @@ export const Envelope: MessageFns<Envelope> = {
         : isSet(object.exact_condition)
         ? conditionFromJSON(object.exact_condition)
         : 0,
+      status: isSet(object.status) ? NodeStatus.fromJSON(object.status) : undefined,
     };
   },
 
@@ -2791,6 +2850,9 @@ export const Envelope: MessageFns<Envelope> = {
     if (message.exactCondition !== 0) {
       obj.exactCondition = conditionToJSON(message.exactCondition);
     }
+    if (message.status !== undefined) {
+      obj.status = NodeStatus.toJSON(message.status);
+    }
     return obj;
   },
 
@@ -2832,6 +2894,474 @@ export const Envelope: MessageFns<Envelope> = {
       ? BigInt(object.freeDiskBytes)
       : 0n;
     message.exactCondition = object.exactCondition ?? 0;
+    message.status = (object.status !== undefined && object.status !== null)
+      ? NodeStatus.fromPartial(object.status)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseNodeStatus(): NodeStatus {
+  return {
+    room: 0n,
+    freeBytes: 0n,
+    isAmple: false,
+    isCritical: false,
+    replicas: [],
+    memoryBytesMax: 0n,
+    problems: [],
+    unrepaired: [],
+  };
+}
+
+export const NodeStatus: MessageFns<NodeStatus> = {
+  encode(message: NodeStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.room !== 0n) {
+      if (BigInt.asIntN(64, message.room) !== message.room) {
+        throw new globalThis.Error("value provided for field message.room of type sint64 too large");
+      }
+      writer.uint32(8).sint64(message.room);
+    }
+    if (message.freeBytes !== 0n) {
+      if (BigInt.asUintN(64, message.freeBytes) !== message.freeBytes) {
+        throw new globalThis.Error("value provided for field message.freeBytes of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.freeBytes);
+    }
+    if (message.isAmple !== false) {
+      writer.uint32(24).bool(message.isAmple);
+    }
+    if (message.isCritical !== false) {
+      writer.uint32(32).bool(message.isCritical);
+    }
+    for (const v of message.replicas) {
+      ReplicaStatus.encode(v!, writer.uint32(42).fork()).join();
+    }
+    if (message.memoryBytesMax !== 0n) {
+      if (BigInt.asUintN(64, message.memoryBytesMax) !== message.memoryBytesMax) {
+        throw new globalThis.Error("value provided for field message.memoryBytesMax of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.memoryBytesMax);
+    }
+    for (const v of message.problems) {
+      NodeProblem.encode(v!, writer.uint32(58).fork()).join();
+    }
+    if (message.unrepaired.length !== 0) {
+      writer.uint32(66).fork();
+      for (const v of message.unrepaired) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.room = reader.sint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.freeBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isAmple = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isCritical = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.replicas.push(ReplicaStatus.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.memoryBytesMax = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.problems.push(NodeProblem.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag === 64) {
+              message.unrepaired.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 66) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.unrepaired.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): NodeStatus {
+    return {
+      room: isSet(object.room) ? BigInt(object.room) : 0n,
+      freeBytes: isSet(object.freeBytes)
+        ? BigInt(object.freeBytes)
+        : isSet(object.free_bytes)
+        ? BigInt(object.free_bytes)
+        : 0n,
+      isAmple: isSet(object.isAmple)
+        ? globalThis.Boolean(object.isAmple)
+        : isSet(object.is_ample)
+        ? globalThis.Boolean(object.is_ample)
+        : false,
+      isCritical: isSet(object.isCritical)
+        ? globalThis.Boolean(object.isCritical)
+        : isSet(object.is_critical)
+        ? globalThis.Boolean(object.is_critical)
+        : false,
+      replicas: globalThis.Array.isArray(object?.replicas)
+        ? object.replicas.map((e: any) => ReplicaStatus.fromJSON(e))
+        : [],
+      memoryBytesMax: isSet(object.memoryBytesMax)
+        ? BigInt(object.memoryBytesMax)
+        : isSet(object.memory_bytes_max)
+        ? BigInt(object.memory_bytes_max)
+        : 0n,
+      problems: globalThis.Array.isArray(object?.problems)
+        ? object.problems.map((e: any) => NodeProblem.fromJSON(e))
+        : [],
+      unrepaired: globalThis.Array.isArray(object?.unrepaired)
+        ? object.unrepaired.map((e: any) => globalThis.Number(e))
+        : [],
+    };
+  },
+
+  toJSON(message: NodeStatus): unknown {
+    const obj: any = {};
+    if (message.room !== 0n) {
+      obj.room = message.room.toString();
+    }
+    if (message.freeBytes !== 0n) {
+      obj.freeBytes = message.freeBytes.toString();
+    }
+    if (message.isAmple !== false) {
+      obj.isAmple = message.isAmple;
+    }
+    if (message.isCritical !== false) {
+      obj.isCritical = message.isCritical;
+    }
+    if (message.replicas?.length) {
+      obj.replicas = message.replicas.map((e) => ReplicaStatus.toJSON(e));
+    }
+    if (message.memoryBytesMax !== 0n) {
+      obj.memoryBytesMax = message.memoryBytesMax.toString();
+    }
+    if (message.problems?.length) {
+      obj.problems = message.problems.map((e) => NodeProblem.toJSON(e));
+    }
+    if (message.unrepaired?.length) {
+      obj.unrepaired = message.unrepaired.map((e) => Math.round(e));
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<NodeStatus>): NodeStatus {
+    return NodeStatus.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeStatus>): NodeStatus {
+    const message = createBaseNodeStatus();
+    message.room = (object.room !== undefined && object.room !== null) ? BigInt(object.room) : 0n;
+    message.freeBytes = (object.freeBytes !== undefined && object.freeBytes !== null) ? BigInt(object.freeBytes) : 0n;
+    message.isAmple = object.isAmple ?? false;
+    message.isCritical = object.isCritical ?? false;
+    message.replicas = object.replicas?.map((e) => ReplicaStatus.fromPartial(e)) || [];
+    message.memoryBytesMax = (object.memoryBytesMax !== undefined && object.memoryBytesMax !== null)
+      ? BigInt(object.memoryBytesMax)
+      : 0n;
+    message.problems = object.problems?.map((e) => NodeProblem.fromPartial(e)) || [];
+    message.unrepaired = object.unrepaired?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseReplicaStatus(): ReplicaStatus {
+  return { shard: 0, bytes: 0n, commit: 0n, isPaused: false };
+}
+
+export const ReplicaStatus: MessageFns<ReplicaStatus> = {
+  encode(message: ReplicaStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.shard !== 0) {
+      writer.uint32(8).uint32(message.shard);
+    }
+    if (message.bytes !== 0n) {
+      if (BigInt.asUintN(64, message.bytes) !== message.bytes) {
+        throw new globalThis.Error("value provided for field message.bytes of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.bytes);
+    }
+    if (message.commit !== 0n) {
+      if (BigInt.asUintN(64, message.commit) !== message.commit) {
+        throw new globalThis.Error("value provided for field message.commit of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.commit);
+    }
+    if (message.isPaused !== false) {
+      writer.uint32(32).bool(message.isPaused);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReplicaStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReplicaStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.shard = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.bytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.commit = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isPaused = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReplicaStatus {
+    return {
+      shard: isSet(object.shard) ? globalThis.Number(object.shard) : 0,
+      bytes: isSet(object.bytes) ? BigInt(object.bytes) : 0n,
+      commit: isSet(object.commit) ? BigInt(object.commit) : 0n,
+      isPaused: isSet(object.isPaused)
+        ? globalThis.Boolean(object.isPaused)
+        : isSet(object.is_paused)
+        ? globalThis.Boolean(object.is_paused)
+        : false,
+    };
+  },
+
+  toJSON(message: ReplicaStatus): unknown {
+    const obj: any = {};
+    if (message.shard !== 0) {
+      obj.shard = Math.round(message.shard);
+    }
+    if (message.bytes !== 0n) {
+      obj.bytes = message.bytes.toString();
+    }
+    if (message.commit !== 0n) {
+      obj.commit = message.commit.toString();
+    }
+    if (message.isPaused !== false) {
+      obj.isPaused = message.isPaused;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ReplicaStatus>): ReplicaStatus {
+    return ReplicaStatus.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ReplicaStatus>): ReplicaStatus {
+    const message = createBaseReplicaStatus();
+    message.shard = object.shard ?? 0;
+    message.bytes = (object.bytes !== undefined && object.bytes !== null) ? BigInt(object.bytes) : 0n;
+    message.commit = (object.commit !== undefined && object.commit !== null) ? BigInt(object.commit) : 0n;
+    message.isPaused = object.isPaused ?? false;
+    return message;
+  },
+};
+
+function createBaseNodeProblem(): NodeProblem {
+  return { kind: "", text: "", cure: "" };
+}
+
+export const NodeProblem: MessageFns<NodeProblem> = {
+  encode(message: NodeProblem, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.text !== "") {
+      writer.uint32(18).string(message.text);
+    }
+    if (message.cure !== "") {
+      writer.uint32(26).string(message.cure);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeProblem {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeProblem();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.cure = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): NodeProblem {
+    return {
+      kind: isSet(object.kind) ? globalThis.String(object.kind) : "",
+      text: isSet(object.text) ? globalThis.String(object.text) : "",
+      cure: isSet(object.cure) ? globalThis.String(object.cure) : "",
+    };
+  },
+
+  toJSON(message: NodeProblem): unknown {
+    const obj: any = {};
+    if (message.kind !== "") {
+      obj.kind = message.kind;
+    }
+    if (message.text !== "") {
+      obj.text = message.text;
+    }
+    if (message.cure !== "") {
+      obj.cure = message.cure;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<NodeProblem>): NodeProblem {
+    return NodeProblem.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeProblem>): NodeProblem {
+    const message = createBaseNodeProblem();
+    message.kind = object.kind ?? "";
+    message.text = object.text ?? "";
+    message.cure = object.cure ?? "";
     return message;
   },
 };
@@ -5670,6 +6200,7 @@ function createBaseShardReport(): ShardReport {
     copyBytesPerSecond: 0n,
     diskBytes: 0n,
     lostExtents: 0,
+    paused: [],
   };
 }
 
@@ -5736,6 +6267,13 @@ export const ShardReport: MessageFns<ShardReport> = {
     }
     if (message.lostExtents !== 0) {
       writer.uint32(88).uint32(message.lostExtents);
+    }
+    if (message.paused.length !== 0) {
+      writer.uint32(98).fork();
+      for (const v of message.paused) {
+        writer.uint32(v);
+      }
+      writer.join();
     }
     return writer;
   },
@@ -5861,6 +6399,24 @@ export const ShardReport: MessageFns<ShardReport> = {
             message.lostExtents = reader.uint32();
             continue;
           }
+          case 12: {
+            if (tag === 96) {
+              message.paused.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 98) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.paused.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5918,6 +6474,9 @@ export const ShardReport: MessageFns<ShardReport> = {
         : isSet(object.lost_extents)
         ? globalThis.Number(object.lost_extents)
         : 0,
+      paused: globalThis.Array.isArray(object?.paused)
+        ? object.paused.map((e: any) => globalThis.Number(e))
+        : [],
     };
   },
 
@@ -5956,6 +6515,9 @@ export const ShardReport: MessageFns<ShardReport> = {
     if (message.lostExtents !== 0) {
       obj.lostExtents = Math.round(message.lostExtents);
     }
+    if (message.paused?.length) {
+      obj.paused = message.paused.map((e) => Math.round(e));
+    }
     return obj;
   },
 
@@ -5981,6 +6543,7 @@ export const ShardReport: MessageFns<ShardReport> = {
       : 0n;
     message.diskBytes = (object.diskBytes !== undefined && object.diskBytes !== null) ? BigInt(object.diskBytes) : 0n;
     message.lostExtents = object.lostExtents ?? 0;
+    message.paused = object.paused?.map((e) => e) || [];
     return message;
   },
 };

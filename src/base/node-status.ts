@@ -1,0 +1,49 @@
+// What a node tells its peers about its disk, its memory and its problems, from cluster version 10 on.
+
+import type { Index, ShardId } from './types.ts'
+
+/** Something that an operator must mend on one node. Only its reporter needs to know the kind. */
+export type NodeProblem = { readonly kind: string; readonly text: string; readonly cure: string }
+
+/** By the kind of problem. */
+export const CURES = {
+  'disk-full': 'Trim or delete streams, or enlarge the volume (docs/sizing.md)',
+  paused:
+    'Free or enlarge its volume, or let workers drain the backlog. It then catches up by itself. Until then, stop no other node (docs/sizing.md)',
+  'small-memory':
+    'Give it as much memory as the others (node.memory_bytes), or delete data. Stopping it lets the others go on (docs/sizing.md)',
+  slow: 'Check its disk and the load on its machine, or replace the node (docs/recovery.md)',
+  extents:
+    'Check its disk, and start the nodes that are down. See "Damaged entries of a stream" in docs/recovery.md',
+  resolver: 'Check its name servers, or give the nodes IP addresses',
+} as const
+
+export type ReplicaStatus = {
+  readonly shard: ShardId
+  /** Disk space that it takes or reserves, and that a leader's snapshot would replace. */
+  readonly bytes: number
+  readonly commit: Index
+  /** As its last leader has announced. The next one inherits it. */
+  readonly isPaused: boolean
+}
+
+export type DiskStatus = {
+  /** Free bytes beyond the reserve. The disk is full unless it is positive. */
+  readonly room: number
+  /** Bytes that can still be written, the reserve included. */
+  readonly freeBytes: number
+  /** There is so much room that this disk is not about to fill together with another. */
+  readonly isAmple: boolean
+  /** Less than half of `disk_reserve_bytes` is free. */
+  readonly isCritical: boolean
+}
+
+export type NodeStatus = DiskStatus & {
+  /** The replicas that are not in sync, and all while the disk is full. */
+  readonly replicas: readonly ReplicaStatus[]
+  /** Its `maxmemory`; 0: no limit. */
+  readonly memoryBytesMax: number
+  readonly problems: readonly NodeProblem[]
+  /** Shards in which it lacks a block of an extent that another replica may have. */
+  readonly unrepaired: readonly ShardId[]
+}
