@@ -100,7 +100,8 @@ export class Client {
   /** Connections by node. Negative keys: for producer sessions, where RESP has no redirects and forwards no marks. */
   readonly #connections = new Map<number, Connection>()
   readonly #flights = new Map<number, Flight>()
-  readonly #answerWithin: Us
+  /** How long it waits for an answer before it asks another node. */
+  answerWithin: Us
   #tag = 0
   /** How long an operation is tried before it is given up. Infinity: until it is answered. */
   retryTimeout: Us = 8_000_000
@@ -113,7 +114,7 @@ export class Client {
     this.#world = world
     this.#prng = prng
     this.id = id
-    this.#answerWithin = prng.logBetween(...ANSWER_WITHIN)
+    this.answerWithin = prng.logBetween(...ANSWER_WITHIN)
   }
 
   /** Operations without an outcome. */
@@ -184,7 +185,7 @@ export class Client {
     flight.sent = true
     if (task.transaction === undefined) connection.send(task.args, tag, task.producer)
     else connection.sendTransaction(task.transaction, tag, task.producer)
-    const limit = this.#answerWithin + task.block * 1000
+    const limit = this.answerWithin + task.block * 1000
     this.#world.scheduler.after(limit, this.id, 'client-timeout', () => {
       if (this.#flights.get(tag) !== flight || !flight.sent) return
       // The next attempt takes another connection, because this one may be stuck.

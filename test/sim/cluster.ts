@@ -31,6 +31,7 @@ import type { Knobs } from './knobs.ts'
 import { Links } from './links.ts'
 import { SimNetwork } from './network.ts'
 import { configOf, PEER_PORTS } from './node-config.ts'
+import { settingsOf } from './node-settings.ts'
 import { formatPlain, type Plain } from './plain.ts'
 import type { Prng } from './prng.ts'
 import type { Scheduler } from './scheduler.ts'
@@ -40,6 +41,9 @@ export const DATA_DIR = '/data'
 const RESTART_AFTER_US = 1_000_000
 /** What a disk takes for a write and its sync when nothing is wrong with it, in ms. */
 const DISK_MS_MEAN = 0.4
+/** Now and then a process stalls between two readings of its clock, as for a garbage collection. */
+const STALL_CHANCE = 1 / 2_000
+const STALL_FACTOR = 1_000
 
 /** What a node did that no node should do. */
 export class NodeFault extends Error {
@@ -61,6 +65,8 @@ export class SimNode {
   readonly clock = new MachineClock()
   readonly disk: FakeDisk
   readonly #prng: Prng
+  /** Operations with an infinite latency. They take place when the disk is mended. */
+  readonly #hung: (() => void)[] = []
   process: Process | null = null
   node: Node | null = null
   /** The build that runs, and the one that the next start takes. */
@@ -108,12 +114,17 @@ export class SimNode {
     this.disk.faults.latency = () => 0.02 + prng.exponential(DISK_MS_MEAN)
     this.disk.faults.fails = null
     this.disk.faults.quotaBytes = Number.MAX_SAFE_INTEGER
+    for (const release of this.#hung.splice(0)) release()
   }
 
   #makeDisk(): FakeDisk {
     return new FakeDisk({
       soon: callback => this.process?.deliver(0, 'disk', callback),
-      after: (ms, callback) => this.process?.deliver(ms * 1000, 'disk', callback),
+      after: (ms, callback) => {
+        const { process } = this
+        if (ms === Infinity) this.#hung.push(() => process?.deliver(0, 'disk', callback))
+        else process?.deliver(ms * 1000, 'disk', callback)
+      },
       random: this.#prng.fork('sectors'),
     })
   }
@@ -219,6 +230,7 @@ export class Cluster implements World {
     machine.lives += 1
     const process = new Process(this.scheduler, id, machine.clock)
     process.eventCost = this.knobs.eventCost
+    process.readingCost = this.#readingCostOf(machine)
     process.onCrash = error => this.#crashed(machine, process, error)
     machine.process = process
     this.scheduler.tell(id, `starts, life ${machine.lives}`)
@@ -233,6 +245,13 @@ export class Cluster implements World {
         this.extents.check(machine)
       }),
     )
+  }
+
+  #readingCostOf({ id, lives }: SimNode): Process['readingCost'] {
+    const mean = settingsOf(this.knobs, id)?.readingCost ?? 0
+    if (mean === 0) return null
+    const prng = this.#prng.fork(`cpu${id}/${lives}`)
+    return () => (prng.chance(STALL_CHANCE) ? mean * STALL_FACTOR : mean)
   }
 
   /** A new node asks those with lower numbers. If all of them are removed, it is restarted to ask the members. */
@@ -363,7 +382,9 @@ export class Cluster implements World {
   #portsOf(machine: SimNode, process: Process): NodePorts {
     const pid = machine.id * 1_000 + machine.lives
     machine.metrics = new Metrics()
+    const ratio = settingsOf(this.knobs, machine.id)?.traceRatio ?? null
     return {
+      tracer: ratio === null ? null : { ratio, record: () => this.invariants.counts.add('traces') },
       clock: process,
       random: this.#prng.fork(`node${machine.id}/${machine.lives}`),
       disk: machine.disk.view(),

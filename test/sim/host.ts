@@ -48,6 +48,11 @@ export class Process implements Clock {
   #soonsUntil: Us = 0
   /** CPU time of one event; the next waits that long. */
   eventCost: Us = 0
+  /** CPU time since the last reading of the monotonic clock; null: no time passes within an event. */
+  readingCost: (() => Us) | null = null
+  /** The time that the readings have reached. It is ahead of the world's until the event is over. */
+  #reached: Us = 0
+  #isRunning = false
   /** Gets what the process threw. A simulated process dies of it as a real one does. */
   onCrash: (error: unknown) => void = error => {
     throw error
@@ -102,12 +107,18 @@ export class Process implements Clock {
   /** Runs `run` at once as an event of this process: its start, for one. */
   run(run: () => void): void {
     if (!this.#alive) return
-    this.#busyUntil = this.#scheduler.now + this.eventCost
+    this.#isRunning = true
     try {
       run()
     } catch (error) {
       this.onCrash(error)
     }
+    this.#isRunning = false
+    this.#busyUntil = this.#scheduler.now + this.#ahead + this.eventCost
+  }
+
+  get #ahead(): Us {
+    return Math.max(0, this.#reached - this.#scheduler.now)
   }
 
   #arrive(work: Work): void {
@@ -132,7 +143,7 @@ export class Process implements Clock {
         this.#scheduler.noteText(work.label)
         this.run(work.run)
       }
-      this.#drainLater(this.eventCost)
+      this.#drainLater(this.#ahead + this.eventCost)
     })
   }
 
@@ -141,13 +152,16 @@ export class Process implements Clock {
   }
 
   monotonic(): Ms {
-    return this.#machine.monotonic(this.#scheduler.now)
+    const { now } = this.#scheduler
+    if (this.#isRunning && this.readingCost !== null)
+      this.#reached = now + this.#ahead + this.readingCost()
+    return this.#machine.monotonic(now + this.#ahead)
   }
 
   after(delay: Ms, callback: () => void): Timer {
     // Node's timers count whole milliseconds, at least one.
     const us = (Math.max(1, Math.ceil(delay)) * 1000) / this.#machine.rate
-    return this.deliver(us, 'timer', callback)
+    return this.deliver(this.#ahead + us, 'timer', callback)
   }
 
   soon(callback: () => void): void {

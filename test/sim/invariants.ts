@@ -390,8 +390,8 @@ export class Invariants {
         fail(id, shard, `level-kept: entry ${index} has level ${payloadLevel(payload)}`)
       begin(payload, index, outcomes, term)
     }
-    machine.resume = most => {
-      const isDone = resume(most)
+    machine.resume = (most, isAlone) => {
+      const isDone = resume(most, isAlone)
       if (isDone) this.#afterEntry(id, view.replica, last)
       return isDone
     }

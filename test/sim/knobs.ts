@@ -8,8 +8,10 @@ import type { NodeConfig } from '../../src/config/config.ts'
 import type { ActorKnobs } from './actor.ts'
 import type { LinkKnobs } from './links.ts'
 import type { NetworkKnobs } from './network.ts'
+import { drawNodeSettings, type NodeSettings } from './node-settings.ts'
 import type { Prng } from './prng.ts'
 import type { Us } from './scheduler.ts'
+import { drawSicknesses, type Sickness } from './sickness.ts'
 
 export type FaultName =
   | 'kill'
@@ -49,6 +51,8 @@ export type Part =
   | 'accounts'
   | 'jobs'
   | 'scripts'
+  | 'long-scripts'
+  | 'watcher'
   | 'anyone'
   | 'flushes'
 
@@ -101,6 +105,12 @@ export type Knobs = {
   readonly duration: Us
   /** Whether a minority stays broken when the rest is healed. */
   readonly minorityStaysBroken: boolean
+  /** What one node after the other suffers before all are healed. Absent: nothing. */
+  readonly sicknesses?: readonly Sickness[]
+  /** Absent: all nodes are alike. */
+  readonly nodeSettings?: readonly NodeSettings[]
+  /** `cluster.limits.script_memory_bytes_max`. Absent: its default. */
+  readonly scriptMemoryBytes?: number
   /** Null: nobody asks for changes of the cluster. */
   readonly operator: OperatorKnobs | null
 }
@@ -180,7 +190,7 @@ export function withoutSlots(knobs: Knobs, noSlots: NonNullable<Knobs['noSlots']
 /** Turns a run into one whose streams have many extents. */
 export function withExtents(knobs: Knobs): Knobs {
   const { storage, workloads, blockEntries = 1 } = knobs
-  const kept = [...workloads].filter(part => part === 'pairs' || EXTRAS.includes(part))
+  const kept = [...workloads].filter(part => part !== 'flushes')
   return {
     ...knobs,
     storage: { ...storage, extentBytes: storage.extentBytes === 256 ? 256 : 64 },
@@ -214,7 +224,7 @@ function withOperator(knobs: Knobs, prng: Prng): Knobs {
 function drawCluster(seed: Prng): Knobs {
   const prng = seed.fork('knobs')
   const nodes = prng.pick([1, 2, 3, 3, 3, 3, 3, 4, 5])
-  const shards = prng.between(1, 4)
+  const shards = prng.pick([1, 1, 2, 2, 3, 3, 4, 7])
   const most = nodes >= 5 ? 5 : nodes >= 3 ? 3 : 1
   return {
     nodes,
@@ -230,7 +240,7 @@ function drawCluster(seed: Prng): Knobs {
       refusal: prng.logBetween(200, 50_000),
     },
     actors: drawActors(seed.fork('actors')),
-    workloads: withExtras(drawCast(seed.fork('cast')), seed),
+    workloads: drawCast(seed.fork('cast')),
     writers: prng.between(2, 4),
     consumers: prng.between(2, 4),
     padding: prng.pick([0, 100, 2_000, 12_000]),
@@ -240,6 +250,9 @@ function drawCluster(seed: Prng): Knobs {
     faults: drawFaults(seed.fork('faults')),
     duration: prng.between(5, 14) * SECOND,
     minorityStaysBroken: prng.chance(1 / 3),
+    sicknesses: drawSicknesses(seed.fork('sicknesses')),
+    nodeSettings: drawNodeSettings(seed),
+    scriptMemoryBytes: prng.pick([8, 64]) * KiB * KiB,
     operator: null,
   }
 }
@@ -251,24 +264,30 @@ function drawActors(prng: Prng): ActorKnobs {
   return { depth, think: (depth * SECOND) / perSecond }
 }
 
-const STREAM_PARTS: readonly Part[] = ['streams', 'groups', 'pairs']
-const OTHER_PARTS: readonly Part[] = ['queues', 'post', 'sets', 'strings', 'accounts', 'anyone']
+/** Each part, and the share of the seeds in which it acts. Any two meet, but few at once, so that each does much. */
+const PART_TABLE: readonly (readonly [Part, number])[] = [
+  ['streams', 0.5],
+  ['groups', 0.45],
+  ['pairs', 0.3],
+  ['queues', 0.2],
+  ['post', 0.15],
+  ['sets', 0.15],
+  ['strings', 0.15],
+  ['accounts', 0.15],
+  ['anyone', 0.2],
+  ['jobs', 0.2],
+  ['scripts', 0.2],
+]
 
-/** All that is about streams, or some of the others: few kinds at once, so that each does much. */
 function drawCast(prng: Prng): ReadonlySet<Part> {
-  if (prng.chance(0.5)) return new Set(STREAM_PARTS)
-  if (prng.chance(1 / 12)) return new Set<Part>(['anyone', 'flushes'])
-  const some = prng.shuffle(OTHER_PARTS).slice(0, prng.between(2, 3))
-  return new Set(prng.chance(0.3) ? [...some, prng.pick(STREAM_PARTS)] : some)
-}
-
-/** Each of these acts beside the others in this share of the seeds. */
-const EXTRAS: readonly Part[] = ['jobs', 'scripts']
-const WITH_EXTRA = 0.15
-
-function withExtras(cast: ReadonlySet<Part>, seed: Prng): ReadonlySet<Part> {
-  if (cast.has('flushes')) return cast
-  return new Set([...cast, ...EXTRAS.filter(part => seed.fork(part).chance(WITH_EXTRA))])
+  const drawn = PART_TABLE.filter(([, share]) => prng.chance(share)).map(([part]) => part)
+  // A flush would remove what the others check.
+  const cast = new Set<Part>(prng.chance(1 / 24) ? ['anyone', 'flushes'] : drawn)
+  if (cast.size < 2) cast.add('streams')
+  if (prng.chance(0.4)) cast.add('watcher')
+  // An endless script would take much real time under the limit that long ones need.
+  if (prng.chance(0.12) && !cast.has('scripts')) cast.add('long-scripts')
+  return cast
 }
 
 function drawRaft(prng: Prng): Knobs['raft'] {

@@ -138,7 +138,7 @@ export class Nemesis {
     'disk-full': prng => this.#fillDisk(prng),
     'sync-error': prng => this.#failSync(prng),
     'bit-flip': prng => this.#damage(prng),
-    'extent-rot': prng => this.#rotExtent(prng),
+    'extent-rot': prng => this.rotExtent(prng),
     wipe: prng => this.#wipe(prng),
     'old-copy': prng => this.#goBack(prng),
     transfer: prng => this.#transfer(prng),
@@ -372,7 +372,7 @@ export class Nemesis {
   }
 
   /** Flips a bit in an extent of a fragile machine, or removes the file, while the node runs. */
-  #rotExtent(prng: Prng): boolean {
+  rotExtent(prng: Prng): boolean {
     if (this.fragile.length === 0) return false
     const { id, disk } = this.#cluster.machine(prng.pick(this.fragile))
     const paths = disk.paths().filter(path => path.startsWith(EXTENTS_DIR) && path.endsWith('.ext'))

@@ -4,6 +4,7 @@ import { modeOf } from '../../src/base/mode.ts'
 import type { NodeId } from '../../src/base/types.ts'
 import type { NodeConfig } from '../../src/config/config.ts'
 import type { Knobs } from './knobs.ts'
+import { settingsOf } from './node-settings.ts'
 
 /** The peer port of a node is this plus its number. */
 export const PEER_PORTS = 7_200
@@ -18,6 +19,7 @@ export function configOf(
   dataDir: string,
   joinsAt: readonly NodeId[] | null = null,
 ): NodeConfig {
+  const own = settingsOf(knobs, id)
   const isFounder = id <= knobs.nodes && joinsAt === null
   const known = joinsAt ?? Array.from({ length: isFounder ? knobs.nodes : id - 1 }, (_, i) => i + 1)
   const mode = modeOf(!knobs.isStandalone && knobs.noSlots === undefined, knobs.isStandalone)
@@ -48,8 +50,8 @@ export function configOf(
       log: { level: 'info' },
       queues: { stuckAfter: 30_000, seriesMax: 1_000 },
       tracing: { endpoint: '', sampleRatio: null },
-      slowLog: { slowerThanMicros: 10_000, lengthMax: 128 },
-      keyspaceEvents: knobs.keyspaceEvents ?? '',
+      slowLog: { slowerThanMicros: own?.slowerThanMicros ?? 10_000, lengthMax: 128 },
+      keyspaceEvents: knobs.keyspaceEvents ?? own?.keyspaceEvents ?? '',
       tls: null,
       debugCommands: 'no',
     },
@@ -67,7 +69,7 @@ export function configOf(
       shards: knobs.shards,
       replicasPerShard: knobs.replicas,
       replicaPortOffset: 0,
-      raft: knobs.raft,
+      raft: { ...knobs.raft, ...own?.raft },
       limits: {
         connectionsMax: 10_000,
         sessionOutputBytesMax: 1 << 24,
@@ -75,10 +77,10 @@ export function configOf(
         receivedBytesMax: 0,
         memoryBytesMax: 0,
         // Endless scripts end soon.
-        scriptWorkMax: 4,
-        scriptMemoryBytesMax: null,
+        scriptWorkMax: knobs.workloads.has('long-scripts') ? 40 : 4,
+        scriptMemoryBytesMax: knobs.scriptMemoryBytes ?? null,
       },
-      storage: knobs.storage,
+      storage: { ...knobs.storage, ...own?.storage },
       backup: { pinBytes: knobs.pinBytes ?? 2 ** 32, ageMsMax: 0 },
       // No servers here.
       grpc: { keepaliveMs: 0, keepaliveTimeoutMs: 1, streamsMax: 1, messageBytesMax: 1 },

@@ -13,6 +13,7 @@ import { loadBugs } from './planted-load.ts'
 import { memberBugs } from './planted-members.ts'
 import { moveBugs } from './planted-moves.ts'
 import { scriptBugs } from './planted-scripts.ts'
+import { sickBugs } from './planted-sick.ts'
 import { userBugs } from './planted-users.ts'
 import { valueBugs } from './planted-values.ts'
 
@@ -560,4 +561,5 @@ export const PLANTED: readonly Planted[] = [
   ...loadBugs,
   ...extentBugs,
   ...backupBugs,
+  ...sickBugs,
 ]

@@ -1,4 +1,4 @@
-// A plain Redis client at one node of a cluster without slots. It sends pipelines and gets messages.
+// A plain Redis client at one node. It sends pipelines and gets messages.
 
 import assert from 'node:assert/strict'
 import { Argv } from '../../src/base/argv.ts'
@@ -15,10 +15,13 @@ export const CLOSED = 'connection closed'
 /** Sees what the node sends, in its order. */
 export type Tap = { reply(reply: Plain): void; push(message: Plain): void }
 
+/** Only `hear` needs `until`. */
+type Stage = Pick<Scenario, 'cluster'> & Partial<Pick<Scenario, 'until'>>
+
 export class RedisClient {
   /** `channel payload`. */
   readonly messages: string[] = []
-  readonly #scenario: Scenario
+  readonly #scenario: Stage
   readonly #broker: Broker
   readonly #process: Process
   readonly #session: Session
@@ -26,7 +29,7 @@ export class RedisClient {
   readonly #replies: Plain[] = []
   #isPaused = false
 
-  constructor(scenario: Scenario, node: NodeId, tap: Tap | null = null) {
+  constructor(scenario: Stage, node: NodeId, tap: Tap | null = null) {
     const front = scenario.cluster.front(node)
     assert.ok(front !== null, `n${node} runs`)
     this.#scenario = scenario
@@ -87,7 +90,7 @@ export class RedisClient {
 
   /** Waits for the next reply. An error is its text after a dash. */
   hear(): unknown {
-    this.#scenario.until('a reply', () => this.hasHeard)
+    this.#scenario.until?.('a reply', () => this.hasHeard)
     return this.#replies.length === 0 ? CLOSED : shown(this.#replies.shift() ?? null)
   }
 

@@ -2,6 +2,7 @@
 //
 //   start      all nodes come up on a calm network, groups are made
 //   faults     actors act, the nemesis strikes, and in some seeds an operator changes the cluster
+//   sickness   in half of the seeds one node stays sick while the others heal, and writes must go on
 //   healing    everything works again; in a third of the seeds a minority stays broken
 //   quiet      actors go on for a while: a cluster that only survives is not enough
 //   liveness   within ten election timeouts every operation is answered and all replicas are equal
@@ -32,7 +33,9 @@ import { Operator } from './operator.ts'
 import { Prng } from './prng.ts'
 import { isLogOp } from './scenario.ts'
 import { formatTrace, Scheduler, type TraceLine, type Us } from './scheduler.ts'
+import { SickNodes } from './sickness.ts'
 import { openWork, unevenReplicas } from './unsettled.ts'
+import { Watcher } from './watcher.ts'
 import { Workloads } from './workloads.ts'
 
 const SECOND: Us = 1_000_000
@@ -115,6 +118,7 @@ class Run {
   /** From here on answers may take long, since a node ended or was cut off: ms. */
   #calmUntil = Infinity
   readonly #nemesis: Nemesis
+  readonly #watcher: Watcher
   readonly #operator: Operator | null
 
   constructor(seed: number, options: RunOptions) {
@@ -131,6 +135,7 @@ class Run {
     this.#cluster = new Cluster(this.#scheduler, this.#prng.fork('cluster'), this.#knobs)
     this.#workloads = new Workloads(this.#cluster, this.#prng, this.#history, this.#violations)
     this.#actors = this.#workloads.actors
+    this.#watcher = new Watcher(this.#cluster, this.#prng.fork('watcher'), this.#violations)
     const clients = this.#actors.map(actor => actor.client)
     this.#cluster.onDeath.push(node => {
       for (const client of clients) client.lost(node)
@@ -156,6 +161,7 @@ class Run {
   play(): void {
     this.#start()
     this.#rage()
+    this.#sicken()
     this.#heal()
     this.#settle()
     this.#check()
@@ -210,6 +216,7 @@ class Run {
     this.#cluster.useLinks()
     if (this.#isCalm()) this.#workloads.stage.calmFrom = 0
     for (const actor of this.#actors) actor.start()
+    if (this.#knobs.workloads.has('watcher')) this.#watcher.start()
     this.#nemesis.start()
     this.#operator?.start()
     this.#options.script?.(this.#cluster, this.#history)
@@ -220,6 +227,29 @@ class Run {
     if (this.#knobs.faults.size > 0)
       for (const what of ['moves committed', 'changes done'])
         counts.add(`${what} under faults`, counts.get(what) ?? 0)
+  }
+
+  #sicken(): void {
+    const { sicknesses = [], faults, operator } = this.#knobs
+    const { fragile } = this.#nemesis
+    // Earlier builds and levels do not promise it.
+    if (operator?.upgrades || faults.size === 0 || fragile.length === 0) return
+    if (sicknesses.length === 0) return
+    const { machines, links, network } = this.#cluster
+    links.knobs = CALM
+    links.heal()
+    network.heal()
+    for (const machine of machines) {
+      machine.mendDisk()
+      machine.process?.resume()
+      this.#cluster.start(machine.id)
+    }
+    const prng = this.#prng.fork('sick')
+    const sick = new SickNodes(this.#cluster, prng, fragile)
+    for (const sickness of sicknesses) {
+      for (let i = 0; i < sickness.rots; i += 1) this.#nemesis.rotExtent(prng)
+      sick.suffer(sickness)
+    }
   }
 
   /** Nodes that nobody mends: those that lost their data, and in some seeds all fragile ones. */
@@ -308,6 +338,7 @@ class Run {
     const isShort = (): boolean => this.#succeeded() > before && this.#succeeded() < SUCCESSES_MIN
     for (let i = 0; i < LONGER_MAX && isShort(); i += 1) scheduler.runUntil(scheduler.now + QUIET)
     for (const actor of this.#actors) actor.stop()
+    this.#watcher.stop()
     scheduler.tell(0, 'quiet')
     const within = 10 * electionTicks * tickMs * 1_000 + 5 * SECOND
     const uneven = (): string | null => unevenReplicas(this.#cluster, this.#whole())

@@ -37,6 +37,44 @@ const TRANSACTIONS = 0.1
 const FLUSHES = 0.05
 const COUNTS = 0.4
 
+/** Has enough work to pause, and holds memory meanwhile, for which the scripts of other shards may have to wait. */
+export const LONG = `local held = string.rep(('x'):rep(1e3), 1e3) local before = redis.call('INCR', KEYS[1])
+  for i = 1, 1.1e6 do end return redis.call('INCR', KEYS[1]) - before`
+/** Each takes some 50 ms of real time on every replica. */
+const LONG_RUNS_MAX = 2
+
+/** Sends long scripts to several shards at once, so that their entries pause and interleave. */
+export class LongScripter extends Actor {
+  #left = LONG_RUNS_MAX
+
+  protected act(): void {
+    if (this.#left === 0) return
+    if (!this.prng.chance(0.03)) {
+      this.rest()
+      return
+    }
+    this.#left -= 1
+    const note = ({ outcome, reply }: Ending): void => {
+      if (outcome !== 'ok' || /cluster version|unknown command/.test(formatPlain(reply))) return
+      if (reply !== 1) this.stage.violations.push(`a long script answers ${formatPlain(reply)}`)
+    }
+    this.client.begin(this.#task(), note)
+    this.perform(this.#task(), note)
+  }
+
+  #task(): Task {
+    const key = `long:${this.prng.below(8)}`
+    return {
+      args: ['EVAL', LONG, '1', key],
+      key,
+      producer: null,
+      repeatable: false,
+      block: 0,
+      expects: 'any',
+    }
+  }
+}
+
 export class Scripter extends Actor {
   readonly #producer: string | null
   readonly #texts: string[] = []

@@ -42,6 +42,13 @@ const MUST_HAPPEN = [
   'extents repaired',
   'extents recovered',
   'extents moved',
+  'traces',
+  'slow commands named',
+  'messages heard',
+  'sick: down',
+  'sick: full-disk',
+  'sick: hung-disk',
+  'sick: slow-disk',
 ]
 
 function explain(result: RunResult): string {

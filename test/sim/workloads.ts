@@ -17,7 +17,7 @@ import { COUNT, Counter, checkPairs, PAIR, PairWriter } from './pair-actors.ts'
 import { PostOffice, Receiver, Sender } from './post-actors.ts'
 import type { Prng } from './prng.ts'
 import { Mover, Popper, Pusher, Unblocker, type Waiting } from './queue-actors.ts'
-import { Scripter } from './script-actors.ts'
+import { LongScripter, Scripter } from './script-actors.ts'
 import { Collector } from './set-actors.ts'
 import { Scribe } from './string-actors.ts'
 
@@ -75,6 +75,7 @@ export class Workloads {
     if (workloads.has('scripts'))
       for (const producer of [null, 'scripts'])
         this.actors.push(new Scripter(...this.#next(), producer))
+    if (workloads.has('long-scripts')) this.actors.push(new LongScripter(...this.#next()))
   }
 
   #next(): [Stage, Prng, number] {

@@ -1,0 +1,32 @@
+// Planted bugs that show only between features, or while one node stays sick. Ordinary seeds must catch them.
+
+import type { Planted } from './planted-bug.ts'
+
+const SEEDS = { seeds: '1..500' }
+
+export const sickBugs: readonly Planted[] = [
+  {
+    name: 'shards-share-a-meter',
+    what: "the slow log looks up one shard's command among the clients of another's entry (broker/stats/entry-meter.ts)",
+    edits: [
+      {
+        file: 'src/node/node.ts',
+        from: 'this.broker.makeObserver()',
+        to: 'this.planted ??= this.broker.makeObserver()',
+      },
+    ],
+    caughtBy: SEEDS,
+  },
+  {
+    name: 'recovered-node-stays-slow',
+    what: 'a leader with a hung disk stays because another node was slow earlier (recovery.md)',
+    edits: [
+      {
+        file: 'src/replica/conditions.ts',
+        from: "if (this.#stuckShare >= 1) return 'stuck'",
+        to: "if (this.#has('slow')) return 'slow'",
+      },
+    ],
+    caughtBy: SEEDS,
+  },
+]

@@ -1,0 +1,129 @@
+// One node stays sick while the others are well, and every shard must go on taking writes.
+//
+// The faults of the nemesis end by themselves, so they hide a shard that only waits for their end. A sickness lasts
+// until writes have succeeded. Then it may pass to another node, whose predecessor has had no time to recover.
+
+import { slotOf } from '../../src/base/slot.ts'
+import type { NodeId, ShardId } from '../../src/base/types.ts'
+import { Client } from './client.ts'
+import type { Cluster } from './cluster.ts'
+import type { Prng } from './prng.ts'
+import type { Us } from './scheduler.ts'
+
+const SECOND: Us = 1_000_000
+const WRITE_WITHIN: Us = 10 * SECOND
+/** A node notices its sickness in this time. Writes before that prove little. */
+const NOTICED_WITHIN: Us = 2.5 * SECOND
+const PROBE_EVERY: Us = SECOND / 2
+const PROBER = 2_900
+const KEYS_TRIED = 200
+
+const KINDS = ['down', 'full-disk', 'hung-disk', 'slow-disk'] as const
+
+export type Sickness = {
+  readonly kind: (typeof KINDS)[number]
+  /** Extents of fragile nodes that are damaged at its beginning. */
+  readonly rots: number
+}
+
+export function drawSicknesses(prng: Prng): readonly Sickness[] {
+  return Array.from({ length: prng.pick([0, 0, 0, 1, 2, 3]) }, () => ({
+    kind: prng.pick(KINDS),
+    rots: prng.pick([0, 1, 4]),
+  }))
+}
+
+export class SickNodes {
+  readonly #cluster: Cluster
+  readonly #prng: Prng
+  readonly #fragile: readonly NodeId[]
+  #probers = 0
+
+  constructor(cluster: Cluster, prng: Prng, fragile: readonly NodeId[]) {
+    this.#cluster = cluster
+    this.#prng = prng
+    this.#fragile = fragile
+  }
+
+  /** Makes a node sick, expects writes, and cures it. */
+  suffer({ kind }: Sickness): void {
+    const cluster = this.#cluster
+    const machine = cluster.machine(this.#prng.pick(this.#dispensable()))
+    const { id, disk } = machine
+    if (machine.destroyed || cluster.map.removed.has(id)) return
+    cluster.scheduler.tell(id, `stays sick: ${kind}`)
+    if (kind === 'down') {
+      machine.abandoned = true
+      cluster.crash(id, 'kill')
+    } else if (kind === 'full-disk') {
+      machine.diskTroubled = true
+      disk.faults.quotaBytes = disk.usedBytes() + this.#prng.pick([0, 5_000, 50_000])
+    } else {
+      const ms = kind === 'hung-disk' ? Infinity : this.#prng.logBetween(100, 3_000)
+      disk.faults.latency = () => ms
+    }
+    this.#expectWrites(`n${id} is sick (${kind})`)
+    cluster.invariants.counts.add(`sick: ${kind}`)
+    cluster.scheduler.tell(id, 'is cured')
+    machine.abandoned = false
+    machine.mendDisk()
+    cluster.start(id)
+  }
+
+  /** Nodes whose death would leave every shard a majority. */
+  #dispensable(): readonly NodeId[] {
+    const { knobs, nodes } = this.#cluster
+    const isWhole = (id: NodeId): boolean => {
+      const { node, wiped, isReady } = this.#cluster.machine(id)
+      return !wiped && isReady && [...(node?.replicas() ?? [])].every(each => !each.isDamaged)
+    }
+    return knobs.operator === null && this.#fragile.every(isWhole) ? nodes : this.#fragile
+  }
+
+  #expectWrites(why: string): void {
+    const { scheduler } = this.#cluster
+    const noticedAt = scheduler.now + NOTICED_WITHIN
+    /** When the open write to each shard began. */
+    const open = new Map<ShardId, { since: Us; client: Client }>()
+    for (const [shard, key] of this.#keys()) {
+      const client = this.#prober()
+      const write = (): void => {
+        const since = scheduler.now
+        open.set(shard, { since, client })
+        const task = { args: ['SET', key, 'v'], key, producer: null, repeatable: true, block: 0 }
+        client.begin(task, () => {
+          if (since >= noticedAt) open.delete(shard)
+          else {
+            open.set(shard, { since: scheduler.now, client })
+            scheduler.after(PROBE_EVERY, 0, 'probe', write)
+          }
+        })
+      }
+      write()
+    }
+    while (open.size > 0) {
+      scheduler.runUntil(scheduler.now + SECOND / 10)
+      for (const [shard, { since, client }] of open)
+        if (scheduler.now - since > WRITE_WITHIN)
+          throw new Error(
+            `no liveness: shard ${shard} takes no write for ${WRITE_WITHIN / SECOND} s while ${why}; answers: ${[...client.errors].join(' ')}`,
+          )
+    }
+  }
+
+  #prober(): Client {
+    this.#probers += 1
+    const id = PROBER + this.#probers
+    const client = new Client(this.#cluster, this.#prng.fork(`prober${id}`), id)
+    client.retryTimeout = Infinity
+    client.answerWithin = 2 * SECOND
+    this.#cluster.onDeath.push(node => client.lost(node))
+    return client
+  }
+
+  /** A key of each shard, unless it has very few slots. */
+  #keys(): ReadonlyMap<ShardId, string> {
+    const keys = Array.from({ length: KEYS_TRIED }, (_, i) => `probe:${i}`)
+    return new Map(keys.map(key => [this.#cluster.map.ownerOf(slotOf(Buffer.from(key))), key]))
+  }
+}
