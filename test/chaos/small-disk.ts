@@ -1,7 +1,7 @@
 // A small file system in memory. A file beside the data takes the space and gives it back.
 
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdtempSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
@@ -41,6 +41,23 @@ export class SmallDisk {
   fill(left: number): void {
     rmSync(this.#ballast, { force: true })
     writeFileSync(this.#ballast, Buffer.alloc(Math.max(0, this.free - left), 1))
+  }
+
+  /** Also takes what the node frees, until the result is disposed of. */
+  keepFull(left: number): Disposable {
+    const timer = setInterval(() => {
+      try {
+        appendFileSync(this.#ballast, Buffer.alloc(Math.max(0, this.free - left), 1))
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error
+      }
+    }, 20)
+    return {
+      [Symbol.dispose]: () => {
+        clearInterval(timer)
+        this.empty()
+      },
+    }
   }
 
   empty(): void {
