@@ -29,6 +29,9 @@ const TRANSFERS_MAX = 2
 const STALLED_MS: Ms = 10_000
 /** Chunks without an acknowledgement for so long are sent again, because the link may have lost them. */
 const RESEND_MS: Ms = 1_000
+/** The pause after a receiver has refused a snapshot. It doubles with each refusal in a row. */
+const PAUSE_MS: Ms = 250
+const PAUSE_MS_MAX: Ms = 4_000
 /** Copies make up for a pause of so long. A node that sends has a turn more often. */
 const BURST_MS: Ms = 200
 /** The log that is kept for a copy is long if it is larger than the copy, and than so many times `logBytes`. */
@@ -78,6 +81,8 @@ export type SenderPorts = {
 export class SnapshotSender {
   readonly #ports: SenderPorts
   readonly #transfers: Transfer[] = []
+  /** By shard and receiver. `until` is monotonic. */
+  readonly #pauses = new Map<string, { readonly ms: Ms; readonly until: Ms }>()
   /** Bytes that copies may send as of `#creditAt`. Negative after a chunk that was larger. */
   #credit = 0
   #creditAt: Ms = 0
@@ -94,9 +99,11 @@ export class SnapshotSender {
     const old = this.#find(shard, to)
     if (old !== undefined) this.#close(old)
     const alike = this.#transfers.filter(each => each.isCopy === isCopy)
-    const file = alike.length < TRANSFERS_MAX ? storage.snapshots.open(shard, meta) : null
+    const isPaused = clock.monotonic() < (this.#pauses.get(`${shard}/${to}`)?.until ?? 0)
+    const file =
+      !isPaused && alike.length < TRANSFERS_MAX ? storage.snapshots.open(shard, meta) : null
     if (file === null) {
-      // A newer snapshot has replaced this one, or there are too many transfers. Raft asks again.
+      // A newer snapshot has replaced this one, or it has to wait. Raft asks again.
       report(shard, message.to, false)
       return
     }
@@ -190,6 +197,7 @@ export class SnapshotSender {
     )
       return
     if (ack.failed) {
+      this.#pause(transfer)
       this.#end(transfer, false)
       return
     }
@@ -229,6 +237,7 @@ export class SnapshotSender {
           { shard: transfer.shard, error: error.message },
           'a snapshot could not be read',
         )
+        this.#pause(transfer)
         this.#end(transfer, false)
         return
       }
@@ -270,7 +279,14 @@ export class SnapshotSender {
     return this.#transfers.find(each => each.shard === shard && each.to === to)
   }
 
+  #pause({ shard, to }: Transfer): void {
+    const last = this.#pauses.get(`${shard}/${to}`)
+    const ms = last === undefined ? PAUSE_MS : Math.min(last.ms * 2, PAUSE_MS_MAX)
+    this.#pauses.set(`${shard}/${to}`, { ms, until: this.#ports.clock.monotonic() + ms })
+  }
+
   #end(transfer: Transfer, ok: boolean): void {
+    if (ok) this.#pauses.delete(`${transfer.shard}/${transfer.to}`)
     this.#close(transfer)
     this.#ports.report(transfer.shard, transfer.message.to, ok)
     this.#ports.schedule()
