@@ -19,6 +19,23 @@ export abstract class PendingFetch {
   abstract release(): void
 }
 
+/** The payload of an entry, and where its commands begin: with their marks, and after them (replica/batch.ts). */
+export type ScreenedBatch = {
+  readonly payload: Buffer
+  readonly marks: readonly number[]
+  readonly starts: readonly number[]
+}
+
+/** Looks at a leader's next batch. `isCaughtUp`: all entries before it are applied. */
+export interface BatchScreen<R> {
+  /** @returns the replies to the commands that must stay out of the log, by position; null: ask again later */
+  check(batch: ScreenedBatch, isCaughtUp: boolean): ReadonlyMap<number, R> | null
+  /** Whether it is too early to ask again. A turn follows when that ends. */
+  isWaiting(isCaughtUp: boolean): boolean
+  /** Forgets the batch. */
+  reset(): void
+}
+
 export type HeldExtents = { readonly extents: readonly ExtentName[]; release(): void }
 
 /** The read of a whole file. */

@@ -70,6 +70,20 @@ export function writePayloadHeader(
   target.writeUIntLE(Math.min(Math.max(0, Math.floor(now)), U48_MAX), 10, 6)
 }
 
+/** Changes the time and the number of commands of a payload that is not proposed yet. */
+export function rewritePayloadHeader(payload: Buffer, now: Ms, count: number): void {
+  const [level, stamp] = [payloadLevel(payload), payloadStamp(payload)]
+  writePayloadHeader(
+    payload,
+    now,
+    count,
+    payloadReplyBytes(payload),
+    level,
+    stamp,
+    payloadGrant(payload),
+  )
+}
+
 /** The level of `payload`; refuses one that this build does not know. */
 export function payloadLevel(payload: Buffer): number {
   const level = payload[0] as number

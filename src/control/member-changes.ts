@@ -15,7 +15,7 @@ export type MemberChangesPorts = SuccessorPorts & {
   readonly logger: Logger
   readonly replicas: ReadonlyMap<
     ShardId,
-    Pick<Replica<unknown>, 'shard' | 'raft' | 'isStopped' | 'transferLeader'>
+    Pick<Replica<unknown>, 'shard' | 'raft' | 'machine' | 'isStopped' | 'transferLeader'>
   >
   readonly isUp: (peer: NodeId) => boolean
   readonly schedule: () => void
@@ -75,6 +75,7 @@ export class MemberChanges {
     if (known?.term === replica.raft.term) return known
     const membership = new Membership(replica.raft, {
       ...this.#ports,
+      awaitsRepair: () => replica.machine.awaitsRepair === true,
       rank: eligible => successorsOf(this.#ports, replica, eligible),
       handOver: node => replica.transferLeader(node, 'replica-move'),
       report: ({ voters, learners }, index, ended) =>

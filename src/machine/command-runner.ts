@@ -21,10 +21,10 @@ export class CommandRunner {
   keyspace: Keyspace
   /** See `Machine.digest`. A snapshot replaces it. */
   digest = 0
-  readonly #ownership: Ownership
+  readonly #ownership: Pick<Ownership, 'exporter'>
   readonly #queries: Queries
 
-  constructor(ownership: Ownership, queries: Queries) {
+  constructor(ownership: Pick<Ownership, 'keyspace' | 'exporter'>, queries: Queries) {
     this.keyspace = ownership.keyspace
     this.#ownership = ownership
     this.#queries = queries

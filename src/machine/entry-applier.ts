@@ -158,11 +158,17 @@ export class EntryApplier implements TransactionSteps {
     return this.#entry !== null
   }
 
+  /** What the current command waits for; null: it needs neither the disk nor a repair. */
+  get awaited(): Pick<StalledCommand, 'isReady' | 'lost'> | null {
+    return this.stalled ?? this.#script?.repair ?? null
+  }
+
   /** See `Machine.abandon`. */
   abandon(): void {
     this.#script?.abandon()
-    if (this.stalled === null) return
-    this.stalled.abandon()
+    if (this.awaited === null) return
+    this.stalled?.abandon()
+    this.#script = null
     this.stalled = null
     this.#transaction = null
     this.#entry = null
@@ -207,6 +213,15 @@ export class EntryApplier implements TransactionSteps {
 
   /** See `Machine.resume`. */
   resume(most: number): boolean {
+    try {
+      return this.#resume(most)
+    } catch (error) {
+      if (error instanceof Unreadable) this.#keyspace.shared.extents.files?.failed(error.extent)
+      throw error
+    }
+  }
+
+  #resume(most: number): boolean {
     const entry = this.#entry
     if (entry === null) return true
     const { payload, outcomes, count } = entry
@@ -315,7 +330,7 @@ export class EntryApplier implements TransactionSteps {
 
   /** Like `reachCommand`, for a reader of figures. Also stops within a script or a transaction that has paused. */
   reachPause(): void {
-    while (this.#entry !== null && this.stalled === null) {
+    while (this.#entry !== null && this.awaited === null) {
       if (this.mustPause && this.#transaction?.scriptWork !== null) return
       this.#resumeFatally()
     }

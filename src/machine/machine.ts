@@ -34,7 +34,7 @@ import { Ownership, slotHeld, slotMoved } from './moves/ownership.ts'
 import { estimate, type SlotSize, slotChecksum } from './moves/slot-measures.ts'
 import type { Observer } from './observer.ts'
 import { Queries } from './queries.ts'
-import type { ErrorReply, Reply } from './replies/reply.ts'
+import type { Reply } from './replies/reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './replies/reply-room.ts'
 import type { PausedScript } from './scripts/paused-script.ts'
 import type { ScriptPorts } from './scripts/ports.ts'
@@ -49,6 +49,7 @@ import type { Extent } from './stream/extents/extent.ts'
 import type { ExtentTable } from './stream/extents/extent-table.ts'
 import { Fetch } from './stream/extents/fetch.ts'
 import { extentsOf } from './stream/extents/named.ts'
+import { WriteScreen } from './stream/extents/write-screen.ts'
 
 const SWEEP = moveCommand({ kind: 'sweep' })
 const READ_ATTEMPTS_MAX = 256
@@ -88,6 +89,12 @@ export class Machine implements MachineEnv, AlarmEnv {
   /** What is due by time, for the leader. */
   readonly alarms = new AlarmClock(this)
   readonly extents: ExtentTable = this.#keyspace.shared.extents
+  /** Keeps writes that need a lost block out of the log, for the leader. */
+  readonly screen: WriteScreen = new WriteScreen({
+    ownership: this.#ownership,
+    applier: this.#applier,
+    env: this,
+  })
   /** What the read that `tryRead` runs has asked for; null: none runs. */
   #fetch: Fetch | null = null
   readonly #room = new ReplyRoom()
@@ -169,15 +176,15 @@ export class Machine implements MachineEnv, AlarmEnv {
 
   /** Whether applying waits for the disk, or for a repair. */
   get isStalled(): boolean {
-    const { stalled } = this.#applier
-    if (stalled !== null) return !stalled.isReady
+    const { awaited } = this.#applier
+    if (awaited !== null) return !awaited.isReady
     return this.extents.suspects.size > 0 && !this.#applier.isApplying
   }
 
   /** The extent without which no more can be applied, although no replica could repair it; null: none. */
   get lostExtent(): Extent | null {
     return (
-      this.#applier.stalled?.lost ?? [...this.extents.suspects].find(each => each.isLost) ?? null
+      this.#applier.awaited?.lost ?? [...this.extents.suspects].find(each => each.isLost) ?? null
     )
   }
 
@@ -186,29 +193,30 @@ export class Machine implements MachineEnv, AlarmEnv {
     return extentsOf(this.#ownership, this.load.state)
   }
 
-  /** Those of them with entries that are damaged on all replicas. */
-  lostExtents(): readonly Extent[] {
-    const isLost = ({ isLostForGood }: Extent): boolean => isLostForGood
-    return [...this.extents.unrepaired].some(isLost) ? this.namedExtents().filter(isLost) : []
+  /** Those of them that are not whole here. */
+  damagedExtents(): readonly Extent[] {
+    const { damaged } = this.extents
+    return damaged.size === 0 ? [] : this.namedExtents().filter(each => damaged.has(each))
   }
 
-  /**
-   * Begins to load what a write will read of extents, while its entry is replicated.
-   *
-   * @returns the refusal if that is lost, since the entry would stop the shard
-   */
-  prefetch(
-    spec: CommandSpec,
-    argv: Argv,
-    args: unknown,
-    clock: Pick<Clock, 'now'>,
-  ): ErrorReply | null {
-    if (spec.forecast === undefined || !this.extents.mayDefer) return null
+  /** Those of them with entries that are damaged on all replicas. */
+  lostExtents(): readonly Extent[] {
+    return this.damagedExtents().filter(each => each.isLostForGood)
+  }
+
+  /** Whether it lacks a block that another replica may have. */
+  get awaitsRepair(): boolean {
+    return this.damagedExtents().some(each => !each.isLostForGood)
+  }
+
+  /** Begins to load what a write will read of extents, while its batch gathers. */
+  prefetch(spec: CommandSpec, argv: Argv, args: unknown, clock: Pick<Clock, 'now'>): void {
+    if (spec.forecast === undefined || !this.extents.mayDefer) return
     const keyspace = this.#keyspace.database(argv.database)
-    if (keyspace.table.longStreams.stored.size === 0) return null
-    if (spec.mayRead?.(keyspace, argv, args) === false) return null
+    if (keyspace.table.longStreams.stored.size === 0) return
+    if (spec.mayRead?.(keyspace, argv, args) === false) return
     const at = { now: Math.floor(clock.now()), asked: true, taking: { left: this.replyBytesMax() } }
-    return this.extents.prefetch(() => spec.forecast?.(keyspace, argv, at, args))
+    this.screen.prefetch(() => spec.forecast?.(keyspace, argv, at, args))
   }
 
   /** See `StateMachine.tryRead`. */

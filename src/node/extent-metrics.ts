@@ -30,4 +30,9 @@ export function addExtentMetrics(metrics: Metrics, extents: NodeExtents): void {
     () => extents.stalledMs / 1000,
   )
   add('extents_missing', 'Extents that are absent or damaged here.', () => repairs.size)
+  add(
+    'extents_unrepaired',
+    'Those of them that no replica that is up has whole.',
+    () => extents.unrepaired,
+  )
 }

@@ -371,7 +371,7 @@ export class Node {
     const signs = {
       writing: () => storage.writing,
       diskFull: () => storage.full,
-      shut: () => this.#health.isShut,
+      shut: () => this.#health.isShut || this.extents.obstacle !== null,
     }
     return new Conditions(ports, signs, this.#config.cluster.raft.electionTicks)
   }

@@ -13,6 +13,8 @@ import {
   AGAIN_MARK,
   PAYLOAD_HEADER_BYTES,
   PRODUCER_MARK,
+  payloadNow,
+  rewritePayloadHeader,
   writePayloadHeader,
 } from '../base/payload.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
@@ -49,6 +51,30 @@ export function closeBatch(batch: SealedBatch<unknown>): void {
 /** Tells the requesters of `batch` that it has reached `stage`. */
 export function reached<R>({ requesters, tags }: SealedBatch<R>, stage: 'commit' | 'apply'): void {
   for (let i = 0; i < tags.length; i += 1) requesters[i]?.reaches?.(tags[i] as number, stage)
+}
+
+/** What is left of `batch` without the commands at the positions `gone`. It takes over the grant. */
+export function batchWithout<R>(
+  batch: SealedBatch<R>,
+  gone: ReadonlyMap<number, unknown>,
+): SealedBatch<R> {
+  const isKept = (_: unknown, i: number): boolean => !gone.has(i)
+  const parts = [batch.payload.subarray(0, PAYLOAD_HEADER_BYTES)]
+  const marks: number[] = []
+  const starts: number[] = []
+  let used = PAYLOAD_HEADER_BYTES
+  for (const [i, from] of batch.marks.entries()) {
+    if (gone.has(i)) continue
+    const part = batch.payload.subarray(from, batch.marks[i + 1])
+    parts.push(part)
+    marks.push(used)
+    starts.push(used + (batch.starts[i] as number) - from)
+    used += part.length
+  }
+  const payload = Buffer.concat(parts)
+  rewritePayloadHeader(payload, payloadNow(payload), marks.length)
+  const [requesters, tags] = [batch.requesters.filter(isKept), batch.tags.filter(isKept)]
+  return { ...batch, payload, marks, starts, requesters, tags }
 }
 
 export class ProposalBatch<R> {

@@ -38,6 +38,8 @@ export type MembershipPorts = {
   readonly clock: Pick<Clock, 'monotonic'>
   readonly isUp: (peer: NodeId) => boolean
   readonly schedule: () => void
+  /** Whether the leader lacks data, of which a voter that leaves may have the last sound copy. */
+  readonly awaitsRepair?: () => boolean
   /** Sorts the nodes that could lead next, best first (control/leadership/successor.ts). */
   readonly rank: (eligible: readonly NodeId[]) => readonly NodeId[]
   /** Begins the transfer of the leadership to the replica on `node`. */
@@ -127,6 +129,7 @@ export class Membership {
     const staying = voters.filter(id => !removed.includes(id))
     const isLiveFirst = removed.some(id => this.#lives(id)) && !staying.every(id => this.#lives(id))
     if (isMoving || isLiveFirst) return
+    if (removed.length > 0 && this.#ports.awaitsRepair?.() === true) return
     const current = this.#keptUp(change.id, staying, added)
     if (current === null) return
     if (removed.includes(self)) {

@@ -284,7 +284,7 @@ export class OpenRequests<R> {
   get isReady(): boolean {
     return (
       this.#isBatchDue ||
-      this.#buffer.next() !== null ||
+      (this.#buffer.next() !== null && !this.#isScreening) ||
       this.#retries.hasReady ||
       this.#retries.isHeld ||
       (this.#leadership.isOurs && this.#leaderTasks.hasMore) ||
@@ -295,10 +295,15 @@ export class OpenRequests<R> {
     )
   }
 
+  /** Whether the next batch waits for extents, or for the entries before it. */
+  get #isScreening(): boolean {
+    return this.#machine.screen?.isWaiting(this.#raft.applied === this.#raft.lastIndex) === true
+  }
+
   /** Whether the gathered commands may become an entry now. */
   get #isBatchDue(): boolean {
     const { count } = this.#buffer
-    return count > 0 && this.#linger.mayEnd(count, this.#proposals.commands)
+    return count > 0 && !this.#isScreening && this.#linger.mayEnd(count, this.#proposals.commands)
   }
 
   tick(): void {
@@ -339,6 +344,14 @@ export class OpenRequests<R> {
     for (let sealed = buffer.next(); sealed !== null; sealed = buffer.next()) {
       if (!this.#leadership.isOurs) {
         if (!buffer.isOrphaned) buffer.failAll()
+        return
+      }
+      const { screen, mayDefer } = this.#machine
+      if (screen !== undefined && mayDefer === true)
+        sealed = buffer.screenNext(screen, this.#raft.applied === this.#raft.lastIndex)
+      else screen?.reset()
+      if (sealed === null) {
+        if (!this.#isScreening) this.#host.schedule()
         return
       }
       // Raft refuses proposals of a leader during a transfer. The batch stays here until the transfer has failed,
@@ -431,6 +444,7 @@ export class OpenRequests<R> {
   /** Leadership changed, and is noted already. `led`: this replica led until now, in `term`. */
   leaderChanged(led: boolean, term: Term): void {
     const { isOurs, isKnown } = this.#leadership
+    this.#machine.screen?.reset()
     this.pops?.leaderChanged()
     this.queries.follower.leaderChanged(isKnown)
     if (led && !isOurs) {
@@ -453,6 +467,7 @@ export class OpenRequests<R> {
     // The mark must not rise when the put-backs fail below.
     this.pops?.leaderChanged()
     this.#alarms?.stop()
+    this.#machine.screen?.reset()
     this.#deposed.stop()
     this.#buffer.failAll()
     this.#reads.failAll('moved')

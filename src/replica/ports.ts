@@ -3,7 +3,7 @@
 // `R` is the state machine's reply. A replica passes replies on and does not read them.
 
 import type { Argv } from '../base/argv.ts'
-import type { ExtentKeeper, ExtentName, PendingFetch } from '../base/extent.ts'
+import type { BatchScreen, ExtentKeeper, ExtentName, PendingFetch } from '../base/extent.ts'
 import type { Grants } from '../base/grant.ts'
 import type { Pop } from '../base/pop.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
@@ -49,6 +49,10 @@ export interface StateMachine<R> {
   resume(most: number): boolean
   /** Neither `begin` nor `resume` should be called now, because they need the disk. A turn follows when that ends. */
   readonly isStalled?: boolean
+  /** Absent: every batch may be proposed at once. */
+  readonly screen?: BatchScreen<R>
+  /** Whether it lacks data that another replica may have. Then no voter may leave. */
+  readonly awaitsRepair?: boolean
   /** `resume` will not be called any more. */
   abandon?(): void
   /** A running hash over everything applied: equal index, equal digest, on every node. */

@@ -8,9 +8,11 @@
 import type { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
 import type { Clock } from '../base/clock.ts'
+import type { BatchScreen } from '../base/extent.ts'
 import type { Grants } from '../base/grant.ts'
+import { rewritePayloadHeader } from '../base/payload.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
-import { ProposalBatch, type SealedBatch } from './batch.ts'
+import { batchWithout, ProposalBatch, type SealedBatch } from './batch.ts'
 import type { Requester } from './ports.ts'
 import { failBatch } from './proposals.ts'
 
@@ -112,6 +114,21 @@ export class ProposalBuffer<R> {
   /** The next batch to propose, or null. It stays here until `proposed` is called. */
   next(): SealedBatch<R> | null {
     return this.#sealed[0] ?? null
+  }
+
+  /** The next batch, without the commands that `screen` refuses, which are answered. Null: it has to wait. */
+  screenNext(screen: BatchScreen<R>, isCaughtUp: boolean): SealedBatch<R> | null {
+    const batch = this.#sealed[0] as SealedBatch<R>
+    // Reads that were served while it waited have seen a later time.
+    rewritePayloadHeader(batch.payload, this.#clock.now(), batch.tags.length)
+    const refusals = screen.check(batch, isCaughtUp)
+    if (refusals === null) return null
+    if (refusals.size === 0) return batch
+    const rest = batchWithout(batch, refusals)
+    this.#sealed[0] = rest
+    this.#sealedBytes -= batch.payload.length - rest.payload.length
+    for (const [i, reply] of refusals) batch.requesters[i]?.answer(batch.tags[i] as number, reply)
+    return rest
   }
 
   /** Raft has taken the batch that `next` returned. */

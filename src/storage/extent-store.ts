@@ -1,7 +1,7 @@
 // The files of a node's extents: extents/SHARD-NAME.ext. Their bytes mean nothing here.
 //
-// A file is written under another name, synced and renamed, so one with its name is complete. SHARD-NAME.suspect beside
-// it says that it was found damaged while an entry was applied.
+// A file is written under another name, synced and renamed, so one with its name is complete. An empty file beside it,
+// a *mark*, tells the next start of its damage.
 //
 // The log's writes share the four threads of the process with these files. So one is written at a time, and two read.
 
@@ -10,12 +10,16 @@ import { getOrMake } from '../base/get-or-make.ts'
 import type { ShardId } from '../base/types.ts'
 import { asDiskError, type Disk, type DiskDone, type DiskFile, removeLeftover } from './disk.ts'
 
-const FILE_NAME = /^(\d+)-(.+)\.(ext|suspect)$/
+const FILE_NAME = /^(\d+)-(.+)\.(ext|suspect|partial)$/
 /** A write of the log waits for at most so much on the same disk. */
 const WRITE_BYTES = 1024 * 1024
 export const READS_MAX = 2
 const NO_BYTES = Buffer.alloc(0)
 const NO_FILES: ReadonlyMap<string, number> = new Map()
+
+/** `suspect`: it was found damaged while an entry was applied. `partial`: it waits for the repair of some blocks. */
+const MARKS = ['suspect', 'partial'] as const
+type Mark = (typeof MARKS)[number]
 
 /** Gets less than was asked for if the file is short, missing or unreadable. */
 type ReadDone = (bytes: Buffer) => void
@@ -28,7 +32,7 @@ export class ExtentStore {
   readonly #directory: string
   /** The sizes of the durable files of each shard, by name. */
   readonly #files = new Map<ShardId, Map<string, number>>()
-  readonly #suspects = new Set<string>()
+  readonly #marks = new Set<string>()
   readonly #reads: (() => void)[] = []
   #reading = 0
   #hasDirectory = false
@@ -43,7 +47,7 @@ export class ExtentStore {
       const [, shard, name = '', kind] = FILE_NAME.exec(entry) ?? []
       if (entry.endsWith('.tmp')) removeLeftover(disk, `${this.#directory}/${entry}`)
       else if (!EXTENT_NAME.test(name)) continue
-      else if (kind === 'suspect') this.#suspects.add(this.#path(Number(shard), name, kind))
+      else if (kind !== 'ext') this.#marks.add(this.#path(Number(shard), name, kind))
       else this.#note(Number(shard), name, this.#use(Number(shard), name, file => file.size()) ?? 0)
     }
     // The last process may have ended between a rename and its sync.
@@ -112,7 +116,7 @@ export class ExtentStore {
 
   remove(shard: ShardId, name: string): void {
     const files = this.#files.get(shard)
-    this.clearSuspicion(shard, name)
+    this.clearMarks(shard, name)
     if (files === undefined || !files.has(name)) return
     this.bytes -= files.get(name) as number
     files.delete(name)
@@ -124,26 +128,27 @@ export class ExtentStore {
     this.#files.delete(shard)
   }
 
-  isSuspect(shard: ShardId, name: string): boolean {
-    return this.#suspects.size > 0 && this.#suspects.has(this.#path(shard, name, 'suspect'))
+  isMarked(shard: ShardId, name: string, mark: Mark): boolean {
+    return this.#marks.size > 0 && this.#marks.has(this.#path(shard, name, mark))
   }
 
-  /** Durable when this returns, unless the disk fails. Then the next start finds the damage in the same way. */
-  suspect(shard: ShardId, name: string): void {
-    const path = this.#path(shard, name, 'suspect')
+  /** `suspect` is durable at once, `partial` with the next file. If the disk fails, a read finds the damage again. */
+  mark(shard: ShardId, name: string, mark: Mark): void {
+    const path = this.#path(shard, name, mark)
+    if (this.#marks.has(path)) return
     try {
       this.#makeDirectory()
       if (!this.#disk.exists(path)) this.#disk.open(path, 'create').close()
-      this.#suspects.add(path)
-      this.#disk.syncDirectory(this.#directory)
+      this.#marks.add(path)
+      if (mark === 'suspect') this.#disk.syncDirectory(this.#directory)
     } catch (error) {
       asDiskError(error)
     }
   }
 
-  clearSuspicion(shard: ShardId, name: string): void {
-    const path = this.#path(shard, name, 'suspect')
-    if (this.#suspects.delete(path)) removeLeftover(this.#disk, path)
+  clearMarks(shard: ShardId, name: string): void {
+    for (const path of MARKS.map(mark => this.#path(shard, name, mark)))
+      if (this.#marks.delete(path)) removeLeftover(this.#disk, path)
   }
 
   #readNext(): void {

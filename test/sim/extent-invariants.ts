@@ -3,7 +3,7 @@
 //   extent-kept       each extent that a state names is durable, in memory, or known to be damaged
 //   snapshot-whole    each that the recorded snapshot names is durable at all times, and sound after a crash
 //   transfer-whole    none is removed while a snapshot that names it is being sent
-//   ack-whole         a replica acknowledges a snapshot only with all its extents
+//   ack-whole         a replica acknowledges a snapshot only with all its extents that a running replica has
 //   bounded           the cache and the unwritten images stay within their bounds
 //   nothing-held      at rest nothing is pinned, held or unwritten
 //   foreseen          commands whose forecasts are exact read next to nothing at once
@@ -202,8 +202,10 @@ export class ExtentInvariants {
     }
     keeper.receive = (from, index, extents, done) =>
       receive(from, index, extents, isWhole => {
-        const needed = isWhole ? extents.filter(each => !(each as Extent).isLostForGood) : []
+        const needed = isWhole ? extents.filter(each => !this.#isExcused(each as Extent)) : []
         if (!this.#damaged.has(host.id)) this.#expectDurable(host, shard, needed, 'ack-whole')
+        // It has taken over the damage of its sender.
+        if (isWhole && needed.length < extents.length) this.damaged(host.id)
         done(isWhole)
       })
     keeper.holdRecorded = () => {
@@ -216,6 +218,12 @@ export class ExtentInvariants {
       }
       return { extents: held.extents, release }
     }
+  }
+
+  /** Whether a repair has failed, and a fault explains that. */
+  #isExcused(extent: Extent | undefined): boolean {
+    if (extent?.isLost !== true) return false
+    return extent.isLostForGood || this.#cluster.machines.some(host => this.mayLack(host))
   }
 
   #manifestOf(shard: ShardId, index: Index): readonly ExtentName[] {
@@ -235,7 +243,7 @@ export class ExtentInvariants {
     this.#expectDurable(host, shard, named.filter(isOnlyOnDisk), 'extent-kept')
     if (this.mayLack(host)) return
     const isSomewhere = ({ name }: ExtentName): boolean =>
-      machine.extents.known.get(name)?.isLostForGood !== true
+      !this.#isExcused(machine.extents.known.get(name))
     const manifest = this.#manifestOf(shard, recorded)
     this.#expectDurable(host, shard, manifest.filter(isSomewhere), 'snapshot-whole')
     for (const sent of transfers)

@@ -118,9 +118,12 @@ export class ExtentScenario extends MoveScenario {
     return this.cluster.machine(node).metrics.counters.get(name)?.value ?? 0
   }
 
-  /** Flips a bit in the first block of `extent`, or in its index. */
-  damage(node: NodeId, extent: Extent, part: 'block' | 'index'): void {
-    this.disk(node).flipBit(this.pathOf(extent), 8 * (part === 'block' ? 80 : extent.size - 10))
+  /** Flips a bit in the header, the first block or the index of `extent`, or removes its end or the whole file. */
+  damage(node: NodeId, extent: Extent, part: 'header' | 'block' | 'index' | 'end' | 'file'): void {
+    const [disk, path] = [this.disk(node), this.pathOf(extent)]
+    if (part === 'file') disk.fail(path)
+    else if (part === 'end') disk.plant(path, disk.bytes(path).subarray(0, extent.size >> 1))
+    else disk.flipBit(path, 8 * { header: 3, block: 80, index: extent.size - 10 }[part])
     this.cluster.extents.damaged(node)
   }
 

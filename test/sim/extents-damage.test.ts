@@ -74,7 +74,7 @@ test('no-good-copy: only the block that is damaged everywhere answers DATALOSS',
   story.end()
 })
 
-test('a script that meets a damaged block ends its node once, which then repairs the file', () => {
+test('a script that meets a damaged block is undone, and runs again after the repair', () => {
   const [story, extent] = stored('suspect')
   story.damage(FOLLOWER, extent, 'block')
   const script = "return redis.call('XDEL', KEYS[1], '14-1')"
@@ -82,7 +82,7 @@ test('a script that meets a damaged block ends its node once, which then repairs
   story.model.splice(13, 1)
   story.pass(100)
   story.end()
-  assert.equal(story.cluster.machine(FOLLOWER).lives, 2)
+  assert.equal(story.cluster.machine(FOLLOWER).lives, 1)
 })
 
 test('a follower that lacks a block which its peers have swept gets a snapshot', () => {
@@ -98,13 +98,15 @@ test('a follower that lacks a block which its peers have swept gets a snapshot',
 
 test('WATCH does not end a leader whose entry waits for a repair', () => {
   const [story, extent] = stored('watch')
-  story.damage(LEADER, extent, 'block')
   let isCut = true
   story.cluster.network.filters.push((_from, _to, envelope) =>
     isCut && envelope.extents ? null : envelope,
   )
   story.line(LEADER).send('XDEL', STREAM, idOf(14))
   story.model.splice(13, 1)
+  const { raft } = story.replica(LEADER, SOURCE)
+  story.until('it is proposed', () => raft.lastIndex > raft.applied)
+  story.damage(LEADER, extent, 'block')
   story.until('the entry waits', () => story.machineAt(LEADER).isStalled)
   story.pass(50)
   story.line(LEADER).send('WATCH', STREAM)

@@ -6,6 +6,7 @@ const KEEPER = 'src/control/extents/replica-extents.ts'
 const EXTENTS = 'src/machine/stream/extents'
 const CRASHES = 'test/sim/extents-crashes.test.ts'
 const DAMAGE = 'test/sim/extents-damage.test.ts'
+const LOST = 'test/sim/extents-lost.test.ts'
 const TRANSFERS = 'test/sim/extents-transfers.test.ts'
 
 function bug(name: string, what: string, tests: string, edit: Planted['edits'][number]): Planted {
@@ -13,6 +14,21 @@ function bug(name: string, what: string, tests: string, edit: Planted['edits'][n
 }
 
 export const extentBugs: readonly Planted[] = [
+  bug(
+    'voter-refuses-damaged-snapshot',
+    'a voter takes no snapshot with a block that no running replica has',
+    LOST,
+    {
+      file: KEEPER,
+      from: 'extent.isLostForGood || excused.has(extent)',
+      to: 'extent.isLostForGood',
+    },
+  ),
+  bug('writes-not-screened', 'a write that needs a lost block gets into the log', LOST, {
+    file: `${EXTENTS}/write-screen.ts`,
+    from: 'return refusals ?? NONE',
+    to: 'return NONE',
+  }),
   bug(
     'target-closes-hidden-keys',
     'the target of a move closes blocks of keys that arrive',

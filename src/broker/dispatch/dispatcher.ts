@@ -416,8 +416,7 @@ export class Dispatcher {
     // Parsing here saves a log entry for wrong arguments. Replicas parse again when they apply the entry.
     const parsed = command.spec.parse?.(argv)
     if (isError(parsed)) return this.#badArguments(command, parsed)
-    const lost = shard.machine.prefetch(command.spec, argv, parsed, this.#context.ports.clock)
-    if (lost !== null) return lost
+    shard.machine.prefetch(command.spec, argv, parsed, this.#context.ports.clock)
     let bounded = command.isScript
       ? this.#context.scripts.proposal(session, command.spec, argv, shard)
       : this.#gate.prepared(command.spec, parsed, argv)

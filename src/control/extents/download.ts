@@ -4,7 +4,7 @@
 import type { Timer } from '../../base/clock.ts'
 import type { Index, Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Extent } from '../../machine/stream/extents/extent.ts'
-import { flawsOf, mended } from '../../machine/stream/extents/extent-file.ts'
+import { flawsOf, INDEX, mended } from '../../machine/stream/extents/extent-file.ts'
 import { type ExtentMessage, encodeMessage, PART_BYTES } from './message.ts'
 import type { ExtentPorts } from './ports.ts'
 
@@ -18,6 +18,10 @@ export type DownloadResult = {
   /** The best file that could be made, and its damaged parts. Null: no copy has a sound index. */
   readonly file: Buffer | null
   readonly flaws: readonly number[]
+  /** Whether it has more than the file on this disk. */
+  readonly isBetter: boolean
+  /** The peers that have sent all that they have of it, and have not removed it. */
+  readonly exhausted: readonly NodeId[]
   /** Whether all other replicas have answered. */
   readonly isFinal: boolean
   /** The newest snapshot for which a peer has removed the file; 0: none has. */
@@ -39,9 +43,18 @@ export class Download {
   readonly #ports: ExtentPorts
   readonly #peers: NodeId[]
   readonly #done: (result: DownloadResult) => void
-  #result: DownloadResult = { file: null, flaws: [], isFinal: true, droppedAt: 0 }
+  #result: DownloadResult = {
+    file: null,
+    flaws: [],
+    isBetter: false,
+    exhausted: [],
+    isFinal: true,
+    droppedAt: 0,
+  }
   /** What has come before a sound index did. */
   #unchecked: Buffer[] = []
+  /** Number of damaged parts of the own file. */
+  #ownFlaws = Infinity
   #copy: Copy | null = null
   #timer: Timer | null = null
   #isOver = false
@@ -63,7 +76,10 @@ export class Download {
   begin(): void {
     const { name, size } = this.extent
     this.#ports.storage.extents.read(this.shard, name, 0, size, bytes => {
-      if (!this.#isOver) this.#add(bytes)
+      if (this.#isOver) return
+      const flaws = flawsOf(this.extent, bytes)
+      if (!flaws.includes(INDEX)) this.#ownFlaws = flaws.length
+      this.#add(bytes)
     })
   }
 
@@ -80,6 +96,7 @@ export class Download {
     copy.heardAt = now
     if (kind === 'absent') {
       this.#result = { ...this.#result, droppedAt: Math.max(this.#result.droppedAt, number) }
+      if (number === 0) this.#noteExhausted(from)
       this.#askNextPeer()
     } else if (!copy.missing.has(number)) return
     else if (kind === 'busy') copy.missing.set(number, now + CHECK_MS)
@@ -87,9 +104,26 @@ export class Download {
       const at = number * PART_BYTES
       copy.missing.delete(number)
       copy.bytes.set(bytes?.subarray(0, copy.bytes.length - at) ?? [], at)
-      if (copy.missing.size === 0) this.#add(copy.bytes)
+      if (copy.missing.size === 0) this.#addCopy(copy)
       else this.#request(copy, now)
     }
+  }
+
+  #noteExhausted(peer: NodeId): void {
+    this.#result = { ...this.#result, exhausted: [...this.#result.exhausted, peer] }
+  }
+
+  /** A peer sends its file unchecked, so it may not know of the damage. */
+  #addCopy({ peer, bytes }: Copy): void {
+    const { shard, extent } = this
+    if (flawsOf(extent, bytes).length === 0) {
+      this.#result = { ...this.#result, file: bytes, flaws: [], isBetter: true }
+      this.#end()
+      return
+    }
+    this.#ports.send(peer, encodeMessage({ kind: 'damaged', shard, name: extent.name, number: 0 }))
+    this.#noteExhausted(peer)
+    this.#add(bytes)
   }
 
   #add(bytes: Buffer): void {
@@ -98,8 +132,10 @@ export class Download {
     const copies = [bytes, ...this.#unchecked, ...(best === null ? [] : [best])]
     const file = mended(extent, copies)
     this.#unchecked = file === null ? copies : []
-    this.#result = { ...this.#result, file, flaws: file === null ? [] : flawsOf(extent, file) }
-    if (file !== null && this.#result.flaws.length === 0) this.#end()
+    const flaws = file === null ? [INDEX] : flawsOf(extent, file)
+    const isBetter = file !== null && flaws.length < this.#ownFlaws
+    this.#result = { ...this.#result, file, flaws, isBetter }
+    if (flaws.length === 0) this.#end()
     else this.#askNextPeer()
   }
 

@@ -1,6 +1,7 @@
 // Gets the extents that replicas on this node lack or have damaged, a few at a time. Those that commands wait for go
 // first. One that no peer has is tried again, less and less often.
 
+import type { Timer } from '../../base/clock.ts'
 import type { Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Extent } from '../../machine/stream/extents/extent.ts'
 import { Download, type DownloadResult } from './download.ts'
@@ -19,7 +20,7 @@ export interface RepairClient {
   downloaded(extent: Extent, result: DownloadResult): void
 }
 
-type Wanted = { readonly client: RepairClient; failures: number }
+type Wanted = { readonly client: RepairClient; failures: number; timer?: Timer }
 
 export class ExtentRepairs {
   readonly #ports: ExtentPorts
@@ -60,7 +61,10 @@ export class ExtentRepairs {
 
   /** A peer has come up, which may have what the others lack. */
   retryAll(): void {
-    for (const extent of this.#wanted.keys()) this.#retry(extent)
+    for (const [extent, wanted] of this.#wanted) {
+      wanted.failures = 0
+      this.#retry(extent)
+    }
   }
 
   receive(from: NodeId, message: ExtentMessage): void {
@@ -88,7 +92,8 @@ export class ExtentRepairs {
       client.downloaded(extent, result)
       schedule()
       if (this.#wanted.get(extent) !== wanted) return
-      clock.after(Math.min(RETRY_MS * 2 ** wanted.failures, RETRY_MS_MAX), () =>
+      wanted.timer?.cancel()
+      wanted.timer = clock.after(Math.min(RETRY_MS * 2 ** wanted.failures, RETRY_MS_MAX), () =>
         this.#retry(extent),
       )
       wanted.failures += 1

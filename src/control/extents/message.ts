@@ -18,8 +18,9 @@ const HEAD_BYTES = 64
  * - `part`: has what the sender's disk returns for it. Only the receiver checks that.
  * - `busy`: the part must be asked for again later.
  * - `absent`: the sender has no such file. If it has removed it, `number` is the index of its snapshot, else 0.
+ * - `damaged`: the copy that the receiver has sent is not sound. Builds that do not know this kind ignore it.
  */
-const KINDS = ['request', 'part', 'busy', 'absent'] as const
+const KINDS = ['request', 'part', 'busy', 'absent', 'damaged'] as const
 
 export type ExtentMessage = {
   readonly kind: (typeof KINDS)[number]

@@ -31,6 +31,8 @@ const UNWRITTEN_TO_APPLY = 8
 const USUAL_EXTENT_BYTES = 4 * MiB
 /** Parts that are being read for peers. */
 const SERVED_MAX = 16
+/** So many replicas hardly ever lose the same block. */
+const SAFE_COPIES = 3
 const REVIEW_MS: Ms = 2_000
 /** Files that no stream needs wait for a snapshot. It is taken for them when they have this many extents' bytes. */
 const DROPPED_EXTENTS_MIN = 4
@@ -101,6 +103,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     machine.extents.cache = this.cache
     machine.extents.files = extents
     machine.keeper = extents
+    machine.screen.hasFewCopies = () => this.#hasFewCopies(shard)
     machine.lacksDisk = () => machine.extents.known.size > 0 && this.#hasFullVoter(shard)
     this.#byTable.set(machine.extents, extents)
   }
@@ -156,7 +159,33 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
         : [
             `extent ${first.extent.name} of shard ${first.shard}${more} has entries that are damaged on all replicas: see docs/recovery.md`,
           ]),
+      ...[...this.#hosted.values()].flatMap(({ extents }) => this.#awaitedBy(extents) ?? []),
     ]
+  }
+
+  /** Number of extents that streams need, and whose repair has failed. */
+  get unrepaired(): number {
+    const damaged = [...this.#hosted.values()].flatMap(({ shard }) =>
+      shard.machine.damagedExtents(),
+    )
+    return damaged.filter(({ isLost }) => isLost).length
+  }
+
+  /** Whether the replica of `shard` lacks a block that another one may have. */
+  awaitsRepair(shard: ShardId): boolean {
+    return this.#hosted.get(shard)?.shard.machine.awaitsRepair === true
+  }
+
+  #awaitedBy(extents: ReplicaExtents): string | null {
+    const { machine, shard } = extents
+    const [first, ...rest] = machine
+      .damagedExtents()
+      .filter(each => each.isLost && !each.isLostForGood)
+    if (first === undefined) return null
+    const more = rest.length > 0 ? `, like ${rest.length} more,` : ''
+    const down = extents.peers().filter(node => !this.#ports.isUp(node))
+    const cure = down.length > 0 ? `start n${down.join(' and n')}, or see` : 'see'
+    return `extent ${first.name} of shard ${shard}${more} is damaged here, and no replica that is up has a sound copy: ${cure} docs/recovery.md`
   }
 
   /** Runs at the end of every turn. */
@@ -190,8 +219,15 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   receive(from: NodeId, messages: readonly Uint8Array[]): void {
     for (const message of messages.map(decodeMessage)) {
       if (message?.kind === 'request') this.#serve(from, message)
+      else if (message?.kind === 'damaged') this.#check(message)
       else if (message !== null) this.repairs.receive(from, message)
     }
+  }
+
+  #check({ shard, name }: ExtentMessage): void {
+    const extents = this.#hosted.get(shard)?.extents
+    const extent = extents?.table.known.get(name)
+    if (extent !== undefined) extents?.check(extent)
   }
 
   #serve(peer: NodeId, { shard, name, number }: ExtentMessage): void {
@@ -237,6 +273,12 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
         this.#load()
       })
     }
+  }
+
+  #hasFewCopies(shard: ShardId): boolean {
+    const { map, isUp, self } = this.#ports
+    const voters = map().shard(shard)?.voters ?? []
+    return voters.filter(node => node === self || isUp(node)).length < SAFE_COPIES
   }
 
   #hasUnwritten(extents: number): boolean {

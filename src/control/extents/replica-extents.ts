@@ -14,7 +14,7 @@ import { nodeOf } from '../../base/replica-id.ts'
 import { type Index, NO_NODE, type NodeId, type ShardId } from '../../base/types.ts'
 import type { Machine } from '../../machine/machine.ts'
 import type { Extent } from '../../machine/stream/extents/extent.ts'
-import { INDEX } from '../../machine/stream/extents/extent-file.ts'
+import { HEADER, INDEX } from '../../machine/stream/extents/extent-file.ts'
 import type { ExtentFiles, ExtentTable } from '../../machine/stream/extents/extent-table.ts'
 import type { ExtentStore } from '../../storage/extent-store.ts'
 import type { DownloadResult } from './download.ts'
@@ -34,6 +34,8 @@ type Arrival = Waiting<(isWhole: boolean) => void> & {
   readonly from: NodeId
   /** Those that only this snapshot needs. */
   readonly asked: Set<Extent>
+  /** Those that it does without for now, because no replica that is up has them whole. */
+  readonly excused: Set<Extent>
 }
 
 export type SharedParts = {
@@ -79,12 +81,14 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     this.recordedIndex = this.#indexInLog
     this.#recorded = { extents: this.machine.namedExtents(), serial: table.serial }
     for (const extent of this.#recorded.extents) {
-      if (store.isSuspect(shard, extent.name)) table.suspects.add(extent)
+      if (store.isMarked(shard, extent.name, 'suspect')) table.suspects.add(extent)
       if (table.suspects.has(extent) || !this.#hasFile(extent)) table.noteFlaws(extent, [INDEX])
+      else if (!this.#hasWhole(extent)) this.check(extent)
     }
     // The log has the entries of the others, so its replay writes them again.
     for (const name of store.filesOf(shard).keys())
-      if (store.isSuspect(shard, name) && !table.known.has(name)) store.remove(shard, name)
+      if (store.isMarked(shard, name, 'suspect') && !table.known.has(name))
+        store.remove(shard, name)
   }
 
   /** The replica has left this node. Its files go when that is durable. */
@@ -110,7 +114,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
 
   added(extent: Extent): void {
     // A replay closes the same extents again.
-    if (extent.flaws === null && this.#hasFile(extent)) extent.image = null
+    if (extent.flaws === null && this.#hasWhole(extent)) extent.image = null
     else this.#write(extent, extent.image as Buffer)
   }
 
@@ -123,7 +127,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   }
 
   failed({ name }: Extent): void {
-    this.#store.suspect(this.shard, name)
+    this.#store.mark(this.shard, name, 'suspect')
   }
 
   isBacklogged(): boolean {
@@ -163,7 +167,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     const all = extents as readonly Extent[]
     const lacking = all.filter(each => each.image === null && !this.#hasFile(each))
     const asked = new Set(lacking.filter(({ flaws }) => flaws === null))
-    const arrival = { from, left: all.toReversed(), asked, done }
+    const arrival = { from, left: all.toReversed(), asked, excused: new Set<Extent>(), done }
     this.#arrival = arrival
     if (!this.#makeRoom(sizeOfAll(lacking), all)) {
       this.#endArrival()
@@ -171,6 +175,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
       return () => {}
     }
     for (const extent of lacking) extent.flaws = new Set([INDEX])
+    for (const extent of all) if (!this.#hasWhole(extent)) this.check(extent)
     for (const extent of all.filter(({ flaws }) => flaws !== null)) {
       Object.assign(extent, { isLost: false, isLostForGood: false })
       this.#parts.repairs.cancel(extent)
@@ -201,15 +206,21 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     done(left.length > 0 ? writer.failure : null)
   }
 
-  /** An acknowledgement counts as a copy of the data. Only what all replicas have lost may be absent from it. */
-  #checkArrival({ left, done }: Arrival): void {
+  /**
+   * A voter may lack what the sender lacks, because the shard may need it for a majority. A new replica takes the
+   * place of one that may have the last sound copy, so it may lack only what all have lost.
+   */
+  #checkArrival({ left, asked, excused, done }: Arrival): void {
     const { writer } = this.#parts
+    const mayLack = (extent: Extent): boolean => extent.isLostForGood || excused.has(extent)
     const isHere = (extent: Extent): boolean =>
-      !writer.has(extent) && (extent.flaws === null || extent.isLostForGood)
+      !writer.has(extent) && (extent.flaws === null || mayLack(extent))
     while (left.length > 0 && isHere(left.at(-1) as Extent)) left.pop()
     const next = left.at(-1)
-    const hasFailed = writer.failure !== null || (next?.isLost === true && !next.isLostForGood)
+    const hasFailed = writer.failure !== null || (next?.isLost === true && !mayLack(next))
     if (next !== undefined && !hasFailed) return
+    // Their repairs go on.
+    if (next === undefined) asked.clear()
     this.#endArrival()
     done(next === undefined)
   }
@@ -218,7 +229,8 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     for (const extent of this.#arrival?.asked ?? []) {
       if (extent.isLostForGood) continue
       this.#parts.repairs.cancel(extent)
-      Object.assign(extent, { flaws: null, isLost: false })
+      this.#parts.writer.cancel(extent)
+      this.table.noteSound(extent)
     }
     this.#arrival = null
   }
@@ -251,13 +263,15 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   // ── for repairs ─────────────────────────────────────────────────────────────
 
   peers(): readonly NodeId[] {
-    const { map, self } = this.#ports
+    const { map, self, isUp } = this.#ports
+    const isGone = (node: NodeId): boolean => map().nodes.get(node)?.state === 'lost' && !isUp(node)
     const { voters = [], learners = [] } = map().shard(this.shard)?.members ?? {}
     const peers = new Set([this.#arrival?.from ?? NO_NODE, ...[...voters, ...learners].map(nodeOf)])
-    return [...peers].filter(node => node !== self && node !== NO_NODE)
+    return [...peers].filter(node => node !== self && node !== NO_NODE && !isGone(node))
   }
 
-  downloaded(extent: Extent, { file, flaws, isFinal, droppedAt }: DownloadResult): void {
+  downloaded(extent: Extent, result: DownloadResult): void {
+    const { file, flaws, isBetter, exhausted, isFinal, droppedAt } = result
     const { shard } = this
     const { logger } = this.#ports
     if (file !== null && flaws.length === 0) {
@@ -268,19 +282,41 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
       return
     }
     const isLostForGood = isFinal && droppedAt === 0
+    const fields = { shard, extent: extent.name }
     if (isLostForGood && !extent.isLostForGood)
-      logger.error({ shard, extent: extent.name }, 'an extent is damaged on all replicas')
+      logger.error(fields, 'an extent is damaged on all replicas')
+    else if (!extent.isLost)
+      logger.warn(
+        fields,
+        'an extent cannot be repaired yet: no replica that is up has a sound copy',
+      )
+    // A restart could not repeat the entries that have read it.
+    if (!extent.isLost && this.#arrival === null) this.#ports.wantSnapshot(shard)
     Object.assign(extent, { isLost: true, isLostForGood })
-    this.table.unrepaired.add(extent)
+    this.table.damaged.add(extent)
     this.droppedAt.set(extent, droppedAt)
-    const had = extent.flaws
-    if (file === null || (had !== null && !had.has(INDEX) && had.size <= flaws.length)) return
-    // The sound blocks can be read, although others are lost.
-    const done = (): void => {
-      extent.flaws = new Set(flaws)
-      this.table.cache.forget(extent)
+    const arrival = this.#arrival
+    if (arrival !== null && exhausted.includes(arrival.from) && this.#isVoter)
+      arrival.excused.add(extent)
+    if (file === null) {
+      this.table.replaceFlaws(extent, flaws)
+      return
     }
-    this.#parts.writer.add({ shard, extent, bytes: file, done })
+    // The sound blocks can be read, although others are lost.
+    const done = (): void => this.table.replaceFlaws(extent, flaws)
+    this.#store.mark(shard, extent.name, 'partial')
+    if (isBetter) this.#parts.writer.add({ shard, extent, bytes: file, done })
+    else done()
+  }
+
+  /** Has the file checked, and repaired if need be. Commands read it meanwhile. */
+  check(extent: Extent): void {
+    if (extent.flaws === null) this.table.noteFlaws(extent, [HEADER])
+  }
+
+  get #isVoter(): boolean {
+    const { map, self } = this.#ports
+    return map().shard(this.shard)?.voters.includes(self) === true
   }
 
   /** Commands read the image until the file is durable. */
@@ -291,7 +327,7 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     this.#arrival?.asked.delete(extent)
     const done = (): void => {
       extent.image = null
-      this.#store.clearSuspicion(this.shard, extent.name)
+      this.#store.clearMarks(this.shard, extent.name)
     }
     this.#parts.writer.add({ shard: this.shard, extent, bytes: image, done })
   }
@@ -350,6 +386,10 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     this.#parts.writer.cancel(extent)
     this.#parts.repairs.cancel(extent)
     this.table.forget(extent)
+  }
+
+  #hasWhole(extent: Extent): boolean {
+    return this.#hasFile(extent) && !this.#store.isMarked(this.shard, extent.name, 'partial')
   }
 
   #hasFile({ name, size }: Extent): boolean {

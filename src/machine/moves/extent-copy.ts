@@ -46,7 +46,7 @@ export class ExtentCopy {
   /** Why the copy cannot end; null: it may. */
   get failure(): string | null {
     const { lost } = this.#fetch
-    if (lost !== null) return `extent ${lost.name} is damaged on all replicas`
+    if (lost !== null) return `extent ${lost.name} is damaged on all replicas that are up`
     return this.#vainRounds > VAIN_ROUNDS_MAX
       ? 'its streams grow faster than they are copied'
       : null

@@ -17,6 +17,11 @@ export class PausedScript extends PausedCommand<Reply> {
     this.#end = end
   }
 
+  /** See `UndoableRun.repair`. */
+  get repair(): UndoableRun['repair'] {
+    return this.#run.repair
+  }
+
   /**
    * Runs it for a few milliseconds.
    *
@@ -24,7 +29,7 @@ export class PausedScript extends PausedCommand<Reply> {
    * @returns whether it has ended
    */
   resume(isUrgent: boolean): boolean {
-    if (!isUrgent && this.#run.mustWait) return false
+    if (!isUrgent && (this.#run.mustWait || this.repair?.isReady === false)) return false
     const slice = this.#slices.next()
     return slice.done === true && this.end(this.#end(slice.value))
   }

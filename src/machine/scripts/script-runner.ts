@@ -12,6 +12,7 @@ import { parseShebang, type ScriptFlag } from '../lua/shebang.ts'
 import { diskFull, outOfMemory } from '../replies/refusals.ts'
 import { type ErrorReply, fail, OK, type Reply } from '../replies/reply.ts'
 import { ReplyRoom, replyBytes } from '../replies/reply-room.ts'
+import { AddedMemory } from './added-memory.ts'
 import { calleeFlags, scriptIdOf } from './callee.ts'
 import {
   flushScripts,
@@ -157,6 +158,28 @@ export class ScriptRunner {
     const script = { sha: scriptIdOf(run.key(WORD.SHA)), text: run.bytes(WORD.TEXT) }
     const call = { script, run, at: { ...at, room: this.#room } }
     return this.#run(call, { hasClient: true, removal: null }, mayPause, () => {})
+  }
+
+  /**
+   * Does a run that the caller will undo, as far as a first try gets.
+   *
+   * @param known the shard's scripts
+   * @returns its work; Infinity: it has not come to its end
+   */
+  rehearse(run: Argv, at: ApplyContext, known: ScriptTable): number {
+    const sha = scriptIdOf(run.key(WORD.SHA))
+    if ((termsOf(run) & TERMS.HAS_TEXT) !== 0) this.table.keep({ sha, text: run.bytes(WORD.TEXT) })
+    const script = known.find(sha) ?? this.table.find(sha)
+    if (script === null) return 0
+    const kept = { ...at, kept: true, blocks: false, room: this.#room, taking: this.#taking }
+    const conditions = this.#conditionsOf({ script, run, at }, { hasClient: false, removal: null })
+    if (isError(conditions)) return 0
+    const limits = limitsOf(run)
+    const memory = new AddedMemory(limits.memoryBytes)
+    written.begin()
+    const calls = new ScriptCalls(this.#runner, kept, conditions, written, memory)
+    const outcome = this.#ports.engine.attempt(script, inputOf(run), calls, limits)
+    return outcome?.isStopped === false ? outcome.work : Infinity
   }
 
   /** @param done is called when the run has ended, or was refused */

@@ -13,6 +13,8 @@ import type { ScriptInput } from '../lua/interpreter.ts'
 import { FIRST_TRY_WORK, type RunLimits } from '../lua/limits.ts'
 import { fail, type Reply } from '../replies/reply.ts'
 import type { Micros } from '../replies/time-reply.ts'
+import { Unreadable } from '../stream/extents/extent-table.ts'
+import { Fetch } from '../stream/extents/fetch.ts'
 import { Savepoint } from '../undo/savepoint.ts'
 import { AddedMemory } from './added-memory.ts'
 import { BufferedObserver } from './buffered-observer.ts'
@@ -44,6 +46,8 @@ type Marks = {
 const sharedChecksum = new WriteChecksum()
 
 export class UndoableRun {
+  /** It has met a damaged block and is undone. It begins again when this is ready. */
+  repair: Fetch | null = null
   readonly #runner: CommandRunner
   readonly #ports: ScriptPorts
   readonly #script: Script
@@ -96,16 +100,48 @@ export class UndoableRun {
     // An undo ends the copy of a moving slot.
     if (longRuns.isKnown(this.#name) || this.#isMoving) return null
     const calls = this.#begin()
-    const outcome = engine.attempt(this.#script, this.#input, calls, this.#limits)
+    let outcome: ScriptOutcome | null = null
+    try {
+      outcome = engine.attempt(this.#script, this.#input, calls, this.#limits)
+    } catch (error) {
+      // `rest` meets the same block, and waits for it.
+      if (!(error instanceof Unreadable)) throw error
+    }
     if (outcome?.isStopped === false) return this.#commit(outcome, calls)
     this.#stop = outcome
     return null
   }
 
   *rest(): Sliced<EndedRun> {
-    const { engine, longRuns } = this.#ports
     if (this.#isBegun) yield* this.#undo()
     if (this.#stop !== null) return stopped(this.#stop)
+    for (;;) {
+      try {
+        return yield* this.#runInSlices()
+      } catch (error) {
+        // An undo that has failed cannot be repeated.
+        if (!(error instanceof Unreadable) || !this.#isBegun) throw error
+        yield* this.#awaitRepair(error)
+      }
+    }
+  }
+
+  *#awaitRepair(damage: Unreadable): Sliced {
+    const { cache } = this.#runner.keyspace.shared.extents
+    const repair = new Fetch(cache, true)
+    repair.addFlawed(damage.extent, damage.range)
+    if (!repair.isLacking) throw damage
+    yield* this.#undo()
+    this.#ports.longRuns.end(this)
+    this.repair = repair
+    yield
+    this.repair = null
+    // The caller cannot wait.
+    if (!repair.isReady) throw damage
+  }
+
+  *#runInSlices(): Sliced<EndedRun> {
+    const { engine, longRuns } = this.#ports
     longRuns.hold(this, 0)
     yield
     this.#checksum = new WriteChecksum()
@@ -161,6 +197,7 @@ export class UndoableRun {
     const { shared } = runner.keyspace
     const { digest, seed, scriptTime, granted } = this.#marks
     const savepoint = this.#savepoint
+    this.#isBegun = false
     this.#savepoint = null
     shared.heldEvents = null
     this.#observer?.rewind()

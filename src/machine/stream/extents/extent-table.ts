@@ -53,10 +53,6 @@ export class Unreadable extends Error {
   }
 }
 
-const nearDamage = fail(
-  'TRYAGAIN entries near these are damaged on disk, and the node is finding out which',
-)
-
 /** Ends an attempt. It is no Error, because a stack trace would cost more than the attempt. */
 const LACKING = Symbol('lacking')
 const NO_BYTES = Buffer.alloc(0)
@@ -75,8 +71,8 @@ export class ExtentTable implements ExtentOwner {
   readonly holds = new Set<readonly Extent[]>()
   /** Damaged ones that have ended the process while an entry was applied. None is applied until they are repaired. */
   readonly suspects = new Set<Extent>()
-  /** Those whose repair has failed. */
-  readonly unrepaired = new Set<Extent>()
+  /** Those that were found damaged, until they are whole again. */
+  readonly damaged = new Set<Extent>()
   /** The attempt that is under way. */
   #fetch: Fetch | null = null
 
@@ -124,9 +120,18 @@ export class ExtentTable implements ExtentOwner {
   noteFlaws(extent: Extent, flaws: readonly number[]): void {
     if (this.known.get(extent.name) !== extent || extent.image !== null) return
     const isNews = extent.flaws === null
+    this.damaged.add(extent)
     extent.flaws ??= new Set()
     for (const flaw of flaws) extent.flaws.add(flaw)
     this.files?.damaged(extent, isNews)
+  }
+
+  /** A repair has left exactly `flaws`. Commands that wait for the extent try again. */
+  replaceFlaws(extent: Extent, flaws: readonly number[]): void {
+    const had = extent.flaws
+    if (had?.size === flaws.length && flaws.every(flaw => had.has(flaw))) return
+    extent.flaws = new Set(flaws)
+    this.cache.forget(extent)
   }
 
   noteAwaited(extent: Extent): void {
@@ -134,7 +139,7 @@ export class ExtentTable implements ExtentOwner {
   }
 
   noteSound(extent: Extent): void {
-    this.unrepaired.delete(extent)
+    this.damaged.delete(extent)
     extent.flaws = null
     extent.keptIndex = null
     extent.isLost = false
@@ -164,18 +169,6 @@ export class ExtentTable implements ExtentOwner {
     const { isLacking } = fetch
     fetch.releaseAsHints()
     return isLacking ? otherwise : (result as T)
-  }
-
-  /** Begins to load what `forecast` asks for. @returns the refusal if it asks for something that is lost */
-  prefetch(forecast: () => void): ErrorReply | null {
-    const fetch = new Fetch(this.cache, true)
-    this.#try(fetch, forecast)
-    if (fetch.isEmpty) return null
-    const { lost, isInDoubt } = fetch
-    const doubt = isInDoubt ? nearDamage : null
-    const refusal = lost === null ? doubt : new Unreadable(lost, fetch.rangeOf(lost)).reply
-    fetch.releaseAsHints()
-    return refusal
   }
 
   #try<T>(fetch: Fetch, read: () => T): T | undefined {
@@ -276,7 +269,6 @@ export class ExtentTable implements ExtentOwner {
     this.#fetch?.addFlawed(extent, range)
     if (this.#fetch?.isLacking === true) throw LACKING
     this.noteAwaited(extent)
-    if (this.isInEntry && this.#fetch === null) this.files?.failed(extent)
     throw new Unreadable(extent, range)
   }
 }

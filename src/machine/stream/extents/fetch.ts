@@ -3,7 +3,13 @@
 import { PendingFetch } from '../../../base/extent.ts'
 import type { Extent, IdRange } from './extent.ts'
 import type { ExtentCache, Piece } from './extent-cache.ts'
-import { INDEX } from './extent-file.ts'
+
+type Flawed = {
+  readonly extent: Extent
+  readonly range: IdRange | null
+  /** The extent gets another set when a repair has brought some of its blocks. */
+  readonly flaws: Extent['flaws']
+}
 
 export class Fetch extends PendingFetch {
   /** It is for an entry of the log, which all later ones wait for, and which cannot do without a lost block. */
@@ -14,7 +20,7 @@ export class Fetch extends PendingFetch {
   readonly #pinned = new Set<Piece>()
   /** As of the last attempt: the pieces that were not loaded, and the extents that were damaged where it reads. */
   #missing: Piece[] = []
-  #flawed: { readonly extent: Extent; readonly range: IdRange | null }[] = []
+  #flawed: Flawed[] = []
 
   constructor(cache: ExtentCache, isUrgent: boolean) {
     super()
@@ -31,12 +37,19 @@ export class Fetch extends PendingFetch {
     return this.#missing.length > 0 || this.#flawed.length > 0
   }
 
+  get pinnedBytes(): number {
+    return [...this.#pinned].reduce((sum, { length }) => sum + length, 0)
+  }
+
   get isLoading(): boolean {
     return this.#missing.some(piece => piece.isAwaited)
   }
 
   get isReady(): boolean {
-    return !this.isLoading && !this.#flawed.some(({ extent }) => this.#awaits(extent))
+    return (
+      !this.isLoading &&
+      !this.#flawed.some(({ extent, flaws }) => extent.flaws === flaws && this.#awaits(extent))
+    )
   }
 
   /** The next piece to load for it. */
@@ -47,11 +60,6 @@ export class Fetch extends PendingFetch {
   /** The extent that it waits for although no replica could repair it. */
   get lost(): Extent | null {
     return this.#flawed.find(({ extent }) => extent.isLost)?.extent ?? null
-  }
-
-  /** Whether it lacks the index that would tell if it needs a lost block. */
-  get isInDoubt(): boolean {
-    return this.#missing.some(({ extent, number }) => extent.isLost && number === INDEX)
   }
 
   /** The entries of the first damaged block that it reads of `extent`; null: not known. */
@@ -76,7 +84,7 @@ export class Fetch extends PendingFetch {
   /** The command reads a damaged part of `extent`. */
   addFlawed(extent: Extent, range: IdRange | null): void {
     if (!this.#awaits(extent) || this.#flawed.some(each => each.extent === extent)) return
-    this.#flawed.push({ extent, range })
+    this.#flawed.push({ extent, range, flaws: extent.flaws })
     extent.owner.noteAwaited(extent)
   }
 

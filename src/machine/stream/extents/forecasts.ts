@@ -40,13 +40,27 @@ function foreseeRemoval(stream: Stream, id: StreamId): void {
   else foreseeEntry(stream, id)
 }
 
+/** Where a command's list of IDs begins. */
+function firstIdWord(argv: Argv): number {
+  if (argv.is(0, 'XDEL')) return 2
+  if (argv.is(0, 'XACK')) return 3
+  if (argv.is(0, 'XCLAIM')) return 5
+  let i = 2
+  while (i < argv.count && !argv.is(i, 'IDS')) i += 1
+  return i + 2
+}
+
 /** For a command on the stream in word 1 that reads the entries that it names. */
 export function forecastIds(state: Keyspace, argv: Argv, { now }: Forecasting): void {
   const stream = storedAt(state, argv.key(1))
   if (stream === null) return
+  const first = firstIdWord(argv)
+  let isInList = false
   for (let i = 2; i < Math.min(argv.count, IDS_MAX); i += 1) {
-    // Counts and times would pass for IDs too.
-    const id = argv.bytes(i).includes('-') ? parseId(argv, i) : null
+    // Outside the list, counts and times would pass for IDs too.
+    const id: StreamId | null =
+      isInList || i === first || argv.bytes(i).includes('-') ? parseId(argv, i) : null
+    isInList = id !== null && i >= first
     if (id !== null) foreseeRemoval(stream, id)
   }
   foreseeStandingTrim(stream, now)

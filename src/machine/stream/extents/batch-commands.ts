@@ -1,0 +1,45 @@
+// Goes through the commands of a batch that is not proposed yet.
+
+import { Argv } from '../../../base/argv.ts'
+import { parseMarked } from '../../../base/database.ts'
+import { readTransaction, TRANSACTION_MARK } from '../../../base/transaction.ts'
+import { type CommandSpec, isError } from '../../command.ts'
+import { machineTable } from '../../commands/table.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import { keysOf } from '../../keys-of.ts'
+import { runScript } from '../../scripts/commands/scripts.ts'
+import { keyCountOf, WORD } from '../../scripts/script-run.ts'
+import type { Stream } from '../stream.ts'
+import { storedAt } from './forecasts.ts'
+
+const argv = new Argv()
+
+/** Visits the command at `start`, or each one of the transaction there, but no step of a move or a load. */
+export function visitCommands(
+  payload: Buffer,
+  start: number,
+  visit: (spec: CommandSpec, argv: Argv) => void,
+): void {
+  const head = payload[start] === TRANSACTION_MARK ? readTransaction(payload, start) : null
+  let at = head?.start ?? start
+  for (let left = head?.count ?? 1; left > 0; left -= 1) {
+    at = parseMarked(argv, payload, at, payload.length)
+    const spec = machineTable.find(argv)
+    if (!isError(spec)) visit(spec, argv)
+  }
+}
+
+/** Whether the command may read blocks that no forecast names. */
+export function readsUnforeseen(spec: CommandSpec): boolean {
+  if (spec.query === undefined) return spec === runScript
+  return spec.group === 'stream' || spec.name === 'dump'
+}
+
+/** The streams with extents among the keys of a command. */
+export function storedStreamsOf(keyspace: Keyspace, spec: CommandSpec, command: Argv): Stream[] {
+  const words =
+    spec === runScript
+      ? Array.from({ length: keyCountOf(command) }, (_, i) => WORD.KEYS + i)
+      : keysOf(spec, command)
+  return words.flatMap(word => storedAt(keyspace, command.key(word)) ?? [])
+}
