@@ -5,6 +5,7 @@
 
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
+import { cgroupMemory } from './cgroup.ts'
 
 /** Share of the node's memory for the heap. The rest is for code, buffers, and fragmentation. */
 const HEAP_SHARE = 0.8
@@ -31,11 +32,11 @@ const YOUNG_FLAG = '--max-semi-space-size=8'
 const PHASE_FLAGS = process.versions.v8.startsWith('13.6.') ? ['--no-separate-gc-phases'] : []
 const HEAP_FLAG = /--max[-_](old[-_]space|heap)[-_]size/
 
-/** Bytes of the machine or, if that is less, of the container that this process is in. */
+/** Bytes of the machine or, if that is less, of the container or slice that this process is in. */
 export function machineMemory(): number {
   // Without a limit the system reports 0 or a number above the total memory.
   const limit = process.constrainedMemory()
-  return limit > 0 ? Math.min(limit, totalmem()) : totalmem()
+  return Math.min(limit || Infinity, cgroupMemory(), totalmem())
 }
 
 /**
