@@ -26,6 +26,7 @@ export type HealthPorts = {
   readonly slowApplies: Pick<SlowApplyLogger, 'sentences'>
   /** Absent: the node has none. */
   readonly extents?: { readonly obstacle: string | null; readonly warnings: readonly string[] }
+  readonly networkWarnings?: () => readonly string[]
   /** The node does not know its users, and lets nobody in. */
   readonly lacksUsers: () => boolean
   /** The clients that are served without a password. */
@@ -112,6 +113,7 @@ export class Health {
       ...this.#leaderless,
       ...slowApplies.sentences,
       ...(this.#ports.extents?.warnings ?? []),
+      ...(this.#ports.networkWarnings?.() ?? []),
       ...this.#access,
       ...(notice === null ? [] : [notice]),
     ]

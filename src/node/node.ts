@@ -437,6 +437,7 @@ export class Node {
       conditions: this.#conditions,
       slowApplies,
       extents: this.extents,
+      networkWarnings: () => this.#network?.warnings ?? [],
       lacksUsers: () => this.broker.access.isLoading,
       openTo: () => this.broker.access.openTo,
       isExposed: exposedAddress(this.#config) !== null,

@@ -56,6 +56,8 @@ export interface StateMachine<R> {
   settling?(requesters: readonly unknown[]): void
   /** Neither `begin` nor `resume` should be called now, because they need the disk. A turn follows when that ends. */
   readonly isStalled?: boolean
+  /** Whether a restart would repeat long work that has changed nothing. */
+  readonly wantsSnapshot?: boolean
   /** Absent: every batch may be proposed at once. */
   readonly screen?: BatchScreen<R>
   /** Whether it lacks data that another replica may have. Then no voter may leave. */
@@ -365,6 +367,8 @@ export interface Network {
   part?(peer: NodeId, reason: string): void
   /** The peers or their addresses have changed: makes and closes links accordingly. */
   follow?(): void
+  /** Problems that operators should know of, one sentence each. */
+  readonly warnings?: readonly string[]
 }
 
 /** What the network tells the turn. The calls leave work for the next turn, except as loop/channels.ts says. */

@@ -12,6 +12,7 @@ import type { PeerAuth, PeerName } from './auth.ts'
 import type { PeerRequest } from './exchange.ts'
 import { decodeFrame, type PeerFrame } from './frames.ts'
 import { InboundStream } from './inbound-stream.ts'
+import { resolver } from './resolver.ts'
 
 export type DialerEvents = {
   /** The peer accepted this node. @returns why this node refuses the peer, or null */
@@ -125,6 +126,7 @@ export class Dialer {
     const auth = this.#isPlain ? null : this.#options.auth
     const closedByPeer = isUsual && performance.now() - this.#heardAt < HEARD_MS
     let isConnected = false
+    let isWelcomed = false
     const silence = setTimeout(() => {
       if (closedByPeer) this.#events.gone()
     }, SILENCE_MS)
@@ -143,10 +145,13 @@ export class Dialer {
           if (this.#inbound === inbound) this.#later(WELCOME_MS, () => inbound.close(NO_ANSWER))
         },
         message: bytes => {
-          if (this.#inbound === inbound) this.#receive(bytes)
+          if (this.#inbound !== inbound) return
+          this.#receive(bytes)
+          isWelcomed = this.#welcomed
         },
         ended: error => {
           settle()
+          if (!isWelcomed) resolver.demote(address.host, inbound.reached)
           if (this.#inbound !== inbound) return
           const isRefused = isUsual && error.code === 'ECONNREFUSED'
           if (!isConnected && (isRefused || closedByPeer)) this.#events.gone()
@@ -192,6 +197,7 @@ export class Dialer {
     this.#inbound?.accept()
     this.#welcomed = true
     this.#lastGood = this.#address
+    resolver.prefer((this.#address as Address).host, this.#inbound?.reached ?? null)
     this.#backoffMs = 0
   }
 

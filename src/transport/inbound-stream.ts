@@ -7,6 +7,7 @@ import { Arrivals } from '../grpc/arrivals.ts'
 import type { PeerAuth, PeerName } from './auth.ts'
 import { callPeer, type Exchange, type ExchangeEvents, type PeerRequest } from './exchange.ts'
 import { callLegacy, isLegacyRefusal } from './legacy-frames.ts'
+import { resolver } from './resolver.ts'
 
 /** A connection that brings no byte for this long is broken. An idle one brings the answers to pings. */
 const SILENT_CONNECTION_MS = 3000
@@ -45,6 +46,8 @@ export type InboundStreamEvents = {
 }
 
 export class InboundStream {
+  /** The IP address that has accepted the connection; null: none has. */
+  reached: string | null = null
   readonly #options: InboundStreamOptions
   readonly #events: InboundStreamEvents
   #socket: Socket
@@ -66,12 +69,16 @@ export class InboundStream {
 
   #connect(isLegacy: boolean): Socket {
     const { address, auth } = this.#options
-    const socket = auth === null ? connect(address) : auth.connect(address)
+    const options = { ...address, lookup: resolver.lookup }
+    const socket = auth === null ? connect(options) : auth.connect(options)
     socket.setNoDelay(true)
     socket.on('error', error => {
       this.#reason ??= error
     })
-    socket.on('connect', () => this.#events.connected())
+    socket.on('connect', () => {
+      this.reached = socket.remoteAddress ?? null
+      this.#events.connected()
+    })
     socket.on(auth === null ? 'connect' : 'secureConnect', () => this.#open(isLegacy))
     socket.on('close', () => this.#closed())
     return socket

@@ -30,7 +30,9 @@ import { PeerLink } from './link.ts'
 import { PeerListener } from './listener.ts'
 import { OutboundStream } from './outbound-stream.ts'
 import { Rejections } from './rejections.ts'
+import { resolver } from './resolver.ts'
 import { type PeerHandlers, PeerServer } from './service.ts'
+import { SlowLookups } from './slow-lookups.ts'
 
 export type PeerTransportOptions = {
   readonly listener: NetworkListener
@@ -65,6 +67,7 @@ export class PeerTransport implements Network {
   readonly #receivedBytes: Counter
   readonly #dropped: Counter
   readonly #rejections: Rejections
+  readonly #slowLookups: SlowLookups
   /** The streams on which this node sends: their connections, and the names that the other ends have proved. */
   readonly #accepted = new Set<{ readonly socket: Socket; readonly name: PeerName }>()
   #isOpen = false
@@ -81,6 +84,9 @@ export class PeerTransport implements Network {
       'Envelopes dropped because a link was down or its buffer full.',
     )
     this.#rejections = new Rejections(logger, metrics)
+    const hosts = (): string[] =>
+      [...this.#links.values()].flatMap(link => link.listed.map(({ address }) => address.host))
+    this.#slowLookups = new SlowLookups(hosts, logger, metrics)
     metrics.gauge({
       name: 'peer_plain_connections',
       help: 'Connections from peers that are not encrypted.',
@@ -134,6 +140,10 @@ export class PeerTransport implements Network {
       for (const link of this.#links.values()) link.start()
       done(null)
     })
+  }
+
+  get warnings(): readonly string[] {
+    return this.#slowLookups.warnings
   }
 
   send(to: NodeId, envelope: Envelope): boolean {
@@ -197,6 +207,7 @@ export class PeerTransport implements Network {
   /** Says goodbye, so that peers know at once that this node is gone, and closes. */
   close(done: () => void): void {
     this.#isOpen = false
+    this.#slowLookups.stop()
     for (const link of this.#links.values()) link.stop()
     this.#callers.close(GOODBYE_MS, done)
   }
@@ -238,6 +249,7 @@ export class PeerTransport implements Network {
       return
     }
     if (isDialable(hello.address)) link.claim({ address: hello.address, peer: name })
+    for (const { address } of link.listed) resolver.noteSource(address.host, socket.remoteAddress)
     const accepted = { socket, name }
     this.#accepted.add(accepted)
     caller.accept()
