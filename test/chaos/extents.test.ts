@@ -136,3 +136,41 @@ test('kills, damaged extents and a move lose no entry', { timeout: 300_000 }, as
     console.log(`extents: ${line}`)
   })
 })
+
+test('two nodes go on with a block that only the third has whole', {
+  timeout: 120_000,
+}, async () => {
+  const storage = { extent_bytes: 64 * KiB, log_tail_bytes: 64 * KiB }
+  await LocalCluster.run({ settings: { storage } }, async cluster => {
+    const ask = async (...args) => askAt(cluster.respPort(await cluster.leaderOf(KEY)), args)
+    const [behind, damaged, third] = cluster.nodes
+    await behind.kill()
+    for (let i = 1; i <= 60; i += 1)
+      await askFor(cluster, KEY, 'XADD', KEY, i, 'v', 'x'.repeat(12 * KiB))
+    await awaitExtents(cluster, KEY, 6)
+    await ask('XGROUP', 'CREATE', KEY, 'g', 0)
+    for (const { number } of [damaged, third]) await askAt(cluster.respPort(number), ['SAVE'])
+    const [name] = extentNames(damaged)
+    const sound = readFileSync(extentPath(damaged, name))
+    writeFileSync(extentPath(damaged, name), sound.with(1_000, sound[1_000] ^ 4), { flag: 'r+' })
+    await third.kill()
+    behind.start()
+    await askFor(cluster, KEY, 'SET', `${KEY}:mate`, 1)
+    for (const { number } of [behind, damaged]) {
+      const isReported = async () =>
+        /^slotcast_extents_unrepaired\S* 1$/m.test(await cluster.metrics(number))
+      await until(isReported, `n${number} reports the damage`, WITHIN_MS, 50)
+      const readiness = await fetch(`http://127.0.0.1:${cluster.httpPort(number)}/readyz`)
+      assert.match(await readiness.text(), /is damaged here.*start n3/)
+    }
+    const read = ['XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', KEY, '>']
+    for (const command of [read, ['EVAL', 'return redis.call(unpack(ARGV))', 1, KEY, ...read]])
+      assert.match((await ask(...command)).text, /^TRYAGAIN .* damaged on disk/)
+    assert.equal(await ask('INCR', `${KEY}:mate`), 2)
+    third.start()
+    const areWhole = () =>
+      cluster.nodes.every(node => readFileSync(extentPath(node, name)).equals(sound))
+    await until(areWhole, 'the files are whole again', WITHIN_MS, 50)
+    assert.equal((await askFor(cluster, KEY, ...read))[0][1].length, 60)
+  })
+})

@@ -376,8 +376,11 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     const serial = Math.min(this.#recorded.serial, this.#expectedAfter)
     const named = new Set([this.#recorded.extents, ...this.#inUseAfter(0)].flat())
     this.#isSweepDue = false
-    for (const extent of table.known.values())
-      if (extent.serial <= serial && !named.has(extent)) this.#forget(extent)
+    for (const extent of table.known.values()) {
+      if (extent.serial > serial || named.has(extent)) continue
+      this.#forget(extent)
+      this.#store.clearMarks(shard, extent.name)
+    }
     for (const name of this.#store.filesOf(shard).keys())
       if (!table.known.has(name)) this.#store.remove(shard, name)
   }
