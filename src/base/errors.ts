@@ -96,7 +96,13 @@ export const ERROR_TABLE = {
     word: 'NOTBUSY',
     grpc: 'FAILED_PRECONDITION',
     retry: 'useless',
-    advice: 'SCRIPT KILL has nothing to kill, because scripts stop automatically.',
+    advice: 'No script is running on this node.',
+  },
+  UNKILLABLE: {
+    word: 'UNKILLABLE',
+    grpc: 'FAILED_PRECONDITION',
+    retry: 'useless',
+    advice: 'The script runs on every replica of its shard, and stops at its limit on work.',
   },
   CLUSTERDOWN: {
     word: 'CLUSTERDOWN',

@@ -194,6 +194,11 @@ export class Machine implements MachineEnv, AlarmEnv {
     )
   }
 
+  /** See `StateMachine.wantsSnapshot`. */
+  get wantsSnapshot(): boolean {
+    return this.scripts.stopped.isUnsaved
+  }
+
   /** The extents that the state names. */
   namedExtents(): readonly Extent[] {
     return extentsOf(this.#ownership, this.load.state)

@@ -13,6 +13,7 @@
 //            (from level 5 on; the keys that follow belong to it, those before the first to database 0)
 //   REMOVED  the recent removals of that database     (from level 6 on; removals.ts)
 //   SCRIPT   a script of the shard                    (scripts/script-table.ts)
+//   STOPPED  a script that was stopped lately         (from level 10 on; scripts/stopped-scripts.ts)
 //   ...      producer sessions and slot moves         (moves/ownership-frames.ts)
 //   ...      a load                                   (from level 8 on; load/load-frames.ts)
 //   END      varint count of keys, u32 CRC-32C of all frames before this one
@@ -48,6 +49,7 @@ import { Ownership } from './moves/ownership.ts'
 import { cutOwnership, PRODUCER, readOwnership, sessionsRead } from './moves/ownership-frames.ts'
 import { readProducer } from './producers/sessions.ts'
 import { SCRIPT_FRAME, ScriptTable } from './scripts/script-table.ts'
+import { STOPPED_FRAME } from './scripts/stopped-scripts.ts'
 import { type Election, NO_ELECTION } from './stream/delivery/election.ts'
 import type { Extent } from './stream/extents/extent.ts'
 import { ExtentTable } from './stream/extents/extent-table.ts'
@@ -159,7 +161,8 @@ export class SnapshotCut {
       this.#keys.push(keys)
       parts.push(allFrames([...databaseHeadOf(keyspace), ...recentRemovalsOf(keyspace), keys]))
     }
-    parts.push(state.scripts.cut(), cutOwnership(state.ownership), cutLoad(state.load))
+    parts.push(state.scripts.cut(), state.scripts.stopped.cut())
+    parts.push(cutOwnership(state.ownership), cutLoad(state.load))
     this.#frames = allFrames(parts)
   }
 
@@ -253,6 +256,7 @@ export class SnapshotBuilder {
     else if (type === REMOVED) this.#database.history.removals.readRecent(reader)
     else if (type === KEY) this.#readKey(reader)
     else if (type === SCRIPT_FRAME) this.#scripts.read(reader)
+    else if (type === STOPPED_FRAME) this.#scripts.stopped.read(reader)
     else if (type === PRODUCER) this.#readProducer(reader)
     else if (type === END) this.#readEnd(reader)
     else if (isLoadFrame(type)) readLoad(this.#load, type, reader, this.#keyspace.shared.extents)

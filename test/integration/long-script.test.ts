@@ -63,6 +63,26 @@ test('other shards, PING and heartbeats go on during an endless script', {
     assert.ok(writes > 5, `${writes} writes were answered meanwhile`)
     assert.equal(await own.ask(['EXISTS', held], WAIT_MS), 0)
     assert.deepEqual(await terms(), before)
+    assert.match(
+      (await own.ask(['EVAL', ENDLESS, '1', held])).text,
+      /did not run: it was just stopped/,
+    )
+
+    const kill = async (name = 'SCRIPT') => {
+      const reply = await own.ask([name, 'KILL'])
+      return reply instanceof Refused ? reply.text.split(' ')[0] : textOf(reply)
+    }
+    assert.equal(await kill(), 'NOTBUSY')
+    const alone = writer.ask(['EVAL', 'while true do end', '0'], WAIT_MS)
+    await until(async () => (await kill()) === 'OK', 'a script without keys is killed', WAIT_MS, 5)
+    assert.match((await alone).text, /Script killed by user/)
+    writer.ask(['EVAL', 'while true do end', '1', held], WAIT_MS).catch(() => {})
+    await until(
+      async () => (await kill('FUNCTION')) === 'UNKILLABLE',
+      'one with keys is not',
+      WAIT_MS,
+      5,
+    )
     for (const connection of [...nodes, writer, computer]) connection.close()
   })
 })

@@ -285,7 +285,7 @@ script|exists -3 2.6.0 noscript, tips request_policy:all_shards response_policy:
 script|flush -2 2.6.0 noscript, tips request_policy:all_nodes response_policy:all_succeeded
   Removes all server-side Lua scripts from the script cache.
 script|kill 2 2.6.0 noscript allow_busy, tips request_policy:all_shards response_policy:one_succeeded
-  Always returns NOTBUSY: scripts stop at a work limit.
+  Ends only scripts without keys in a cluster with slots. Others stop at a work limit: UNKILLABLE.
 script|load 3 2.6.0 noscript stale, tips request_policy:all_nodes response_policy:all_succeeded
   Loads a server-side Lua script to the script cache.
   O(N) with N being the length in bytes of the script body.
@@ -303,7 +303,7 @@ function|dump 2 7.0.0 noscript
 function|flush -2 7.0.0 noscript, categories write, tips request_policy:all_shards response_policy:all_succeeded
   Removes all libraries.
 function|kill 2 7.0.0 noscript allow_busy, tips request_policy:all_shards response_policy:one_succeeded
-  Always returns NOTBUSY: functions stop at a work limit.
+  The same as SCRIPT KILL.
 function|list -2 7.0.0 noscript, tips nondeterministic_output_order
   Lists the libraries and their functions.
   O(N) where N is the number of functions.

@@ -23,7 +23,7 @@ import { codesOf, dumpOf } from '../functions/library-dump.ts'
 import type { Edit } from '../functions/library-editor.ts'
 import { LATER, NO_POSITION, type NodeCommand, type RunCommand } from '../node-command.ts'
 import { container } from './define.ts'
-import { notBusy, wrongFlush } from './scripting.ts'
+import { wrongFlush } from './scripting.ts'
 
 type FunctionContext = Pick<BrokerContext, 'ports' | 'scripts'>
 
@@ -185,8 +185,7 @@ export const FUNCTION_COMMAND = container<FunctionContext>('function', {
   delete: subcommand(remove),
   dump: subcommand(() => ({ edit: dump })),
   flush: subcommand(flush),
-  // All replicas must stop a function at the same step, so only its limits can.
-  kill: () => notBusy,
+  kill: ({ scripts }) => scripts.kill(),
   list: subcommand(list),
   load: subcommand(load),
   restore: subcommand(restore),

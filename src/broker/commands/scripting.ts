@@ -35,7 +35,6 @@ import { type Behaviours, container } from './define.ts'
 
 type ScriptingContext = ShardsContext & Pick<BrokerContext, 'scripts'>
 
-export const notBusy = fail('NOTBUSY No scripts in execution right now.')
 const FLUSH = Argv.of(flushScripts.name)
 const NOBODY = { closed: false, answer() {}, fail() {} }
 
@@ -145,8 +144,7 @@ export const SCRIPTING_COMMANDS: Behaviours<ScriptingContext> = {
   script: container<ScriptingContext>('script', {
     exists: { barrier: true, atLeader: 'read', run: exists },
     flush: { barrier: true, atLeader: 'write', run: flush },
-    // All replicas must stop a script at the same step, so only its limits can.
-    kill: () => notBusy,
+    kill: ({ scripts }) => scripts.kill(),
     load: { barrier: true, atLeader: 'read', run: load },
     show: { barrier: true, atLeader: 'read', run: show },
   }),

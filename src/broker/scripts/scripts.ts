@@ -10,8 +10,8 @@ import { type CommandSpec, isError } from '../../machine/command.ts'
 import { LuaEngine, type Script } from '../../machine/lua/engine.ts'
 import { parseShebang } from '../../machine/lua/shebang.ts'
 import { commandTooLarge } from '../../machine/replies/refusals.ts'
-import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
-import { missingCalleeWord } from '../../machine/scripts/callee.ts'
+import { type ErrorReply, fail, OK, type Reply } from '../../machine/replies/reply.ts'
+import { missingCalleeWord, SHA_DIGITS } from '../../machine/scripts/callee.ts'
 import {
   evalCommands,
   fcallReadOnly,
@@ -23,7 +23,6 @@ import { LongRuns } from '../../machine/scripts/long-runs.ts'
 import { PausedScript } from '../../machine/scripts/paused-script.ts'
 import type { ScriptPorts } from '../../machine/scripts/ports.ts'
 import { runCommand, type ScriptRun, TERMS } from '../../machine/scripts/script-run.ts'
-import { SHA_DIGITS } from '../../machine/scripts/script-table.ts'
 import { Functions } from '../functions/functions.ts'
 import { LibraryEditor } from '../functions/library-editor.ts'
 import type { MachinePort, Shard, ShardsContext } from '../ports.ts'
@@ -38,6 +37,11 @@ import { ScriptTimeBudget } from './script-time-budget.ts'
 import { Texts } from './texts.ts'
 
 export const tooLongHere = fail('ERR the scripts of this transaction take too long')
+const notBusy = fail('NOTBUSY No scripts in execution right now.')
+const killed = fail('ERR Script killed by user with SCRIPT KILL or FUNCTION KILL')
+const unkillable = fail(
+  'UNKILLABLE A script is running on all replicas of its shard, so only its limit on work can stop it. It is undone then.',
+)
 const functionReplaced = fail('TRYAGAIN The function was replaced meanwhile, try again')
 
 /** The SHA-1 in word `i`, in lower case; '': the word cannot be one. */
@@ -71,6 +75,8 @@ export class Scripts {
   readonly #context: ScriptsContext
   /** The long scripts without keys. */
   readonly #slices: Slices
+  /** What ends each of them with a reply. */
+  readonly #running = new Map<PausedScript, (reply: Reply) => void>()
 
   /** @param wake lets a session try its held command again */
   constructor(context: ScriptsContext, index: AllCommands, wake: (session: Session) => void) {
@@ -242,21 +248,35 @@ export class Scripts {
     }
     const argv = request.argv.copy()
     session.markWait(position, null)
-    outcome.onEnd(reply => {
+    const end = (reply: Reply): void => {
+      this.#running.delete(outcome)
       this.#measure(session, spec, argv, since, reply)
       session.answer(position, reply)
       this.observer.flush()
-    })
+    }
+    this.#running.set(outcome.onEnd(end), end)
     this.#slices.add(() => {
       try {
-        if (!session.closed) return !outcome.resume(false)
+        if (!session.closed && this.#running.has(outcome)) return !outcome.resume(false)
       } catch (error) {
         session.answer(position, session.fault(error))
       }
+      this.#running.delete(outcome)
       outcome.abandon()
       return false
     })
     return null
+  }
+
+  /** SCRIPT KILL and FUNCTION KILL. They end only runs outside the log: all replicas must stop at the same step. */
+  kill(): Reply {
+    const running = [...this.#running]
+    for (const [script, end] of running) {
+      script.abandon()
+      end(killed)
+    }
+    if (this.ports.longRuns.size > 0) return unkillable
+    return running.length > 0 ? OK : notBusy
   }
 
   #measure(session: Session, spec: CommandSpec, argv: Argv, since: Ms, reply: Reply): void {

@@ -4,8 +4,9 @@
 
 import { libraryId, NAME_BYTES_MAX } from '../lua/library.ts'
 import { FLAGS, type ScriptFlag } from '../lua/shebang.ts'
-import { SHA_DIGITS } from './script-table.ts'
 
+/** Hexadecimal digits of a SHA-1. */
+export const SHA_DIGITS = 40
 const FLAG_DIGITS = 2
 const NAME_AT = SHA_DIGITS + FLAG_DIGITS
 /** No library has this id. */

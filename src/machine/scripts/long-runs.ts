@@ -10,6 +10,11 @@ export class LongRuns {
   /** By SHA-1: the scripts whose last run was long. */
   readonly #known = new Set<string>()
 
+  /** Number of runs that are under way. */
+  get size(): number {
+    return this.#open.size
+  }
+
   isKnown(sha: string): boolean {
     return this.#known.size > 0 && this.#known.has(sha)
   }

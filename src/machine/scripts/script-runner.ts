@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
-import { UNDO_LEVEL } from '../../base/level.ts'
+import { STOPS_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
 import { slotOf } from '../../base/slot.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
 import { type CommandRunner, SPREAD } from '../command-runner.ts'
@@ -45,6 +45,7 @@ const repliesTooLarge = fail(
   'ERR the script did not run: the replies to the scripts just before it are too large, try again',
 )
 const stoppedBefore = fail('ERR the script did not run: it was stopped just before, try again')
+const LOWERED = 'It gets less work for a while, because another call of it was just stopped'
 const notInCluster = fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 const declaresWrites = fail('ERR Can not execute a script with write flag using *_ro command.')
 
@@ -127,6 +128,8 @@ export class ScriptRunner {
       if (wrong !== null) return wrong
       this.table.keep(script)
     }
+    const lowered = this.table.stopped.restrict(run, at.now)
+    if (isError(lowered)) return lowered
     // A transaction that has run a script goes on, within its own bound.
     if (shared === null || !shared.hasRun) {
       if (this.#replyBytes > ENTRY_REPLY_BYTES_MAX) return repliesTooLarge
@@ -137,10 +140,12 @@ export class ScriptRunner {
     const isUndoable = at.level >= UNDO_LEVEL
     if (isUndoable) kept.taking = this.#taking
     return this.#run(
-      { script, run, at: kept },
+      { script, run, at: kept, lowered },
       watchers,
       isUndoable,
-      ({ reply, work, checksum }) => {
+      ({ reply, work, checksum, isStopped }) => {
+        if (isStopped && at.level >= STOPS_LEVEL && work >= (lowered ?? limitsOf(run)).work)
+          this.table.stopped.note(run, at.now)
         this.#runner.digest = Math.imul(this.#runner.digest ^ checksum, SPREAD) ^ work
         const bytes = replyBytes(reply)
         this.#replyBytes += bytes
@@ -197,7 +202,9 @@ export class ScriptRunner {
     const end = (ended: EndedRun): Reply => {
       this.#noteEnd(call, conditions, ended)
       done(ended)
-      return ended.reply
+      const { reply, isStopped, work } = ended
+      const isCutShort = isStopped && isError(reply) && work === call.lowered?.work
+      return isCutShort ? fail(`${reply.text}. ${LOWERED}`) : reply
     }
     if (!isUndoable) return end(this.#runAtOnce(call, conditions))
     const run = new UndoableRun(this.#runner, this.#ports, call, conditions)

@@ -9,10 +9,10 @@ import type { Reader, Writer } from '../../base/bytes.ts'
 import { limits } from '../../base/limits.ts'
 import { beginFrame, endFrame, type Frames } from '../encoding/frames.ts'
 import type { Script } from '../lua/engine.ts'
+import { SHA_DIGITS } from './callee.ts'
+import { StoppedScripts } from './stopped-scripts.ts'
 
 export const SCRIPT_FRAME = 12
-/** Hexadecimal digits of a SHA-1. */
-export const SHA_DIGITS = 40
 /** Approximate memory of a script beside its text. */
 const SCRIPT_BYTES = 320
 
@@ -53,6 +53,7 @@ function bytesOf(text: Buffer): number {
 }
 
 export class ScriptTable {
+  stopped = new StoppedScripts()
   #loaded = new Shelf()
   #evaluated = new Shelf()
   /** Texts that were forgotten to make room. Not part of the state. */
@@ -111,12 +112,14 @@ export class ScriptTable {
   }
 
   clear(): void {
+    this.stopped = new StoppedScripts()
     this.#loaded = new Shelf()
     this.#evaluated = new Shelf()
   }
 
   /** Takes over the scripts of `other`, a restored snapshot. */
   become(other: ScriptTable): void {
+    this.stopped = other.stopped
     this.#loaded = other.#loaded
     this.#evaluated = other.#evaluated
   }

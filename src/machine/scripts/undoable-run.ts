@@ -24,7 +24,13 @@ import { inputOf, limitsOf } from './script-run.ts'
 import { WriteChecksum } from './write-checksum.ts'
 
 /** `run` is its command (script-run.ts). */
-export type ScriptCall = { readonly script: Script; readonly run: Argv; readonly at: ApplyContext }
+export type ScriptCall = {
+  readonly script: Script
+  readonly run: Argv
+  readonly at: ApplyContext
+  /** In place of those in `run`, because the script was stopped lately. */
+  readonly lowered?: RunLimits | null
+}
 
 export type EndedRun = ScriptOutcome & {
   readonly writes: number
@@ -68,7 +74,7 @@ export class UndoableRun {
   constructor(
     runner: CommandRunner,
     ports: ScriptPorts,
-    { script, run, at }: ScriptCall,
+    { script, run, at, lowered }: ScriptCall,
     conditions: RunConditions,
   ) {
     const { scriptTime, growth } = runner.keyspace.shared
@@ -76,7 +82,7 @@ export class UndoableRun {
     this.#ports = ports
     this.#script = script
     this.#input = inputOf(run)
-    this.#limits = limitsOf(run)
+    this.#limits = lowered ?? limitsOf(run)
     this.#at = at
     this.#observer = conditions.observer === null ? null : new BufferedObserver(conditions.observer)
     this.#conditions = { ...conditions, observer: this.#observer }

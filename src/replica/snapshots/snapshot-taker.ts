@@ -211,8 +211,8 @@ export class SnapshotTaker {
     if (this.#wanted.has(subject.shard)) return true
     if (subject.raft.needsSnapshot && !this.#confs.has(subject.raft.conf)) return true
     const last = this.#lastCosts.get(subject.shard) ?? NO_COST
-    if (subject.msSinceSnapshot >= Math.max(REPLAY_MS_MAX, last.ms * REPLAY_PER_SNAPSHOT))
-      return true
+    const replayMsMax = subject.machine.wantsSnapshot === true ? 0 : REPLAY_MS_MAX
+    if (subject.msSinceSnapshot >= Math.max(replayMsMax, last.ms * REPLAY_PER_SNAPSHOT)) return true
     const bytes = subject.bytesSinceSnapshot
     const { logBytes } = this.#options
     if (bytes < Math.max(logBytes * RESTING_SHARE, last.bytes)) return false
