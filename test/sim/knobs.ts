@@ -11,7 +11,6 @@ import type { NetworkKnobs } from './network.ts'
 import { drawNodeSettings, type NodeSettings } from './node-settings.ts'
 import type { Prng } from './prng.ts'
 import type { Us } from './scheduler.ts'
-import { drawSicknesses, type Sickness } from './sickness.ts'
 
 export type FaultName =
   | 'kill'
@@ -38,6 +37,14 @@ export type FaultName =
 
 /** Mean time between two of a kind. */
 export type Faults = ReadonlyMap<FaultName, Us>
+
+const SICKNESSES = ['down', 'full-disk', 'hung-disk', 'slow-disk'] as const
+
+export type Sickness = {
+  readonly kind: (typeof SICKNESSES)[number]
+  /** Extents of fragile nodes that are damaged at its beginning. */
+  readonly rots: number
+}
 
 /** Who acts: of each kind several. */
 export type Part =
@@ -332,6 +339,13 @@ function drawLinks(prng: Prng): LinkKnobs {
     bufferBytesMax: prng.pick([20 * KiB, 64 * KiB * KiB]),
     keepalive: prng.logBetween(100_000, 2_000_000),
   }
+}
+
+function drawSicknesses(prng: Prng): readonly Sickness[] {
+  return Array.from({ length: prng.pick([0, 0, 0, 1, 2, 3]) }, () => ({
+    kind: prng.pick(SICKNESSES),
+    rots: prng.pick([0, 1, 4]),
+  }))
 }
 
 function drawFaults(prng: Prng): Faults {

@@ -1,6 +1,6 @@
 // The settings in which the nodes of one run differ. None of them may change what a replica holds.
 
-import type { Knobs } from './knobs.ts'
+import type { NodeConfig } from '../../src/config/config.ts'
 import type { Prng } from './prng.ts'
 import type { Us } from './scheduler.ts'
 
@@ -12,8 +12,8 @@ export type NodeSettings = {
   readonly traceRatio: number | null
   readonly keyspaceEvents: string
   /** These replace the knobs of the cluster. */
-  readonly raft: Partial<Knobs['raft']>
-  readonly storage: Partial<Knobs['storage']>
+  readonly raft: Partial<NodeConfig['cluster']['raft']>
+  readonly storage: Partial<NodeConfig['cluster']['storage']>
 }
 
 /** Nodes that join later share the settings of the first ones. */
@@ -35,6 +35,9 @@ export function drawNodeSettings(seed: Prng): readonly NodeSettings[] {
   })
 }
 
-export function settingsOf({ nodeSettings }: Knobs, node: number): NodeSettings | undefined {
+export function settingsOf(
+  { nodeSettings }: { readonly nodeSettings?: readonly NodeSettings[] },
+  node: number,
+): NodeSettings | undefined {
   return nodeSettings?.[(node - 1) % nodeSettings.length]
 }

@@ -55,7 +55,7 @@ export class LongScripter extends Actor {
     }
     this.#left -= 1
     const note = ({ outcome, reply }: Ending): void => {
-      if (outcome !== 'ok' || /cluster version|unknown command/.test(formatPlain(reply))) return
+      if (outcome !== 'ok' || /are upgraded|unknown command/.test(formatPlain(reply))) return
       if (reply !== 1) this.stage.violations.push(`a long script answers ${formatPlain(reply)}`)
     }
     this.client.begin(this.#task(), note)

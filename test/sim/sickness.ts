@@ -7,6 +7,7 @@ import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId, ShardId } from '../../src/base/types.ts'
 import { Client } from './client.ts'
 import type { Cluster } from './cluster.ts'
+import type { Sickness } from './knobs.ts'
 import type { Prng } from './prng.ts'
 import type { Us } from './scheduler.ts'
 
@@ -17,21 +18,6 @@ const NOTICED_WITHIN: Us = 2.5 * SECOND
 const PROBE_EVERY: Us = SECOND / 2
 const PROBER = 2_900
 const KEYS_TRIED = 200
-
-const KINDS = ['down', 'full-disk', 'hung-disk', 'slow-disk'] as const
-
-export type Sickness = {
-  readonly kind: (typeof KINDS)[number]
-  /** Extents of fragile nodes that are damaged at its beginning. */
-  readonly rots: number
-}
-
-export function drawSicknesses(prng: Prng): readonly Sickness[] {
-  return Array.from({ length: prng.pick([0, 0, 0, 1, 2, 3]) }, () => ({
-    kind: prng.pick(KINDS),
-    rots: prng.pick([0, 1, 4]),
-  }))
-}
 
 export class SickNodes {
   readonly #cluster: Cluster
