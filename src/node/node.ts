@@ -378,7 +378,7 @@ export class Node {
       writing: () => storage.writing,
       written: () => storage.written,
       diskFull: () => storage.full,
-      shut: () => this.#health.isShut,
+      shut: () => this.#health.isShut || this.extents.obstacle !== null,
     }
     return new Conditions(ports, signs, this.#config.cluster.raft.electionTicks)
   }
