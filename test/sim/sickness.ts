@@ -38,17 +38,22 @@ export class SickNodes {
     const { id, disk } = machine
     if (machine.destroyed || cluster.map.removed.has(id)) return
     cluster.scheduler.tell(id, `stays sick: ${kind}`)
+    let keepSick = (): void => {}
     if (kind === 'down') {
       machine.abandoned = true
       cluster.crash(id, 'kill')
     } else if (kind === 'full-disk') {
       machine.diskTroubled = true
-      disk.faults.quotaBytes = disk.usedBytes() + this.#prng.pick([0, 5_000, 50_000])
+      const room = this.#prng.pick([0, 5_000, 50_000])
+      // Another program takes whatever the node frees.
+      keepSick = () => {
+        disk.faults.quotaBytes = Math.min(disk.faults.quotaBytes, disk.usedBytes() + room)
+      }
     } else {
       const ms = kind === 'hung-disk' ? Infinity : this.#prng.logBetween(100, 3_000)
       disk.faults.latency = () => ms
     }
-    this.#expectWrites(`n${id} is sick (${kind})`)
+    this.#expectWrites(`n${id} is sick (${kind})`, keepSick)
     cluster.invariants.counts.add(`sick: ${kind}`)
     cluster.scheduler.tell(id, 'is cured')
     machine.abandoned = false
@@ -66,7 +71,7 @@ export class SickNodes {
     return knobs.operator === null && this.#fragile.every(isWhole) ? nodes : this.#fragile
   }
 
-  #expectWrites(why: string): void {
+  #expectWrites(why: string, keepSick: () => void): void {
     const { scheduler } = this.#cluster
     const noticedAt = scheduler.now + NOTICED_WITHIN
     /** When the open write to each shard began. */
@@ -88,6 +93,7 @@ export class SickNodes {
       write()
     }
     while (open.size > 0) {
+      keepSick()
       scheduler.runUntil(scheduler.now + SECOND / 10)
       for (const [shard, { since, client }] of open)
         if (scheduler.now - since > WRITE_WITHIN)
