@@ -26,6 +26,7 @@ export type HealthPorts = {
   readonly slowApplies: Pick<SlowApplyLogger, 'sentences'>
   /** Absent: the node has none. */
   readonly extents?: { readonly obstacle: string | null; readonly warnings: readonly string[] }
+  readonly networkWarnings?: () => readonly string[]
   /** Why the node's memory is too small; null or absent: it is not. */
   readonly lackOfMemory?: () => string | null
   /** Further warnings. */
@@ -117,6 +118,7 @@ export class Health {
       ...this.#leaderless,
       ...slowApplies.sentences,
       ...(this.#ports.extents?.warnings ?? []),
+      ...(this.#ports.networkWarnings?.() ?? []),
       ...this.#access,
       ...(notice === null ? [] : [notice]),
     ]

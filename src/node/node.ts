@@ -378,7 +378,7 @@ export class Node {
       writing: () => storage.writing,
       written: () => storage.written,
       diskFull: () => storage.full,
-      shut: () => this.#health.isShut,
+      shut: () => this.#health.isShut || this.extents.obstacle !== null,
     }
     return new Conditions(ports, signs, this.#config.cluster.raft.electionTicks)
   }
@@ -442,6 +442,7 @@ export class Node {
       conditions: this.#conditions,
       slowApplies,
       extents: this.extents,
+      networkWarnings: () => this.#network?.warnings ?? [],
       // Without slots, load balancers must go on finding the leader, or nobody could delete data.
       lackOfMemory: () =>
         !this.#config.cluster.enabled &&

@@ -3,7 +3,7 @@
 // `R` is the state machine's reply. A replica passes replies on and does not read them.
 
 import type { Argv } from '../base/argv.ts'
-import type { ExtentKeeper, ExtentName, PendingFetch } from '../base/extent.ts'
+import type { BatchScreen, ExtentKeeper, ExtentName, PendingFetch } from '../base/extent.ts'
 import type { Grants } from '../base/grant.ts'
 import type { NodeStatus } from '../base/node-status.ts'
 import type { Pop } from '../base/pop.ts'
@@ -57,6 +57,12 @@ export interface StateMachine<R> {
   settling?(requesters: readonly unknown[]): void
   /** Neither `begin` nor `resume` should be called now, because they need the disk. A turn follows when that ends. */
   readonly isStalled?: boolean
+  /** Whether a restart would repeat long work that has changed nothing. */
+  readonly wantsSnapshot?: boolean
+  /** Absent: every batch may be proposed at once. */
+  readonly screen?: BatchScreen<R>
+  /** Whether it lacks data that another replica may have. Then no voter may leave. */
+  readonly awaitsRepair?: boolean
   /** `resume` will not be called any more. */
   abandon?(): void
   /** A running hash over everything applied: equal index, equal digest, on every node. */
@@ -366,6 +372,8 @@ export interface Network {
   part?(peer: NodeId, reason: string): void
   /** The peers or their addresses have changed: makes and closes links accordingly. */
   follow?(): void
+  /** Problems that operators should know of, one sentence each. */
+  readonly warnings?: readonly string[]
 }
 
 /** What the network tells the turn. The calls leave work for the next turn, except as loop/channels.ts says. */

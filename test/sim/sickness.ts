@@ -7,6 +7,7 @@ import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId, ShardId } from '../../src/base/types.ts'
 import { Client } from './client.ts'
 import type { Cluster } from './cluster.ts'
+import type { Sickness } from './knobs.ts'
 import type { Prng } from './prng.ts'
 import type { Us } from './scheduler.ts'
 
@@ -17,21 +18,6 @@ const NOTICED_WITHIN: Us = 2.5 * SECOND
 const PROBE_EVERY: Us = SECOND / 2
 const PROBER = 2_900
 const KEYS_TRIED = 200
-
-const KINDS = ['down', 'full-disk', 'hung-disk', 'slow-disk'] as const
-
-export type Sickness = {
-  readonly kind: (typeof KINDS)[number]
-  /** Extents of fragile nodes that are damaged at its beginning. */
-  readonly rots: number
-}
-
-export function drawSicknesses(prng: Prng): readonly Sickness[] {
-  return Array.from({ length: prng.pick([0, 0, 0, 1, 2, 3]) }, () => ({
-    kind: prng.pick(KINDS),
-    rots: prng.pick([0, 1, 4]),
-  }))
-}
 
 export class SickNodes {
   readonly #cluster: Cluster
@@ -52,17 +38,22 @@ export class SickNodes {
     const { id, disk } = machine
     if (machine.destroyed || cluster.map.removed.has(id)) return
     cluster.scheduler.tell(id, `stays sick: ${kind}`)
+    let keepSick = (): void => {}
     if (kind === 'down') {
       machine.abandoned = true
       cluster.crash(id, 'kill')
     } else if (kind === 'full-disk') {
       machine.diskTroubled = true
-      disk.faults.quotaBytes = disk.usedBytes() + this.#prng.pick([0, 5_000, 50_000])
+      const room = this.#prng.pick([0, 5_000, 50_000])
+      // Another program takes whatever the node frees.
+      keepSick = () => {
+        disk.faults.quotaBytes = Math.min(disk.faults.quotaBytes, disk.usedBytes() + room)
+      }
     } else {
       const ms = kind === 'hung-disk' ? Infinity : this.#prng.logBetween(100, 3_000)
       disk.faults.latency = () => ms
     }
-    this.#expectWrites(`n${id} is sick (${kind})`)
+    this.#expectWrites(`n${id} is sick (${kind})`, keepSick)
     cluster.invariants.counts.add(`sick: ${kind}`)
     cluster.scheduler.tell(id, 'is cured')
     machine.abandoned = false
@@ -80,7 +71,7 @@ export class SickNodes {
     return knobs.operator === null && this.#fragile.every(isWhole) ? nodes : this.#fragile
   }
 
-  #expectWrites(why: string): void {
+  #expectWrites(why: string, keepSick: () => void): void {
     const { scheduler } = this.#cluster
     const noticedAt = scheduler.now + NOTICED_WITHIN
     /** When the open write to each shard began. */
@@ -102,6 +93,7 @@ export class SickNodes {
       write()
     }
     while (open.size > 0) {
+      keepSick()
       scheduler.runUntil(scheduler.now + SECOND / 10)
       for (const [shard, { since, client }] of open)
         if (scheduler.now - since > WRITE_WITHIN)

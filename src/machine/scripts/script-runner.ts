@@ -2,7 +2,7 @@
 
 import type { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
-import { UNDO_LEVEL } from '../../base/level.ts'
+import { STOPS_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
 import { slotOf } from '../../base/slot.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../command.ts'
 import { type CommandRunner, SPREAD } from '../command-runner.ts'
@@ -12,6 +12,7 @@ import { parseShebang, type ScriptFlag } from '../lua/shebang.ts'
 import { diskFull, outOfMemory } from '../replies/refusals.ts'
 import { type ErrorReply, fail, OK, type Reply } from '../replies/reply.ts'
 import { ReplyRoom, replyBytes } from '../replies/reply-room.ts'
+import { AddedMemory } from './added-memory.ts'
 import { calleeFlags, scriptIdOf } from './callee.ts'
 import {
   flushScripts,
@@ -44,6 +45,7 @@ const repliesTooLarge = fail(
   'ERR the script did not run: the replies to the scripts just before it are too large, try again',
 )
 const stoppedBefore = fail('ERR the script did not run: it was stopped just before, try again')
+const LOWERED = 'It gets less work for a while, because another call of it was just stopped'
 const notInCluster = fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 const declaresWrites = fail('ERR Can not execute a script with write flag using *_ro command.')
 
@@ -126,6 +128,8 @@ export class ScriptRunner {
       if (wrong !== null) return wrong
       this.table.keep(script)
     }
+    const lowered = this.table.stopped.restrict(run, at.now)
+    if (isError(lowered)) return lowered
     // A transaction that has run a script goes on, within its own bound.
     if (shared === null || !shared.hasRun) {
       if (this.#replyBytes > ENTRY_REPLY_BYTES_MAX) return repliesTooLarge
@@ -136,10 +140,12 @@ export class ScriptRunner {
     const isUndoable = at.level >= UNDO_LEVEL
     if (isUndoable) kept.taking = this.#taking
     return this.#run(
-      { script, run, at: kept },
+      { script, run, at: kept, lowered },
       watchers,
       isUndoable,
-      ({ reply, work, checksum }) => {
+      ({ reply, work, checksum, isStopped }) => {
+        if (isStopped && at.level >= STOPS_LEVEL && work >= (lowered ?? limitsOf(run)).work)
+          this.table.stopped.note(run, at.now)
         this.#runner.digest = Math.imul(this.#runner.digest ^ checksum, SPREAD) ^ work
         const bytes = replyBytes(reply)
         this.#replyBytes += bytes
@@ -159,6 +165,28 @@ export class ScriptRunner {
     return this.#run(call, { hasClient: true, removal: null }, mayPause, () => {})
   }
 
+  /**
+   * Does a run that the caller will undo, as far as a first try gets.
+   *
+   * @param known the shard's scripts
+   * @returns its work; Infinity: it has not come to its end
+   */
+  rehearse(run: Argv, at: ApplyContext, known: ScriptTable): number {
+    const sha = scriptIdOf(run.key(WORD.SHA))
+    if ((termsOf(run) & TERMS.HAS_TEXT) !== 0) this.table.keep({ sha, text: run.bytes(WORD.TEXT) })
+    const script = known.find(sha) ?? this.table.find(sha)
+    if (script === null) return 0
+    const kept = { ...at, kept: true, blocks: false, room: this.#room, taking: this.#taking }
+    const conditions = this.#conditionsOf({ script, run, at }, { hasClient: false, removal: null })
+    if (isError(conditions)) return 0
+    const limits = limitsOf(run)
+    const memory = new AddedMemory(limits.memoryBytes)
+    written.begin()
+    const calls = new ScriptCalls(this.#runner, kept, conditions, written, memory)
+    const outcome = this.#ports.engine.attempt(script, inputOf(run), calls, limits)
+    return outcome?.isStopped === false ? outcome.work : Infinity
+  }
+
   /** @param done is called when the run has ended, or was refused */
   #run(
     call: ScriptCall,
@@ -174,7 +202,9 @@ export class ScriptRunner {
     const end = (ended: EndedRun): Reply => {
       this.#noteEnd(call, conditions, ended)
       done(ended)
-      return ended.reply
+      const { reply, isStopped, work } = ended
+      const isCutShort = isStopped && isError(reply) && work === call.lowered?.work
+      return isCutShort ? fail(`${reply.text}. ${LOWERED}`) : reply
     }
     if (!isUndoable) return end(this.#runAtOnce(call, conditions))
     const run = new UndoableRun(this.#runner, this.#ports, call, conditions)
