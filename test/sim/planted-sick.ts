@@ -18,6 +18,18 @@ export const sickBugs: readonly Planted[] = [
     caughtBy: SEEDS,
   },
   {
+    name: 'full-voter-is-not-paused',
+    what: 'one full disk stops the writes of a shard with extents (raft.md 4.5)',
+    edits: [
+      {
+        file: 'src/control/disks/full-disks.ts',
+        from: 'const mayPause = pauseAfterMs > 0 && map().level >= PAUSE_LEVEL',
+        to: 'const mayPause = false',
+      },
+    ],
+    caughtBy: SEEDS,
+  },
+  {
     name: 'recovered-node-stays-slow',
     what: 'a leader with a hung disk stays because another node was slow earlier (recovery.md)',
     edits: [
