@@ -83,6 +83,15 @@ groups:
 
   - name: slotcast-resources
     rules:
+      - alert: SlotcastNodeSick
+        expr: max by (cluster, name, kind, cure) (slotcast_node_problem) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.name }} has a problem of the kind {{ $labels.kind }}."
+          action: "{{ $labels.cure }}. `slotcast ctl health` has the details."
+          runbook: docs/monitoring.md#slotcastnodesick
+
       - alert: SlotcastSlowFlush
         expr: histogram_quantile(0.9, rate(slotcast_wal_sync_seconds_bucket[2m])) > 0.1
         for: 5m

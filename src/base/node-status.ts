@@ -32,6 +32,8 @@ export type DiskStatus = {
   readonly room: number
   /** Bytes that can still be written, the reserve included. */
   readonly freeBytes: number
+  /** `freeBytes` and the node's own files: the volume, less what other programs take. */
+  readonly capacity: number
   /** There is so much room that this disk is not about to fill together with another. */
   readonly isAmple: boolean
   /** Less than half of `disk_reserve_bytes` is free. */

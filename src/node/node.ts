@@ -469,8 +469,8 @@ export class Node {
       warnings: {
         'small-memory': () => this.#smallNodes.warnings,
         slow: () => this.#conditions.slowness,
-        extents: () => this.extents.warnings,
-        resolver: () => [],
+        extents: () => [this.extents.obstacle ?? [], this.extents.warnings].flat(),
+        resolver: () => this.#network?.warnings ?? [],
       },
     }
     const problems = new NodeProblems(this.facts.name, symptoms, this.#ports.metrics)
@@ -479,7 +479,7 @@ export class Node {
       replicas: this.#members.disks.replicaStatuses,
       memoryBytesMax: Math.floor(Math.min(settings.memoryBytesMax, Number.MAX_SAFE_INTEGER)),
       problems: problems.all,
-      unrepaired: [],
+      unrepaired: shardsWhere(({ shard }) => this.extents.awaitsRepair(shard)),
     })
   }
 

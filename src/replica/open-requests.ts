@@ -287,12 +287,10 @@ export class OpenRequests<R> {
   /** Nothing commits for lack of disk space: answers what is open, and refuses writes until `endStall`. */
   stall(refusal: ReplicaRefusal): void {
     this.#stall = refusal
-    // Only a new leader puts back pops that nobody has received, so their clients must go on waiting.
-    if (this.pops !== null) return
-    this.#proposals.failAll('in-doubt')
-    this.#buffer.failAll()
+    this.#proposals.abandon(this.#putBacks)
     this.#reads.failAll('moved')
-    this.#host.schedule()
+    // Commands that still gather are answered by the next call.
+    this.sealNow()
   }
 
   endStall(): void {

@@ -7,9 +7,11 @@ import { assert } from '../base/assert.ts'
 import { payloadNow } from '../base/payload.ts'
 import type { Index, Ms, Term } from '../base/types.ts'
 import { closeBatch, type SealedBatch } from './batch.ts'
-import type { FailureReason } from './ports.ts'
+import type { FailureReason, Requester } from './ports.ts'
 
 type Proposal<R> = { readonly index: Index; readonly term: Term; readonly batch: SealedBatch<R> }
+
+const GONE = { closed: true, answer(): void {}, fail(): void {} }
 
 export class Proposals<R> {
   /** By rising index. A later term begins above those of earlier ones, or overwrites some. */
@@ -82,6 +84,21 @@ export class Proposals<R> {
 
   failAll(why: FailureReason): void {
     this.#failWhere(() => true, why)
+  }
+
+  /**
+   * Answers all requesters but `kept` with INDOUBT. Their commands then count as those of clients that are gone, so
+   * what they pop is put back.
+   */
+  abandon(kept: Requester<R>): void {
+    const open = this.#open
+    this.#open = open.map(({ batch, ...place }) => {
+      const requesters = batch.requesters.map(each => (each === kept ? each : GONE))
+      return { ...place, batch: { ...batch, requesters } }
+    })
+    for (const { batch } of open)
+      for (const [i, requester] of batch.requesters.entries())
+        if (requester !== kept) requester.fail(batch.tags[i] as number, 'in-doubt')
   }
 
   /** A snapshot at `upTo` replaced the state. Nobody here can say which of the entries before it were ours. */

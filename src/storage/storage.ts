@@ -49,6 +49,9 @@ export class Storage {
   readonly snapshots: SnapshotStore
   readonly extents: ExtentStore
   readonly space: DiskSpace
+  /** The free space and this node's files, as of the last checks. */
+  capacity = 0
+  #lastCapacity = 0
   readonly #disk: Disk
   readonly #options: StorageOptions
   readonly #lock: DirectoryLock
@@ -429,6 +432,10 @@ export class Storage {
   /** Updates `full`. Call it about once a second. */
   checkSpace(): void {
     this.space.check()
+    const capacity = this.space.freeBytes + this.usedBytes + this.spareBytes
+    // Files that are being written or removed count on neither side, so one low figure is passed over.
+    this.capacity = Math.max(capacity, this.#lastCapacity)
+    this.#lastCapacity = capacity
     this.#wal.holdSpace(this.freeBytes > RECYCLING_ROOM * this.#options.segmentBytes)
   }
 

@@ -22,6 +22,9 @@ function refusalOf(
   if (id !== META_SHARD && !voters.includes(node) && !added.includes(node)) return null
   const shard = view.shards.get(id)
   if (shard === undefined) return `shard ${id} has no leader`
+  const lacking = voters.filter(each => view.statuses?.get(each)?.unrepaired.includes(id))
+  if (lacking.length > 0 && voters.includes(node) && !lacking.includes(node))
+    return `n${lacking[0]} has a damaged extent of shard ${id}, and n${node} may have the only sound copy`
   const current = [...shard.inSync, ...shard.learnersInSync]
   const lackOf = (all: readonly NodeId[]): string | null => {
     const left = all.filter(

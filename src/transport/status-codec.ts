@@ -97,6 +97,7 @@ export function encodeStatus(status: NodeStatus): Uint8Array {
     wire.NodeStatus.encode({
       ...status,
       room: BigInt(status.room),
+      capacity: BigInt(status.capacity),
       freeBytes: BigInt(status.freeBytes),
       memoryBytesMax: BigInt(status.memoryBytesMax),
       replicas: status.replicas.map(each => ({
@@ -116,6 +117,7 @@ export function readStatus(reader: ProtobufReader): NodeStatus {
   return {
     ...status,
     room: exact(status.room),
+    capacity: exact(status.capacity),
     freeBytes: exact(status.freeBytes),
     memoryBytesMax: exact(status.memoryBytesMax),
     replicas: status.replicas.map(each => ({

@@ -83,6 +83,14 @@ async function hangingDisk(story: Story): Promise<void> {
   for (let i = 0; i < 1_100; i += 1) await story.ask('counter', 'INCR', 'counter')
   await story.fires('FollowerBehind', { peer: 'n3' })
   await story.fires('ShardShortOfReplicas')
+  // Lost extents are a cause of this alert too.
+  const slow = async () =>
+    (await story.firing('NodeSick')).find(
+      ({ labels }) => labels['name'] === 'n3' && labels['kind'] === 'slow',
+    )
+  await until(async () => (await slow()) !== undefined, 'NodeSick', PATIENCE_MS, 200)
+  assert.match((await slow())?.annotations['action'] ?? '', /^Check its disk/)
+  story.provoked.add('SlotcastNodeSick')
 }
 
 /** The alert of a group goes on firing when another node reports the group. */
@@ -161,10 +169,11 @@ async function provokeAll(
   // Its writes would not fit on the third disk later.
   await loseAgent(story)
   await longStream(story)
-  await story.begin('CertificateExpires', 'InternalErrors', 'DiskLow')
+  await story.begin('CertificateExpires', 'InternalErrors', 'DiskLow', 'NodeSick')
   expire()
   story.cluster.node(2).signal('SIGUSR2')
-  third.fill(28 * MiB)
+  // The node frees its log when space is short.
+  const ballast = third.keepFull(28 * MiB)
   await Promise.all([
     troubledGroups(story, streams).then(() => newLeader(story, streams)),
     Promise.all([troubledBackup(story, agent), troubledExtents(story)]).then(() =>
@@ -173,8 +182,7 @@ async function provokeAll(
     story.fires('InternalErrors'),
     story.fires('DiskLow', { instance: story.instance(3) }),
     story.fires('CertificateExpires', { audience: 'clients' }),
-  ])
-  third.empty()
+  ]).finally(() => ballast[Symbol.dispose]())
   await checkDashboard(story)
   await slowDisk(story)
   await pausedLeaders(story)

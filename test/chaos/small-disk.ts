@@ -1,7 +1,16 @@
 // A small file system in memory. A file beside the data takes the space and gives it back.
 
 import { spawnSync } from 'node:child_process'
-import { appendFileSync, mkdtempSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  mkdtempSync,
+  rmdirSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
@@ -43,11 +52,13 @@ export class SmallDisk {
     writeFileSync(this.#ballast, Buffer.alloc(Math.max(0, this.free - left), 1))
   }
 
-  /** Also takes what the node frees, until the result is disposed of. */
+  /** Keeps `left` bytes free whatever the node does, until the result is disposed of. */
   keepFull(left: number): Disposable {
     const timer = setInterval(() => {
       try {
         appendFileSync(this.#ballast, Buffer.alloc(Math.max(0, this.free - left), 1))
+        const lack = left - this.free
+        if (lack > 0) truncateSync(this.#ballast, Math.max(0, statSync(this.#ballast).size - lack))
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error
       }

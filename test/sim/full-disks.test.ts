@@ -199,12 +199,14 @@ test('a shard that has outgrown its paused node answers every command after anot
   const story = new Story('outgrown')
   story.pause(FOLLOWER)
   for (let i = 0; i < 30; i += 1) story.append(20)
+  story.run('RPUSH', LIST, 'job')
   story.cluster.crash(OTHER, 'kill')
-  assert.match(story.attempt('DEL', LIST), /INDOUBT/)
+  assert.match(story.attempt('BLPOP', LIST, '0'), /INDOUBT/)
   assert.match(story.attempt('DEL', LIST), /MISCONF/)
   story.cluster.machine(FOLLOWER).mendDisk()
   story.awaitCatchUp(FOLLOWER)
   story.pass(1_000)
+  assert.equal(story.run('LLEN', LIST), 1, 'the pop is put back')
   story.append(4)
   story.mendAndEnd()
 })
@@ -229,6 +231,26 @@ test('with pause_full_after_ms 0, one full disk stops a shard with extents', () 
   story.pass(15_000)
   assert.match(story.attempt('SET', LIST, 'x'), /MISCONF/)
   story.mendAndEnd()
+})
+
+test('every node names one whose disk hangs', () => {
+  const story = new Story('hung')
+  story.disk(FOLLOWER).faults.latency = () => 6_000
+  story.append(1)
+  story.pass(3_000)
+  for (const at of story.running)
+    assert.match(story.health(at), /n1: the log cannot be written in time.*Check its disk/)
+})
+
+test('every node names one with an extent that it cannot repair', () => {
+  const story = new Story('damaged')
+  story.cluster.crash(OTHER, 'kill')
+  for (const node of story.running)
+    for (const extent of story.extentsAt(node).slice(0, 1)) story.damage(node, extent, 'block')
+  story.attempt('XRANGE', STREAM, '-', '+')
+  story.pass(3_000)
+  assert.match(story.health(FOLLOWER), /n2: extent .* is damaged/)
+  assert.match(story.node(FOLLOWER).canStop(OTHER).join(), /n3 may have the only sound copy/)
 })
 
 const LONG_LOG = { segmentBytes: 256 * KiB, snapshotLogBytes: 2 ** 30, logTailBytes: 2 ** 30 }

@@ -32,6 +32,9 @@ const REVIEW_MS: Ms = 200
 const AMPLE_SHARE = 1 / 8
 const AMPLE_BYTES_MIN = 32 * MiB
 const AMPLE_BYTES_MAX = 4096 * MiB
+/** Capacities count as equal if they differ by less than this part, and these bytes. */
+const EQUAL_SHARE = 1 / 16
+const EQUAL_BYTES = 1024 * MiB
 /** Commands wait so long for a commit that a full disk holds up. */
 const STALL_MS: Ms = 5_000
 /** Stands for a disk whose free space is unknown. */
@@ -53,6 +56,7 @@ export class FullDisks {
     this.#pausePorts = {
       ...ports,
       headroomBytes: Math.min(ports.reserveBytes, AMPLE_BYTES_MIN) / 4,
+      isEqual: node => this.#isEqual(node),
       statusOf: node => ports.reports.statusOf(node),
       sizeOf: shard => this.#sizeOf(shard),
       isRestoring: node =>
@@ -104,6 +108,7 @@ export class FullDisks {
     return {
       room: Math.ceil(Math.min(room, BYTES_MAX)),
       freeBytes: Math.min(freeBytes + storage.spareBytes, BYTES_MAX),
+      capacity: Math.min(storage.capacity, BYTES_MAX),
       isAmple: room > Math.max(share, Math.min(reserveBytes, AMPLE_BYTES_MIN)),
       isCritical: storage.isBlocked || freeBytes < reserveBytes / 2,
     }
@@ -127,6 +132,17 @@ export class FullDisks {
     if (mayPause && replica.raft.role === 'leader' && !this.#pauses.has(replica.shard))
       this.#pauses.set(replica.shard, new Pauses(this.#pausePorts, replica, now))
     return this.#pauses.get(replica.shard)
+  }
+
+  /** See `PausePorts.isEqual`. */
+  #isEqual(node: NodeId): boolean {
+    const { reports, map, self } = this.#ports
+    const own = this.diskStatus.capacity
+    const lack = own - (reports.statusOf(node)?.capacity ?? 0)
+    if (lack > Math.min(own * EQUAL_SHARE, EQUAL_BYTES)) return false
+    return [...map().shards.values()].every(
+      ({ voters }) => voters.includes(self) || !voters.includes(node),
+    )
   }
 
   /** Reports count memory. The leader knows better what its data takes on disk. */

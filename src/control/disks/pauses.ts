@@ -23,6 +23,8 @@ export type PausePorts = {
   readonly sizeOf: (shard: ShardId) => ShardSize | undefined
   /** Whether this node is bringing another shard's replica on `node` up to date with a snapshot. */
   readonly isRestoring: (node: NodeId) => boolean
+  /** Whether `node` has as much disk as this one, and no other shards. What fits here then fits there. */
+  readonly isEqual: (node: NodeId) => boolean
   readonly pauseAfterMs: Ms
   /** Room that a voter must have left after its snapshot, so that it does not fill again at once. */
   readonly headroomBytes: number
@@ -35,6 +37,7 @@ type Phase = 'following' | 'paused' | 'preparing' | 'restoring'
 type Voter = {
   readonly id: ReplicaId
   phase: Phase
+  /** Since when it is full while the others have room. */
   fullSince: Ms | null
   pausedAt: Ms
   /** When it was resumed, or was last seen to receive its snapshot. */
@@ -53,6 +56,8 @@ const BACKOFF_MS: Ms = 2_000
 const BACKOFF_MAX_MS: Ms = 300_000
 /** Time to install a snapshot, remove the old files and announce the room. */
 const SETTLE_MS: Ms = 3_000
+/** An equal node is full earlier only until it has freed its log, so it gets this many times the wait. */
+const EQUAL_WAITS = 3
 /** A voter that fills within this time after it was resumed is paused without the wait. */
 const RELAPSE_MS: Ms = 30_000
 
@@ -144,9 +149,18 @@ export class Pauses {
     const isRelapse = this.#now - resumedAt < RELAPSE_MS
     if (!isRelapse) voter.backoffMs = BACKOFF_MS
     if (fullSince === null) return
-    if (!this.#othersHaveRoom(voter)) this.fillsTogether = true
+    if (!this.#othersHaveRoom(voter)) {
+      this.fillsTogether = true
+      voter.fullSince = this.#now
+      return
+    }
     const isUrgent = status.isCritical || isRelapse || !this.#keepsUp(id)
-    if (!isUrgent && this.#now - fullSince < this.#ports.pauseAfterMs) return
+    const { pauseAfterMs, isEqual } = this.#ports
+    if (isEqual(nodeOf(id)) && this.#now - fullSince < EQUAL_WAITS * pauseAfterMs) {
+      this.fillsTogether = true
+      return
+    }
+    if (!isUrgent && this.#now - fullSince < pauseAfterMs) return
     if (this.#isMajority(voter, (other, { isAmple }) => isAmple && this.#keepsUp(other)))
       this.#pause(voter, 'its disk is full')
   }
@@ -162,7 +176,7 @@ export class Pauses {
   }
 
   #resumeIfFits(voter: Voter, status: NodeStatus): void {
-    const { sizeOf, isRestoring, headroomBytes } = this.#ports
+    const { isRestoring, headroomBytes } = this.#ports
     const missing = this.#missingBytes(voter, status)
     // If the others fill too, it may use its reserve: another failure would otherwise stop the acks.
     const isOdd = this.#othersHaveRoom(voter)
@@ -177,10 +191,15 @@ export class Pauses {
     const hasImproved =
       room > 2 * Math.max(tried.room, headroomBytes) || footprint < tried.footprint / 2
     if (!hasImproved && this.#now - pausedAt < backoffMs) return
-    if (!snapshotFits({ ...status, room }, this.#replica.shard, sizeOf)) return
+    if (!this.#snapshotFits(voter, { ...status, room })) return
     voter.tried = { room, footprint }
     voter.backoffMs = Math.min(2 * backoffMs, BACKOFF_MAX_MS)
     this.#prepare(voter)
+  }
+
+  #snapshotFits({ id }: Voter, status: NodeStatus): boolean {
+    const { isEqual, sizeOf } = this.#ports
+    return isEqual(nodeOf(id)) || snapshotFits(status, this.#replica.shard, sizeOf)
   }
 
   get #footprint(): number {
@@ -238,12 +257,12 @@ export class Pauses {
   }
 
   #lacksRoomForSnapshot(voter: Voter, status: NodeStatus): boolean {
-    const { sender, sizeOf } = this.#ports
+    const { sender } = this.#ports
     const { shard, raft } = this.#replica
     if (this.#replicaIn(status) === undefined || raft.matchOf(voter.id) !== null) return false
     // What has arrived of a snapshot would count twice.
     if (sender.isSending(shard, nodeOf(voter.id)) && status.room > 0) return false
-    return this.#missingBytes(voter, status) === Infinity && !snapshotFits(status, shard, sizeOf)
+    return this.#missingBytes(voter, status) === Infinity && !this.#snapshotFits(voter, status)
   }
 
   /** Of the committed entries that the voter lacks. Infinite: the log does not have them any more. */

@@ -28,6 +28,8 @@ type Sizes = {
 }
 
 const REVIEW_MS: Ms = 1_000
+/** The log stays for voters that are late by up to twice this time. */
+const LATE_MS: Ms = 3_000
 /** With so many times the size of log and snapshots as room, nothing is measured or reserved. */
 const FAR_FACTOR = 4
 /** Space is short when the room is less than so many times the full segments. */
@@ -38,6 +40,8 @@ const GAIN_SHARE_MIN = 1 / 4
 export class Reclaimer {
   readonly #ports: ReclaimerPorts
   readonly #sizes = new WeakMap<Subject, Sizes>()
+  /** What each replica had applied at the last two samples. */
+  readonly #marks = new WeakMap<Subject, { older: Index; newer: Index; at: Ms }>()
   /** The most that snapshot files take while each shard replaces its own. */
   #peakBytes = 0
   #reviewAt: Ms = 0
@@ -59,7 +63,7 @@ export class Reclaimer {
     if (now < this.#reviewAt && this.#segment === storage.currentSegment && !hasTaken) return
     this.#reviewAt = now + REVIEW_MS
     this.#segment = storage.currentSegment
-    this.#review(!hasTaken)
+    this.#review(now, !hasTaken)
   }
 
   /** See `ReplicaStatus.bytes`. */
@@ -79,7 +83,7 @@ export class Reclaimer {
   }
 
   /** @param maySnapshot false right after snapshots, whose segments have yet to go */
-  #review(maySnapshot: boolean): void {
+  #review(now: Ms, maySnapshot: boolean): void {
     const { storage, replicas, snapshots, taker } = this.#ports
     const isFar = storage.freeBytes > FAR_FACTOR * (storage.usedBytes - storage.extents.bytes)
     if (isFar) {
@@ -90,9 +94,23 @@ export class Reclaimer {
     this.#peakBytes = peakOf(all)
     storage.checkSpace()
     if (storage.freeBytes > SHORT_FACTOR * storage.oldLogBytes) return
-    snapshots.dropTails()
+    snapshots.dropTails(replica => this.#keptAfter(replica, now))
     storage.releaseSegments()
     if (maySnapshot && !taker.isBusy) this.#takeSnapshots(all)
+  }
+
+  /** Spares late voters a snapshot, for which they may lack room. Followers do so too, as they may lead soon. */
+  #keptAfter(replica: Subject, now: Ms): Index {
+    const { shard, raft, applied } = replica
+    const log = this.#ports.storage.shard(shard)
+    const last = this.#marks.get(replica) ?? { older: 0, newer: applied, at: now }
+    const marks = now - last.at < LATE_MS ? last : { older: last.newer, newer: applied, at: now }
+    this.#marks.set(replica, marks)
+    return raft.conf.voters
+      .filter(id => id !== raft.id)
+      .map(id => log.acknowledgedBy(id))
+      .filter(index => index >= Math.max(marks.older, log.firstIndex() - 1))
+      .reduce((least, index) => Math.min(least, index), applied)
   }
 
   #takeSnapshots(all: readonly Sizes[]): void {

@@ -81,6 +81,8 @@ export class SnapshotTaker {
   readonly #wanted = new Set<ShardId>()
   /** No snapshot begins before this time: the last one failed, most often because the disk is full. Monotonic. */
   #notBefore: Ms = 0
+  /** The last snapshot of each replica that has filled the disk, and its bytes until then. */
+  readonly #tooLarge = new WeakMap<Subject, { readonly index: Index; readonly bytes: number }>()
   /** Size and duration of the last snapshot of each shard. */
   readonly #lastCosts = new Map<ShardId, Cost>()
   /** Since when shards with a long log have applied nothing. Monotonic. */
@@ -142,6 +144,10 @@ export class SnapshotTaker {
         return
       for (const subject of subjects.values()) {
         if (!this.#due(subject)) continue
+        if (this.#wouldFailAgain(subject)) {
+          this.#onEnd(subject.shard, false)
+          continue
+        }
         this.#begin(subject)
         break
       }
@@ -242,6 +248,13 @@ export class SnapshotTaker {
     return bytes >= logBytes || this.#isResting(subject)
   }
 
+  /** Each attempt would fill the disk to its last byte. */
+  #wouldFailAgain(subject: Subject): boolean {
+    const failed = this.#tooLarge.get(subject)
+    const { full, space } = this.#storage
+    return full && failed?.index === subject.applied && space.freeBytes < failed.bytes
+  }
+
   #isResting({ shard, applied }: Subject): boolean {
     const now = this.#clock.monotonic()
     const rest = this.#rests.get(shard)
@@ -281,6 +294,8 @@ export class SnapshotTaker {
     this.#taking = null
     taking.reader.close()
     if (error !== null) {
+      if (error instanceof DiskError && error.full)
+        this.#tooLarge.set(subject, { index: meta.index, bytes })
       taking.draft.abort()
       this.#wanted.add(shard)
       this.#fail(shard, error)

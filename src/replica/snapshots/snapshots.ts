@@ -1,7 +1,7 @@
 // All snapshot work of one node: taking, sending, receiving and repairs. A slice of each runs in every turn.
 
 import { type Index, META_SHARD, type NodeId, type ShardId } from '../../base/types.ts'
-import { isMember, membersOf } from '../../raft/membership.ts'
+import { isMember } from '../../raft/membership.ts'
 import type { Message } from '../../raft/message.ts'
 import type { Pins } from '../backups/pins.ts'
 import type { SnapshotTraffic } from '../loop/channels.ts'
@@ -21,8 +21,6 @@ export class Snapshots implements SnapshotTraffic {
   readonly #repairs: Repairs
   readonly #pins: Pins
   readonly #replicas: ReadonlyMap<ShardId, Held>
-  /** As of the last `dropTails`. A follower that has not reached it by the next one is not waited for. */
-  readonly #appliedAtDrop = new WeakMap<Held, Index>()
   readonly #neededFrom = (shard: ShardId): Index =>
     Math.min(this.#sender.neededFrom(shard), this.#pins.neededFrom(shard))
   readonly #isWanted = (shard: ShardId, { from, to, term }: Message): boolean => {
@@ -65,21 +63,11 @@ export class Snapshots implements SnapshotTraffic {
     this.#repairs.slice()
   }
 
-  /** For a disk that is short of space. A leader keeps what is on its way to followers. */
-  dropTails(): void {
+  /** For a disk that is short of space. @param keptAfter the entries after this index stay for late followers */
+  dropTails(keptAfter: (replica: Subject) => Index): void {
     this.#pins.keepLimit()
-    for (const replica of this.#replicas.values()) {
-      const { shard, raft, isLeader } = replica
-      const matches = isLeader
-        ? membersOf(raft.conf).flatMap(id => (raft.hears(id) ? (raft.matchOf(id) ?? []) : []))
-        : []
-      const late = matches.filter(match => match >= (this.#appliedAtDrop.get(replica) ?? 0))
-      this.#appliedAtDrop.set(replica, replica.applied)
-      this.#taker.dropTail(
-        replica,
-        late.reduce((a, b) => Math.min(a, b), this.#neededFrom(shard)),
-      )
-    }
+    for (const replica of this.#replicas.values())
+      this.#taker.dropTail(replica, Math.min(keptAfter(replica), this.#neededFrom(replica.shard)))
   }
 
   send(shard: ShardId, message: Message): void {

@@ -566,6 +566,8 @@ export interface NodeStatus {
   problems: NodeProblem[];
   /** The shards in which the node lacks a block of an extent that another replica may have. */
   unrepaired: number[];
+  /** Free disk space plus the size of the node's own files. */
+  capacity: bigint;
 }
 
 /** What a leader needs to decide whether a replica has room to catch up. */
@@ -2911,6 +2913,7 @@ function createBaseNodeStatus(): NodeStatus {
     memoryBytesMax: 0n,
     problems: [],
     unrepaired: [],
+    capacity: 0n,
   };
 }
 
@@ -2952,6 +2955,12 @@ export const NodeStatus: MessageFns<NodeStatus> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.capacity !== 0n) {
+      if (BigInt.asUintN(64, message.capacity) !== message.capacity) {
+        throw new globalThis.Error("value provided for field message.capacity of type uint64 too large");
+      }
+      writer.uint32(72).uint64(message.capacity);
     }
     return writer;
   },
@@ -3043,6 +3052,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
 
             break;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.capacity = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3087,6 +3104,7 @@ export const NodeStatus: MessageFns<NodeStatus> = {
       unrepaired: globalThis.Array.isArray(object?.unrepaired)
         ? object.unrepaired.map((e: any) => globalThis.Number(e))
         : [],
+      capacity: isSet(object.capacity) ? BigInt(object.capacity) : 0n,
     };
   },
 
@@ -3116,6 +3134,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     if (message.unrepaired?.length) {
       obj.unrepaired = message.unrepaired.map((e) => Math.round(e));
     }
+    if (message.capacity !== 0n) {
+      obj.capacity = message.capacity.toString();
+    }
     return obj;
   },
 
@@ -3134,6 +3155,7 @@ export const NodeStatus: MessageFns<NodeStatus> = {
       : 0n;
     message.problems = object.problems?.map((e) => NodeProblem.fromPartial(e)) || [];
     message.unrepaired = object.unrepaired?.map((e) => e) || [];
+    message.capacity = (object.capacity !== undefined && object.capacity !== null) ? BigInt(object.capacity) : 0n;
     return message;
   },
 };
