@@ -343,9 +343,9 @@ function drawLinks(prng: Prng): LinkKnobs {
 }
 
 function drawSicknesses(prng: Prng): readonly Sickness[] {
-  return Array.from({ length: prng.pick([0, 0, 0, 1, 2, 3]) }, () => ({
+  return Array.from({ length: prng.pick([0, 0, 0, 2, 2, 3]) }, () => ({
     kind: prng.pick(SICKNESSES),
-    rots: prng.pick([0, 1, 4]),
+    rots: prng.pick([0, 2, 20]),
   }))
 }
 

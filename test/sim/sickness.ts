@@ -24,6 +24,7 @@ export class SickNodes {
   readonly #prng: Prng
   readonly #fragile: readonly NodeId[]
   #probers = 0
+  #last: NodeId = 0
 
   constructor(cluster: Cluster, prng: Prng, fragile: readonly NodeId[]) {
     this.#cluster = cluster
@@ -34,7 +35,7 @@ export class SickNodes {
   /** Makes a node sick, expects writes, and cures it. */
   suffer({ kind }: Sickness): void {
     const cluster = this.#cluster
-    const machine = cluster.machine(this.#prng.pick(this.#dispensable()))
+    const machine = cluster.machine(this.#pickNext())
     const { id, disk } = machine
     if (machine.destroyed || cluster.map.removed.has(id)) return
     cluster.scheduler.tell(id, `stays sick: ${kind}`)
@@ -59,6 +60,14 @@ export class SickNodes {
     machine.abandoned = false
     machine.mendDisk()
     cluster.start(id)
+  }
+
+  /** Mostly neither the last one nor a fragile one, so that the shard depends on those. */
+  #pickNext(): NodeId {
+    const all = this.#dispensable()
+    const sound = all.filter(id => id !== this.#last && !this.#fragile.includes(id))
+    this.#last = this.#prng.pick(sound.length > 0 && this.#prng.chance(0.8) ? sound : all)
+    return this.#last
   }
 
   /** Nodes whose death would leave every shard a majority. */
