@@ -2,7 +2,7 @@
 //
 //   start      all nodes come up on a calm network, groups are made
 //   faults     actors act, the nemesis strikes, and in some seeds an operator changes the cluster
-//   sickness   in half of the seeds one node stays sick while the others heal, and writes must go on
+//   sickness   in some seeds one node stays sick while the others heal, and writes must go on
 //   healing    everything works again; in a third of the seeds a minority stays broken
 //   quiet      actors go on for a while: a cluster that only survives is not enough
 //   liveness   within ten election timeouts every operation is answered and all replicas are equal
