@@ -30,7 +30,7 @@ export type PausePorts = {
   readonly headroomBytes: number
 }
 
-/** `preparing` is paused too, until the leader has taken a fresh snapshot. `restoring` gets that snapshot. */
+/** `preparing` is paused too, until the leader can send a fresh snapshot. `restoring` gets that snapshot. */
 type Phase = 'following' | 'paused' | 'preparing' | 'restoring'
 
 /** Times are monotonic. */
@@ -118,7 +118,12 @@ export class Pauses {
   /** Raft would go on with the log, which does not fit, or try again at once. */
   onSnapshotFailed(id: ReplicaId): void {
     const voter = this.#voters.get(id)
-    if (voter?.phase === 'restoring') this.#pause(voter, 'its snapshot has failed')
+    if (voter?.phase !== 'restoring') return
+    if (this.#ports.sender.hasPlace(nodeOf(id))) this.#pause(voter, 'its snapshot has failed')
+    else {
+      voter.phase = 'preparing'
+      this.#replica.raft.suspend(id)
+    }
   }
 
   #meet(id: ReplicaId, status: NodeStatus): Voter {
@@ -214,11 +219,11 @@ export class Pauses {
   }
 
   #reviewPreparing(voter: Voter): void {
-    const { storage, taker } = this.#ports
+    const { storage, taker, sender } = this.#ports
     const { shard } = this.#replica
     const index = storage.shard(shard).state.snapshot?.meta.index ?? 0
-    if (index >= voter.snapshotIndex) this.#resume(voter, 'restoring')
-    else taker.want(shard)
+    if (index < voter.snapshotIndex) taker.want(shard)
+    else if (sender.hasPlace(nodeOf(voter.id))) this.#resume(voter, 'restoring')
   }
 
   /** Its disk may be full meanwhile, with the old state and the new one. */

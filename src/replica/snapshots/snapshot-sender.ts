@@ -23,7 +23,7 @@ import type { ShardReport, SnapshotAck } from '../ports.ts'
 
 /** Chunks in flight to one receiver: enough to keep its disk busy, and few enough to stop soon. */
 const CHUNKS_IN_FLIGHT_MAX = 4
-/** Copies at a time, and as many other transfers. More would compete with appends. Raft asks for the others again. */
+/** Copies at a time, and as many other transfers to each node. More would compete with appends. Raft asks again. */
 const TRANSFERS_MAX = 2
 /** A transfer without an acknowledgement for so long has failed. */
 const STALLED_MS: Ms = 10_000
@@ -98,10 +98,8 @@ export class SnapshotSender {
     const to = nodeOf(message.to)
     const old = this.#find(shard, to)
     if (old !== undefined) this.#close(old)
-    const alike = this.#transfers.filter(each => each.isCopy === isCopy)
     const isPaused = clock.monotonic() < (this.#pauses.get(`${shard}/${to}`)?.until ?? 0)
-    const file =
-      !isPaused && alike.length < TRANSFERS_MAX ? storage.snapshots.open(shard, meta) : null
+    const file = !isPaused && this.hasPlace(to, isCopy) ? storage.snapshots.open(shard, meta) : null
     if (file === null) {
       // A newer snapshot has replaced this one, or it has to wait. Raft asks again.
       report(shard, message.to, false)
@@ -143,6 +141,14 @@ export class SnapshotSender {
 
   get isBusy(): boolean {
     return this.#transfers.length > 0
+  }
+
+  /** Voters count by node, so that one with a hung disk does not hold up the others. */
+  hasPlace(to: NodeId, isCopy = false): boolean {
+    const alike = this.#transfers.filter(
+      each => each.isCopy === isCopy && (isCopy || each.to === to),
+    )
+    return alike.length < TRANSFERS_MAX
   }
 
   isSending(shard: ShardId, to: NodeId): boolean {
