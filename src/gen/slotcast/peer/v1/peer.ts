@@ -779,6 +779,8 @@ export interface ForwardedRequest {
   isTransaction: boolean;
   /** The client of `pipeline` speaks RESP3. */
   isResp3: boolean;
+  /** The name of the listener that the client came through; empty for the default one. */
+  listener: string;
 }
 
 /** The reply to a forwarded command, or an item of it. */
@@ -3874,6 +3876,7 @@ function createBaseForwardedRequest(): ForwardedRequest {
     pipeline: Buffer.alloc(0),
     isTransaction: false,
     isResp3: false,
+    listener: "",
   };
 }
 
@@ -3911,6 +3914,9 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     }
     if (message.isResp3 !== false) {
       writer.uint32(80).bool(message.isResp3);
+    }
+    if (message.listener !== "") {
+      writer.uint32(90).string(message.listener);
     }
     return writer;
   },
@@ -4008,6 +4014,14 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
             message.isResp3 = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.listener = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4044,6 +4058,7 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
         : isSet(object.is_resp3)
         ? globalThis.Boolean(object.is_resp3)
         : false,
+      listener: isSet(object.listener) ? globalThis.String(object.listener) : "",
     };
   },
 
@@ -4079,6 +4094,9 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     if (message.isResp3 !== false) {
       obj.isResp3 = message.isResp3;
     }
+    if (message.listener !== "") {
+      obj.listener = message.listener;
+    }
     return obj;
   },
 
@@ -4099,6 +4117,7 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     message.pipeline = object.pipeline ?? Buffer.alloc(0);
     message.isTransaction = object.isTransaction ?? false;
     message.isResp3 = object.isResp3 ?? false;
+    message.listener = object.listener ?? "";
     return message;
   },
 };
