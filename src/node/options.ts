@@ -1,6 +1,7 @@
 // What the parts of a node are told of its configuration.
 
 import { assert } from '../base/assert.ts'
+import type { ClientAddress } from '../base/listener.ts'
 import type { ProcessPort } from '../base/process.ts'
 import type { Ms } from '../base/types.ts'
 import { VERSION } from '../base/version.ts'
@@ -8,7 +9,9 @@ import type { BrokerOptions } from '../broker/ports.ts'
 import { readKeyEvents } from '../broker/pubsub/keyspace-events.ts'
 import { type RedisLogLevel, RuntimeSettings } from '../broker/runtime-settings.ts'
 import type { LogLevel, NodeConfig } from '../config/config.ts'
+import { namedAddresses } from '../config/listeners.ts'
 import type { ReplicaOptions } from '../replica/replica-options.ts'
+import type { ClientProtocol } from '../topology/route.ts'
 import type { NodeInfo } from '../topology/slot-map.ts'
 
 /** After the death of a leader's process, campaign within this time: half of it is the expected failover. */
@@ -34,16 +37,20 @@ const LOG_LEVELS: Readonly<Record<RedisLogLevel, LogLevel>> = {
 
 /** What other nodes and clients learn of this one. */
 export function nodeInfoOf({ node }: NodeConfig, incarnation: string): NodeInfo {
-  const { id, name, hostLabel, resp, grpc, peer, admin } = node
+  const { id, name, hostLabel, peer } = node
+  const advertised = (protocol: ClientProtocol): ClientAddress => {
+    const listeners = namedAddresses(node.listeners, protocol, 'advertise')
+    return { ...node[protocol].advertise, ...(listeners.length > 0 && { listeners }) }
+  }
   return {
     id,
     name,
     incarnation,
     hostLabel,
-    resp: resp.advertise,
-    grpc: grpc.advertise,
+    resp: advertised('resp'),
+    grpc: advertised('grpc'),
     peer: peer.advertise,
-    admin: admin.advertise,
+    admin: advertised('admin'),
   }
 }
 

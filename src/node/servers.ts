@@ -1,15 +1,20 @@
 // The servers of a node's process: makes them, and opens and closes their ports in order.
 
 import { OperationalError } from '../base/errors.ts'
+import type { Listener, NamedAddress } from '../base/listener.ts'
 import type { Logger } from '../base/log.ts'
 import type { Metrics } from '../base/metrics.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { NodeConfig } from '../config/config.ts'
+import { namedAddresses } from '../config/listeners.ts'
 import type { Descriptors } from '../server/descriptors.ts'
 import { GrpcServer } from '../server/grpc/server.ts'
 import { HttpServer } from '../server/http/server.ts'
+import { ListenerPort } from '../server/listener-port.ts'
 import { RESP_LIMITS, RespServer } from '../server/resp/server.ts'
 import { describeListener } from '../system/processes.ts'
+import { nodeFor } from '../topology/listeners.ts'
+import type { ClientProtocol } from '../topology/route.ts'
 import type { Address, SlotMap } from '../topology/slot-map.ts'
 import type { PeerTransport } from '../transport/transport.ts'
 import type { Node } from './node.ts'
@@ -28,7 +33,7 @@ export type NodeServer = {
   readonly open: (done: Done) => void
   readonly close: (done: () => void) => void
   /** Servers for clients close DRAIN_MS after the others. */
-  readonly isForClients?: true
+  readonly isForClients?: boolean
 }
 
 /** What all servers of a process use. */
@@ -47,14 +52,26 @@ export function makeServers(
   shared: Shared,
 ): readonly NodeServer[] {
   const http = makeHttpServer(config, node, shared)
-  const resp = makeRespServer(config, node.broker, shared)
+  const resp = makeRespServer(config, node, shared)
   const grpc = makeGrpcServer(config, node.broker, shared)
+  const offset = config.cluster.replicaPortOffset || config.cluster.sentinelPortOffset
+  const named = (protocol: ClientProtocol, shift = 0): NodeServer[] =>
+    boundListeners(config, protocol).map(listen => {
+      const server = { resp, grpc, admin: http }[protocol]
+      return new ListenerPort(
+        protocol,
+        { ...listen, port: listen.port + shift },
+        server,
+        shared.logger,
+      )
+    })
   return [
     {
       listen: config.node.admin.listen,
       open: done => http.open(done),
       close: done => http.close(done),
     },
+    ...named('admin'),
     {
       listen: config.node.peer.listen,
       open: done => transport.open(done),
@@ -78,7 +95,14 @@ export function makeServers(
       open: done => resp.listen(done),
       close: done => resp.stop(done),
     },
+    ...named('grpc'),
+    ...named('resp'),
+    ...(offset === 0 ? [] : named('resp', offset)),
   ]
+}
+
+function boundListeners({ node }: NodeConfig, protocol: ClientProtocol): readonly NamedAddress[] {
+  return namedAddresses(node.listeners, protocol, 'listen')
 }
 
 /** Opens one server after the other. @param done gets null, or the first error */
@@ -109,25 +133,32 @@ export function closeServers(servers: readonly NodeServer[], done: () => void): 
 
 function makeHttpServer(config: NodeConfig, node: Node, shared: Shared): HttpServer {
   const { logger, metrics, descriptors, tls } = shared
-  const { resp, grpc, peer, admin } = config.node
+  const { resp, grpc, peer, admin, listeners = [] } = config.node
   const { broker } = node
   return new HttpServer({
     listen: admin.listen,
+    listeners: boundListeners(config, 'admin'),
     metrics,
     logger,
     ready: () => node.ready(),
     canStop: () => node.canStop(),
     leads: done => node.leads(done),
     warnings: () => [...node.warnings(), ...tls.warnings()],
-    topology: () => topologyOf(node.map(), broker),
+    topology: listener => topologyOf(node.map(), broker, listener),
     broker,
     connectionsMax: descriptors.httpMax,
     tls: tls.clients,
-    signpost: `RESP is ${resp.advertise.port}, gRPC is ${grpc.advertise.port}`,
+    signpost: listener => {
+      const own = nodeFor(node.facts, listener)
+      return `RESP is ${own.resp.port}, gRPC is ${own.grpc.port}`
+    },
     origins: {
       allowed: admin.allowOrigins,
       hosts: [
-        ...[admin, resp, grpc, peer].flatMap(port => [port.advertise.host, port.listen.host]),
+        ...[admin, resp, grpc, peer, ...listeners].flatMap(port => [
+          port.advertise.host,
+          port.listen.host,
+        ]),
         ...admin.allowHosts,
       ],
     },
@@ -135,19 +166,20 @@ function makeHttpServer(config: NodeConfig, node: Node, shared: Shared): HttpSer
   })
 }
 
-function makeRespServer(config: NodeConfig, broker: Broker, shared: Shared): RespServer {
+function makeRespServer(config: NodeConfig, { broker, facts }: Node, shared: Shared): RespServer {
   const { logger, metrics, descriptors, tls } = shared
-  const { resp, grpc } = config.node
+  const { resp } = config.node
   const { replicaPortOffset, sentinelPortOffset, limits } = config.cluster
   const { sessionOutputBytesMax } = limits
   return new RespServer(broker, {
     ...resp.listen,
+    listeners: boundListeners(config, 'resp'),
     replicaPort: replicaPortOffset === 0 ? null : resp.listen.port + replicaPortOffset,
     sentinelPort: sentinelPortOffset === 0 ? null : resp.listen.port + sentinelPortOffset,
     logger,
     metrics,
     limits: { ...RESP_LIMITS, outputBytesMax: sessionOutputBytesMax || RESP_LIMITS.outputBytesMax },
-    grpcPort: grpc.advertise.port,
+    grpcPort: listener => nodeFor(facts, listener).grpc.port,
     descriptors,
     tls: tls.clients,
   })
@@ -158,6 +190,7 @@ function makeGrpcServer(config: NodeConfig, broker: Broker, shared: Shared): Grp
   const { grpc, name } = config.node
   return new GrpcServer(broker, {
     ...grpc.listen,
+    listeners: boundListeners(config, 'grpc'),
     nodeName: name,
     logger,
     metrics,
@@ -178,11 +211,11 @@ function namingHolder(error: OperationalError, listen: Address): OperationalErro
   return new OperationalError(error.code, text, error)
 }
 
-function topologyOf(map: SlotMap, broker: Broker): unknown {
+function topologyOf(map: SlotMap, broker: Broker, listener: Listener): unknown {
   return {
     epoch: map.epoch,
     clusterId: map.clusterId,
-    nodes: [...map.nodes.values()],
+    nodes: [...map.nodes.values()].map(node => nodeFor(node, listener)),
     shards: [...map.shards.values()].map(shard => ({
       ...shard,
       leader: broker.leaderOf(shard.id),
