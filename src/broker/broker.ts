@@ -8,6 +8,7 @@ import type { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
 import type { Database } from '../base/database.ts'
 import { Faults } from '../base/faults.ts'
+import type { Listener } from '../base/listener.ts'
 import type { Mode } from '../base/mode.ts'
 import { slotOfKey } from '../base/slot.ts'
 import type { Tracer } from '../base/tracing.ts'
@@ -18,6 +19,7 @@ import type { Lookups } from '../machine/keys/keyspace-shared.ts'
 import type { Observer } from '../machine/observer.ts'
 import type { Reply } from '../machine/replies/reply.ts'
 import type { ScriptPorts } from '../machine/scripts/ports.ts'
+import { mapFor } from '../topology/listeners.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
 import type { Account } from './acl/account.ts'
 import { AclLog } from './acl/acl-log.ts'
@@ -426,8 +428,8 @@ export class Broker {
     return { id: self, mode: options.mode }
   }
 
-  map(): SlotMap {
-    return this.#context.ports.directory.map()
+  map(listener?: Listener): SlotMap {
+    return mapFor(this.#context.ports.directory.map(), listener)
   }
 
   /** 0: unknown. */

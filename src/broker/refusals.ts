@@ -3,11 +3,12 @@
 // Where Redis has the same error, the text is Redis', because clients compare it (semantics.md 1, 2).
 
 import { limits } from '../base/limits.ts'
+import { addressFor } from '../base/listener.ts'
 import type { Epoch, ShardId, Slot } from '../base/types.ts'
 import { type ErrorReply, fail } from '../machine/replies/reply.ts'
-import type { ClientProtocol } from '../topology/route.ts'
 import type { NodeInfo } from '../topology/slot-map.ts'
 import { LEADER_DOWN_TEXT, UNBLOCKED_TEXT } from './redis-words.ts'
+import type { ClientPort } from './sessions/session-options.ts'
 
 export const crossSlot = fail("CROSSSLOT Keys in request don't hash to the same slot")
 /** RESP2 clients with subscriptions cannot tell a reply from a message. */
@@ -106,15 +107,15 @@ export function notInOneSlot(name: string): ErrorReply {
   )
 }
 
-/** The address of the leader for clients of this protocol, and the details that gRPC clients get. */
+/** The address of the leader for clients of this port, and the details that gRPC clients get. */
 export function moved(
   slot: Slot,
   epoch: Epoch,
   shard: ShardId,
   leader: NodeInfo,
-  server: ClientProtocol,
+  { server, listener }: ClientPort,
 ): ErrorReply {
-  const { host, port } = leader[server]
+  const { host, port } = addressFor(leader[server], listener)
   const text = `MOVED ${slot} ${host}:${port}`
   return { kind: 'error', text, redirect: { kind: 'MOVED', slot, epoch, shard, leader: leader.id } }
 }

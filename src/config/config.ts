@@ -8,6 +8,7 @@ import { createHash } from 'node:crypto'
 import { resolve } from 'node:path'
 import { OperationalError } from '../base/errors.ts'
 import { limits } from '../base/limits.ts'
+import type { NamedAddress } from '../base/listener.ts'
 import { type Mode, modeOf } from '../base/mode.ts'
 import type { NodeId } from '../base/types.ts'
 import type { Address } from '../topology/slot-map.ts'
@@ -15,6 +16,7 @@ import { emptyWarnings } from './empty-options.ts'
 import { type ConfigFile, keptDataDir, readConfigFile } from './files.ts'
 import { type ConfigFindings, PASSWORD, settleDoubts } from './findings.ts'
 import { type JoinConfig, joinConfigFrom, tokenFrom } from './join.ts'
+import { checkListenerPorts, isWildcard, type ListenerConfig, listenersFrom } from './listeners.ts'
 import { isNumber } from './option.ts'
 import { type PeerAuthConfig, peerAuthFrom } from './peer-auth.ts'
 import { secretOf } from './secret.ts'
@@ -75,6 +77,8 @@ export type NodeConfig = {
       readonly allowOrigins: readonly string[]
       readonly allowHosts: readonly string[]
     }
+    /** More ports for clients, besides those above. Absent: none. */
+    readonly listeners?: readonly ListenerConfig[]
     readonly security: {
       /** The password of the user `default`, until somebody changes that user. Null: none is needed. */
       readonly password: string | null
@@ -194,7 +198,8 @@ export function printableSettings(settings: Settings): Record<string, unknown> {
     if (isAddress(value)) printable[key] = formatAddress(value)
     else if (OPTIONS[key].kind === 'secret')
       printable[key] = (value as SecretText).text === '' ? '' : '(hidden)'
-    else if (key === 'node.seeds') printable[key] = settings[key].map(formatSeed)
+    else if (key === 'node.seeds' || OPTIONS[key].kind === 'listeners')
+      printable[key] = (value as readonly NamedAddress[]).map(formatNamed)
     else printable[key] = value === null && isNumber(OPTIONS[key]) ? 'auto' : value
   }
   return printable
@@ -206,8 +211,8 @@ export function formatAddress(address: Address): string {
   return `${host}:${address.port}`
 }
 
-function formatSeed(seed: Seed): string {
-  return `${seed.name}=${formatAddress(seed)}`
+function formatNamed(address: NamedAddress): string {
+  return `${address.name}=${formatAddress(address)}`
 }
 
 function isAddress(value: unknown): value is Address {
@@ -243,6 +248,7 @@ function nodeConfigFrom(settings: Settings, reading: ReadContext): NodeConfig {
   const admin = addressesOf(settings['node.admin.listen'], settings['node.admin.advertise'])
   // Nobody can connect to a wildcard address such as 0.0.0.0.
   const adminHost = isWildcard(admin.advertise) ? resp.advertise.host : admin.advertise.host
+  const listeners = listenersFrom(settings, faults)
   const config: NodeConfig = {
     node: {
       id,
@@ -259,6 +265,7 @@ function nodeConfigFrom(settings: Settings, reading: ReadContext): NodeConfig {
         allowOrigins: settings['node.admin.allow_origins'],
         allowHosts: settings['node.admin.allow_hosts'],
       },
+      ...(listeners.length === 0 ? {} : { listeners }),
       security: {
         password: password?.text ?? null,
         ...(password === null ? {} : { passwordText: password }),
@@ -291,6 +298,8 @@ function nodeConfigFrom(settings: Settings, reading: ReadContext): NodeConfig {
     fingerprint: fingerprintOf(settings, seeds),
   }
   checkRelations(config, faults)
+  const { replicaPortOffset, sentinelPortOffset } = config.cluster
+  checkListenerPorts(settings, listeners, replicaPortOffset || sentinelPortOffset, faults)
   return config
 }
 
@@ -405,10 +414,6 @@ function checkRelations({ node, cluster }: NodeConfig, faults: string[]): void {
   checkAddresses(node, faults)
   checkOffset(node, 'cluster.replica_port_offset', cluster.replicaPortOffset, faults)
   checkOffset(node, 'cluster.sentinel_port_offset', cluster.sentinelPortOffset, faults)
-}
-
-function isWildcard({ host }: Address): boolean {
-  return /^(0\.0\.0\.0|::|)$/.test(host)
 }
 
 function checkAddresses(node: NodeConfig['node'], faults: string[]): void {

@@ -5,13 +5,15 @@ import { join } from 'node:path'
 import { OperationalError } from '../base/errors.ts'
 import { isLoopback } from '../base/loopback.ts'
 import { formatAddress, type NodeConfig } from './config.ts'
-
-const CLIENT_PORTS = ['resp', 'grpc', 'admin'] as const
+import { CLIENT_PROTOCOLS } from './listeners.ts'
 
 /** An address for clients that other machines can reach, with the name of its option. Null: there is none. */
 export function exposedAddress({ node }: NodeConfig): string | null {
-  const port = CLIENT_PORTS.find(name => !isLoopback(node[name].listen.host))
-  return port === undefined ? null : `node.${port}.listen ${formatAddress(node[port].listen)}`
+  const port = CLIENT_PROTOCOLS.find(name => !isLoopback(node[name].listen.host))
+  if (port !== undefined) return `node.${port}.listen ${formatAddress(node[port].listen)}`
+  const named = node.listeners?.find(({ listen }) => !isLoopback(listen.host))
+  if (named === undefined) return null
+  return `node.${named.protocol}.listeners ${named.name}=${formatAddress(named.listen)}`
 }
 
 /** Whether other machines can reach the port for nodes, and pass for one. */

@@ -43,6 +43,8 @@ export type Option = Common &
     | { readonly kind: 'address'; readonly default: string | null }
     /** `n1=host:port, n2=host:port`, in YAML also a list. Empty: this node alone. */
     | { readonly kind: 'seeds'; readonly default: null }
+    /** `internal=host:port, external=host:port`, in YAML also a list. Empty: none. */
+    | { readonly kind: 'listeners'; readonly default: null }
     /** `host:port, host:port` or `wait`, in YAML also a list. */
     | { readonly kind: 'members'; readonly default: null }
     /** `https://a.example, http://localhost:*` or `*`, in YAML also a list. Empty: none. */

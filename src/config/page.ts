@@ -20,7 +20,7 @@ variable of an option is its name in capitals: \`node.log.level\` is \`SLOTCAST_
 /** The heading of each table, and the keys in it. The first match counts. */
 const TABLES: readonly (readonly [title: string, keys: RegExp])[] = [
   ['Node', /^node\.(id|host_label|data_dir|memory_bytes|seeds|join\w*)$/],
-  ['Addresses', /\.(listen|advertise|allow_\w+)$/],
+  ['Addresses', /\.(listen|advertise|\w*listeners|allow_\w+)$/],
   ['Passwords and TLS for clients', /^node\.(security|tls)\./],
   ['Security between nodes', /^node\.peer\./],
   ['Logs and diagnostics', /^node\./],
@@ -59,7 +59,7 @@ export function wrap(text: string, indent = ''): string {
 export function configurationHelp(): string {
   const lines = OPTION_KEYS.map(key => {
     const option: Option = OPTIONS[key]
-    return `  ${key.padEnd(42)}${KIND_WORDS[option.kind].padEnd(18)}${valuesOf(option, String)}`.trimEnd()
+    return `  ${key.padEnd(42)}${KIND_WORDS[option.kind].padEnd(20)}${valuesOf(option, String)}`.trimEnd()
   })
   return `\nOptions of the configuration files, with their defaults (see docs/reference/configuration.md):\n${lines.join('\n')}\n`
 }
@@ -77,6 +77,7 @@ const KIND_WORDS: Readonly<Record<Option['kind'], string>> = {
   address: 'host:port',
   members: 'host:port,...',
   seeds: 'n1=host:port,...',
+  listeners: 'name=host:port,...',
   origins: 'origin,...',
   names: 'host,...',
 }

@@ -308,6 +308,16 @@ export const OPTIONS = {
     default: null,
     doc: 'Address in redirects. Defaults to `listen`.',
   },
+  'node.resp.listeners': {
+    kind: 'listeners',
+    default: null,
+    doc: 'More [listeners](../listeners.md) for Redis clients on other networks, such as `external=0.0.0.0:17001`.',
+  },
+  'node.resp.advertised_listeners': {
+    kind: 'listeners',
+    default: null,
+    doc: 'Address that clients of each listener are told, such as `external=one.example.org:17001`. Defaults to the one in `listeners`.',
+  },
   'node.grpc.listen': {
     kind: 'address',
     default: '127.0.0.1:7101',
@@ -317,6 +327,16 @@ export const OPTIONS = {
     kind: 'address',
     default: null,
     doc: 'Address in redirects. Defaults to `listen`.',
+  },
+  'node.grpc.listeners': {
+    kind: 'listeners',
+    default: null,
+    doc: 'More [listeners](../listeners.md) for gRPC clients on other networks, such as `external=0.0.0.0:17101`.',
+  },
+  'node.grpc.advertised_listeners': {
+    kind: 'listeners',
+    default: null,
+    doc: 'Address that clients of each listener are told, such as `external=one.example.org:17101`. Defaults to the one in `listeners`.',
   },
   'node.peer.listen': {
     kind: 'address',
@@ -379,6 +399,16 @@ export const OPTIONS = {
     kind: 'address',
     default: null,
     doc: 'Address in redirects. Defaults to `listen`, with the host of `node.resp.advertise` for a wildcard.',
+  },
+  'node.admin.listeners': {
+    kind: 'listeners',
+    default: null,
+    doc: 'More [listeners](../listeners.md) for HTTP clients on other networks, such as `external=0.0.0.0:17301`.',
+  },
+  'node.admin.advertised_listeners': {
+    kind: 'listeners',
+    default: null,
+    doc: 'Address that clients of each listener are told, such as `external=one.example.org:17301`. Defaults to the one in `listeners`.',
   },
   'node.admin.allow_origins': {
     kind: 'origins',

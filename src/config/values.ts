@@ -1,5 +1,6 @@
 // How one option's value is read, whether it comes from YAML or from the environment.
 
+import type { NamedAddress } from '../base/listener.ts'
 import { UNDECODABLE } from '../base/text-encoding.ts'
 import type { NodeId } from '../base/types.ts'
 import type { Address } from '../topology/slot-map.ts'
@@ -37,11 +38,13 @@ type Read<O> = O extends { kind: 'integer' | 'size' | 'duration' | 'fraction' }
           ? Address
           : O extends { kind: 'seeds' }
             ? readonly Seed[]
-            : O extends { kind: 'origins' | 'names' | 'members' }
-              ? readonly string[]
-              : O extends { kind: 'secret' }
-                ? SecretText
-                : string
+            : O extends { kind: 'listeners' }
+              ? readonly NamedAddress[]
+              : O extends { kind: 'origins' | 'names' | 'members' }
+                ? readonly string[]
+                : O extends { kind: 'secret' }
+                  ? SecretText
+                  : string
 
 /** The type of a key's value. */
 export type OptionValue<K extends OptionKey> = Read<(typeof OPTIONS)[K]>
@@ -53,6 +56,7 @@ type Value =
   | Address
   | SecretText
   | readonly Seed[]
+  | readonly NamedAddress[]
   | readonly string[]
   | null
 type Ranged = Extract<Option, { range: unknown }>
@@ -75,6 +79,8 @@ export function parseOption(option: Option, raw: Raw): Value | Error {
   switch (option.kind) {
     case 'seeds':
       return parseSeeds(raw)
+    case 'listeners':
+      return parseListeners(raw)
     case 'members':
       return `${raw}`.toLowerCase() === 'wait'
         ? ['wait']
@@ -164,6 +170,27 @@ function parseSeeds(raw: Raw): readonly Seed[] | Error {
     seeds.push({ id, name: parts[1] ?? '', ...address })
   }
   return seeds
+}
+
+/** Named listeners of one protocol. Their addresses are part of the map on every node. */
+const LISTENERS_MAX = 8
+
+function parseListeners(raw: Raw): readonly NamedAddress[] | Error {
+  const items = itemsOf(raw)
+  if (items.length > LISTENERS_MAX) return new Error(`may name at most ${LISTENERS_MAX} listeners`)
+  const listeners: NamedAddress[] = []
+  for (const item of items) {
+    const [, written, rest = ''] = /^([a-z][\w-]{0,31})\s*=(.+)$/i.exec(item) ?? []
+    const address = parseAddress(rest)
+    if (written !== undefined && address instanceof Error)
+      return new Error(`has an item that ${address.message}`)
+    if (written === undefined || address instanceof Error || !/^[\w.:-]{1,255}$/.test(address.host))
+      return new Error(`has an item that is not like internal=host:port: ${quoted(item)}`)
+    const name = written.toLowerCase()
+    if (listeners.some(other => other.name === name)) return new Error(`names ${name} twice`)
+    listeners.push({ name, ...address })
+  }
+  return listeners
 }
 
 /**

@@ -5,6 +5,7 @@
 
 import type { Argv } from '../base/argv.ts'
 import { ELASTIC_LEVEL, levelsText } from '../base/level.ts'
+import type { ClientAddress } from '../base/listener.ts'
 import type { Logger } from '../base/log.ts'
 import type { Random } from '../base/random.ts'
 import type { NodeId } from '../base/types.ts'
@@ -143,7 +144,11 @@ function isSameInfo(listed: NodeInfo, sent: NodeInfo): boolean {
 /** A node's info as it is sent to peers: a JSON array in a fixed order. */
 export function encodeNodeInfo(info: NodeInfo): Buffer {
   const { id, name, incarnation, hostLabel, resp, grpc, peer, admin } = info
-  const addresses = [resp, grpc, peer, admin].map(({ host, port }) => ({ host, port }))
+  const addresses = [resp, grpc, peer, admin].map(({ host, port, listeners }: ClientAddress) => ({
+    host,
+    port,
+    listeners,
+  }))
   return Buffer.from(JSON.stringify([id, name, incarnation, hostLabel, ...addresses]))
 }
 

@@ -5,6 +5,7 @@
 import type { Argv } from '../base/argv.ts'
 import type { Database } from '../base/database.ts'
 import type { Faults } from '../base/faults.ts'
+import type { Listener } from '../base/listener.ts'
 import type { Mode } from '../base/mode.ts'
 import type { Epoch, NodeId, ShardId, Slot } from '../base/types.ts'
 import type { Account } from '../broker/acl/account.ts'
@@ -81,7 +82,8 @@ export interface BrokerPort<S = unknown> {
   managedGroup(key: string, group: string, database: Database): ManagedGroup | null
   /** Calls `listener` at the end of each turn. */
   onFlush(listener: () => void): void
-  map(): MapView
+  /** The map, with the addresses of `listener`. */
+  map(listener?: Listener): MapView
   /** Why the node does not serve; null: it does. */
   health(): string | null
   /** The leader of a shard; 0: unknown. */

@@ -63,6 +63,11 @@ export class GrpcListener<C> {
     })
   }
 
+  /** Takes a connection of a named listener. */
+  accept(socket: Socket): void {
+    this.#listener.emit('connection', socket)
+  }
+
   /** Takes no more connections; those there are go on. */
   close(): void {
     this.#acceptor?.close()

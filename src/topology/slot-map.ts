@@ -4,6 +4,7 @@
 // without a new epoch, and each node learns them from its replicas and peers.
 
 import { FIRST_LEVEL, type Level, type LevelRange } from '../base/level.ts'
+import type { ClientAddress } from '../base/listener.ts'
 import type { ReplicaId } from '../base/replica-id.ts'
 import { SLOT_COUNT } from '../base/slot.ts'
 import {
@@ -29,10 +30,10 @@ export type NodeInfo = {
   readonly returns?: number
   /** Replicas of a shard are on nodes with different labels, if possible. */
   readonly hostLabel: string
-  readonly resp: Address
-  readonly grpc: Address
+  readonly resp: ClientAddress
+  readonly grpc: ClientAddress
   readonly peer: Address
-  readonly admin: Address
+  readonly admin: ClientAddress
   /** The levels that its build knew when it was last seen. Absent at level 1. */
   readonly levels?: LevelRange
   /** Only at level 1, which has no other place for `isLevelHeld`. The one with the highest `serial` counts. */

@@ -25,6 +25,7 @@ import { isFcall } from '../../machine/scripts/commands/scripts.ts'
 import type { Query } from '../../replica/ports.ts'
 import { NO_KEYS } from '../../topology/route.ts'
 import type { BrokerContext } from '../broker-context.ts'
+import { ListenerContexts } from '../listener-contexts.ts'
 import { FollowerDispatcher, HERE } from '../no-slots/follower-dispatcher.ts'
 import { SentinelPort } from '../no-slots/sentinel-port.ts'
 import { LATER, NO_POSITION, type NodeCommand } from '../node-command.ts'
@@ -50,6 +51,7 @@ const REPLY_SHARE = 4
 
 export class Dispatcher {
   readonly #context: BrokerContext
+  readonly #contexts: ListenerContexts<BrokerContext>
   readonly #commands: CommandIndex
   readonly #router: Router
   readonly #gate: Gate
@@ -75,6 +77,7 @@ export class Dispatcher {
     held: HeldCommands,
   ) {
     this.#context = context
+    this.#contexts = new ListenerContexts(context)
     this.#commands = commands
     this.#router = router
     this.#gate = gate
@@ -266,11 +269,11 @@ export class Dispatcher {
     this.#audit(request)
     if (request.command.sharded) {
       const slot = this.#router.slotOf(request.command, argv)
-      const route = this.#router.routeChannel(slot, session.options.server)
+      const route = this.#router.routeChannel(slot, session.options)
       if (route?.kind === 'moving')
         return session.ordered
           ? this.#hold(request, slot)
-          : this.#router.redirect(slot, session.options.server)
+          : this.#router.redirect(slot, session.options)
       if (route !== null)
         return route.kind === 'refused' ? route.reply : this.#parking.park(request)
     }
@@ -303,7 +306,7 @@ export class Dispatcher {
       argv.count > argsMax
         ? refusals.tooManyArguments(command.name, argsMax)
         : (this.#gate.memory(grows, null) ??
-          command.run?.(this.#context, session, argv, position) ??
+          command.run?.(this.#contexts.of(session.listener), session, argv, position) ??
           null)
     const tooLong = meter.stop(command, since, reply === LATER ? null : reply)
     if (tooLong >= 0) meter.note(command, tooLong, textsOf(argv), argv.count, session)

@@ -16,17 +16,12 @@ import {
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 import type { ReplicaRefusal } from '../../replica/ports.ts'
 import type { SlotGate } from '../../replica/slot-gate.ts'
-import {
-  type ClientProtocol,
-  CROSS_SLOT,
-  commonSlot,
-  NO_KEYS,
-  slotOfWord,
-} from '../../topology/route.ts'
+import { CROSS_SLOT, commonSlot, NO_KEYS, slotOfWord } from '../../topology/route.ts'
 import { type SlotMap, UNASSIGNED } from '../../topology/slot-map.ts'
 import type { BrokerPorts, Shard } from '../ports.ts'
 import * as refusals from '../refusals.ts'
 import type { Session } from '../sessions/session.ts'
+import type { ClientPort } from '../sessions/session-options.ts'
 import type { Command } from './command-index.ts'
 import type { Request } from './request.ts'
 
@@ -93,7 +88,7 @@ export class Router {
   route(slot: number, session: Session, mayLag: boolean): ShardRoute {
     const misplaced = this.misplaced(slot)
     if (misplaced !== null) return refused(misplaced)
-    return this.routeHere(slot, session, mayLag) ?? this.#elsewhere(slot, session.options.server)
+    return this.routeHere(slot, session, mayLag) ?? this.#elsewhere(slot, session.options)
   }
 
   /** Like `route`, for a slot that is not misplaced. @returns null: no replica on this node serves it */
@@ -147,16 +142,16 @@ export class Router {
   }
 
   /** The reply for a command whose slot has left its shard. It never redirects to this node. */
-  afterMove(slot: number, server: ClientProtocol): ErrorReply {
+  afterMove(slot: number, client: ClientPort): ErrorReply {
     const { directory, self } = this.#ports
     const isHere = directory.leaderOf(directory.map().ownerOf(slot)) === self
-    return isHere ? refusals.slotIsMoving : this.redirect(slot, server)
+    return isHere ? refusals.slotIsMoving : this.redirect(slot, client)
   }
 
   /** The reply for a read that a follower has given up, because it lags. Clients that know MOVED go to the leader. */
-  pastFollower(slot: number, server: ClientProtocol): ErrorReply {
-    const knowsMoved = this.#mode === 'cluster' || server !== 'resp'
-    return knowsMoved ? this.redirect(slot, server) : refusals.followerLags
+  pastFollower(slot: number, client: ClientPort): ErrorReply {
+    const knowsMoved = this.#mode === 'cluster' || client.server !== 'resp'
+    return knowsMoved ? this.redirect(slot, client) : refusals.followerLags
   }
 
   /**
@@ -165,11 +160,11 @@ export class Router {
    *
    * @returns null: this node serves it
    */
-  routeChannel(slot: number, server: ClientProtocol): ShardRoute | null {
+  routeChannel(slot: number, client: ClientPort): ShardRoute | null {
     const misplaced = this.misplaced(slot)
     if (misplaced !== null) return refused(misplaced)
     if (slot === NO_KEYS) return null
-    if (!this.leads(slot)) return this.#elsewhere(slot, server)
+    if (!this.leads(slot)) return this.#elsewhere(slot, client)
     return this.replicaOf(slot)?.replica.isCutOff === true ? WAIT : null
   }
 
@@ -189,7 +184,7 @@ export class Router {
   }
 
   /** This node does not serve `slot`. */
-  #elsewhere(slot: number, server: ClientProtocol): ShardRoute {
+  #elsewhere(slot: number, client: ClientPort): ShardRoute {
     if (this.#mode === 'standalone') return refused(refusals.loading)
     if (this.#mode === 'cluster' && this.isMoving(slot)) return MOVING
     const { directory, self } = this.#ports
@@ -197,7 +192,7 @@ export class Router {
     const leader = directory.leaderOf(owner)
     // If the directory names this node, which does not serve yet, no other node does.
     const mayServeSoon = leader === self || leader === NO_NODE
-    return owner !== UNASSIGNED && mayServeSoon ? WAIT : refused(this.redirect(slot, server))
+    return owner !== UNASSIGNED && mayServeSoon ? WAIT : refused(this.redirect(slot, client))
   }
 
   /**
@@ -205,11 +200,11 @@ export class Router {
    * clients know no MOVED.
    *
    * @param slot NO_KEYS: unknown
-   * @param server the client's protocol: MOVED names the leader's port for it
+   * @param client MOVED names the leader's address for its protocol and listener
    */
-  redirect(slot: number, server: ClientProtocol): ErrorReply {
+  redirect(slot: number, client: ClientPort): ErrorReply {
     if (this.#mode === 'standalone') return refusals.loading
-    if (this.#mode === 'no-slots' && server === 'resp') return refusals.leaderChanged
+    if (this.#mode === 'no-slots' && client.server === 'resp') return refusals.leaderChanged
     if (this.#mode === 'cluster' && slot === NO_KEYS) return refusals.clusterDown
     const { directory } = this.#ports
     const map = directory.map()
@@ -218,13 +213,13 @@ export class Router {
     const leader = map.nodes.get(directory.leaderOf(shard))
     if (leader === undefined) return refusals.clusterDown
     this.#redirects.add()
-    return refusals.moved(Math.max(slot, 0), map.epoch, shard, leader, server)
+    return refusals.moved(Math.max(slot, 0), map.epoch, shard, leader, client)
   }
 
   /** The reply for a command that its replica did not take. */
   replicaRefusal({ session, position }: Request, refusal: ReplicaRefusal): ErrorReply {
     if (refusal === 'not-leader')
-      return this.redirect(session.replies.slot(position), session.options.server)
+      return this.redirect(session.replies.slot(position), session.options)
     if (refusal === 'too-large') return commandTooLarge
     if (refusal === 'peer-disk-full') return peerDiskFull
     return refusal === 'disk-full' ? diskFull : refusals.overloaded

@@ -80,8 +80,8 @@ export class Forwarder implements ForwarderPort, PipelinePort {
     const refusal = this.#excess(given)
     const argv = refusal === null ? given.copy() : new Argv()
     // A session may serve another client later.
-    const { account, address, traceparent = '' } = client
-    const caller = { account, address, traceparent }
+    const { account, address, listener, traceparent = '' } = client
+    const caller = { account, address, listener, traceparent }
     const retry = new LeaderRetry(this.#ports.clock)
     const forwarded: Forwarded = { caller, target, argv, done, cancel: null, retry }
     this.#inFlight.add(forwarded)
@@ -104,7 +104,7 @@ export class Forwarder implements ForwarderPort, PipelinePort {
     done: Forwarded['done'],
   ): Cancel {
     const { self, users } = this.#ports
-    const { account, address } = caller
+    const { account, address, listener } = caller
     const refusal = node === self ? null : this.peers.refusal(node)
     if (account.user === null || refusal !== null) {
       done(refusal ?? users.refusal)
@@ -112,7 +112,14 @@ export class Forwarder implements ForwarderPort, PipelinePort {
     }
     if (node === self) return this.#runPipeline(caller, self, pipeline, done)
     const login = { name: account.user.name, proof: account.proof, version: users.version }
-    const body = encodeRequest({ login, address, traceparent: '', argv: new Argv(), pipeline })
+    const body = encodeRequest({
+      login,
+      address,
+      listener,
+      traceparent: '',
+      argv: new Argv(),
+      pipeline,
+    })
     return this.peers.request({ peer: node, body, onlyReads, done })
   }
 
@@ -187,7 +194,7 @@ export class Forwarder implements ForwarderPort, PipelinePort {
   /** Runs a command that `peer` has forwarded. */
   #serve(peer: NodeId, request: ForwardedRequest, done: Forwarded['done']): Cancel {
     const { index, broker } = this.#ports
-    const { address, traceparent, argv, pipeline } = request
+    const { address, listener, traceparent, argv, pipeline } = request
     const command = pipeline === undefined ? index.find(argv) : null
     const refusal = command === null || 'kind' in command ? command : notForwarded(command)
     const found = refusal ?? this.#accountOf(request)
@@ -195,7 +202,7 @@ export class Forwarder implements ForwarderPort, PipelinePort {
       done(found)
       return () => {}
     }
-    const caller = { account: found, address, traceparent }
+    const caller = { account: found, address, listener, traceparent }
     return pipeline === undefined
       ? runForwarded(broker, caller, peer, argv, done)
       : this.#runPipeline(caller, peer, pipeline, done)

@@ -59,7 +59,7 @@ export class PipelineRun implements SessionClient {
    */
   constructor(
     ports: PipelinePorts,
-    { account, address }: ForwardCaller,
+    { account, address, listener }: ForwardCaller,
     via: NodeId,
     pipeline: Pipeline,
     done: (reply: Reply) => void,
@@ -71,7 +71,7 @@ export class PipelineRun implements SessionClient {
     this.#at = start
     this.#end = end
     this.#isExecDue = pipeline.isTransaction
-    const client = { address, localAddress: '', account, via, isPipeline: true }
+    const client = { address, listener, localAddress: '', account, via, isPipeline: true }
     this.#session = ports.broker.connect(this, { server: 'admin', ordered: true, ...client })
     this.#session.protocol = pipeline.protocol
     // If MULTI were sent and refused, the commands would run one by one.

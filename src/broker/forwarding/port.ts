@@ -1,6 +1,7 @@
 // What servers and the node's own commands see of forwarding (docs/internals/decisions/0020).
 
 import type { Argv } from '../../base/argv.ts'
+import type { Listener } from '../../base/listener.ts'
 import type { NodeId } from '../../base/types.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import type { Account } from '../acl/account.ts'
@@ -10,6 +11,7 @@ export type ForwardCaller = {
   readonly account: Account
   /** Remote `host:port`. */
   readonly address: string
+  readonly listener?: Listener
   /** The trace context of its request (`traceparentOf`). Absent or empty: there is none. */
   readonly traceparent?: string
 }

@@ -2,6 +2,7 @@
 
 import { Argv } from '../../base/argv.ts'
 import { isDatabase } from '../../base/database.ts'
+import type { Listener } from '../../base/listener.ts'
 import { parseMultibulk } from '../../base/multibulk.ts'
 import { BYTES, ProtobufError, ProtobufReader, VARINT } from '../../base/protobuf-reader.ts'
 import { ProtobufWriter } from '../../base/protobuf-writer.ts'
@@ -13,6 +14,7 @@ export type ForwardedRequest = {
   readonly login: Login
   /** The client's `host:port`. */
   readonly address: string
+  readonly listener?: Listener
   /** Empty: the client has sent none. */
   readonly traceparent: string
   /** Empty if there is a pipeline. */
@@ -24,8 +26,11 @@ export type ForwardedRequest = {
 const FIELDS_BYTES = 64
 
 export function encodeRequest(request: ForwardedRequest): Buffer {
-  const { login, address, traceparent, argv, pipeline } = request
-  const texts = login.name.length + (login.proof.length + address.length + traceparent.length) * 3
+  const { login, address, traceparent, argv, pipeline, listener = '' } = request
+  const texts =
+    login.name.length +
+    listener.length +
+    (login.proof.length + address.length + traceparent.length) * 3
   const writer = new ProtobufWriter(
     Buffer.allocUnsafeSlow(
       FIELDS_BYTES + texts + (pipeline?.commands.length ?? argv.end - argv.start),
@@ -43,6 +48,7 @@ export function encodeRequest(request: ForwardedRequest): Buffer {
     writer.flag(9, pipeline.isTransaction)
     writer.flag(10, pipeline.protocol === 3)
   }
+  writer.text(11, listener)
   return writer.take()
 }
 
@@ -52,6 +58,7 @@ export function decodeRequest(body: Buffer): ForwardedRequest {
   const login = { name: '', proof: '', version: 0 }
   let address = ''
   let traceparent = ''
+  let named: { listener?: string } = {}
   let database = 0
   let command: Buffer = NO_BYTES
   const pipeline = { commands: NO_BYTES as Buffer, isTransaction: false, protocol: 2 as 2 | 3 }
@@ -66,13 +73,14 @@ export function decodeRequest(body: Buffer): ForwardedRequest {
     else if (tag === ((8 << 3) | BYTES)) pipeline.commands = reader.bytes()
     else if (tag === ((9 << 3) | VARINT)) pipeline.isTransaction = reader.flag()
     else if (tag === ((10 << 3) | VARINT)) pipeline.protocol = reader.flag() ? 3 : 2
+    else if (tag === ((11 << 3) | BYTES)) named = { listener: reader.bytes().toString() }
     else reader.skip(tag)
   }
   const argv = new Argv()
-  if (pipeline.commands.length > 0) return { login, address, traceparent, argv, pipeline }
+  if (pipeline.commands.length > 0) return { ...named, login, address, traceparent, argv, pipeline }
   if (parseMultibulk(argv, command, 0, command.length) !== command.length)
     throw new ProtobufError('a forwarded request without a whole command')
   if (!isDatabase(database)) throw new ProtobufError('a forwarded request for an unknown database')
   argv.database = database
-  return { login, address, traceparent, argv }
+  return { ...named, login, address, traceparent, argv }
 }

@@ -23,7 +23,7 @@ export type SessionPort = {
  */
 export function runForwarded(
   broker: SessionPort,
-  { account, address, traceparent }: ForwardCaller,
+  { account, address, listener, traceparent }: ForwardCaller,
   via: NodeId,
   argv: Argv,
   done: (reply: Reply) => void,
@@ -44,6 +44,7 @@ export function runForwarded(
     server: 'admin',
     ordered: true,
     address,
+    listener,
     localAddress: '',
     account,
     via,

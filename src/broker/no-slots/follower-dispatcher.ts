@@ -131,7 +131,7 @@ export class FollowerDispatcher {
   #redirect({ session, command: { fanOut, spec } }: Request): ErrorReply | null {
     if (this.#noSlots.leads || session.options.server !== 'grpc') return null
     const isForLeader = fanOut !== null || spec.name.startsWith('script|')
-    return isForLeader ? this.#router.redirect(NO_KEYS, 'grpc') : null
+    return isForLeader ? this.#router.redirect(NO_KEYS, session.options) : null
   }
 
   /** Only a leader takes the command. During an election this node may still become it. */

@@ -7,7 +7,7 @@ import type { Timer } from '../../base/clock.ts'
 import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
 import { OK } from '../../machine/replies/reply.ts'
 import type { Address, NodeRecord, ShardRecord } from '../../topology/slot-map.ts'
-import type { BrokerPorts } from '../ports.ts'
+import type { BrokerPorts, Directory } from '../ports.ts'
 
 /** How long a leader waits for a majority. */
 const CONFIRM_MS: Ms = 1_000
@@ -57,16 +57,16 @@ export class LeaderView {
     return this.#changedAt + ELECTION_MS - this.#ports.clock.monotonic()
   }
 
-  /** The nodes with a vote in the shard, without `leader`. */
-  followersOf(leader: NodeId): readonly NodeRecord[] {
-    const { nodes } = this.#ports.directory.map()
+  /** The nodes with a vote in the shard, without `leader`. @param directory gives their addresses */
+  followersOf(leader: NodeId, directory: Directory = this.#ports.directory): readonly NodeRecord[] {
+    const { nodes } = directory.map()
     const voters = (this.shard?.voters ?? []).filter(id => id !== leader)
     return voters.sort((a, b) => a - b).flatMap(id => nodes.get(id) ?? [])
   }
 
   /** Where a node answers Sentinel clients: at its port for them if one is known, or else at its data port. */
-  sentinelAddressOf({ id, resp }: NodeRecord): Address {
-    return { host: resp.host, port: this.#ports.directory.sentinelPortOf?.(id) ?? resp.port }
+  sentinelAddressOf({ id, resp }: NodeRecord, directory: Directory): Address {
+    return { host: resp.host, port: directory.sentinelPortOf?.(id) ?? resp.port }
   }
 
   /** Runs at the end of every turn. @returns whether the leader has changed */

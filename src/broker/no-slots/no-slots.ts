@@ -49,7 +49,7 @@ export class NoSlots {
     this.forwardsWrites = forwardsWrites
     this.view = new LeaderView(ports)
     this.portPubsub = new PubSub({ ...ports, metrics: new Metrics(), schedule: () => {} })
-    this.events = new SentinelEvents(ports, [pubsub, this.portPubsub], this.view, sentinelName)
+    this.events = new SentinelEvents(context, [pubsub, this.portPubsub], this.view, sentinelName)
     this.former = new FormerClients(ports.clock, kill)
   }
 
@@ -61,7 +61,7 @@ export class NoSlots {
     this.leads = this.view.leader === this.context.ports.self
     if (led) this.#deposed()
     this.onLeader(this.view.leader)
-    this.view.confirm(leader => this.events.announce(leader, this.context.sessions.values()))
+    this.view.confirm(leader => this.events.announce(leader))
   }
 
   /** This node has stopped leading. If it forwards writes and finds the next leader, most clients may stay. */

@@ -118,7 +118,7 @@ export class PipelineQueue {
     const call: Call = { node, onlyReads: taken.every(each => each.onlyReads), cancel: null }
     this.#call = call
     call.cancel = this.#ports.forwarder.pipeline(
-      { account: first.account, address: session.address },
+      { account: first.account, address: session.address, listener: session.listener },
       node,
       { commands, isTransaction, protocol: session.protocol },
       call.onlyReads,

@@ -45,7 +45,9 @@ export function roleReply(context: ShardsContext, view: LeaderView, leader: Node
   const { self, directory } = context.ports
   const offset = offsetOf(context)
   if (leader === self) {
-    const followers = view.followersOf(self).filter(({ id }) => directory.isDown?.(id) !== true)
+    const followers = view
+      .followersOf(self, directory)
+      .filter(({ id }) => directory.isDown?.(id) !== true)
     const rows = followers.map(({ resp }) => [resp.host, `${resp.port}`, `${offset}`].map(text))
     return array([text(LEADER), integer(offset), array(rows.map(array))])
   }

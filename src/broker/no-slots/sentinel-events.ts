@@ -1,8 +1,11 @@
 // The messages by which Sentinel tells of a new leader, and of nodes that go down or come back. Each node publishes
 // them to its own subscribers, at the data port and at the Sentinel port.
 
+import { addressFor, type ClientAddress, type Listener } from '../../base/listener.ts'
 import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
-import { type Address, clusterNodeId, type NodeRecord } from '../../topology/slot-map.ts'
+import { nodeFor } from '../../topology/listeners.ts'
+import { clusterNodeId, type NodeRecord } from '../../topology/slot-map.ts'
+import { directoryFor } from '../listener-contexts.ts'
 import type { BrokerPorts } from '../ports.ts'
 import type { PubSub } from '../pubsub/pubsub.ts'
 import { FOLLOWER_ROLE_WORD, LEADER_WORD, SWITCH_CHANNEL } from '../redis-words.ts'
@@ -22,8 +25,17 @@ const FOLLOWER_CHANNEL = `+${FOLLOWER_ROLE_WORD}`
 const DOWN_CHANNEL = '+sdown'
 const UP_CHANNEL = '-sdown'
 
+/** The text of a message about the leader called `name`, with the addresses of `listener`. */
+type Wording = (name: string, listener: Listener) => string
+
+type EventsContext = {
+  readonly ports: BrokerPorts
+  readonly sessions: ReadonlyMap<number, Session>
+}
+
 export class SentinelEvents {
   readonly #ports: BrokerPorts
+  readonly #sessions: EventsContext['sessions']
   readonly #pubsubs: readonly PubSub[]
   readonly #view: LeaderView
   readonly #name: string
@@ -34,8 +46,14 @@ export class SentinelEvents {
   readonly #down = new Set<NodeId>()
 
   /** @param name the one of the configuration */
-  constructor(ports: BrokerPorts, pubsubs: readonly PubSub[], view: LeaderView, name: string) {
+  constructor(
+    { ports, sessions }: EventsContext,
+    pubsubs: readonly PubSub[],
+    view: LeaderView,
+    name: string,
+  ) {
     this.#ports = ports
+    this.#sessions = sessions
     this.#pubsubs = pubsubs
     this.#view = view
     this.#name = name
@@ -50,12 +68,8 @@ export class SentinelEvents {
     if (this.#asked.size > NAMES_MAX) this.#asked.delete(oldest)
   }
 
-  /**
-   * Publishes the messages, unless they have named `leader` last.
-   *
-   * @param sessions all. Those that subscribe later have found the new leader, and must not leave it for the message.
-   */
-  announce(leader: NodeId, sessions: Iterable<Session>): void {
+  /** Publishes the messages, unless they have named `leader` last. */
+  announce(leader: NodeId): void {
     const { nodes } = this.#ports.directory.map()
     const now = nodes.get(leader)?.resp
     if (now === undefined || leader === this.#announced) return
@@ -63,13 +77,15 @@ export class SentinelEvents {
     const before = former?.resp ?? now
     this.#announced = leader
     const names = this.#names
-    const told = new Set([...sessions].filter(({ subscriptions }) => subscriptions?.total))
+    // Those that subscribe later have found the new leader, and must not leave it for the message.
+    const told = this.#subscribers()
     this.#ports.clock.after(SWITCH_DELAY_MS, () => {
-      for (const name of names)
-        this.#publish(SWITCH_CHANNEL, `${name} ${words(before)} ${words(now)}`, told)
+      const wording: Wording = (name, listener) =>
+        `${name} ${words(before, listener)} ${words(now, listener)}`
+      this.#publish(SWITCH_CHANNEL, wording, names, told)
     })
     for (const node of this.#view.followersOf(leader))
-      this.#publishInstance(FOLLOWER_CHANNEL, asFollower(node))
+      this.#publishInstance(FOLLOWER_CHANNEL, listener => asFollower(nodeFor(node, listener)))
     // It was reported as the leader, and is a follower from now on.
     if (former !== undefined && this.#down.has(former.id))
       this.#publishDataNode(DOWN_CHANNEL, former)
@@ -85,8 +101,11 @@ export class SentinelEvents {
       else this.#down.delete(node.id)
       const channel = isDown ? DOWN_CHANNEL : UP_CHANNEL
       this.#publishDataNode(channel, node)
-      const address = words(this.#view.sentinelAddressOf(node))
-      this.#publishInstance(channel, `sentinel ${clusterNodeId(node)} ${address}`)
+      this.#publishInstance(channel, listener => {
+        const seen = directoryFor(directory, listener)
+        const address = this.#view.sentinelAddressOf(nodeFor(node, listener), seen)
+        return `sentinel ${clusterNodeId(node)} ${words(address)}`
+      })
     }
   }
 
@@ -97,21 +116,39 @@ export class SentinelEvents {
   /** Tells of a node as the leader or as a follower. A node without a vote is neither. */
   #publishDataNode(channel: string, node: NodeRecord): void {
     if (node.id === this.#announced) {
-      for (const name of this.#names)
-        this.#publish(channel, `${LEADER_WORD} ${name} ${words(node.resp)}`)
+      this.#publish(
+        channel,
+        (name, listener) => `${LEADER_WORD} ${name} ${words(node.resp, listener)}`,
+      )
     } else if (this.#view.shard?.voters.includes(node.id))
-      this.#publishInstance(channel, asFollower(node))
+      this.#publishInstance(channel, listener => asFollower(nodeFor(node, listener)))
   }
 
   /** Tells of a follower or a Sentinel, which Sentinel names together with its leader. */
-  #publishInstance(channel: string, subject: string): void {
+  #publishInstance(channel: string, subject: (listener: Listener) => string): void {
     const leader = this.#ports.directory.map().nodes.get(this.#announced)?.resp
     if (leader === undefined) return
-    for (const name of this.#names) this.#publish(channel, `${subject} @ ${name} ${words(leader)}`)
+    this.#publish(
+      channel,
+      (name, listener) => `${subject(listener)} @ ${name} ${words(leader, listener)}`,
+    )
   }
 
-  #publish(channel: string, message: string, only?: ReadonlySet<Session>): void {
-    for (const pubsub of this.#pubsubs) pubsub.publishHere(channel, message, only)
+  #subscribers(): readonly Session[] {
+    return [...this.#sessions.values()].filter(({ subscriptions }) => subscriptions?.total)
+  }
+
+  #publish(
+    channel: string,
+    wording: Wording,
+    names = this.#names,
+    told = this.#subscribers(),
+  ): void {
+    const groups = [...Map.groupBy(told, session => session.listener)]
+    for (const name of names)
+      for (const [i, [listener, sessions]] of groups.entries())
+        for (const pubsub of this.#pubsubs)
+          pubsub.publishHere(channel, wording(name, listener), new Set(sessions), i > 0)
   }
 }
 
@@ -119,7 +156,8 @@ function asFollower({ resp }: NodeRecord): string {
   return `${FOLLOWER_ROLE_WORD} ${resp.host}:${resp.port} ${words(resp)}`
 }
 
-function words({ host, port }: Address): string {
+function words(address: ClientAddress, listener?: Listener): string {
+  const { host, port } = addressFor(address, listener)
   return `${host} ${port}`
 }
 

@@ -30,7 +30,11 @@ function serverFields(context: InfoContext): InfoFields {
   return server(context).map(([field, value]) => [field, own[field] ?? value])
 }
 
-function sentinelFields({ context, view, sentinelName }: NoSlots, leader: NodeId): InfoFields {
+function sentinelFields(
+  context: InfoContext,
+  { view, sentinelName }: NoSlots,
+  leader: NodeId,
+): InfoFields {
   const { nodes } = context.ports.directory.map()
   const { host = '?', port = 0 } = nodes.get(leader)?.resp ?? {}
   const watched = [
@@ -57,7 +61,7 @@ export function sentinelInfo(noSlots: NoSlots): RunCommand<InfoContext> {
     ['Clients', clients],
     ['Stats', stats],
     ['CPU', cpu],
-    ['Sentinel', (_context, leader) => sentinelFields(noSlots, leader)],
+    ['Sentinel', (context, leader) => sentinelFields(context, noSlots, leader)],
   ]
   return (context, session, argv, position) => {
     const wanted = Array.from({ length: argv.count - 1 }, (_, i) => argv.upper(i + 1))

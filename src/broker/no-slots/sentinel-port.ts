@@ -13,6 +13,7 @@ import type { BrokerContext } from '../broker-context.ts'
 import { summaries } from '../commands/define.ts'
 import type { Command, CommandIndex } from '../dispatch/command-index.ts'
 import type { Request } from '../dispatch/request.ts'
+import { ListenerContexts } from '../listener-contexts.ts'
 import type { RunCommand } from '../node-command.ts'
 import { tooManyArguments } from '../refusals.ts'
 import type { NoSlots } from './no-slots.ts'
@@ -54,6 +55,7 @@ export class SentinelPort {
   readonly login: SentinelLogin
   readonly #index: CommandIndex
   readonly #context: BrokerContext
+  readonly #contexts: ListenerContexts<BrokerContext>
   /** The commands that answer differently here, by name. */
   readonly #own: ReadonlyMap<string, RunCommand<BrokerContext>>
 
@@ -69,6 +71,7 @@ export class SentinelPort {
         return new Map([...context.sessions].filter(([, { options }]) => options.isSentinel))
       },
     }
+    this.#contexts = new ListenerContexts(this.#context)
     this.#own = new Map<string, RunCommand<BrokerContext>>([
       ['role', () => sentinelRole(noSlots)],
       ['info', sentinelInfo(noSlots)],
@@ -88,6 +91,8 @@ export class SentinelPort {
     const { spec, nodeCommand, argsMax } = command
     if (argv.count > argsMax) return tooManyArguments(spec.name, argsMax)
     const run = this.#own.get(spec.name) ?? nodeCommand?.run
-    return run === undefined ? wrongArity(spec) : run(this.#context, session, argv, position)
+    return run === undefined
+      ? wrongArity(spec)
+      : run(this.#contexts.of(session.listener), session, argv, position)
   }
 }

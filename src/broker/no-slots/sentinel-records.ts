@@ -79,7 +79,7 @@ export function followerRecords(context: ShardsContext, view: LeaderView, leader
       [`${FOLLOWER}-repl-offset`]: `${offsetOf(context)}`,
       'replica-announced': '1',
     })
-  return array(view.followersOf(leader).map(describe))
+  return array(view.followersOf(leader, context.ports.directory).map(describe))
 }
 
 /** Every other node is a Sentinel. */
@@ -88,7 +88,7 @@ export function sentinelRecords(context: ShardsContext, view: LeaderView): Reply
   const describe = (node: NodeRecord): Reply =>
     record({
       ...common(clusterNodeId(node), node, flagsOf(context, node, 'sentinel')),
-      port: `${view.sentinelAddressOf(node).port}`,
+      port: `${view.sentinelAddressOf(node, directory).port}`,
       'last-hello-message': '0',
       'voted-leader': '?',
       'voted-leader-epoch': '0',

@@ -141,11 +141,12 @@ export class PubSub implements PubSubBatchReader {
    * Publishes on this node only, for keyspace events and those of Sentinel. Both are latin1 text.
    *
    * @param only the subscribers that may get it; absent: all
+   * @param isSame it is the last message again, for other subscribers. A new number would look like a loss
    */
-  publishHere(name: string, payload: string, only?: ReadonlySet<Subscriber>): void {
+  publishHere(name: string, payload: string, only?: ReadonlySet<Subscriber>, isSame = false): void {
     const route = this.#route(name)
     if (route.channel === null && route.patterns.length === 0) return
-    route.sequence += 1
+    if (!isSame) route.sequence += 1
     const publication = this.#begin(route.sequence)
     publication.source = Buffer.from(name + payload, 'latin1')
     publication.channelTo = name.length

@@ -1,12 +1,15 @@
 // What a server knows of a client when it opens its session.
 
 import type { Database } from '../../base/database.ts'
+import type { Listener } from '../../base/listener.ts'
 import type { NodeId } from '../../base/types.ts'
 import type { ClientProtocol } from '../../topology/route.ts'
 import type { Account } from '../acl/account.ts'
 
 export type SessionOptions = {
   readonly server: ClientProtocol
+  /** The listener that the client came through, also if that was on another node. */
+  readonly listener?: Listener
   /** Replies come in the order of the commands. */
   readonly ordered: boolean
   /** Remote `host:port`. */
@@ -32,3 +35,6 @@ export type SessionOptions = {
   /** The trace context of the client's request. Absent or empty: there is none. */
   readonly traceparent?: string | undefined
 }
+
+/** What decides the address in a redirect. */
+export type ClientPort = Pick<SessionOptions, 'server' | 'listener'>

@@ -4,6 +4,7 @@
 // of the commands. The broker owns all fields. Servers read `protocol` and count bytes.
 
 import type { Database } from '../../base/database.ts'
+import type { Listener } from '../../base/listener.ts'
 import type { Ms } from '../../base/types.ts'
 import type { CommandInfo } from '../../machine/command.ts'
 import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
@@ -103,6 +104,7 @@ export class Session implements Requester<Reply>, Subscriber {
   isSurplus = false
   /** Remote `host:port`. A session that serves many clients has that of the last one. */
   address: string
+  readonly listener: Listener
   /** The trace context of the client's request, or ''. It changes with `address`. */
   traceparent: string
   /** The version of RESP. A reply is encoded in the version that holds when it is given. */
@@ -185,6 +187,7 @@ export class Session implements Requester<Reply>, Subscriber {
     this.client = client
     this.options = options
     this.address = options.address
+    this.listener = options.listener
     this.traceparent = options.traceparent ?? ''
     this.database = options.database ?? 0
     this.ordered = options.ordered

@@ -342,11 +342,11 @@ export class Sessions implements SessionOwner {
         this.#inDoubt.add()
         return inDoubt
       case 'moved':
-        return this.#router.redirect(session.replies.slot(position), session.options.server)
+        return this.#router.redirect(session.replies.slot(position), session.options)
       case 'lagging':
-        return this.#router.pastFollower(session.replies.slot(position), session.options.server)
+        return this.#router.pastFollower(session.replies.slot(position), session.options)
       case 'slot-moved':
-        return this.#router.afterMove(session.replies.slot(position), session.options.server)
+        return this.#router.afterMove(session.replies.slot(position), session.options)
     }
   }
 

@@ -189,7 +189,7 @@ export class TransactionDispatcher {
     const route =
       transaction.shardCount > 0 || watch !== null
         ? this.#router.route(slot, session, !transaction.writes)
-        : this.#router.routeChannel(slot, session.options.server)
+        : this.#router.routeChannel(slot, session.options)
     if (route === null) {
       this.#show(session, transaction)
       return new TransactionReply(session, transaction.steps, UNASSIGNED).complete(EMPTY_ARRAY)

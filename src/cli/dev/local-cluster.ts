@@ -66,7 +66,8 @@ export type LocalNode = {
 }
 
 /** Options that differ between nodes, so they cannot come from the common environment. */
-const OF_ONE_NODE = /^node\.(id|host_label|data_dir|seeds|join|\w+\.(listen|advertise))$/
+const OF_ONE_NODE =
+  /^node\.(id|host_label|data_dir|seeds|join|\w+\.(listen|advertise|\w*listeners))$/
 const NAMES_OF_ONE_NODE = OPTION_KEYS.filter(key => OF_ONE_NODE.test(key)).map(environmentName)
 
 /** `own` without the variables that cannot apply to all nodes. */

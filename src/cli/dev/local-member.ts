@@ -79,14 +79,16 @@ export class LocalMember {
     document.setIn(['node', 'id'], `n${number}`)
     document.setIn(['node', 'data_dir'], escaped(resolve(dataDir)))
     document.setIn(['node', 'join'], formatAddress(node.peer.advertise))
-    for (const listener of LISTENER_NAMES) {
-      for (const key of ['listen', 'advertise'] as const) {
-        const { host, port } = node[listener][key]
-        document.setIn(
-          ['node', listener, key],
-          formatAddress({ host, port: port + number - node.id }),
-        )
-      }
+    const shifted = ({ host, port }: Address): string =>
+      formatAddress({ host, port: port + number - node.id })
+    for (const listener of LISTENER_NAMES)
+      for (const key of ['listen', 'advertise'] as const)
+        document.setIn(['node', listener, key], shifted(node[listener][key]))
+    for (const [protocol, named] of Map.groupBy(node.listeners ?? [], each => each.protocol)) {
+      const items = (key: 'listen' | 'advertise'): string[] =>
+        named.map(each => `${each.name}=${shifted(each[key])}`)
+      document.setIn(['node', protocol, 'listeners'], items('listen'))
+      document.setIn(['node', protocol, 'advertised_listeners'], items('advertise'))
     }
     return String(document)
   }

@@ -4,6 +4,7 @@ import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import { status as codes, type ServiceDefinition } from '@grpc/grpc-js'
 import { DATABASE_COUNT, DATABASE_METADATA, databaseOfText } from '../../base/database.ts'
+import type { NamedAddress } from '../../base/listener.ts'
 import type { Logger } from '../../base/log.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { Account } from '../../broker/acl/account.ts'
@@ -16,6 +17,7 @@ import type { ClientLiveness } from '../client-liveness.ts'
 import type { Descriptors } from '../descriptors.ts'
 import { refuse } from '../grpc-connections.ts'
 import { GrpcListener } from '../grpc-listener.ts'
+import { listenerOf } from '../listener-port.ts'
 import { type CallClient, type Handler, ServerCall, type ServerMethod } from './call.ts'
 import { statusOf } from './status.ts'
 
@@ -39,6 +41,7 @@ export type GrpcLimits = {
 export type ClientsOptions = {
   readonly host: string
   readonly port: number
+  readonly listeners: readonly NamedAddress[]
   readonly limits: GrpcLimits
   readonly descriptors: Descriptors
   readonly tls: ClientTls | null
@@ -113,6 +116,11 @@ export class Clients {
     this.#port.listen(done)
   }
 
+  /** Takes a connection of a named listener. */
+  accept(socket: Socket): void {
+    this.#port.accept(socket)
+  }
+
   /** Takes no more calls. @param done runs when the last one has ended */
   stop(done: () => void): void {
     this.#isStopping = true
@@ -140,6 +148,7 @@ export class Clients {
     const certificateUser = tls?.userOf(socket) ?? null
     const client = {
       ...{ address, certificateUser, share, messageBytesMax, faults, end, liveness },
+      listener: listenerOf(socket, this.#options.listeners),
       lateLogins: 0,
     }
     if (share.take(CONNECTION_BYTES)) return client

@@ -27,7 +27,8 @@ export class ClusterHandlers {
   }
 
   readonly getTopology = oneRequest<GetTopologyRequest, GetTopologyResponse>(call => {
-    if (this.#mayAsk(call, true)) call.answer({ topology: topology(this.#broker, this.#self) })
+    if (this.#mayAsk(call, true))
+      call.answer({ topology: topology(this.#broker, call.listener, this.#self) })
   })
 
   /**
@@ -59,7 +60,7 @@ export class ClusterHandlers {
       stale = full
       if (full) return
       try {
-        full = !call.write({ topology: topology(this.#broker, this.#self) })
+        full = !call.write({ topology: topology(this.#broker, call.listener, this.#self) })
       } catch (error) {
         call.failOnBug(error)
       }

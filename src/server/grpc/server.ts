@@ -3,9 +3,11 @@
 // Typed calls and Execute are unary (unary.ts). A Session (session-stream.ts) is the fast way. All of them become the
 // same commands that a RESP client sends, so both servers behave alike.
 
+import type { Socket } from 'node:net'
 import { status as codes, type ServiceDefinition } from '@grpc/grpc-js'
 import { OperationalError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
+import { addressFor, type Listener, type NamedAddress } from '../../base/listener.ts'
 import type { Logger } from '../../base/log.ts'
 import { type Counter, Metrics } from '../../base/metrics.ts'
 import { noLogin } from '../../broker/refusals.ts'
@@ -122,6 +124,8 @@ export type GrpcServerOptions = {
   /** Where to listen; port 0 takes a free one. */
   readonly host: string
   readonly port: number
+  /** Where the named listeners are bound, whose connections come by `accept`. */
+  readonly listeners?: readonly NamedAddress[]
   /** The node's name, as the map has it. */
   readonly nodeName: string
   readonly logger: Logger
@@ -160,6 +164,7 @@ export class GrpcServer {
     this.#clients = new Clients(broker, {
       host: options.host,
       port: options.port,
+      listeners: options.listeners ?? [],
       limits: options.limits ?? LIMITS_DEFAULT,
       descriptors: options.descriptors ?? new Descriptors(OPEN_FILES_MAX),
       tls: options.tls ?? null,
@@ -212,6 +217,11 @@ export class GrpcServer {
     })
   }
 
+  /** Takes a connection of a named listener. */
+  accept(socket: Socket): void {
+    this.#clients.accept(socket)
+  }
+
   /** Closes everything now. */
   kill(): void {
     if (this.#healthTimer !== null) clearInterval(this.#healthTimer)
@@ -234,7 +244,10 @@ export class GrpcServer {
   }
 
   #addServices(): void {
-    const local = `${this.#options.host}:${this.#options.port}`
+    const local = (listener: Listener): string => {
+      const { host, port } = addressFor(this.#options, listener)
+      return `${host}:${port}`
+    }
     const unary = new Unary(this.#broker, local)
     const tools: StreamTools = {
       broker: this.#broker,
@@ -248,12 +261,14 @@ export class GrpcServer {
       now: () => performance.now(),
     }
     const consume = this.#handler<ConsumeRequest, Buffer>(
-      call => new ConsumeCall(call, tools, local),
+      call => new ConsumeCall(call, tools, local(call.listener)),
     )
     const subscribe = this.#handler<SubscribeRequest, Buffer>(
-      call => new SubscribeCall(call, tools, local),
+      call => new SubscribeCall(call, tools, local(call.listener)),
     )
-    const session = this.#handler<Buffer, Buffer>(call => new SessionStream(call, tools, local))
+    const session = this.#handler<Buffer, Buffer>(
+      call => new SessionStream(call, tools, local(call.listener)),
+    )
     for (const [definition, mappings] of TYPED_SERVICES) {
       const handlers = Object.entries(mappings).map(([name, mapping]) => [
         name,

@@ -62,8 +62,8 @@ export class SessionStream implements SessionClient, ClientStream {
     this.#tools = tools
     this.#reader = new SessionReader(tools.args)
     this.#frame = new ProtobufWriter()
-    const { address, account, certificateUser, database } = call
-    const client = { address, localAddress, account, certificateUser, database }
+    const { address, listener, account, certificateUser, database } = call
+    const client = { address, listener, localAddress, account, certificateUser, database }
     this.#session = tools.broker.connect(this, { server: 'grpc', ordered: false, ...client })
     call.on('data', frame => this.#receive(frame))
     call.on('drain', () => this.#drained())
@@ -201,7 +201,7 @@ export class SessionStream implements SessionClient, ClientStream {
 
   /** Errors are rare, so the generated code writes them. */
   #writeError(tag: number, reply: ErrorReply): void {
-    const outcome = failureOf(this.#tools.broker, reply)
+    const outcome = failureOf(this.#tools.broker, this.#call.listener, reply)
     const result = CallResult.encode({ tag: BigInt(tag), outcome }).finish()
     this.#frame.reserve(result.length + AROUND_BYTES)
     this.#frame.bytes(1, result)

@@ -1,5 +1,6 @@
 // The slot map as messages: all of it for clients that route, and one slot for redirects.
 
+import type { Listener } from '../../base/listener.ts'
 import type { Endpoint, SlotMoved, Topology } from '../../gen/slotcast/v1/topology.ts'
 import type { Redirect } from '../../machine/replies/reply.ts'
 import type { BrokerPort, MapView } from '../broker-port.ts'
@@ -12,8 +13,12 @@ function endpoint(node: NodeView): Endpoint {
 }
 
 /** The target of a redirect, from this node's map. */
-export function slotMoved(clusterMap: ClusterMap, redirect: Redirect): SlotMoved {
-  const map = clusterMap.map()
+export function slotMoved(
+  clusterMap: ClusterMap,
+  listener: Listener,
+  redirect: Redirect,
+): SlotMoved {
+  const map = clusterMap.map(listener)
   const shard = map.shards.get(redirect.shard)
   const leader = map.nodes.get(redirect.leader)
   const replicas: Endpoint[] = []
@@ -34,8 +39,8 @@ export function slotMoved(clusterMap: ClusterMap, redirect: Redirect): SlotMoved
 }
 
 /** The whole map. `self` is the name of this node. */
-export function topology(clusterMap: ClusterMap, self: string): Topology {
-  const map = clusterMap.map()
+export function topology(clusterMap: ClusterMap, listener: Listener, self: string): Topology {
+  const map = clusterMap.map(listener)
   const name = (id: number): string => map.nodes.get(id)?.name ?? ''
   return {
     clusterId: map.clusterId,

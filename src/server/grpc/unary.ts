@@ -5,6 +5,8 @@
 // one of a pool. Commands of Execute may change it (READONLY, CLIENT SETNAME), so Execute always gets a new one.
 
 import type { Database } from '../../base/database.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { Listener } from '../../base/listener.ts'
 import type { Account } from '../../broker/acl/account.ts'
 import type { ProducerMark } from '../../broker/ports.ts'
 import type { SessionClient } from '../../broker/sessions/session-client.ts'
@@ -55,6 +57,7 @@ const SMALL_ANSWER_BYTES = 64 * 1024
 /** What a lane needs of a call. */
 type Caller = {
   readonly address: string
+  readonly listener: Listener
   readonly account: Account
   readonly certificateUser: string | null
   readonly traceparent: string
@@ -111,7 +114,7 @@ class Lane implements SessionClient {
   }
 }
 
-/** The lanes of one server. */
+/** The lanes of one listener. */
 class Lanes {
   readonly #broker: BrokerPort
   readonly #localAddress: string
@@ -134,9 +137,13 @@ class Lanes {
     return this.open(caller, true)
   }
 
-  open({ address, account, certificateUser, traceparent, database }: Caller, kept: boolean): Lane {
+  open(
+    { address, listener, account, certificateUser, traceparent, database }: Caller,
+    kept: boolean,
+  ): Lane {
     const client = {
       address,
+      listener,
       localAddress: this.#localAddress,
       account,
       certificateUser,
@@ -174,12 +181,13 @@ class Lanes {
 
 export class Unary {
   readonly #broker: BrokerPort
-  readonly #lanes: Lanes
+  readonly #localAddressOf: (listener: Listener) => string
+  readonly #lanes = new Map<Listener, Lanes>()
   readonly #args = new ArgvBuilder()
 
-  constructor(broker: BrokerPort, localAddress: string) {
+  constructor(broker: BrokerPort, localAddressOf: (listener: Listener) => string) {
     this.#broker = broker
-    this.#lanes = new Lanes(broker, localAddress)
+    this.#localAddressOf = localAddressOf
   }
 
   /** The handler of one rpc. */
@@ -202,13 +210,19 @@ export class Unary {
       return
     }
     const alone = mapping.alone?.(request) === true
-    const lane = alone ? this.#lanes.open(call, false) : this.#lanes.take(call)
+    const { listener } = call
+    const lanes = getOrMake(
+      this.#lanes,
+      listener,
+      () => new Lanes(this.#broker, this.#localAddressOf(listener)),
+    )
+    const lane = alone ? lanes.open(call, false) : lanes.take(call)
     lane.caller = call
     lane.settle = reply => this.#settle(mapping, reply, call, request)
     if (alone) {
       // Also fires after a normal end, when there is nothing left to do.
       call.on('close', () => {
-        if (lane.settle !== null) this.#lanes.drop(lane)
+        if (lane.settle !== null) lanes.drop(lane)
       })
     }
     const taken = this.#broker.execute(lane.session, args.argv, 0, producer)
@@ -218,7 +232,7 @@ export class Unary {
   #settle<Q, A>(mapping: Mapping<Q, A>, reply: Reply, call: ServerCall<Q, A>, request: Q): void {
     if (reply.kind === 'error') {
       const { redirect } = reply
-      const moved = redirect === undefined ? null : slotMoved(this.#broker, redirect)
+      const moved = redirect === undefined ? null : slotMoved(this.#broker, call.listener, redirect)
       call.end(statusOf(reply, moved))
       return
     }

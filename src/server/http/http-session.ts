@@ -35,7 +35,10 @@ export class HttpSession implements SessionClient, CommandSession {
   constructor(
     broker: BrokerPort,
     response: ServerResponse,
-    client: Pick<SessionOptions, 'address' | 'localAddress' | 'account' | 'traceparent'>,
+    client: Pick<
+      SessionOptions,
+      'address' | 'listener' | 'localAddress' | 'account' | 'traceparent'
+    >,
   ) {
     this.#broker = broker
     this.#response = response

@@ -16,6 +16,7 @@ import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 import { OperationalError } from '../../base/errors.ts'
+import type { Listener, NamedAddress } from '../../base/listener.ts'
 import type { Logger } from '../../base/log.ts'
 import { isLoopback } from '../../base/loopback.ts'
 import type { Metrics } from '../../base/metrics.ts'
@@ -26,6 +27,7 @@ import { Acceptor } from '../../tls/acceptor.ts'
 import type { ClientTls } from '../../tls/client-tls.ts'
 import { credentialsOf } from '../authorization.ts'
 import type { BrokerPort } from '../broker-port.ts'
+import { listenerOf } from '../listener-port.ts'
 import type { AuthenticatedRequest } from './authenticated-request.ts'
 import { BROWSER_HEADERS } from './browser-headers.ts'
 import { Connections } from './connections.ts'
@@ -44,6 +46,8 @@ const { createServer, maxHeaderSize } = process.getBuiltinModule('node:http')
 
 export type HttpServerOptions = {
   readonly listen: { readonly host: string; readonly port: number }
+  /** Where the named listeners are bound, whose connections come by `accept`. */
+  readonly listeners?: readonly NamedAddress[]
   readonly metrics: Metrics
   readonly logger: Logger
   /** Null: the node serves; otherwise why not. */
@@ -55,10 +59,10 @@ export type HttpServerOptions = {
   /** The slot map and the leaders. The value is encoded as JSON. */
   /** Tells whether this node leads the only shard, once a majority has confirmed it. */
   readonly leads?: (done: (leads: boolean) => void) => void
-  readonly topology: () => unknown
+  readonly topology: (listener: Listener) => unknown
   readonly broker: BrokerPort
   /** The ports of other protocols, as in `RESP is 7001, gRPC is 7101`, for clients that use the wrong one. */
-  readonly signpost?: string
+  readonly signpost?: (listener: Listener) => string
   /** Which web pages may use the server. */
   readonly origins: Omit<OriginsOptions, 'pass'>
   /** Known to the nodes of this cluster and not to web pages; empty: not known yet. */
@@ -100,7 +104,7 @@ type Page = {
   /** A command that shows the same as the page. Users that may run it may see the page. */
   readonly command: readonly string[]
   readonly type: string
-  body(options: HttpServerOptions, account: Account): string
+  body(options: HttpServerOptions, incoming: AuthenticatedRequest): string
 }
 
 /** The pages that only clients with a login and a right may see, by path. */
@@ -110,7 +114,7 @@ export const PAGES: ReadonlyMap<string, Page> = new Map([
     {
       command: ['INFO'],
       type: PROMETHEUS_CONTENT_TYPE,
-      body: ({ metrics, broker }, account) =>
+      body: ({ metrics, broker }, { account }) =>
         prometheusText(metrics, !broker.access.isConfined(account)),
     },
   ],
@@ -119,7 +123,7 @@ export const PAGES: ReadonlyMap<string, Page> = new Map([
     {
       command: ['CLUSTER', 'SHARDS'],
       type: JSON_TYPE,
-      body: ({ topology }) => `${JSON.stringify(topology())}\n`,
+      body: ({ topology }, { listener }) => `${JSON.stringify(topology(listener))}\n`,
     },
   ],
 ] satisfies [string, Page][])
@@ -186,6 +190,11 @@ export class HttpServer {
     return typeof address === 'object' && address !== null ? address.port : 0
   }
 
+  /** Takes a connection of a named listener. */
+  accept(socket: Socket): void {
+    this.#server.emit('connection', socket)
+  }
+
   close(done: () => void): void {
     this.#streams.end()
     this.#api.end()
@@ -225,7 +234,7 @@ export class HttpServer {
       return
     }
     const line = CLIENT_FAULTS[error.code ?? ''] ?? '400 Bad Request'
-    const { signpost } = this.#options
+    const signpost = this.#options.signpost?.(listenerOf(socket, this.#options.listeners))
     const body =
       error.code === 'HPE_HEADER_OVERFLOW'
         ? `the address and the headers have more than ${maxHeaderSize} bytes\n`
@@ -285,14 +294,15 @@ export class HttpServer {
       refuseWith(request, response, found as ErrorReply)
     } else {
       this.#connections.serve(request, response)
-      this.#route({ request, response, account })
+      const listener = listenerOf(request.socket, this.#options.listeners)
+      this.#route({ request, response, account, listener })
     }
   }
 
   #route(incoming: AuthenticatedRequest): void {
-    const { request, response, account } = incoming
+    const { request, response } = incoming
     const match = PAGES.has(pathOf(request)) ? null : route(request.method, request.url)
-    if (match === null) this.#show(request, response, account)
+    if (match === null) this.#show(incoming)
     else if ('error' in match) {
       request.resume()
       refuse(response, match.status, match.error, match.headers)
@@ -300,7 +310,8 @@ export class HttpServer {
     else this.#api.serve(incoming, match)
   }
 
-  #show(request: IncomingMessage, response: ServerResponse, account: Account): void {
+  #show(incoming: AuthenticatedRequest): void {
+    const { request, response, account } = incoming
     const { socket } = request
     const path = pathOf(request)
     const page = PAGES.get(path)
@@ -317,7 +328,7 @@ export class HttpServer {
       this.#answer(request, response, { status: 404, type: TEXT, body: `nothing at ${path}\n` })
     } else {
       const { type, body } = page
-      this.#answer(request, response, { status: 200, type, body: body(this.#options, account) })
+      this.#answer(request, response, { status: 200, type, body: body(this.#options, incoming) })
     }
   }
 

@@ -7,11 +7,13 @@
 
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
+import type { Listener } from '../../base/listener.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Publication } from '../../broker/pubsub/publication.ts'
 import { OutputGauge, type OutputLimit } from '../../broker/sessions/output-limits.ts'
 import type { Session } from '../../broker/sessions/session.ts'
 import type { SessionClient } from '../../broker/sessions/session-client.ts'
+import type { SessionOptions } from '../../broker/sessions/session-options.ts'
 import { fail, type Reply } from '../../machine/replies/reply.ts'
 import { COMMAND, Decoder, FAULT, HTTP2, MORE } from './decoder.ts'
 import { Encoder, SHARED_BYTES_MIN } from './encoder.ts'
@@ -33,6 +35,9 @@ export type ConnectionLimits = {
   readonly writeStallMs: number
 }
 
+/** Which of the node's RESP ports a client came to. */
+export type RespPort = Pick<SessionOptions, 'listener' | 'isReplicaPort' | 'isSentinel'>
+
 /** What a connection needs of its server. */
 export interface ConnectionHost {
   readonly broker: Broker
@@ -40,13 +45,10 @@ export interface ConnectionHost {
   /** Bytes that may wait for any client, whatever its class. */
   readonly quietBytes: number
   /** The error for clients that speak gRPC. */
-  readonly signpost: string
-  /** The port under which the node is a replica. Absent or null: there is none. */
-  readonly replicaPort?: number | null
+  signpost(listener: Listener): string
   /** The user that the certificate of a client logs in, or null. */
   userOf(socket: Socket): string | null
-  /** Whether the client came to the Sentinel port. */
-  isForSentinel(socket: Socket): boolean
+  portOf(socket: Socket): RespPort
   /** `connection` has replies to write at the end of the turn. */
   dirty(connection: RespConnection): void
   closed(connection: RespConnection, reason: string): void
@@ -122,8 +124,7 @@ export class RespConnection implements SessionClient {
       address: `${socket.remoteAddress ?? ''}:${socket.remotePort ?? 0}`,
       localAddress: `${socket.localAddress ?? ''}:${socket.localPort ?? 0}`,
       certificateUser: server.userOf(socket),
-      isReplicaPort: socket.localPort === (server.replicaPort ?? -1),
-      isSentinel: server.isForSentinel(socket),
+      ...server.portOf(socket),
     })
     this.#session.replyBytes = FIRST_REPLY_BYTES
     const isStranger = (): boolean =>
@@ -436,7 +437,8 @@ export class RespConnection implements SessionClient {
         return
       }
       if (found === FAULT) this.#refuse(fail(`ERR ${decoder.fault}`))
-      else if (found === HTTP2) this.#refuse(fail(`ERR ${this.#server.signpost}`))
+      else if (found === HTTP2)
+        this.#refuse(fail(`ERR ${this.#server.signpost(this.#session.listener)}`))
       else this.cut('possible cross-protocol attack')
     }
   }

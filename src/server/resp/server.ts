@@ -2,6 +2,7 @@
 
 import { createServer, type Server, type Socket } from 'node:net'
 import { OperationalError } from '../../base/errors.ts'
+import type { Listener, NamedAddress } from '../../base/listener.ts'
 import type { Logger } from '../../base/log.ts'
 import type { Counter, Metrics } from '../../base/metrics.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -9,7 +10,13 @@ import { unlimitedBytes } from '../../broker/sessions/output-limits.ts'
 import { Acceptor } from '../../tls/acceptor.ts'
 import type { ClientTls } from '../../tls/client-tls.ts'
 import type { Descriptors } from '../descriptors.ts'
-import { type ConnectionHost, type ConnectionLimits, RespConnection } from './connection.ts'
+import { listenerOf } from '../listener-port.ts'
+import {
+  type ConnectionHost,
+  type ConnectionLimits,
+  RespConnection,
+  type RespPort,
+} from './connection.ts'
 
 const KiB = 1024
 const MiB = 1024 * KiB
@@ -30,13 +37,15 @@ export type RespServerOptions = {
   readonly replicaPort?: number | null
   /** The second port is for Sentinel clients instead. Absent or null: there is none. */
   readonly sentinelPort?: number | null
+  /** Where the named listeners are bound, whose connections come by `accept`. */
+  readonly listeners?: readonly NamedAddress[]
   readonly logger: Logger
   readonly metrics: Metrics
   readonly limits?: ConnectionLimits
   /** Room for connections, shared with other protocols. Absent: there is no limit. */
   readonly descriptors?: Descriptors
   /** The error for clients that speak gRPC. */
-  readonly grpcPort?: number
+  readonly grpcPort?: (listener: Listener) => number
   /** Absent or null: connections are not encrypted. */
   readonly tls?: ClientTls | null
 }
@@ -52,7 +61,6 @@ const CLOSE_GRACE_MS = 1_000
 export class RespServer implements ConnectionHost {
   readonly broker: Broker
   readonly limits: ConnectionLimits
-  readonly signpost: string
   quietBytes: number
   readonly #options: RespServerOptions
   readonly #logger: Logger
@@ -73,8 +81,6 @@ export class RespServer implements ConnectionHost {
   constructor(broker: Broker, options: RespServerOptions) {
     this.broker = broker
     this.limits = options.limits ?? RESP_LIMITS
-    const { grpcPort } = options
-    this.signpost = `this port speaks RESP${grpcPort === undefined ? '' : `; gRPC is ${grpcPort}`}`
     this.quietBytes = this.#quietBytes()
     broker.settings.onChange(() => {
       this.quietBytes = this.#quietBytes()
@@ -109,8 +115,9 @@ export class RespServer implements ConnectionHost {
     return typeof address === 'object' && address !== null ? address.port : 0
   }
 
-  get replicaPort(): number | null {
-    return this.#options.replicaPort ?? null
+  /** Takes a connection of a named listener. */
+  accept(socket: Socket): void {
+    this.#server.emit('connection', socket)
   }
 
   /** Starts listening. `done` gets null, or why that failed. */
@@ -151,15 +158,13 @@ export class RespServer implements ConnectionHost {
   /** Stops listening, reads no more commands, writes all replies, and ends the connections. */
   stop(done: () => void): void {
     if (this.#stallTimer !== null) clearInterval(this.#stallTimer)
-    const grace = setTimeout(() => {
+    // It also ends the connections of the other ports, which may outlast those of the first.
+    setTimeout(() => {
       for (const connection of [...this.#connections]) connection.cut('the node stops')
-    }, CLOSE_GRACE_MS)
+    }, CLOSE_GRACE_MS).unref()
     this.#acceptor?.close()
     this.#secondServer?.close()
-    this.#server.close(() => {
-      clearTimeout(grace)
-      done()
-    })
+    this.#server.close(() => done())
     for (const connection of this.#connections) connection.close('the node stops')
     while (this.#dirty.length > 0) this.#flush()
   }
@@ -168,8 +173,21 @@ export class RespServer implements ConnectionHost {
     return this.#options.tls?.userOf(socket) ?? null
   }
 
-  isForSentinel(socket: Socket): boolean {
-    return socket.localPort === (this.#options.sentinelPort ?? -1)
+  portOf(socket: Socket): RespPort {
+    const { port, listeners, replicaPort = null, sentinelPort = null } = this.#options
+    const second = replicaPort ?? sentinelPort
+    const ofSecond = second === null ? undefined : listenerOf(socket, listeners, second - port)
+    const isSecond = ofSecond !== undefined || socket.localPort === second
+    return {
+      listener: ofSecond ?? listenerOf(socket, listeners),
+      isReplicaPort: isSecond && replicaPort !== null,
+      isSentinel: isSecond && sentinelPort !== null,
+    }
+  }
+
+  signpost(listener: Listener): string {
+    const port = this.#options.grpcPort?.(listener)
+    return `this port speaks RESP${port === undefined ? '' : `; gRPC is ${port}`}`
   }
 
   dirty(connection: RespConnection): void {
@@ -200,7 +218,7 @@ export class RespServer implements ConnectionHost {
       protocols: [],
       secured: socket => this.#accept(socket),
       plain: socket => this.#accept(socket),
-      refusal: `-ERR TLS is required, as with redis-cli --tls or rediss://; ${this.signpost}\r\n`,
+      refusal: `-ERR TLS is required, as with redis-cli --tls or rediss://; ${this.signpost(undefined)}\r\n`,
     })
   }
 

@@ -94,8 +94,8 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
   ) {
     this.#channel = channel
     this.#tools = tools
-    const { address, account, certificateUser, database } = channel
-    const client = { address, localAddress, account, certificateUser, database }
+    const { address, listener, account, certificateUser, database } = channel
+    const client = { address, listener, localAddress, account, certificateUser, database }
     this.#options = { server: 'grpc', ordered: false, ...client }
     this.#session = tools.broker.connect(this, this.#options)
     channel.on('data', frame => this.#receive(frame))
@@ -215,7 +215,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
     this.#drop(reader)
     this.#out.ended.push({
       key: reader.key,
-      reason: failureOf(this.#tools.broker, reply, IN_DOUBT_DELAY),
+      reason: failureOf(this.#tools.broker, this.#channel.listener, reply, IN_DOUBT_DELAY),
     })
     this.#gather()
   }
@@ -278,7 +278,12 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost {
 
   #outcomeOf(kind: Unsettled['kind'], reply: Reply): ConsumeSettled['outcome'] {
     if (reply.kind === 'error')
-      return failureOf(this.#tools.broker, reply, kind === 'ack' ? IN_DOUBT_DELAY : undefined)
+      return failureOf(
+        this.#tools.broker,
+        this.#channel.listener,
+        reply,
+        kind === 'ack' ? IN_DOUBT_DELAY : undefined,
+      )
     const count = kind === 'claim' ? BigInt(read.items(reply).length) : read.count(reply)
     return { $case: 'count', value: count }
   }

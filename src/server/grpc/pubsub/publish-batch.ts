@@ -3,6 +3,7 @@
 // It has its own session at the broker. So a call that is cancelled while a sharded channel has no leader leaves no
 // command behind.
 
+import type { Listener } from '../../../base/listener.ts'
 import type { SessionClient } from '../../../broker/sessions/session-client.ts'
 import type {
   Publication,
@@ -50,8 +51,8 @@ class Batch implements SessionClient {
     this.#outcomes = publications.map(() => ({ outcome: undefined }))
     this.#left = publications.length
     this.#call = call
-    const { address, account, certificateUser } = call
-    const client = { address, localAddress, account, certificateUser }
+    const { address, listener, account, certificateUser } = call
+    const client = { address, listener, localAddress, account, certificateUser }
     this.#session = broker.connect(this, { server: 'grpc', ordered: false, ...client })
   }
 
@@ -109,14 +110,14 @@ class Batch implements SessionClient {
 
   #outcomeOf(reply: Reply): PublishOutcome['outcome'] {
     if (reply.kind !== 'error') return { $case: 'receivers', value: read.count(reply) }
-    return failureOf(this.#broker, reply)
+    return failureOf(this.#broker, this.#call?.listener, reply)
   }
 }
 
 /** The handler of PublishBatch. */
 export function publishBatch(
   broker: BrokerPort,
-  localAddress: string,
+  localAddressOf: (listener: Listener) => string,
 ): Handler<PublishBatchRequest, PublishBatchResponse> {
   const args = new ArgvBuilder()
   return oneRequest((call, { publications }) => {
@@ -124,7 +125,7 @@ export function publishBatch(
       call.end(invalid(`publications are not between 1 and ${PUBLICATIONS_MAX}`))
       return
     }
-    const batch = new Batch(broker, args, publications, localAddress, call)
+    const batch = new Batch(broker, args, publications, localAddressOf(call.listener), call)
     // Also fires after a normal end, when there is nothing left to do.
     call.on('close', () => batch.drop())
     batch.go()

@@ -71,8 +71,8 @@ export class SubscribeCall implements SessionClient, ClientStream {
     this.#channel = channel
     this.#tools = tools
     this.#queue = new SubscriberQueue(channel, () => this.flush())
-    const { address, account, certificateUser } = channel
-    const client = { address, localAddress, account, certificateUser }
+    const { address, listener, account, certificateUser } = channel
+    const client = { address, listener, localAddress, account, certificateUser }
     this.#session = tools.broker.connect(this, { server: 'grpc', ordered: false, ...client })
     channel.on('data', frame => this.#receive(frame))
     channel.on('end', () => {
@@ -162,7 +162,7 @@ export class SubscribeCall implements SessionClient, ClientStream {
     if (reply.kind === 'error') {
       this.#sendEvent({
         $case: 'refused',
-        value: { kind, name, reason: failureOf(this.#tools.broker, reply) },
+        value: { kind, name, reason: failureOf(this.#tools.broker, this.#channel.listener, reply) },
       })
       return
     }
@@ -237,7 +237,13 @@ export class SubscribeCall implements SessionClient, ClientStream {
       if (!shard.ranges.some(({ first, last }) => first <= slot && slot <= last)) continue
       const known = broker.leaderOf(shard.id)
       const leader = this.#nameOf(known) === nodeName ? 0 : known
-      return slotMoved(broker, { kind: 'MOVED', slot, epoch: map.epoch, shard: shard.id, leader })
+      return slotMoved(broker, this.#channel.listener, {
+        kind: 'MOVED',
+        slot,
+        epoch: map.epoch,
+        shard: shard.id,
+        leader,
+      })
     }
     return undefined
   }

@@ -5,6 +5,7 @@
 
 import type { ServerResponse } from 'node:http'
 import { getOrMake } from '../../../base/get-or-make.ts'
+import type { Listener } from '../../../base/listener.ts'
 import type { Account } from '../../../broker/acl/account.ts'
 import type { ForwardCaller } from '../../../broker/forwarding/port.ts'
 import type { BrokerPort } from '../../broker-port.ts'
@@ -115,14 +116,18 @@ class ViewerGroup {
 
 export class ClusterEvents {
   readonly #broker: BrokerPort
-  readonly #topology: () => unknown
+  readonly #topology: (listener: Listener) => unknown
   readonly #count: EventStreamCount
   readonly #viewerGroups = new Map<Account, ViewerGroup>()
   /** Each ends a listener at the broker. */
   #watches: (() => void)[] = []
   #gathering: NodeJS.Timeout | null = null
 
-  constructor(broker: BrokerPort, topology: () => unknown, count: EventStreamCount) {
+  constructor(
+    broker: BrokerPort,
+    topology: (listener: Listener) => unknown,
+    count: EventStreamCount,
+  ) {
     this.#broker = broker
     this.#topology = topology
     this.#count = count
@@ -139,7 +144,7 @@ export class ClusterEvents {
     const viewer = new Viewer(incoming)
     response.once('close', () => this.#remove(viewer, null))
     if (this.#may(viewer, 'getTopology'))
-      viewer.send('topology', namedEvent('topology', this.#topology()))
+      viewer.send('topology', namedEvent('topology', this.#topology(incoming.listener)))
     getOrMake(this.#viewerGroups, account, () => new ViewerGroup(this.#broker)).add(viewer)
   }
 
@@ -170,9 +175,14 @@ export class ClusterEvents {
   #topologyChanged(): void {
     this.#gathering ??= setTimeout(() => {
       this.#gathering = null
-      const event = namedEvent('topology', this.#topology())
-      for (const viewer of this.#viewers())
-        if (this.#may(viewer, 'getTopology')) viewer.send('topology', event)
+      for (const [listener, viewers] of Map.groupBy(
+        this.#viewers(),
+        ({ caller }) => caller.listener,
+      )) {
+        const event = namedEvent('topology', this.#topology(listener))
+        for (const viewer of viewers)
+          if (this.#may(viewer, 'getTopology')) viewer.send('topology', event)
+      }
     }, GATHER_MS).unref()
   }
 

@@ -24,7 +24,7 @@ function make(port: number): HttpServer {
     canStop: () => needs,
     topology: () => ({ epoch: 3 }),
     broker: new Rig().broker,
-    signpost: 'RESP is 7001, gRPC is 7101',
+    signpost: () => 'RESP is 7001, gRPC is 7101',
     origins: { allowed: [], hosts: [] },
     secret: () => '',
   })

@@ -30,7 +30,7 @@ async function withServer(
     logger: quiet,
     metrics: rig.metrics,
     limits: { ...RESP_LIMITS, ...limits },
-    grpcPort: 7101,
+    grpcPort: () => 7101,
   })
   await new Promise<void>((resolve, reject) => {
     server.listen(error => (error === null ? resolve() : reject(error)))

@@ -1,0 +1,26 @@
+// The map as the clients of one listener see it.
+
+import { getOrMake } from '../base/get-or-make.ts'
+import { addressFor, type Listener } from '../base/listener.ts'
+import { byId, type NodeInfo, type SlotMap } from './slot-map.ts'
+
+const views = new WeakMap<SlotMap, Map<Listener, SlotMap>>()
+
+/** `node` with the addresses of one listener, and no others. */
+export function nodeFor<N extends NodeInfo>(node: N, listener: Listener): N {
+  return {
+    ...node,
+    resp: addressFor(node.resp, listener),
+    grpc: addressFor(node.grpc, listener),
+    admin: addressFor(node.admin, listener),
+  }
+}
+
+/** `map` as the clients of `listener` see it. It is for replies, and must never be stored. */
+export function mapFor(map: SlotMap, listener: Listener): SlotMap {
+  if (listener === undefined) return map
+  const byListener = getOrMake(views, map, () => new Map<Listener, SlotMap>())
+  return getOrMake(byListener, listener, () =>
+    map.with({ nodes: byId([...map.nodes.values()].map(node => nodeFor(node, listener))) }),
+  )
+}
