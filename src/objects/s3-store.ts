@@ -44,6 +44,9 @@ export class S3Store implements ObjectStore {
     const region = options.region || AWS_REGION || AWS_DEFAULT_REGION || (endpoint && USUAL_REGION)
     this.location = `s3://${bucket}/${prefix}`.slice(0, -1)
     this.#options = options
+    // The SDK has agents of its own, which would ignore this switch of Node.js.
+    const { NODE_USE_ENV_PROXY } = process.env
+    const agent = NODE_USE_ENV_PROXY === '1' && { proxyEnv: process.env }
     this.#client = new S3Client({
       ...(endpoint && { endpoint, forcePathStyle: true }),
       ...(region && { region }),
@@ -51,7 +54,11 @@ export class S3Store implements ObjectStore {
       // R2 and others refuse the checksums that the SDK adds by default. Every object has hashes of its own.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
-      requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: SILENT_MS },
+      requestHandler: {
+        connectionTimeout: CONNECT_MS,
+        socketTimeout: SILENT_MS,
+        ...(agent && { httpAgent: agent, httpsAgent: agent }),
+      },
     })
   }
 
