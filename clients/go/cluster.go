@@ -29,6 +29,8 @@ type cluster struct {
 	seeds     []string
 	dial      []grpc.DialOption
 	redirects atomic.Int64
+	reached   sync.Map // the addresses that have answered
+	warnAt    sync.Map // for each of the others, when its failure is logged next
 
 	mu      sync.Mutex
 	nodes   map[string]*node
@@ -135,6 +137,7 @@ func (c *cluster) node(address string) (*node, error) {
 		return nil, invalid("%s: %w", address, err)
 	}
 	n := &node{address: address, conn: conn}
+	n.reached = sync.OnceFunc(func() { c.reached.Store(address, true) })
 	n.ctx, n.giveUp = context.WithCancelCause(c.ctx)
 	c.nodes[address] = n
 	go func() {

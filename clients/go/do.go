@@ -88,11 +88,15 @@ func (c *Client) repeat(ctx context.Context, cmd command, mark *pb.Producer) (an
 		if !cmd.repeatable && doubtSince.IsZero() && (unanswered || leavesDoubt(err)) {
 			doubtSince = time.Now()
 		}
+		err = c.cluster.explain(err)
 		wait, again := r.learn(n, err)
 		if errors.Is(err, ctx.Err()) || errors.Is(err, ErrClosed) {
 			return giveUp(err)
 		}
-		last = err
+		// A redirect must not hide why the leader that it names has failed.
+		if _, moved := err.(redirect); !moved || last == nil {
+			last = err
+		}
 		isUnsafe := !doubtSince.IsZero() && (mark == nil || time.Since(doubtSince) > doubtTimeMax)
 		if !again || isUnsafe || strings.Contains(err.Error(), "no longer remembered") {
 			return giveUp(err)

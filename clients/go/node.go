@@ -32,6 +32,7 @@ type node struct {
 	giveUp  context.CancelCauseFunc
 	waiting atomic.Int64 // commands and streams that expect something
 	heard   atomic.Bool  // since the last check
+	reached func()       // tells the cluster that the address works
 
 	mu     sync.Mutex
 	shared *session
@@ -83,6 +84,7 @@ func (s stream) receive(frame any) error {
 	err := s.RecvMsg(frame)
 	if err == nil {
 		s.node.heard.Store(true)
+		s.node.reached()
 	}
 	return s.node.explain(err)
 }

@@ -71,7 +71,7 @@ func (c *cluster) follow(ctx context.Context, slot int, call func(*node) error) 
 		if time.Since(began) > probeTimeout && !isPermanent(err) {
 			r = route{cluster: c, slot: slot}
 		}
-		wait, again := r.learn(n, err)
+		wait, again := r.learn(n, c.explain(err))
 		if !again {
 			return err
 		}

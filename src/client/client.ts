@@ -70,13 +70,14 @@ export class Client implements Executor {
   constructor(settings: ClientSettings) {
     this.#settings = settings
     this.#dispatcher = new Dispatcher(settings)
-    const { cache, topology } = this.#dispatcher
+    const { cache, topology, unreached } = this.#dispatcher
     this.#clusterMap = {
       addresses: () => cache.addresses,
       leaderOf: slot => cache.leaderOf(slot),
       redirect: moved => cache.redirect(moved),
       refresh: () => topology.refresh(),
-      suspect: address => topology.suspect(address),
+      suspect: (address, reason) => this.#dispatcher.suspect(address, reason),
+      reached: address => unreached.reached(address),
       refusal: () => topology.refusal,
       onTopology: listener => this.#dispatcher.onTopology(listener),
     }

@@ -13,12 +13,16 @@ export type AccessOptions = {
   readonly username?: string
   /** A function is asked at each login, so its answer may change. Default: the client does not log in. */
   readonly password?: string | (() => string)
+  /** `false` ignores `https_proxy` and the like. Default: they count, except for loopback addresses. */
+  readonly proxy?: boolean
 }
 
 /** What each connection and call of a client presents. */
 export type Credentials = {
   readonly channel: ChannelCredentials
   readonly isSecure: boolean
+  /** Proxy variables are ignored. */
+  readonly isDirect?: boolean
   /**
    * Is asked at each call. A login is metadata and no call credentials, since gRPC allows those only with TLS, and
    * clusters without TLS have passwords too.
@@ -43,7 +47,7 @@ export function credentialsOf(options: AccessOptions): Credentials {
     const login = `${username ?? 'default'}:${typeof password === 'string' ? password : password()}`
     return { authorization: `Basic ${Buffer.from(login).toString('base64')}` }
   }
-  return { channel, isSecure: isSecure(channel), metadata }
+  return { channel, isSecure: isSecure(channel), isDirect: options.proxy === false, metadata }
 }
 
 /** Only credentials with TLS accept call credentials. */

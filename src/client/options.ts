@@ -57,7 +57,7 @@ const NAMES = new OptionNames<ClientOptions>('connect', {
   ...{ seeds: true, tls: true, credentials: true, username: true, password: true },
   ...{ producer: true, database: true, connectMs: true, deadlineMs: true, maxQueued: true },
   ...{ maxInFlight: true, silenceMs: true, retriesPerSecond: true },
-  ...{ replyPrefix: true, propagator: true },
+  ...{ replyPrefix: true, propagator: true, proxy: true },
 })
 
 export function settingsOf(options: ClientOptions): ClientSettings {

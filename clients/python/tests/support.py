@@ -92,7 +92,7 @@ class FakeNode:
 
 
 @contextlib.asynccontextmanager
-async def fake_node() -> AsyncIterator[FakeNode]:
+async def fake_node(host: str = "127.0.0.1", port: int = 0) -> AsyncIterator[FakeNode]:
     server, node = grpc.aio.server(), FakeNode()
     services: dict[str, Any] = {
         "ClusterService": {"GetTopology": grpc.unary_unary_rpc_method_handler(node.topology)},
@@ -102,7 +102,7 @@ async def fake_node() -> AsyncIterator[FakeNode]:
     server.add_generic_rpc_handlers(
         [grpc.method_handlers_generic_handler(f"slotcast.v1.{name}", methods) for name, methods in services.items()]
     )
-    node.address = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
+    node.address = f"{host}:{server.add_insecure_port(f'{host}:{port}')}"
     await server.start()
     try:
         yield node

@@ -43,6 +43,8 @@ export class Nodes {
   #map: MapReply | null = null
   /** Those that have answered last, with their own maps. */
   #up = new Map<NodeId, { readonly address: string; readonly map: MapReply }>()
+  /** Why the others have not. */
+  #absent: readonly NodeFailure[] = []
 
   constructor(ports: NodePorts) {
     this.#ports = ports
@@ -60,7 +62,7 @@ export class Nodes {
     const named = (): string[] =>
       (this.#map?.nodes ?? [])
         .filter(({ id }) => !seeds.includes(this.#up.get(id)?.address ?? ''))
-        .map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port}`)
+        .map(addressOf)
     const answers = await this.#askMaps([...new Set([...seeds, ...named()])])
     this.#learn(answers)
     const unasked = named().filter(address => !answers.has(address))
@@ -79,7 +81,7 @@ export class Nodes {
       const found = await this.#tryAll(shard, ['LOG', shard, from, ...words], 'lowest')
       if (!Array.isArray(found)) return found.answer
       if (found.some(isCompacted)) return null
-      throw unavailable(shard, found)
+      throw unavailable(shard, found, this.#absent)
     }
     const first = await read(to)
     if (first === null) return null
@@ -162,6 +164,10 @@ export class Nodes {
       throw new Unavailable(failures.map(({ text }) => text).join('; '))
     }
     this.#up = new Map(own.toReversed().map(each => [each.map.self, each]))
+    this.#absent = newest.nodes
+      .filter(({ id }) => !this.#up.has(id))
+      .flatMap(node => answers.get(addressOf(node)) ?? [])
+      .filter(isFailure)
     this.#map = newest
     return newest
   }
@@ -181,7 +187,7 @@ export class Nodes {
     preferred: Preference,
   ): Promise<{ address: string; answer: Buffer }> {
     const found = await this.#tryAll(shard, words, preferred)
-    if (Array.isArray(found)) throw unavailable(shard, found)
+    if (Array.isArray(found)) throw unavailable(shard, found, this.#absent)
     return found
   }
 
@@ -216,6 +222,10 @@ export class Nodes {
   }
 }
 
+function addressOf({ host, port }: MapReply['nodes'][number]): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`
+}
+
 function replaced(): OperationalError {
   return new OperationalError('PEER', 'another cluster has taken the place of the one before')
 }
@@ -224,13 +234,17 @@ function isCompacted({ reason }: NodeFailure): boolean {
   return reason.startsWith('ERR compacted')
 }
 
-function unavailable(shard: ShardId, failures: readonly NodeFailure[]): Unavailable {
+function unavailable(
+  shard: ShardId,
+  failures: readonly NodeFailure[],
+  absent: readonly NodeFailure[] = [],
+): Unavailable {
   const others = failures.filter(({ reason }) => !reason.includes('does not lead'))
   const why =
     others.length < failures.length
       ? 'it has no leader that answers. See `slotcast ctl health`'
       : others.map(({ text }) => text).join('; ') || 'none of its replicas is up'
   return new Unavailable(
-    `${shard === META_SHARD ? 'the meta shard' : `shard ${shard}`} cannot be read: ${why}`,
+    `${shard === META_SHARD ? 'the meta shard' : `shard ${shard}`} cannot be read: ${[why, ...absent.map(({ text }) => text)].join('; ')}`,
   )
 }

@@ -23,6 +23,6 @@ const ask: AskNode = async (address, words) => {
 /** @param command has the flags of `ctl` */
 export function nodePorts(command: Command): Pick<AgentPorts, 'ask' | 'seeds' | 'sleep'> {
   const { access, addresses } = targetOf(command)
-  useAccess(access)
+  useAccess(access, addresses)
   return { ask, seeds: addresses, sleep: (ms, isIdle) => sleep(ms, undefined, { ref: !isIdle }) }
 }

@@ -26,6 +26,7 @@ const CALL_BYTES_MAX = 32
 const identity = (bytes: Buffer): Buffer => bytes
 
 export const sessionProtocol: WireProtocol = {
+  name: 'grpc',
   encode(args) {
     const length = args.reduce((sum, word) => sum + FIELD_BYTES_MAX + word.length, 0)
     const writer = new ProtobufWriter(Buffer.allocUnsafeSlow(length))
@@ -45,7 +46,7 @@ class SessionWire implements BenchWire {
 
   constructor(address: string, listener: WireListener, access: Access = {}) {
     this.#listener = listener
-    this.#client = dial(address, credentialsOf(access), { pings: false })
+    this.#client = dial(address, credentialsOf({ ...access, proxy: false }), { pings: false })
     const { path } = CommandServiceService.session
     this.#stream = this.#client.makeBidiStreamRequest(path, identity, identity)
     this.#stream.on('data', (bytes: Buffer) => this.#take(bytes))

@@ -7,6 +7,7 @@
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks'
 import { setTimeout as pause } from 'node:timers/promises'
 import { getOrMake } from '../../base/get-or-make.ts'
+import { unreachableText } from '../../base/listener.ts'
 import type { Access } from '../access-flags.ts'
 import {
   type BenchWire,
@@ -276,7 +277,8 @@ class BenchClient {
       broken: reason => {
         this.#wires.delete(address)
         this.#run.forget(address)
-        for (const call of [...sent]) this.#failed(taken(call.tag), `${address}: ${reason}`)
+        for (const call of [...sent])
+          this.#failed(taken(call.tag), brokenText(this.#run.options, address, reason))
       },
     }
   }
@@ -387,7 +389,7 @@ async function prepare(run: Run): Promise<void> {
 
 /** Sends one command and waits for the answer. Resolves with the address of a redirect, or null. */
 function requester(
-  { protocol, access }: LoadOptions,
+  options: LoadOptions,
   address: string,
   open: BenchWire[],
 ): (command: WireCommand) => Promise<string | null> {
@@ -399,9 +401,9 @@ function requester(
     failed: (_tag, text) =>
       text.startsWith('BUSYGROUP') ? resolve(null) : reject(new Error(text)),
     batch() {},
-    broken: reason => reject(new Error(`${address}: ${reason}`)),
+    broken: reason => reject(new Error(brokenText(options, address, reason))),
   }
-  const wire = protocol.connect(address, listener, access)
+  const wire = options.protocol.connect(address, listener, options.access)
   open.push(wire)
   return command =>
     new Promise((took, failed) => {
@@ -409,4 +411,10 @@ function requester(
       reject = failed
       wire.send([command], [0])
     })
+}
+
+function brokenText(options: LoadOptions, address: string, reason: string): string {
+  return address === options.address
+    ? `${address}: ${reason}`
+    : unreachableText(address, reason, options.protocol.name)
 }

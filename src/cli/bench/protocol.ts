@@ -26,6 +26,8 @@ export type WireListener = {
 export type WireProtocol = {
   encode(args: readonly Buffer[]): WireCommand
   /** @param access absent: without TLS and without a login */
+  /** As in the names of a node's options. */
+  readonly name?: 'grpc' | 'resp'
   connect(address: string, listener: WireListener, access?: Access): BenchWire
 }
 

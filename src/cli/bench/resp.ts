@@ -21,6 +21,7 @@ function encode(args: readonly Buffer[]): Buffer {
 }
 
 export const respProtocol: WireProtocol = {
+  name: 'resp',
   encode,
   connect: (address, listener, access) => new RespWire(address, listener, access),
 }

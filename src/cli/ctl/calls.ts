@@ -1,6 +1,7 @@
 // Calls of `slotcast ctl` to one node.
 
 import { OperationalError } from '../../base/errors.ts'
+import { unreachableText } from '../../base/listener.ts'
 import { ClusterServiceService } from '../../gen/slotcast/v1/cluster_service.ts'
 import { CommandServiceService } from '../../gen/slotcast/v1/command_service.ts'
 import type { Producer } from '../../gen/slotcast/v1/producer.ts'
@@ -8,7 +9,7 @@ import type { Reply } from '../../gen/slotcast/v1/reply.ts'
 import type { Topology } from '../../gen/slotcast/v1/topology.ts'
 import { STATUS } from '../../grpc/grpc-status.ts'
 import type { Access } from '../access-flags.ts'
-import { CallError, Connection } from './connection.ts'
+import { CallError, ConnectError, Connection } from './connection.ts'
 import { safeText } from './output/untrusted.ts'
 
 export const CALL_MS = 5_000
@@ -23,10 +24,13 @@ const HINTS: ReadonlyMap<string | undefined, string> = new Map([
 
 /** For all calls of this process. */
 let access: Access = {}
+/** The addresses that the user has given. All others come from nodes. Null: unknown. */
+let seeds: readonly string[] | null = null
 const connections = new Map<string, Connection>()
 
 /** Makes all calls from now on connect with `given`. */
-export function useAccess(given: Access): void {
+export function useAccess(given: Access, addresses: readonly string[] | null = null): void {
+  seeds = addresses
   access = given
 }
 
@@ -37,7 +41,7 @@ export function useAccess(given: Access): void {
  * @throws OperationalError if there are several, and none answers
  */
 export async function connectAs(given: Access, addresses: readonly string[]): Promise<string> {
-  useAccess(given)
+  useAccess(given, addresses)
   if (addresses.length === 1) return addresses[0] as string
   const faults: string[] = []
   let unready: string | undefined
@@ -142,6 +146,13 @@ export function reasonOf(error: unknown): string {
 export function asOperational(address: string, error: unknown): OperationalError {
   if (error instanceof OperationalError) return error
   const reason = reasonOf(error)
+  if (error instanceof ConnectError) {
+    const isAdvertised = seeds?.includes(error.address) === false
+    const text = isAdvertised
+      ? unreachableText(error.address, reason)
+      : `${error.address}: ${reason}`
+    return new OperationalError('PEER', safeText(text), error)
+  }
   const hint = HINTS.get(reason.split(' ')[0]) ?? ''
   return new OperationalError('PEER', `${address}: ${reason}${hint}`, error)
 }

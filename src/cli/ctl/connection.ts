@@ -34,6 +34,16 @@ export class CallError extends Error {
   }
 }
 
+/** No connection was made. After a redirect, `address` is not the one that was asked first. */
+export class ConnectError extends CallError {
+  readonly address: string
+
+  constructor(address: string, message: string) {
+    super(STATUS.UNAVAILABLE, message)
+    this.address = address
+  }
+}
+
 /** An HTTP/2 connection that does not keep the process alive between calls. */
 export class Connection {
   readonly #address: string
@@ -85,7 +95,10 @@ export class Connection {
     } catch (error) {
       if (refusal === null && error instanceof CallError) throw error
       this.#session.destroy()
-      throw new CallError(STATUS.UNAVAILABLE, await this.#explain(error as Error))
+      const reason = await this.#explain(error as Error)
+      throw refusal === null
+        ? new CallError(STATUS.UNAVAILABLE, reason)
+        : new ConnectError(this.#address, reason)
     }
   }
 

@@ -21,6 +21,7 @@ export async function connectTarget(migrate: Command, database = 0): Promise<Cli
       connect({
         seeds,
         database,
+        proxy: false,
         connectMs: CONNECT_MS,
         // bin/slotcast keeps Node.js from loading its usual CAs at each start.
         ...(tls && { tls: { ca: tls.ca ?? usualAuthorities(), ...tls } }),

@@ -137,7 +137,10 @@ export class Calls implements ConsumeCallHost {
   }
 
   received(call: ConsumeCall, frame: ConsumeResponse): void {
-    if (frame.opened !== undefined) this.#noteRefusal(call.address, null)
+    if (frame.opened !== undefined) {
+      this.#clusterMap.reached(call.address)
+      this.#noteRefusal(call.address, null)
+    }
     // An entry can follow its nack in one frame. It can only precede its ack.
     const others: ConsumeSettled[] = []
     for (const settled of frame.settled) {
@@ -165,7 +168,7 @@ export class Calls implements ConsumeCallHost {
     call.replies.clear()
     const refusal = refusalOf(reason)
     this.#noteRefusal(call.address, refusal)
-    if (refusal === null) this.#clusterMap.suspect(call.address)
+    if (refusal === null) this.#clusterMap.suspect(call.address, reason)
     this.#clusterMap.refresh()
   }
 

@@ -13,7 +13,9 @@ export interface ClusterMap {
   /** A leader is missing, or seems to be wrong. */
   refresh(): void
   /** A call to the node broke, or it was silent for too long. The map is taken from another node. */
-  suspect(address: string): void
+  suspect(address: string, reason: Error): void
+  /** The node has let a call begin. */
+  reached(address: string): void
   /** Why no node tells the map to this user, or null. */
   refusal(): RefusedError | null
   /** Calls the listener after each change of the map. @returns ends that */

@@ -9,6 +9,7 @@ import type { Topology } from '../../gen/slotcast/v1/topology.ts'
 import type { Credentials } from '../credentials.ts'
 import type { RefusedError } from '../errors.ts'
 import { dial } from '../session/dial.ts'
+import { proxyNote } from '../session/proxy.ts'
 import { refusalOf } from '../session/refused.ts'
 import { probePort } from './port-probe.ts'
 
@@ -48,7 +49,8 @@ export class SeedSurvey {
   /** The answers of the seeds, with a line for each if there are several. */
   get report(): string {
     const lines = this.#options.seeds.map(
-      seed => `${seed}: ${this.#answers.get(seed) ?? 'does not answer'}`,
+      seed =>
+        `${seed}: ${this.#answers.get(seed) ?? 'does not answer'}${proxyNote(seed, this.#options.credentials)}`,
     )
     return lines.length === 1 ? String(lines[0]) : `no seed is ready\n  ${lines.join('\n  ')}`
   }
@@ -135,5 +137,7 @@ export function reasonOf({ code, details, message }: ServiceError): string {
   const text = details ?? message
   // grpc-js puts the error of the socket into two sentences of its own.
   const last = /Last error: (?:Error: )?(.*?)\s*\.? ?(?:Resolution note:.*)?$/s.exec(text)?.[1]
+  // It has none if a proxy has failed.
+  if (last === 'undefined') return 'no connection was made'
   return last?.replace(/ \(\d{4}-[^)]*\)$/, '') ?? text
 }

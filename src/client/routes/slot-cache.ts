@@ -6,7 +6,8 @@
 import { SLOT_COUNT } from '../../base/slot.ts'
 import type { Endpoint, SlotMoved, Topology } from '../../gen/slotcast/v1/topology.ts'
 
-type Shard = { readonly id: number; leader: string }
+/** `forgotten`: the leader that `forget` has removed since the last map. */
+type Shard = { readonly id: number; leader: string; forgotten?: string }
 
 const UNKNOWN: Shard = { id: 0, leader: '' }
 
@@ -36,6 +37,12 @@ export class SlotCache {
     return (this.#bySlot[slot] ?? UNKNOWN).leader
   }
 
+  /** The leader that the cluster has named last for the slot, even if it seems to be down. */
+  namedLeaderOf(slot: number): string {
+    const { leader, forgotten = '' } = this.#bySlot[slot] ?? UNKNOWN
+    return leader || forgotten
+  }
+
   /** The shard that owns the slot; 0 if none is known. */
   shardOf(slot: number): number {
     return (this.#bySlot[slot] ?? UNKNOWN).id
@@ -54,7 +61,9 @@ export class SlotCache {
       // The slots are the same, so only the leaders may have changed.
       for (const { shardId, leaderNodeId } of topology.shards) {
         const shard = this.#shards.get(shardId)
-        if (shard !== undefined) shard.leader = addresses.get(leaderNodeId) ?? ''
+        if (shard === undefined) continue
+        shard.leader = addresses.get(leaderNodeId) ?? ''
+        shard.forgotten = ''
       }
       return true
     }
@@ -96,6 +105,7 @@ export class SlotCache {
     for (const shard of this.#shards.values()) {
       if (shard.leader !== address) continue
       shard.leader = ''
+      shard.forgotten = address
       led = true
     }
     return led

@@ -52,6 +52,7 @@ export class TopologyWatch {
   #failures = 0
   #isAsking = false
   #asks = 0
+  #hasAskFailed = false
   #askNotBefore = 0
   #askedAt = 0
   /** The node that pushes the map has sent it. */
@@ -188,7 +189,9 @@ export class TopologyWatch {
   #requestMap(): void {
     this.#counts.questions += 1
     this.#isAsking = true
-    const client = this.#dial(this.#pick(this.address))
+    // The node that pushes the map may be the only one that can be reached from here.
+    const asksWatched = this.#hasAskFailed && this.#isPushed
+    const client = this.#dial(asksWatched ? this.address : this.#pick(this.address))
     const { path, responseDeserialize } = ClusterServiceService.getTopology
     const deadline = Date.now() + this.#options.silenceMs
     const empty = (): Buffer => Buffer.alloc(0)
@@ -202,6 +205,7 @@ export class TopologyWatch {
         client.close()
         this.refusal = error === null ? null : (refusalOf(error) ?? this.refusal)
         this.#isAsking = false
+        this.#hasAskFailed = error !== null && !asksWatched
         // All slots have a leader again, so the next question may be asked soon.
         const shards = response?.topology?.shards ?? []
         const isWhole = shards.length > 0 && shards.every(({ leaderNodeId }) => leaderNodeId !== '')

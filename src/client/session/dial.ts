@@ -2,6 +2,7 @@
 
 import { Client, InterceptingCall, type Interceptor, Metadata, status } from '@grpc/grpc-js'
 import type { Credentials } from '../credentials.ts'
+import { mayUseProxy } from './proxy.ts'
 
 const MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 /** Flow-control windows of a stream and of the connection. The default of 64 KiB is full after a few milliseconds. */
@@ -29,6 +30,7 @@ export function dial(address: string, credentials: Credentials, { pings = true }
   return new Client(address, credentials.channel, {
     ...CHANNEL_OPTIONS,
     ...(pings && KEEPALIVE_OPTIONS),
+    'grpc.enable_http_proxy': Number(mayUseProxy(address, credentials)),
     interceptors: [withMetadata(credentials)],
   })
 }

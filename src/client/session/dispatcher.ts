@@ -20,6 +20,7 @@ import { type Chance, fullJitter } from '../routes/backoff.ts'
 import { RetryBudget } from '../routes/retry-budget.ts'
 import { SlotCache } from '../routes/slot-cache.ts'
 import { TopologyWatch } from '../routes/topology.ts'
+import { UnreachedAddresses } from '../routes/unreached.ts'
 import { type Call, NO_SLOT } from './call.ts'
 import { Deadlines } from './deadlines.ts'
 import { InFlight } from './in-flight.ts'
@@ -59,6 +60,7 @@ export type Stats = {
 export class Dispatcher implements NodeHost {
   readonly cache = new SlotCache()
   readonly topology: TopologyWatch
+  readonly unreached: UnreachedAddresses
   readonly producerEpoch: number
   readonly stats: Stats = {
     ...{ sent: 0, redirects: 0, retries: 0, lost: 0 },
@@ -85,6 +87,7 @@ export class Dispatcher implements NodeHost {
   constructor(settings: ClientSettings, chance: Chance = Math.random) {
     this.#settings = settings
     this.#chance = chance
+    this.unreached = new UnreachedAddresses(settings)
     this.producerEpoch = settings.producerEpoch
     this.#bulkyId = settings.producerId + BULKY
     this.#budget = new RetryBudget(settings.retriesPerSecond, performance.now())
@@ -314,13 +317,23 @@ export class Dispatcher implements NodeHost {
     }
   }
 
+  reached(node: Node): void {
+    this.unreached.reached(node.address)
+  }
+
+  /** A call to the node broke, or it was silent for too long. */
+  suspect(address: string, reason: Error): void {
+    this.unreached.failed(address, reason)
+    this.topology.suspect(address)
+  }
+
   lost(node: Node, calls: readonly Call[], reason: Error): void {
     const refusal = reason instanceof RefusedError ? reason : null
     if (refusal === null) {
       this.stats.lost += 1
       this.cache.forget(node.address)
-      this.topology.suspect(node.address)
-    }
+      this.suspect(node.address, reason)
+    } else this.reached(node)
     const now = performance.now()
     for (const call of calls) {
       if (call.isSettled) continue
@@ -364,7 +377,9 @@ export class Dispatcher implements NodeHost {
 
   #expire(call: Call): void {
     const last = call.lastError
+    const slot = call.slot === NO_SLOT ? call.redirectSlot : call.slot
     const why =
+      this.unreached.explain(this.cache.namedLeaderOf(slot)) ??
       last?.message ??
       'no leader was found, it did not answer, or earlier calls were still on their way to it'
     const refusal = last instanceof RefusedError && !last.retryable ? last : this.topology.refusal

@@ -25,6 +25,8 @@ export interface NodeHost extends SessionHost {
    * session never began. They are in the order in which they were made.
    */
   lost(node: Node, calls: readonly Call[], reason: Error): void
+  /** The node has answered for the first time. */
+  reached(node: Node): void
 }
 
 export type NodeOptions = SessionLimits & {
@@ -44,6 +46,7 @@ export class Node implements SilenceBackoff {
   readonly #laneOf = new Map<Call, SessionStream>()
   #failures = 0
   #downUntil = 0
+  #hasAnswered = false
 
   constructor(address: string, host: NodeHost, options: NodeOptions) {
     this.address = address
@@ -71,6 +74,8 @@ export class Node implements SilenceBackoff {
   /** The node has answered, so it works. */
   onAnswer(): void {
     this.#failures = 0
+    if (!this.#hasAnswered) this.#host.reached(this)
+    this.#hasAnswered = true
   }
 
   send(call: Call): void {

@@ -282,6 +282,7 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
 
   received(call: SubscribeCall<Topic>, frame: SubscribeResponse): void {
     if (frame.opened !== undefined) {
+      this.#clusterMap.reached(call.address)
       this.#nodeBackoff.clear(call.address)
       this.#refusals.record(call.address, null)
     }
@@ -310,7 +311,7 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
     const now = performance.now()
     if (!isSlow) {
       this.#nodeBackoff.add(call.address, now)
-      if (refusal === null) this.#clusterMap.suspect(call.address)
+      if (refusal === null) this.#clusterMap.suspect(call.address, reason)
       this.#clusterMap.refresh()
     }
     const dueAt = now + fullJitter(0, AGAIN_BASE_MS, AGAIN_CAP_MS, Math.random)

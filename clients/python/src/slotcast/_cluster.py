@@ -8,6 +8,7 @@ from google.protobuf.message import Message
 
 from ._errors import ConnectError, ReplyError
 from ._generated.cluster_service_pb2 import GetTopologyResponse
+from ._reach import UnreachedAddresses, may_use_proxy, proxy_note
 from ._retry import Backoff, failure_of_status
 from ._slots import SlotMap
 from ._target import DEFAULT_PORT, Target
@@ -18,6 +19,8 @@ _OPTIONS = (
     # By default, a node that was away for long is dialled only every two minutes.
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 1000),
+    # By default, a name is resolved only every 30 seconds, and a node that restarts may get another IP address.
+    ("grpc.dns_min_time_between_resolutions_ms", 500),
     # Replaces a connection that the network has dropped without a word.
     ("grpc.keepalive_time_ms", 10_000),
     ("grpc.keepalive_timeout_ms", 10_000),
@@ -29,6 +32,7 @@ _OPTIONS = (
 class Cluster:
     def __init__(self, target: Target) -> None:
         self.slots = SlotMap(target.addresses)
+        self.unreached = UnreachedAddresses(target.addresses)
         self._seeds = target.addresses
         self._metadata = target.metadata()
         self._credentials = target.tls.credentials() if target.tls else None
@@ -46,7 +50,7 @@ class Cluster:
             await asyncio.gather(*asking, return_exceptions=True)
         if done:
             return done.pop().result()
-        text = "; ".join(f"{seed}: {reason}" for seed, reason in reasons.items())
+        text = "; ".join(f"{seed}: {reason}{proxy_note(seed)}" for seed, reason in reasons.items())
         if any(seed.endswith(_REDIS_PORTS) for seed in self._seeds):
             text += f" (that looks like a Redis port; the gRPC port is {DEFAULT_PORT} by default)"
         raise ConnectError(f"no cluster answers: {text}")
@@ -75,10 +79,11 @@ class Cluster:
 
     def _channel(self, address: str) -> grpc.aio.Channel:
         if address not in self._channels:
+            options = (*_OPTIONS, ("grpc.enable_http_proxy", int(may_use_proxy(address))))
             self._channels[address] = (
-                grpc.aio.secure_channel(address, self._credentials, _OPTIONS)
+                grpc.aio.secure_channel(address, self._credentials, options)
                 if self._credentials
-                else grpc.aio.insecure_channel(address, _OPTIONS)
+                else grpc.aio.insecure_channel(address, options)
             )
         return self._channels[address]
 

@@ -34,6 +34,7 @@ class _Progress:
     doubt_since: float | None = None
     silences: int = 0
     last_failure: str = "no answer came"
+    has_failed: bool = False
 
     def doubt(self) -> None:
         self.doubt_since = self.doubt_since or time.monotonic()
@@ -85,7 +86,10 @@ class Dispatcher:
             try:
                 return await self._attempt(command, progress)
             except Retry as retry:
-                progress.last_failure, delay = str(retry), retry.delay
+                delay = retry.delay
+                # A redirect must not hide why the leader that it names has failed.
+                if not (str(retry).startswith("MOVED") and progress.has_failed):
+                    progress.last_failure, progress.has_failed = str(retry), True
                 progress.silences += isinstance(retry, Silence)
                 if retry.in_doubt:
                     progress.doubt()

@@ -43,6 +43,7 @@ class Duplex(Generic[Frame]):
     ) -> NoReturn:
         """Raises Retry or ReplyError when the call ends, and whatever `receive` raises."""
         call = self._cluster.call(self.address, self._method, self._response)
+        unreached = self._cluster.unreached
 
         async def write() -> None:
             # The reader reports how the call has ended.
@@ -57,11 +58,14 @@ class Duplex(Generic[Frame]):
             try:
                 while isinstance(frame := await call.read(), self._response):
                     self._quiet, self._is_reading = 0, False
+                    unreached.reached(self.address)
                     await receive(frame)
                     self._is_reading = True
                 failure: Exception = Retry(f"{self.address} ended the call")
             except grpc.aio.AioRpcError as error:
                 failure = failure_of_status(error, self.address)
+                if isinstance(failure, Retry):
+                    failure = Retry(unreached.explain(self.address, str(failure)))
             except Exception as error:
                 return error
             self._cluster.slots.suspect(self.address)
@@ -76,7 +80,7 @@ class Duplex(Generic[Frame]):
                     raise Retry(f"the call to {self.address} was cancelled") if reader.cancelled() else reader.result()
                 self._quiet = self._quiet + _TICK if self._is_reading and expects_frame(self._quiet) else 0
             self._cluster.slots.suspect(self.address)
-            raise Silence(f"{self.address} does not answer")
+            raise Silence(unreached.explain(self.address, f"{self.address} does not answer"))
         finally:
             call.cancel()
             writer.cancel()

@@ -1,0 +1,73 @@
+"""Addresses that cannot be reached or that change, and proxies."""
+
+import asyncio
+import socket
+from typing import Any
+
+import grpc
+import pytest
+from support import fake_node, redirect, soon
+
+import slotcast
+from slotcast import _reach, aio
+
+
+async def test_an_unreachable_leader_is_named_with_the_setting(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr(_reach, "WARN_AFTER", 0)
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
+        async with fake_node() as node:
+            node.outcomes = [redirect(address)] * 1000
+            client = await aio.connect(node.address, deadline_ms=1000)
+            with pytest.raises(slotcast.DeadlineError, match=f"{address}.*node.grpc.advertise"):
+                await client.command("INCR", "key")
+            await soon(lambda: address in caplog.text)
+            assert caplog.text.count("cannot reach") == 1
+            await client.close()
+
+
+async def test_a_proxy_is_not_asked_for_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:
+    with socket.socket() as proxy:
+        proxy.bind(("127.0.0.1", 0))
+        monkeypatch.setenv("https_proxy", f"http://127.0.0.1:{proxy.getsockname()[1]}")
+        monkeypatch.delenv("no_proxy", raising=False)
+        async with fake_node() as node:
+            client = await aio.connect(node.address)
+            assert await client.command("INCR", "key") == 1
+            await client.close()
+        assert "no_proxy" in _reach.proxy_note("node-1:7101")
+
+
+class NameServer(asyncio.DatagramProtocol):
+    """Every name has the one IPv4 address `host`."""
+
+    host = "127.0.0.2"
+
+    def connection_made(self, transport: Any) -> None:
+        self.transport = transport
+
+    def datagram_received(self, query: bytes, sender: Any) -> None:
+        question = query[12 : query.index(0, 12) + 5]
+        count = int(question[-3] == 1)
+        record = bytes.fromhex("c00c 0001 0001 00000000 0004") + socket.inet_aton(self.host)
+        head = query[:2] + bytes.fromhex(f"8180 0001 000{count} 0000 0000")
+        self.transport.sendto(head + question + record * count, sender)
+
+
+async def test_a_new_ip_address_is_found_within_the_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
+    udp, names = await asyncio.get_running_loop().create_datagram_endpoint(NameServer, ("127.0.0.1", 0))
+    resolver, dial = f"dns://127.0.0.1:{udp.get_extra_info('sockname')[1]}/", grpc.aio.insecure_channel
+    monkeypatch.setattr(grpc.aio, "insecure_channel", lambda address, options: dial(resolver + address, options))
+    monkeypatch.setenv("no_proxy", "node.test")
+    async with fake_node(names.host) as node:
+        port = int(node.address.split(":")[1])
+        client = await aio.connect(f"node.test:{port}")
+        assert await client.command("GET", "key") == 1
+    names.host = "127.0.0.3"
+    async with fake_node(names.host, port):
+        assert await client.command("GET", "key") == 1
+    await client.close()
+    udp.close()
