@@ -4,6 +4,12 @@
 #   redis-cli -c -p 7001
 #   docker compose exec node-1 slotcast ctl status
 #
+# Other containers of this project connect to node-1:7001 (Redis), node-1:7101 (gRPC) and node-1:7301 (HTTP), and are sent
+# on by service name. The host's ports lead to other ports, 17001 and so on, whose clients are sent to the host's
+# addresses: docs/listeners.md. The profile `jobs` adds a producer and two workers, from examples/compose.
+#
+#   docker compose --profile jobs up --build
+#
 # Two more nodes join with the profile `grow`. They get replicas, so name the profile from then on, or drain and remove
 # them first (docs/scaling.md).
 #
@@ -20,8 +26,8 @@
 #   SLOTCAST_CLUSTER_BACKUP_AGE_MS_MAX=1min docker compose --profile backup up --build
 #   docker compose exec backup slotcast backup list /var/lib/slotcast
 #
-# Nodes dial each other by service name, and recognise each other by a secret that the first start makes. Clients are
-# sent to 127.0.0.1, where the ports are, and need no password, unless a new cluster begins with SLOTCAST_PASSWORD.
+# Nodes dial each other by service name, and recognise each other by a secret that the first start makes. The ports are
+# published on 127.0.0.1. Clients need no password, unless a new cluster begins with SLOTCAST_PASSWORD.
 # Begin with one if others share your network and Docker is older than 28: their machines can reach ports on 127.0.0.1
 # then (moby/moby#45610).
 #
@@ -55,6 +61,21 @@ x-environment: &environment
   # For `slotcast ctl`.
   SLOTCAST_PASSWORD_FILE: /etc/slotcast/password
 
+# An application. It borrows the nodes' image, which has Node.js and slotcast/client.
+x-application: &application
+  image: slotcast:local
+  pull_policy: never
+  profiles: [jobs]
+  depends_on: [node-1, node-2, node-3]
+  restart: unless-stopped
+  entrypoint: [node]
+  environment:
+    SLOTCAST_ADDRESS: node-1:7101,node-2:7102,node-3:7103
+    SLOTCAST_PASSWORD_FILE: /etc/slotcast/password
+  healthcheck:
+    disable: true
+  volumes: ["./examples/compose:/app/examples:ro", "secrets:/etc/slotcast:ro"]
+
 services:
   secrets:
     build: { context: ., dockerfile: cluster/Dockerfile }
@@ -74,14 +95,23 @@ services:
       <<: *environment
       SLOTCAST_ADDRESS: 127.0.0.1:7101
       SLOTCAST_HEALTH_PORT: "7301"
+      SLOTCAST_NODE_RESP_LISTEN: 0.0.0.0:17001
       SLOTCAST_NODE_RESP_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7001
+      SLOTCAST_NODE_RESP_LISTENERS: internal=0.0.0.0:7001
+      SLOTCAST_NODE_RESP_ADVERTISED_LISTENERS: internal=node-1:7001
+      SLOTCAST_NODE_GRPC_LISTEN: 0.0.0.0:17101
       SLOTCAST_NODE_GRPC_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7101
+      SLOTCAST_NODE_GRPC_LISTENERS: internal=0.0.0.0:7101
+      SLOTCAST_NODE_GRPC_ADVERTISED_LISTENERS: internal=node-1:7101
+      SLOTCAST_NODE_ADMIN_LISTEN: 0.0.0.0:17301
       SLOTCAST_NODE_ADMIN_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7301
+      SLOTCAST_NODE_ADMIN_LISTENERS: internal=0.0.0.0:7301
+      SLOTCAST_NODE_ADMIN_ADVERTISED_LISTENERS: internal=node-1:7301
     ports:
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7001:7001
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7101:7101
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7301:7301
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7401:7401
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7001:17001
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7101:17101
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7301:17301
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7401:17401
     volumes: ["data-1:/var/lib/slotcast", "secrets:/etc/slotcast:ro"]
   node-2:
     <<: *node
@@ -90,14 +120,23 @@ services:
       <<: *environment
       SLOTCAST_ADDRESS: 127.0.0.1:7102
       SLOTCAST_HEALTH_PORT: "7302"
+      SLOTCAST_NODE_RESP_LISTEN: 0.0.0.0:17002
       SLOTCAST_NODE_RESP_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7002
+      SLOTCAST_NODE_RESP_LISTENERS: internal=0.0.0.0:7002
+      SLOTCAST_NODE_RESP_ADVERTISED_LISTENERS: internal=node-2:7002
+      SLOTCAST_NODE_GRPC_LISTEN: 0.0.0.0:17102
       SLOTCAST_NODE_GRPC_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7102
+      SLOTCAST_NODE_GRPC_LISTENERS: internal=0.0.0.0:7102
+      SLOTCAST_NODE_GRPC_ADVERTISED_LISTENERS: internal=node-2:7102
+      SLOTCAST_NODE_ADMIN_LISTEN: 0.0.0.0:17302
       SLOTCAST_NODE_ADMIN_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7302
+      SLOTCAST_NODE_ADMIN_LISTENERS: internal=0.0.0.0:7302
+      SLOTCAST_NODE_ADMIN_ADVERTISED_LISTENERS: internal=node-2:7302
     ports:
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7002:7002
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7102:7102
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7302:7302
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7402:7402
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7002:17002
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7102:17102
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7302:17302
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7402:17402
     volumes: ["data-2:/var/lib/slotcast", "secrets:/etc/slotcast:ro"]
   node-3:
     <<: *node
@@ -106,14 +145,23 @@ services:
       <<: *environment
       SLOTCAST_ADDRESS: 127.0.0.1:7103
       SLOTCAST_HEALTH_PORT: "7303"
+      SLOTCAST_NODE_RESP_LISTEN: 0.0.0.0:17003
       SLOTCAST_NODE_RESP_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7003
+      SLOTCAST_NODE_RESP_LISTENERS: internal=0.0.0.0:7003
+      SLOTCAST_NODE_RESP_ADVERTISED_LISTENERS: internal=node-3:7003
+      SLOTCAST_NODE_GRPC_LISTEN: 0.0.0.0:17103
       SLOTCAST_NODE_GRPC_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7103
+      SLOTCAST_NODE_GRPC_LISTENERS: internal=0.0.0.0:7103
+      SLOTCAST_NODE_GRPC_ADVERTISED_LISTENERS: internal=node-3:7103
+      SLOTCAST_NODE_ADMIN_LISTEN: 0.0.0.0:17303
       SLOTCAST_NODE_ADMIN_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7303
+      SLOTCAST_NODE_ADMIN_LISTENERS: internal=0.0.0.0:7303
+      SLOTCAST_NODE_ADMIN_ADVERTISED_LISTENERS: internal=node-3:7303
     ports:
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7003:7003
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7103:7103
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7303:7303
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7403:7403
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7003:17003
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7103:17103
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7303:17303
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7403:17403
     volumes: ["data-3:/var/lib/slotcast", "secrets:/etc/slotcast:ro"]
   node-4:
     <<: *node
@@ -123,14 +171,23 @@ services:
       <<: *environment
       SLOTCAST_ADDRESS: 127.0.0.1:7104
       SLOTCAST_HEALTH_PORT: "7304"
+      SLOTCAST_NODE_RESP_LISTEN: 0.0.0.0:17004
       SLOTCAST_NODE_RESP_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7004
+      SLOTCAST_NODE_RESP_LISTENERS: internal=0.0.0.0:7004
+      SLOTCAST_NODE_RESP_ADVERTISED_LISTENERS: internal=node-4:7004
+      SLOTCAST_NODE_GRPC_LISTEN: 0.0.0.0:17104
       SLOTCAST_NODE_GRPC_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7104
+      SLOTCAST_NODE_GRPC_LISTENERS: internal=0.0.0.0:7104
+      SLOTCAST_NODE_GRPC_ADVERTISED_LISTENERS: internal=node-4:7104
+      SLOTCAST_NODE_ADMIN_LISTEN: 0.0.0.0:17304
       SLOTCAST_NODE_ADMIN_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7304
+      SLOTCAST_NODE_ADMIN_LISTENERS: internal=0.0.0.0:7304
+      SLOTCAST_NODE_ADMIN_ADVERTISED_LISTENERS: internal=node-4:7304
     ports:
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7004:7004
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7104:7104
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7304:7304
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7404:7404
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7004:17004
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7104:17104
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7304:17304
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7404:17404
     volumes: ["data-4:/var/lib/slotcast", "secrets:/etc/slotcast:ro"]
   node-5:
     <<: *node
@@ -140,21 +197,37 @@ services:
       <<: *environment
       SLOTCAST_ADDRESS: 127.0.0.1:7105
       SLOTCAST_HEALTH_PORT: "7305"
+      SLOTCAST_NODE_RESP_LISTEN: 0.0.0.0:17005
       SLOTCAST_NODE_RESP_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7005
+      SLOTCAST_NODE_RESP_LISTENERS: internal=0.0.0.0:7005
+      SLOTCAST_NODE_RESP_ADVERTISED_LISTENERS: internal=node-5:7005
+      SLOTCAST_NODE_GRPC_LISTEN: 0.0.0.0:17105
       SLOTCAST_NODE_GRPC_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7105
+      SLOTCAST_NODE_GRPC_LISTENERS: internal=0.0.0.0:7105
+      SLOTCAST_NODE_GRPC_ADVERTISED_LISTENERS: internal=node-5:7105
+      SLOTCAST_NODE_ADMIN_LISTEN: 0.0.0.0:17305
       SLOTCAST_NODE_ADMIN_ADVERTISE: ${SLOTCAST_HOST:-127.0.0.1}:7305
+      SLOTCAST_NODE_ADMIN_LISTENERS: internal=0.0.0.0:7305
+      SLOTCAST_NODE_ADMIN_ADVERTISED_LISTENERS: internal=node-5:7305
     ports:
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7005:7005
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7105:7105
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7305:7305
-      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7405:7405
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7005:17005
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7105:17105
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7305:17305
+      - ${SLOTCAST_PUBLISH:-127.0.0.1}:7405:17405
     volumes: ["data-5:/var/lib/slotcast", "secrets:/etc/slotcast:ro"]
+  producer:
+    <<: *application
+    command: [examples/producer.ts]
+  worker:
+    <<: *application
+    command: [examples/worker.ts]
+    deploy: { replicas: 2 }
   backup:
     <<: *node
     profiles: [backup]
     command: [backup, run, /var/lib/slotcast, --metrics, "0.0.0.0:7501"]
     environment:
-      # All of them, since the addresses that they advertise are for the host. A node that does not run is left out.
+      # Any of them names the others. A node that does not run is left out.
       SLOTCAST_ADDRESS: node-1:7101,node-2:7102,node-3:7103,node-4:7104,node-5:7105
       SLOTCAST_PASSWORD_FILE: /etc/slotcast/password
       SLOTCAST_HEALTH_PORT: "7501"

@@ -23,11 +23,12 @@ services:
     restart: unless-stopped
     environment:
       LISTEN: ":6379"
-      N1: node-1:7001
+      # The ports for the host's clients, since the proxy is published there.
+      N1: node-1:17001
       N1_HTTP: "7301"
-      N2: node-2:7002
+      N2: node-2:17002
       N2_HTTP: "7302"
-      N3: node-3:7003
+      N3: node-3:17003
       N3_HTTP: "7303"
     ports: ["${SLOTCAST_PUBLISH:-127.0.0.1}:6379:6379"]
     volumes: ["./cluster/no-slots/haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]

@@ -12,6 +12,8 @@ import {
 const RESP_PORT = 7001
 const GRPC_PORT = 7101
 const HTTP_PORT = 7301
+/** From each of these ports to the one for other containers, whose clients are not sent to the host's ports. */
+const INTERNAL_OFFSET = 10_000
 /** A node tells clients its addresses, and the engine chooses their ports only when the container runs. */
 const ADDRESSES = '/tmp/addresses.yaml'
 const START = `until [ -s ${ADDRESSES} ]; do sleep 0.05; done; exec slotcast node --config ${ADDRESSES}`
@@ -19,6 +21,7 @@ const START = `until [ -s ${ADDRESSES} ]; do sleep 0.05; done; exec slotcast nod
 export class SlotcastContainer extends GenericContainer {
   #password: string | undefined
   #id = ''
+  #internalHost = ''
 
   /** @param image as `docker compose build` makes it, unless it is given */
   constructor(image = 'slotcast:local') {
@@ -27,6 +30,7 @@ export class SlotcastContainer extends GenericContainer {
       .withEntrypoint(['sh', '-c'])
       .withCommand([START])
       .withEnvironment({
+        SLOTCAST_ADDRESS: `127.0.0.1:${GRPC_PORT + INTERNAL_OFFSET}`,
         SLOTCAST_CLUSTER_ENABLED: 'false',
         SLOTCAST_NODE_ID: 'n1',
         SLOTCAST_NODE_DATA_DIR: '/var/lib/slotcast',
@@ -49,7 +53,7 @@ export class SlotcastContainer extends GenericContainer {
   }
 
   override async start(): Promise<StartedSlotcastContainer> {
-    return new StartedSlotcastContainer(await super.start(), this.#password)
+    return new StartedSlotcastContainer(await super.start(), this.#password, this.#internalHost)
   }
 
   protected override async containerCreated(id: string): Promise<void> {
@@ -57,15 +61,21 @@ export class SlotcastContainer extends GenericContainer {
   }
 
   protected override async containerStarting(
-    { ports }: InspectResult,
+    { ports, networkSettings }: InspectResult,
     isReused: boolean,
   ): Promise<void> {
+    const network = networkSettings[this.networkMode ?? ''] ?? Object.values(networkSettings)[0]
+    this.#internalHost = this.networkAliases[0] || network?.ipAddress || '127.0.0.1'
     if (isReused) return
     const { container, info } = await getContainerRuntimeClient()
-    const addressOf = (port: number): { advertise: string } => {
+    const addressOf = (port: number): Record<string, string> => {
       // Older versions of the package leave out the protocol.
       const [binding] = ports[`${port}/tcp`] ?? ports[port] ?? []
-      return { advertise: `${info.containerRuntime.host}:${binding?.hostPort}` }
+      return {
+        advertise: `${info.containerRuntime.host}:${binding?.hostPort}`,
+        listeners: `internal=0.0.0.0:${port + INTERNAL_OFFSET}`,
+        advertised_listeners: `internal=${this.#internalHost}:${port + INTERNAL_OFFSET}`,
+      }
     }
     const node = {
       resp: addressOf(RESP_PORT),
@@ -81,17 +91,46 @@ export class SlotcastContainer extends GenericContainer {
 
 export class StartedSlotcastContainer extends AbstractStartedContainer {
   readonly #password: string | undefined
+  readonly #internalHost: string
 
-  constructor(container: StartedTestContainer, password: string | undefined) {
+  constructor(
+    container: StartedTestContainer,
+    password: string | undefined,
+    internalHost = container.getHostname(),
+  ) {
     super(container)
+    this.#internalHost = internalHost
     this.#password = password
   }
 
   /** `redis://…`, with the password. */
   getRedisUrl(): string {
+    return this.#redisUrlAt(this.#addressOf(RESP_PORT))
+  }
+
+  /** As `getRedisUrl`, for other containers on the node's network. */
+  getInternalRedisUrl(): string {
+    return this.#redisUrlAt(this.#internalAddressOf(RESP_PORT))
+  }
+
+  /** As `getGrpcAddress`, for other containers on the node's network. */
+  getInternalGrpcAddress(): string {
+    return this.#internalAddressOf(GRPC_PORT)
+  }
+
+  /** As `getHttpUrl`, for other containers on the node's network. */
+  getInternalHttpUrl(): string {
+    return `http://${this.#internalAddressOf(HTTP_PORT)}`
+  }
+
+  #internalAddressOf(port: number): string {
+    return `${this.#internalHost}:${port + INTERNAL_OFFSET}`
+  }
+
+  #redisUrlAt(address: string): string {
     const password = this.#password
     const login = password === undefined ? '' : `default:${encodeURIComponent(password)}@`
-    return `redis://${login}${this.#addressOf(RESP_PORT)}`
+    return `redis://${login}${address}`
   }
 
   /** `host:port`, for `connect({ seeds })`. */

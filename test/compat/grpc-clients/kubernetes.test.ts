@@ -141,3 +141,25 @@ test('the secret has each file that the objects name', () => {
     new Set(kustomization.secretGenerator[0].files),
   )
 })
+
+test('cluster/external leads each load balancer to a listener that advertises it', () => {
+  const yaml = read('../external/services.yaml')
+  if (hasValidator()) assert.equal(validate(yaml).status, 0)
+  const services = parseAllDocuments(yaml).map(document => document.toJS())
+  assert.equal(services.length, find('StatefulSet').spec.replicas)
+  const [{ patch }] = parse(read('../external/kustomization.yaml')).patches
+  const [{ name, value }] = parse(patch).spec.template.spec.containers[0].env
+  for (const [i, { spec }] of services.entries()) {
+    const { listeners, ...inside } = configOf(i, '3', { [name]: value }).node
+    assert.deepEqual(inside, configOf(i).node)
+    const host = `${spec.selector['statefulset.kubernetes.io/pod-name']}.${value}`
+    assert.deepEqual(
+      listeners?.map(({ listen, advertise }) => [advertise.host, advertise.port, listen.port]),
+      spec.ports.map((each: { port: number; targetPort: number }) => [
+        host,
+        each.port,
+        each.targetPort,
+      ]),
+    )
+  }
+})
