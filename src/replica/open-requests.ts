@@ -55,6 +55,8 @@ const DUE_AGAIN_MS: Ms = 20
 export class OpenRequests<R> {
   /** Linearizable reads since the start. */
   reads = 0
+  /** A voter's disk is full, and the shard cannot go on without it. */
+  isPeerDiskFull = false
   /** The broker asks it before it proposes or reads. */
   readonly slots: SlotGate
   readonly queries: ReplicaQueries<R>
@@ -76,6 +78,8 @@ export class OpenRequests<R> {
   readonly #alarms: AlarmTimer<R> | null
   readonly #deposed: DeposedLeader<R>
   #isStopped = false
+  /** What all writes get while a full disk lets nothing commit. */
+  #stall: ReplicaRefusal | null = null
 
   constructor(
     host: Host,
@@ -153,7 +157,9 @@ export class OpenRequests<R> {
   ): ReplicaRefusal | null {
     if (!this.#leadership.isOurs || this.#isStopped) return 'not-leader'
     if (!fitsEntry(argv)) return 'too-large'
+    if (this.#stall !== null) return this.#stall
     if (grows && this.#host.diskFull) return 'disk-full'
+    if (grows && this.isPeerDiskFull) return 'peer-disk-full'
     if (grows && this.#machine.lacksDisk?.() === true) return 'peer-disk-full'
     if (this.#proposals.bytes + this.#buffer.bytes > this.#options.openBytesMax) return 'overloaded'
     this.pops?.proposing(requester, argv)
@@ -262,6 +268,37 @@ export class OpenRequests<R> {
     if (waiter !== null) this.#serveDue(waiter)
   }
 
+  // ── called for full disks ───────────────────────────────────────────────────
+
+  /** Whether the leader sends this replica no entries. */
+  get isPaused(): boolean {
+    return this.queries.follower.isPaused
+  }
+
+  /** A paused replica sends its readers to the leader, also those that wait for data. */
+  setPaused(isPaused: boolean): void {
+    this.queries.follower.isPaused = isPaused
+    if (!isPaused) return
+    this.#waiters.leaderKnown(true)
+    this.#waiters.failAll()
+    this.#host.schedule()
+  }
+
+  /** Nothing commits for lack of disk space: answers what is open, and refuses writes until `endStall`. */
+  stall(refusal: ReplicaRefusal): void {
+    this.#stall = refusal
+    // Only a new leader puts back pops that nobody has received, so their clients must go on waiting.
+    if (this.pops !== null) return
+    this.#proposals.failAll('in-doubt')
+    this.#buffer.failAll()
+    this.#reads.failAll('moved')
+    this.#host.schedule()
+  }
+
+  endStall(): void {
+    this.#stall = null
+  }
+
   // ── called for slot moves ───────────────────────────────────────────────────
 
   /** The commands that were taken become an entry without waiting for others. */
@@ -284,7 +321,7 @@ export class OpenRequests<R> {
   get isReady(): boolean {
     return (
       this.#isBatchDue ||
-      this.#buffer.next() !== null ||
+      (this.#buffer.next() !== null && !this.#isScreening) ||
       this.#retries.hasReady ||
       this.#retries.isHeld ||
       (this.#leadership.isOurs && this.#leaderTasks.hasMore) ||
@@ -295,10 +332,15 @@ export class OpenRequests<R> {
     )
   }
 
+  /** Whether the next batch waits for extents, or for the entries before it. */
+  get #isScreening(): boolean {
+    return this.#machine.screen?.isWaiting(this.#raft.applied === this.#raft.lastIndex) === true
+  }
+
   /** Whether the gathered commands may become an entry now. */
   get #isBatchDue(): boolean {
     const { count } = this.#buffer
-    return count > 0 && this.#linger.mayEnd(count, this.#proposals.commands)
+    return count > 0 && !this.#isScreening && this.#linger.mayEnd(count, this.#proposals.commands)
   }
 
   tick(): void {
@@ -339,6 +381,14 @@ export class OpenRequests<R> {
     for (let sealed = buffer.next(); sealed !== null; sealed = buffer.next()) {
       if (!this.#leadership.isOurs) {
         if (!buffer.isOrphaned) buffer.failAll()
+        return
+      }
+      const { screen, mayDefer } = this.#machine
+      if (screen !== undefined && mayDefer === true)
+        sealed = buffer.screenNext(screen, this.#raft.applied === this.#raft.lastIndex)
+      else screen?.reset()
+      if (sealed === null) {
+        if (!this.#isScreening) this.#host.schedule()
         return
       }
       // Raft refuses proposals of a leader during a transfer. The batch stays here until the transfer has failed,
@@ -431,6 +481,7 @@ export class OpenRequests<R> {
   /** Leadership changed, and is noted already. `led`: this replica led until now, in `term`. */
   leaderChanged(led: boolean, term: Term): void {
     const { isOurs, isKnown } = this.#leadership
+    this.#machine.screen?.reset()
     this.pops?.leaderChanged()
     this.queries.follower.leaderChanged(isKnown)
     if (led && !isOurs) {
@@ -453,6 +504,7 @@ export class OpenRequests<R> {
     // The mark must not rise when the put-backs fail below.
     this.pops?.leaderChanged()
     this.#alarms?.stop()
+    this.#machine.screen?.reset()
     this.#deposed.stop()
     this.#buffer.failAll()
     this.#reads.failAll('moved')
