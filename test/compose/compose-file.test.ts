@@ -2,15 +2,19 @@
 // work.
 
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
-import { after, before, test } from 'node:test'
+import { after, afterEach, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { Cluster } from 'ioredis'
-import { eventually } from '../support/until.ts'
+import { askAt } from '../chaos/connection.ts'
+import { eventually, until } from '../support/until.ts'
 import { composeCommand, noEngine, ROOT } from './engine.ts'
+import { assertNoExit } from './exits.ts'
+import { jobsIn, startApplications } from './job-applications.ts'
 
 const PORTS = [7000, 7100, 7300, 7400].flatMap(base => [1, 2, 3, 4, 5].map(node => base + node))
 
@@ -52,8 +56,33 @@ before(() => {
 }, patience)
 after(() => {
   if (skip === false)
-    compose('--profile', 'grow', '--profile', 'backup', 'down', '-v', '--timeout', '6')
+    compose(
+      '--profile',
+      'grow',
+      '--profile',
+      'backup',
+      '--profile',
+      'jobs',
+      'down',
+      '-v',
+      '--timeout',
+      '6',
+    )
 }, patience)
+
+afterEach(() => {
+  if (skip === false) assertNoExit(containersOf('node'))
+})
+
+/** The names of a service's containers. Compose itself takes much longer to tell them. */
+function containersOf(service: string): string[] {
+  const args = ['ps', '--all', '--format={{.Names}}', `--filter=name=slotcast-test[_-]${service}`]
+  return spawnSync('docker', args, { encoding: 'utf8' }).stdout.trim().split('\n').sort()
+}
+
+async function runDocker(...args: string[]): Promise<string> {
+  return (await promisify(execFile)('docker', args)).stdout
+}
 
 function clusterAt(port: number): Cluster {
   return new Cluster([{ host: '127.0.0.1', port }])
@@ -174,6 +203,49 @@ test(
   },
 )
 
+test('in a container, ctl reaches the leader of any key', patience, async () => {
+  const script = 'for key in a b c; do slotcast ctl add $key n=1; done'
+  const ids = await runDocker('exec', ...containersOf('node-1'), 'sh', '-ec', script)
+  assert.equal(ids.match(/\d+-\d+/g)?.length, 3, ids)
+})
+
+test(
+  'no job of a container or of the host is lost while each primary is killed',
+  patience,
+  async t => {
+    compose('--profile', 'jobs', 'up', '-d', '--no-deps', 'producer', 'worker')
+    t.after(() => runDocker('stop', ...containersOf('(producer|worker)')))
+    await using applications = await startApplications('slotcast-test_default')
+    await applications.flow('at first')
+    for (const [i, node] of containersOf('node').entries()) {
+      const leads = async () =>
+        /myself.* connected \d/.test(`${await askAt(7001 + i, ['CLUSTER', 'NODES'])}`)
+      await until(leads, `${node} is a primary`, 60_000, 100)
+      assertNoExit(containersOf('node'))
+      await runDocker('kill', node)
+      await applications.flow(`without ${node}`).finally(() => runDocker('start', node))
+      await allReady()
+    }
+    t.diagnostic(`${await applications.drain()} jobs`)
+
+    // The same holds for the profile `jobs`.
+    const logged = async (service: string, word: 'added' | 'done') => {
+      const logs = await Promise.all(containersOf(service).map(name => runDocker('logs', name)))
+      return jobsIn(logs.join('').split('\n'), word)
+    }
+    const added = await logged('producer', 'added')
+    assert.ok(added.size > 0)
+    await until(
+      async () => added.isSubsetOf(await logged('worker', 'done')),
+      'all invoices',
+      60_000,
+      250,
+    )
+    assert.equal(containersOf('worker').length, 2)
+    assertNoExit(containersOf('(producer|worker)'))
+  },
+)
+
 test('the profile `grow` adds two nodes, which lead clients to all data', patience, async () => {
   compose('--profile', 'grow', 'up', '-d')
   for (const port of [7304, 7305]) await eventually(() => isReady(port))
@@ -184,6 +256,16 @@ test('the profile `grow` adds two nodes, which lead clients to all data', patien
   await eventually(
     () => runCompose('exec', '-T', 'node-1', 'cluster/health', '/can-stop').status === 0,
   )
+  const inside = await runDocker(
+    'exec',
+    ...containersOf('node-4'),
+    'slotcast',
+    'ctl',
+    'exec',
+    'CLUSTER',
+    'NODES',
+  )
+  for (const n of [1, 2, 3, 4, 5]) assert.ok(inside.includes(`node-${n}:700${n}@`), inside)
   const client = clusterAt(7005)
   for (let i = 0; i < 50; i += 1) assert.equal(await client.xlen(`stream ${i}`), 1)
   client.disconnect()

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { Redis } from 'ioredis'
+import { GenericContainer, Wait } from 'testcontainers'
 import { connect } from '../../src/client/index.ts'
 import { SlotcastContainer } from '../../src/testing/container.ts'
 import { buildImage, noEngine } from './engine.ts'
@@ -23,6 +24,16 @@ test('all clients reach the same data, without a password', patience, async () =
   assert.equal(await client.command('XLEN', 'orders'), 1)
   await client.close()
   assert.match(await (await fetch(node.getHttpUrl())).text(), /<title>Slotcast/)
+  const program = `
+    import { connect } from 'slotcast/client'
+    const client = await connect('${node.getInternalGrpcAddress()}', { connectMs: 10_000 })
+    await client.command('XADD', 'orders', '*', 'from', 'container')
+    await client.close()`
+  await using _other = await new GenericContainer(image)
+    .withEntrypoint(['node', '--input-type=module', '--eval', program])
+    .withWaitStrategy(Wait.forOneShotStartup())
+    .start()
+  assert.equal(await redis.xlen('orders'), 2)
 })
 
 test('with a password, only those who know it do', patience, async () => {

@@ -21,7 +21,7 @@ async def test_an_unreachable_leader_is_named_with_the_setting(
         address = f"127.0.0.1:{closed.getsockname()[1]}"
         async with fake_node() as node:
             node.outcomes = [redirect(address)] * 1000
-            client = await aio.connect(node.address, deadline_ms=1000)
+            client = await aio.connect(node.address, deadline=1)
             with pytest.raises(slotcast.DeadlineError, match=f"{address}.*node.grpc.advertise"):
                 await client.command("INCR", "key")
             await soon(lambda: address in caplog.text)

@@ -1,5 +1,6 @@
 // Clients and tools say so if an advertised address does not work. Proxy variables and new IP addresses do no harm.
 
+import { SlotcastProcess } from '../slotcast-process.ts'
 import assert from 'node:assert/strict'
 import dns from 'node:dns'
 import { once } from 'node:events'
@@ -57,7 +58,7 @@ test('only the named listener has addresses that work', {
     for (const words of [
       'ctl add a n=1',
       `backup now ${store}`,
-      `export ${file}`,
+      `export --out ${file}`,
       'ctl exec DEL a',
       `restore ${store}`,
       'ctl exec DEL a',
@@ -73,14 +74,15 @@ test('only the named listener has addresses that work', {
 
   const fails = (words: string, protocol?: string) =>
     t.test(words.replace(directory, ''), async () => {
-      const { code, output } = await runTool(words.split(' '), { SLOTCAST_ADDRESS: seed })
-      assert.notEqual(code, 0, output)
-      assert.match(output, advice(protocol))
+      const tool = new SlotcastProcess(words.split(' '), { SLOTCAST_ADDRESS: seed })
+      // Some warn, and then keep trying for a while.
+      await tool.line(advice(protocol)).finally(() => tool.child.kill('SIGKILL'))
+      await tool.ended
     })
   await Promise.all([
     fails('ctl add a n=1'),
     fails(`backup now ${store}`),
-    fails(`export ${file}.2`),
+    fails(`export --out ${file}.2`),
     fails(`restore ${store}`),
     fails(`migrate import ${file}`),
     fails(`bench --address ${seed}`),
