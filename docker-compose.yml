@@ -66,7 +66,12 @@ x-application: &application
   image: slotcast:local
   pull_policy: never
   profiles: [jobs]
-  depends_on: [node-1, node-2, node-3]
+  depends_on:
+    secrets:
+      condition: service_completed_successfully
+    node-1: { condition: service_started }
+    node-2: { condition: service_started }
+    node-3: { condition: service_started }
   restart: unless-stopped
   entrypoint: [node]
   environment:

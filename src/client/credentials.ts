@@ -13,7 +13,7 @@ export type AccessOptions = {
   readonly username?: string
   /** A function is asked at each login, so its answer may change. Default: the client does not log in. */
   readonly password?: string | (() => string)
-  /** `false` ignores `https_proxy` and the like. Default: they count, except for loopback addresses. */
+  /** `false` ignores `https_proxy` and the like. Default: they count (docs/listeners.md). */
   readonly proxy?: boolean
 }
 

@@ -6,9 +6,10 @@ import type { Credentials } from '../credentials.ts'
 /** In the order in which grpc-js reads them. */
 const VARIABLES = ['grpc_proxy', 'https_proxy', 'http_proxy']
 
-/** A proxy would take a loopback address for its own. */
+/** A proxy would take a loopback address for its own, so only one that is set for gRPC gets those. */
 export function mayUseProxy(address: string, { isDirect }: Credentials): boolean {
-  return isDirect !== true && !isLocalClient(address)
+  const { grpc_proxy: explicit } = process.env
+  return isDirect !== true && (Boolean(explicit) || !isLocalClient(address))
 }
 
 /** The end of an error about `address`, or ''. The variable's value may have a password, so it is not shown. */

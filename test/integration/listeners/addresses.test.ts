@@ -14,7 +14,10 @@ import {
 } from '../../../src/gen/slotcast/v1/command_service.ts'
 import { ConsumeRequest } from '../../../src/gen/slotcast/v1/consume.ts'
 import { GroupServiceService } from '../../../src/gen/slotcast/v1/group_service.ts'
-import { StringServiceGetRequest, StringServiceService } from '../../../src/gen/slotcast/v1/string_service.ts'
+import {
+  StringServiceGetRequest,
+  StringServiceService,
+} from '../../../src/gen/slotcast/v1/string_service.ts'
 import { askAt, Connection, listOf } from '../../chaos/connection.ts'
 import { until } from '../../support/until.ts'
 import { makeNodes, OFFSETS, SECOND_PORT, type Side, WAIT_MS } from './nodes.ts'
@@ -92,9 +95,12 @@ async function checkGrpc(side: Side) {
   const replies = [
     await askTopology(address, WAIT_MS),
     await executeAt(address, ['GET', key]).catch(String),
-    await call(address, StringServiceService.get, StringServiceGetRequest.create({ key }), WAIT_MS).catch(
-      String,
-    ),
+    await call(
+      address,
+      StringServiceService.get,
+      StringServiceGetRequest.create({ key }),
+      WAIT_MS,
+    ).catch(String),
     await stream(address, ClusterServiceService.watchTopology, {}, true),
     await stream(address, CommandServiceService.session, SessionRequest.create({ calls })),
     await stream(address, GroupServiceService.consume, ConsumeRequest.create(consume)),

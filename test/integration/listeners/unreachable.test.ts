@@ -12,6 +12,8 @@ import { freePort } from '../../support/ports.ts'
 import { until } from '../../support/until.ts'
 import { makeNodes, runTool, WAIT_MS } from './nodes.ts'
 
+/** `export` tries for half a minute before it says why it fails. */
+const IS_LONG = 'SLOTCAST_TEST_SLOW_TOOLS' in process.env
 const patience = { timeout: 180_000 }
 
 /** A proxy that refuses everything. */
@@ -82,7 +84,7 @@ test('only the named listener has addresses that work', {
   await Promise.all([
     fails('ctl add a n=1'),
     fails(`backup now ${store}`),
-    fails(`export --out ${file}.2`),
+    IS_LONG && fails(`export --out ${file}.2`),
     fails(`restore ${store}`),
     fails(`migrate import ${file}`),
     fails(`bench --address ${seed}`),
