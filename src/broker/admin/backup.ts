@@ -125,7 +125,11 @@ function mapOf({ directory, options, clock, self }: BrokerPorts, backups: Backup
     time: Math.floor(clock.now()),
     self,
     freeBytes: Number.isFinite(freeBytes) ? freeBytes : null,
-    nodes: [...map.nodes.values()].map(({ id, grpc }) => ({ id, host: grpc.host, port: grpc.port })),
+    nodes: [...map.nodes.values()].map(({ id, grpc }) => ({
+      id,
+      host: grpc.host,
+      port: grpc.port,
+    })),
     shards: map.allShards().map(({ id, voters }) => ({
       id,
       leader: directory.leaderOf(id),

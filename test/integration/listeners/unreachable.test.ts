@@ -1,6 +1,5 @@
 // Clients and tools say so if an advertised address does not work. Proxy variables and new IP addresses do no harm.
 
-import { SlotcastProcess } from '../slotcast-process.ts'
 import assert from 'node:assert/strict'
 import dns from 'node:dns'
 import { once } from 'node:events'
@@ -10,6 +9,7 @@ import { type TestContext, test } from 'node:test'
 import { connect } from '../../../src/client/index.ts'
 import { freePort } from '../../support/ports.ts'
 import { until } from '../../support/until.ts'
+import { SlotcastProcess } from '../slotcast-process.ts'
 import { makeNodes, runTool, WAIT_MS } from './nodes.ts'
 
 /** `export` tries for half a minute before it says why it fails. */

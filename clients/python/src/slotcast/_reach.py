@@ -14,7 +14,7 @@ _LOOPBACK = re.compile(r"(127(\.\d+){3}|\[::1\]|(.+\.)?localhost):\d+", re.IGNOR
 
 def may_use_proxy(address: str) -> bool:
     """A proxy would take a loopback address for its own, so only one that is set for gRPC gets those."""
-    return bool(os.environ.get("grpc_proxy")) or not _LOOPBACK.fullmatch(address)
+    return bool(os.environ.get("grpc_proxy")) or not _LOOPBACK.fullmatch(address)  # noqa: SIM112
 
 
 def proxy_note(address: str) -> str:

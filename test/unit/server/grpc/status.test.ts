@@ -29,7 +29,10 @@ const part = (byType: Map<string, Buffer>, type: string): Buffer => {
 test('a redirect has its target in the message, in a trailer and in typed details', () => {
   const redirect: Redirect = { kind: 'MOVED', slot: 3999, epoch: 7, shard: 1, leader: 2 }
   const text = 'MOVED 3999 127.0.0.1:7102'
-  const status = statusOf({ kind: 'error', text, redirect }, slotMoved(new FakeBroker(), redirect))
+  const status = statusOf(
+    { kind: 'error', text, redirect },
+    slotMoved(new FakeBroker(), undefined, redirect),
+  )
   assert.equal(status.code, codes.FAILED_PRECONDITION)
   assert.equal(status.details, text)
   assert.equal(status.trailers?.['slotcast-redirect'], text)
@@ -56,7 +59,7 @@ test('a redirect has its target in the message, in a trailer and in typed detail
 
 test('a redirect to a shard or a leader that the map does not know is still a redirect', () => {
   const redirect: Redirect = { kind: 'MOVED', slot: 1, epoch: 9, shard: 40, leader: 50 }
-  const moved = slotMoved(new FakeBroker(), redirect)
+  const moved = slotMoved(new FakeBroker(), undefined, redirect)
   assert.equal(moved.leader, undefined)
   assert.deepEqual(moved.replicas, [])
   assert.equal(moved.range, undefined)
@@ -120,7 +123,7 @@ test('a text that does not fit into a header is shortened or escaped', () => {
 
 test('any error has room for all of its forms, and a redirect keeps its target beside any details', () => {
   const redirect: Redirect = { kind: 'MOVED', slot: 1, epoch: 7, shard: 1, leader: 2 }
-  const moved = slotMoved(new FakeBroker(), redirect)
+  const moved = slotMoved(new FakeBroker(), undefined, redirect)
   const sizeOf = (headers: object): number =>
     Object.entries(headers).reduce((sum, [name, value]) => sum + name.length + value.length + 32, 0)
   const run = fc.tuple(fc.constantFrom('x', ' ', 'é', '订', '😀', '\ud800'), fc.nat(1_100))

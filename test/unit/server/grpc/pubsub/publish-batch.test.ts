@@ -14,7 +14,7 @@ type Called = { answer: PublishBatchResponse | null; failure: string; cancel(): 
 function begin() {
   const broker = new FakeBroker()
   broker.script = () => integer(1)
-  const handler = publishBatch(broker, 's:1')
+  const handler = publishBatch(broker, () => 's:1')
   const call = (...channels: string[]): Called => {
     const publications = channels.map(channel => ({
       ...{ channel: Buffer.from(channel), payload: Buffer.from('x') },
