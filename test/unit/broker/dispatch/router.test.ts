@@ -58,10 +58,9 @@ test('single commands, queued ones, EXEC and sharded channels get the same redir
 test('a redirect names the leader of the shard, with the address of the same server', () => {
   const { ports } = new Rig()
   const redirect = (map: SlotMap, leader: number, slot: number, server: ClientProtocol) =>
-    new Router({ ...ports, directory: { map: () => map, leaderOf: () => leader } }).redirect(
-      slot,
+    new Router({ ...ports, directory: { map: () => map, leaderOf: () => leader } }).redirect(slot, {
       server,
-    )
+    })
   const map = threeShards()
   assert.equal(redirect(map, 3, 0, 'resp').text, 'MOVED 0 127.0.0.1:7003')
   assert.equal(redirect(map, 3, 0, 'grpc').text, 'MOVED 0 127.0.0.1:7103')
