@@ -3,7 +3,7 @@
 import type { Address } from './roster.ts'
 
 /** The name of a listener. Undefined: the default listener, of the options `listen` and `advertise`. */
-export type Listener = string | undefined
+export type ListenerName = string | undefined
 
 /** The address of a named listener. */
 export type NamedAddress = Address & { readonly name: string }
@@ -15,7 +15,7 @@ export type NamedAddress = Address & { readonly name: string }
 export type ClientAddress = Address & { readonly listeners?: readonly NamedAddress[] }
 
 /** A node without that listener is named by its default address, so clients still get the whole map. */
-export function addressFor(address: ClientAddress, listener: Listener): Address {
+export function addressFor(address: ClientAddress, listener: ListenerName): Address {
   const { host, port } = address.listeners?.find(({ name }) => name === listener) ?? address
   return { host, port }
 }

@@ -8,7 +8,7 @@ import type { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
 import type { Database } from '../base/database.ts'
 import { Faults } from '../base/faults.ts'
-import type { Listener } from '../base/listener.ts'
+import type { ListenerName } from '../base/listener.ts'
 import type { Mode } from '../base/mode.ts'
 import { slotOfKey } from '../base/slot.ts'
 import type { Tracer } from '../base/tracing.ts'
@@ -428,7 +428,7 @@ export class Broker {
     return { id: self, mode: options.mode }
   }
 
-  map(listener?: Listener): SlotMap {
+  map(listener?: ListenerName): SlotMap {
     return mapFor(this.#context.ports.directory.map(), listener)
   }
 

@@ -3,12 +3,12 @@
 // So a command that takes an address from its context tells the right one, without knowing of listeners.
 
 import { getOrMake } from '../base/get-or-make.ts'
-import { addressFor, type Listener } from '../base/listener.ts'
+import { addressFor, type ListenerName } from '../base/listener.ts'
 import { mapFor } from '../topology/listeners.ts'
 import type { Directory, PortsContext } from './ports.ts'
 
 /** `directory` as the clients of `listener` see it. */
-export function directoryFor(directory: Directory, listener: Listener): Directory {
+export function directoryFor(directory: Directory, listener: ListenerName): Directory {
   return {
     ...directory,
     map: () => mapFor(directory.map(), listener),
@@ -31,7 +31,7 @@ export class ListenerContexts<Context extends PortsContext> {
     this.#default = context
   }
 
-  of(listener: Listener): Context {
+  of(listener: ListenerName): Context {
     if (listener === undefined) return this.#default
     return getOrMake(this.#named, listener, () => {
       const { ports } = this.#default

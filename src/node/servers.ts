@@ -1,7 +1,7 @@
 // The servers of a node's process: makes them, and opens and closes their ports in order.
 
 import { OperationalError } from '../base/errors.ts'
-import type { Listener, NamedAddress } from '../base/listener.ts'
+import type { ListenerName, NamedAddress } from '../base/listener.ts'
 import type { Logger } from '../base/log.ts'
 import type { Metrics } from '../base/metrics.ts'
 import type { Broker } from '../broker/broker.ts'
@@ -211,7 +211,7 @@ function namingHolder(error: OperationalError, listen: Address): OperationalErro
   return new OperationalError(error.code, text, error)
 }
 
-function topologyOf(map: SlotMap, broker: Broker, listener: Listener): unknown {
+function topologyOf(map: SlotMap, broker: Broker, listener: ListenerName): unknown {
   return {
     epoch: map.epoch,
     clusterId: map.clusterId,

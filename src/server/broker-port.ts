@@ -5,7 +5,7 @@
 import type { Argv } from '../base/argv.ts'
 import type { Database } from '../base/database.ts'
 import type { Faults } from '../base/faults.ts'
-import type { Listener } from '../base/listener.ts'
+import type { ListenerName } from '../base/listener.ts'
 import type { Mode } from '../base/mode.ts'
 import type { Epoch, NodeId, ShardId, Slot } from '../base/types.ts'
 import type { Account } from '../broker/acl/account.ts'
@@ -83,7 +83,7 @@ export interface BrokerPort<S = unknown> {
   /** Calls `listener` at the end of each turn. */
   onFlush(listener: () => void): void
   /** The map, with the addresses of `listener`. */
-  map(listener?: Listener): MapView
+  map(listener?: ListenerName): MapView
   /** Why the node does not serve; null: it does. */
   health(): string | null
   /** The leader of a shard; 0: unknown. */

@@ -3,7 +3,7 @@
 
 import { createServer, type Server, type Socket } from 'node:net'
 import { OperationalError } from '../base/errors.ts'
-import type { Listener, NamedAddress } from '../base/listener.ts'
+import type { ListenerName, NamedAddress } from '../base/listener.ts'
 import type { Logger } from '../base/log.ts'
 import type { ClientPort } from '../broker/sessions/session-options.ts'
 
@@ -14,7 +14,7 @@ export function listenerOf(
   socket: Socket,
   listeners: readonly NamedAddress[] = [],
   offset = 0,
-): Listener {
+): ListenerName {
   return listeners.find(({ port }) => port + offset === socket.localPort)?.name
 }
 

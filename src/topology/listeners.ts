@@ -1,13 +1,13 @@
 // The map as the clients of one listener see it.
 
 import { getOrMake } from '../base/get-or-make.ts'
-import { addressFor, type Listener } from '../base/listener.ts'
+import { addressFor, type ListenerName } from '../base/listener.ts'
 import { byId, type NodeInfo, type SlotMap } from './slot-map.ts'
 
-const views = new WeakMap<SlotMap, Map<Listener, SlotMap>>()
+const views = new WeakMap<SlotMap, Map<ListenerName, SlotMap>>()
 
 /** `node` with the addresses of one listener, and no others. */
-export function nodeFor<N extends NodeInfo>(node: N, listener: Listener): N {
+export function nodeFor<N extends NodeInfo>(node: N, listener: ListenerName): N {
   return {
     ...node,
     resp: addressFor(node.resp, listener),
@@ -17,9 +17,9 @@ export function nodeFor<N extends NodeInfo>(node: N, listener: Listener): N {
 }
 
 /** `map` as the clients of `listener` see it. It is for replies, and must never be stored. */
-export function mapFor(map: SlotMap, listener: Listener): SlotMap {
+export function mapFor(map: SlotMap, listener: ListenerName): SlotMap {
   if (listener === undefined) return map
-  const byListener = getOrMake(views, map, () => new Map<Listener, SlotMap>())
+  const byListener = getOrMake(views, map, () => new Map<ListenerName, SlotMap>())
   return getOrMake(byListener, listener, () =>
     map.with({ nodes: byId([...map.nodes.values()].map(node => nodeFor(node, listener))) }),
   )

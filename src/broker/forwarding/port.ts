@@ -1,7 +1,7 @@
 // What servers and the node's own commands see of forwarding (docs/internals/decisions/0020).
 
 import type { Argv } from '../../base/argv.ts'
-import type { Listener } from '../../base/listener.ts'
+import type { ListenerName } from '../../base/listener.ts'
 import type { NodeId } from '../../base/types.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import type { Account } from '../acl/account.ts'
@@ -11,7 +11,7 @@ export type ForwardCaller = {
   readonly account: Account
   /** Remote `host:port`. */
   readonly address: string
-  readonly listener?: Listener
+  readonly listener?: ListenerName
   /** The trace context of its request (`traceparentOf`). Absent or empty: there is none. */
   readonly traceparent?: string
 }

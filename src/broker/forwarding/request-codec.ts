@@ -2,7 +2,7 @@
 
 import { Argv } from '../../base/argv.ts'
 import { isDatabase } from '../../base/database.ts'
-import type { Listener } from '../../base/listener.ts'
+import type { ListenerName } from '../../base/listener.ts'
 import { parseMultibulk } from '../../base/multibulk.ts'
 import { BYTES, ProtobufError, ProtobufReader, VARINT } from '../../base/protobuf-reader.ts'
 import { ProtobufWriter } from '../../base/protobuf-writer.ts'
@@ -14,7 +14,7 @@ export type ForwardedRequest = {
   readonly login: Login
   /** The client's `host:port`. */
   readonly address: string
-  readonly listener?: Listener
+  readonly listener?: ListenerName
   /** Empty: the client has sent none. */
   readonly traceparent: string
   /** Empty if there is a pipeline. */

@@ -1,7 +1,7 @@
 // The messages by which Sentinel tells of a new leader, and of nodes that go down or come back. Each node publishes
 // them to its own subscribers, at the data port and at the Sentinel port.
 
-import { addressFor, type ClientAddress, type Listener } from '../../base/listener.ts'
+import { addressFor, type ClientAddress, type ListenerName } from '../../base/listener.ts'
 import { type Ms, NO_NODE, type NodeId } from '../../base/types.ts'
 import { nodeFor } from '../../topology/listeners.ts'
 import { clusterNodeId, type NodeRecord } from '../../topology/slot-map.ts'
@@ -26,7 +26,7 @@ const DOWN_CHANNEL = '+sdown'
 const UP_CHANNEL = '-sdown'
 
 /** The text of a message about the leader called `name`, with the addresses of `listener`. */
-type Wording = (name: string, listener: Listener) => string
+type Wording = (name: string, listener: ListenerName) => string
 
 type EventsContext = {
   readonly ports: BrokerPorts
@@ -125,7 +125,7 @@ export class SentinelEvents {
   }
 
   /** Tells of a follower or a Sentinel, which Sentinel names together with its leader. */
-  #publishInstance(channel: string, subject: (listener: Listener) => string): void {
+  #publishInstance(channel: string, subject: (listener: ListenerName) => string): void {
     const leader = this.#ports.directory.map().nodes.get(this.#announced)?.resp
     if (leader === undefined) return
     this.#publish(
@@ -156,7 +156,7 @@ function asFollower({ resp }: NodeRecord): string {
   return `${FOLLOWER_ROLE_WORD} ${resp.host}:${resp.port} ${words(resp)}`
 }
 
-function words(address: ClientAddress, listener?: Listener): string {
+function words(address: ClientAddress, listener?: ListenerName): string {
   const { host, port } = addressFor(address, listener)
   return `${host} ${port}`
 }

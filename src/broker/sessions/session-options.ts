@@ -1,7 +1,7 @@
 // What a server knows of a client when it opens its session.
 
 import type { Database } from '../../base/database.ts'
-import type { Listener } from '../../base/listener.ts'
+import type { ListenerName } from '../../base/listener.ts'
 import type { NodeId } from '../../base/types.ts'
 import type { ClientProtocol } from '../../topology/route.ts'
 import type { Account } from '../acl/account.ts'
@@ -9,7 +9,7 @@ import type { Account } from '../acl/account.ts'
 export type SessionOptions = {
   readonly server: ClientProtocol
   /** The listener that the client came through, also if that was on another node. */
-  readonly listener?: Listener
+  readonly listener?: ListenerName
   /** Replies come in the order of the commands. */
   readonly ordered: boolean
   /** Remote `host:port`. */

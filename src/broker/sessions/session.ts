@@ -4,7 +4,7 @@
 // of the commands. The broker owns all fields. Servers read `protocol` and count bytes.
 
 import type { Database } from '../../base/database.ts'
-import type { Listener } from '../../base/listener.ts'
+import type { ListenerName } from '../../base/listener.ts'
 import type { Ms } from '../../base/types.ts'
 import type { CommandInfo } from '../../machine/command.ts'
 import type { ErrorReply, Reply } from '../../machine/replies/reply.ts'
@@ -104,7 +104,7 @@ export class Session implements Requester<Reply>, Subscriber {
   isSurplus = false
   /** Remote `host:port`. A session that serves many clients has that of the last one. */
   address: string
-  readonly listener: Listener
+  readonly listener: ListenerName
   /** The trace context of the client's request, or ''. It changes with `address`. */
   traceparent: string
   /** The version of RESP. A reply is encoded in the version that holds when it is given. */

@@ -10,7 +10,7 @@ import { status as codes } from '@grpc/grpc-js'
 import { assert } from '../../base/assert.ts'
 import type { Database } from '../../base/database.ts'
 import type { Faults } from '../../base/faults.ts'
-import type { Listener } from '../../base/listener.ts'
+import type { ListenerName } from '../../base/listener.ts'
 import { traceparentOf } from '../../base/tracing.ts'
 import type { Account } from '../../broker/acl/account.ts'
 import type { BudgetShare } from '../../broker/sessions/byte-budget.ts'
@@ -63,7 +63,7 @@ export type ServerMethod<Q, A> = {
 /** What calls of one client share. */
 export type CallClient = {
   readonly address: string
-  readonly listener?: Listener
+  readonly listener?: ListenerName
   /** For the options of the broker's sessions. */
   readonly certificateUser: string | null
   readonly share: Pick<BudgetShare, 'take'>
@@ -170,7 +170,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     this.#account = account
   }
 
-  get listener(): Listener {
+  get listener(): ListenerName {
     return this.#client.listener
   }
 

@@ -1,7 +1,7 @@
 // The outcome of a failed command that is one of many in a call: a `redirect` or an `error`. A call that fails as a
 // whole has a status instead (status.ts).
 
-import type { Listener } from '../../base/listener.ts'
+import type { ListenerName } from '../../base/listener.ts'
 import type { Duration } from '../../gen/google/protobuf/duration.ts'
 import type { Error as ErrorMessage, Redirect } from '../../gen/slotcast/v1/reply.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
@@ -16,7 +16,7 @@ export type FailedOutcome =
 /** @param inDoubtDelay when a command in doubt may be repeated, if it may */
 export function failureOf(
   broker: Pick<BrokerPort, 'map' | 'leaderOf'>,
-  listener: Listener,
+  listener: ListenerName,
   reply: ErrorReply,
   inDoubtDelay?: Duration,
 ): FailedOutcome {

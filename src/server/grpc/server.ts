@@ -7,7 +7,7 @@ import type { Socket } from 'node:net'
 import { status as codes, type ServiceDefinition } from '@grpc/grpc-js'
 import { OperationalError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
-import { addressFor, type Listener, type NamedAddress } from '../../base/listener.ts'
+import { addressFor, type ListenerName, type NamedAddress } from '../../base/listener.ts'
 import type { Logger } from '../../base/log.ts'
 import { type Counter, Metrics } from '../../base/metrics.ts'
 import { noLogin } from '../../broker/refusals.ts'
@@ -244,7 +244,7 @@ export class GrpcServer {
   }
 
   #addServices(): void {
-    const local = (listener: Listener): string => {
+    const local = (listener: ListenerName): string => {
       const { host, port } = addressFor(this.#options, listener)
       return `${host}:${port}`
     }

@@ -1,6 +1,6 @@
 // The slot map as messages: all of it for clients that route, and one slot for redirects.
 
-import type { Listener } from '../../base/listener.ts'
+import type { ListenerName } from '../../base/listener.ts'
 import type { Endpoint, SlotMoved, Topology } from '../../gen/slotcast/v1/topology.ts'
 import type { Redirect } from '../../machine/replies/reply.ts'
 import type { BrokerPort, MapView } from '../broker-port.ts'
@@ -15,7 +15,7 @@ function endpoint(node: NodeView): Endpoint {
 /** The target of a redirect, from this node's map. */
 export function slotMoved(
   clusterMap: ClusterMap,
-  listener: Listener,
+  listener: ListenerName,
   redirect: Redirect,
 ): SlotMoved {
   const map = clusterMap.map(listener)
@@ -39,7 +39,7 @@ export function slotMoved(
 }
 
 /** The whole map. `self` is the name of this node. */
-export function topology(clusterMap: ClusterMap, listener: Listener, self: string): Topology {
+export function topology(clusterMap: ClusterMap, listener: ListenerName, self: string): Topology {
   const map = clusterMap.map(listener)
   const name = (id: number): string => map.nodes.get(id)?.name ?? ''
   return {

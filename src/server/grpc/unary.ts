@@ -6,7 +6,7 @@
 
 import type { Database } from '../../base/database.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
-import type { Listener } from '../../base/listener.ts'
+import type { ListenerName } from '../../base/listener.ts'
 import type { Account } from '../../broker/acl/account.ts'
 import type { ProducerMark } from '../../broker/ports.ts'
 import type { SessionClient } from '../../broker/sessions/session-client.ts'
@@ -57,7 +57,7 @@ const SMALL_ANSWER_BYTES = 64 * 1024
 /** What a lane needs of a call. */
 type Caller = {
   readonly address: string
-  readonly listener: Listener
+  readonly listener: ListenerName
   readonly account: Account
   readonly certificateUser: string | null
   readonly traceparent: string
@@ -181,11 +181,11 @@ class Lanes {
 
 export class Unary {
   readonly #broker: BrokerPort
-  readonly #localAddressOf: (listener: Listener) => string
-  readonly #lanes = new Map<Listener, Lanes>()
+  readonly #localAddressOf: (listener: ListenerName) => string
+  readonly #lanes = new Map<ListenerName, Lanes>()
   readonly #args = new ArgvBuilder()
 
-  constructor(broker: BrokerPort, localAddressOf: (listener: Listener) => string) {
+  constructor(broker: BrokerPort, localAddressOf: (listener: ListenerName) => string) {
     this.#broker = broker
     this.#localAddressOf = localAddressOf
   }

@@ -1,7 +1,7 @@
 // A request of a client that has logged in.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Listener } from '../../base/listener.ts'
+import type { ListenerName } from '../../base/listener.ts'
 import { traceparentOf } from '../../base/tracing.ts'
 import type { Account } from '../../broker/acl/account.ts'
 import type { ForwardCaller } from '../../broker/forwarding/port.ts'
@@ -10,7 +10,7 @@ export type AuthenticatedRequest = {
   readonly request: IncomingMessage
   readonly response: ServerResponse
   readonly account: Account
-  readonly listener: Listener
+  readonly listener: ListenerName
 }
 
 /** The client, as the commands of its request name it. */

@@ -16,7 +16,7 @@ import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 import { OperationalError } from '../../base/errors.ts'
-import type { Listener, NamedAddress } from '../../base/listener.ts'
+import type { ListenerName, NamedAddress } from '../../base/listener.ts'
 import type { Logger } from '../../base/log.ts'
 import { isLoopback } from '../../base/loopback.ts'
 import type { Metrics } from '../../base/metrics.ts'
@@ -59,10 +59,10 @@ export type HttpServerOptions = {
   /** The slot map and the leaders. The value is encoded as JSON. */
   /** Tells whether this node leads the only shard, once a majority has confirmed it. */
   readonly leads?: (done: (leads: boolean) => void) => void
-  readonly topology: (listener: Listener) => unknown
+  readonly topology: (listener: ListenerName) => unknown
   readonly broker: BrokerPort
   /** The ports of other protocols, as in `RESP is 7001, gRPC is 7101`, for clients that use the wrong one. */
-  readonly signpost?: (listener: Listener) => string
+  readonly signpost?: (listener: ListenerName) => string
   /** Which web pages may use the server. */
   readonly origins: Omit<OriginsOptions, 'pass'>
   /** Known to the nodes of this cluster and not to web pages; empty: not known yet. */

@@ -7,7 +7,7 @@
 
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
-import type { Listener } from '../../base/listener.ts'
+import type { ListenerName } from '../../base/listener.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Publication } from '../../broker/pubsub/publication.ts'
 import { OutputGauge, type OutputLimit } from '../../broker/sessions/output-limits.ts'
@@ -45,7 +45,7 @@ export interface ConnectionHost {
   /** Bytes that may wait for any client, whatever its class. */
   readonly quietBytes: number
   /** The error for clients that speak gRPC. */
-  signpost(listener: Listener): string
+  signpost(listener: ListenerName): string
   /** The user that the certificate of a client logs in, or null. */
   userOf(socket: Socket): string | null
   portOf(socket: Socket): RespPort

@@ -2,7 +2,7 @@
 
 import { createServer, type Server, type Socket } from 'node:net'
 import { OperationalError } from '../../base/errors.ts'
-import type { Listener, NamedAddress } from '../../base/listener.ts'
+import type { ListenerName, NamedAddress } from '../../base/listener.ts'
 import type { Logger } from '../../base/log.ts'
 import type { Counter, Metrics } from '../../base/metrics.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -45,7 +45,7 @@ export type RespServerOptions = {
   /** Room for connections, shared with other protocols. Absent: there is no limit. */
   readonly descriptors?: Descriptors
   /** The error for clients that speak gRPC. */
-  readonly grpcPort?: (listener: Listener) => number
+  readonly grpcPort?: (listener: ListenerName) => number
   /** Absent or null: connections are not encrypted. */
   readonly tls?: ClientTls | null
 }
@@ -185,7 +185,7 @@ export class RespServer implements ConnectionHost {
     }
   }
 
-  signpost(listener: Listener): string {
+  signpost(listener: ListenerName): string {
     const port = this.#options.grpcPort?.(listener)
     return `this port speaks RESP${port === undefined ? '' : `; gRPC is ${port}`}`
   }

@@ -3,7 +3,7 @@
 // It has its own session at the broker. So a call that is cancelled while a sharded channel has no leader leaves no
 // command behind.
 
-import type { Listener } from '../../../base/listener.ts'
+import type { ListenerName } from '../../../base/listener.ts'
 import type { SessionClient } from '../../../broker/sessions/session-client.ts'
 import type {
   Publication,
@@ -117,7 +117,7 @@ class Batch implements SessionClient {
 /** The handler of PublishBatch. */
 export function publishBatch(
   broker: BrokerPort,
-  localAddressOf: (listener: Listener) => string,
+  localAddressOf: (listener: ListenerName) => string,
 ): Handler<PublishBatchRequest, PublishBatchResponse> {
   const args = new ArgvBuilder()
   return oneRequest((call, { publications }) => {

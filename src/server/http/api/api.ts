@@ -5,7 +5,7 @@
 import type { ServerResponse } from 'node:http'
 import { openApi } from '../../../api/openapi.ts'
 import { OPERATIONS, type Operation } from '../../../api/operations.ts'
-import type { Listener } from '../../../base/listener.ts'
+import type { ListenerName } from '../../../base/listener.ts'
 import type { Account } from '../../../broker/acl/account.ts'
 import type { BrokerPort } from '../../broker-port.ts'
 import { type AuthenticatedRequest, callerOf } from '../authenticated-request.ts'
@@ -29,7 +29,7 @@ import { demandRights } from './rights.ts'
 export type ApiOptions = {
   readonly broker: BrokerPort
   /** The slot map and the leaders. The value is encoded as JSON. */
-  readonly topology: (listener: Listener) => unknown
+  readonly topology: (listener: ListenerName) => unknown
   readonly eventStreams: EventStreamCount
 }
 

@@ -5,7 +5,7 @@
 
 import type { ServerResponse } from 'node:http'
 import { getOrMake } from '../../../base/get-or-make.ts'
-import type { Listener } from '../../../base/listener.ts'
+import type { ListenerName } from '../../../base/listener.ts'
 import type { Account } from '../../../broker/acl/account.ts'
 import type { ForwardCaller } from '../../../broker/forwarding/port.ts'
 import type { BrokerPort } from '../../broker-port.ts'
@@ -116,7 +116,7 @@ class ViewerGroup {
 
 export class ClusterEvents {
   readonly #broker: BrokerPort
-  readonly #topology: (listener: Listener) => unknown
+  readonly #topology: (listener: ListenerName) => unknown
   readonly #count: EventStreamCount
   readonly #viewerGroups = new Map<Account, ViewerGroup>()
   /** Each ends a listener at the broker. */
@@ -125,7 +125,7 @@ export class ClusterEvents {
 
   constructor(
     broker: BrokerPort,
-    topology: (listener: Listener) => unknown,
+    topology: (listener: ListenerName) => unknown,
     count: EventStreamCount,
   ) {
     this.#broker = broker
