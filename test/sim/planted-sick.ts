@@ -29,4 +29,16 @@ export const sickBugs: readonly Planted[] = [
     ],
     caughtBy: SEEDS,
   },
+  {
+    name: 'damage-stops-snapshots',
+    what: 'one damaged block stops a shard that has two nodes left (internals/extents.md)',
+    edits: [
+      {
+        file: 'src/control/extents/replica-extents.ts',
+        from: 'extent.isLostForGood || excused.has(extent)',
+        to: 'extent.isLostForGood',
+      },
+    ],
+    caughtBy: SEEDS,
+  },
 ]
