@@ -205,3 +205,20 @@ test('last-copy: a slot stays in its shard while a block of it is missing', () =
   assert.ok(story.filesAt(OTHER).includes(story.pathOf(extent)))
   story.end()
 })
+
+test('write-meets-lost-block: reads add up on a stream that is too large to rehearse', () => {
+  const [story, extent] = unaware('large groups', each => {
+    for (let i = 0; i < 300; i += 1)
+      each.run('XGROUP', 'CREATECONSUMER', STREAM, 'held', `${i}`.padEnd(4_000))
+  })
+  const groupAt = () => story.machineAt(LEADER).keyspace.inspect(STREAM).groups.get('g')
+  const group = groupAt()
+  const line = story.line(LEADER)
+  for (const command of WRITES['a pipeline']) line.send(...command)
+  story.until('all are answered', () => line.replies.length === 30, 5_000)
+  assert.match(formatPlain(line.replies.at(-1)), DAMAGED)
+  assert.ok(groupAt() === group, 'no undo has rebuilt it')
+  expectWrites(story)
+  expectRepair(story, extent)
+  story.end()
+})

@@ -103,6 +103,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     machine.extents.cache = this.cache
     machine.extents.files = extents
     machine.keeper = extents
+    machine.screen.monotonic = () => this.#ports.clock.monotonic()
     machine.screen.hasFewCopies = () => this.#hasFewCopies(shard)
     machine.lacksDisk = () => machine.extents.known.size > 0 && this.#hasFullVoter(shard)
     this.#byTable.set(machine.extents, extents)

@@ -10,7 +10,6 @@ import { keysOf } from '../../keys-of.ts'
 import { runScript } from '../../scripts/commands/scripts.ts'
 import { keyCountOf, WORD } from '../../scripts/script-run.ts'
 import type { Stream } from '../stream.ts'
-import { storedAt } from './forecasts.ts'
 
 const argv = new Argv()
 
@@ -35,11 +34,19 @@ export function readsUnforeseen(spec: CommandSpec): boolean {
   return spec.group === 'stream' || spec.name === 'dump'
 }
 
-/** The streams with extents among the keys of a command. */
-export function storedStreamsOf(keyspace: Keyspace, spec: CommandSpec, command: Argv): Stream[] {
+/** The streams among the keys of a command. */
+export function streamsOf(keyspace: Keyspace, spec: CommandSpec, command: Argv): Stream[] {
   const words =
     spec === runScript
       ? Array.from({ length: keyCountOf(command) }, (_, i) => WORD.KEYS + i)
       : keysOf(spec, command)
-  return words.flatMap(word => storedAt(keyspace, command.key(word)) ?? [])
+  return words.flatMap(word => {
+    const value = keyspace.inspect(command.key(word))
+    return value?.type === 'stream' ? value : []
+  })
+}
+
+/** Those of them with extents. */
+export function storedStreamsOf(keyspace: Keyspace, spec: CommandSpec, command: Argv): Stream[] {
+  return streamsOf(keyspace, spec, command).filter(({ storedBytes }) => storedBytes > 0)
 }

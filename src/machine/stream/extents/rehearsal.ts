@@ -26,13 +26,17 @@ import { REPLY_BYTES_MAX, ReplyRoom } from '../../replies/reply-room.ts'
 import { runScript } from '../../scripts/commands/scripts.ts'
 import { ScriptRunner } from '../../scripts/script-runner.ts'
 import { Savepoint } from '../../undo/savepoint.ts'
-import { readsUnforeseen, storedStreamsOf, visitCommands } from './batch-commands.ts'
+import type { ReadArgs } from '../commands/read-options.ts'
+import { BLOCK_ENTRIES, type Stream } from '../stream.ts'
+import { readsUnforeseen, storedStreamsOf, streamsOf, visitCommands } from './batch-commands.ts'
 import { rewriteExtent } from './closing.ts'
 import { Unreadable } from './extent-table.ts'
 import { Fetch } from './fetch.ts'
 
 /** Of all scripts of a batch. The node does nothing else meanwhile. */
 const WORK_MAX = 4 * FIRST_TRY_WORK
+/** An undo rebuilds the groups and tables of a stream. With more than this it would hold the node too long. */
+const REBUILT_BYTES_MAX = 1024 * 1024
 /** A stream whose tasks were refused tries them again after this time. */
 const TASKS_AGAIN_MS: Ms = 1_000
 const DUE = 'slotcast.due'
@@ -62,6 +66,8 @@ export class Rehearsal {
   readonly #scripts: ScriptRunner
   readonly #at: ApplyContext
   #work = 0
+  /** Entries that the reads which were not run would have taken, by group and keys. */
+  readonly #taken = new Map<string, number>()
 
   constructor(shard: Rehearsed, batch: ScreenedBatch, findings: Findings) {
     const { ownership, applier, env } = shard
@@ -138,9 +144,10 @@ export class Rehearsal {
   }
 
   /** Keys that a move or a load is working on cannot be undone. */
-  get #mayWrite(): boolean {
+  #mayWrite(spec: CommandSpec, argv: Argv): boolean {
     const { ownership, applier } = this.#shard
-    return ownership.exporter === null && !applier.load.state.isExclusive
+    if (ownership.exporter !== null || applier.load.state.isExclusive) return false
+    return streamsOf(this.#runner.keyspace, spec, argv).every(isCheapToUndo)
   }
 
   #execute(spec: CommandSpec, argv: Argv): void {
@@ -154,7 +161,7 @@ export class Rehearsal {
 
   #runScript(run: Argv): void {
     const work =
-      this.#mayWrite && this.#work < WORK_MAX
+      this.#mayWrite(runScript, run) && this.#work < WORK_MAX
         ? this.#scripts.rehearse(run, this.#at, this.#shard.applier.scripts.table)
         : Infinity
     this.#work += Math.min(work, FIRST_TRY_WORK)
@@ -166,7 +173,10 @@ export class Rehearsal {
     const args = spec.parse?.(argv)
     if (isError(args)) return
     const { keyspace } = this.#runner
-    if (spec.forecast !== undefined)
+    const mayWrite = this.#mayWrite(spec, argv)
+    if (!mayWrite && spec.name === 'xreadgroup')
+      this.#loadAfterOthers(spec, argv, args as ReadArgs<unknown>)
+    else if (spec.forecast !== undefined)
       this.#load(() => spec.forecast?.(keyspace, argv, this.#at, args))
     // The leader's other commands change more than keys, and nothing that a later one reads.
     const isOwn =
@@ -175,7 +185,19 @@ export class Rehearsal {
       spec.isSlowWrite &&
       spec.forecast === undefined &&
       storedStreamsOf(keyspace, spec, argv).length === 0
-    if (this.#mayWrite && !isOwn && !isCostly) this.#runner.change(spec, args, argv, this.#at)
+    if (mayWrite && !isOwn && !isCostly) this.#runner.change(spec, args, argv, this.#at)
+  }
+
+  /** The group stays where it is, so the forecast has to cover its earlier reads in the batch too. */
+  #loadAfterOthers(spec: CommandSpec, argv: Argv, args: ReadArgs<unknown>): void {
+    const reader = `${args.group} ${args.keys.join()}`
+    const earlier = this.#taken.get(reader) ?? 0
+    const taken = earlier + Math.min(args.count, args.maxCount)
+    // Its own forecast will not count the block in which it begins.
+    const count = taken + (this.#runner.keyspace.shared.blockEntries || BLOCK_ENTRIES)
+    const all = earlier === 0 ? args : { ...args, count, maxCount: count, maxSize: Infinity }
+    this.#load(() => spec.forecast?.(this.#runner.keyspace, argv, this.#at, all))
+    this.#taken.set(reader, taken)
   }
 
   /** An entry waits for all that its forecast names, so a lost block counts even if the command would not read it. */
@@ -213,4 +235,10 @@ export class Rehearsal {
         if (spec.name === DUE) alarms.set(argv.key(1), this.#at.now + TASKS_AGAIN_MS)
       })
   }
+}
+
+function isCheapToUndo({ groups, delivery, idempotence }: Stream): boolean {
+  let bytes = (delivery?.memoryBytes() ?? 0) + (idempotence?.memoryBytes() ?? 0)
+  for (const group of groups.values()) bytes += group.memoryBytes()
+  return bytes <= REBUILT_BYTES_MAX
 }

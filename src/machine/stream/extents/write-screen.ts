@@ -6,6 +6,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import type { BatchScreen, ScreenedBatch } from '../../../base/extent.ts'
 import { payloadNow } from '../../../base/payload.ts'
+import type { Ms } from '../../../base/types.ts'
 import { type CommandSpec, isError } from '../../command.ts'
 import type { ErrorReply } from '../../replies/reply.ts'
 import { readsUnforeseen, storedStreamsOf, visitCommands } from './batch-commands.ts'
@@ -30,11 +31,18 @@ const UNSETTLING = new Set([
   'xgroup|create',
   'xgroup|setid',
 ])
+/** While no damage is known, rehearsals take at most this part of the time, after a burst of BURST_MS. */
+const TIME_SHARE = 1 / 50
+const BURST_MS: Ms = 200
 const NONE: ReadonlyMap<number, ErrorReply> = new Map()
 
 export class WriteScreen implements BatchScreen<ErrorReply> {
   /** Whether so few replicas are up that a damaged block may be lost. */
   hasFewCopies: () => boolean = () => false
+  /** It decides only how closely a batch is looked at. */
+  monotonic: () => Ms = () => 0
+  /** When the rehearsals so far have been made up for. */
+  #paidAt: Ms = 0
   readonly #shard: Rehearsed
   readonly #table: ExtentTable
   /** What the batch that waits has asked for; null: none waits. */
@@ -65,7 +73,7 @@ export class WriteScreen implements BatchScreen<ErrorReply> {
 
   check(batch: ScreenedBatch, isCaughtUp: boolean): ReadonlyMap<number, ErrorReply> | null {
     if (this.isWaiting(isCaughtUp)) return null
-    const isWary = this.#table.damaged.size > 0 || this.hasFewCopies()
+    const isWary = this.#table.damaged.size > 0 || (this.hasFewCopies() && this.#hasTime)
     if (this.#fetch === null && !this.#isCold && !isWary) return NONE
     this.#fetch ??= new Fetch(this.#table.cache, true)
     const fetch = this.#fetch
@@ -79,10 +87,18 @@ export class WriteScreen implements BatchScreen<ErrorReply> {
       if (this.isWaiting(isCaughtUp)) return null
       const isLast = fetch.attempts > REHEARSALS_MAX || fetch.pinnedBytes > PINNED_BYTES_MAX
       fetch.begin()
-      if (!new Rehearsal(this.#shard, batch, { fetch, refusals, isLast }).run()) return null
+      const since = this.monotonic()
+      const isDone = new Rehearsal(this.#shard, batch, { fetch, refusals, isLast }).run()
+      if (this.#table.damaged.size === 0)
+        this.#paidAt = Math.max(this.#paidAt, since) + (this.monotonic() - since) / TIME_SHARE
+      if (!isDone) return null
     }
     this.reset()
     return refusals ?? NONE
+  }
+
+  get #hasTime(): boolean {
+    return (this.#paidAt - this.monotonic()) * TIME_SHARE < BURST_MS
   }
 
   reset(): void {
