@@ -61,6 +61,7 @@ process.execve(
   [
     process.execPath,
     '--test',
+    `--import=${new URL('../test/support/node-exits.ts', import.meta.url)}`,
     '--test-reporter=./test/support/report/reporter.ts',
     `--test-timeout=${minutes * MINUTE_MS}`,
     `--test-concurrency=${jobs}`,

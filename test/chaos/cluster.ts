@@ -21,6 +21,7 @@ import { stringify } from 'yaml'
 import { slotOf } from '../../src/base/slot.ts'
 import type { TrialPaths } from '../../src/cli/dev/trial-paths.ts'
 import { doubleKeys } from '../support/log-lines.ts'
+import { type Exit, expectExit, onUnexpectedExit } from '../support/node-exits.ts'
 import { freePortBase } from '../support/ports.ts'
 import { PROGRAM } from '../support/program.ts'
 import { askAt, listOf, type Plain, Refused } from './connection.ts'
@@ -72,10 +73,19 @@ export class LocalNode {
   readonly logPath: string
   readonly #files: readonly string[]
   readonly #flags: readonly string[]
+  readonly #crashed: (error: Error) => void
+  #isRetired = false
   #child: ChildProcess | null = null
   #ended: Promise<Ended> = Promise.resolve({ code: null, signal: null })
 
-  constructor(number: number, directory: string, dataDir: string, flags: readonly string[]) {
+  constructor(
+    number: number,
+    directory: string,
+    dataDir: string,
+    flags: readonly string[],
+    crashed: (error: Error) => void,
+  ) {
+    this.#crashed = crashed
     this.#flags = flags
     this.number = number
     this.dataDir = dataDir
@@ -105,6 +115,7 @@ export class LocalNode {
   /** @param main the program, for another build than this one */
   start(main = PROGRAM): void {
     if (this.#child !== null) throw new Error(`n${this.number} runs already`)
+    if (this.#isRetired) throw new Error(`the cluster of n${this.number} has ended`)
     const log = openSync(this.logPath, 'a')
     const configs = this.#files.flatMap(file => ['--config', file])
     // The channel ends a node whose test was killed.
@@ -112,6 +123,7 @@ export class LocalNode {
       stdio: ['ignore', log, log, 'ipc'],
     })
     closeSync(log)
+    onUnexpectedExit(child, this.#crashed)
     this.#child = child
     this.#ended = new Promise(resolve => {
       child.once('exit', (code, signal) => {
@@ -126,6 +138,12 @@ export class LocalNode {
     this.#child.kill(name)
   }
 
+  /** The running process may end by itself in this way. Any other exit fails the test. */
+  expectExit(exit: Exit): void {
+    if (this.#child === null) throw new Error(`n${this.number} is not running`)
+    expectExit(this.#child, exit)
+  }
+
   /** Waits for the end of the process. */
   ended(): Promise<Ended> {
     return this.#ended
@@ -134,6 +152,12 @@ export class LocalNode {
   async kill(): Promise<void> {
     this.signal('SIGKILL')
     await this.#ended
+  }
+
+  /** Kills it for good: a story that goes on after a failure cannot start it again. */
+  async retire(): Promise<void> {
+    this.#isRetired = true
+    if (this.isRunning) await this.kill()
   }
 
   /** SIGTERM. @returns how it ended, and after how many ms */
@@ -151,6 +175,7 @@ export class LocalCluster {
   readonly switchboard = new Switchboard()
   readonly #options: ClusterOptions
   readonly #base: number
+  readonly #crash = Promise.withResolvers<never>()
   #isOver = false
 
   private constructor(directory: string, base: number, options: ClusterOptions) {
@@ -198,7 +223,7 @@ export class LocalCluster {
     }
     writeFileSync(join(directory, `n${number}.yaml`), stringify({ node }))
     const heap = heapMiB === undefined ? [] : [`--max-old-space-size=${heapMiB}`]
-    const added = new LocalNode(number, directory, dataDir, [...flags, ...heap])
+    const added = new LocalNode(number, directory, dataDir, [...flags, ...heap], this.#crash.reject)
     this.nodes.push(added)
     return added
   }
@@ -220,8 +245,9 @@ export class LocalCluster {
           base + BEHIND_SWITCHBOARD + number,
         )
       for (const node of cluster.nodes) node.start(options.main)
-      await cluster.awaitReady()
-      await scenario(cluster)
+      const story = cluster.awaitReady().then(() => scenario(cluster))
+      // The end is part of the race, since the exit of a node may be noticed only then.
+      await Promise.race([cluster.#crash.promise, story.then(() => cluster.#end())])
       cluster.#checkLogs()
     } catch (error) {
       cluster.#tell()
@@ -230,6 +256,11 @@ export class LocalCluster {
       await cluster.#end()
     }
     rmSync(directory, { recursive: true, force: true })
+  }
+
+  /** Rejects when a node exits unexpectedly. `run` then fails, without waiting for the story. */
+  get crash(): Promise<never> {
+    return this.#crash.promise
   }
 
   /** The program with which the first nodes started. */
@@ -394,12 +425,7 @@ export class LocalCluster {
   async #end(): Promise<void> {
     this.#isOver = true
     this.switchboard.close()
-    for (const node of this.nodes) {
-      if (!node.isRunning) continue
-      node.signal('SIGCONT')
-      node.signal('SIGKILL')
-    }
-    await Promise.all(this.nodes.map(node => node.ended()))
+    await Promise.all(this.nodes.map(node => node.retire()))
   }
 
   #tell(): void {

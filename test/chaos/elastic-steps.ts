@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
+import { EXIT_REMOVED } from '../../src/base/roster.ts'
 import { SLOT_COUNT, slotOf } from '../../src/base/slot.ts'
 import type { LocalCluster } from './cluster.ts'
 import { runProgram } from './operator.ts'
@@ -57,6 +58,7 @@ async function loseMachine(cluster: LocalCluster, load: SteadyLoad): Promise<voi
 async function shrink(cluster: LocalCluster): Promise<void> {
   for (const number of [1, 5]) {
     await ctl(cluster, `drain n${number}`)
+    cluster.node(number).expectExit(EXIT_REMOVED)
     await ctl(cluster, `remove n${number}`)
     await cluster.node(number).ended()
   }

@@ -53,6 +53,7 @@ async function start(
       () => null,
     )
   const endsWith = async (code: number, sentence: RegExp): Promise<void> => {
+    node.expectExit(code)
     assert.match(await node.line(/^slotcast: /), sentence)
     assert.equal((await node.ended).code, code)
   }
@@ -84,12 +85,17 @@ test('a node with a certificate joins, changes its address, and is removed', pat
     await said(clone.readyz, new RegExp(`n7 is already running at 127.0.0.1:${moved.port + 200}`))
     await clone.kill()
 
+    moved.node.expectExit(EXIT_REMOVED)
     for (const verb of ['drain', 'remove']) {
       const { code, text } = await slotcast('ctl', verb, 'n7', '--address', cluster.grpcAddress(1))
       assert.equal(code, 0, text)
     }
-    for (const removed of [moved, await run('copy'), await run('empty')])
-      await removed.endsWith(EXIT_REMOVED, /n7 was removed from the cluster/)
+    const removed = [moved, run('copy'), run('empty')]
+    await Promise.all(
+      removed.map(async each =>
+        (await each).endsWith(EXIT_REMOVED, /n7 was removed from the cluster/),
+      ),
+    )
     const { log } = cluster.node(1)
     assert.match(log, /"audit":true.*"command":\["JOIN","n7"\]/)
     assert.ok(![log, ...first.node.lines].join().includes(TOKEN))

@@ -81,6 +81,7 @@ test('an entry that ends every node is named, passed over on all, and kept aside
     const name = `${SHARD}/${index}`
     for (let life = 0; life < 2; life += 1) {
       for (const node of cluster.nodes) node.start()
+      for (const node of cluster.nodes) node.expectExit(70)
       // The last one alone has no majority that tells it to apply. But the leader may tell it just before it ends.
       await said(async () => `${cluster.nodes.filter(node => !node.isRunning).length}`, /[23]/)
       for (const node of cluster.nodes) if (node.isRunning) await node.kill()

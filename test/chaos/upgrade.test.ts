@@ -76,6 +76,7 @@ test('rolling-restart-of-two-builds', {
       const node = cluster.node(3)
       await node.terminate()
       node.start(earlier)
+      node.expectExit(1)
       const isRefused = () => /slotcast: .*this build (reads|knows|supports)/.test(node.log)
       await until(isRefused, 'the refusal of the earlier build', WITHIN_MS, 50)
       // The build of level 2 does not end after it (test/integration/refused-start.test.ts).

@@ -22,6 +22,7 @@ import { askAt, Connection, listOf } from '../chaos/connection.ts'
 import { LOGIN } from '../support/application-user.ts'
 import { freePortBase } from '../support/ports.ts'
 import { until } from '../support/until.ts'
+import { assertNoExit } from './exits.ts'
 
 export const NODES = [1, 2, 3] as const
 const PASSWORD = 'for-this-test-only-0123456789abcdef'
@@ -90,6 +91,7 @@ export class ContainerCluster {
       await cluster.awaitReady()
       await cluster.#setUsers()
       await scenario(cluster)
+      assertNoExit(cluster.nodes.map(({ container }) => container.id))
     } catch (error) {
       cluster.#keepLogs()
       throw error

@@ -30,6 +30,7 @@ test('administrative commands are in the log of the node', { timeout: 120_000 },
     const admin = await Connection.open(cluster.respPort(1))
     assert.equal(await admin.ask(['CONFIG', 'SET', 'loglevel', 'warning']), 'OK')
     await flushAll(cluster.grpcAddress(1))
+    cluster.node(1).expectExit(0)
     await admin.ask(['SHUTDOWN']).catch(() => {})
     await cluster.node(1).ended()
     const lines = cluster

@@ -15,7 +15,7 @@ const patience = { timeout: 60_000 }
 
 /** The line for people, and the exit code, of a command that must fail. */
 async function failure(args: readonly string[], environment = {}) {
-  const process = new SlotcastProcess(args, environment)
+  const process = new SlotcastProcess(args, environment).expectExit(1)
   const { code } = await process.ended
   const lines = process.lines.filter(line => line.startsWith('slotcast: '))
   assert.equal(lines.length, 1, process.lines.join('\n'))

@@ -8,6 +8,7 @@ import { z } from 'zod'
 import { connect } from '../../src/client/index.ts'
 import { startCluster } from '../../src/testing/cluster.ts'
 import { eventually } from '../support/until.ts'
+import '../support/node-exits.ts'
 
 const cluster = await startCluster({ nodes: 1 })
 const url = `slotcast://${cluster.seeds[0]}`

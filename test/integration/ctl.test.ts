@@ -5,6 +5,7 @@ import { execFile, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
+import { EXIT_REMOVED } from '../../src/base/roster.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { slotcast } from '../chaos/operator.ts'
 import { eventually } from '../support/until.ts'
@@ -103,6 +104,7 @@ async function withRedisCli(cluster: LocalCluster, started: SlotcastProcess[]): 
   const weights = [...owned].map(([, id = '', slots]) => `${id}=${to.startsWith(id) ? 0 : slots}`)
   await redisCli(`--cluster rebalance ${at} --cluster-weight ${weights.join(' ')}`)
   await agreed()
+  node.expectExit(EXIT_REMOVED)
   await redisCli(`--cluster del-node ${at} ${to}`)
   await node.ended
   await eventually(async () => !(await ask(2, 'CLUSTER NODES')).includes(to))

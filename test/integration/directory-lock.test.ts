@@ -56,6 +56,7 @@ async function node(
 const SERVES = /doors open/
 
 async function assertRefused(process: SlotcastProcess, owner: string): Promise<void> {
+  process.expectExit(1)
   const line = await process.line(/^slotcast: |doors open|^\(ended/)
   assert.match(line, new RegExp(`is in use by ${owner}`))
   assert.equal((await process.ended).code, 1)

@@ -79,6 +79,7 @@ test('a local cluster grows, loses its founder, and starts again', {
   assert.equal(await again.line(/^joined/), lines[0])
 
   await ctl('drain', 'n1')
+  first.expectExit(0)
   await ctl('remove', 'n1')
   await first.line(/^n1 was removed from the cluster/)
   assert.equal((await first.ended).code, 0)

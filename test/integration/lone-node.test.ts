@@ -49,7 +49,7 @@ test(
     await new Promise<void>(resolve =>
       server.listen(base + REPLICA_OFFSET + 1, '127.0.0.1', () => resolve()),
     )
-    const node = start(base)
+    const node = start(base).expectExit(1)
     const line = await node.line(/the port is in use/)
     assert.match(line, new RegExp(`${base + REPLICA_OFFSET + 1}: .* by process ${process.pid} `))
     assert.equal((await node.ended).code, 1)

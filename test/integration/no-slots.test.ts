@@ -207,7 +207,7 @@ async function lostDisk(cluster: LocalCluster): Promise<void> {
       ['node', ...node.files.flatMap(file => ['--config', file])],
       variables,
     )
-    assert.notEqual((await refused.ended).code, 0)
+    assert.notEqual((await refused.expectExit(1).ended).code, 0)
     return refused.lines.join('\n')
   }
   assert.match(

@@ -17,6 +17,9 @@ const patience = { timeout: 180_000 }
 const pids: number[] = []
 after(async () => {
   for (const pid of pids.filter(isAlive)) process.kill(pid, 'SIGTERM')
+  // support/node-exits.ts cannot see output that goes to a file.
+  for (let run = 1; run <= runs; run += 1)
+    assert.doesNotMatch(readFileSync(join(root, `${run}.log`), 'utf8'), /^n1 ended/m)
   await eventually(() => !pids.some(isAlive))
   rmSync(root, { recursive: true, force: true })
 })

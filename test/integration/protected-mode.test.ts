@@ -78,7 +78,7 @@ test('a new node that others could reach does not start without a password', opt
     SLOTCAST_NODE_RESP_LISTEN: `0.0.0.0:${base + 1}`,
     SLOTCAST_NODE_RESP_ADVERTISE: `127.0.0.1:${base + 1}`,
   })
-  assert.equal((await node.ended).code, 1)
+  assert.equal((await node.expectExit(1).ended).code, 1)
   assert.equal(node.lines.filter(line => ADVICE.test(line)).length, 1, node.lines.join('\n'))
   assert.ok(!existsSync(dataDir))
 })
@@ -91,7 +91,7 @@ test('a port for other nodes needs a secret if others can reach it', options, as
     SLOTCAST_NODE_PEER_ADVERTISE: `127.0.0.1:${base + 201}`,
   }
   const node = new SlotcastProcess(['node'], environment)
-  assert.equal((await node.ended).code, 1)
+  assert.equal((await node.expectExit(1).ended).code, 1)
   assert.match(
     node.lines.join('\n'),
     /^slotcast: other machines can reach node\.peer\.listen 0\.0\.0\.0:\d+, and nothing proves that they are nodes of this cluster: set node\.peer\.secret_file /m,

@@ -13,6 +13,7 @@ test('refused-and-alive: a supervised node whose directory is refused ends', {
     const path = join(cluster.directory, 'cluster.yaml')
     writeFileSync(path, readFileSync(path, 'utf8').replace('chaos', 'another'))
     node.start()
+    node.expectExit(1)
     assert.equal((await node.ended()).code, 1)
     assert.match(node.log, /slotcast: .*another/)
   })

@@ -2,6 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { connect } from 'node:net'
+import { type Exit, expectExit } from '../support/node-exits.ts'
 import { PROGRAM } from '../support/program.ts'
 
 export class SlotcastProcess {
@@ -41,6 +42,12 @@ export class SlotcastProcess {
         resolve({ code, signal })
       })
     })
+  }
+
+  /** From now on the node, or one that this process supervises, may end by itself in this way. */
+  expectExit(exit: Exit): this {
+    expectExit(this.child, exit)
+    return this
   }
 
   /** The first line from now on, or from line `from` on, that matches; rejects when the process ends first. */

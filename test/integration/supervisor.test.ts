@@ -51,6 +51,7 @@ function withThreeNodes(): void {
     await process.line(/^ready/)
     global.process.kill(pid(2), 'SIGKILL')
     await process.line(/^n2 ended/)
+    process.expectExit(1)
     const thief = createServer().listen(base + 2, '127.0.0.1')
     await process.line(
       /^n2 ended .* the port is in use by process \d+ .*; left dead \(5 failed starts\)$/,

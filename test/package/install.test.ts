@@ -157,7 +157,8 @@ function inProject(): void {
     const tsc = 'npx tsc --strict --types node --target es2022 orders.ts'
     for (const how of ['esnext --moduleResolution bundler', 'node16', 'nodenext'])
       await user.run(`${tsc} --module ${how}`, folder)
-    assert.match(await user.run('node --test --test-reporter=tap orders.js', folder), /^# pass 2$/m)
+    const command = 'node --import ../node-exits.mjs --test --test-reporter=tap orders.js'
+    assert.match(await user.run(command, folder), /^# pass 2$/m)
   })
 
   test('a project with Vitest uses slotcast/testing, with types', async () => {

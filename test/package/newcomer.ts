@@ -3,7 +3,17 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { stripTypeScriptTypes } from 'node:module'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { eventually } from '../support/until.ts'
@@ -48,6 +58,8 @@ export class Newcomer {
       mkdirSync(dirname(join(this.clone, name)), { recursive: true })
       cpSync(join(ROOT, name), join(this.clone, name))
     }
+    const watcher = readFileSync(join(ROOT, 'test/support/node-exits.ts'), 'utf8')
+    writeFileSync(join(this.home, 'node-exits.mjs'), stripTypeScriptTypes(watcher))
     this.#own(this.home)
   }
 

@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { listenAt } from '../../src/testing/ports.ts'
+import { expectExit } from '../support/node-exits.ts'
 import { type Newcomer, ROOT, type Running } from './newcomer.ts'
 
 const README = readFileSync(join(ROOT, 'README.md'), 'utf8')
@@ -71,6 +72,7 @@ export async function followReadme(user: Newcomer): Promise<void> {
     // CI runs the tests itself.
     const lines = block.trim().split('\n')
     for (const line of lines.filter(line => !line.includes('npm test'))) {
+      if (line.startsWith('kill -9')) for (const { child } of servers) expectExit(child, 'SIGKILL')
       const running = user.start(line, user.clone)
       if (line.endsWith('until Ctrl-C')) servers.push(running)
       else assert.equal(await running.ended, 0, `${line}\n${running.output}`)

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Service } from '../../../bench/processes.ts'
 import { reservePorts } from '../../../src/testing/ports.ts'
+import { onUnexpectedExit } from '../../support/node-exits.ts'
 import { Network } from './network.ts'
 
 const WAIT_MS_MAX = 60_000
@@ -28,6 +29,7 @@ export class Servers {
   readonly #directory = mkdtempSync(join(tmpdir(), 'slotcast-compare-'))
   readonly #launches = new Map<number, Launch>()
   readonly #running = new Map<number, Service>()
+  #crash: Error | null = null
 
   private constructor(count: number, base: number) {
     this.numbers = Array.from({ length: count }, (_, i) => i + 1)
@@ -41,7 +43,9 @@ export class Servers {
     const destroy = (): void => servers.#destroy()
     process.once('exit', destroy)
     try {
-      return await use(servers)
+      const result = await use(servers)
+      if (servers.#crash !== null) throw servers.#crash
+      return result
     } finally {
       await Promise.all(servers.numbers.map(server => servers.kill(server)))
       process.off('exit', destroy)
@@ -75,7 +79,11 @@ export class Servers {
     const launch = this.#launches.get(server)
     if (launch === undefined) throw new Error(`there is no server ${server}`)
     const options = { cwd: this.#home(server) }
-    this.#running.set(server, new Service(`server ${server}`, launch.program, launch.args, options))
+    const service = new Service(`server ${server}`, launch.program, launch.args, options)
+    onUnexpectedExit(service.child, error => {
+      this.#crash ??= error
+    })
+    this.#running.set(server, service)
     await this.network.admit(server)
   }
 

@@ -13,6 +13,7 @@ import { buildGo } from './languages/go.ts'
 import { CLIENT_PYTHON, python } from './languages/python.ts'
 import { installTypescript } from './languages/typescript.ts'
 import { chosenLanguages } from './languages.ts'
+import '../../support/node-exits.ts'
 
 const PAGE = readFileSync(join(import.meta.dirname, '../../../docs/first-worker.md'), 'utf8')
 const FILES = [...PAGE.matchAll(/```\w+\n((?:\/\/|#) (\S+)\n.*?)```/gs)]

@@ -8,6 +8,7 @@ import { inspectTarget, Load, LoadError, LoadRefused } from '../../../src/migrat
 import { startCluster, type TestCluster } from '../../../src/testing/cluster.ts'
 import { ask } from '../../integration/slotcast-process.ts'
 import { until } from '../../support/until.ts'
+import '../../support/node-exits.ts'
 
 let cluster: TestCluster
 let client: Client
