@@ -48,7 +48,7 @@ test('a wrong option or a missing server ends the command with the cause', () =>
     ['--rounds 2', /--rounds needs --compare/],
     ['--compare --systems nats --nats-server ./absent', /\.\/absent was not found/],
   ] as const) {
-    const command = [join(import.meta.dirname, 'compare/main.ts'), ...args.split(' ')]
+    const command = [join(import.meta.dirname, 'main.ts'), ...args.split(' ')]
     const { status, stderr } = spawnSync(process.execPath, command, { encoding: 'utf8' })
     assert.match(stderr, cause)
     assert.equal(status, 2)

@@ -10,12 +10,20 @@ import { join } from 'node:path'
 const LOOK_MS = 10
 const path = join(decodeURIComponent(new URL(import.meta.url).search.slice(1)), String(process.pid))
 
+function delayMs(): number {
+  try {
+    return fs.existsSync(path) ? Number(fs.readFileSync(path, 'utf8')) : 0
+  } catch {
+    // The test has just removed the file.
+    return 0
+  }
+}
+
 function delayed(write: (...args: unknown[]) => void): (...args: unknown[]) => void {
   return (...args) => {
     const since = performance.now()
     const look = (): void => {
-      const delay = fs.existsSync(path) ? Number(fs.readFileSync(path, 'utf8')) : 0
-      if (performance.now() - since < delay) setTimeout(look, LOOK_MS)
+      if (performance.now() - since < delayMs()) setTimeout(look, LOOK_MS)
       else Reflect.apply(write, fs, args)
     }
     look()

@@ -1,18 +1,28 @@
-// `npm run chaos`: the chaos tests, or with --compare the same faults against Slotcast, Redis Cluster and NATS.
+// `npm run chaos`: the chaos tests, a soak, or the same faults against Slotcast, Redis Cluster and NATS.
 //
-// docs/benchmarks.md has the method. Only the table goes to stdout.
+// docs/benchmarks.md has the method of the comparison. Only its table goes to stdout.
 
+import { randomInt } from 'node:crypto'
 import { constants } from 'node:os'
-import { Command, InvalidArgumentError } from 'commander'
-import manifest from '../../../package.json' with { type: 'json' }
-import { nats } from './nats.ts'
-import { redis } from './redis.ts'
-import { FAULTS, type Fault, type Outcome, PLAN, runRound } from './round.ts'
-import { slotcast } from './slotcast.ts'
-import { type System, Unusable } from './system.ts'
-import { type Row, tableOf } from './table.ts'
+import { Command, InvalidArgumentError, Option } from 'commander'
+import manifest from '../../package.json' with { type: 'json' }
+import { nats } from './compare/nats.ts'
+import { redis } from './compare/redis.ts'
+import { FAULTS, type Fault, type Outcome, PLAN, runRound } from './compare/round.ts'
+import { slotcast } from './compare/slotcast.ts'
+import { type System, Unusable } from './compare/system.ts'
+import { type Row, tableOf } from './compare/table.ts'
+import { FAULTS as SOAK_FAULTS } from './soak/faults.ts'
+import { soak } from './soak/run.ts'
+
+const SOAK_MINUTES_MAX = 1440
+const SEED_MAX = 2 ** 32
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 type Options = {
+  readonly soak?: number
+  readonly seed?: number
+  readonly without?: readonly string[]
   readonly compare?: true
   readonly systems: readonly SystemName[]
   readonly faults: readonly Fault[]
@@ -32,7 +42,10 @@ const SYSTEMS: Readonly<Record<SystemName, (options: Options) => System>> = {
 }
 
 const AFTER_HELP = `
-Faults:
+A soak ends with exit code 1 at its first failure, and keeps the logs. Full and
+frozen disks need root. docs/internals/testing.md says what it checks.
+
+Faults of --compare:
   kill   kill the primary of the stream
   pause  pause a replica so that it misses writes, then kill the primary
   cut    cut off the primary from the other servers, but not from its clients
@@ -61,13 +74,37 @@ function upTo(max: number): (text: string) => number {
   }
 }
 
+function minutesOf(text: string): number {
+  const minutes = Number(text)
+  if (/^[\d.]+$/.test(text) && minutes > 0 && minutes <= SOAK_MINUTES_MAX) return minutes
+  throw new InvalidArgumentError(
+    `It must be a number above 0 and up to ${SOAK_MINUTES_MAX}, such as 30 or 0.5.`,
+  )
+}
+
 function parse(): Command {
   const [systems, faults] = [Object.keys(SYSTEMS), Object.keys(FAULTS)]
+  const soakFaults = Object.keys(SOAK_FAULTS)
   return new Command('npm run chaos --')
     .description(
       'Runs the chaos tests. With --compare, it counts the writes that each system loses under the same faults.',
     )
     .option('--compare', 'compare Slotcast with Redis Cluster and NATS JetStream')
+    .addOption(
+      new Option(
+        '--soak <minutes>',
+        'run all features at once under faults, and then restore a backup',
+      )
+        .argParser(minutesOf)
+        .conflicts('compare'),
+    )
+    .optionsGroup('Options of --soak:')
+    .option('--seed <n>', 'decides the faults (default: a random one)', upTo(SEED_MAX))
+    .option(
+      '--without <faults>',
+      `any of ${soakFaults.join(', ')}, separated by commas`,
+      someOf(soakFaults),
+    )
     .optionsGroup('Options of --compare:')
     .option('--systems <names>', 'separated by commas', someOf(systems), systems)
     .option('--faults <names>', 'separated by commas', someOf(faults), faults)
@@ -81,14 +118,45 @@ function parse(): Command {
     .parse()
 }
 
+function refuseStrayOptions(command: Command): void {
+  const isGiven = (name: string): boolean => command.getOptionValueSource(name) === 'cli'
+  for (const option of command.options) {
+    const mode = /--(\w+)/.exec(option.helpGroupHeading ?? '')?.[1]
+    if (mode !== undefined && isGiven(option.attributeName()) && !isGiven(mode))
+      command.error(`error: ${option.long} needs --${mode}`)
+  }
+}
+
+/** Without the `--`, npm keeps the flag for itself. */
+function refuseFlagsOfNpm(): void {
+  for (const [name, usage] of [
+    ['compare', '--compare'],
+    ['soak', '--soak MINUTES'],
+  ]) {
+    if (!process.env[`npm_config_${name}`]) continue
+    console.error(`error: use \`npm run chaos -- ${usage}\``)
+    process.exit(2)
+  }
+}
+
+async function runSoak(
+  minutes: number,
+  { seed = randomInt(1, 1e6), without }: Options,
+): Promise<void> {
+  const interrupt = new AbortController()
+  for (const signal of SIGNALS)
+    process.on(signal, () => interrupt.abort(new Error(`interrupted by ${signal}`)))
+  try {
+    await soak({ minutes, seed, without, say: console.log, signal: interrupt.signal })
+  } catch (error) {
+    console.error(`\nThe soak with --seed ${seed} failed: ${(error as Error).message}`)
+    // Clients would go on trying until their deadlines.
+    process.exit(1)
+  }
+}
+
 /** The test runner takes the place of this process, so signals and its exit code need no forwarding. */
-function runTests(command: Command): void {
-  const given = command.options.find(
-    option => command.getOptionValueSource(option.attributeName()) === 'cli',
-  )
-  if (given !== undefined) command.error(`error: ${given.long} needs --compare`)
-  // Without the `--`, npm keeps the flag for itself.
-  if (process.env['npm_config_compare']) command.error('error: use `npm run chaos -- --compare`')
+function runTests(): void {
   process.execve?.('/bin/sh', ['sh', '-c', manifest.scripts['test:chaos']], process.env)
 }
 
@@ -117,7 +185,7 @@ async function compare(command: Command): Promise<void> {
     }
   })
   // On exit, a round kills its servers and removes their data.
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+  for (const signal of SIGNALS)
     process.on(signal, () => process.exit(128 + constants.signals[signal]))
   for (const { system } of systems) console.error(`${system.name}: ${system.settings}`)
   console.error()
@@ -141,6 +209,10 @@ async function compare(command: Command): Promise<void> {
   console.log(tableOf(rows))
 }
 
+refuseFlagsOfNpm()
 const command = parse()
-if (command.opts<Options>().compare) await compare(command)
-else runTests(command)
+refuseStrayOptions(command)
+const given = command.opts<Options>()
+if (given.soak !== undefined) await runSoak(given.soak, given)
+else if (given.compare) await compare(command)
+else runTests()

@@ -1,0 +1,37 @@
+// Batches of scripts on several shards at once. Some run so long that their entry pauses.
+
+import assert from 'node:assert/strict'
+import { PATIENCE_MS } from '../stage.ts'
+import type { Workload } from '../workload.ts'
+
+/** The two counters differ if a run is ever applied in part. */
+const SCRIPT = `
+local first = redis.call('HINCRBY', KEYS[1], 'first', 1)
+for i = 1, tonumber(ARGV[1]) do end
+return {first, redis.call('HINCRBY', KEYS[1], 'second', 1)}`
+const ROUNDS = [0, 1_000, 3_000_000]
+/** More than there are nodes, so one node leads two of them. */
+const SHARDS_AT_ONCE = 4
+
+export const scripts: Workload = async (stage, { fixed, moving }, random) => {
+  const client = await stage.connect()
+  const all = [...fixed, moving].map(tag => ({ key: `${tag}script`, runs: 0 }))
+  const runBatch = async (target: (typeof all)[number]): Promise<void> => {
+    const calls = Array.from({ length: random.between(1, 6) }, () =>
+      client.command('EVAL', SCRIPT, 1, target.key, random.pick(ROUNDS)),
+    )
+    const replies = (await Promise.all(calls)) as [number, number][]
+    // A call that was refused for a moment can be overtaken.
+    for (const reply of replies.sort(([a], [b]) => a - b)) {
+      target.runs += 1
+      assert.deepEqual([target.key, ...reply], [target.key, target.runs, target.runs])
+    }
+  }
+  stage.repeat('scripts', { restMs: 4_000, limitMs: PATIENCE_MS }, () =>
+    Promise.all(random.shuffle(all).slice(0, SHARDS_AT_ONCE).map(runBatch)),
+  )
+  return async () => {
+    await Promise.all(all.map(runBatch))
+    return `${all.reduce((sum, { runs }) => sum + runs, 0)} runs`
+  }
+}
