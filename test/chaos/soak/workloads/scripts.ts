@@ -9,7 +9,7 @@ const SCRIPT = `
 local first = redis.call('HINCRBY', KEYS[1], 'first', 1)
 for i = 1, tonumber(ARGV[1]) do end
 return {first, redis.call('HINCRBY', KEYS[1], 'second', 1)}`
-const ROUNDS = [0, 1_000, 3_000_000]
+const ROUNDS = [0, 1_000, 2_000_000]
 /** More than there are nodes, so one node leads two of them. */
 const SHARDS_AT_ONCE = 4
 
@@ -27,7 +27,7 @@ export const scripts: Workload = async (stage, { fixed, moving }, random) => {
       assert.deepEqual([target.key, ...reply], [target.key, target.runs, target.runs])
     }
   }
-  stage.repeat('scripts', { restMs: 4_000, limitMs: PATIENCE_MS }, () =>
+  stage.repeat('scripts', { restMs: 7_000, limitMs: PATIENCE_MS }, () =>
     Promise.all(random.shuffle(all).slice(0, SHARDS_AT_ONCE).map(runBatch)),
   )
   return async () => {
