@@ -3,8 +3,9 @@
 // `R` is the state machine's reply. A replica passes replies on and does not read them.
 
 import type { Argv } from '../base/argv.ts'
-import type { ExtentKeeper, ExtentName, PendingFetch } from '../base/extent.ts'
+import type { BatchScreen, ExtentKeeper, ExtentName, PendingFetch } from '../base/extent.ts'
 import type { Grants } from '../base/grant.ts'
+import type { NodeStatus } from '../base/node-status.ts'
 import type { Pop } from '../base/pop.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
 import type { ReplicaId } from '../base/replica-id.ts'
@@ -56,6 +57,10 @@ export interface StateMachine<R> {
   settling?(requesters: readonly unknown[]): void
   /** Neither `begin` nor `resume` should be called now, because they need the disk. A turn follows when that ends. */
   readonly isStalled?: boolean
+  /** Absent: every batch may be proposed at once. */
+  readonly screen?: BatchScreen<R>
+  /** Whether it lacks data that another replica may have. Then no voter may leave. */
+  readonly awaitsRepair?: boolean
   /** `resume` will not be called any more. */
   abandon?(): void
   /** A running hash over everything applied: equal index, equal digest, on every node. */
@@ -263,6 +268,8 @@ export type ShardReport = {
   /** Nodes of the voters that answer and have caught up, the leader's among them. */
   readonly inSync: readonly NodeId[]
   readonly learnersInSync: readonly NodeId[]
+  /** Nodes of the voters that get no entries, for lack of disk space. Absent: none. */
+  readonly paused?: readonly NodeId[]
   readonly bytes: number
   /** The part of `bytes` that is in extents. Absent: none. */
   readonly diskBytes?: number
@@ -329,6 +336,8 @@ export type Envelope = {
   readonly freeBytes?: number | undefined
   /** The same for data that needs no memory. Undefined: this envelope does not say. */
   readonly freeDiskBytes?: number | undefined
+  /** Undefined: this envelope does not say. */
+  readonly status?: NodeStatus | undefined
   /** Null or absent: none. */
   readonly heartbeats?: CoalescedHeartbeats | null
   /** Messages of slot moves, as `control` encodes them. Null or absent: none. */
