@@ -30,10 +30,10 @@ function exitsAfter(signal: Exit = 'SIGTERM'): Exit[] {
 class Watch {
   readonly expected: Exit[] = []
   report = (error: Error): void => {
-    // The test that started the process may be over.
-    process.exitCode = 1
-    setImmediate(() => {
-      throw error
+    // An uncaught exception would run the test's cleanup while its body goes on to start further nodes.
+    console.error(error.message)
+    process.once('exit', () => {
+      process.exitCode = 1
     })
   }
   /** How the child itself may end, after what the test did to it. */
@@ -118,7 +118,7 @@ export function expectExit(child: ChildProcess, exit: Exit): void {
   watchOf(child).expected.push(exit)
 }
 
-/** For a harness that fails the test itself. Otherwise the error is thrown as an uncaught exception. */
+/** For a harness that fails the test itself. Otherwise the error is printed, and the test's file fails. */
 export function onUnexpectedExit(child: ChildProcess, report: (error: Error) => void): void {
   watchOf(child).report = report
 }
