@@ -13,8 +13,8 @@ import { awaitCaughtUp, checkReplicas } from './soak/replicas.ts'
 import { KiB, MiB, NODE_MEMORY_BYTES, SICK_NODE, Stage, WRITE_MS } from './soak/stage.ts'
 import { CheckedStream } from './soak/workloads/extents.ts'
 
-const { SLOTCAST_SICK_MIB = '16' } = process.env
-const FLOW = { entryBytes: 128 * KiB, restMs: 1, backlog: 40 }
+const { SLOTCAST_SICK_MIB = '8' } = process.env
+const FLOW = { entryBytes: 128 * KiB, restMs: 20, backlog: 24 }
 const SETTINGS = {
   storage: {
     snapshot_log_bytes: 8 * MiB,

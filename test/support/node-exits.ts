@@ -102,7 +102,8 @@ class Watch {
   }
 
   #fail(how: string): void {
-    this.report(new Error(`a node exited unexpectedly: ${how}\n${this.#output}`.trimEnd()))
+    const output = this.#output.replace(/^/gm, '  ')
+    this.report(new Error(`a node exited unexpectedly: ${how}\n${output}`.trimEnd()))
   }
 }
 

@@ -1,7 +1,7 @@
 // What the workloads and faults of a soak share: the cluster, loops with a time limit, and the first failure.
 
 import { appendFileSync, cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { availableParallelism, loadavg, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, connect } from '../../../src/client/index.ts'
@@ -48,7 +48,8 @@ export class Stage {
   #slowestWriteMs = 0
   #isStopping = false
   #isOver = false
-  #lastEvent = 'the start'
+  /** The last line of the timeline that is not indented, and those after it. */
+  #lastEvents = 'the start'
 
   private constructor(
     cluster: LocalCluster,
@@ -102,7 +103,8 @@ export class Stage {
     try {
       await Promise.race([this.cluster.crash, this.#failure.promise, story(this)])
     } catch (cause) {
-      const what = `${(cause as Error).message}\n  after: ${this.#lastEvent}`
+      const load = `${loadavg()[0]?.toFixed(1)} on ${availableParallelism()} cores`
+      const what = `${(cause as Error).message}\n  after: ${this.#lastEvents}\n  load average: ${load}`
       this.note(`FAILED: ${what}`)
       throw new Error(`${what}\n  timeline.log, logs and data are in ${this.directory}`, { cause })
     } finally {
@@ -119,9 +121,10 @@ export class Stage {
   /** Adds a line to the timeline, with the time as the nodes' logs have it. */
   note(event: string): void {
     if (this.#isOver) return
-    this.#lastEvent = `${new Date().toISOString().slice(11, 23)} ${event}`
-    appendFileSync(join(this.directory, 'timeline.log'), `${this.#lastEvent}\n`)
-    this.#say(this.#lastEvent)
+    const line = `${new Date().toISOString().slice(11, 23)} ${event}`
+    appendFileSync(join(this.directory, 'timeline.log'), `${line}\n`)
+    this.#lastEvents = event.startsWith(' ') ? `${this.#lastEvents}\n         ${line}` : line
+    this.#say(line)
   }
 
   /** The run fails if `work` does. */
