@@ -442,6 +442,7 @@ export class Node {
       conditions: this.#conditions,
       slowApplies,
       extents: this.extents,
+      networkWarnings: () => this.#network?.warnings ?? [],
       // Without slots, load balancers must go on finding the leader, or nobody could delete data.
       lackOfMemory: () =>
         !this.#config.cluster.enabled &&
