@@ -71,7 +71,7 @@ async function story(stage: Stage, fault: Fault): Promise<void> {
   await stage.stopLoops()
   const peak = peakMiB(node.pid)
   stage.note(
-    `slowest write ${stage.takeSlowestWrite()} ms; peak memory from ${before} to ${peak} MiB`,
+    `slowest write ${stage.takeSlowestWrite().ms} ms; peak memory from ${before} to ${peak} MiB`,
   )
   assert.ok(peak * MiB < NODE_MEMORY_BYTES, `the sick node took ${peak} MiB`)
   for (const stream of streams) await stream.check()

@@ -18,10 +18,10 @@ import { pubsub } from './workloads/pubsub.ts'
 import { scripts } from './workloads/scripts.ts'
 
 const WORKLOADS: Readonly<Record<string, Workload>> = {
+  scripts,
   extents,
   counters,
   jobs,
-  scripts,
   pubsub,
   histories,
   moves,
@@ -120,9 +120,9 @@ async function runFaults(
     const behindMs = Math.round(performance.now() - healedAt)
     await stage.rest(calmMs)
     await stage.awaitWrites()
-    const writeMs = stage.takeSlowestWrite()
-    slowestMs = Math.max(slowestMs, writeMs)
-    stage.note(`  ${name} is over: slowest write ${writeMs} ms, caught up in ${behindMs} ms`)
+    const write = stage.takeSlowestWrite()
+    slowestMs = Math.max(slowestMs, write.ms)
+    stage.note(`  over: slowest write ${write.ms} ms (${write.name}), caught up in ${behindMs} ms`)
     await usage.sample()
     if (performance.now() > end) break
   }

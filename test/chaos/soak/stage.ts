@@ -9,6 +9,7 @@ import { flagsFor } from '../../../src/config/memory-plan.ts'
 import { until } from '../../support/until.ts'
 import { LocalCluster } from '../cluster.ts'
 import { LoopDisk } from '../loop-disk.ts'
+import { slotcast } from '../operator.ts'
 
 export const KiB = 1024
 export const MiB = 1024 * KiB
@@ -45,7 +46,7 @@ export class Stage {
   readonly #loops: Loop[] = []
   readonly #running: Promise<void>[] = []
   readonly #cleanups: (() => unknown)[] = []
-  #slowestWriteMs = 0
+  #slowestWrite = { name: '', ms: 0 }
   #isStopping = false
   #isOver = false
   /** The last line of the timeline that is not indented, and those after it. */
@@ -66,6 +67,8 @@ export class Stage {
   /** Runs `story` on three nodes, until it ends or anything fails. */
   static async run(options: StageOptions, story: (stage: Stage) => Promise<void>): Promise<void> {
     const { settings, hasSwitchboard, hasLoopDisk, say, signal } = options
+    // After a change of the sources this compiles them once. Otherwise all nodes would, side by side.
+    await slotcast('--version')
     const parent = mkdtempSync(join(tmpdir(), 'slotcast-soak-'))
     const disk = hasLoopDisk ? LoopDisk.mount(parent, DISK_MIB) : 'it was not asked for'
     const mounted = typeof disk === 'string' ? null : disk
@@ -172,8 +175,8 @@ export class Stage {
       await step()
       clearTimeout(timer)
       loop.lastBegunAt = since
-      if (limitMs === WRITE_MS)
-        this.#slowestWriteMs = Math.max(this.#slowestWriteMs, performance.now() - since)
+      const ms = Math.round(performance.now() - since)
+      if (limitMs === WRITE_MS && ms > this.#slowestWrite.ms) this.#slowestWrite = { name, ms }
       await this.rest(restMs)
     }
   }
@@ -200,11 +203,11 @@ export class Stage {
     return this.until(() => writers.every(loop => loop.lastBegunAt > now), 'writes go on')
   }
 
-  /** The longest step of those loops since the last call, in ms. */
-  takeSlowestWrite(): number {
-    const ms = Math.round(this.#slowestWriteMs)
-    this.#slowestWriteMs = 0
-    return ms
+  /** The longest step of those loops since the last call. */
+  takeSlowestWrite(): { name: string; ms: number } {
+    const slowest = this.#slowestWrite
+    this.#slowestWrite = { name: '', ms: 0 }
+    return slowest
   }
 
   async stopLoops(): Promise<void> {

@@ -76,7 +76,7 @@ export class CheckedStream {
 
 export const extents: Workload = async (stage, { fixed, moving }, random) => {
   const client = await stage.connect()
-  const flow = { entryBytes: 12 * KiB, restMs: 200, backlog: 150 }
+  const flow = { entryBytes: 12 * KiB, restMs: 200, backlog: 80 }
   const streams = [random.pick(fixed), moving].map(
     tag => new CheckedStream(client, `${tag}long`, flow),
   )

@@ -1,4 +1,4 @@
-// Batches of scripts on several shards at once. Some run so long that their entry pauses.
+// Batches of scripts on several shards at once. One in each runs so long that its entry pauses.
 
 import assert from 'node:assert/strict'
 import { PATIENCE_MS } from '../stage.ts'
@@ -9,7 +9,7 @@ const SCRIPT = `
 local first = redis.call('HINCRBY', KEYS[1], 'first', 1)
 for i = 1, tonumber(ARGV[1]) do end
 return {first, redis.call('HINCRBY', KEYS[1], 'second', 1)}`
-const ROUNDS = [0, 1_000, 2_000_000]
+const SLOW_ROUNDS = 3_000_000
 /** More than there are nodes, so one node leads two of them. */
 const SHARDS_AT_ONCE = 4
 
@@ -17,8 +17,9 @@ export const scripts: Workload = async (stage, { fixed, moving }, random) => {
   const client = await stage.connect()
   const all = [...fixed, moving].map(tag => ({ key: `${tag}script`, runs: 0 }))
   const runBatch = async (target: (typeof all)[number]): Promise<void> => {
-    const calls = Array.from({ length: random.between(1, 6) }, () =>
-      client.command('EVAL', SCRIPT, 1, target.key, random.pick(ROUNDS)),
+    const batch = random.shuffle([SLOW_ROUNDS, ...Array<number>(random.pick([0, 2, 8])).fill(0)])
+    const calls = batch.map(rounds =>
+      client.command('EVAL', SCRIPT, 1, target.key, rounds),
     )
     const replies = (await Promise.all(calls)) as [number, number][]
     // A call that was refused for a moment can be overtaken.
@@ -27,7 +28,9 @@ export const scripts: Workload = async (stage, { fixed, moving }, random) => {
       assert.deepEqual([target.key, ...reply], [target.key, target.runs, target.runs])
     }
   }
-  stage.repeat('scripts', { restMs: 7_000, limitMs: PATIENCE_MS }, () =>
+  // Nodes compile Lua for their first script. On a busy machine that should not add to the first fault.
+  await runBatch(random.pick(all))
+  stage.repeat('scripts', { restMs: 8_000, limitMs: PATIENCE_MS }, () =>
     Promise.all(random.shuffle(all).slice(0, SHARDS_AT_ONCE).map(runBatch)),
   )
   return async () => {
