@@ -138,7 +138,10 @@ test(
       '--config',
       site.write('a.yaml', 'node.security.password: ${MY_PASSWORD}'),
     ]
-    await site.start(args, addresses(1, ports)).expectExit(1).line(/variable MY_PASSWORD, which is not set/)
+    await site
+      .start(args, addresses(1, ports))
+      .expectExit(1)
+      .line(/variable MY_PASSWORD, which is not set/)
     assert.ok(!existsSync(join(site.path, 'data')))
     const earlier = site.start(args, addresses(1, ports), LITERAL)
     await ready(ports)

@@ -1,4 +1,4 @@
-// Batches of scripts on several shards at once. One in each runs so long that its entry pauses.
+// Batches of scripts on several shards at once. Some run so long that their entry pauses.
 
 import assert from 'node:assert/strict'
 import { PATIENCE_MS } from '../stage.ts'
@@ -9,7 +9,8 @@ const SCRIPT = `
 local first = redis.call('HINCRBY', KEYS[1], 'first', 1)
 for i = 1, tonumber(ARGV[1]) do end
 return {first, redis.call('HINCRBY', KEYS[1], 'second', 1)}`
-const SLOW_ROUNDS = 3_000_000
+/** The rounds of each script in a batch. Entries of different lengths pause and end at different times. */
+const BATCHES = [[3e6], [0, 0, 2e6, 2e6, 0]]
 /** More than there are nodes, so one node leads two of them. */
 const SHARDS_AT_ONCE = 4
 
@@ -17,10 +18,7 @@ export const scripts: Workload = async (stage, { fixed, moving }, random) => {
   const client = await stage.connect()
   const all = [...fixed, moving].map(tag => ({ key: `${tag}script`, runs: 0 }))
   const runBatch = async (target: (typeof all)[number]): Promise<void> => {
-    const batch = random.shuffle([SLOW_ROUNDS, ...Array<number>(random.pick([0, 2, 8])).fill(0)])
-    const calls = batch.map(rounds =>
-      client.command('EVAL', SCRIPT, 1, target.key, rounds),
-    )
+    const calls = random.pick(BATCHES).map(rounds => client.command('EVAL', SCRIPT, 1, target.key, rounds))
     const replies = (await Promise.all(calls)) as [number, number][]
     // A call that was refused for a moment can be overtaken.
     for (const reply of replies.sort(([a], [b]) => a - b)) {
