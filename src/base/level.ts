@@ -18,7 +18,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'a script that is stopped changes nothing, dead letters and patterns have bounds, a last attempt is made alone',
   'hash fields expire, functions, HyperLogLog, more commands on strings',
   'old entries of long streams move from memory to disk',
-  'a replica whose disk is full is paused, a script that was just stopped is refused',
+  'a replica whose disk is full is paused, a script that was just stopped is refused, the map stores listeners',
 ]
 
 /** The only level of builds that name none. */
@@ -47,6 +47,8 @@ export const REDIS_8_LEVEL: Level = 8
 export const EXTENTS_LEVEL: Level = 9
 /** From this level on leaders pause replicas whose disks are full (control/disks/pauses.ts). */
 export const PAUSE_LEVEL: Level = 10
+/** From this level on the map stores named listeners. Builds that know it announce them to each other before. */
+export const LISTENERS_LEVEL: Level = 10
 /** From this level on a shard remembers the scripts that it has stopped (machine/scripts/stopped-scripts.ts). */
 export const STOPS_LEVEL: Level = 10
 

@@ -8,10 +8,7 @@ export type ListenerName = string | undefined
 /** The address of a named listener. */
 export type NamedAddress = Address & { readonly name: string }
 
-/**
- * Where the clients of one protocol connect by default, and through each named listener. Builds that know no
- * `listeners` store them unchanged (docs/internals/decisions/0041).
- */
+/** Where the clients of one protocol connect by default, and through each named listener. */
 export type ClientAddress = Address & { readonly listeners?: readonly NamedAddress[] }
 
 /** A node without that listener is named by its default address, so clients still get the whole map. */

@@ -4,11 +4,12 @@
 // keeps the addresses and levels of the nodes in the map up to date.
 
 import type { Argv } from '../base/argv.ts'
-import { ELASTIC_LEVEL, levelsText } from '../base/level.ts'
+import { ELASTIC_LEVEL, type Level, LISTENERS_LEVEL, levelsText } from '../base/level.ts'
 import type { ClientAddress } from '../base/listener.ts'
 import type { Logger } from '../base/log.ts'
 import type { Random } from '../base/random.ts'
 import type { NodeId } from '../base/types.ts'
+import { nodeFor, withListeners } from '../topology/listeners.ts'
 import { bootstrapCommand, type MetaMachine, registerCommand } from '../topology/meta-machine.ts'
 import { place } from '../topology/placement.ts'
 import type { NodeInfo, SlotMap } from '../topology/slot-map.ts'
@@ -46,6 +47,7 @@ export class Reconciler {
   #due = true
   #led = false
   #notifiedEpoch = -1
+  #announced: { readonly stored: SlotMap; readonly map: SlotMap } | null = null
 
   constructor(ports: ReconcilerPorts) {
     this.#ports = ports
@@ -55,8 +57,18 @@ export class Reconciler {
   /** Handles the info that a peer sent. */
   onNodeInfo(info: NodeInfo): void {
     this.#known.set(info.id, info)
+    this.#announced = null
     this.#due = true
     this.reconcile()
+  }
+
+  /** The map for clients. Until it may store listeners, it gets those that the nodes have announced. */
+  get mapWithListeners(): SlotMap {
+    const stored = this.#ports.meta.map
+    if (stored.level >= LISTENERS_LEVEL) return stored
+    if (this.#announced?.stored !== stored)
+      this.#announced = { stored, map: withListeners(stored, this.#known) }
+    return this.#announced.map
   }
 
   /** Does what has become due. Runs at the end of every turn. */
@@ -86,7 +98,7 @@ export class Reconciler {
       return
     }
     for (const sent of this.#known.values()) {
-      const info = map.level < ELASTIC_LEVEL ? sent : this.#withLevels(sent)
+      const info = this.#storedAt(map.level, sent)
       const listed = map.nodes.get(info.id)
       if (
         listed === undefined ||
@@ -101,8 +113,10 @@ export class Reconciler {
     }
   }
 
-  #withLevels(info: NodeInfo): NodeInfo {
-    const levels = this.#ports.levelsOf(info.id)
+  /** What a map of `level` stores of a node. */
+  #storedAt(level: Level, sent: NodeInfo): NodeInfo {
+    const info = level < LISTENERS_LEVEL ? nodeFor(sent, undefined) : sent
+    const levels = level < ELASTIC_LEVEL ? null : this.#ports.levelsOf(info.id)
     return levels === null ? info : { ...info, levels }
   }
 
@@ -115,10 +129,8 @@ export class Reconciler {
       'bootstrapping the cluster',
     )
     const level = commonLevel(this.#ports.members, this.#ports.levelsOf)
-    const bootstrap =
-      level < ELASTIC_LEVEL
-        ? { clusterId, nodes, shards }
-        : { clusterId, nodes: nodes.map(node => this.#withLevels(node)), shards, level }
+    const stored = nodes.map(node => this.#storedAt(level, node))
+    const bootstrap = { clusterId, nodes: stored, shards, ...(level >= ELASTIC_LEVEL && { level }) }
     return bootstrapCommand(defaultRules === null ? bootstrap : { ...bootstrap, defaultRules })
   }
 
@@ -164,4 +176,14 @@ export function decodeNodeInfo(bytes: Uint8Array): NodeInfo | null {
   if (!Array.isArray(list) || list.length !== 8 || !Number.isSafeInteger(list[0])) return null
   const [id, name, incarnation, hostLabel, resp, grpc, peer, admin] = list
   return { id, name, incarnation, hostLabel, resp, grpc, peer, admin }
+}
+
+/** An encoded info and the marks after it, for a build whose highest level is `level`. It would store listeners. */
+export function nodeInfoAt(level: Level, bytes: Uint8Array): Uint8Array {
+  if (level >= LISTENERS_LEVEL) return bytes
+  const end = Buffer.from(bytes).lastIndexOf(']') + 1
+  const info = decodeNodeInfo(bytes.subarray(0, end))
+  return info === null
+    ? bytes
+    : Buffer.concat([encodeNodeInfo(nodeFor(info, undefined)), bytes.subarray(end)])
 }

@@ -27,7 +27,7 @@ import type { MapPorts } from '../control/map-leader.ts'
 import { Moves } from '../control/moves/moves.ts'
 import { NodeProblems, type Symptoms } from '../control/node-problems.ts'
 import { type Applicant, readmit } from '../control/readmission.ts'
-import { encodeNodeInfo, Reconciler } from '../control/reconciler.ts'
+import { encodeNodeInfo, nodeInfoAt, Reconciler } from '../control/reconciler.ts'
 import { acknowledgeRecovery, noticeOf } from '../control/recovery-mark.ts'
 import { SentinelPorts } from '../control/sentinel-ports.ts'
 import { SlowApplyLogger } from '../control/slow-apply-logger.ts'
@@ -398,6 +398,7 @@ export class Node {
         leaders: this.leaders,
         conditions: this.#conditions,
         reports: () => this.#members.reports,
+        factsFor: (peer, facts) => nodeInfoAt(this.#peers.runs.levelsOf(peer)?.max ?? 0, facts),
         afterTurn: () => afterTurn(this.#parts),
         network: listener => {
           this.#network = network(listener, this.#peers.runs)
@@ -526,7 +527,8 @@ export class Node {
       metrics,
       self,
       directory: {
-        map: () => this.map(),
+        // The broker is made before the reconciler.
+        map: () => this.#reconciler?.mapWithListeners ?? this.map(),
         leaderOf: shard => this.leaders.of(shard),
         isDown: peer => peer !== self && !this.turn.isUp(peer),
         sentinelPortOf: node => this.#sentinelPorts.of(node),

@@ -144,7 +144,7 @@ function makeHttpServer(config: NodeConfig, node: Node, shared: Shared): HttpSer
     canStop: () => node.canStop(),
     leads: done => node.leads(done),
     warnings: () => [...node.warnings(), ...tls.warnings()],
-    topology: listener => topologyOf(node.map(), broker, listener),
+    topology: listener => topologyOf(broker.map(), broker, listener),
     broker,
     connectionsMax: descriptors.httpMax,
     tls: tls.clients,

@@ -141,7 +141,7 @@ export class Applier<R> {
     return this.#machine.resume(Math.max(1, this.#msMax * COMMANDS_A_MS), isAlone)
   }
 
-  /** Answers the clients of the entry that is done. An error here is not the entry's, so `#advance` does not name it. */
+  /** Answers the clients of the entry that is done. An error here must not be blamed on the entry. */
   #settle(): void {
     if (this.#open === null) return
     const { batch, outcomes } = this.#open

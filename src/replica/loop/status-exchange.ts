@@ -49,6 +49,8 @@ export type StatusPorts = {
   readonly storage: Storage
   readonly leaders: KnownLeaders
   readonly conditions: Conditions
+  /** What the build of `peer` may get of this node's facts. Absent: all. */
+  readonly factsFor?: (peer: NodeId, facts: Uint8Array) => Uint8Array
 }
 
 /** What is exchanged of a replica, whatever its machine answers. */
@@ -108,7 +110,11 @@ export class StatusExchange {
 
   setFacts(facts: Uint8Array): void {
     this.#facts = facts
-    for (const peer of this.#up) this.#outbox.to(peer).facts = facts
+    for (const peer of this.#up) this.#sendFacts(peer)
+  }
+
+  #sendFacts(peer: NodeId): void {
+    this.#outbox.to(peer).facts = this.#ports.factsFor?.(peer, this.#facts) ?? this.#facts
   }
 
   /** All peers are to be told in this turn. */
@@ -132,7 +138,7 @@ export class StatusExchange {
   /** The link to `peer` works. */
   linked(peer: NodeId): void {
     this.#up.add(peer)
-    if (this.#facts.length > 0) this.#outbox.to(peer).facts = this.#facts
+    if (this.#facts.length > 0) this.#sendFacts(peer)
     this.#sendLogStates(peer, [...this.#replicas.values()])
     this.#outbox.to(peer).condition = this.#ports.conditions.announced
     this.#isDue = true

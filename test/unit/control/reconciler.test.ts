@@ -4,7 +4,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Argv } from '../../../src/base/argv.ts'
 import { PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../src/base/payload.ts'
-import { decodeNodeInfo, encodeNodeInfo, Reconciler } from '../../../src/control/reconciler.ts'
+import {
+  decodeNodeInfo,
+  encodeNodeInfo,
+  nodeInfoAt,
+  Reconciler,
+} from '../../../src/control/reconciler.ts'
 import { MetaMachine, requestCommand } from '../../../src/topology/meta-machine.ts'
 import type { NodeInfo } from '../../../src/topology/slot-map.ts'
 import { quiet } from '../../support/logger.ts'
@@ -109,3 +114,20 @@ test('encoded facts are decoded again, and other bytes are refused', () => {
   // They would be proposed for the map.
   assert.equal(decodeNodeInfo(encodeNodeInfo({ ...node(7), name: 'n'.repeat(20_000) })), null)
 })
+
+for (const level of [9, 10])
+  test(`clients learn listeners at level ${level}, and only level 10 stores or gets them`, () => {
+    const listeners = [{ name: 'inside', host: 'node-2', port: 1 }]
+    const named = (id: number) => ({ ...node(id), grpc: { ...node(id).grpc, listeners } })
+    const { reconciler, meta } = setUp(true, [10, 10, level])
+    for (const info of [named(2), node(3), named(3)]) {
+      reconciler.onNodeInfo(info)
+      assert.equal(reconciler.mapWithListeners.epoch, meta.map.epoch)
+    }
+    for (const id of [2, 3]) {
+      assert.deepEqual(reconciler.mapWithListeners.nodes.get(id)?.grpc, named(id).grpc)
+      assert.deepEqual(meta.map.nodes.get(id)?.grpc, (level === 10 ? named : node)(id).grpc)
+    }
+    const marked = (info: NodeInfo) => Buffer.from(`${encodeNodeInfo(info)} sentinel=7`)
+    assert.deepEqual(nodeInfoAt(level, marked(named(2))), marked(level === 10 ? named(2) : node(2)))
+  })
