@@ -6,8 +6,8 @@
 //
 // One slow write does not make a node slow. The time that writes take beyond what is usual is added up, tick by tick,
 // and forgotten slowly. A node is slow when an election timeout's worth has been lost. It is stuck when one write
-// takes several. Once a problem has ended, the node is recovering for a while, and longer each time the problem returns.
-// It then gets no shard back, but votes in time and takes the shards of a node that is ill now.
+// takes several. Once a problem has ended, the node is recovering for a while, and longer each time the problem
+// returns. It then gets no shard back, but votes in time and takes the shards of a node that is ill now.
 //
 // A change of users can shut all nodes at once, or open them. So a node acts on it half an election timeout after it
 // has told its peers that it is shut, and tells them as much later that it is open.
