@@ -421,6 +421,7 @@ export class Node {
       self: this.facts.id,
       map: () => this.map(),
       isUp: peer => turn.isUp(peer),
+      conditionOf: peer => this.#conditions.of(peer),
       memory: () => ({ bytesMax: settings.memoryBytesMax, usedShare: this.#memory.usedShare }),
       isMemoryFull: shard => this.#memory.isFull(shard),
       isDiskFull: (peer, shard) => this.#members.disks.holdsUp(peer, shard),
@@ -470,7 +471,7 @@ export class Node {
         'small-memory': () => this.#smallNodes.warnings,
         slow: () => this.#conditions.slowness,
         extents: () => this.extents.warnings,
-        resolver: () => [],
+        resolver: () => this.#network?.warnings ?? [],
       },
     }
     const problems = new NodeProblems(this.facts.name, symptoms, this.#ports.metrics)

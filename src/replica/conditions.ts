@@ -160,6 +160,11 @@ export class Conditions {
     return condition === undefined ? CONDITIONS.length : CONDITIONS.indexOf(condition)
   }
 
+  /** What `peer` has announced last. */
+  of(peer: NodeId): Condition {
+    return this.#peers.get(peer) ?? 'fit'
+  }
+
   /** Whether `peer` may get back a shard whose home it is. With slow disks any change of leaders costs seconds. */
   isWelcome(peer: NodeId): boolean {
     return !UNWELCOME.includes(this.#peers.get(peer)) && this.rankOf(peer) <= this.ownRank

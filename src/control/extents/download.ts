@@ -13,6 +13,8 @@ const CHECK_MS: Ms = 50
 /** Parts without an answer for so long are asked for again, and after the second time the next peer is. */
 const RESEND_MS: Ms = 2_000
 const SILENT_MS: Ms = 5_000
+/** The same for a peer that says that its disk hangs. Writes may wait for the result. */
+const STUCK_MS: Ms = 500
 
 export type DownloadResult = {
   /** The best file that could be made, and its damaged parts. Null: no copy has a sound index. */
@@ -59,7 +61,7 @@ export class Download {
   #timer: Timer | null = null
   #isOver = false
 
-  /** @param peers in the order in which they are asked */
+  /** @param peers in the order in which they are asked, except that unfit ones come last */
   constructor(
     ports: ExtentPorts,
     { shard, extent, peers }: { shard: ShardId; extent: Extent; peers: readonly NodeId[] },
@@ -68,7 +70,8 @@ export class Download {
     this.#ports = ports
     this.shard = shard
     this.extent = extent
-    this.#peers = [...peers]
+    const rankOf = (peer: NodeId): number => Number(ports.conditionOf(peer) !== 'fit')
+    this.#peers = peers.toSorted((a, b) => rankOf(a) - rankOf(b))
     this.#done = done
   }
 
@@ -153,10 +156,11 @@ export class Download {
   }
 
   #check(copy: Copy): void {
-    const { clock, isUp } = this.#ports
+    const { clock, isUp, conditionOf } = this.#ports
     const now = clock.monotonic()
     this.#timer?.cancel()
-    if (!isUp(copy.peer) || now - copy.heardAt > SILENT_MS) {
+    const patience = conditionOf(copy.peer) === 'stuck' ? STUCK_MS : SILENT_MS
+    if (!isUp(copy.peer) || now - copy.heardAt > patience) {
       this.#result = { ...this.#result, isFinal: false }
       this.#askNextPeer()
       return

@@ -277,9 +277,12 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   }
 
   #hasFewCopies(shard: ShardId): boolean {
-    const { map, isUp, self } = this.#ports
+    const { map, isUp, conditionOf, self } = this.#ports
+    const replica = this.#hosted.get(shard)?.shard.replica
+    const follows = (peer: NodeId): boolean =>
+      isUp(peer) && conditionOf(peer) === 'fit' && replica?.lagOf(peer) !== null
     const voters = map().shard(shard)?.voters ?? []
-    return voters.filter(node => node === self || isUp(node)).length < SAFE_COPIES
+    return voters.filter(node => node === self || follows(node)).length < SAFE_COPIES
   }
 
   #hasUnwritten(extents: number): boolean {

@@ -5,6 +5,7 @@ import type { Logger } from '../../base/log.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { Random } from '../../base/random.ts'
 import type { Ms, NodeId, ShardId } from '../../base/types.ts'
+import type { Condition } from '../../replica/conditions.ts'
 import type { Storage } from '../../storage/storage.ts'
 import type { SlotMap } from '../../topology/slot-map.ts'
 
@@ -28,6 +29,7 @@ export type ExtentPorts = {
   readonly self: NodeId
   readonly map: () => SlotMap
   readonly isUp: (peer: NodeId) => boolean
+  readonly conditionOf: (peer: NodeId) => Condition
   /** `maxmemory`, where 0 is no limit, and the part of it that is used. */
   readonly memory: () => { readonly bytesMax: number; readonly usedShare: number }
   /** Whether a node that holds `shard` has no memory left. */
