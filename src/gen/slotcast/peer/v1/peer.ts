@@ -566,6 +566,8 @@ export interface NodeStatus {
   problems: NodeProblem[];
   /** The shards in which the node lacks a block of an extent that another replica may have. */
   unrepaired: number[];
+  /** Free disk space plus the size of the node's own files. */
+  capacity: bigint;
 }
 
 /** What a leader needs to decide whether a replica has room to catch up. */
@@ -823,6 +825,8 @@ export interface ForwardedRequest {
   isTransaction: boolean;
   /** The client of `pipeline` speaks RESP3. */
   isResp3: boolean;
+  /** The name of the listener that the client came through; empty for the default one. */
+  listener: string;
 }
 
 /** The reply to a forwarded command, or an item of it. */
@@ -2911,6 +2915,7 @@ function createBaseNodeStatus(): NodeStatus {
     memoryBytesMax: 0n,
     problems: [],
     unrepaired: [],
+    capacity: 0n,
   };
 }
 
@@ -2952,6 +2957,12 @@ export const NodeStatus: MessageFns<NodeStatus> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.capacity !== 0n) {
+      if (BigInt.asUintN(64, message.capacity) !== message.capacity) {
+        throw new globalThis.Error("value provided for field message.capacity of type uint64 too large");
+      }
+      writer.uint32(72).uint64(message.capacity);
     }
     return writer;
   },
@@ -3043,6 +3054,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
 
             break;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.capacity = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3087,6 +3106,7 @@ export const NodeStatus: MessageFns<NodeStatus> = {
       unrepaired: globalThis.Array.isArray(object?.unrepaired)
         ? object.unrepaired.map((e: any) => globalThis.Number(e))
         : [],
+      capacity: isSet(object.capacity) ? BigInt(object.capacity) : 0n,
     };
   },
 
@@ -3116,6 +3136,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     if (message.unrepaired?.length) {
       obj.unrepaired = message.unrepaired.map((e) => Math.round(e));
     }
+    if (message.capacity !== 0n) {
+      obj.capacity = message.capacity.toString();
+    }
     return obj;
   },
 
@@ -3134,6 +3157,7 @@ export const NodeStatus: MessageFns<NodeStatus> = {
       : 0n;
     message.problems = object.problems?.map((e) => NodeProblem.fromPartial(e)) || [];
     message.unrepaired = object.unrepaired?.map((e) => e) || [];
+    message.capacity = (object.capacity !== undefined && object.capacity !== null) ? BigInt(object.capacity) : 0n;
     return message;
   },
 };
@@ -4404,6 +4428,7 @@ function createBaseForwardedRequest(): ForwardedRequest {
     pipeline: Buffer.alloc(0),
     isTransaction: false,
     isResp3: false,
+    listener: "",
   };
 }
 
@@ -4441,6 +4466,9 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     }
     if (message.isResp3 !== false) {
       writer.uint32(80).bool(message.isResp3);
+    }
+    if (message.listener !== "") {
+      writer.uint32(90).string(message.listener);
     }
     return writer;
   },
@@ -4538,6 +4566,14 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
             message.isResp3 = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.listener = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4574,6 +4610,7 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
         : isSet(object.is_resp3)
         ? globalThis.Boolean(object.is_resp3)
         : false,
+      listener: isSet(object.listener) ? globalThis.String(object.listener) : "",
     };
   },
 
@@ -4609,6 +4646,9 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     if (message.isResp3 !== false) {
       obj.isResp3 = message.isResp3;
     }
+    if (message.listener !== "") {
+      obj.listener = message.listener;
+    }
     return obj;
   },
 
@@ -4629,6 +4669,7 @@ export const ForwardedRequest: MessageFns<ForwardedRequest> = {
     message.pipeline = object.pipeline ?? Buffer.alloc(0);
     message.isTransaction = object.isTransaction ?? false;
     message.isResp3 = object.isResp3 ?? false;
+    message.listener = object.listener ?? "";
     return message;
   },
 };
