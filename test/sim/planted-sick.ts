@@ -51,6 +51,6 @@ export const sickBugs: readonly Planted[] = [
         to: 'extent.isLostForGood',
       },
     ],
-    caughtBy: SEEDS,
+    caughtBy: { seeds: '700..1200' },
   },
 ]
