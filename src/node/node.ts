@@ -422,6 +422,7 @@ export class Node {
       self: this.facts.id,
       map: () => this.map(),
       isUp: peer => turn.isUp(peer),
+      conditionOf: peer => this.#conditions.of(peer),
       memory: () => ({ bytesMax: settings.memoryBytesMax, usedShare: this.#memory.usedShare }),
       isMemoryFull: shard => this.#memory.isFull(shard),
       isDiskFull: (peer, shard) => this.#members.disks.holdsUp(peer, shard),
