@@ -18,7 +18,9 @@ export const scripts: Workload = async (stage, { fixed, moving }, random) => {
   const client = await stage.connect()
   const all = [...fixed, moving].map(tag => ({ key: `${tag}script`, runs: 0 }))
   const runBatch = async (target: (typeof all)[number]): Promise<void> => {
-    const calls = random.pick(BATCHES).map(rounds => client.command('EVAL', SCRIPT, 1, target.key, rounds))
+    const calls = random
+      .pick(BATCHES)
+      .map(rounds => client.command('EVAL', SCRIPT, 1, target.key, rounds))
     const replies = (await Promise.all(calls)) as [number, number][]
     // A call that was refused for a moment can be overtaken.
     for (const reply of replies.sort(([a], [b]) => a - b)) {
