@@ -18,6 +18,18 @@ export const sickBugs: readonly Planted[] = [
     caughtBy: SEEDS,
   },
   {
+    name: 'full-voter-is-not-paused',
+    what: 'one full disk stops the writes of a shard with extents (raft.md 4.5)',
+    edits: [
+      {
+        file: 'src/control/disks/full-disks.ts',
+        from: 'const mayPause = pauseAfterMs > 0 && map().level >= PAUSE_LEVEL',
+        to: 'const mayPause = false',
+      },
+    ],
+    caughtBy: SEEDS,
+  },
+  {
     name: 'recovered-node-stays-slow',
     what: 'a leader with a hung disk stays because another node was slow earlier (recovery.md)',
     edits: [
@@ -25,6 +37,18 @@ export const sickBugs: readonly Planted[] = [
         file: 'src/replica/conditions.ts',
         from: "if (this.#stuckShare >= 1) return 'stuck'",
         to: "if (this.#has('slow')) return 'slow'",
+      },
+    ],
+    caughtBy: SEEDS,
+  },
+  {
+    name: 'damage-stops-snapshots',
+    what: 'one damaged block stops a shard that has two nodes left (internals/extents.md)',
+    edits: [
+      {
+        file: 'src/control/extents/replica-extents.ts',
+        from: 'extent.isLostForGood || excused.has(extent)',
+        to: 'extent.isLostForGood',
       },
     ],
     caughtBy: SEEDS,
