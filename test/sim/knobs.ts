@@ -175,7 +175,9 @@ const OPERATED = 0.2
 
 /** @param isOperated whether there is an operator. Absent: the seed decides */
 export function drawKnobs(seed: Prng, isOperated = seed.fork('operated').chance(OPERATED)): Knobs {
-  const knobs = drawCluster(seed)
+  const drawn = drawCluster(seed)
+  const isSick = drawn.sicknesses?.length !== 0
+  const knobs = isSick && seed.fork('backlog').chance(0.3) ? withBacklog(drawn) : drawn
   return isOperated ? withOperator(knobs, seed.fork('operator knobs')) : knobs
 }
 
@@ -204,6 +206,13 @@ export function withExtents(knobs: Knobs): Knobs {
     blockEntries: Math.min(blockEntries, 4),
     workloads: new Set(['streams', 'groups', ...kept]),
   }
+}
+
+/** What long sicknesses bring in production: a node misses more than the log keeps, and much of it is in extents. */
+function withBacklog(knobs: Knobs): Knobs {
+  const storage = { ...knobs.storage, snapshotLogBytes: 300, logTailBytes: 0 }
+  const nodeSettings = knobs.nodeSettings?.map(each => ({ ...each, storage: {} }))
+  return withExtents({ ...knobs, storage, nodeSettings })
 }
 
 /** Changes need time and a majority. So the run is longer, and has fewer faults and operations in a second. */

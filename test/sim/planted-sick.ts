@@ -51,6 +51,6 @@ export const sickBugs: readonly Planted[] = [
         to: 'extent.isLostForGood',
       },
     ],
-    caughtBy: { seeds: '700..1200' },
+    caughtBy: SEEDS,
   },
 ]

@@ -22,6 +22,7 @@ export function unevenReplicas(cluster: Cluster, nodes: readonly NodeId[]): stri
     for (const replica of node.replicas()) {
       const { shard, applied } = replica
       if (replica.commit !== applied) return `n${id} applied ${applied} of ${replica.commit}`
+      if (replica.requests?.isPaused) return `n${id} is paused in shard ${shard}`
       const known = shards.get(shard) ?? { first: replica, node: id, leaders: 0 }
       shards.set(shard, known)
       if (replica.isLeader) known.leaders += 1

@@ -1,4 +1,4 @@
-// Runs a leader's next batch and undoes it, to find the commands that need a lost block. All earlier entries are applied.
+// Runs a leader's next batch and undoes it, to find the commands that need a lost block. Earlier entries are applied.
 //
 // It uses the savepoint of scripts. Nobody hears of its writes, and nothing else runs before they are undone.
 

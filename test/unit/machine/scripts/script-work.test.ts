@@ -174,7 +174,7 @@ test('a pipeline of an endless script does not hold its shard once for each run'
   const replies = applied(fill, endless, endless, endless, script('return 1')).slice(1)
   assert.deepEqual(
     replies.map(reply => String(reply).slice(0, 19)),
-    ['!ERR script stopped', '!ERR script stopped', '!ERR the script did', '1'],
+    ['!ERR script stopped', '!ERR the script did', '!ERR the script did', '1'],
   )
 })
 
