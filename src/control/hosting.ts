@@ -22,6 +22,8 @@ export type HostingPorts = {
   readonly stop: (shard: ShardId) => void
   /** Ends the work on its snapshots. @returns false: a file is being written, ask again */
   readonly forget: (shard: ShardId) => boolean
+  /** Asks for a turn. */
+  readonly schedule: () => void
   /** Calls `done` when all that was queued for the log is durable. */
   readonly afterWrites: (done: () => void) => void
 }
@@ -36,6 +38,8 @@ export class Hosting {
   #matched: SlotMap | null = null
   /** Shards whose replicas have stopped, and what the removal of their logs waits for. */
   readonly #dropping = new Map<ShardId, 'snapshots' | 'writes' | 'record'>()
+  /** Shards whose replicas are to be loaded again, and what that waits for. */
+  readonly #reloading = new Map<ShardId, 'turn' | 'snapshots' | 'writes' | 'nothing'>()
 
   constructor(ports: HostingPorts) {
     this.#ports = ports
@@ -46,14 +50,22 @@ export class Hosting {
     return this.#first !== null
   }
 
+  /** Stops the replica of `shard` at the end of the turn, and starts it from its snapshot and log. */
+  reload(shard: ShardId): void {
+    this.#reloading.set(shard, 'turn')
+    this.#ports.schedule()
+  }
+
   /** Runs at the start, and at the end of every turn. */
   reconcile(): void {
     const map = this.#ports.map()
     this.#followMeta(map)
     if (this.#dropping.size > 0) this.#continueDropping()
+    if (this.#reloading.size > 0) this.#continueReloading()
     if (map === this.#matched) return
     this.#matched = map
-    for (const shard of map.shards.values()) if (!this.#dropping.has(shard.id)) this.#match(shard)
+    for (const shard of map.shards.values())
+      if (!this.#dropping.has(shard.id) && !this.#reloading.has(shard.id)) this.#match(shard)
   }
 
   #followMeta(map: SlotMap): void {
@@ -104,6 +116,27 @@ export class Hosting {
     if (generationOf(id) !== log.generation) log.setGeneration(generationOf(id))
     if (isNew && log.damage !== null) log.setDamaged(null)
     this.#ports.start(shard, id)
+  }
+
+  #continueReloading(): void {
+    const { storage, stop, forget, afterWrites, schedule } = this.#ports
+    for (const [shard, awaited] of this.#reloading) {
+      if (awaited === 'turn') {
+        stop(shard)
+        this.#reloading.set(shard, 'snapshots')
+      } else if (awaited === 'snapshots' && forget(shard)) {
+        this.#reloading.set(shard, 'writes')
+        // Queued votes and acknowledgements still leave, so the next replica must find them in its log.
+        afterWrites(() => {
+          this.#reloading.set(shard, 'nothing')
+          schedule()
+        })
+      } else if (awaited === 'nothing') {
+        storage.find(shard)?.clampCommit()
+        this.#reloading.delete(shard)
+        this.#matched = null
+      }
+    }
   }
 
   #continueDropping(): void {

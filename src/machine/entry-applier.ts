@@ -111,6 +111,8 @@ export class EntryApplier implements TransactionSteps {
   #script: PausedScript | null = null
   /** The command that waits for the disk. It is in `#argv` too. */
   stalled: StalledCommand | null = null
+  /** See `Machine.isBroken`. */
+  brokenBy: Unreadable | null = null
   /** The time that the paused script has taken so far, as the observer has measured it. */
   #scriptMs: Ms = 0
   /** Whether this call of `resume`, or the last one, has run a script or another command that may take as long. */
@@ -166,7 +168,7 @@ export class EntryApplier implements TransactionSteps {
   /** See `Machine.abandon`. */
   abandon(): void {
     this.#script?.abandon()
-    if (this.awaited === null) return
+    if (this.awaited === null && this.brokenBy === null) return
     this.stalled?.abandon()
     this.#script = null
     this.stalled = null
@@ -213,11 +215,17 @@ export class EntryApplier implements TransactionSteps {
 
   /** See `Machine.resume`. */
   resume(most: number, isAlone = false): boolean {
+    if (this.brokenBy !== null) return false
     try {
       return this.#resume(most, isAlone)
     } catch (error) {
-      if (error instanceof Unreadable) this.#keyspace.shared.extents.files?.failed(error.extent)
-      throw error
+      if (!(error instanceof Unreadable)) throw error
+      this.#keyspace.shared.extents.files?.failed(error.extent)
+      if (this.#env.onBroken === null) throw error
+      this.brokenBy = error
+      this.#ownership.exporter?.fail(error.message)
+      this.#env.onBroken(error)
+      return this.#pause()
     }
   }
 
@@ -316,9 +324,14 @@ export class EntryApplier implements TransactionSteps {
     return false
   }
 
-  /** Applies the rest of the current entry. An exception is fatal: callers that only read must not catch it. */
+  /**
+   * Applies the rest of the current entry.
+   *
+   * @throws Unreadable if the machine is broken. Any other exception is fatal: callers must not catch it
+   */
   finish(): void {
-    while (this.#entry !== null) this.#resumeFatally()
+    while (this.#canResume) this.#resumeFatally()
+    if (this.#entry !== null) throw this.brokenBy
   }
 
   /**
@@ -326,15 +339,19 @@ export class EntryApplier implements TransactionSteps {
    * commands is one that clients may see, and the other scripts of the entry could take minutes.
    */
   reachCommand(): void {
-    while (this.#entry !== null && (!this.mustPause || this.#isInStep)) this.#resumeFatally()
+    while (this.#canResume && (!this.mustPause || this.#isInStep)) this.#resumeFatally()
   }
 
   /** Like `reachCommand`, for a reader of figures. Also stops within a script or a transaction that has paused. */
   reachPause(): void {
-    while (this.#entry !== null && this.awaited === null) {
+    while (this.#canResume && this.awaited === null) {
       if (this.mustPause && this.#transaction?.scriptWork !== null) return
       this.#resumeFatally()
     }
+  }
+
+  get #canResume(): boolean {
+    return this.#entry !== null && this.brokenBy === null
   }
 
   /** Whether a script or a transaction has begun and not ended. */

@@ -11,6 +11,8 @@ export interface MachineEnv {
   readonly observer: Observer | null
   /** Handles exceptions of reads in transactions; null: they propagate. */
   readonly faults: Faults | null
+  /** Has the machine replaced once it is broken (`Machine.isBroken`); null: the error propagates. */
+  readonly onBroken: ((cause: Error) => void) | null
   readonly counters: DeliveryCounters | null
   /** Null: nobody keeps what pops take. */
   readonly popListener: { popped(position: number, pop: Pop): void } | null

@@ -34,7 +34,7 @@ import { Ownership, slotHeld, slotMoved } from './moves/ownership.ts'
 import { estimate, type SlotSize, slotChecksum } from './moves/slot-measures.ts'
 import type { Observer } from './observer.ts'
 import { Queries } from './queries.ts'
-import type { Reply } from './replies/reply.ts'
+import { fail, type Reply } from './replies/reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './replies/reply-room.ts'
 import type { PausedScript } from './scripts/paused-script.ts'
 import type { ScriptPorts } from './scripts/ports.ts'
@@ -55,10 +55,12 @@ const SWEEP = moveCommand({ kind: 'sweep' })
 const READ_ATTEMPTS_MAX = 256
 /** The outcome of a read that lacks a block. `tryRead` does not pass it on. */
 const DISCARDED = new Wait([], 0)
+const reloading = fail('TRYAGAIN this replica has met a damaged extent, and is being loaded again')
 
 export class Machine implements MachineEnv, AlarmEnv {
   observer: Observer | null = null
   faults: Faults | null = null
+  onBroken: MachineEnv['onBroken'] = null
   counters: DeliveryCounters | null = null
   popListener: MachineEnv['popListener'] = null
   calendar: Calendar | null = null
@@ -180,8 +182,14 @@ export class Machine implements MachineEnv, AlarmEnv {
     this.observer?.settling(requesters)
   }
 
+  /** Whether a damaged block has stopped a write halfway. Then it applies nothing and answers no query, for good. */
+  get isBroken(): boolean {
+    return this.#applier.brokenBy !== null
+  }
+
   /** Whether applying waits for the disk, or for a repair. */
   get isStalled(): boolean {
+    if (this.isBroken) return true
     const { awaited } = this.#applier
     if (awaited !== null) return !awaited.isReady
     return this.extents.suspects.size > 0 && !this.#applier.isApplying
@@ -284,6 +292,7 @@ export class Machine implements MachineEnv, AlarmEnv {
     database: Database = 0,
   ): Reply | Wait {
     this.#applier.reachCommand()
+    if (this.isBroken) return reloading
     const { readRefusal } = this.load
     if (readRefusal !== null) return readRefusal
     if (room === null) this.#room.begin(this.replyBytesMax())
@@ -302,6 +311,7 @@ export class Machine implements MachineEnv, AlarmEnv {
    */
   evaluate(run: Argv, now: Ms, mayPause = false): Reply | PausedScript {
     this.#applier.reachCommand()
+    if (this.isBroken) return reloading
     const { readRefusal } = this.load
     if (readRefusal !== null) return readRefusal
     const runner = new CommandRunner(this.#ownership, this.#queries)
@@ -443,6 +453,7 @@ export class Machine implements MachineEnv, AlarmEnv {
    * @returns whether a snapshot of the restored state has the same bytes
    */
   reload(): boolean {
+    this.#applier.finish()
     try {
       const chunks: Buffer[] = []
       const before = this.#readSnapshot(chunk => chunks.push(Buffer.from(chunk)))

@@ -67,6 +67,7 @@ export class NodeReplicas {
       start: (shard, id) => this.#start(shard, id),
       stop: shard => this.#stop(shard),
       forget: ports.forget,
+      schedule: () => ports.turn().schedule(),
       afterWrites: done => {
         ports.turn().persist({ write: null, done })
         ports.turn().schedule()
@@ -111,6 +112,11 @@ export class NodeReplicas {
 
   #start(shard: ShardRecord, id: ReplicaId): void {
     const machine = new Machine()
+    machine.onBroken = ({ message }) => {
+      const fields = { shard: shard.id, reason: message }
+      this.#ports.logger.warn(fields, 'a write has stopped halfway: the replica is loaded again')
+      if (this.shards.get(shard.id)?.machine === machine) this.#hosting.reload(shard.id)
+    }
     this.#ports.prepare(machine, shard.id)
     const replica = this.#load(shard.id, id, machine, shard.founders)
     replica.repairState.listed = () => {
@@ -124,8 +130,9 @@ export class NodeReplicas {
   }
 
   #stop(shard: ShardId): void {
-    this.#ports.logger.info({ shard }, 'the replica on this node is dropped')
     const hosted = this.shards.get(shard)
+    if (hosted?.machine.isBroken !== true)
+      this.#ports.logger.info({ shard }, 'the replica on this node is dropped')
     if (hosted === undefined) return
     this.shards.delete(shard)
     this.all.delete(shard)

@@ -136,6 +136,8 @@ export class ExtentStore {
   mark(shard: ShardId, name: string, mark: Mark): void {
     const path = this.#path(shard, name, mark)
     if (this.#marks.has(path)) return
+    // Without it, a replica on a full disk would be loaded again and again.
+    if (mark === 'suspect') this.#marks.add(path)
     try {
       this.#makeDirectory()
       if (!this.#disk.exists(path)) this.#disk.open(path, 'create').close()

@@ -11,7 +11,6 @@ import { Metrics } from '../../src/base/metrics.ts'
 import { EXIT_REMOVED } from '../../src/base/roster.ts'
 import { slotOf } from '../../src/base/slot.ts'
 import type { NodeId } from '../../src/base/types.ts'
-import { Unreadable } from '../../src/machine/stream/extents/extent-table.ts'
 import { type JoinPorts, joinCluster } from '../../src/node/join.ts'
 import type { Node } from '../../src/node/node.ts'
 import type { NodePorts } from '../../src/node/ports.ts'
@@ -345,10 +344,8 @@ export class Cluster implements World {
     const excused = isRemoved
       ? this.map.removed.has(machine.id)
       : (error instanceof Exit && machine.diskTroubled) ||
-        (error instanceof Unreadable && this.extents.mayLack(machine)) ||
         (error.name === 'OperationalError' && this.#isExcused(machine, error as OperationalError))
     if (!excused) throw this.#nameOf(error, machine.id)
-    if (error instanceof Unreadable) this.invariants.counts.add('ended by a damaged extent')
     this.scheduler.tell(machine.id, `ends: ${error.message}`)
     this.#expireDue(machine, false)
     machine.disk.kill()

@@ -170,6 +170,12 @@ export class ExtentInvariants {
     this.#watched.set(machine, watched)
     this.#watchKeeper(host, watched, machine.keeper as ExtentKeeper)
     this.#countRewrites(machine)
+    const { onBroken } = machine
+    machine.onBroken = cause => {
+      // On a sound disk a reload would hide a bug.
+      if (!this.mayLack(host)) throw cause
+      onBroken?.(cause)
+    }
     if (this.mayLack(host)) return watched
     for (const extent of this.#manifestOf(shard, recordedIndex(host.node as Node, shard))) {
       const path = `${EXTENTS_DIR}/${fileOf(shard, extent)}`

@@ -199,6 +199,11 @@ export class Invariants {
   }
 
   #dropped({ replica }: View): void {
+    // It comes back, and has to keep all its promises.
+    if (replica.machine instanceof Machine && replica.machine.isBroken) {
+      this.counts.add('replicas reloaded')
+      return
+    }
     this.members.dropped(replica)
     this.#promise(replica.raft.id, replica.shard).isDropped = true
   }

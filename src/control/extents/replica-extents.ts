@@ -91,10 +91,10 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
         store.remove(shard, name)
   }
 
-  /** The replica has left this node. Its files go when that is durable. */
+  /** The replica is broken, or has left this node. In that case its files go when that is durable. */
   stop(): void {
     this.table.files = null
-    this.#taking?.done(new Error('the replica has left this node'))
+    this.#taking?.done(new Error('the replica has stopped'))
     for (const extent of this.table.known.values()) this.#forget(extent)
   }
 
@@ -386,7 +386,8 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   }
 
   #forget(extent: Extent): void {
-    this.#parts.writer.cancel(extent)
+    // A cancelled write removes its file, which the successor of a broken machine needs.
+    if (!this.machine.isBroken) this.#parts.writer.cancel(extent)
     this.#parts.repairs.cancel(extent)
     this.table.forget(extent)
   }

@@ -21,7 +21,7 @@ export interface ExtentFiles {
   added(extent: Extent): void
   /** `extent` needs a repair. @param isNews false: that was known, and a command waits for it */
   damaged(extent: Extent, isNews: boolean): void
-  /** An entry is applied in part and cannot go on without `extent`. The process is about to end. */
+  /** An entry is applied in part and cannot go on without `extent`. The machine is given up. */
   failed(extent: Extent): void
   /** A hold has ended. */
   released(): void
@@ -69,7 +69,7 @@ export class ExtentTable implements ExtentOwner {
   isInEntry = false
   /** Lists whose files must stay, beside those of the state and its snapshots. */
   readonly holds = new Set<readonly Extent[]>()
-  /** Damaged ones that have ended the process while an entry was applied. None is applied until they are repaired. */
+  /** Damaged ones that have stopped a write halfway. No entry is applied until they are repaired. */
   readonly suspects = new Set<Extent>()
   /** Those that were found damaged, until they are whole again. */
   readonly damaged = new Set<Extent>()

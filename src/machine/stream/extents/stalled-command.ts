@@ -38,9 +38,11 @@ export class StalledCommand extends PausedCommand {
     const fetch = new Fetch(table.cache, steps.isOptional !== true)
     table.attempt(fetch, steps.forecast)
     if (fetch.isLacking || isHeld(table, steps)) return new StalledCommand(table, fetch, steps)
-    const outcome = steps.run()
-    if (!fetch.isEmpty) fetch.release()
-    return outcome
+    try {
+      return steps.run()
+    } finally {
+      if (!fetch.isEmpty) fetch.release()
+    }
   }
 
   get isReady(): boolean {
