@@ -323,6 +323,7 @@ export class Node {
       },
       dropped: shard => {
         this.broker.dropped(shard)
+        this.#marks.dropped(shard)
         this.extents.dropped(shard)
       },
       forget: shard => this.#members.snapshots.forget(shard),

@@ -3,7 +3,7 @@
 
 import type { Metrics } from '../base/metrics.ts'
 import { nodeOf } from '../base/replica-id.ts'
-import type { NodeId } from '../base/types.ts'
+import type { NodeId, Term } from '../base/types.ts'
 import type { ForwardingPeers } from '../broker/forwarding/peers.ts'
 import { membersOf } from '../raft/membership.ts'
 import type { PeerChannel } from '../replica/loop/channels.ts'
@@ -28,6 +28,8 @@ export class NodeReplyMarks implements PeerChannel<ReplyMark> {
   #file: ReplyMarkFile | null = null
   /** Counts the marks that were stored at once. Each replaces those that still wait. */
   #stores = 0
+  /** For a replica that is being loaded again: the newest mark of each term. Null: there is none. */
+  #carried: Map<Term, ReplyMark> | null = null
 
   constructor(ports: Ports, shards: NodeReplicas['shards'], storage: Storage) {
     this.#shards = shards
@@ -44,6 +46,8 @@ export class NodeReplyMarks implements PeerChannel<ReplyMark> {
   restore({ replica }: HostedShard): void {
     const { pops } = replica.requests
     const { dataDir } = this.#storage
+    for (const mark of this.#carried?.values() ?? []) pops?.onMark(mark)
+    this.#carried = null
     if (pops === null) removeReplyMarkFile(this.#ports.disk, dataDir.path)
     if (pops === null || this.#file !== null) return
     this.#file = new ReplyMarkFile(this.#ports, dataDir)
@@ -55,8 +59,19 @@ export class NodeReplyMarks implements PeerChannel<ReplyMark> {
     for (const term of [0, ...found.terms]) pops.onMark({ index, ended, term, coversScripts: true })
   }
 
+  /** Without the mark, the successor of a broken replica would put back pops that were answered. */
+  dropped({ replica, machine }: HostedShard): void {
+    const { pops } = replica.requests
+    if (pops === null || !machine.isBroken) return
+    const { index, ended, terms } = pops.known
+    this.#carried = new Map(
+      [0, ...terms].map(term => [term, { index, ended, term, coversScripts: true }]),
+    )
+  }
+
   /** Gives a peer's mark to the replica of the only shard. */
   receive(_from: NodeId, mark: ReplyMark): void {
+    if (mark.term > 0) this.#carried?.set(mark.term, mark)
     for (const { replica } of this.#shards.values()) replica.requests.pops?.onMark(mark)
     this.#store()
   }

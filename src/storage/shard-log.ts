@@ -206,7 +206,7 @@ export class ShardLog implements LogStorage {
     this.#host.stateChanged(this.shard)
   }
 
-  // What only recovery does.
+  // What only recovery does, and the reload of a replica.
 
   /** Takes the shard's state from a state record. */
   restore(state: StoredShardState): void {

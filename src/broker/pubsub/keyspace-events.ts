@@ -8,6 +8,7 @@
 // A turn keeps a bounded number of events. A subscriber of a later one gets those before, and is then closed.
 
 import type { Database } from '../../base/database.ts'
+import type { Index, ShardId } from '../../base/types.ts'
 import {
   EVENT,
   EVENT_KEYS_BYTES_MAX,
@@ -81,6 +82,8 @@ export class KeyspaceEvents {
   readonly #pubsub: PubSub
   readonly #settings: RuntimeSettings
   readonly #shards = new Set<Shard>()
+  /** The entry at which the last replica of a shard has stopped. A replay must not publish earlier ones again. */
+  readonly #stoppedAt = new Map<ShardId, Index>()
   readonly #atFollowers: boolean
   #otherOf: ((shard: Shard) => KeyListener) | null = null
   flags = 0
@@ -116,14 +119,19 @@ export class KeyspaceEvents {
   }
 
   detach(shard: Shard): void {
+    const { shard: id, applied } = shard.replica
+    this.#stoppedAt.set(id, Math.max(applied, this.#stoppedAt.get(id) ?? 0))
     this.#shards.delete(shard)
   }
 
   /** Collects the events of one shard. */
   #listenerOf(shard: Shard): KeyListener {
     const { channels, patterns } = this.#pubsub.subscriptions
+    const from = this.#stoppedAt.size > 0 ? this.#stoppedAt.get(shard.replica.shard) : undefined
     const hasSubscribers = () =>
-      (channels.size > 0 || patterns.size > 0) && (this.#atFollowers || shard.replica.isLeader)
+      (channels.size > 0 || patterns.size > 0) &&
+      (this.#atFollowers || shard.replica.isLeader) &&
+      (from === undefined || shard.replica.applied >= from)
     return {
       classes: this.flags,
       onEvent: (event, key, database) => {
