@@ -29,7 +29,9 @@ const SUITES = {
     minutes: 5,
   },
   integration: { files: within('integration'), jobs: 3 },
-  chaos: { files: within('chaos'), jobs: 3 },
+  chaos: { files: ['test/chaos/**/!(soak).test.ts'], jobs: 3 },
+  // Its limit on the time of a write needs CPU time that other clusters would take.
+  soak: { files: ['test/chaos/soak.test.ts'] },
   compose: { files: within('compose'), jobs: 2 },
   package: { files: within('package'), jobs: 2 },
   console: { files: within('console'), jobs: 3 },
