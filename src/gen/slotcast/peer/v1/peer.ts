@@ -562,7 +562,7 @@ export interface NodeStatus {
   replicas: ReplicaStatus[];
   /** The memory limit for data; 0 if there is none. */
   memoryBytesMax: bigint;
-  /** What an operator must mend on this node. */
+  /** What an operator must fix on this node. */
   problems: NodeProblem[];
   /** The shards in which the node lacks a block of an extent that another replica may have. */
   unrepaired: number[];
