@@ -9,8 +9,12 @@ for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => (isStoppi
 
 while (!isStopping) {
   const invoice = randomUUID()
-  await invoices.add({ invoice })
-  console.log(`added ${invoice}`)
+  try {
+    await invoices.add({ invoice })
+    console.log(`added ${invoice}`)
+  } catch (error) {
+    console.error(`${invoice} may not have been queued: ${error}`)
+  }
   await sleep(500)
 }
 await client.close()

@@ -15,6 +15,8 @@ export const CURES = {
   slow: 'Check its disk and the load on its machine, or replace the node (docs/recovery.md)',
   extents:
     'Check its disk, and start the nodes that are down. See "Damaged entries of a stream" in docs/recovery.md',
+  applying:
+    'Wait for it: it is replaying its log, or running a long script, which cluster.limits.script_work_max ends (docs/scripts.md)',
   resolver: 'Check its name servers, or give the nodes IP addresses',
 } as const
 

@@ -27,12 +27,19 @@ export class SlowApplyLogger {
   readonly #logger: Pick<Logger, 'info'>
   readonly #replicas: Replicas
   readonly #lags = new Map<ShardId, Lag>()
+  /** When an entry was last seen that had been committed at the sample before, and was not applied. */
+  #behindAt: Ms = Number.NEGATIVE_INFINITY
   #sampledAt: Ms = Number.NEGATIVE_INFINITY
 
   constructor(clock: Pick<Clock, 'monotonic'>, logger: Pick<Logger, 'info'>, replicas: Replicas) {
     this.#clock = clock
     this.#logger = logger
     this.#replicas = replicas
+  }
+
+  /** Whether a shard has lately been a second or more behind. It takes two samples to see that again. */
+  get isBehind(): boolean {
+    return this.#sampledAt - this.#behindAt < 3 * SAMPLE_EVERY_MS
   }
 
   /** One sentence for each shard that is behind now. */
@@ -51,6 +58,7 @@ export class SlowApplyLogger {
       // `applied` includes the entry that is being applied.
       const done = isApplying ? applied - 1 : applied
       const lag = this.#lags.get(shard)
+      if (lag !== undefined && done < lag.target) this.#behindAt = now
       if (lag === undefined || done >= lag.target) {
         if (done >= commit) this.#lags.delete(shard)
         else this.#lags.set(shard, { target: commit, since: now, reportedAt: null })

@@ -97,6 +97,7 @@ export class Node {
   readonly #smallNodes: SmallNodes
   readonly #sentinelPorts: SentinelPorts
   readonly #health: Health
+  readonly #slowApplies: SlowApplyLogger
   readonly #marks: NodeReplyMarks
   readonly #parts: NodeParts
   #stopping = false
@@ -126,11 +127,11 @@ export class Node {
     this.leaders = this.#makeKnownLeaders()
     this.#conditions = this.#makeConditions(ports)
     this.turn = this.#makeTurn()
-    const slowApplies = new SlowApplyLogger(clock, logger, this.#replicas.all)
+    this.#slowApplies = new SlowApplyLogger(clock, logger, this.#replicas.all)
     const settings = settingsOf(config, ports.process, level => ports.setLogLevel?.(level))
     this.extents = this.#makeExtents(settings)
     addExtentMetrics(ports.metrics, this.extents)
-    this.#health = this.#makeHealth(slowApplies)
+    this.#health = this.#makeHealth(this.#slowApplies)
     this.#members = this.#joinMembers(this.#makeStatus(settings))
 
     // What serves clients.
@@ -169,7 +170,7 @@ export class Node {
     // Joins the parts with the turn, and starts the replicas that the stored map places here.
     this.leaders.onChange(() => this.broker.topologyChanged())
     this.leaders.onChange(() => this.moves.leadersChanged())
-    this.#parts = this.#listParts(slowApplies)
+    this.#parts = this.#listParts(this.#slowApplies)
     this.turn.useChannels(peerChannels(this.#parts))
     this.#replicas.reconcile()
     this.#reconciler.reconcile()
@@ -378,6 +379,7 @@ export class Node {
     const signs = {
       writing: () => storage.writing,
       written: () => storage.written,
+      behind: () => this.#slowApplies.isBehind,
       diskFull: () => storage.full,
       shut: () => this.#health.isShut || this.extents.obstacle !== null,
     }
@@ -472,6 +474,7 @@ export class Node {
       warnings: {
         'small-memory': () => this.#smallNodes.warnings,
         slow: () => this.#conditions.slowness,
+        applying: () => this.#slowApplies.sentences,
         extents: () => [this.extents.obstacle ?? [], this.extents.warnings].flat(),
         resolver: () => this.#network?.warnings ?? [],
       },

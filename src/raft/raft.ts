@@ -375,6 +375,11 @@ export class Raft {
     core.leader = NO_NODE
   }
 
+  /** For leaders: becomes a follower in the same term, as after a failed quorum check. */
+  stepDown(): void {
+    if (this.#core.role === 'leader') this.#core.becomeFollower(this.#core.term, NO_NODE)
+  }
+
   /** Only for tests that must know when an election starts. Lasts until the next change of term or role. */
   setRandomizedElectionTimeout(ticks: number): void {
     this.#core.electionTimeout = ticks

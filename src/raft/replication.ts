@@ -139,7 +139,9 @@ export function handleSnapshotStatus(peer: Progress, ok: boolean): void {
 export function resumeMember(core: Core, peer: Progress, withSnapshot: boolean): void {
   peer.suspended = false
   const isHeard = peer.recentActive || peer.wasActive
-  if (withSnapshot && isHeard && typeof core.log.snapshot() !== 'string') sendSnapshot(core, peer)
+  if (!withSnapshot || !isHeard) return
+  const snapshot = core.log.snapshot()
+  if (typeof snapshot !== 'string' && snapshot.index > peer.match) sendSnapshot(core, peer)
 }
 
 /** Tells the target of a leadership transfer to campaign now. */

@@ -29,6 +29,8 @@ export type Signs = {
   /** Number of the last write that has ended. */
   readonly written: () => number
   readonly diskFull: () => boolean
+  /** Committed entries wait to be applied. As a leader it would make clients wait for them. */
+  readonly behind?: () => boolean
   /** This node refuses all clients on other machines. */
   readonly shut: () => boolean
 }
@@ -210,7 +212,8 @@ export class Conditions {
     if (this.#shut > half) return 'shut'
     if (this.#stuckShare > 1 / 2) return 'stuck'
     if (this.#lost > half || this.#wasJustAcute('slow')) return 'slow'
-    return this.#wasJustAcute('disk-full') ? 'disk-full' : this.#own
+    if (this.#wasJustAcute('disk-full')) return 'disk-full'
+    return this.#own === 'fit' && this.#signs.behind?.() === true ? 'recovering' : this.#own
   }
 
   /** The time of the write in flight, or of the last one, as a part of what makes a node stuck. */

@@ -252,6 +252,12 @@ export class Replica<R> {
     this.#host.schedule()
   }
 
+  /** Stops leading without a successor, so that the others elect one. */
+  stepDown(): void {
+    this.raft.stepDown()
+    this.#host.schedule()
+  }
+
   /**
    * Hands `command` to another node, the leader, which proposes it. It may be lost, and nobody is told its outcome. It
    * may also be committed twice, so it has to be one that takes effect once (raft.md 3.9).

@@ -17,7 +17,7 @@ import type { Index, NodeId, ShardId } from '../../src/base/types.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import type { Extent } from '../../src/machine/stream/extents/extent.ts'
 import { flawsOf } from '../../src/machine/stream/extents/extent-file.ts'
-import type { Node } from '../../src/node/node.ts'
+import { Node } from '../../src/node/node.ts'
 import type { FakeDisk } from './fake-disk.ts'
 import { fail, InvariantFailure } from './findings.ts'
 import type { Invariants } from './invariants.ts'
@@ -142,7 +142,8 @@ export class ExtentInvariants {
   /** What does not hold yet on a node at rest that has taken its snapshots, or null. */
   leftover(host: SimNode): string | null {
     const { id, node, disk } = host
-    if (node?.extents === undefined) return null
+    // The machines of an earlier build are of another class.
+    if (!(node instanceof Node)) return null
     const { cache, writer } = node.extents
     if (cache.pinnedBytes + writer.bytes > 0)
       return `nothing-held: n${id} has ${cache.pinnedBytes} bytes pinned, ${writer.bytes} unwritten`

@@ -4,7 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeId } from '../../src/base/types.ts'
 import type { Client } from './client.ts'
-import { KEY, Scenario } from './scenario.ts'
+import { RedisClient } from './redis-client.ts'
+import { KEY, PLAIN_KNOBS, Scenario } from './scenario.ts'
 
 const NEVER = 1e9
 
@@ -78,6 +79,46 @@ for (const count of [1, 2]) {
     })
   }
 }
+
+test('a hung leader steps down if no follower can get its last entries', () => {
+  const storage = { ...PLAIN_KNOBS.storage, cacheBytes: 0 }
+  const scenario = new Scenario('hung and ahead', { storage })
+  const { network } = scenario.cluster
+  const client = scenario.client()
+  const leader = scenario.leader()
+  network.partition([leader], scenario.followers())
+  scenario.addLater(client)
+  scenario.pass(100)
+  slow(scenario, leader, NEVER)
+  scenario.addLater(client)
+  scenario.pass(100)
+  network.heal()
+  scenario.pass(8_000)
+  assert.notEqual(scenario.leader(), leader)
+  assert.ok(addAll(scenario, scenario.client(), 3) < 100)
+})
+
+test('a node that returns gets its shard back only when it has applied its log', () => {
+  const scenario = new Scenario('slow replay')
+  const { cluster } = scenario
+  const home = scenario.leader()
+  scenario.pass(2_000)
+  cluster.crash(home, 'kill')
+  addAll(scenario, scenario.client(), 5)
+  cluster.start(home)
+  const replica = () => [...cluster.machine(home).node.replicas()].find(({ shard }) => shard === 1)
+  scenario.until('it has its replica', () => replica() !== undefined)
+  const { machine } = replica()
+  let isStalled = true
+  Object.defineProperty(machine, 'isStalled', { get: () => isStalled })
+  scenario.pass(10_000)
+  assert.notEqual(scenario.leader(), home)
+  const health = new RedisClient(scenario, scenario.leader()).ask('SLOTCAST HEALTH')
+  assert.match(JSON.stringify(health), /shard 1 applies entry.*script_work_max/)
+  isStalled = false
+  scenario.until('it leads again', () => scenario.leader() === home, 10_000)
+  scenario.finish()
+})
 
 test('a hung leader hands over to followers that are slow', () => {
   const scenario = new Scenario('hung among slow')

@@ -82,6 +82,9 @@ export class SickNodes {
 
   #expectWrites(why: string, keepSick: () => void): void {
     const { scheduler } = this.#cluster
+    const logEnds = new Map<ShardId, number>()
+    for (const { shard, raft } of this.#replicas())
+      logEnds.set(shard, Math.max(logEnds.get(shard) ?? 0, raft.lastIndex))
     const noticedAt = scheduler.now + NOTICED_WITHIN
     /** When the open write to each shard began. */
     const open = new Map<ShardId, { since: Us; client: Client }>()
@@ -105,11 +108,27 @@ export class SickNodes {
       keepSick()
       scheduler.runUntil(scheduler.now + SECOND / 10)
       for (const [shard, { since, client }] of open)
-        if (scheduler.now - since > WRITE_WITHIN)
+        if (scheduler.now - since <= WRITE_WITHIN) continue
+        else if (this.#awaitsOnlyCopy(shard, logEnds.get(shard) ?? 0)) open.delete(shard)
+        else
           throw new Error(
             `no liveness: shard ${shard} takes no write for ${WRITE_WITHIN / SECOND} s while ${why}; answers: ${[...client.errors].join(' ')}`,
           )
     }
+  }
+
+  #replicas(but: NodeId = 0) {
+    return this.#cluster.machines.flatMap(({ id, node }) =>
+      id === but ? [] : [...(node?.replicas() ?? [])],
+    )
+  }
+
+  /** Whether an entry from before the sickness needs a block that only the sick node has. No replica can fail it. */
+  #awaitsOnlyCopy(shard: ShardId, logEnd: number): boolean {
+    const others = this.#replicas(this.#last).filter(each => each.shard === shard)
+    const awaits = others.every(({ machine, applied }) => machine.lostExtent && applied <= logEnd)
+    if (awaits) this.#cluster.invariants.counts.add('stopped for the only sound copy')
+    return awaits
   }
 
   #prober(): Client {

@@ -19,6 +19,7 @@ export function unevenReplicas(cluster: Cluster, nodes: readonly NodeId[]): stri
     const { node, isReady } = cluster.machine(id)
     if (node === null) return `n${id} is down`
     if (!isReady) return `n${id}: ${node.ready() ?? node.awaited()}`
+    if (node.extents?.unrepaired > 0) return `n${id} waits for the repair of an extent`
     for (const replica of node.replicas()) {
       const { shard, applied } = replica
       if (replica.commit !== applied) return `n${id} applied ${applied} of ${replica.commit}`

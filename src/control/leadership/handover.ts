@@ -36,6 +36,7 @@ export interface Leading {
     }
   }
   transferLeader(to: NodeId, reason: HandoverReason): void
+  stepDown(): void
 }
 
 export type HandoverPorts = {
@@ -98,7 +99,9 @@ export class Handover {
           : Math.min(tried.pause * 2, transferTimeoutMs * PAUSE_MAX)
       this.#tried.set(replica.shard, { successor, at: now, pause })
       shards.push(replica.shard)
-      replica.transferLeader(successor, 'unfit')
+      // The successor may lack entries that only this node's disk has.
+      if (conditions.own === 'stuck' && tried !== undefined) replica.stepDown()
+      else replica.transferLeader(successor, 'unfit')
     }
     if (shards.length === 0) return
     const fields = { condition: conditions.own, shards: shards.join() }

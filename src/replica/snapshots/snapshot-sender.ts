@@ -83,6 +83,8 @@ export class SnapshotSender {
   readonly #transfers: Transfer[] = []
   /** By shard and receiver. `until` is monotonic. */
   readonly #pauses = new Map<string, { readonly ms: Ms; readonly until: Ms }>()
+  /** The last copy of each shard. Its receiver asks for the entries after it a moment later. */
+  readonly #justSent = new Map<ShardId, { readonly index: Index; readonly until: Ms }>()
   /** Bytes that copies may send as of `#creditAt`. Negative after a chunk that was larger. */
   #credit = 0
   #creditAt: Ms = 0
@@ -133,7 +135,9 @@ export class SnapshotSender {
 
   /** The lowest index of a snapshot of `shard` that is being sent. The receiver will need the log after it. */
   neededFrom(shard: ShardId): Index {
-    let index = Number.MAX_SAFE_INTEGER
+    const sent = this.#justSent.get(shard)
+    const isRecent = sent !== undefined && this.#ports.clock.monotonic() < sent.until
+    let index = isRecent ? sent.index : Number.MAX_SAFE_INTEGER
     for (const transfer of this.#transfers)
       if (transfer.shard === shard) index = Math.min(index, transfer.meta.index)
     return index
@@ -297,6 +301,9 @@ export class SnapshotSender {
   }
 
   #end(transfer: Transfer, ok: boolean): void {
+    const until = this.#ports.clock.monotonic() + RESEND_MS
+    if (ok && transfer.isCopy)
+      this.#justSent.set(transfer.shard, { index: transfer.meta.index, until })
     if (ok) this.#pauses.delete(`${transfer.shard}/${transfer.to}`)
     this.#close(transfer)
     this.#ports.report(transfer.shard, transfer.message.to, ok)
