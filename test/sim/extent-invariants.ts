@@ -139,8 +139,12 @@ export class ExtentInvariants {
       throw new InvariantFailure(`foreseen: ${unforeseen} of ${all} pieces were read at once`)
   }
 
-  /** What does not hold yet on a node at rest that has taken its snapshots, or null. */
-  leftover(host: SimNode): string | null {
+  /**
+   * What does not hold yet on a node at rest that has taken its snapshots, or null.
+   *
+   * @param among only these paths count as left over
+   */
+  leftover(host: SimNode, among?: ReadonlySet<string>): string | null {
     const { id, node, disk } = host
     // The machines of an earlier build are of another class.
     if (!(node instanceof Node)) return null
@@ -159,6 +163,7 @@ export class ExtentInvariants {
         if (!files.delete(fileOf(shard, extent)) && !this.#mayMiss(id))
           return `swept: n${id} lacks ${fileOf(shard, extent)}`
     }
+    for (const file of files) if (among?.has(`${EXTENTS_DIR}/${file}`) === false) files.delete(file)
     return files.size === 0 ? null : `swept: n${id} keeps ${[...files].slice(0, 4)}`
   }
 

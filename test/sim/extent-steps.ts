@@ -29,8 +29,11 @@ export function expectSwept(cluster: Cluster, nodes: readonly NodeId[]): void {
   const { scheduler, extents } = cluster
   const hosts = nodes.map(id => cluster.machine(id))
   if (!hosts.some(({ disk }) => disk.hasDirectory(EXTENTS_DIR))) return
+  const old = new Set(hosts.flatMap(({ disk }) => disk.paths()))
   for (let round = 0; ; round += 1) {
-    const left = hosts.map(host => extents.leftover(host)).find(each => each !== null)
+    // A stream that never rests always has some new files that wait for the next snapshot.
+    const among = round === ROUNDS_MAX ? old : undefined
+    const left = hosts.map(host => extents.leftover(host, among)).find(each => each !== null)
     if (left === undefined) return
     if (round === ROUNDS_MAX) throw new Error(left)
     for (const { id, up } of hosts) {
