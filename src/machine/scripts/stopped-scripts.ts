@@ -3,7 +3,7 @@
 // For a while a call that was stopped is refused, and other calls of its script get less work. This is replicated
 // state, because retries are in the log before the first run has ended. In a snapshot each script is a frame:
 //
-//   STOPPED  SHA-1 or word of a function, varint end of the while, its length, limit of work, limit of memory,
+//   STOPPED  SHA-1 or word of a function, varint end of the refusal, its length, limit of work, limit of memory,
 //            u32 checksum of each call that was stopped
 
 import type { Argv } from '../../base/argv.ts'
@@ -16,7 +16,7 @@ import { type ErrorReply, fail } from '../replies/reply.ts'
 import { limitsOf, WORD } from './script-run.ts'
 
 export const STOPPED_FRAME = 19
-/** The while begins with the run, so it is this much longer than a slow machine takes for the run's work. */
+/** The refusal begins with the run, so it is this much longer than a slow machine takes for the run's work. */
 const REFUSED_MS: Ms = 60_000
 const SLOW_WORK_PER_MS = 250_000
 /** It doubles up to this if the script is stopped again soon after. */
