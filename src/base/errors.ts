@@ -388,3 +388,8 @@ export class OperationalError extends Error {
     return retry === 'later' || retry === 'elsewhere'
   }
 }
+
+/** Ends a command with exit code 10. Its message may have several lines. */
+export class Refused extends Error {
+  override readonly name = 'Refused'
+}

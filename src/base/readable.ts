@@ -79,3 +79,26 @@ export function spellAge(ms: number): string {
   const [unit, size] = AGE_UNITS.find(([, , fromMs]) => ms >= fromMs) ?? ['ms', 1]
   return `${Math.max(0, Math.floor(ms / size))} ${unit}`
 }
+
+const KEY_CHARACTERS_MAX = 100
+const BYTE_UNITS = ['KiB', 'MiB', 'GiB', 'TiB']
+
+export function spellKey(key: Uint8Array): string {
+  return spellName(key, KEY_CHARACTERS_MAX)
+}
+
+/** `1 key`, `2,000 keys`. */
+export function counted(count: number, one: string, many = `${one}s`): string {
+  return `${grouped(count)} ${count === 1 ? one : many}`
+}
+
+export function grouped(count: number): string {
+  return `${count}`.replace(/\B(?=(\d{3})+$)/g, ',')
+}
+
+/** `12 bytes`, `40.5 MiB`. */
+export function spellBytes(bytes: number): string {
+  if (bytes < 1024) return counted(bytes, 'byte')
+  const power = Math.min(BYTE_UNITS.length, Math.floor(Math.log2(bytes) / 10))
+  return `${Number((bytes / 1024 ** power).toFixed(1))} ${BYTE_UNITS[power - 1]}`
+}

@@ -2,9 +2,9 @@
 
 import { DATABASE_COUNT } from '../base/database.ts'
 import { limits } from '../base/limits.ts'
+import { counted, spellBytes, spellKey } from '../base/readable.ts'
 import type { Ms } from '../base/types.ts'
 import { bytesToDisk } from '../machine/stream/extents/resident.ts'
-import { counted, spellBytes, spellKey } from './refused.ts'
 import type { Selection } from './selection.ts'
 
 /** Keys that are named for each refusal. */

@@ -1,8 +1,8 @@
 // Checks the libraries of functions of a source. Each primary of a cluster has its own copy, and Slotcast has one.
 
+import { spellBytes, spellKey } from '../base/readable.ts'
 import { LIBRARIES_BYTES_MAX, LIBRARIES_MAX } from '../topology/library-table.ts'
 import type { Inventory } from './inventory.ts'
-import { spellBytes, spellKey } from './refused.ts'
 
 const FIRST_LINE = /^#!(?<engine>\S*)(?:.*?\sname=["']?(?<name>\w+))?/
 const FIRST_LINE_BYTES_MAX = 4096

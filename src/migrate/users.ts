@@ -1,12 +1,11 @@
 // Copies the users of a source, with the hashes of their passwords.
 
 import { readFileSync } from 'node:fs'
-import { OperationalError } from '../base/errors.ts'
+import { OperationalError, Refused } from '../base/errors.ts'
 import { escapeHidden } from '../base/readable.ts'
 import { decodeText } from '../base/text-encoding.ts'
 import { ReplyError } from '../client/errors.ts'
 import type { Executor } from '../client/executor.ts'
-import { Refused } from './refused.ts'
 
 export type User = { readonly name: string; readonly rules: readonly string[] }
 

@@ -2,6 +2,7 @@
 
 import { getOrMake } from '../../base/get-or-make.ts'
 import { limits } from '../../base/limits.ts'
+import { spellKey } from '../../base/readable.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import { type Ranges, slotsIn } from '../../base/slot-ownership.ts'
 import type { Ms, Slot } from '../../base/types.ts'
@@ -12,7 +13,6 @@ import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
 import { bytesToDisk } from '../../machine/stream/extents/resident.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { HALF_MAX } from '../../machine/stream/stream-id.ts'
-import { spellKey } from '../../migrate/refused.ts'
 import { foreseeMerge } from './merge-check.ts'
 import type { Placed, Target } from './placement.ts'
 

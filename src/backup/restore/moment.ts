@@ -1,9 +1,9 @@
 // Chooses the points that a restore needs, and where the replay of each shard stops.
 
 import { isoTime } from '../../base/clock.ts'
+import { Refused } from '../../base/errors.ts'
 import { payloadCount, payloadNow } from '../../base/payload.ts'
 import type { Ms, ShardId } from '../../base/types.ts'
-import { Refused } from '../../migrate/refused.ts'
 import { entriesIn } from '../../replica/backups/log-bytes.ts'
 import { type Catalog, Damage, type Extent } from '../store/catalog.ts'
 import type { Point } from '../store/format.ts'

@@ -2,10 +2,10 @@
 
 import type { Database } from '../../base/database.ts'
 import type { Executor } from '../../client/executor.ts'
+import { ask } from '../../load/target.ts'
 import type { IfExists } from '../../machine/load/frames.ts'
 import { companionOf } from '../../machine/stream/delivery/companions.ts'
 import { Stream } from '../../machine/stream/stream.ts'
-import { ask } from '../../migrate/load/target.ts'
 import { inOrder } from '../store/in-order.ts'
 import type { PastKey } from './past-keys.ts'
 

@@ -1,10 +1,10 @@
 // Gives the target of a restore the users of the backup.
 
+import { Refused } from '../../base/errors.ts'
 import { escapeHidden } from '../../base/readable.ts'
 import { NO_QUOTAS, withStored } from '../../broker/acl/quotas.ts'
 import { ReplyError } from '../../client/errors.ts'
 import type { Executor } from '../../client/executor.ts'
-import { Refused } from '../../migrate/refused.ts'
 import type { UserRow } from '../../topology/user-table.ts'
 
 /**

@@ -2,9 +2,9 @@
 
 import { createHash } from 'node:crypto'
 import { isoTime } from '../../base/clock.ts'
+import { Refused } from '../../base/errors.ts'
 import { LEVELS, versionsText } from '../../base/level.ts'
 import type { Ms, ShardId } from '../../base/types.ts'
-import { Refused } from '../../migrate/refused.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
 import {
   type Base,

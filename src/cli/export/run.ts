@@ -1,10 +1,10 @@
 // Runs `slotcast export`, and prints its outcome.
 
 import type { Command } from 'commander'
-import { OperationalError } from '../../base/errors.ts'
+import { OperationalError, Refused } from '../../base/errors.ts'
+import { counted } from '../../base/readable.ts'
 import type { Loss } from '../../machine/export/losses.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
-import { counted, Refused } from '../../migrate/refused.ts'
 import { parseRanges } from '../../topology/parse-ranges.ts'
 import { type MomentFlags, wantedOf } from '../backup/moment-flags.ts'
 import { type StoreFlags, withCatalog, workDirOf } from '../backup/store-flags.ts'

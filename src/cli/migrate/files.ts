@@ -1,6 +1,7 @@
 // `slotcast migrate check` and `import`.
 
 import type { Command } from 'commander'
+import { counted } from '../../base/readable.ts'
 import type { Client } from '../../client/client.ts'
 import { pathOfFlag } from '../../config/command-line.ts'
 import {
@@ -14,16 +15,15 @@ import { readScripts } from '../../migrate/import/scripts.ts'
 import { surveyFiles } from '../../migrate/import/survey.ts'
 import type { Inventory } from '../../migrate/inventory.ts'
 import { RdbFile } from '../../migrate/rdb/file.ts'
-import { counted } from '../../migrate/refused.ts'
 import { Selection, type SelectionFlags } from '../../migrate/selection.ts'
 import { copyUsers, readUsers } from '../../migrate/users.ts'
 import { refuse, show } from '../ctl/output/output.ts'
 import { DEFAULT_ADDRESS, targetOf } from '../ctl/target.ts'
+import { connectTarget } from '../load-target.ts'
+import type { Progress } from '../progress.ts'
+import { EXIT_REFUSED, onSignals, run } from '../run.ts'
 import { inventoryJson, inventoryText } from './print.ts'
-import type { Progress } from './progress.ts'
-import { EXIT_REFUSED, onSignals, run } from './run.ts'
 import { type SourceFlags, sourceOf } from './source-flags.ts'
-import { connectTarget } from './target.ts'
 
 type Flags = SelectionFlags &
   Partial<SourceFlags> & {

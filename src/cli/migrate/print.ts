@@ -1,7 +1,7 @@
 // What `check` and `import` have found, as text and as JSON.
 
+import { counted, grouped, spellBytes } from '../../base/readable.ts'
 import { type Inventory, spellRefusals } from '../../migrate/inventory.ts'
-import { counted, grouped, spellBytes } from '../../migrate/refused.ts'
 import { columns } from '../ctl/output/columns.ts'
 
 export function inventoryJson(inventory: Inventory): object {

@@ -4,10 +4,10 @@
 // which it is asked for, the source stays paused, and another run finishes the rest.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { Refused } from '../../base/errors.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
-import { spellAge } from '../../base/readable.ts'
+import { spellAge, spellKey } from '../../base/readable.ts'
 import type { OnProgress } from '../import/survey.ts'
-import { Refused, spellKey } from '../refused.ts'
 import type { Primary } from '../source/source.ts'
 import { compareKeys, type Differences, sourceKeys } from '../verify/compare-keys.ts'
 import type { Drift } from '../verify/compare-stream.ts'

@@ -1,9 +1,8 @@
 // What follows from the decision of a cut-over. Any process can do it, also without a follower.
 
-import { OperationalError } from '../../base/errors.ts'
+import { OperationalError, Refused } from '../../base/errors.ts'
 import type { Executor } from '../../client/executor.ts'
-import { askLoad, endLoad } from '../load/target.ts'
-import { Refused } from '../refused.ts'
+import { askLoad, endLoad } from '../../load/target.ts'
 import type { Source } from '../source/source.ts'
 import { verifiedFile } from '../verify/watch.ts'
 import { mayHaveWritten, noteLoss } from './loss.ts'

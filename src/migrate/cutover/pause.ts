@@ -5,10 +5,9 @@
 
 import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { OperationalError } from '../../base/errors.ts'
+import { OperationalError, Refused } from '../../base/errors.ts'
 import { escapeHidden } from '../../base/readable.ts'
 import { lockDirectory } from '../../system/directory-lock.ts'
-import { Refused } from '../refused.ts'
 import { itemsOf, ReplyError } from '../source/reply-parser.ts'
 import type { RespClient } from '../source/resp-client.ts'
 import type { Primary, Source } from '../source/source.ts'

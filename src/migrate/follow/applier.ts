@@ -1,12 +1,13 @@
 // Brings one history of a primary into the load: first its RDB, then its stream.
 
+import { Refused } from '../../base/errors.ts'
+import { counted } from '../../base/readable.ts'
 import { slotOf } from '../../base/slot.ts'
+import type { Load, Mark } from '../../load/load.ts'
+import { ask, LoadError } from '../../load/target.ts'
 import { loadFile } from '../import/load-file.ts'
 import { Inventory, spellRefusals } from '../inventory.ts'
-import type { Load, Mark } from '../load/load.ts'
-import { ask, LoadError } from '../load/target.ts'
 import { RdbFile } from '../rdb/file.ts'
-import { counted, Refused } from '../refused.ts'
 import type { Selection } from '../selection.ts'
 import type { ChangedKeys } from './changed-keys.ts'
 import { refuseIfEmptied } from './emptied-source.ts'

@@ -1,11 +1,12 @@
 // Keeps a new copy from wiping the target when the source has lost its keys: the target may hold the only copy.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { Refused } from '../../base/errors.ts'
+import { counted } from '../../base/readable.ts'
+import { inspectTarget, type Load } from '../../load/load.ts'
 import { TURN_BYTES } from '../import/load-file.ts'
-import { inspectTarget, type Load } from '../load/load.ts'
 import type { RdbFile } from '../rdb/file.ts'
 import { RdbScanner } from '../rdb/scanner.ts'
-import { counted, Refused } from '../refused.ts'
 import type { FollowedPrimary } from './followed-primary.ts'
 import type { History } from './history.ts'
 

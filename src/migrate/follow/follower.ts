@@ -3,13 +3,13 @@
 // Connections only fill spools. One loop takes from them, so that a copy and the writes of other primaries never mix.
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
-import { OperationalError } from '../../base/errors.ts'
+import { OperationalError, Refused } from '../../base/errors.ts'
+import { spellKey } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
+import { type Load, LoadError } from '../../load/load.ts'
+import { askLoad } from '../../load/target.ts'
 import { mayHaveWritten } from '../cutover/loss.ts'
 import type { Pause } from '../cutover/pause.ts'
-import { type Load, LoadError } from '../load/load.ts'
-import { askLoad } from '../load/target.ts'
-import { Refused, spellKey } from '../refused.ts'
 import { ReplyError } from '../source/reply-parser.ts'
 import type { Source } from '../source/source.ts'
 import { Applier, type ApplierPorts } from './applier.ts'

@@ -1,7 +1,7 @@
 // One connection to a primary as its replica: the handshake, and then the RDB and the stream into a history.
 
 import type { Socket } from 'node:net'
-import { OperationalError } from '../../base/errors.ts'
+import { OperationalError, Refused } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import { escapeHidden } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
@@ -12,7 +12,6 @@ import {
   REPLICATION_OFFSET_FIELD,
 } from '../../broker/redis-words.ts'
 import type { Position } from '../../machine/load/frames.ts'
-import { Refused } from '../refused.ts'
 import { ReplyError } from '../source/reply-parser.ts'
 import { asOperational, type Source } from '../source/source.ts'
 import type { History } from './history.ts'

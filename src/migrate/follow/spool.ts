@@ -6,7 +6,7 @@
 import { closeSync, mkdirSync, openSync, readSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { OperationalError } from '../../base/errors.ts'
-import { spellBytes } from '../refused.ts'
+import { spellBytes } from '../../base/readable.ts'
 
 const FOLDER = 'spool'
 /** The stream's files are removed as they are read, in steps of about this size. */

@@ -4,16 +4,16 @@
 
 import { Argv } from '../../base/argv.ts'
 import { DATABASE_COUNT } from '../../base/database.ts'
+import { Refused } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import { fitsEntry } from '../../base/multibulk.ts'
-import { spellName } from '../../base/readable.ts'
+import { spellBytes, spellKey, spellName } from '../../base/readable.ts'
 import { slotOf } from '../../base/slot.ts'
 import type { Ms, Slot } from '../../base/types.ts'
 import { type CommandSpec, isError } from '../../machine/command.ts'
 import { keysOf } from '../../machine/keys-of.ts'
 import { parseWrite, writeSpecOf } from '../../machine/load/put.ts'
 import { commandTooLarge, keyTooLong } from '../../machine/replies/refusals.ts'
-import { Refused, spellBytes, spellKey } from '../refused.ts'
 import type { Selection } from '../selection.ts'
 import { rewritten, wordsOf } from './rewrites.ts'
 

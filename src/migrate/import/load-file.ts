@@ -1,8 +1,8 @@
 // Gives the keys, functions and scripts of an RDB file to a load, or to a trial of one.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { Load } from '../../load/load.ts'
 import type { Inventory } from '../inventory.ts'
-import type { Load } from '../load/load.ts'
 import type { RdbFile } from '../rdb/file.ts'
 import { type RdbItem, type RdbKey, RdbScanner } from '../rdb/scanner.ts'
 

@@ -6,11 +6,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { DATABASE_COUNT } from '../../base/database.ts'
 import { hash128, hashWords } from '../../base/hash128.ts'
+import { spellKey } from '../../base/readable.ts'
 import { SLOT_COUNT, slotOf } from '../../base/slot.ts'
 import type { Inventory } from '../inventory.ts'
 import type { RdbFile } from '../rdb/file.ts'
 import { RdbScanner } from '../rdb/scanner.ts'
-import { spellKey } from '../refused.ts'
 import { TURN_BYTES } from './load-file.ts'
 
 /** Their table takes 64 MiB. */

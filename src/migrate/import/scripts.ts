@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { OperationalError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
-import { spellBytes } from '../refused.ts'
+import { spellBytes } from '../../base/readable.ts'
 
 /** The bytes of each `.lua` file as they are, since they make its SHA-1. @throws OperationalError CONFIG */
 export function readScripts(directory: string): Buffer[] {

@@ -1,9 +1,9 @@
 // Reads RDB files whole, without a target, to learn what would come along and what would not.
 
+import { Refused } from '../../base/errors.ts'
 import { spellAge } from '../../base/readable.ts'
 import { Inventory, type InventoryOptions } from '../inventory.ts'
 import type { RdbFile } from '../rdb/file.ts'
-import { Refused } from '../refused.ts'
 import { loadFile } from './load-file.ts'
 import { RepeatedKeys } from './repeated-keys.ts'
 import { TrialLoad } from './trial-load.ts'

@@ -2,9 +2,8 @@
 
 import { closeSync, fstatSync, openSync, readdirSync, readSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { OperationalError } from '../../base/errors.ts'
+import { OperationalError, Refused } from '../../base/errors.ts'
 import { VALKEY_VERSION } from '../../machine/encoding/rdb/types.ts'
-import { Refused } from '../refused.ts'
 
 export const HEADER_BYTES = 9
 const HEADER = /^(?:REDIS(?<redis>\d{4})|VALKEY(?<valkey>\d{3}))/

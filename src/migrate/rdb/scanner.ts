@@ -6,7 +6,8 @@
 
 import { readdirSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { escapeHidden } from '../../base/readable.ts'
+import { Refused } from '../../base/errors.ts'
+import { escapeHidden, grouped, spellBytes, spellKey } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
 import { crc64 } from '../../machine/encoding/rdb/crc64.ts'
 import { skipModule, skipModuleItems } from '../../machine/encoding/rdb/foreign.ts'
@@ -18,7 +19,6 @@ import {
   skipValue,
   type ValueSink,
 } from '../../machine/encoding/rdb/types.ts'
-import { grouped, Refused, spellBytes, spellKey } from '../refused.ts'
 import { HEADER_BYTES, HOW_TO_SAVE, type RdbFile } from './file.ts'
 
 /** In Valkey this number marks slots that are being imported. */

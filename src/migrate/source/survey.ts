@@ -1,7 +1,7 @@
 // Learns by ordinary reads what would come along from a running source, and what would hinder following it.
 
 import { limits } from '../../base/limits.ts'
-import { escapeHidden, spellAge } from '../../base/readable.ts'
+import { counted, escapeHidden, spellAge, spellBytes, spellKey } from '../../base/readable.ts'
 import { absentCommand } from '../../broker/acl/absent-commands.ts'
 import { NODE_COMMANDS } from '../../broker/commands/table.ts'
 import { COMMANDS } from '../../machine/commands/table.ts'
@@ -9,7 +9,6 @@ import { VALUE_TYPES } from '../../machine/keys/value.ts'
 import type { OnProgress } from '../import/survey.ts'
 import { Inventory, type InventoryOptions } from '../inventory.ts'
 import { Libraries } from '../libraries.ts'
-import { counted, spellBytes, spellKey } from '../refused.ts'
 import { fieldsOf, itemsOf, ReplyError } from './reply-parser.ts'
 import type { RespClient } from './resp-client.ts'
 import { keyCounts, scanKeys } from './scan.ts'

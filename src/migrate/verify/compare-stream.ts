@@ -4,7 +4,7 @@
 // removes it: delivery counts, the number of entries read, and consumers that never got an entry.
 
 import { isDeepStrictEqual } from 'node:util'
-import { spellKey } from '../refused.ts'
+import { spellKey } from '../../base/readable.ts'
 import { type Compare, differs, pageSize, QUICK_ELEMENTS_MAX } from './compare-value.ts'
 import { bytesOf, type KeyReads, listOf, type Plain, recordOf } from './sides.ts'
 

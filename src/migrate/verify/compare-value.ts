@@ -1,8 +1,8 @@
 // Compares the value of one key on both sides, page by page. Each function returns the first difference, or null.
 
 import { isDeepStrictEqual } from 'node:util'
+import { spellKey } from '../../base/readable.ts'
 import { FIELD_EXPIRY_MAX } from '../../machine/hash/expiring-hash.ts'
-import { spellKey } from '../refused.ts'
 import { ReplyError } from '../source/reply-parser.ts'
 import { bytesOf, type KeyReads, listOf, type Plain } from './sides.ts'
 

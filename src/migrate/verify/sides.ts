@@ -2,10 +2,10 @@
 
 import { OperationalError } from '../../base/errors.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
+import { spellKey } from '../../base/readable.ts'
 import { slotOf } from '../../base/slot.ts'
 import type { Executor } from '../../client/executor.ts'
 import { Pairs } from '../../client/session/value.ts'
-import { spellKey } from '../refused.ts'
 import type { Selection } from '../selection.ts'
 import type { RespClient, Word } from '../source/resp-client.ts'
 import type { Primary, Source } from '../source/source.ts'

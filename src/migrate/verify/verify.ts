@@ -4,9 +4,9 @@
 // and it is left to the cut-over, like all keys that change after they were read.
 
 import { isDeepStrictEqual } from 'node:util'
+import { counted, grouped, spellKey } from '../../base/readable.ts'
+import { inspectTarget } from '../../load/load.ts'
 import type { OnProgress } from '../import/survey.ts'
-import { inspectTarget } from '../load/load.ts'
-import { counted, grouped, spellKey } from '../refused.ts'
 import { keyCounts } from '../source/scan.ts'
 import { type CompareOptions, compareKeys, type Differences, sourceKeys } from './compare-keys.ts'
 import { type KeyId, parseKeyId } from './sides.ts'

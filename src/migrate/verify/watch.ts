@@ -1,9 +1,9 @@
 // What `verify` and `cutover` learn from the follower: whether it has caught up, and which keys have changed.
 
 import { join } from 'node:path'
+import { Refused } from '../../base/errors.ts'
 import { REPLICATION_OFFSET_FIELD } from '../../broker/redis-words.ts'
 import type { FollowerLink, LinkStatus } from '../follow/link.ts'
-import { Refused } from '../refused.ts'
 import { WorkFile } from '../work-file.ts'
 import { type KeyId, keyId, type Sides } from './sides.ts'
 

@@ -6,13 +6,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import type { Client } from '../../../src/client/client.ts'
+import { abortLoad, inspectTarget } from '../../../src/load/load.ts'
 import {
   type FollowOptions,
   type FollowResult,
   follow,
 } from '../../../src/migrate/follow/follow.ts'
 import { FollowerLink } from '../../../src/migrate/follow/link.ts'
-import { abortLoad, inspectTarget } from '../../../src/migrate/load/load.ts'
 import { bytesOf, listOf, plain } from '../../../src/migrate/verify/sides.ts'
 import { fullRead, narrowed } from '../../golden/rdb/full-read.ts'
 import type { Prng } from '../../sim/prng.ts'

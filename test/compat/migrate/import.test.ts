@@ -8,6 +8,7 @@ import { after, before, beforeEach, test } from 'node:test'
 import type { Client } from '../../../src/client/client.ts'
 import type { Executor } from '../../../src/client/executor.ts'
 import { Pairs } from '../../../src/client/session/value.ts'
+import { inspectTarget, Load } from '../../../src/load/load.ts'
 import {
   type ImportOptions,
   importFiles,
@@ -16,7 +17,6 @@ import {
 } from '../../../src/migrate/import/import.ts'
 import { loadFile } from '../../../src/migrate/import/load-file.ts'
 import { Inventory } from '../../../src/migrate/inventory.ts'
-import { inspectTarget, Load } from '../../../src/migrate/load/load.ts'
 import { RdbFile } from '../../../src/migrate/rdb/file.ts'
 import { Selection } from '../../../src/migrate/selection.ts'
 import { bytesOf, plain } from '../../../src/migrate/verify/sides.ts'

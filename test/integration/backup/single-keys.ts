@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { mock } from 'node:test'
 import { Client } from '../../../src/client/client.ts'
-import { LoadError } from '../../../src/migrate/load/load.ts'
+import { LoadError } from '../../../src/load/load.ts'
 import { fieldOf, listOf } from '../../chaos/connection.ts'
 import { WITHIN_MS } from '../../support/backup/asking.ts'
 import { command } from '../../support/backup/command-line.ts'

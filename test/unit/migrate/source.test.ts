@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Progress } from '../../../src/cli/migrate/progress.ts'
+import { Progress } from '../../../src/cli/progress.ts'
 import { Selection } from '../../../src/migrate/selection.ts'
 import {
   ReplyError,

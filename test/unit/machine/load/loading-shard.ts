@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict'
 import { Writer } from '../../../../src/base/bytes.ts'
 import { REDIS_8_LEVEL } from '../../../../src/base/level.ts'
+import { FrameWriter } from '../../../../src/load/frame-writer.ts'
 import type { Value, ValueType } from '../../../../src/machine/keys/value.ts'
 import type { IfExists, KeyKind } from '../../../../src/machine/load/frames.ts'
 import { type LoadStep, loadCommand } from '../../../../src/machine/load/steps.ts'
-import { FrameWriter } from '../../../../src/migrate/load/frame-writer.ts'
 import { plain, restored, snapshotBytes } from '../run.ts'
 import { Shard } from '../shard.ts'
 

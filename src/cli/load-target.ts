@@ -2,11 +2,11 @@
 
 import { getCACertificates } from 'node:tls'
 import type { Command } from 'commander'
-import { OperationalError } from '../../base/errors.ts'
-import { type Client, connect } from '../../client/client.ts'
-import { withEachReading } from '../access-flags.ts'
-import { safeText } from '../ctl/output/untrusted.ts'
-import { targetOf } from '../ctl/target.ts'
+import { OperationalError } from '../base/errors.ts'
+import { type Client, connect } from '../client/client.ts'
+import { withEachReading } from './access-flags.ts'
+import { safeText } from './ctl/output/untrusted.ts'
+import { targetOf } from './ctl/target.ts'
 
 const CONNECT_MS = 5_000
 

@@ -1,11 +1,11 @@
 // The PUTs of one shard: gathers frames, numbers the PUTs, and repeats each until the shard has applied it.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { limits } from '../../base/limits.ts'
-import type { Ms } from '../../base/types.ts'
-import { SlotcastError } from '../../client/errors.ts'
-import type { Executor } from '../../client/executor.ts'
-import type { Position } from '../../machine/load/frames.ts'
+import { limits } from '../base/limits.ts'
+import type { Ms } from '../base/types.ts'
+import { SlotcastError } from '../client/errors.ts'
+import type { Executor } from '../client/executor.ts'
+import type { Position } from '../machine/load/frames.ts'
 import { FrameWriter } from './frame-writer.ts'
 import { asLoadError, isPassing, LoadError, PAUSE_MS, send, type TargetShard } from './target.ts'
 

@@ -4,23 +4,18 @@
 
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Argv } from '../../base/argv.ts'
-import { assert } from '../../base/assert.ts'
-import type { Database } from '../../base/database.ts'
-import { LEVELS } from '../../base/level.ts'
-import { SLOT_COUNT, slotOf } from '../../base/slot.ts'
-import type { Ms } from '../../base/types.ts'
-import type { Executor } from '../../client/executor.ts'
-import type { ValueType } from '../../machine/keys/value.ts'
-import { keysOf, soleKey } from '../../machine/keys-of.ts'
-import {
-  type IfExists,
-  type KeyKind,
-  type Position,
-  typeOfParts,
-} from '../../machine/load/frames.ts'
-import { writeSpecOf } from '../../machine/load/put.ts'
-import { PART_BLOCKS } from '../../machine/stream/stream-cut.ts'
+import { Argv } from '../base/argv.ts'
+import { assert } from '../base/assert.ts'
+import type { Database } from '../base/database.ts'
+import { LEVELS } from '../base/level.ts'
+import { SLOT_COUNT, slotOf } from '../base/slot.ts'
+import type { Ms } from '../base/types.ts'
+import type { Executor } from '../client/executor.ts'
+import type { ValueType } from '../machine/keys/value.ts'
+import { keysOf, soleKey } from '../machine/keys-of.ts'
+import { type IfExists, type KeyKind, type Position, typeOfParts } from '../machine/load/frames.ts'
+import { writeSpecOf } from '../machine/load/put.ts'
+import { PART_BLOCKS } from '../machine/stream/stream-cut.ts'
 import { Feed, type FeedHost } from './feed.ts'
 import type { Scope } from './frame-writer.ts'
 import {

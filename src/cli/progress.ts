@@ -1,6 +1,6 @@
 // Shows on standard error how far a long step has come, and how long it will take.
 
-import { spellAge } from '../../base/readable.ts'
+import { spellAge } from '../base/readable.ts'
 
 /** A terminal's line is rewritten. Anything else gets a new line each time, and so less often. */
 const TERMINAL_MS = 250

@@ -1,10 +1,10 @@
 // Writes the frames of one PUT (machine/load/frames.ts).
 
-import { Writer } from '../../base/bytes.ts'
-import { DATABASE_MARK, type Database } from '../../base/database.ts'
-import { type Ranges, writeRanges } from '../../base/slot-ownership.ts'
-import type { Ms } from '../../base/types.ts'
-import { beginFrame, endFrame } from '../../machine/encoding/frames.ts'
+import { Writer } from '../base/bytes.ts'
+import { DATABASE_MARK, type Database } from '../base/database.ts'
+import { type Ranges, writeRanges } from '../base/slot-ownership.ts'
+import type { Ms } from '../base/types.ts'
+import { beginFrame, endFrame } from '../machine/encoding/frames.ts'
 import {
   ALL_DATABASES,
   FRAME,
@@ -14,7 +14,7 @@ import {
   type KeyKind,
   type Position,
   writePosition,
-} from '../../machine/load/frames.ts'
+} from '../machine/load/frames.ts'
 
 /** A writer that has grown beyond this for a large value gives its memory up. */
 const KEPT_BYTES_MAX = 1024 * 1024

@@ -1,13 +1,12 @@
 // How the commands of `slotcast migrate` end: their errors as messages and exit codes, and their signals.
 
-import { OperationalError } from '../../base/errors.ts'
-import { SlotcastError } from '../../client/errors.ts'
-import { unfinishedPause } from '../../migrate/cutover/pause.ts'
-import { LoadError, LoadRefused } from '../../migrate/load/load.ts'
-import { Refused } from '../../migrate/refused.ts'
-import { ReplyError } from '../../migrate/source/reply-parser.ts'
-import { endOnClosedPipe, toJson } from '../ctl/output/output.ts'
-import { safeText } from '../ctl/output/untrusted.ts'
+import { OperationalError, Refused } from '../base/errors.ts'
+import { SlotcastError } from '../client/errors.ts'
+import { LoadError, LoadRefused } from '../load/load.ts'
+import { unfinishedPause } from '../migrate/cutover/pause.ts'
+import { ReplyError } from '../migrate/source/reply-parser.ts'
+import { endOnClosedPipe, toJson } from './ctl/output/output.ts'
+import { safeText } from './ctl/output/untrusted.ts'
 import { Progress } from './progress.ts'
 
 /** Something cannot come along, or the two sides differ. */

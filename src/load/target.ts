@@ -1,15 +1,15 @@
 // The commands about a load as a whole, which any process may send, and their replies.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { LEVELS, type Level, REDIS_8_LEVEL } from '../../base/level.ts'
-import { SLOT_COUNT, slotOfKey } from '../../base/slot.ts'
-import type { Ranges } from '../../base/slot-ownership.ts'
-import type { Ms, ShardId, Slot } from '../../base/types.ts'
-import { ReplyError, SlotcastError } from '../../client/errors.ts'
-import type { Executor } from '../../client/executor.ts'
-import type { Word } from '../../client/session/call.ts'
-import type { Pairs, Value } from '../../client/session/value.ts'
-import type { Position } from '../../machine/load/frames.ts'
+import { LEVELS, type Level, REDIS_8_LEVEL } from '../base/level.ts'
+import { SLOT_COUNT, slotOfKey } from '../base/slot.ts'
+import type { Ranges } from '../base/slot-ownership.ts'
+import type { Ms, ShardId, Slot } from '../base/types.ts'
+import { ReplyError, SlotcastError } from '../client/errors.ts'
+import type { Executor } from '../client/executor.ts'
+import type { Word } from '../client/session/call.ts'
+import type { Pairs, Value } from '../client/session/value.ts'
+import type { Position } from '../machine/load/frames.ts'
 
 /** The load has failed, or the target does not answer. */
 export class LoadError extends Error {}
