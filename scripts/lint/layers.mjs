@@ -26,11 +26,13 @@ const IMPORTS = {
   console: 'api',
   config: 'base topology',
   system: 'base topology storage config',
-  recover: 'base raft machine storage topology replica broker config system',
-  migrate: 'base machine topology broker client config system gen grpc',
-  objects: 'base',
-  backup: 'base machine topology replica broker client system migrate objects',
-  cli: 'base api machine topology storage client config system recover migrate objects backup testing gen grpc',
+  replay: 'base machine replica broker system',
+  load: 'base machine client system',
+  recover: 'base raft machine storage topology replica broker config system replay',
+  migrate: 'base machine topology broker client config system load gen grpc',
+  objects: 'base system',
+  backup: 'base machine topology replica broker client system load replay objects',
+  cli: 'base api machine topology storage client config system recover load migrate objects backup testing gen grpc',
 }
 /** These folders reach the outside world only through their ports. */
 const PORTED = ['base', 'raft', 'machine', 'topology', 'storage', 'replica', 'control', 'broker']
@@ -56,9 +58,12 @@ const override = (includes, rule, options) => ({
 
 function importRules([folder, imports]) {
   const allowed = [...folder.split('/'), ...imports.split(' ')]
+  // src/machine has a folder `load` too, which it imports without its own name.
+  if (folder === 'machine') allowed.push('load')
+  const denied = [...NAMES].filter(name => !allowed.includes(name)).map(name => `**/${name}/**`)
   const patterns = [
     {
-      group: [...NAMES].filter(name => !allowed.includes(name)).map(name => `**/${name}/**`),
+      group: allowed.includes('machine') ? [...denied, '!**/machine/load/**'] : denied,
       message: `src/${folder} may import only: ${imports || 'nothing'}`,
     },
   ]
@@ -73,6 +78,10 @@ function importRules([folder, imports]) {
 const ported = PORTED.map(folder => `src/${folder}/**`)
 const overrides = [
   ...Object.entries(IMPORTS).map(importRules),
+  {
+    ...importRules(['cli', IMPORTS.cli.replace(' migrate', '')]),
+    includes: ['src/cli/**', '!src/cli/migrate/**'],
+  },
   override(ported, 'noRestrictedGlobals', { deniedGlobals: DENIED_GLOBALS }),
 ]
 const text = `{ "overrides": [\n${overrides.map(each => JSON.stringify(each)).join(',\n')}\n] }\n`

@@ -389,7 +389,10 @@ export class OperationalError extends Error {
   }
 }
 
-/** Ends a command with exit code 10. Its message may have several lines. */
+/** The exit code of a command that has worked, and whose answer is no: refused, unhealthy, damaged or different. */
+export const EXIT_REFUSED = 10
+
+/** Ends a command with `EXIT_REFUSED`. Its message may have several lines. */
 export class Refused extends Error {
   override readonly name = 'Refused'
 }

@@ -1,4 +1,4 @@
-// Names and ages as people read them. Findings, `slotcast ctl` and the console share this, so they spell them alike.
+// Names, ages, counts and sizes as people read them. Findings, the tools and the console spell them alike.
 
 /** Controls, invisible formats such as a change of direction, and line separators. */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu
@@ -98,7 +98,17 @@ export function grouped(count: number): string {
 
 /** `12 bytes`, `40.5 MiB`. */
 export function spellBytes(bytes: number): string {
-  if (bytes < 1024) return counted(bytes, 'byte')
-  const power = Math.min(BYTE_UNITS.length, Math.floor(Math.log2(bytes) / 10))
-  return `${Number((bytes / 1024 ** power).toFixed(1))} ${BYTE_UNITS[power - 1]}`
+  return bytes < 1024 ? counted(bytes, 'byte') : bytesText(bytes).replace('.0 ', ' ')
+}
+
+/** For columns, in which the points line up: `12 B`, `40.0 MiB`. */
+export function bytesText(bytes: number | bigint): string {
+  const unit = BYTE_UNITS.findLastIndex((_, i) => bytes >= 1024 ** (i + 1))
+  if (unit < 0) return `${bytes} B`
+  return `${(Number(bytes) / 1024 ** (unit + 1)).toFixed(1)} ${BYTE_UNITS[unit]}`
+}
+
+/** For two sizes that the reader compares: `2048 MiB`. */
+export function inMiB(bytes: number, round: (mib: number) => number = Math.round): string {
+  return `${round(bytes / 2 ** 20)} MiB`
 }

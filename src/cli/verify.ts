@@ -1,15 +1,12 @@
 // `slotcast verify`: reads all data of a stopped node, as a start would, and reports damage. It changes nothing.
 
 import { resolve } from 'node:path'
-import { OperationalError } from '../base/errors.ts'
+import { EXIT_REFUSED, OperationalError } from '../base/errors.ts'
 import { META_SHARD, type ShardId } from '../base/types.ts'
 import { type ExtentFacts, nameOf } from '../machine/stream/extents/extent.ts'
 import { checkExtents, lostText, machineOf } from '../recover/extent-copies.ts'
 import { openStopped } from '../recover/stopped-directory.ts'
 import type { Storage } from '../storage/storage.ts'
-
-/** Exit code: a start would have to repair data from peers. */
-const EXIT_DAMAGED = 10
 
 type ShardReport = {
   readonly shard: number
@@ -38,7 +35,7 @@ export async function verifyDataDir(path: string, json: boolean): Promise<number
   const report = await read(directory)
   process.stdout.write(json ? `${JSON.stringify(report, null, 2)}\n` : print(report, directory))
   const whole = report.faults.length === 0 && report.shards.every(shard => shard.damaged === null)
-  return whole ? 0 : EXIT_DAMAGED
+  return whole ? 0 : EXIT_REFUSED
 }
 
 /** Reads all extents of the newest snapshot. A start makes the later ones again from the log. */

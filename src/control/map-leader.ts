@@ -1,6 +1,7 @@
 // Changes of the map that an operator asks for are made by the leader of the meta shard.
 
 import type { Argv } from '../base/argv.ts'
+import { NOT_MAP_LEADER } from '../base/error-texts.ts'
 import { NO_NODE, type NodeId } from '../base/types.ts'
 import type { SlotMap } from '../topology/slot-map.ts'
 
@@ -16,8 +17,6 @@ export type MapPorts = {
 export function mapLeaderElsewhere({ map, leadsMeta, metaLeader }: MapPorts): string | null {
   // If all nodes have lost their directories, they elect a leader that has no map.
   const leader = map().epoch === 0 ? NO_NODE : metaLeader()
-  if (leader === NO_NODE) {
-    return 'nobody known here leads the map: that takes a majority of the nodes, each with its data'
-  }
-  return leadsMeta() ? null : `n${leader} leads the map: ask there`
+  if (leader === NO_NODE) return NOT_MAP_LEADER.text(null)
+  return leadsMeta() ? null : NOT_MAP_LEADER.text(leader)
 }

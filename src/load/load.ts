@@ -3,10 +3,10 @@
 // Adding is synchronous and copies. The caller bounds the memory by awaiting `drain` whenever `isFull`.
 
 import { createHash } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Argv } from '../base/argv.ts'
 import { assert } from '../base/assert.ts'
 import type { Database } from '../base/database.ts'
+import { NOT_UPGRADED } from '../base/error-texts.ts'
 import { LEVELS } from '../base/level.ts'
 import { SLOT_COUNT, slotOf } from '../base/slot.ts'
 import type { Ms } from '../base/types.ts'
@@ -16,6 +16,7 @@ import { keysOf, soleKey } from '../machine/keys-of.ts'
 import { type IfExists, type KeyKind, type Position, typeOfParts } from '../machine/load/frames.ts'
 import { writeSpecOf } from '../machine/load/put.ts'
 import { PART_BLOCKS } from '../machine/stream/stream-cut.ts'
+import { attempts, retryClock } from '../system/retry.ts'
 import { Feed, type FeedHost } from './feed.ts'
 import type { Scope } from './frame-writer.ts'
 import {
@@ -379,14 +380,12 @@ function hasPassed(feed: Feed, mark: Mark | undefined): boolean {
 
 function refusalOf(text: string): LoadRefused {
   const old = `${TOO_OLD}. To go on, ${HOW_TO_UPGRADE}`
-  return new LoadRefused(
-    text.startsWith('not before') ? old : `the target refuses the load: ${text}`,
-  )
+  return new LoadRefused(NOT_UPGRADED.matches(text) ? old : `the target refuses the load: ${text}`)
 }
 
 /** Waits until the shard has begun the attempt. From then on no earlier PUT can change its positions. */
 async function begun(target: Executor, load: LoadRecord, shard: TargetShard): Promise<ShardStatus> {
-  for (const end = performance.now() + BEGIN_MS; performance.now() < end; await sleep(PAUSE_MS)) {
+  for await (const _ of attempts(retryClock, { deadlineMs: BEGIN_MS, pauseMs: PAUSE_MS })) {
     const state = await shardStatus(target, shard)
     if (state.load < load.id) continue
     if (state.flaw !== '' || state.phase === 'ended' || state.load > load.id) {

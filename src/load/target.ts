@@ -1,6 +1,6 @@
 // The commands about a load as a whole, which any process may send, and their replies.
 
-import { setTimeout as sleep } from 'node:timers/promises'
+import { clientErrorOf } from '../base/errors.ts'
 import { LEVELS, type Level, REDIS_8_LEVEL } from '../base/level.ts'
 import { SLOT_COUNT, slotOfKey } from '../base/slot.ts'
 import type { Ranges } from '../base/slot-ownership.ts'
@@ -10,6 +10,7 @@ import type { Executor } from '../client/executor.ts'
 import type { Word } from '../client/session/call.ts'
 import type { Pairs, Value } from '../client/session/value.ts'
 import type { Position } from '../machine/load/frames.ts'
+import { attempts, retryClock } from '../system/retry.ts'
 
 /** The load has failed, or the target does not answer. */
 export class LoadError extends Error {}
@@ -60,9 +61,9 @@ export type ShardStatus = {
 
 /** Longer than a node waits for the meta shard and then for the end of a load. */
 const CALL_MS: Ms = 10_000
-/** Commands about the load are repeated for so long. An election takes much less. */
-const RETRY_MS: Ms = 30_000
 export const PAUSE_MS: Ms = 50
+/** Commands about the load are repeated for so long. An election takes much less. */
+const RETRIES = { deadlineMs: 30_000, pauseMs: PAUSE_MS }
 export const TOO_OLD = `the target is below cluster version ${REDIS_8_LEVEL}, which a load needs`
 export const HOW_TO_UPGRADE =
   'upgrade all its nodes, and let the version rise: `slotcast ctl upgrade` shows what is missing'
@@ -92,13 +93,16 @@ export async function ask(
   words: readonly Word[],
   key: Word | null = null,
 ): Promise<Value> {
-  for (const end = performance.now() + RETRY_MS; ; await sleep(PAUSE_MS)) {
+  let failure: unknown
+  for await (const _ of attempts(retryClock, RETRIES)) {
     try {
       return await send(target, words, key, CALL_MS)
     } catch (error) {
-      if (!isPassing(error) || performance.now() > end) throw asLoadError(error)
+      failure = error
+      if (!isPassing(error)) break
     }
   }
+  throw asLoadError(failure)
 }
 
 /** The first number whose digits are a key of each slot, as far as they were needed. */
@@ -188,7 +192,9 @@ export async function shardStatus(target: Executor, shard: TargetShard): Promise
 /** Changes nothing. `load` is the newest one, which may have ended. */
 export async function inspectTarget(target: Executor): Promise<TargetStatus & { keys: number }> {
   const status = await askLoad(target, ['STATUS']).catch((error: unknown) => {
-    const isOld = error instanceof LoadError && error.message.startsWith('unknown subcommand')
+    const isOld =
+      error instanceof LoadError &&
+      clientErrorOf(`ERR ${error.message}`).reason === 'UNKNOWN_SUBCOMMAND'
     throw isOld ? new LoadRefused(`${TOO_OLD}. To go on, ${HOW_TO_UPGRADE}`) : error
   })
   const shards = await Promise.all(status.shards.map(shard => shardStatus(target, shard)))
@@ -217,15 +223,13 @@ export function isRefusal(error: unknown): error is LoadError {
 }
 
 async function finish(target: Executor, word: 'END' | 'ABORT', id: number): Promise<void> {
-  const end = performance.now() + RETRY_MS
-  for (;;) {
+  let state = ''
+  for await (const _ of attempts(retryClock, RETRIES)) {
     const { load } = await askLoad(target, [word, id])
     if (load?.id !== id || load.state === 'ended' || load.state === 'aborted') return
-    if (performance.now() > end)
-      throw new LoadError(
-        `load ${id} is still ${load.state}: a shard of the target does not answer`,
-      )
+    state = load.state
   }
+  throw new LoadError(`load ${id} is still ${state}: a shard of the target does not answer`)
 }
 
 /** Opens the target to its clients. Returns when all shards have. */

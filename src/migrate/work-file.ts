@@ -1,16 +1,8 @@
 // A small JSON file in the work directory, which survives a crash whole or not at all.
 
-import {
-  closeSync,
-  fsyncSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
-import { dirname } from 'node:path'
+import { readFileSync, rmSync } from 'node:fs'
 import { OperationalError } from '../base/errors.ts'
+import { replaceFile } from '../system/draft-file.ts'
 
 /** Its methods throw OperationalError DISK. */
 export class WorkFile<T> {
@@ -31,15 +23,7 @@ export class WorkFile<T> {
   }
 
   write(content: T): void {
-    try {
-      writeFileSync(`${this.path}.new`, JSON.stringify(content), { flush: true, mode: 0o600 })
-      renameSync(`${this.path}.new`, this.path)
-      const directory = openSync(dirname(this.path), 'r')
-      fsyncSync(directory)
-      closeSync(directory)
-    } catch (error) {
-      throw this.#failure(error)
-    }
+    replaceFile(this.path, JSON.stringify(content))
   }
 
   remove(): void {

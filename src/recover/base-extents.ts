@@ -6,15 +6,9 @@ import { META_SHARD, type ShardId } from '../base/types.ts'
 import type { Machine } from '../machine/machine.ts'
 import { type ExtentFacts, nameOf } from '../machine/stream/extents/extent.ts'
 import { storedStreams } from '../machine/stream/extents/named.ts'
+import { emptyMachine } from '../replay/replay.ts'
 import type { Storage } from '../storage/storage.ts'
-import {
-  bestFileOf,
-  checkExtents,
-  type LostExtent,
-  lostText,
-  machineOf,
-  newMachine,
-} from './extent-copies.ts'
+import { bestFileOf, checkExtents, type LostExtent, lostText, machineOf } from './extent-copies.ts'
 import type { StoppedDirectory } from './stopped-directory.ts'
 import type { RecoverySurvey, ShardFinding } from './survey.ts'
 
@@ -82,7 +76,7 @@ export class BaseExtents {
 
   /** The state with which a shard begins: its snapshot, without the entries of lost extents. */
   async stateOf({ shard, base }: ShardFinding): Promise<Machine> {
-    if (!base?.snapshot) return newMachine()
+    if (!base?.snapshot) return emptyMachine()
     const machine = await machineOf(base.directory.storage, shard, base.snapshot)
     for (const { name } of this.#lostIn(shard))
       for (const keyspace of machine.databases)

@@ -1,23 +1,17 @@
 // The extents that a snapshot of a stopped node names, and what the given directories have of them.
 
-import { OperationalError } from '../base/errors.ts'
 import { spellName } from '../base/readable.ts'
 import type { ShardId } from '../base/types.ts'
-import { replayPorts } from '../broker/scripts/replay-ports.ts'
-import { setKeySecret } from '../machine/keys/key-settings.ts'
-import { Machine } from '../machine/machine.ts'
-import type { ScriptPorts } from '../machine/scripts/ports.ts'
+import type { Machine } from '../machine/machine.ts'
 import type { Extent, ExtentFacts } from '../machine/stream/extents/extent.ts'
 import { nameOf } from '../machine/stream/extents/extent.ts'
 import { flawsOf, mended } from '../machine/stream/extents/extent-file.ts'
 import { storedStreams } from '../machine/stream/extents/named.ts'
 import { formatId } from '../machine/stream/stream-id.ts'
 import type { SnapshotMeta } from '../raft/message.ts'
-import { DiskError } from '../storage/disk.ts'
+import { emptyMachine } from '../replay/replay.ts'
 import type { Storage } from '../storage/storage.ts'
-import { luaPort } from '../system/lua.ts'
-import { systemRandom } from '../system/ports.ts'
-import { stateOf } from './log-reader.ts'
+import { loadState } from './log-reader.ts'
 
 const KEY_CHARACTERS_MAX = 100
 
@@ -34,31 +28,14 @@ export type NamedExtents = {
   readonly lost: readonly LostExtent[]
 }
 
-let scriptPorts: ScriptPorts | undefined
-
-/** An empty machine of a shard that can apply every entry. */
-export function newMachine(): Machine {
-  if (scriptPorts === undefined) setKeySecret(systemRandom.bytes(8))
-  scriptPorts ??= replayPorts(luaPort)
-  return Object.assign(new Machine(), { scriptPorts })
-}
-
 /** @throws OperationalError CORRUPT, DiskError */
 export async function machineOf(
   storage: Storage,
   shard: ShardId,
   meta: SnapshotMeta,
 ): Promise<Machine> {
-  const machine = newMachine()
-  try {
-    const builder = machine.restore()
-    for await (const part of stateOf(storage, shard, meta)) builder.write(part)
-    builder.finish()
-  } catch (error) {
-    if (error instanceof DiskError) throw error
-    const text = `snapshot ${meta.index} of shard ${shard} cannot be read: ${(error as Error).message}`
-    throw new OperationalError('CORRUPT', text, error)
-  }
+  const machine = emptyMachine()
+  await loadState(machine, storage, shard, meta)
   return machine
 }
 

@@ -3,6 +3,7 @@
 import { OperationalError } from '../base/errors.ts'
 import type { Index, ShardId } from '../base/types.ts'
 import type { Entry, SnapshotMeta } from '../raft/message.ts'
+import { loadSnapshot, type Replayed } from '../replay/replay.ts'
 import { DiskError } from '../storage/disk.ts'
 import type { ShardLog } from '../storage/shard-log.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -52,4 +53,17 @@ export async function* stateOf(
     offset += bytes.length
   }
   file.close()
+}
+
+/** Gives an empty machine the state of a snapshot. @throws OperationalError CORRUPT, DiskError */
+export function loadState(
+  machine: Replayed,
+  storage: Storage,
+  shard: ShardId,
+  meta: SnapshotMeta,
+): Promise<void> {
+  return loadSnapshot(machine.restore(), stateOf(storage, shard, meta), cause => {
+    const text = `snapshot ${meta.index} of shard ${shard} cannot be read: ${cause.message}`
+    return new OperationalError('CORRUPT', text, cause)
+  })
 }

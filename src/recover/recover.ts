@@ -5,7 +5,8 @@
 
 import { rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { OperationalError } from '../base/errors.ts'
+import { EXIT_REFUSED, OperationalError } from '../base/errors.ts'
+import { inMiB } from '../base/readable.ts'
 import { lockDataDir } from '../storage/data-dir.ts'
 import { DiskError } from '../storage/disk.ts'
 import { NodeDisk } from '../storage/node-disk.ts'
@@ -16,9 +17,6 @@ import { lossesOf, printSurvey } from './report.ts'
 import { openStopped, type StoppedDirectory } from './stopped-directory.ts'
 import { type RecoverySurvey, type SkippedEntry, survey } from './survey.ts'
 import { bytesNeeded, writeDirectories } from './writer.ts'
-
-/** Exit code: the cluster needs a recovery. */
-const EXIT_NEEDED = 10
 
 const disk = new NodeDisk()
 
@@ -43,7 +41,7 @@ export async function plan(paths: readonly string[], say: Say): Promise<number> 
     say(printSurvey(found, extents))
     return found.shards.every(({ isServed }) => isServed) && extents.lost.length === 0
       ? 0
-      : EXIT_NEEDED
+      : EXIT_REFUSED
   })
 }
 
@@ -175,12 +173,8 @@ function refuseShortage(
   const needed = bytesNeeded(shards, extents, meta.map.nodes.size)
   const free = disk.freeBytes(directory)
   if (needed <= free) return
-  const text = `the new directories need ${inMiB(needed)}, there are ${inMiB(free)} free: name another --out`
+  const text = `the new directories need ${inMiB(needed, Math.ceil)}, there are ${inMiB(free, Math.ceil)} free: name another --out`
   throw new OperationalError('DISK_FULL', text)
-}
-
-function inMiB(bytes: number): string {
-  return `${Math.ceil(bytes / 2 ** 20)} MiB`
 }
 
 function nextSteps({ meta }: RecoverySurvey, out: string, losses: readonly string[]): string {

@@ -40,7 +40,7 @@ export async function slotOwnersOf(
     const scratch = new ScratchFile(directory, 'name another --out')
     const files = new ReplayFiles(machine, scratch, extent => extents.fileOf(extent))
     machine.extents.files = files
-    await replay(machine, base, best.log, skipped, files).finally(() => files.close())
+    await replay(machine, base, best.log, skipped).finally(() => files.close())
     claims.add(shard, machine.ownership)
   }
   return claims.owners()

@@ -18,17 +18,16 @@ import {
   type ShardId,
   type Term,
 } from '../base/types.ts'
-import type { ReplayFiles } from '../machine/stream/extents/replay-files.ts'
 import { confChangeOf } from '../raft/conf-change.ts'
 import { changeConf, isJoint } from '../raft/membership.ts'
 import type { SnapshotMeta } from '../raft/message.ts'
+import { applyEntry, type Replayed } from '../replay/replay.ts'
 import { plainConf } from '../replica/log-view.ts'
-import type { StateMachine } from '../replica/ports.ts'
 import type { ShardLog } from '../storage/shard-log.ts'
 import type { Damage } from '../storage/shard-state.ts'
 import { MetaMachine } from '../topology/meta-machine.ts'
 import type { ReplicaSet, ShardRecord } from '../topology/slot-map.ts'
-import { entriesOf, readEntries, stateOf } from './log-reader.ts'
+import { entriesOf, loadState, readEntries } from './log-reader.ts'
 import type { StoppedDirectory } from './stopped-directory.ts'
 
 /** The copy of one shard in one directory. */
@@ -152,11 +151,7 @@ function refuseStrangers(
 async function metaOf(copy: ShardCopy, skipped: SkippedEntry | null): Promise<MetaMachine> {
   const machine = new MetaMachine()
   const { directory, snapshot, log } = copy
-  if (snapshot !== null) {
-    const writer = machine.restore()
-    for await (const part of stateOf(directory.storage, META_SHARD, snapshot)) writer.write(part)
-    writer.finish()
-  }
+  if (snapshot !== null) await loadState(machine, directory.storage, META_SHARD, snapshot)
   await replay(machine, copy, log, skipped)
   return machine
 }
@@ -166,29 +161,22 @@ async function metaOf(copy: ShardCopy, skipped: SkippedEntry | null): Promise<Me
  *
  * @throws OperationalError CORRUPT when an entry cannot be applied
  */
-export async function replay<R>(
-  machine: StateMachine<R>,
+export async function replay(
+  machine: Replayed,
   base: ShardCopy | null,
   log: ShardLog,
   skipped: SkippedEntry | null,
-  files: ReplayFiles | null = null,
 ): Promise<void> {
   const { shard } = log
   for await (const entries of entriesOf(log, (base?.snapshot?.index ?? 0) + 1)) {
     for (const { index, term, kind, data } of entries) {
       if (kind !== 'normal' || data.length === 0) continue
       if (skipped?.shard === shard && skipped.index === index) continue
-      try {
-        machine.begin(bufferOf(data), index, null, term)
-        for (let isDone = false; !isDone; ) isDone = machine.resume(Number.MAX_SAFE_INTEGER)
-      } catch (error) {
-        files?.settle()
+      applyEntry(machine, bufferOf(data), index, term, cause => {
         const name = shard === META_SHARD ? 'the meta shard' : `shard ${shard}`
         const text = `entry ${index} of ${name} cannot be applied: slotcast recover apply --skip ${shard}/${index}`
-        throw new OperationalError('CORRUPT', text, error)
-      }
-      files?.settle()
-      files?.sweep()
+        return new OperationalError('CORRUPT', text, cause)
+      })
     }
   }
 }

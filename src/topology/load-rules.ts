@@ -1,5 +1,6 @@
 // The meta commands of a load (docs/internals/load.md). It is ended or aborted, never both: the first entry counts.
 
+import { BROKEN_LOAD } from '../base/error-texts.ts'
 import { REDIS_8_LEVEL } from '../base/level.ts'
 import { type Rule, storedReason } from './map-edits.ts'
 import { openRequests } from './map-queries.ts'
@@ -23,7 +24,7 @@ export const beginLoad: Rule<'BEGIN-LOAD'> = (map, { name, isExclusive }, at) =>
   if (running !== undefined) {
     const { id, state, flaw, attempt } = running
     if (state !== 'open') return `load ${id} is still ${state}`
-    if (flaw !== '') return `load ${id} is broken, and must be aborted first: ${flaw}`
+    if (flaw !== '') return `${BROKEN_LOAD.text(id)}, and must be aborted first: ${flaw}`
     if (running.name !== name || running.isExclusive !== isExclusive)
       return `load ${id} (${running.name}) is open: end or abort it first`
     return { map: map.with({ load: { ...running, attempt: attempt + 1 } }), id }
@@ -58,7 +59,7 @@ export const endLoad: Rule<'END-LOAD'> = (map, { load: id, isAborted }) => {
     return wasAborted === isAborted ? { map } : `load ${id} was ${wasAborted ? 'aborted' : 'ended'}`
   }
   if (!isAborted && load.flaw !== '')
-    return `load ${id} is broken, and can only be aborted: ${load.flaw}`
+    return `${BROKEN_LOAD.text(id)}, and can only be aborted: ${load.flaw}`
   return { map: map.with({ load: { ...load, state: isAborted ? 'aborting' : 'ending' } }) }
 }
 

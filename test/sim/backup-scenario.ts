@@ -125,7 +125,8 @@ export class BackupScenario extends MoveScenario {
       ask: this.#asker(after),
       seeds: ['127.0.0.1:7101', '127.0.0.1:7102'],
       random: this.prng,
-      sleep,
+      clock: { monotonic: () => this.scheduler.now / 1000, sleep },
+      idle: sleep,
       say: (text: string) => this.scheduler.tell(0, `agent: ${text}`),
     }
     const usual = { isSparse: false, isAlone: false, baseAfterBytes: 2 ** 28, baseAfterMs: 2 ** 28 }

@@ -4,9 +4,10 @@
 
 import { OperationalError } from '../../base/errors.ts'
 import type { Index, Ms, ShardId } from '../../base/types.ts'
+import { attempts } from '../../system/retry.ts'
 import { asDamage, Catalog, Damage } from '../store/catalog.ts'
 import { type Base, type ShardRecord, sha256Of } from '../store/format.ts'
-import { Nodes, Unavailable } from './nodes.ts'
+import { Nodes, type OpenBase, Unavailable } from './nodes.ts'
 import { type Head, Overtaken, PointWriter } from './point-writer.ts'
 import type { AgentPorts } from './ports.ts'
 import { Round } from './round.ts'
@@ -24,9 +25,8 @@ export type AgentOptions = {
 const NO_HEAD: Head = { number: 0, point: null }
 /** How often another agent may come first in one round. */
 const RACES_MAX = 8
-const SNAPSHOT_PAUSE_MS: Ms = 100
-/** Together ten minutes, for a replica to write a snapshot. */
-const SNAPSHOT_PAUSES_MAX = 6_000
+/** For a replica to write a snapshot. */
+const SNAPSHOT_RETRIES = { deadlineMs: 10 * 60_000, pauseMs: 100 }
 const NAME_DIGITS = 16
 
 /** A new base beside a log without a gap. */
@@ -89,18 +89,21 @@ export class Agent {
     )
     for (const { shard, last, base: replaces } of due) {
       // With this entry in it, the base needs nothing of the points so far.
-      let open = await this.#nodes.newBase(shard, last)
-      for (let left = SNAPSHOT_PAUSES_MAX; open === null; left -= 1) {
-        if (left === 0) throw new Unavailable(`no replica of shard ${shard} takes a snapshot`)
-        await this.#ports.sleep(SNAPSHOT_PAUSE_MS)
-        open = await this.#nodes.newBase(shard, last)
-      }
+      const open = await this.#newBase(shard, last)
       if (open.index === 0) continue
       const ports = { catalog, nodes: this.#nodes, random: this.#ports.random }
       const base = await uploadBase(ports, shard, open, replaces)
       if (catalog === this.catalog) this.#renewals.set(shard, { replaces, base, from: number + 1 })
     }
     return due.length > 0
+  }
+
+  async #newBase(shard: ShardId, wanted: Index): Promise<OpenBase> {
+    for await (const _ of attempts(this.#ports.clock, SNAPSHOT_RETRIES)) {
+      const open = await this.#nodes.newBase(shard, wanted)
+      if (open !== null) return open
+    }
+    throw new Unavailable(`no replica of shard ${shard} takes a snapshot`)
   }
 
   #isDue({ base, logBytes, last }: ShardRecord, now: Ms): boolean {

@@ -1,5 +1,6 @@
 // The nodes of the cluster, as the agent reads from them (broker/admin/backup.ts).
 
+import { COMPACTED, NO_SNAPSHOT, NOT_LEADER } from '../../base/error-texts.ts'
 import { OperationalError } from '../../base/errors.ts'
 import {
   type Index,
@@ -11,13 +12,16 @@ import {
 } from '../../base/types.ts'
 import type { BaseReply, EndReply, MapReply } from '../../broker/admin/backup.ts'
 import { entryEnd } from '../../replica/backups/log-bytes.ts'
+import { attempts } from '../../system/retry.ts'
 import type { AgentPorts, NodeFailure } from './ports.ts'
 
 /** Once a node has answered, the others have so long. A node that hangs must not hold up each round. */
 const STRAGGLER_MS: Ms = 1_000
 const PAUSE_MS: Ms = 250
 /** Longer than an election. */
-const RETRY_MS: Ms = 4_000
+const READ_RETRIES = { deadlineMs: 4_000, pauseMs: PAUSE_MS }
+/** Moves and repairs may take the whole rate of copies for a while. */
+const STATE_RETRIES = { deadlineMs: 10 * 60_000, pauseMs: PAUSE_MS }
 const TERM_BYTES = 8
 
 /** No node does what is asked now. */
@@ -27,7 +31,7 @@ export class Unavailable extends OperationalError {
   }
 }
 
-type NodePorts = Pick<AgentPorts, 'ask' | 'seeds' | 'sleep'>
+type NodePorts = Pick<AgentPorts, 'ask' | 'seeds' | 'clock' | 'idle'>
 /** Which replica is asked first. All shards of a node share its log, so one node reads less from disk than several. */
 type Preference = 'leader' | 'follower' | 'lowest'
 type Words = readonly (string | number)[]
@@ -113,20 +117,22 @@ export class Nodes {
     for (const address of this.#replicas(shard, 'follower')) {
       const answer = await this.#ports.ask(address, ['BASE', shard, wanted])
       if (!isFailure(answer)) return { ...this.#facts<BaseReply>(answer), address }
-      if (answer.reason.includes('has no snapshot')) break
+      if (NO_SNAPSHOT.matches(answer.reason)) break
     }
     return null
   }
 
   /** The next bytes of a snapshot's state. @throws Unavailable */
   async state(shard: ShardId, { address, index }: OpenBase, offset: number): Promise<Buffer> {
-    for (;;) {
+    let failures: NodeFailure[] = []
+    for await (const _ of attempts(this.#ports.clock, STATE_RETRIES)) {
       const answer = await this.#ports.ask(address, ['BASE', shard, index, offset])
       if (!isFailure(answer)) return answer
+      failures = [answer]
       // The node waits for the rate of copies. It closes a snapshot when it restarts.
-      if (!answer.reason.startsWith('TRYAGAIN')) throw unavailable(shard, [answer])
-      await this.#ports.sleep(PAUSE_MS)
+      if (!answer.reason.startsWith('TRYAGAIN')) break
     }
+    throw unavailable(shard, failures)
   }
 
   /** Tells all nodes that are up. One that misses it keeps its last pins. */
@@ -136,7 +142,7 @@ export class Nodes {
   }
 
   async #askMaps(addresses: readonly string[]): Promise<Map<string, Buffer | NodeFailure>> {
-    const { ask, sleep } = this.#ports
+    const { ask, idle } = this.#ports
     const answers = new Map<string, Buffer | NodeFailure>(
       addresses.map(at => [at, { reason: '', text: `${at} does not answer`, isFinal: false }]),
     )
@@ -144,7 +150,7 @@ export class Nodes {
     const all = addresses.map(async address => {
       const answer = await ask(address, ['MAP'])
       answers.set(address, answer)
-      if (!isFailure(answer)) void sleep(STRAGGLER_MS, true).then(resolve)
+      if (!isFailure(answer)) void idle(STRAGGLER_MS).then(resolve)
     })
     await Promise.race([Promise.all(all), isLate])
     return new Map(answers)
@@ -197,22 +203,28 @@ export class Nodes {
     words: Words,
     preferred: Preference,
   ): Promise<{ address: string; answer: Buffer } | NodeFailure[]> {
-    const { ask, sleep } = this.#ports
-    let isLate = false
-    for (let isFirst = true; ; isFirst = false) {
-      const failures: NodeFailure[] = []
+    const { ask, clock } = this.#ports
+    let failures: NodeFailure[] = []
+    const askEach = async (): Promise<{ address: string; answer: Buffer } | null> => {
+      failures = []
       for (const address of this.#replicas(shard, preferred)) {
         const answer = await ask(address, words)
         if (!isFailure(answer)) return { address, answer }
         failures.push(answer)
       }
-      const isHopeless = failures.length > 0 && failures.every(isCompacted)
-      if (isLate || isHopeless) return failures
-      if (isFirst) void sleep(RETRY_MS, true).then(() => (isLate = true))
-      await sleep(PAUSE_MS)
+      return null
+    }
+    const isHopeless = (): boolean => failures.length > 0 && failures.every(isCompacted)
+    let found = await askEach()
+    if (found !== null || isHopeless()) return found ?? failures
+    // The time counts from here, since a node that hangs would use it up in the first turn.
+    for await (const _ of attempts(clock, READ_RETRIES)) {
       const cluster = this.#map?.cluster
       if ((await this.find()).cluster !== cluster) throw replaced()
+      found = await askEach()
+      if (found !== null || isHopeless()) break
     }
+    return found ?? failures
   }
 
   #facts<T extends { readonly cluster: string }>(answer: Buffer): T {
@@ -231,7 +243,7 @@ function replaced(): OperationalError {
 }
 
 function isCompacted({ reason }: NodeFailure): boolean {
-  return reason.startsWith('ERR compacted')
+  return COMPACTED.matches(reason)
 }
 
 function unavailable(
@@ -239,7 +251,7 @@ function unavailable(
   failures: readonly NodeFailure[],
   absent: readonly NodeFailure[] = [],
 ): Unavailable {
-  const others = failures.filter(({ reason }) => !reason.includes('does not lead'))
+  const others = failures.filter(({ reason }) => !NOT_LEADER.matches(reason))
   const why =
     others.length < failures.length
       ? 'it has no leader that answers. See `slotcast ctl health`'

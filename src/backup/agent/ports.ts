@@ -3,6 +3,7 @@
 import type { Random } from '../../base/random.ts'
 import type { Ms } from '../../base/types.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
+import type { RetryClock } from '../../system/retry.ts'
 
 /** Why a node has not done what it was asked. */
 export type NodeFailure = {
@@ -26,8 +27,9 @@ export type AgentPorts = {
   /** gRPC addresses of some nodes. */
   readonly seeds: readonly string[]
   readonly random: Random
-  /** Must not keep the process alive if `isIdle`. */
-  readonly sleep: (ms: Ms, isIdle?: boolean) => Promise<void>
+  readonly clock: RetryClock
+  /** A sleep that does not keep the process alive. */
+  readonly idle: (ms: Ms) => Promise<void>
   /** Tells the operator. */
   readonly say: (text: string) => void
 }

@@ -1,18 +1,18 @@
 // What a store has of each shard between two complete points, and its replay into a state machine.
 
 import { tmpdir } from 'node:os'
-import { OperationalError } from '../../base/errors.ts'
 import { payloadNow } from '../../base/payload.ts'
 import type { Index, Ms, ShardId, Term } from '../../base/types.ts'
-import { replayPorts } from '../../broker/scripts/replay-ports.ts'
-import { setKeySecret } from '../../machine/keys/key-settings.ts'
-import { Machine } from '../../machine/machine.ts'
-import type { ScriptPorts } from '../../machine/scripts/ports.ts'
+import type { Machine } from '../../machine/machine.ts'
 import { ReplayFiles } from '../../machine/stream/extents/replay-files.ts'
+import {
+  applyEntry,
+  emptyMachine,
+  filesOf,
+  loadSnapshot,
+  type Replayed,
+} from '../../replay/replay.ts'
 import { entriesIn } from '../../replica/backups/log-bytes.ts'
-import type { StateMachine } from '../../replica/ports.ts'
-import { luaPort } from '../../system/lua.ts'
-import { systemRandom } from '../../system/ports.ts'
 import { ScratchFile } from '../../system/scratch-file.ts'
 import { type Catalog, Damage } from '../store/catalog.ts'
 import {
@@ -56,27 +56,16 @@ export type ReplayOptions = {
   readonly onBytes?: (bytes: number) => void
 }
 
-type Replayed = Pick<StateMachine<unknown>, 'begin' | 'resume' | 'restore' | 'digest'>
-
-let scriptPorts: ScriptPorts | undefined
-
 /**
  * An empty machine of a shard that can apply every entry.
  *
  * @param workDir holds its extents until `discard`; absent: the directory for temporary files does
  */
 export function newMachine(workDir?: string): Machine {
-  if (scriptPorts === undefined) setKeySecret(systemRandom.bytes(8))
-  scriptPorts ??= replayPorts(luaPort)
-  const machine = Object.assign(new Machine(), { scriptPorts })
+  const machine = emptyMachine()
   const remedy = workDir === undefined ? 'set TMPDIR to another one' : 'name another --work-dir'
   machine.extents.files = new ReplayFiles(machine, new ScratchFile(workDir ?? tmpdir(), remedy))
   return machine
-}
-
-/** Null: it is the machine of the meta shard. */
-function filesOf(machine: Replayed): ReplayFiles | null {
-  return machine instanceof Machine ? (machine.extents.files as ReplayFiles) : null
 }
 
 export function discard(machine: Replayed): void {
@@ -131,20 +120,9 @@ export async function restoreBase(
 ): Promise<void> {
   const files = filesOf(machine)
   const builder = files === null ? machine.restore() : new BaseReader(machine as Machine, files)
-  const checked = (work: () => void): void => {
-    try {
-      work()
-    } catch (error) {
-      if (error instanceof OperationalError && error.code.startsWith('DISK')) throw error
-      const flaw = `begins a base that cannot be read: ${(error as Error).message}`
-      throw new Damage(catalog, partName(shard, base, 0), flaw)
-    }
-  }
-  for await (const part of catalog.state(shard, base)) {
-    checked(() => builder.write(part))
-    onBytes?.(part.length)
-  }
-  checked(() => builder.finish())
+  const blame = ({ message }: Error): Damage =>
+    new Damage(catalog, partName(shard, base, 0), `begins a base that cannot be read: ${message}`)
+  await loadSnapshot(builder, catalog.state(shard, base), blame, onBytes)
 }
 
 /** Gives an empty machine the base and the entries. Checks every hash, and the digest at each point. @throws Damage */
@@ -155,23 +133,15 @@ export async function replay(
   { stop, after, onBytes }: ReplayOptions,
 ): Promise<void> {
   if (base !== null) await restoreBase(catalog, shard, base, machine, onBytes)
-  const files = filesOf(machine)
   let applied = base?.index ?? 0
   await after?.(applied)
   const read = async (step: Step) => ({ step, bytes: await catalog.entries(step, step.section) })
   for await (const { step, bytes } of inOrder(steps, SECTIONS_AT_ONCE, read)) {
     const flawed = (flaw: string): Damage => new Damage(catalog, pointName(step.number), flaw)
-    const apply = (payload: Buffer, index: Index, term: Term): void => {
-      try {
-        machine.begin(payload, index, null, term)
-        while (!machine.resume(Number.MAX_SAFE_INTEGER));
-      } catch (error) {
-        files?.settle()
-        throw flawed(`has entry ${shard}/${index}, which cannot be applied: ${error}`)
-      }
-      files?.settle()
-      files?.sweep()
-    }
+    const apply = (payload: Buffer, index: Index, term: Term): void =>
+      applyEntry(machine, payload, index, term, cause =>
+        flawed(`has entry ${shard}/${index}, which cannot be applied: ${cause}`),
+      )
     if (step.section.first > applied + 1) throw flawed(`lacks entry ${shard}/${applied + 1}`)
     for (const { index, term, payload } of entriesIn(bytes, step.section.first)) {
       if (index <= applied) continue

@@ -2,6 +2,7 @@
 
 import { CURES } from '../../base/node-status.ts'
 import type { ProcessPort } from '../../base/process.ts'
+import { inMiB } from '../../base/readable.ts'
 import type { NodeId, ShardId } from '../../base/types.ts'
 import { outOfMemory } from '../../machine/replies/refusals.ts'
 import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
@@ -16,7 +17,6 @@ export type SmallNodesPorts = {
   readonly limitOf: (node: NodeId) => number | undefined
 }
 
-const MiB = 1024 * 1024
 /** A node is small if its limit is below this part of another's. */
 const SMALL_SHARE = 0.9
 
@@ -53,7 +53,7 @@ export class SmallNodes {
     if (this.#limitsIfSmall(self) === null) return null
     const { resident } = process.memory()
     if (resident <= process.memoryBytes) return null
-    return `the data does not fit this node, which takes ${mib(resident)} of its ${mib(process.memoryBytes)}. ${CURES['small-memory']}`
+    return `the data does not fit this node, which takes ${inMiB(resident)} of its ${inMiB(process.memoryBytes)}. ${CURES['small-memory']}`
   }
 
   /** Null unless `node` is full, and a larger one is not. */
@@ -65,12 +65,8 @@ export class SmallNodes {
       const limit = limitOf(other)
       if (limit === undefined || isFull(other) || (limit > 0 && own >= limit * SMALL_SHARE))
         continue
-      return `it may hold ${mib(own)} of data, and another node ${limit === 0 ? 'any amount' : mib(limit)}`
+      return `it may hold ${inMiB(own)} of data, and another node ${limit === 0 ? 'any amount' : inMiB(limit)}`
     }
     return null
   }
-}
-
-function mib(bytes: number): string {
-  return `${Math.round(bytes / MiB)} MiB`
 }

@@ -1,6 +1,6 @@
 // A group's problem in words: what is wrong, and what to do.
 
-import { spellAge, spellName } from '../../base/readable.ts'
+import { counted, spellAge, spellName } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
 import { FOR_EVER } from '../../machine/stream/delivery/management.ts'
 import { DELIVERIES_MAX } from '../../machine/stream/groups/pending.ts'
@@ -13,10 +13,6 @@ import type { TrackedGroup } from './tracked-group.ts'
 const NAME_MAX = 48
 /** Enough bytes for that, and to see that there are more. */
 const NAME_BYTES_MAX = 4 * (NAME_MAX + 2)
-
-function counted(count: number, one: string, many: string): string {
-  return `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')} ${count === 1 ? one : many}`
-}
 
 type Case = {
   readonly row: TrackedGroup

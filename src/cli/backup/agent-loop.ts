@@ -8,11 +8,10 @@ import type { Agent } from '../../backup/agent/agent.ts'
 import type { Catalog, Verification } from '../../backup/store/catalog.ts'
 import { prune } from '../../backup/store/retention.ts'
 import { isoTime } from '../../base/clock.ts'
-import { OperationalError, Refused } from '../../base/errors.ts'
+import { EXIT_REFUSED, OperationalError, Refused } from '../../base/errors.ts'
 import type { Counter, Metrics } from '../../base/metrics.ts'
 import { counted, spellAge } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
-import { EXIT_REFUSED } from '../run.ts'
 
 export type Schedule = {
   /** When the round after one at `last` begins. */

@@ -40,7 +40,7 @@ const EVERY_MS_MIN: Ms = 100
 const KEEP_MS_MIN: Ms = 1_000
 
 export function nowCommand(backup: Command, written: string, flags: NowFlags): Promise<void> {
-  return run({ json: flags.json === true }, async ({ say }) => {
+  return run(flags, async ({ say }) => {
     const keepMs = flags.keep === undefined ? null : durationOf('--keep', flags.keep, KEEP_MS_MIN)
     const { agent, uploaded } = await agentOf(backup, written, flags, keepMs, say, new Metrics())
     let time = await agent.round(true)
@@ -55,7 +55,7 @@ export function nowCommand(backup: Command, written: string, flags: NowFlags): P
 }
 
 export function runCommand(backup: Command, written: string, flags: RunFlags): Promise<void> {
-  return run({ json: flags.json === true }, async () => {
+  return run(flags, async () => {
     const say = (text: string): void => {
       const time = isoTime(Date.now())
       process.stdout.write(`${flags.json ? toJson({ time, text }, 0) : `${time} ${text}`}\n`)
@@ -103,7 +103,7 @@ async function agentOf(
   metrics: Metrics,
 ): Promise<{ agent: Agent; uploaded: Counter }> {
   const uploaded = metrics.counter('backup_uploaded_bytes_total', 'Bytes written to the store.')
-  const store = counting(await openStore(written, flags), uploaded)
+  const store = counting(await openStore(written, flags, { say }), uploaded)
   const agent = new Agent(
     { ...nodePorts(backup), store, random: systemRandom, say },
     {

@@ -3,6 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import type { AgentPorts, AskNode } from '../../backup/agent/ports.ts'
+import { clientErrorOf } from '../../base/errors.ts'
+import { retryClock } from '../../system/retry.ts'
 import { isTransient } from '../ctl/any-node.ts'
 import { asOperational, executeAt, useAccess } from '../ctl/calls.ts'
 import { targetOf } from '../ctl/target.ts'
@@ -13,7 +15,7 @@ const ask: AskNode = async (address, words) => {
     return kind?.$case === 'bulk' ? kind.value : Buffer.alloc(0)
   } catch (error) {
     const reason = (error as Error).message
-    if (reason.startsWith('ERR unknown'))
+    if (clientErrorOf(reason).reason.startsWith('UNKNOWN_'))
       return { reason, text: `${address} has a build without backups: upgrade it`, isFinal: true }
     const failure = asOperational(address, error)
     return { reason, text: failure.message, isFinal: !isTransient(failure) }
@@ -21,8 +23,13 @@ const ask: AskNode = async (address, words) => {
 }
 
 /** @param command has the flags of `ctl` */
-export function nodePorts(command: Command): Pick<AgentPorts, 'ask' | 'seeds' | 'sleep'> {
+export function nodePorts(command: Command): Pick<AgentPorts, 'ask' | 'seeds' | 'clock' | 'idle'> {
   const { access, addresses } = targetOf(command)
   useAccess(access, addresses)
-  return { ask, seeds: addresses, sleep: (ms, isIdle) => sleep(ms, undefined, { ref: !isIdle }) }
+  return {
+    ask,
+    seeds: addresses,
+    clock: retryClock,
+    idle: ms => sleep(ms, undefined, { ref: false }),
+  }
 }

@@ -7,12 +7,13 @@ import { Catalog, type Verification } from '../../backup/store/catalog.ts'
 import { SPARSE } from '../../backup/store/format.ts'
 import { type Survey, spanText, survey } from '../../backup/store/survey.ts'
 import { isoTime } from '../../base/clock.ts'
+import { EXIT_REFUSED } from '../../base/errors.ts'
 import { counted, spellBytes } from '../../base/readable.ts'
 import { StoreError } from '../../objects/object-store.ts'
 import { refuse, show } from '../ctl/output/output.ts'
 import { shellWord } from '../ctl/shell-words.ts'
 import { parseCount } from '../ctl/values.ts'
-import { EXIT_REFUSED, run } from '../run.ts'
+import { run } from '../run.ts'
 import { globOf, pastTimeOf } from './moment-flags.ts'
 import { clusterOf, openStore, type StoreFlags, storeText, withCatalog } from './store-flags.ts'
 
@@ -31,7 +32,7 @@ const FOUND_MAX = 100_000
 
 export function listCommand(written: string, flags: Flags): Promise<void> {
   return run(flags, async progress => {
-    const store = await openStore(written, flags)
+    const store = await openStore(written, flags, progress)
     const all = flags.cluster === undefined ? await Catalog.all(store) : []
     const reports: Report[] = []
     for (const catalog of all.length > 0 ? all : [await Catalog.of(store, clusterOf(flags))]) {
@@ -50,7 +51,7 @@ export function verifyCommand(
   flags: Flags & { readonly replay?: boolean },
 ): Promise<void> {
   return run(flags, progress =>
-    withCatalog(written, flags, async catalog => {
+    withCatalog(written, flags, progress, async catalog => {
       const found = await verify(catalog, flags.replay === true, progress.show)
       const verification = { time: Date.now(), isOk: isSound(found) }
       // Credentials that only read are enough to verify.
@@ -117,7 +118,7 @@ export function findCommand(written: string, flags: FindFlags): Promise<void> {
       limit: parseCount('--limit', flags.limit, FOUND_MAX),
     }
     if (search.until < search.since) refuse('--until is before --since')
-    const findings = await withCatalog(written, flags, catalog => find(catalog, search))
+    const findings = await withCatalog(written, flags, { say }, catalog => find(catalog, search))
     const { found, hasMore, unread } = findings
     for (const text of unread) say(`not searched: ${text}`)
     const before = [...Map.groupBy(found, ({ shard }) => shard).values()].flatMap(([first]) =>

@@ -42,7 +42,7 @@ const KEPT_SHOWN_MAX = 20
 
 export function restoreCommand(command: Command, written: string): Promise<void> {
   const flags = command.opts<Flags>()
-  return run({ json: flags.json === true }, async progress => {
+  return run(flags, async progress => {
     const began = performance.now()
     const { invocation: control, access } = targetOf(command)
     const options: RestoreOptions = {
@@ -86,7 +86,9 @@ export function restoreCommand(command: Command, written: string): Promise<void>
       process.exit(1)
     })
     try {
-      const outcome = await withCatalog(written, flags, catalog => restore(catalog, options, ports))
+      const outcome = await withCatalog(written, flags, progress, catalog =>
+        restore(catalog, options, ports),
+      )
       progress.clear()
       const seconds = (performance.now() - began) / 1000
       show(flags, jsonOf(outcome), () => textOf(outcome, flags, seconds, control))

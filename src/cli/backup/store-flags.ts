@@ -19,12 +19,19 @@ export type StoreFlags = {
   readonly workDir?: string
 }
 
+/** The command that waits for a store. */
+type Caller = { readonly say: (text: string) => void; readonly signal?: AbortSignal | undefined }
+
 export function workDirOf({ workDir }: StoreFlags): string | undefined {
   return workDir === undefined ? undefined : resolve(pathOfFlag('--work-dir', workDir))
 }
 
 /** @throws OperationalError CONFIG */
-export async function openStore(written: string, flags: StoreFlags): Promise<ObjectStore> {
+export async function openStore(
+  written: string,
+  flags: StoreFlags,
+  _caller: Caller,
+): Promise<ObjectStore> {
   const [, scheme, rest = ''] = /^([a-z][a-z\d+.-]*):\/\/(.*)$/is.exec(tidied(written)) ?? []
   if (scheme === undefined) {
     // An unset variable of a script must not mean the working directory.
@@ -68,9 +75,10 @@ function endpointOf(written: string): string {
 export async function withCatalog<T>(
   written: string,
   flags: StoreFlags,
+  caller: Caller,
   work: (catalog: Catalog) => Promise<T>,
 ): Promise<T> {
-  const catalog = await Catalog.of(await openStore(written, flags), clusterOf(flags))
+  const catalog = await Catalog.of(await openStore(written, flags, caller), clusterOf(flags))
   const workDir = workDirOf(flags)
   if (workDir === undefined) return work(catalog)
   const folder = `slotcast-downloads-${catalog.cluster}`

@@ -1,10 +1,10 @@
 // Asks the node at `--address`, and other nodes of its cluster if that one ends or cannot answer.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import { OperationalError } from '../../base/errors.ts'
 import { addressOf } from '../../client/routes/slot-cache.ts'
 import { Topology } from '../../gen/slotcast/v1/topology.ts'
 import { STATUS } from '../../grpc/grpc-status.ts'
+import { attempts, retryClock } from '../../system/retry.ts'
 import {
   askTopology,
   asOperational,
@@ -101,10 +101,13 @@ export class AnyNode {
    * @throws OperationalError with the refusal of a node, or if none answers for `timeoutMs`
    */
   async run<R>(calls: (address: string) => Promise<R>, timeoutMs = RETRY_TIMEOUT_MS): Promise<R> {
-    const end = performance.now() + timeoutMs
     const older = new Set<string>()
     let first: OperationalError | null = null
-    for (;;) {
+    for await (const attempt of attempts(retryClock, {
+      deadlineMs: timeoutMs,
+      pauseMs: RETRY_MS,
+    })) {
+      if (attempt > 1) this.#next()
       const { address } = this
       try {
         if (!this.#isChecked && this.seesMap) this.#learn(await askTopology(address, PROBE_MS))
@@ -119,11 +122,10 @@ export class AnyNode {
           address,
           older.has(address) ? new Error('its build is too old for this command') : error,
         )
-        if (performance.now() > end || older.size === this.#addresses.size) throw first
+        if (older.size === this.#addresses.size) break
       }
-      this.#next()
-      await sleep(RETRY_MS)
     }
+    throw first
   }
 
   /** Begins with another node, if `--address` is that of `node`. */

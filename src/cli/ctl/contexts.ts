@@ -1,11 +1,12 @@
 // The file with the contexts of `slotcast ctl`: names for the addresses of a cluster and the way to log in there.
 
-import { mkdirSync, readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, isAbsolute, join } from 'node:path'
 import { decodeText, UNDECODABLE } from '../../base/text-encoding.ts'
 import { readBoolean } from '../../config/quantities.ts'
 import { trimmed } from '../../config/written.ts'
+import { replaceFile } from '../../system/draft-file.ts'
 import type { AccessFlags } from '../access-flags.ts'
 import { refuse } from './output/output.ts'
 import { safeText, shown } from './output/untrusted.ts'
@@ -65,10 +66,8 @@ export function writeContexts({ current, contexts }: Contexts): void {
   const text = JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)
   try {
     const path = behindLinks(contextsPath())
-    const temporary = `${path}.${process.pid}`
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-    writeFileSync(temporary, `${text}\n`, { mode: 0o600, flush: true })
-    renameSync(temporary, path)
+    replaceFile(path, `${text}\n`)
   } catch (error) {
     refuse(`the contexts cannot be saved: ${(error as Error).message}`)
   }

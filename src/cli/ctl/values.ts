@@ -16,7 +16,6 @@ const MS_BY_UNIT: Readonly<Record<string, Ms>> = {
 const COUNT_MAX = 999_999_999
 /** A smaller number without a unit may well mean seconds. */
 const BARE_MS_MIN = 1000
-const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
 
 /** @param what the name of the value, for the error */
 export function parseCount(what: string, text: string, most = COUNT_MAX): number {
@@ -45,13 +44,6 @@ export function parseBytes(what: string, text: string): bigint {
 
 export function parseBoolean(what: string, text: string): boolean {
   return orRefuse(what, readBoolean(text))
-}
-
-export function bytesText(bytes: bigint): string {
-  const power = BYTE_UNITS.findLastIndex((_, i) => bytes >= 1024 ** i)
-  return power <= 0
-    ? `${bytes} B`
-    : `${(Number(bytes) / 1024 ** power).toFixed(1)} ${BYTE_UNITS[power]}`
 }
 
 /** The milliseconds of a Duration or a Timestamp. */

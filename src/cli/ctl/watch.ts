@@ -1,6 +1,7 @@
 // Follows work that the cluster does, and prints its progress. The work does not depend on this process.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { EXIT_REFUSED } from '../../base/errors.ts'
 import {
   type AdminServiceListMovesResponse,
   AdminServiceService,
@@ -9,7 +10,7 @@ import type { NodeStatus } from '../../gen/slotcast/v1/operations.ts'
 import type { AnyNode } from './any-node.ts'
 import { CALL_MS, call } from './calls.ts'
 import type { ControlFlags } from './flags.ts'
-import { EXIT_UNHEALTHY, show, toJson } from './output/output.ts'
+import { show, toJson } from './output/output.ts'
 import { printObstacle, printProgress } from './output/print-work.ts'
 
 const POLL_MS = 250
@@ -61,7 +62,7 @@ export async function askUntil<R>(
     await sleep(POLL_MS)
     answer = await ask()
   }
-  if (!isGood(answer)) process.exitCode = EXIT_UNHEALTHY
+  if (!isGood(answer)) process.exitCode = EXIT_REFUSED
   return answer
 }
 
@@ -78,7 +79,7 @@ export async function watch(cluster: AnyNode, flags: ControlFlags, goal: Goal): 
     process.exit(EXIT_INTERRUPTED)
   })
   const { left, obstacles } = await follow(cluster, flags, goal)
-  if (left !== null) process.exitCode = EXIT_UNHEALTHY
+  if (left !== null) process.exitCode = EXIT_REFUSED
   // `moves --watch --json` has printed its lines.
   if (flags.watch && flags.json) return
   show(flags, { ...goal.response, done: left === null, left, obstacles }, () =>

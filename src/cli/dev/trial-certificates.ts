@@ -4,6 +4,7 @@
 // expire soon or lack a name under which the nodes are reached.
 
 // @peculiar/x509 needs it to be there first.
+import { replaceFile } from '../../system/draft-file.ts'
 import 'reflect-metadata'
 import {
   createPrivateKey,
@@ -12,7 +13,7 @@ import {
   X509Certificate as StoredCertificate,
   webcrypto,
 } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import {
   AuthorityKeyIdentifierExtension,
@@ -139,11 +140,6 @@ function nameOf(value: string): { type: 'ip' | 'dns'; value: string } {
 /** Replaces both files, each in one step. */
 function write(path: string, keyPath: string, { certificate, key }: Issued): void {
   const secret = KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' })
-  for (const [target, text, mode] of [
-    [keyPath, secret, 0o600],
-    [path, `${certificate.toString('pem')}\n`, 0o644],
-  ] as const) {
-    writeFileSync(`${target}.new`, text, { mode })
-    renameSync(`${target}.new`, target)
-  }
+  replaceFile(keyPath, secret)
+  replaceFile(path, `${certificate.toString('pem')}\n`, 0o644)
 }

@@ -28,8 +28,10 @@ export function addExportCommand(program: Command): void {
     .option('--json', 'print JSON')
     .addHelpText('after', EPILOGUE)
     .action(async (_flags: unknown, command: Command) => {
-      const load = () => import('./run.ts')
-      const { runExport } = await (command.opts()['from'] === undefined ? load() : withHeap(load))
-      process.exitCode = await runExport(command)
+      const load = () => import('./exporting.ts')
+      const { exportCommand } = await (command.opts()['from'] === undefined
+        ? load()
+        : withHeap(load))
+      await exportCommand(command)
     })
 }

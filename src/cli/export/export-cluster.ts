@@ -5,16 +5,17 @@
 // all are cut again. Once made, a cut stays right whatever happens to the cluster.
 
 import { randomUUID } from 'node:crypto'
-import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as turn } from 'node:timers/promises'
 import { OperationalError } from '../../base/errors.ts'
 import type { Ranges } from '../../base/slot-ownership.ts'
 import { addressOf } from '../../client/routes/slot-cache.ts'
 import type { Reply } from '../../gen/slotcast/v1/reply.ts'
 import type { RdbFileWriter } from '../../machine/export/rdb-file.ts'
+import type { DraftFile } from '../../system/draft-file.ts'
+import { attempts, retryClock } from '../../system/retry.ts'
 import { intersect, rangesText, subtract } from '../../topology/slot-ranges.ts'
 import { isTransient } from '../ctl/any-node.ts'
 import { asOperational, executeAt, topologyOf } from '../ctl/calls.ts'
-import type { DraftFile } from './draft-file.ts'
 import { type ExportOptions, type ExportOutcome, writeRdb } from './rdb-output.ts'
 
 /** For how long the cuts are tried. An election takes much less, and so does the end of a move. */
@@ -104,9 +105,12 @@ class ClusterExport {
   }
 
   async #cutAll(): Promise<readonly NodeCut[]> {
-    const end = performance.now() + (this.#options.cutMsMax ?? CUT_MS_MAX)
-    for (;;) {
-      this.#options.signal?.throwIfAborted()
+    const { cutMsMax: deadlineMs = CUT_MS_MAX, signal } = this.#options
+    let why = ''
+    for await (const attempt of attempts(retryClock, { deadlineMs, pauseMs: RETRY_MS, signal })) {
+      // A node that has joined meanwhile may lead the missing slots.
+      const [known] = this.#open
+      if (attempt > 1 && known !== undefined) await this.#findNodes(known).catch(() => {})
       const faults: OperationalError[] = []
       const cuts: NodeCut[] = []
       const begin = async (address: string): Promise<void> => {
@@ -122,12 +126,9 @@ class ClusterExport {
       if (flaw === null) return cuts
       const refusal = faults.find(isRefusal)
       if (refusal !== undefined) throw refusal
-      if (performance.now() > end)
-        throw new OperationalError('PEER', [flaw, ...faults.map(e => e.message)].join('\n  '))
-      await sleep(RETRY_MS)
-      // A node that has joined meanwhile may lead the missing slots.
-      if (cuts[0] !== undefined) await this.#findNodes(cuts[0].address).catch(() => {})
+      why = [flaw, ...faults.map(e => e.message)].join('\n  ')
     }
+    throw new OperationalError('PEER', why)
   }
 
   async #read(address: string, file: RdbFileWriter, draft: DraftFile): Promise<void> {

@@ -3,7 +3,7 @@
 import type { Ranges } from '../../base/slot-ownership.ts'
 import type { Loss } from '../../machine/export/losses.ts'
 import { RdbFileWriter } from '../../machine/export/rdb-file.ts'
-import { DraftFile } from './draft-file.ts'
+import { DraftFile } from '../../system/draft-file.ts'
 
 export type ExportOptions = {
   readonly path: string

@@ -1,7 +1,7 @@
 // `slotcast migrate verify` and `cutover`. Both talk to the `follow` that runs with the same work directory.
 
 import type { Command } from 'commander'
-import { OperationalError } from '../../base/errors.ts'
+import { EXIT_REFUSED, OperationalError } from '../../base/errors.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { counted } from '../../base/readable.ts'
 import type { Client } from '../../client/client.ts'
@@ -30,8 +30,9 @@ import { refuse, show } from '../ctl/output/output.ts'
 import { targetOf } from '../ctl/target.ts'
 import { connectTarget } from '../load-target.ts'
 import type { Progress } from '../progress.ts'
-import { EXIT_REFUSED, onSignals, run } from '../run.ts'
+import { onSignals } from '../run.ts'
 import { loadOf, planIn } from './following.ts'
+import { runMigration } from './run-migration.ts'
 import { sourceOf } from './source-flags.ts'
 
 const DIFFERENCES_SHOWN = 20
@@ -91,7 +92,7 @@ async function withParts(
 }
 
 export function verifyCommand(migrate: Command, flags: Flags): Promise<void> {
-  return run(flags, progress =>
+  return runMigration(flags, progress =>
     withParts(migrate, flags.workDir, async parts => {
       const watch = await parts.watch()
       const outcome = await verify(watch, progress.show)
@@ -111,7 +112,7 @@ export function verifyCommand(migrate: Command, flags: Flags): Promise<void> {
 }
 
 export function cutoverCommand(migrate: Command, flags: CutoverFlags): Promise<void> {
-  return run(flags, progress => {
+  return runMigration(flags, progress => {
     const timeoutMs = orRefuse('--timeout', readDuration(flags.timeout, 'ms', 's'))
     if (timeoutMs < 1 || timeoutMs > TIMEOUT_MS_MAX) refuse('--timeout must be from 1ms to 1h')
     return withParts(migrate, flags.workDir, async parts => {

@@ -1,16 +1,12 @@
 // `slotcast migrate check` and `import`.
 
 import type { Command } from 'commander'
+import { EXIT_REFUSED } from '../../base/errors.ts'
 import { counted } from '../../base/readable.ts'
 import type { Client } from '../../client/client.ts'
 import { pathOfFlag } from '../../config/command-line.ts'
-import {
-  importFiles,
-  importName,
-  obstacleOf,
-  stateOf,
-  type TargetState,
-} from '../../migrate/import/import.ts'
+import { obstacleOf, stateOf, type TargetState } from '../../load/target-state.ts'
+import { importFiles, importName } from '../../migrate/import/import.ts'
 import { readScripts } from '../../migrate/import/scripts.ts'
 import { surveyFiles } from '../../migrate/import/survey.ts'
 import type { Inventory } from '../../migrate/inventory.ts'
@@ -21,8 +17,9 @@ import { refuse, show } from '../ctl/output/output.ts'
 import { DEFAULT_ADDRESS, targetOf } from '../ctl/target.ts'
 import { connectTarget } from '../load-target.ts'
 import type { Progress } from '../progress.ts'
-import { EXIT_REFUSED, onSignals, run } from '../run.ts'
+import { onSignals } from '../run.ts'
 import { inventoryJson, inventoryText } from './print.ts'
+import { runMigration } from './run-migration.ts'
 import { type SourceFlags, sourceOf } from './source-flags.ts'
 
 type Flags = SelectionFlags &
@@ -33,7 +30,7 @@ type Flags = SelectionFlags &
   }
 
 export function check(migrate: Command, paths: readonly string[], flags: Flags): Promise<void> {
-  return run(flags, async progress => {
+  return runMigration(flags, async progress => {
     const { from } = flags
     if ((from === undefined) === (paths.length === 0))
       refuse('check needs either RDB files or --from with the URL of a server')
@@ -73,7 +70,7 @@ export function importCommand(
   paths: readonly string[],
   flags: Flags,
 ): Promise<void> {
-  return run(flags, async progress => {
+  return runMigration(flags, async progress => {
     const began = performance.now()
     const selection = new Selection(flags)
     const files = paths.map(RdbFile.open)

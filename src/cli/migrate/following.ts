@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
-import { OperationalError, Refused } from '../../base/errors.ts'
+import { EXIT_REFUSED, OperationalError, Refused } from '../../base/errors.ts'
 import { counted, grouped, spellAge, spellBytes } from '../../base/readable.ts'
 import type { Client } from '../../client/client.ts'
 import { abortLoad, askLoad, type LoadRecord } from '../../load/target.ts'
@@ -20,7 +20,8 @@ import { refuse, show } from '../ctl/output/output.ts'
 import { safeText } from '../ctl/output/untrusted.ts'
 import { parseBytes } from '../ctl/values.ts'
 import { connectTarget } from '../load-target.ts'
-import { EXIT_REFUSED, onSignals, run } from '../run.ts'
+import { onSignals } from '../run.ts'
+import { runMigration } from './run-migration.ts'
 import { sourceOf } from './source-flags.ts'
 
 type Flags = { readonly json?: boolean; readonly workDir: string }
@@ -52,7 +53,7 @@ async function withTarget<T>(migrate: Command, work: (target: Client) => Promise
 }
 
 export function followCommand(migrate: Command, given: FollowFlags): Promise<void> {
-  return run(given, async ({ say, show: showStep }) => {
+  return runMigration(given, async ({ say, show: showStep }) => {
     const flags = planFlagsOf(given)
     const options = {
       flags,
@@ -88,7 +89,7 @@ export async function loadOf(target: Client, { loadName }: Plan): Promise<LoadRe
 }
 
 export function statusCommand(migrate: Command, flags: Flags): Promise<void> {
-  return run(flags, async () => {
+  return runMigration(flags, async () => {
     const plan = planIn(flags.workDir)
     const { loss, warnings } = await sourceState(flags.workDir, plan)
     const pause = unfinishedPause(flags.workDir)
@@ -169,7 +170,7 @@ function statusText(status: LinkStatus): string {
 }
 
 export function abortCommand(migrate: Command, flags: Flags): Promise<void> {
-  return run(flags, async () => {
+  return runMigration(flags, async () => {
     const { workDir } = flags
     const plan = planIn(workDir)
     const wasPaused = Pause.isNoted(workDir)

@@ -2,6 +2,7 @@
 //
 // A step may be applied long after it was proposed, or twice. One that is out of turn changes nothing.
 
+import { BROKEN_LOAD } from '../../base/error-texts.ts'
 import type { Keyspace } from '../keys/keyspace.ts'
 import { array, type ErrorReply, fail, integer, OK, type Reply } from '../replies/reply.ts'
 import { closeExtent } from '../stream/extents/closing.ts'
@@ -154,5 +155,5 @@ export class ShardLoad {
 }
 
 function broken({ id, flaw }: LoadState): ErrorReply {
-  return fail(`ERR load ${id} is broken: ${flaw}`)
+  return fail(`ERR ${BROKEN_LOAD.text(id)}: ${flaw}`)
 }

@@ -2,6 +2,7 @@
 
 import { randomBytes } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
+import { BROKEN_LOAD } from '../../base/error-texts.ts'
 import { OperationalError, Refused } from '../../base/errors.ts'
 import { escapeHidden } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
@@ -71,7 +72,7 @@ export async function follow(options: FollowOptions): Promise<FollowResult> {
 /** A write that has failed in the target breaks the load, and `--skip-keys` alone cannot mend that. */
 function withWayOn(error: unknown): unknown {
   const isOfLoad = error instanceof LoadError || error instanceof LoadRefused
-  if (!isOfLoad || !/load \d+ is broken/.test(error.message)) return error
+  if (!isOfLoad || !BROKEN_LOAD.matches(error.message)) return error
   return new Refused(
     `${escapeHidden(error.message)}\n  To go on, run \`slotcast migrate abort\`, and then \`follow\` again, with --skip-keys PATTERN for a key that cannot come along.`,
   )

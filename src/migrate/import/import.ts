@@ -3,11 +3,9 @@
 import { createHash } from 'node:crypto'
 import { basename } from 'node:path'
 import { Refused } from '../../base/errors.ts'
-import { EXTENTS_LEVEL } from '../../base/level.ts'
-import { counted } from '../../base/readable.ts'
 import type { Executor } from '../../client/executor.ts'
-import { inspectTarget, Load } from '../../load/load.ts'
-import { HOW_TO_UPGRADE, isTooOld, levelOf, TOO_OLD } from '../../load/target.ts'
+import { Load } from '../../load/load.ts'
+import { obstacleOf, stateOf } from '../../load/target-state.ts'
 import { Inventory } from '../inventory.ts'
 import type { RdbFile } from '../rdb/file.ts'
 import type { Selection } from '../selection.ts'
@@ -33,35 +31,6 @@ export type ImportOptions = {
 export function importName(files: readonly RdbFile[]): string {
   const names = files.map(file => `${basename(file.path)} ${file.size}`).sort()
   return `import-${createHash('sha256').update(names.join('\n')).digest('hex').slice(0, 8)}`
-}
-
-export type TargetState = Awaited<ReturnType<typeof inspectTarget>> & {
-  readonly isTooOld: boolean
-  readonly hasExtents: boolean
-}
-
-export async function stateOf(target: Executor): Promise<TargetState> {
-  const hasExtents = (await levelOf(target)) >= EXTENTS_LEVEL
-  return { ...(await inspectTarget(target)), isTooOld: await isTooOld(target), hasExtents }
-}
-
-/** Why a target cannot take the load `name`, or null. The load itself checks this again. */
-export function obstacleOf(
-  { keys, load, isTooOld }: TargetState,
-  name: string,
-  control = 'slotcast ctl',
-): { readonly text: string; readonly remedy: string } | null {
-  if (isTooOld) return { text: TOO_OLD, remedy: HOW_TO_UPGRADE }
-  if (load?.state === 'open') {
-    const text = `the target is busy with the load ${load.name}`
-    const remedy = `run its command again, or drop it with \`${control} load abort\``
-    return load.name === name ? null : { text, remedy }
-  }
-  if (keys === 0) return null
-  const isDone = load?.name === name && load.state.startsWith('end')
-  const done = isDone ? ' (the same command has finished there)' : ''
-  const text = `the target must be empty, and has ${counted(keys, 'key')}${done}`
-  return { text, remedy: 'use a new cluster, or remove the keys with FLUSHALL' }
 }
 
 /**

@@ -1,6 +1,7 @@
 // Reads the logs and snapshots of this node for the backup agent (docs/internals/backup.md). It changes nothing.
 
 import type { Clock, Timer } from '../../base/clock.ts'
+import { COMPACTED, NO_SNAPSHOT, NOT_LEADER } from '../../base/error-texts.ts'
 import type { ExtentName, FileRead } from '../../base/extent.ts'
 import type { Index, Ms, ShardId, Term } from '../../base/types.ts'
 import type { Entry, SnapshotMeta } from '../../raft/message.ts'
@@ -73,7 +74,7 @@ export class BackupReader {
   end(shard: ShardId, done: Done<ShardEnd>): Outcome<ShardEnd> {
     const replica = this.#sound(shard)
     if (typeof replica === 'string') return replica
-    const notLeader = `TRYAGAIN this node does not lead shard ${shard}`
+    const notLeader = NOT_LEADER.text(shard)
     const run = (time: Ms): ShardEnd => {
       const index = replica.applied
       const term = Number(this.#ports.storage.shard(shard).term(index))
@@ -96,7 +97,7 @@ export class BackupReader {
     const replica = this.#sound(shard)
     if (typeof replica === 'string') return replica
     const log = this.#ports.storage.shard(shard)
-    if (from < log.firstIndex()) return `ERR compacted up to ${log.firstIndex() - 1}`
+    if (from < log.firstIndex()) return COMPACTED.text(log.firstIndex() - 1)
     // A snapshot of the leader is applied before it replaces the log, whose last entries may not be committed.
     const isInstalling = replica.installed > (log.state.snapshot?.meta.index ?? 0)
     const end = Math.min(to, replica.applied) + 1
@@ -123,7 +124,7 @@ export class BackupReader {
     const newest = storage.shard(shard).snapshot()
     if ((typeof newest === 'string' ? 0 : newest.index) < wanted) {
       if (replica.applied >= wanted) wantSnapshot(shard)
-      return `TRYAGAIN shard ${shard} has no snapshot with entry ${wanted} yet`
+      return NO_SNAPSHOT.text(shard, wanted)
     }
     if (typeof newest === 'string') return { index: 0, term: 0, bytes: 0 }
     const name = `${shard}/${newest.index}`

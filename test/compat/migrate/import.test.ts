@@ -9,12 +9,8 @@ import type { Client } from '../../../src/client/client.ts'
 import type { Executor } from '../../../src/client/executor.ts'
 import { Pairs } from '../../../src/client/session/value.ts'
 import { inspectTarget, Load } from '../../../src/load/load.ts'
-import {
-  type ImportOptions,
-  importFiles,
-  importName,
-  stateOf,
-} from '../../../src/migrate/import/import.ts'
+import { stateOf } from '../../../src/load/target-state.ts'
+import { type ImportOptions, importFiles, importName } from '../../../src/migrate/import/import.ts'
 import { loadFile } from '../../../src/migrate/import/load-file.ts'
 import { Inventory } from '../../../src/migrate/inventory.ts'
 import { RdbFile } from '../../../src/migrate/rdb/file.ts'

@@ -1,6 +1,7 @@
 // The commands of `slotcast ctl` for the settings and the level of a cluster.
 
 import { versionsText } from '../../../base/level.ts'
+import { bytesText } from '../../../base/readable.ts'
 import {
   type AdminServiceGetUpgradeResponse,
   AdminServiceService as admin,
@@ -9,14 +10,7 @@ import { ClusterSettings } from '../../../gen/slotcast/v1/operations.ts'
 import { AnyNode } from '../any-node.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { refuse, show } from '../output/output.ts'
-import {
-  bytesText,
-  durationText,
-  parseBoolean,
-  parseBytes,
-  parseCount,
-  parseDuration,
-} from '../values.ts'
+import { durationText, parseBoolean, parseBytes, parseCount, parseDuration } from '../values.ts'
 import { watch, workLeft } from '../watch.ts'
 
 export const CLUSTER_COMMANDS: Readonly<Record<string, ControlCommand>> = { set, upgrade }

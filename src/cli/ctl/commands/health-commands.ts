@@ -1,5 +1,6 @@
 // `slotcast ctl health`: one verdict on the cluster and its groups, for people and for monitors.
 
+import { EXIT_REFUSED } from '../../../base/errors.ts'
 import {
   AdminServiceService as admin,
   type AdminServiceListFindingsResponse as Findings,
@@ -10,7 +11,7 @@ import { AnyNode } from '../any-node.ts'
 import { CALL_MS, call, codeOf, isNotServed, reasonOf } from '../calls.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { findingFacts, groupsVerdict, missingNote, printFinding } from '../output/findings.ts'
-import { EXIT_STUCK, EXIT_UNHEALTHY, show } from '../output/output.ts'
+import { EXIT_STUCK, show } from '../output/output.ts'
 import { printProblem } from '../output/print-work.ts'
 import { askUntil } from '../watch.ts'
 
@@ -33,7 +34,7 @@ async function health(flags: ControlFlags): Promise<void> {
   })
   const answer = whole ?? healthOfMap(cluster)
   const groups = await findingsOf(cluster, answer.healthy)
-  if (!answer.healthy) process.exitCode = EXIT_UNHEALTHY
+  if (!answer.healthy) process.exitCode = EXIT_REFUSED
   else if (typeof groups !== 'string' && groups.stuck > 0n) process.exitCode = EXIT_STUCK
   const known = cluster.seesMap ? 'Every shard has a leader.' : 'The node answers.'
   const text = printHealth(answer, whole === null ? known : undefined)

@@ -1,11 +1,12 @@
 // `slotcast ctl load`: shows, ends or aborts the load of keys that `slotcast migrate` or `restore` has begun.
 
 import type { Value } from '../../../api/value.ts'
+import { EXIT_REFUSED } from '../../../base/errors.ts'
 import { AnyNode } from '../any-node.ts'
 import { executeAt } from '../calls.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { columns } from '../output/columns.ts'
-import { EXIT_UNHEALTHY, refuse, show } from '../output/output.ts'
+import { refuse, show } from '../output/output.ts'
 import { safeText } from '../output/untrusted.ts'
 import { replyValue } from '../runner.ts'
 import { ageText } from '../values.ts'
@@ -49,7 +50,7 @@ async function load(flags: ControlFlags, [action]: string[]): Promise<void> {
   show(flags, { load: record, shards }, () => loadText(record, shards, flags.invocation))
   const isUnfinished = record['state'] === 'ending' || record['state'] === 'aborting'
   if (isUnfinished || (record['state'] === 'open' && record['flaw'] !== ''))
-    process.exitCode = EXIT_UNHEALTHY
+    process.exitCode = EXIT_REFUSED
 }
 
 async function shardsOf(cluster: AnyNode, status: Fields): Promise<Fields[]> {

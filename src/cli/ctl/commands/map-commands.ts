@@ -1,6 +1,7 @@
 // The commands of `slotcast ctl` that show the map of the cluster or repair it, and `exec`.
 
-import { OperationalError } from '../../../base/errors.ts'
+import { NOT_MAP_LEADER } from '../../../base/error-texts.ts'
+import { EXIT_REFUSED, OperationalError } from '../../../base/errors.ts'
 import { slotOfKey } from '../../../client/key-slot.ts'
 import { AdminServiceService } from '../../../gen/slotcast/v1/admin_service.ts'
 import type { Reply } from '../../../gen/slotcast/v1/reply.ts'
@@ -16,7 +17,7 @@ import {
   topologyOf,
 } from '../calls.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
-import { EXIT_UNHEALTHY, show } from '../output/output.ts'
+import { show } from '../output/output.ts'
 import {
   printNodes,
   printReply,
@@ -72,7 +73,7 @@ async function status(flags: ControlFlags): Promise<void> {
   show(flags, { healthy, faults, warnings, nodes, shards }, () =>
     printStatus(faults, warnings, nodes, shards),
   )
-  if (!healthy) process.exitCode = EXIT_UNHEALTHY
+  if (!healthy) process.exitCode = EXIT_REFUSED
 }
 
 /** Whether the node at `address` serves everybody without a password. */
@@ -109,7 +110,7 @@ async function users(flags: ControlFlags): Promise<void> {
       return quotas.map(([name, own]) => ({ node: nodeId, name, quotas: own }))
     } catch (error) {
       process.stderr.write(`${asOperational(address, error).message}\n`)
-      process.exitCode = EXIT_UNHEALTHY
+      process.exitCode = EXIT_REFUSED
       return []
     }
   })
@@ -194,7 +195,7 @@ async function askMapLeader(
       const code = codeOf(error)
       refusal ??= error
       const isSilent = code === STATUS.UNAVAILABLE || code === STATUS.DEADLINE_EXCEEDED
-      const isElsewhere = (error as Error).message.includes('leads the map')
+      const isElsewhere = NOT_MAP_LEADER.matches((error as Error).message)
       if (!isSilent && !isElsewhere) throw asOperational(address, error)
     }
   }

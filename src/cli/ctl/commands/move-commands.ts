@@ -1,5 +1,6 @@
 // The commands of `slotcast ctl` that move leaders, replicas and slots.
 
+import { bytesText } from '../../../base/readable.ts'
 import { AdminServiceService as admin } from '../../../gen/slotcast/v1/admin_service.ts'
 import type { SlotRequest } from '../../../gen/slotcast/v1/operations.ts'
 import { parseRanges } from '../../../topology/parse-ranges.ts'
@@ -7,7 +8,7 @@ import { AnyNode } from '../any-node.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { refuse, show } from '../output/output.ts'
 import { printMoves, printPlan } from '../output/print-work.ts'
-import { bytesText, durationText, parseCount } from '../values.ts'
+import { durationText, parseCount } from '../values.ts'
 import { watch, workLeft } from '../watch.ts'
 
 export const MOVE_COMMANDS: Readonly<Record<string, ControlCommand>> = {

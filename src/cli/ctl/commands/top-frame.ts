@@ -1,5 +1,6 @@
 // One frame of `slotcast ctl top`: the verdict, the totals, the nodes, and as many queues as fit.
 
+import { bytesText } from '../../../base/readable.ts'
 import type {
   AdminServiceGetHealthResponse,
   AdminServiceGetOverviewResponse,
@@ -12,7 +13,7 @@ import { findingFacts, findingLine, groupsVerdict, missingNote } from '../output
 import { printQueues, queueFacts } from '../output/print-queues.ts'
 import type { Size } from '../output/screen.ts'
 import { safeText } from '../output/untrusted.ts'
-import { ageText, bytesText, msOf, rateText } from '../values.ts'
+import { ageText, msOf, rateText } from '../values.ts'
 
 export const FINDINGS_SHOWN = 3
 const PROBLEMS_SHOWN = 2

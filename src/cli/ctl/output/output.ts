@@ -4,8 +4,6 @@ import { isUtf8 } from 'node:buffer'
 import { OperationalError } from '../../../base/errors.ts'
 import { safeJson } from './untrusted.ts'
 
-/** The cluster has a problem, or does not allow this now. */
-export const EXIT_UNHEALTHY = 10
 /** The cluster is well, but a group is stuck. */
 export const EXIT_STUCK = 11
 

@@ -1,10 +1,11 @@
 // Streams, lists, groups and pending entries in the output of `slotcast ctl`. The facts are what `--json` prints.
 
 import { stateText } from '../../../api/display.ts'
+import { bytesText } from '../../../base/readable.ts'
 import type { PendingDelivery } from '../../../gen/slotcast/v1/group_service.ts'
 import type { GroupSummary, Queue } from '../../../gen/slotcast/v1/queues.ts'
 import { shownName } from '../shell-words.ts'
-import { ageText, bytesText, msOf, rateText } from '../values.ts'
+import { ageText, msOf, rateText } from '../values.ts'
 import { columns } from './columns.ts'
 import { findingFacts } from './findings.ts'
 import { bytesJson } from './output.ts'

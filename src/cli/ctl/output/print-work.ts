@@ -1,5 +1,6 @@
 // Formats slots and replicas that move, plans for them, and problems of the cluster.
 
+import { bytesText } from '../../../base/readable.ts'
 import type {
   AdminServiceListMovesResponse as Moves,
   AdminServicePlanBalanceResponse as Plan,
@@ -12,7 +13,7 @@ import type {
   ReplicaChange,
   SlotRequest,
 } from '../../../gen/slotcast/v1/operations.ts'
-import { bytesText, durationText } from '../values.ts'
+import { durationText } from '../values.ts'
 
 const ENDED_SHOWN = 5
 

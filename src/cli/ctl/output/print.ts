@@ -1,10 +1,10 @@
 // Formats the output of `slotcast ctl`: tables, the verdict, and replies in the style of redis-cli.
 
+import { bytesText } from '../../../base/readable.ts'
 import type { NodeStatus, ShardStatus, SlotOwner } from '../../../gen/slotcast/v1/operations.ts'
 import type { Reply } from '../../../gen/slotcast/v1/reply.ts'
 import type { Shard } from '../../../gen/slotcast/v1/topology.ts'
 import { countSlots, rangesText } from '../../../topology/slot-ranges.ts'
-import { bytesText } from '../values.ts'
 import { boxed, type Cell } from './columns.ts'
 import { safeJson } from './untrusted.ts'
 

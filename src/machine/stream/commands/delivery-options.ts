@@ -1,12 +1,13 @@
 // What the commands with settings share: their level, and the parsing of numbers.
 
 import type { Argv } from '../../../base/argv.ts'
+import { NOT_UPGRADED } from '../../../base/error-texts.ts'
 import { DELIVERY_LEVEL } from '../../../base/level.ts'
 import type { ApplyContext } from '../../command.ts'
 import { parseInteger } from '../../integers.ts'
 import { type ErrorReply, fail, notInteger } from '../../replies/reply.ts'
 
-export const notUpgraded = fail('ERR not before all nodes are upgraded')
+export const notUpgraded = fail(NOT_UPGRADED.text())
 
 /** Whether all replicas know settings. If not, a command must do what the builds before did with its words. */
 export function isUpgraded({ level }: ApplyContext): boolean {

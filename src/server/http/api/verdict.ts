@@ -1,6 +1,7 @@
 // Sums up the overview in a level and a sentence. It claims nothing about parts that the user may not see.
 
 import type { Overview } from '../../../api/schemas/overview.ts'
+import { counted } from '../../../base/readable.ts'
 
 type Facts = Pick<Overview, 'problems' | 'stuck' | 'warnings' | 'missing'>
 
@@ -28,8 +29,4 @@ export function verdictOf(facts: Facts): Overview['verdict'] {
 function calmText({ problems, stuck }: Facts): string {
   if (problems === null) return stuck === null ? 'All nodes are responding' : 'No group is stuck'
   return stuck === null ? 'The cluster is healthy' : 'The cluster is healthy, and no group is stuck'
-}
-
-function counted(count: number, one: string, many: string): string {
-  return `${count.toLocaleString('en-US')} ${count === 1 ? one : many}`
 }

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { bytesText } from '../../../../src/base/readable.ts'
 import {
-  bytesText,
   durationText,
   parseBytes,
   parseCount,

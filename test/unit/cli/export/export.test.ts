@@ -5,8 +5,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { DraftFile } from '../../../../src/cli/export/draft-file.ts'
 import { flawOfCuts } from '../../../../src/cli/export/export-cluster.ts'
+import { DraftFile } from '../../../../src/system/draft-file.ts'
 
 test('cuts must have each wanted slot once', () => {
   const flaw = (...ends: readonly (readonly [number, number])[]) =>

@@ -1,8 +1,8 @@
 // Runs `slotcast export`, and prints its outcome.
 
 import type { Command } from 'commander'
-import { OperationalError, Refused } from '../../base/errors.ts'
-import { counted } from '../../base/readable.ts'
+import { EXIT_REFUSED } from '../../base/errors.ts'
+import { bytesText, counted } from '../../base/readable.ts'
 import type { Loss } from '../../machine/export/losses.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
 import { parseRanges } from '../../topology/parse-ranges.ts'
@@ -11,11 +11,9 @@ import { type StoreFlags, withCatalog, workDirOf } from '../backup/store-flags.t
 import { connectAs } from '../ctl/calls.ts'
 import { refuse } from '../ctl/output/output.ts'
 import { targetOf } from '../ctl/target.ts'
-import { bytesText } from '../ctl/values.ts'
+import { run, stopSignal } from '../run.ts'
 import { exportCluster } from './export-cluster.ts'
 import type { ExportOptions, ExportOutcome } from './rdb-output.ts'
-
-const REFUSED = 10
 
 type ExportFlags = StoreFlags &
   MomentFlags & {
@@ -32,20 +30,16 @@ function lineOf({ text, count, keys }: Loss): string {
   return `  ${text}\n    ${counted(count, 'key')}: ${keys.join(', ')}${more}\n`
 }
 
-/** A process that just ended would leave its draft behind, and block the next export for a minute. */
-function stopSignal(): AbortSignal {
-  const controller = new AbortController()
-  const stopped = new OperationalError('PEER', 'the export was stopped, and no file was written')
-  for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => controller.abort(stopped))
-  return controller.signal
-}
-
-async function exported(command: Command, options: ExportOptions): Promise<ExportOutcome> {
+async function exported(
+  command: Command,
+  say: (text: string) => void,
+  options: ExportOptions,
+): Promise<ExportOutcome> {
   const flags = command.opts<ExportFlags>()
   if (flags.from !== undefined) {
     const { exportBackup } = await import('./export-backup.ts')
     const wanted = wantedOf(flags)
-    return withCatalog(flags.from, flags, catalog =>
+    return withCatalog(flags.from, flags, { say, signal: options.signal }, catalog =>
       exportBackup(catalog, wanted, options, workDirOf(flags)),
     )
   }
@@ -54,25 +48,27 @@ async function exported(command: Command, options: ExportOptions): Promise<Expor
   return exportCluster(await connectAs(access, addresses), options)
 }
 
-/** @returns the exit code. @throws OperationalError */
-export async function runExport(command: Command): Promise<number> {
+export function exportCommand(command: Command): Promise<void> {
   const flags = command.opts<ExportFlags>()
-  const slots = flags.slots === undefined ? ALL_SLOTS : parseRanges(flags.slots)
-  if (typeof slots === 'string') throw new OperationalError('CONFIG', `--slots: ${slots}`)
-  const version = Number(flags.rdbVersion)
-  const outcome = await exported(command, {
-    path: flags.out,
-    slots,
-    version,
-    isLossy: flags.lossy === true,
-    signal: stopSignal(),
-    onRetry: why => process.stderr.write(`slotcast: ${why}; beginning again\n`),
-  }).catch((error: unknown) => {
-    if (!(error instanceof Refused)) throw error
-    process.stderr.write(`slotcast: ${error.message}\n`)
-    return null
+  return run(flags, async ({ say }) => {
+    const slots = flags.slots === undefined ? ALL_SLOTS : parseRanges(flags.slots)
+    if (typeof slots === 'string') refuse(`--slots: ${slots}`)
+    const version = Number(flags.rdbVersion)
+    const outcome = await exported(command, say, {
+      path: flags.out,
+      slots,
+      version,
+      isLossy: flags.lossy === true,
+      // A process that just ended would leave its draft behind, and block the next export for a minute.
+      signal: stopSignal('the export was stopped, and no file was written'),
+      onRetry: why => say(`${why}; beginning again`),
+    })
+    print(outcome, version, flags)
+    if (!outcome.isWritten) process.exitCode = EXIT_REFUSED
   })
-  if (outcome === null) return REFUSED
+}
+
+function print(outcome: ExportOutcome, version: number, flags: ExportFlags): void {
   const { isWritten, keys, libraries, bytes, losses } = outcome
   const lost = losses.map(lineOf).join('')
   if (flags.json === true) {
@@ -81,14 +77,11 @@ export async function runExport(command: Command): Promise<number> {
     process.stdout.write(`${JSON.stringify(report)}\n`)
   } else if (isWritten) {
     const what = `${counted(keys, 'key')} and ${counted(libraries, 'library', 'libraries')}`
-    process.stdout.write(
-      `${flags.out}: ${what}, ${bytesText(BigInt(bytes))}, RDB version ${version}\n`,
-    )
+    process.stdout.write(`${flags.out}: ${what}, ${bytesText(bytes)}, RDB version ${version}\n`)
     if (lost !== '') process.stdout.write(`When it is loaded,\n${lost}`)
   } else {
     process.stderr.write(
       `slotcast: no file was written, because in RDB version ${version}\n${lost}To accept this, add --lossy.\n`,
     )
   }
-  return isWritten ? 0 : REFUSED
 }

@@ -1,5 +1,6 @@
 // A file that appears under its name only when it is whole and on disk.
 
+import { randomInt } from 'node:crypto'
 import {
   closeSync,
   fsyncSync,
@@ -10,9 +11,9 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
-import { OperationalError } from '../../base/errors.ts'
+import { OperationalError } from '../base/errors.ts'
 
-/** Its methods throw OperationalError CONFIG. */
+/** Its methods throw OperationalError DISK. */
 export class DraftFile {
   bytes = 0
   readonly #path: string
@@ -20,14 +21,15 @@ export class DraftFile {
   /** null: it is closed. */
   #descriptor: number | null
 
-  constructor(path: string) {
+  constructor(path: string, mode = 0o600) {
     this.#path = path
-    this.#draft = `${path}.${process.pid}.partial`
+    // In a container, the next process has the id of the one that was killed and left its draft.
+    this.#draft = `${path}.${randomInt(2 ** 32)}.partial`
     this.#descriptor = this.#try(() => {
       // The rename would replace a device or a pipe.
       if (statSync(path, { throwIfNoEntry: false })?.isFile() === false)
         throw new Error('it is not a regular file')
-      return openSync(this.#draft, 'wx', 0o600)
+      return openSync(this.#draft, 'wx', mode)
     })
   }
 
@@ -36,7 +38,7 @@ export class DraftFile {
       return work()
     } catch (error) {
       const why = (error as Error).message
-      throw new OperationalError('CONFIG', `cannot write ${this.#path}: ${why}`, error)
+      throw new OperationalError('DISK', `cannot write ${this.#path}: ${why}`, error)
     }
   }
 
@@ -61,5 +63,16 @@ export class DraftFile {
     if (this.#descriptor !== null) closeSync(this.#descriptor)
     this.#descriptor = null
     rmSync(this.#draft, { force: true })
+  }
+}
+
+/** After a crash the file has its old or its new content. @throws OperationalError DISK */
+export function replaceFile(path: string, content: string | Buffer, mode?: number): void {
+  const draft = new DraftFile(path, mode)
+  try {
+    draft.write(Buffer.from(content))
+    draft.commit()
+  } finally {
+    draft.discard()
   }
 }
