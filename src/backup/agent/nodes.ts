@@ -141,6 +141,13 @@ export class Nodes {
     await Promise.all([...this.#up.values()].map(({ address }) => this.#ports.ask(address, words)))
   }
 
+  /** Has the nodes that are up collect their garbage, which counts as used memory. */
+  async collect(): Promise<void> {
+    await Promise.all(
+      [...this.#up.values()].map(({ address }) => this.#ports.ask(address, ['COLLECT'])),
+    )
+  }
+
   async #askMaps(addresses: readonly string[]): Promise<Map<string, Buffer | NodeFailure>> {
     const { ask, idle } = this.#ports
     const answers = new Map<string, Buffer | NodeFailure>(

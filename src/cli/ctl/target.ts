@@ -102,14 +102,16 @@ function inEffect(
   return Object.fromEntries(fields.map(field => [field, context[field]]))
 }
 
-function invocationOf(ctl: Command): string {
+/** How the user runs `command` on the same cluster. @param without a flag that means something else here */
+export function invocationOf(ctl: Command, command = 'ctl', without?: string): string {
   const words = ctl.options.flatMap(option => {
     const name = option.attributeName()
-    if (!REACHING.has(name) || ctl.getOptionValueSource(name) !== 'cli') return []
+    if (!REACHING.has(name) || name === without || ctl.getOptionValueSource(name) !== 'cli')
+      return []
     return option.required ? [option.long, shellWord(ctl.getOptionValue(name))] : [option.long]
   })
   const runner = process.env['npm_command'] === 'exec' ? ['npx'] : []
-  return [...runner, 'slotcast ctl', ...words].join(' ')
+  return [...runner, 'slotcast', command, ...words].join(' ')
 }
 
 /**
