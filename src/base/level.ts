@@ -18,7 +18,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'a script that is stopped changes nothing, dead letters and patterns have bounds, a last attempt is made alone',
   'hash fields expire, functions, HyperLogLog, more commands on strings',
   'old entries of long streams move from memory to disk',
-  'a replica whose disk is full is paused, a script that was just stopped is refused, the map stores listeners',
+  'a replica whose disk is full is paused, a script that was just stopped is refused, the map stores listeners, a restore joins streams',
 ]
 
 /** The only level of builds that name none. */
@@ -51,6 +51,8 @@ export const PAUSE_LEVEL: Level = 10
 export const LISTENERS_LEVEL: Level = 10
 /** From this level on a shard remembers the scripts that it has stopped (machine/scripts/stopped-scripts.ts). */
 export const STOPS_LEVEL: Level = 10
+/** From this level on streams know their origins, and a load joins old copies with them (machine/stream/join.ts). */
+export const JOIN_LEVEL: Level = 10
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

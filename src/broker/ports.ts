@@ -91,6 +91,11 @@ export type BackupPort = {
   readonly pins: Pins
   /** Bytes of memory that are left for data. */
   readonly freeMemory: () => number
+  /** The same for a restore, and whether one may go on although memory is full. */
+  readonly restoreMemory: () => { readonly restoreBytes: number; readonly stretches: boolean }
+  /** Bytes of disk that are left for data, with those of the log that a snapshot would free. */
+  readonly freeDisk: () => number
+  readonly extentBytes: number
 }
 
 export type Shard = { readonly replica: ReplicaPort; readonly machine: MachinePort }

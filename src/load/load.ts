@@ -45,6 +45,8 @@ export type LoadOptions = {
   readonly name: string
   /** Default: true. */
   readonly isExclusive?: boolean
+  /** Streams that have never had an entry do not hinder an exclusive load. It needs JOIN_LEVEL. */
+  readonly takesBlank?: boolean
   /** Is told why the load waits, and null when it goes on. */
   readonly onWait?: (why: string | null) => void
 }
@@ -114,7 +116,8 @@ export class Load implements FeedHost {
     const { name, isExclusive = true, onWait } = options
     const before = await inspectTarget(target)
     // The shards check this too, but only after the empty ones have begun to refuse their clients.
-    if (isExclusive && before.keys > 0 && before.load?.state !== 'open')
+    const isEmpty = before.keys === 0 || (before.isBlank && options.takesBlank === true)
+    if (isExclusive && !isEmpty && before.load?.state !== 'open')
       throw new LoadRefused(`the target must be empty, and it has ${before.keys} keys`)
     const words = isExclusive ? ['BEGIN', name] : ['BEGIN', name, 'SHARED']
     const status = await askLoad(target, words).catch((error: unknown) => {

@@ -1,6 +1,6 @@
 // Whether a cluster can take a load, as far as that is known before it begins.
 
-import { EXTENTS_LEVEL } from '../base/level.ts'
+import { EXTENTS_LEVEL, JOIN_LEVEL } from '../base/level.ts'
 import { counted } from '../base/readable.ts'
 import type { Executor } from '../client/executor.ts'
 import { HOW_TO_UPGRADE, inspectTarget, isTooOld, levelOf, TOO_OLD } from './target.ts'
@@ -8,11 +8,18 @@ import { HOW_TO_UPGRADE, inspectTarget, isTooOld, levelOf, TOO_OLD } from './tar
 export type TargetState = Awaited<ReturnType<typeof inspectTarget>> & {
   readonly isTooOld: boolean
   readonly hasExtents: boolean
+  readonly hasJoins: boolean
 }
 
 export async function stateOf(target: Executor): Promise<TargetState> {
-  const hasExtents = (await levelOf(target)) >= EXTENTS_LEVEL
-  return { ...(await inspectTarget(target)), isTooOld: await isTooOld(target), hasExtents }
+  const level = await levelOf(target)
+  const [hasExtents, hasJoins] = [level >= EXTENTS_LEVEL, level >= JOIN_LEVEL]
+  return {
+    ...(await inspectTarget(target)),
+    isTooOld: await isTooOld(target),
+    hasExtents,
+    hasJoins,
+  }
 }
 
 /** Why a target cannot take the load `name`, or null. The load itself checks this again. */

@@ -1,5 +1,6 @@
 // The commands about a load as a whole, which any process may send, and their replies.
 
+import type { Database } from '../base/database.ts'
 import { clientErrorOf } from '../base/errors.ts'
 import { LEVELS, type Level, REDIS_8_LEVEL } from '../base/level.ts'
 import { SLOT_COUNT, slotOfKey } from '../base/slot.ts'
@@ -10,6 +11,9 @@ import type { Executor } from '../client/executor.ts'
 import type { Word } from '../client/session/call.ts'
 import type { Pairs, Value } from '../client/session/value.ts'
 import type { Position } from '../machine/load/frames.ts'
+import type { RefPolicy } from '../machine/stream/groups/references.ts'
+import type { JoinFacts } from '../machine/stream/join-plan.ts'
+import { half, type StreamId } from '../machine/stream/stream-id.ts'
 import { attempts, retryClock } from '../system/retry.ts'
 
 /** The load has failed, or the target does not answer. */
@@ -52,6 +56,8 @@ export type ShardStatus = {
   readonly flaw: string
   /** All keys of the shard. */
   readonly keys: number
+  /** They all are streams that have never had an entry. */
+  readonly isBlank: boolean
   /** Of the load: keys that have appeared, keys that were left out because they existed, and bytes. */
   readonly loaded: number
   readonly kept: number
@@ -182,6 +188,7 @@ export async function shardStatus(target: Executor, shard: TargetShard): Promise
     phase: text('phase'),
     flaw: text('flaw'),
     keys: number('keys'),
+    isBlank: number('blank') === 1,
     loaded: number('loaded'),
     kept: number('kept'),
     bytes: number('bytes'),
@@ -189,8 +196,52 @@ export async function shardStatus(target: Executor, shard: TargetShard): Promise
   }
 }
 
+export function idOf(value: Value | undefined): StreamId {
+  const [ms = '', seq = ''] = String(value).split('-')
+  return { ms: half(BigInt(ms)), seq: half(BigInt(seq)) }
+}
+
+/** From JOIN_LEVEL on. @param key as latin1 text @returns null: it is no stream */
+export async function streamFacts(
+  target: Executor,
+  { shards, hasSlots }: TargetStatus,
+  database: Database,
+  key: string,
+): Promise<JoinFacts | null> {
+  const slot = hasSlots ? slotOfKey(key) : 0
+  const shard = shards.find(({ ranges }) =>
+    ranges.some(({ first, last }) => first <= slot && slot <= last),
+  )
+  if (shard === undefined) throw new LoadError(`no shard of the target has slot ${slot}`)
+  const words = ['SLOTCAST', 'LOAD', 'STREAM', shard.id, database, Buffer.from(key, 'latin1')]
+  const reply = await ask(target, words, shard.key)
+  if (reply === null) return null
+  const { value, text, number } = fieldsOf(reply)
+  return {
+    length: number('length'),
+    bytes: number('bytes'),
+    groupCount: number('groups'),
+    isBlank: number('blank') === 1,
+    isWhole: number('whole') === 1,
+    isTimed: number('timed') === 1,
+    origin: idOf(value('origin')),
+    firstId: idOf(value('first_id')),
+    lastId: idOf(value('last_id')),
+    trimmedTo: idOf(value('trimmed_to')),
+    retention: {
+      maxLength: number('maxlen'),
+      maxAge: number('maxage'),
+      maxBytes: number('maxbytes'),
+      policy: text('policy') as RefPolicy,
+      deadLetter: '',
+    },
+  }
+}
+
 /** Changes nothing. `load` is the newest one, which may have ended. */
-export async function inspectTarget(target: Executor): Promise<TargetStatus & { keys: number }> {
+export async function inspectTarget(
+  target: Executor,
+): Promise<TargetStatus & { keys: number; isBlank: boolean }> {
   const status = await askLoad(target, ['STATUS']).catch((error: unknown) => {
     const isOld =
       error instanceof LoadError &&
@@ -198,7 +249,11 @@ export async function inspectTarget(target: Executor): Promise<TargetStatus & { 
     throw isOld ? new LoadRefused(`${TOO_OLD}. To go on, ${HOW_TO_UPGRADE}`) : error
   })
   const shards = await Promise.all(status.shards.map(shard => shardStatus(target, shard)))
-  return { ...status, keys: shards.reduce((sum, { keys }) => sum + keys, 0) }
+  return {
+    ...status,
+    keys: shards.reduce((sum, { keys }) => sum + keys, 0),
+    isBlank: shards.every(({ isBlank }) => isBlank),
+  }
 }
 
 /** Nodes that know loads may still keep to an earlier cluster version. False if the user may not ask. */

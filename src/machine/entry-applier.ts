@@ -408,7 +408,7 @@ export class EntryApplier implements TransactionSteps {
     const step = this.#at.level >= REDIS_8_LEVEL ? readLoadStep(this.#argv) : null
     if (step === null) return null
     this.#keyspace.shared.savepoint?.release()
-    const reply = this.load.apply(step, (state, frames) =>
+    const reply = this.load.apply(step, this.#at.level, (state, frames) =>
       new Put(state, this.runner, this.scripts.table, this.#at).apply(frames),
     )
     this.#checks ||= this.load.state.isExclusive

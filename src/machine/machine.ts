@@ -85,7 +85,8 @@ export class Machine implements MachineEnv, AlarmEnv {
   /** As of the last applied command. Only commands change it. */
   readonly scripts: ScriptTable = this.#applier.scripts.table
   /** As of the last applied command. */
-  readonly load: Pick<ShardLoad, 'state' | 'readRefusal' | 'writeRefusal'> = this.#applier.load
+  readonly load: Pick<ShardLoad, 'isBlank' | 'state' | 'readRefusal' | 'writeRefusal'> =
+    this.#applier.load
   /** The rules for commands that wait, for the leader. */
   readonly blocking = new Blocking(this.#keyspace)
   /** What is due by time, for the leader. */

@@ -38,6 +38,7 @@ export type MembersPorts = {
   readonly ask: AskMeta
   /** Bytes of memory that are left for data. */
   readonly freeMemory: () => number
+  readonly restoreMemory: BackupPort['restoreMemory']
   readonly ownStatus: () => NodeStatus
   /** Longest time between two announcements of a leader. */
   readonly announceMs: Ms
@@ -124,7 +125,14 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
   return {
     ...parts,
     disks,
-    backups: { reader, pins, freeMemory: ports.freeMemory },
+    backups: {
+      reader,
+      pins,
+      freeMemory: ports.freeMemory,
+      restoreMemory: ports.restoreMemory,
+      freeDisk: () => storage.freeBytes + storage.oldLogBytes,
+      extentBytes: cluster.storage.extentBytes,
+    },
     rounds: new SnapshotRounds(clock, taker, replicas),
     changes: new MemberChanges(common),
   }

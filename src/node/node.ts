@@ -494,10 +494,13 @@ export class Node {
     const { clock, logger, metrics } = this.#ports
     const announceMs = ANNOUNCE_TICKS * this.#config.cluster.raft.tickMs
     const ports = { clock, logger, storage, turn, leaders, announceMs, replicas: this.#replicas }
-    const freeMemory = (): number => this.#memory.freeBytes
+    const memory = {
+      freeMemory: () => this.#memory.freeBytes,
+      restoreMemory: () => this.#memory.forRestores,
+    }
     const conditions = this.#conditions
     return joinMembers(
-      { ...ports, metrics, conditions, freeMemory, ownStatus, ask: this.control.requestMeta },
+      { ...ports, ...memory, metrics, conditions, ownStatus, ask: this.control.requestMeta },
       this.#config,
     )
   }

@@ -10,6 +10,7 @@ import { LARGE } from './backup/large.ts'
 import { LONG_STREAMS } from './backup/long-streams.ts'
 import { MISTAKES } from './backup/mistakes.ts'
 import { OPERATING } from './backup/operating.ts'
+import { QUEUES } from './backup/queues.ts'
 import { Rig } from './backup/rig.ts'
 import { SINGLE_KEYS } from './backup/single-keys.ts'
 import { WHOLE } from './backup/whole.ts'
@@ -18,6 +19,7 @@ const CASES = {
   ...OPERATING,
   ...MISTAKES,
   ...SINGLE_KEYS,
+  ...QUEUES,
   ...WHOLE,
   ...LONG_STREAMS,
   ...(process.env['SLOTCAST_BACKUP_ALL'] && LARGE),

@@ -59,6 +59,7 @@ export type Part =
   | 'jobs'
   | 'scripts'
   | 'long-scripts'
+  | 'restores'
   | 'watcher'
   | 'anyone'
   | 'flushes'
@@ -303,6 +304,7 @@ function drawCast(prng: Prng): ReadonlySet<Part> {
   if (prng.chance(0.4)) cast.add('watcher')
   // An endless script would take much real time under the limit that long ones need.
   if (prng.chance(0.12) && !cast.has('scripts')) cast.add('long-scripts')
+  if (prng.fork('restores').chance(0.2) && !cast.has('flushes')) cast.add('restores')
   return cast
 }
 

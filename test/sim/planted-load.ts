@@ -6,6 +6,18 @@ const caughtBy = { tests: 'test/sim/load.test.ts' }
 
 export const loadBugs: readonly Planted[] = [
   {
+    name: 'join-forgets-what-was-read',
+    what: 'a group that a restore has set back gets the newer entries again',
+    edits: [
+      {
+        file: 'src/machine/stream/join.ts',
+        from: 'if (ranges.length > 0) skips.set(name, ranges)',
+        to: '',
+      },
+    ],
+    caughtBy: { tests: 'test/unit/machine/stream/join.test.ts' },
+  },
+  {
     name: 'load-applies-a-put-again',
     what: 'a PUT that is repeated is applied a second time',
     edits: [

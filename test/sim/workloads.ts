@@ -17,6 +17,7 @@ import { COUNT, Counter, checkPairs, PAIR, PairWriter } from './pair-actors.ts'
 import { PostOffice, Receiver, Sender } from './post-actors.ts'
 import type { Prng } from './prng.ts'
 import { Mover, Popper, Pusher, Unblocker, type Waiting } from './queue-actors.ts'
+import { Restorer } from './restore-actor.ts'
 import { LongScripter, Scripter } from './script-actors.ts'
 import { Collector } from './set-actors.ts'
 import { Scribe } from './string-actors.ts'
@@ -76,6 +77,9 @@ export class Workloads {
       for (const producer of [null, 'scripts'])
         this.actors.push(new Scripter(...this.#next(), producer))
     if (workloads.has('long-scripts')) this.actors.push(new LongScripter(...this.#next()))
+    // A load would hold up an operator's moves.
+    if (workloads.has('restores') && !knobs.operator)
+      this.actors.push(new Restorer(...this.#next(), cluster))
   }
 
   #next(): [Stage, Prng, number] {

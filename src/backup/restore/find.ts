@@ -37,6 +37,10 @@ export type Search = {
 export type Found = CommandId & {
   readonly time: Ms
   readonly database: Database
+  /** In lower case. */
+  readonly name: string
+  /** As latin1 text. In a transaction: those of all its commands that match. */
+  readonly keys: string[]
   /** Its first words, safe for a terminal. */
   readonly text: string
 }
@@ -105,23 +109,41 @@ function matchesIn(shard: ShardId, first: number, bytes: Buffer, search: Search)
     if (payload === null || time < search.since || time > search.until) continue
     visitCommands(payload, payloadCount(payload), (argv, position, isInTransaction) => {
       const last = found.at(-1)
-      if ((last?.index === index && last.position === position) || !matches(argv, search)) return
-      const text = `${textOf(askedWords(argv))}${isInTransaction ? ' (in a transaction)' : ''}`
-      found.push({ shard, index, position, time, database: argv.database, text })
+      const spec = matchingSpec(argv, search)
+      if (spec === null) return
+      const asked = askedWords(argv)
+      const keys = keysOf(spec, asked)
+        .map(word => asked.latin1(word))
+        .filter(key => search.key?.matches(key) ?? true)
+      if (last?.index === index && last.position === position) {
+        for (const key of keys) last.keys.push(key)
+        return
+      }
+      const text = `${textOf(asked)}${isInTransaction ? ' (in a transaction)' : ''}`
+      found.push({
+        shard,
+        index,
+        position,
+        time,
+        database: argv.database,
+        name: spec.name,
+        keys,
+        text,
+      })
     })
   }
   return found
 }
 
-function matches(argv: Argv, { commands, key }: Search): boolean {
+function matchingSpec(argv: Argv, { commands, key }: Search): CommandSpec | null {
   const isScript = argv.is(0, runScript.name.toUpperCase())
   const spec = isScript ? askedCommand(argv) : clientTable.find(argv)
-  if (isError(spec) || !(isScript || spec.apply !== undefined)) return false
-  if (commands.length > 0 && !commands.some(name => isNamed(spec, name))) return false
+  if (isError(spec) || !(isScript || spec.apply !== undefined)) return null
+  if (commands.length > 0 && !commands.some(name => isNamed(spec, name))) return null
   // These change keys without naming them.
-  if (key === null || ['flushall', 'flushdb', 'swapdb'].includes(spec.name)) return true
+  if (key === null || ['flushall', 'flushdb', 'swapdb'].includes(spec.name)) return spec
   const asked = askedWords(argv)
-  return keysOf(spec, asked).some(word => key.matches(asked.latin1(word)))
+  return keysOf(spec, asked).some(word => key.matches(asked.latin1(word))) ? spec : null
 }
 
 function textOf(argv: Argv): string {

@@ -6,20 +6,17 @@ import { spellKey } from '../../base/readable.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import { type Ranges, slotsIn } from '../../base/slot-ownership.ts'
 import type { Ms, Slot } from '../../base/types.ts'
-import { isDeadAt } from '../../machine/keys/key-record.ts'
+import { isDeadAt, type KeyRecord } from '../../machine/keys/key-record.ts'
 import type { Value } from '../../machine/keys/value.ts'
 import { deadLetterKeysOf } from '../../machine/stream/delivery/companions.ts'
 import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
-import { bytesToDisk } from '../../machine/stream/extents/resident.ts'
+import { mostBytesToDisk } from '../../machine/stream/extents/resident.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { HALF_MAX } from '../../machine/stream/stream-id.ts'
-import { foreseeMerge } from './merge-check.ts'
 import type { Placed, Target } from './placement.ts'
 
 const KEPT_NAMED_MAX = 1_000
 const OBSTACLES_MAX = 10
-/** Blocks of a stream from which its memory is estimated. */
-const BLOCK_SAMPLES = 8
 
 export const NO_COUNTS = {
   /** Keys, by their fate. */
@@ -39,8 +36,8 @@ export const NO_COUNTS = {
 
 export type Counts = typeof NO_COUNTS
 
-/** Of keys: their memory, that of the largest one, and what they take on disk beside it. */
-type Size = { bytes: number; largest: number; stored: number }
+/** Of keys: their memory, the most that one takes besides while it arrives, and what they take on disk beside it. */
+type Size = { bytes: number; passing: number; stored: number }
 
 export type Forecast = {
   readonly counts: Counts
@@ -50,6 +47,18 @@ export type Forecast = {
   readonly keptNames: string[]
   /** Why the restore is refused, one sentence each. */
   readonly obstacles: string[]
+  readonly warnings: string[]
+}
+
+export type ForecastTerms = {
+  /** The time of the target. */
+  readonly now: Ms
+  /** 0: it has no extents. Undefined: it does not tell their size. */
+  readonly extentBytes: number | undefined
+  /** Whether a stream that cannot get its entries back is an obstacle, and not just left out. */
+  readonly mustMerge: boolean
+  /** Whether a value is sent as commands (rebuild.ts). */
+  readonly isRebuilt: (value: Value) => boolean
 }
 
 const newForecast = (): Forecast => ({
@@ -57,41 +66,37 @@ const newForecast = (): Forecast => ({
   sizes: new Map(),
   keptNames: [],
   obstacles: [],
+  warnings: [],
 })
 
 const spelled = (key: string): string => spellKey(Buffer.from(key, 'latin1'))
 
-/** By the slots of the backup. @param now the time of the target @param hasExtents see `InventoryOptions` */
+/** By the slots of the backup. */
 export async function forecastsOf(
   keys: Iterable<Placed> | AsyncIterable<Placed>,
   target: Target,
-  now: Ms,
-  hasExtents: boolean,
+  terms: ForecastTerms,
 ): Promise<Map<Slot, Forecast>> {
   const forecasts = new Map<Slot, Forecast>()
   let named = 0
   for await (const key of keys) {
-    const { record, name } = key
+    const { record, name, fate } = key
     const forecast = getOrMake(forecasts, record.slot, newForecast)
-    const merged = key.fate === 'merged' ? await mergedOf(key, target) : null
-    const obstacle = typeof merged === 'string' ? merged : misfit(key, target)
-    const fate = merged === 0 ? 'kept' : key.fate
-    if (typeof merged === 'number') forecast.counts.mergedEntries += merged
+    const note = (texts: string[], text: string | null | undefined): void => {
+      if (text && texts.length < OBSTACLES_MAX) texts.push(`${spelled(record.key)}: ${text}`)
+    }
+    note(terms.mustMerge ? forecast.obstacles : forecast.warnings, key.obstacle)
+    note(forecast.warnings, key.warning)
+    forecast.counts.mergedEntries += key.entries ?? 0
     forecast.counts[fate] += 1
     if (fate === 'kept') {
       named += 1
       if (named <= KEPT_NAMED_MAX) forecast.keptNames.push(spelled(name))
       continue
     }
-    if (obstacle !== null && forecast.obstacles.length < OBSTACLES_MAX)
-      forecast.obstacles.push(`${spelled(record.key)}: ${obstacle}`)
-    const slot = name === record.key ? record.slot : slotOfKey(name)
-    const stored = hasExtents ? storedOf(record.value) : 0
-    const bytes = name.length + wholeBytesOf(record.value, BLOCK_SAMPLES) - stored
-    addSize(forecast, slot, { bytes, largest: bytes, stored })
-    if (isDeadAt(record, now)) forecast.counts.expiringKeys += 1
-    else if (record.value instanceof Stream && fate !== 'merged')
-      countDue(record.value, now, forecast.counts)
+    note(forecast.obstacles, misfit(key, target))
+    addSize(forecast, name === record.key ? record.slot : slotOfKey(name), sizeOf(key, terms))
+    if (fate !== 'merged') countDue(record, terms.now, forecast.counts)
   }
   return forecasts
 }
@@ -107,10 +112,12 @@ export function totalOf(
         total.counts[name as keyof Counts] += count
       for (const [slot, size] of each.sizes) addSize(total, slot, size)
       for (const name of each.keptNames) total.keptNames.push(name)
+      for (const text of each.warnings) total.warnings.push(text)
       for (const text of each.obstacles) total.obstacles.push(text)
     }
   total.keptNames.splice(KEPT_NAMED_MAX)
   total.obstacles.splice(OBSTACLES_MAX)
+  total.warnings.splice(OBSTACLES_MAX)
   return total
 }
 
@@ -119,17 +126,27 @@ export function wholeBytesOf(value: Value, samples: number): number {
   return value.memoryBytes(samples) + (value instanceof Stream ? value.storedBytes : 0)
 }
 
-/** What the target will move into extents. A stream of delayed entries stays in memory. */
-function storedOf(value: Value): number {
-  if (!(value instanceof Stream) || value.delivery?.ends.first()?.kind === 'arrives') return 0
-  return bytesToDisk(value.bytes)
+/** A shard keeps a value twice while it arrives, but for the entries of a stream. */
+function sizeOf({ name, record: { value } }: Placed, terms: ForecastTerms): Size {
+  const whole = name.length + wholeBytesOf(value, Number.POSITIVE_INFINITY)
+  if (!(value instanceof Stream))
+    return { bytes: whole, passing: terms.isRebuilt(value) ? 0 : whole, stored: 0 }
+  const { tail } = value.runs
+  // Delayed entries stay in memory, and so does the last block.
+  const stays = value.length === 0 || value.delivery?.ends.first()?.kind === 'arrives'
+  const sealed = value.bytes - tail.bytes + tail.sealedBytes
+  const stored = stays ? 0 : mostBytesToDisk(sealed, terms.extentBytes)
+  const entries = wholeBytesOf(Stream.of(value, value.runs, [], null), Number.POSITIVE_INFINITY)
+  const freed = stored === 0 ? 0 : Math.floor((entries * stored) / value.bytes)
+  // Rows arrive without their indexes.
+  return { bytes: whole - freed, passing: Math.ceil((whole - entries) / 4), stored }
 }
 
-function addSize({ sizes }: Forecast, slot: Slot, { bytes, largest, stored }: Size): void {
-  const size = getOrMake(sizes, slot, () => ({ bytes: 0, largest: 0, stored: 0 }))
+function addSize({ sizes }: Forecast, slot: Slot, { bytes, passing, stored }: Size): void {
+  const size = getOrMake(sizes, slot, () => ({ bytes: 0, passing: 0, stored: 0 }))
   size.stored += stored
   size.bytes += bytes
-  size.largest = Math.max(size.largest, largest)
+  size.passing = Math.max(size.passing, passing)
 }
 
 function misfit({ database, record, name, fate }: Placed, { hasSlots }: Target): string | null {
@@ -142,12 +159,10 @@ function misfit({ database, record, name, fate }: Placed, { hasSlots }: Target):
   return foreign === undefined ? null : `its dead letters go to ${spelled(foreign)} in another slot`
 }
 
-async function mergedOf(key: Placed, target: Target): Promise<number | string> {
-  const executor = await target.database(key.database)
-  return foreseeMerge(executor, Buffer.from(key.name, 'latin1'), key.record.value as Stream)
-}
-
-function countDue(stream: Stream, now: Ms, counts: Counts): void {
+function countDue(record: KeyRecord, now: Ms, counts: Counts): void {
+  const stream = record.value
+  if (isDeadAt(record, now)) counts.expiringKeys += 1
+  if (isDeadAt(record, now) || !(stream instanceof Stream)) return
   for (const [, { management, order }] of stream.groups.managed) {
     const lease = management?.settings.lease ?? 0
     if (lease > 0) counts.endingLeases += order.leases(0, now - lease, Infinity).length

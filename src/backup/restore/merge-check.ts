@@ -1,17 +1,15 @@
 // Asks a cluster whether it would refuse a merge (machine/stream/merge.ts), before anything is loaded.
 
+import { spellKey } from '../../base/readable.ts'
 import { namedOf } from '../../client/entry.ts'
 import type { Executor } from '../../client/executor.ts'
 import type { Value } from '../../client/session/value.ts'
+import { idOf } from '../../load/target.ts'
 import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
-import { frontOf, obstacleOf } from '../../machine/stream/merge.ts'
+import { finishedTo } from '../../machine/stream/join-plan.ts'
+import { frontOf, type MergeObstacle, obstacleOf } from '../../machine/stream/merge.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
-import { half, type StreamId } from '../../machine/stream/stream-id.ts'
-
-function idOf(value: Value | undefined): StreamId {
-  const [ms = '', seq = ''] = String(value).split('-')
-  return { ms: half(BigInt(ms)), seq: half(BigInt(seq)) }
-}
+import { compareIds, formatId, MIN_ID } from '../../machine/stream/stream-id.ts'
 
 /** @returns how many entries of `old` would go in front of the stream at `key`; or why none can, and what lifts that */
 export async function foreseeMerge(
@@ -36,7 +34,30 @@ export async function foreseeMerge(
   }
   const obstacle = obstacleOf(live, trim, old, Date.now())
   if (obstacle === null) return frontOf(live, old)?.length ?? 0
-  if (obstacle.options.length === 0) return obstacle.why
-  const lifted = obstacle.options.map(option => `${option} ${NO_LIMIT}`).join(' ')
-  return `${obstacle.why}: \`XCFGSET ${key} ${lifted}\` lifts it`
+  return obstacleText(key, obstacle)
+}
+
+export function obstacleText(key: Buffer, { why, options }: MergeObstacle): string {
+  if (options.length === 0) return `${why}: --rename puts the old stream beside it`
+  const lifted = options.map(option => `${option} ${NO_LIMIT}`).join(' ')
+  return `${why}: \`XCFGSET ${spellKey(key)} ${lifted}\` lifts it`
+}
+
+/** A merge moves no group. @returns a warning if one had not finished `old`, and has read on since */
+export async function passedGroups(
+  target: Executor,
+  key: Buffer,
+  old: Stream,
+): Promise<string | undefined> {
+  for (const each of (await target.execute(['XINFO', 'GROUPS', key], { key })) as Value[]) {
+    const info = namedOf(each)
+    const name = Buffer.from(info.get('name') as Buffer)
+    const group = old.groups.get(name.latin1Slice())
+    const from = group === undefined ? MIN_ID : finishedTo(group)
+    if (old.countAfter(from) > 0 && compareIds(from, idOf(info.get('last-delivered-id'))) < 0) {
+      const seek = `slotcast ctl seek ${spellKey(key)} ${spellKey(name)} ${formatId(from)}`
+      return `a group is past entries that it had not finished. Before a worker starts and deletes them, \`${seek}\` delivers them, and all later ones again`
+    }
+  }
+  return undefined
 }

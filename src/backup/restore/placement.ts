@@ -1,34 +1,49 @@
 // Decides what becomes of each key in the target, which may have a key of that name.
 
 import type { Database } from '../../base/database.ts'
+import { JOIN_LEVEL } from '../../base/level.ts'
 import type { Executor } from '../../client/executor.ts'
-import { ask } from '../../load/target.ts'
+import { ask, streamFacts } from '../../load/target.ts'
+import type { TargetState } from '../../load/target-state.ts'
 import type { IfExists } from '../../machine/load/frames.ts'
 import { companionOf } from '../../machine/stream/delivery/companions.ts'
+import { type JoinFacts, planJoin } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
+import { equalIds, MIN_ID } from '../../machine/stream/stream-id.ts'
 import { inOrder } from '../store/in-order.ts'
+import { foreseeMerge, obstacleText, passedGroups } from './merge-check.ts'
 import type { PastKey } from './past-keys.ts'
 
 const QUESTIONS_AT_ONCE = 256
+const NO_JOINS = `below cluster version ${JOIN_LEVEL}, a stream that exists gets no jobs back. --replace restores it, and drops its newer entries`
 
 /** What is done with a key that the target has. A name has `%k` in place of the key. */
 export type Conflict = 'keep' | 'replace' | 'merge' | { readonly rename: string }
 
-export type Target = {
+export type Target = TargetState & {
   /** Connects once for each database. */
   readonly database: (database: Database) => Promise<Executor>
-  readonly hasSlots: boolean
 }
 
 export type Placed = PastKey & {
   /** In the target, as latin1 text. */
   readonly name: string
   readonly fate: 'restored' | 'kept' | 'renamed' | 'replaced' | 'merged'
+  /** Of a merged stream: how many come back. */
+  readonly entries?: number
+  /** Why the entries that a kept stream has lost cannot come back. */
+  readonly obstacle?: string
+  readonly warning?: string | undefined
 }
 
 /** For the load. A client may make a key after it was asked for, so only the shard decides. */
-export function ifExistsOf(conflict: Conflict | null): IfExists {
-  return conflict === null ? 'fail' : typeof conflict === 'string' ? conflict : 'keep'
+export function ifExistsOf(
+  { fate, parent }: Placed,
+  { hasJoins }: Target,
+  conflict: Conflict,
+): IfExists {
+  if (conflict === 'replace' || (conflict === 'merge' && parent === null)) return conflict
+  return hasJoins && fate !== 'renamed' ? 'join' : 'keep'
 }
 
 /** @param conflict null: the target is empty */
@@ -59,14 +74,42 @@ async function place(key: PastKey, target: Target, conflict: Conflict): Promise<
   }
   const type = await typeOf(key.record.key)
   if (type === 'none') return fated(key, 'restored')
+  const isAsked = type === 'stream' && target.hasJoins
+  const live = isAsked ? await streamFacts(executor, target, key.database, key.record.key) : null
+  if (live?.isBlank === true) return fated(key, 'restored')
   if (conflict === 'replace') return fated(key, 'replaced')
-  // Entries leave a companion when they arrive or are redriven, and must not come back.
-  if (conflict === 'keep' || (conflict === 'merge' && key.parent !== null))
-    return fated(key, 'kept')
-  if (conflict === 'merge')
-    return fated(key, type === 'stream' && key.record.value instanceof Stream ? 'merged' : 'kept')
+  if (typeof conflict === 'string') {
+    if (type !== 'stream' || !(key.record.value instanceof Stream)) return fated(key, 'kept')
+    // Entries leave a companion when they arrive or are redriven, and must not come back.
+    return placeStream(key, executor, live, conflict === 'merge' && key.parent === null)
+  }
   const name = renamed(key, conflict.rename)
   return fated(key, (await typeOf(name)) === 'none' ? 'renamed' : 'kept', name)
+}
+
+/** @param live null: the target has no joins */
+async function placeStream(
+  key: PastKey,
+  executor: Executor,
+  live: JoinFacts | null,
+  undoesTrim: boolean,
+): Promise<Placed> {
+  const name = Buffer.from(key.record.key, 'latin1')
+  const old = key.record.value as Stream
+  const [kept, merged] = [fated(key, 'kept'), fated(key, 'merged')]
+  const plan = live && planJoin(live, old, undoesTrim, Date.now())
+  if (plan !== null)
+    return 'why' in plan
+      ? { ...kept, obstacle: obstacleText(name, plan) }
+      : { ...merged, entries: (plan.isAnew ? old : plan.front).length }
+  if (!undoesTrim) return live === null ? { ...kept, warning: NO_JOINS } : kept
+  // Such a queue lacks only what its groups have finished.
+  const isIntact = live?.retention.policy === 'acked' && !equalIds(live.origin, MIN_ID)
+  const entries = await foreseeMerge(executor, name, old)
+  if (typeof entries === 'string') return isIntact ? kept : { ...kept, obstacle: entries }
+  return entries === 0
+    ? kept
+    : { ...merged, entries, warning: await passedGroups(executor, name, old) }
 }
 
 /** A companion gets the name that it would have beside its renamed stream. */

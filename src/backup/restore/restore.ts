@@ -2,17 +2,20 @@
 
 import { Writer } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'
-import { spellBytes } from '../../base/readable.ts'
-import { slotsIn } from '../../base/slot-ownership.ts'
+import { spellKey } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
 import type { MapReply } from '../../broker/admin/backup.ts'
 import type { Executor } from '../../client/executor.ts'
 import { Load, type Mark } from '../../load/load.ts'
+import { ask, isRefusal } from '../../load/target.ts'
 import { obstacleOf, stateOf, type TargetState } from '../../load/target-state.ts'
 import { PART_BYTES } from '../../machine/encoding/part.ts'
 import { type Glob, readGlob } from '../../machine/glob.ts'
-import type { IfExists } from '../../machine/load/frames.ts'
+import type { Value } from '../../machine/keys/value.ts'
+import { type IfExists, RESTORE_PREFIX } from '../../machine/load/frames.ts'
 import { ALL_SLOTS } from '../../machine/slot-states.ts'
+import { NO_LINEAGE } from '../../machine/stream/lineage.ts'
+import { Stream } from '../../machine/stream/stream.ts'
 import type { Catalog } from '../store/catalog.ts'
 import { sha256Of } from '../store/format.ts'
 import { type Forecast, forecastsOf, totalOf, wholeBytesOf } from './forecast.ts'
@@ -20,6 +23,8 @@ import { momentOf, namingTimes, type Wanted } from './moment.ts'
 import { PastCluster } from './past-cluster.ts'
 import { type KeyFilter, pastKeys } from './past-keys.ts'
 import { type Conflict, ifExistsOf, type Placed, placed, type Target } from './placement.ts'
+import { type Collection, commandsOf, isCollection } from './rebuild.ts'
+import { fitOf } from './room.ts'
 import { setUsers } from './users.ts'
 
 export type RestoreOptions = Pick<Wanted, 'at' | 'before'> & {
@@ -38,8 +43,8 @@ export type RestoreOptions = Pick<Wanted, 'at' | 'before'> & {
 
 export type RestorePorts = {
   readonly database: Target['database']
-  /** What each node of the target says of itself. */
-  readonly nodes: () => Promise<readonly MapReply[]>
+  /** What each node of the target says of itself. @param collects after it has collected its garbage */
+  readonly nodes: (collects: boolean) => Promise<readonly MapReply[]>
   readonly onProgress: (step: string, done: number) => void
   readonly say: (text: string) => void
   /** Is asked once all is checked. False: nothing is loaded. */
@@ -52,15 +57,17 @@ export type RestorePlan = Omit<Forecast, 'sizes' | 'obstacles'> & {
   readonly time: Ms
   readonly bytes: number
   readonly isResumed: boolean
-  readonly warnings: readonly string[]
+  /** The patterns for which the backup has no key. */
+  readonly unmatched: readonly string[]
 }
 
-/** `keys`: as the shards have counted them, in all attempts. Null: nothing was loaded. */
-export type RestoreOutcome = RestorePlan & {
-  readonly keys: { readonly loaded: number; readonly kept: number } | null
-}
+/** `loaded`: the keys of all attempts. Null: no load was begun. */
+export type RestoreOutcome = RestorePlan & { readonly loaded: number | null }
 
 const NAME_DIGITS = 12
+/** A collection is large from this part of a node's free memory on, and from this size. */
+const LARGE_SHARE = 1 / 16
+const LARGE_BYTES_MIN = 1024 * 1024
 /** Shards note how many keys of the restore have passed, under this name. */
 const SOURCE = 'restore'
 
@@ -73,6 +80,10 @@ class Restore {
   readonly #target: Target
   readonly #conflict: Conflict | null
   readonly #part = new Writer(2 * PART_BYTES)
+  /** A larger collection is sent as commands. Clients would see it grow, so only an empty target gets any. */
+  #rebuiltFrom = Number.POSITIVE_INFINITY
+  /** Whether functions and scripts come too. */
+  #withCode = true
 
   constructor(
     catalog: Catalog,
@@ -86,7 +97,7 @@ class Restore {
     this.#ports = ports
     this.#executor = executor
     this.#state = state
-    this.#target = { database: ports.database, hasSlots: state.hasSlots }
+    this.#target = { ...state, database: ports.database }
     this.#conflict = options.keys?.conflict ?? null
   }
 
@@ -95,7 +106,7 @@ class Restore {
     const { load } = this.#state
     // The same command finds its load again, and the point of that load, even if the backup has gone on since.
     const same = JSON.stringify([this.#catalog.cluster, at, before, keys])
-    const prefix = `restore-${sha256Of(Buffer.from(same)).slice(0, NAME_DIGITS)}-`
+    const prefix = `${RESTORE_PREFIX}${sha256Of(Buffer.from(same)).slice(0, NAME_DIGITS)}-`
     const open = load?.state === 'open' ? load.name : ''
     const point = open.startsWith(prefix)
       ? Number.parseInt(open.slice(prefix.length), 10)
@@ -104,63 +115,75 @@ class Restore {
     // Another store of the cluster has other points under the same numbers.
     const name = `${prefix}${moment.end.number}-${moment.end.hash.slice(0, NAME_DIGITS)}`
     const isResumed = name === open
-    const obstacle = obstacleOf(
-      { ...this.#state, ...(keys !== null && { keys: 0 }) },
-      name,
-      this.#options.control,
-    )
-    if (obstacle !== null) throw new Refused(`${obstacle.text}. To go on, ${obstacle.remedy}`)
+    this.#checkTarget(name)
     const past = new PastCluster(this.#catalog, moment, this.#options.workDir)
     const patterns = keys?.patterns.map(pattern => readGlob(pattern) as Glob) ?? null
-    const filter = { time: moment.time, patterns }
+    const filter = { time: moment.time, patterns, matched: new Set<Glob>() }
     try {
       const plan = await this.#plan(past, filter, isResumed)
-      if (!(await this.#ports.proceeds(plan))) return { ...plan, keys: null }
+      if (!(await this.#ports.proceeds(plan))) return { ...plan, loaded: null }
       return await this.#load(name, past, filter, plan)
     } finally {
       past.close()
     }
   }
 
+  /** @throws Refused */
+  #checkTarget(name: string): void {
+    const state = this.#state
+    const { keys, control, isReadOnly } = this.#options
+    const busy = obstacleOf({ ...state, keys: 0 }, name, control)
+    if (busy !== null) throw new Refused(`${busy.text}. To go on, ${busy.remedy}`)
+    const used = keys !== null || (state.isBlank && state.hasJoins) ? null : obstacleOf(state, name)
+    if (used === null) return
+    const beside = `add --keys '*'${isReadOnly ? ' and leave out --read-only' : ''}`
+    throw new Refused(`${used.text}. To restore beside them and keep all newer writes, ${beside}`)
+  }
+
   async #plan(past: PastCluster, filter: KeyFilter, isResumed: boolean): Promise<RestorePlan> {
-    const nodes = await this.#ports.nodes()
-    const now = nodes[0]?.time ?? filter.time
+    const nodes = await this.#ports.nodes(false)
+    const { keys } = this.#options
+    const free = nodes.reduce(
+      (least, { freeBytes }) => Math.min(least, freeBytes ?? least),
+      Infinity,
+    )
+    if (keys === null) this.#rebuiltFrom = Math.max(LARGE_BYTES_MIN, free * LARGE_SHARE)
+    else this.#withCode = keys.patterns.includes('*') && nodes[0]?.cluster !== this.#catalog.cluster
+    const terms = {
+      now: nodes[0]?.time ?? filter.time,
+      extentBytes: this.#state.hasExtents ? nodes[0]?.room?.extentBytes : 0,
+      mustMerge: this.#conflict === 'merge',
+      isRebuilt: (value: Value): boolean => this.#isRebuilt(value),
+    }
     const parts = await past.check(
       machine => {
-        const keys = placed(pastKeys(machine, ALL_SLOTS, filter), this.#target, this.#conflict)
-        return forecastsOf(keys, this.#target, now, this.#state.hasExtents)
+        const all = placed(pastKeys(machine, ALL_SLOTS, filter), this.#target, this.#conflict)
+        return forecastsOf(all, this.#target, terms)
       },
       done => this.#ports.onProgress('checking', done),
     )
-    const { sizes, obstacles, ...forecast } = totalOf(parts)
+    const { sizes, obstacles, warnings, ...forecast } = totalOf(parts)
     // A part of the keys is in the target already, and counts as used.
-    const reasons = [...obstacles, ...(isResumed ? [] : this.#shortages(sizes, nodes))]
+    let fit = fitOf(sizes, isResumed ? [] : nodes, this.#state)
+    // What FLUSHALL has removed may not be collected yet.
+    if (fit.shortages.length + fit.warnings.length > 0)
+      fit = fitOf(sizes, await this.#ports.nodes(true), this.#state)
+    const reasons = [...obstacles, ...fit.shortages]
     if (reasons.length > 0)
       throw new Refused(['Nothing was loaded, because:', ...reasons].join('\n  '))
-    const isLoading = ['open', 'aborting'].includes(past.meta.map.load?.state ?? '')
+    if (['open', 'aborting'].includes(past.meta.map.load?.state ?? ''))
+      warnings.push('keys were being loaded at that time, so only some are there')
+    const unmatched = keys?.patterns.filter(
+      (_, i) => !filter.matched?.has(filter.patterns?.[i] as Glob),
+    )
     return {
       ...forecast,
       time: filter.time,
       bytes: [...sizes.values()].reduce((sum, { bytes, stored }) => sum + bytes + stored, 0),
       isResumed,
-      warnings: isLoading ? ['keys were being loaded at that time, so only some are there'] : [],
+      warnings: [...warnings, ...fit.warnings],
+      unmatched: unmatched?.map(pattern => spellKey(Buffer.from(pattern, 'latin1'))) ?? [],
     }
-  }
-
-  /** A shard keeps a value twice while it arrives. */
-  #shortages(sizes: Forecast['sizes'], nodes: readonly MapReply[]): string[] {
-    const { shards, hasSlots } = this.#state
-    return nodes.flatMap(({ self, freeBytes, shards: records }) => {
-      const own = shards.filter(({ id }) =>
-        records.some(record => record.id === id && record.voters.includes(self)),
-      )
-      const ranges = own.flatMap(shard => (hasSlots ? shard.ranges : ALL_SLOTS))
-      const held = slotsIn(ranges).flatMap(slot => sizes.get(slot) ?? [])
-      const largest = held.reduce((most, size) => Math.max(most, size.largest), 0)
-      const needed = held.reduce((sum, { bytes }) => sum + bytes, largest)
-      if (freeBytes === null || needed <= freeBytes) return []
-      return `n${self} needs ${spellBytes(needed)} of memory, and has ${spellBytes(freeBytes)} free`
-    })
   }
 
   /** After an error the load stays open, so that the same command can go on. */
@@ -173,23 +196,29 @@ class Restore {
     const { say, onLoad } = this.#ports
     const { keys, isReadOnly, withUsers, username } = this.#options
     const onWait = (why: string | null): void => say(why === null ? 'going on' : `waiting: ${why}`)
-    const load = await Load.begin(this.#executor, { name, isExclusive: keys === null, onWait })
+    const load = await Load.begin(this.#executor, {
+      name,
+      isExclusive: keys === null,
+      takesBlank: this.#state.hasJoins,
+      onWait,
+    })
     onLoad(true)
     try {
       await this.#sendKeys(load, past, filter, plan.bytes)
-      for (const { code } of keys === null ? past.meta.libraries.rows.values() : [])
-        await load.library(Buffer.from(code, 'base64'))
+      const refusals = this.#withCode ? await this.#sendLibraries(load, past) : []
       await load.flush()
       const users = withUsers ? past.meta.users.rows.values() : []
-      const warnings = [...plan.warnings, ...(await setUsers(this.#executor, users, username))]
-      const counts = { loaded: 0, kept: 0 }
-      for (const { loaded, kept } of await load.status()) {
-        counts.loaded += loaded
-        counts.kept += kept
-      }
+      const warnings = [
+        ...plan.warnings,
+        ...refusals,
+        ...(await setUsers(this.#executor, users, username)),
+      ]
+      const counted = (await load.status()).reduce((sum, shard) => sum + shard.loaded, 0)
+      // An exclusive load takes each key or breaks, and shards do not count those that come as commands.
+      const loaded = keys === null ? plan.counts.restored : counted
       await (isReadOnly ? load.serveReads(true) : load.end())
       onLoad(false)
-      return { ...plan, warnings, keys: counts }
+      return { ...plan, warnings, loaded }
     } finally {
       load.close()
     }
@@ -197,12 +226,11 @@ class Restore {
 
   async #sendKeys(load: Load, past: PastCluster, filter: KeyFilter, bytes: number): Promise<void> {
     const scripts = new Set<string>()
-    const ifExists = ifExistsOf(this.#conflict)
     const show = (): void => this.#ports.onProgress('loading', sent / bytes)
     let sent = 0
     let offset = 0
     await past.each(async ({ machine, ranges }) => {
-      for (const { sha, text } of this.#conflict === null ? machine.scripts.loaded : []) {
+      for (const { sha, text } of this.#withCode ? machine.scripts.loaded : []) {
         if (!scripts.has(sha)) load.script(text)
         scripts.add(sha)
         await load.drain()
@@ -216,7 +244,7 @@ class Restore {
         const from = sent
         // Only the shard of the new name can tell: the others pass the mark without the key.
         if (!load.hasPassed(Buffer.from(key.name, 'latin1'), mark))
-          for (const partBytes of this.#add(load, key, ifExists, mark)) {
+          for (const partBytes of this.#add(load, key, mark)) {
             sent = Math.min(from + size, sent + partBytes)
             if (!load.isFull) continue
             show()
@@ -227,15 +255,50 @@ class Restore {
     })
   }
 
+  /** A cluster that serves keeps the libraries that it has. @returns a warning for each of those */
+  async #sendLibraries(load: Load, past: PastCluster): Promise<string[]> {
+    const refusals: string[] = []
+    for (const { code } of past.meta.libraries.rows.values()) {
+      const text = Buffer.from(code, 'base64')
+      if (this.#conflict === null) await load.library(text)
+      else
+        await ask(this.#executor, ['FUNCTION', 'LOAD', text]).catch((error: unknown) => {
+          if (!isRefusal(error)) throw error
+          refusals.push(`a library of functions is left out: ${error.message}`)
+        })
+    }
+    return refusals
+  }
+
+  #isRebuilt(value: Value): value is Collection {
+    return isCollection(value) && wholeBytesOf(value, Number.POSITIVE_INFINITY) > this.#rebuiltFrom
+  }
+
+  #ifExists(load: Load, key: Placed): IfExists {
+    if (this.#conflict !== null) return ifExistsOf(key, this.#target, this.#conflict)
+    // An earlier attempt may have sent a part of it as commands.
+    return load.isResumed && isCollection(key.record.value) ? 'replace' : 'fail'
+  }
+
   /** Yields the bytes of each part, after which the load may be full. */
-  *#add(load: Load, key: Placed, ifExists: IfExists, mark: Mark): Generator<number> {
+  *#add(load: Load, key: Placed, mark: Mark): Generator<number> {
     const { value, expiry } = key.record
+    const name = Buffer.from(key.name, 'latin1')
+    if (this.#isRebuilt(value)) {
+      for (const words of commandsOf(name, value, expiry)) {
+        load.write([{ database: key.database, words }])
+        yield words.reduce((sum, word) => sum + word.length, 0)
+      }
+      load.write([], mark)
+      return
+    }
     // A renamed stream must not send dead letters where the live one does.
     const isCopy = key.fate === 'renamed' && value.type === 'stream'
     const kind = isCopy ? 'stream' : (`stored ${value.type}` as const)
-    load.beginKey(key.database, Buffer.from(key.name, 'latin1'), kind, expiry, ifExists)
+    load.beginKey(key.database, name, kind, expiry, this.#ifExists(load, key))
     const part = this.#part
-    const cut = value.cut()
+    const cut =
+      value instanceof Stream && !this.#state.hasJoins ? value.cut(NO_LINEAGE) : value.cut()
     cut.inline?.()
     for (let isLast = false; !isLast; ) {
       part.clear()

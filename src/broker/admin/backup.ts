@@ -27,6 +27,12 @@ export type MapReply = {
   readonly self: NodeId
   /** Memory that is left for data on this node; null: it has no limit. */
   readonly freeBytes: number | null
+  /** What a restore may take on this node, and the size of its extents. Absent: the build is older. */
+  readonly room?: {
+    readonly memoryBytes: number
+    readonly diskBytes: number
+    readonly extentBytes: number
+  }
   readonly nodes: readonly { readonly id: NodeId; readonly host: string; readonly port: number }[]
   /** The meta shard comes first. */
   readonly shards: readonly {
@@ -43,7 +49,7 @@ const NAME = 'slotcast|backup'
 const STORE_NAME_BYTES_MAX = 64
 
 const syntaxError = fail(
-  'ERR syntax error: SLOTCAST BACKUP MAP | END shard | LOG shard from to [offset] | BASE shard [index [offset]] | PIN store time [shard index ...]',
+  'ERR syntax error: SLOTCAST BACKUP MAP | COLLECT | END shard | LOG shard from to [offset] | BASE shard [index [offset]] | PIN store time [shard index ...]',
 )
 
 export const runBackup: RunCommand<BackupContext> = (context, session, argv, position) => {
@@ -53,6 +59,10 @@ export const runBackup: RunCommand<BackupContext> = (context, session, argv, pos
     return fail('LOADING this node has no map yet')
   const step = argv.upper(2)
   if (step === 'MAP' && argv.count === 3) return json(mapOf(ports, backups))
+  if (step === 'COLLECT' && argv.count === 3) {
+    ports.process.collectSoon(() => session.answer(position, json(mapOf(ports, backups))))
+    return LATER
+  }
   const reply =
     step === 'PIN'
       ? pin(backups, argv)
@@ -125,6 +135,11 @@ function mapOf({ directory, options, clock, self }: BrokerPorts, backups: Backup
     time: Math.floor(clock.now()),
     self,
     freeBytes: Number.isFinite(freeBytes) ? freeBytes : null,
+    room: {
+      memoryBytes: Math.min(backups.restoreMemory().restoreBytes, Number.MAX_SAFE_INTEGER),
+      diskBytes: Math.min(backups.freeDisk(), Number.MAX_SAFE_INTEGER),
+      extentBytes: backups.extentBytes,
+    },
     nodes: [...map.nodes.values()].map(({ id, grpc }) => ({
       id,
       host: grpc.host,

@@ -1,12 +1,13 @@
 // SLOTCAST LOAD: brings keys into the cluster (docs/internals/load.md).
 //
-// Any node answers for the load as a whole. PUT, and STATUS of a shard, are for the leader of that shard.
+// Any node answers for the load as a whole. PUT, STREAM, and STATUS of a shard, are for the leader of that shard.
 
 import type { Argv } from '../../base/argv.ts'
+import { isDatabase } from '../../base/database.ts'
 import { REDIS_8_LEVEL } from '../../base/level.ts'
 import type { Ms, ShardId } from '../../base/types.ts'
 import type { CommandInfo } from '../../machine/command.ts'
-import { addsData } from '../../machine/load/frames.ts'
+import { addsData, RESTORE_PREFIX } from '../../machine/load/frames.ts'
 import { loadCommand } from '../../machine/load/steps.ts'
 import {
   commandTooLarge,
@@ -16,6 +17,8 @@ import {
 } from '../../machine/replies/refusals.ts'
 import { array, fail, integer, NULL, type Reply } from '../../machine/replies/reply.ts'
 import { notUpgraded } from '../../machine/stream/commands/delivery-options.ts'
+import { joinFactsOf } from '../../machine/stream/join-plan.ts'
+import { formatId } from '../../machine/stream/stream-id.ts'
 import type { ReplicaRefusal } from '../../replica/ports.ts'
 import { runningLoad } from '../../topology/load-rules.ts'
 import type { LoadRecord } from '../../topology/slot-map.ts'
@@ -40,7 +43,7 @@ const FIRST_PIECE = 7
 const PIECES_MAX = 3
 
 const syntaxError = fail(
-  'ERR syntax error: SLOTCAST LOAD BEGIN name [SHARED] | PUT load attempt shard number frames | STATUS [shard] | END load | ABORT load',
+  'ERR syntax error: SLOTCAST LOAD BEGIN name [SHARED] | PUT load attempt shard number frames | STATUS [shard] | STREAM shard database key | END load | ABORT load',
 )
 const needsAllKeys = fail('NOPERM A load needs the right to read and write all keys')
 
@@ -53,6 +56,17 @@ export const runLoad: RunCommand<LoadContext> = (context, session, argv, positio
     return atLeader(ports, session, position, numberAt(argv, 3), ({ replica, machine }) =>
       replica.requests.read(session, position, { run: () => shardStatusOf(machine) }, false),
     )
+  if (argv.is(2, 'STREAM') && argv.count === 6 && isDatabase(numberAt(argv, 4))) {
+    const [database, key] = [numberAt(argv, 4), argv.latin1(5)]
+    return atLeader(ports, session, position, numberAt(argv, 3), ({ replica, machine }) =>
+      replica.requests.read(
+        session,
+        position,
+        { run: () => streamOf(machine, database, key) },
+        false,
+      ),
+    )
+  }
   const change = changeOf(argv)
   if (change === null) return syntaxError
   session.replies.mark(position, AUDITED)
@@ -112,11 +126,16 @@ function put(
   const [load, attempt, shard, number] = numbers as [number, number, number, number]
   const pieces = Array.from({ length: count }, (_, i) => argv.bytes(FIRST_PIECE + i))
   const grows = pieces.some(addsData)
-  if (grows && ports.memoryFull(shard)) return outOfMemory
+  if (grows && ports.memoryFull(shard) && !mayExceedMemory(ports)) return outOfMemory
   return atLeader(ports, session, position, shard, ({ replica }) => {
     const command = loadCommand({ kind: 'put', load, attempt, number, pieces })
     return replica.requests.propose(session, position, command, null, grows)
   })
+}
+
+function mayExceedMemory({ directory, backups }: BrokerPorts): boolean {
+  const isRestore = directory.map().load?.name.startsWith(RESTORE_PREFIX) === true
+  return isRestore && backups?.restoreMemory().stretches === true
 }
 
 /** Hands a request to the shard's replica. Another leader is named as for a key in the shard's first slot. */
@@ -159,6 +178,30 @@ function loadOf({ id, attempt, name, isExclusive, state, flaw, at }: LoadRecord)
   return record({ id, attempt, name, exclusive: Number(isExclusive), state, flaw, since: at })
 }
 
+/** What a tool needs to foresee a join; null: the key is no stream. */
+function streamOf({ keyspace }: MachinePort, database: number, key: string): Reply {
+  const stream = keyspace.databases.find(({ number }) => number === database)?.inspect(key)
+  if (stream?.type !== 'stream') return NULL
+  const facts = joinFactsOf(stream)
+  const { maxLength, maxAge, maxBytes, policy } = facts.retention
+  return record({
+    length: facts.length,
+    bytes: facts.bytes,
+    groups: facts.groupCount,
+    blank: Number(facts.isBlank),
+    whole: Number(facts.isWhole),
+    timed: Number(facts.isTimed),
+    origin: formatId(facts.origin),
+    first_id: formatId(facts.firstId),
+    last_id: formatId(facts.lastId),
+    trimmed_to: formatId(facts.trimmedTo),
+    maxlen: maxLength,
+    maxage: maxAge,
+    maxbytes: maxBytes,
+    policy,
+  })
+}
+
 function shardStatusOf({ load, size }: MachinePort): Reply {
   const { id, attempt, phase, flaw, puts, bytes, loaded, kept, positions } = load.state
   const offsets = [...positions].map(([source, position]) => record({ source, ...position }))
@@ -172,6 +215,7 @@ function shardStatusOf({ load, size }: MachinePort): Reply {
     loaded,
     kept,
     keys: size,
+    blank: Number(load.isBlank),
     offsets: array(offsets),
   })
 }

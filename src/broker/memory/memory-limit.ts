@@ -40,6 +40,11 @@ const HOPELESS_SHARE = 2
 const COLLECTED_SOON_MS: Ms = 200
 /** Part of `maxmemory` that garbage may use beyond it until a background collection has ended. */
 export const GARBAGE_SHARE_MAX = 1 / 8
+/** Times `maxmemory`: what a full node may hold, with the room for garbage and the reserve for deliveries. */
+const FULL_SHARE = 1 + 3 / 16
+/** A restore goes on up to these parts of `maxmemory` and of the heap, so that it can bring back all of a full node. */
+const RESTORE_SHARE_MAX = 1 + 1 / 4
+const RESTORE_HEAP_SHARE_MAX = 0.9
 /** Part of the engine's heap that objects may use. */
 const HEAP_SHARE_MAX = 0.8
 /** Part of the node's memory that the process may use while more than half of `maxmemory` is in use. */
@@ -113,6 +118,17 @@ export class MemoryLimit {
   get freeBytes(): number {
     if (this.#bound === 0) return Number.POSITIVE_INFINITY
     return this.#full ? 0 : Math.max(1, this.#bound - usedBytes(this.#process))
+  }
+
+  /** Like `freeBytes`, for the data of a restore. */
+  get restoreBytes(): number {
+    if (this.#bound === 0) return Number.POSITIVE_INFINITY
+    return Math.max(0, Math.floor(this.#bound * FULL_SHARE) - usedBytes(this.#process))
+  }
+
+  /** Whether memory is near its limit or beyond, but not too far for a restore. */
+  get stretches(): boolean {
+    return this.spareBytes <= 0 && !this.#exceeds(RESTORE_SHARE_MAX, RESTORE_HEAP_SHARE_MAX)
   }
 
   /** Whether a collection is under way that may bring memory back within the room for garbage. */
@@ -199,13 +215,13 @@ export class MemoryLimit {
   }
 
   /** @param times factor for the limits */
-  #exceeds(times: number): boolean {
+  #exceeds(times: number, heapShare: number = HEAP_SHARE_MAX * times): boolean {
     const { memoryBytesMax } = this.#settings
     const { heapBytesMax, memoryBytes } = this.#process
     const memory = this.#process.memory()
     const { heap, buffers } = memory
     const used = heap + buffers
-    if (used > memoryBytesMax * times || heap > heapBytesMax * HEAP_SHARE_MAX * times) return true
+    if (used > memoryBytesMax * times || heap > heapBytesMax * heapShare) return true
     return used > memoryBytesMax / 2 && memory.resident > memoryBytes * RESIDENT_SHARE_MAX
   }
 }

@@ -85,6 +85,11 @@ export class NodeMemory {
     return this.#limit.freeBytes
   }
 
+  /** See `MemoryLimit`. Peers only tell that they are full, so a leader that is nearly full stands for them. */
+  get forRestores(): Pick<MemoryLimit, 'restoreBytes' | 'stretches'> {
+    return this.#limit
+  }
+
   /** See `MemoryLimit.usedShare`. */
   get usedShare(): number {
     return this.#limit.usedShare

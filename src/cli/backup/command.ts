@@ -6,7 +6,7 @@ import { addAddressFlags } from '../ctl/target.ts'
 
 const EPILOGUE = `
 A store is a directory, or s3://BUCKET/PREFIX. Credentials for S3 come from the usual AWS variables, files and roles.
-Exit codes: 0 done, 1 failed, 10 the backup is damaged, lacks that time, or does not fit the cluster.
+Exit codes: 0 done, 1 failed, 10 the backup is damaged, lacks that time, does not fit, or restores no key.
 See docs/backup.md.`
 
 const collect = (value: string, previous: readonly string[] = []): string[] => [...previous, value]
@@ -73,7 +73,7 @@ function addReadingCommands(backup: Command): void {
       // The flag of TLS has the same name, and takes the value. This command needs no TLS.
       const isGiven = backup.getOptionValueSource('key') === 'cli'
       const key: string | undefined = isGiven ? backup.getOptionValue('key') : undefined
-      await (await load()).findCommand(store, { ...command.optsWithGlobals(), key })
+      await (await load()).findCommand(backup, store, { ...command.optsWithGlobals(), key })
     })
 }
 
@@ -84,9 +84,13 @@ function addRestoreCommand(program: Command): void {
   addMomentFlags(addStoreFlags(command, true))
     .description('load a backup into an empty cluster, or some keys into one that serves')
     .option('--dry-run', 'check the backup and the cluster, and say what would happen')
-    .addOption(only('--users', 'also set the users, except `default` and your own', 'keys'))
+    .option('--users', 'also set the users, except `default` and your own')
     .addOption(only('--read-only', 'refuse writes and stop time, until `ctl load end`', 'keys'))
-    .option('--keys <pattern>', 'only these keys; those that exist stay; may be repeated', collect)
+    .option(
+      '--keys <pattern>',
+      "these keys, or '*', beside live ones; queues get their lost jobs; may be repeated",
+      collect,
+    )
     .addOption(
       only(
         '--rename <name>',

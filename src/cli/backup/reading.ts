@@ -1,5 +1,6 @@
 // `slotcast backup list`, `verify` and `find`. They need no cluster.
 
+import type { Command } from 'commander'
 import { commandIdText } from '../../backup/restore/commands.ts'
 import { type Findings, find, isCommandName } from '../../backup/restore/find.ts'
 import { verify } from '../../backup/restore/verify.ts'
@@ -12,10 +13,12 @@ import { counted, spellBytes } from '../../base/readable.ts'
 import { StoreError } from '../../objects/object-store.ts'
 import { refuse, show } from '../ctl/output/output.ts'
 import { shellWord } from '../ctl/shell-words.ts'
+import { invocationOf } from '../ctl/target.ts'
 import { parseCount } from '../ctl/values.ts'
 import { run } from '../run.ts'
 import { globOf, pastTimeOf } from './moment-flags.ts'
 import { clusterOf, openStore, type StoreFlags, storeText, withCatalog } from './store-flags.ts'
+import { undoAdviceOf } from './undo-advice.ts'
 
 type Flags = StoreFlags & { readonly json?: boolean }
 type FindFlags = Flags & {
@@ -108,7 +111,7 @@ function textOf({ catalog, spans, points, bases, storedBytes, damage, verificati
   ].join('\n  ')
 }
 
-export function findCommand(written: string, flags: FindFlags): Promise<void> {
+export function findCommand(backup: Command, written: string, flags: FindFlags): Promise<void> {
   return run(flags, async ({ say }) => {
     const search = {
       since: pastTimeOf('--since', flags.since),
@@ -130,8 +133,12 @@ export function findCommand(written: string, flags: FindFlags): Promise<void> {
       database: each.database,
       command: each.text,
     }))
-    const advice = `slotcast restore ${storeText(written, flags)} --before ${before.join(' ')}`
-    show(flags, { ok: true, commands, more: hasMore, before, unread }, () =>
+    const undo = undoAdviceOf(found)
+    const start = invocationOf(backup, `restore ${storeText(written, flags)}`, 'key')
+    const restore =
+      found.length === 0 ? null : `${start} ${undo.flags} --before ${before.join(' ')}`
+    const advice = [undo.note ?? [], `To restore the state before these: ${restore}`].flat()
+    show(flags, { ok: true, commands, more: hasMore, before, restore, unread }, () =>
       findingsText(findings, advice),
     )
   })
@@ -142,7 +149,7 @@ function commandNameOf(written: string): string {
   return isCommandName(name) ? name : refuse(`--command: ${shellWord(written)} is no write`)
 }
 
-function findingsText({ found, hasMore, newest }: Findings, advice: string): string {
+function findingsText({ found, hasMore, newest }: Findings, advice: readonly string[]): string {
   const reach = newest === null ? '' : ` The backup reaches to ${isoTime(newest)}.`
   if (found.length === 0) return `No such command was found.${reach}`
   const width = found.reduce((most, each) => Math.max(most, commandIdText(each).length), 0)
@@ -151,5 +158,5 @@ function findingsText({ found, hasMore, newest }: Findings, advice: string): str
     return `${commandIdText(each).padEnd(width)}  ${isoTime(each.time)}  ${each.text}${database}`
   })
   const more = hasMore ? ['(earlier ones are left out: narrow the search, or raise --limit)'] : []
-  return [...more, ...lines, `To restore the state before these: ${advice}`].join('\n')
+  return [...more, ...lines, ...advice].join('\n')
 }

@@ -12,6 +12,7 @@ import {
   restore,
 } from '../../backup/restore/restore.ts'
 import { isoTime } from '../../base/clock.ts'
+import { EXIT_REFUSED } from '../../base/errors.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { counted, spellBytes } from '../../base/readable.ts'
 import type { Client } from '../../client/client.ts'
@@ -59,9 +60,10 @@ export function restoreCommand(command: Command, written: string): Promise<void>
     let isOpen = false
     const ports: RestorePorts = {
       database: database => getOrMake(clients, database, () => connectTarget(command, database)),
-      async nodes() {
+      async nodes(collects) {
         const nodes = new Nodes(nodePorts(command))
         await nodes.find()
+        if (collects) await nodes.collect().then(() => nodes.find())
         return nodes.maps
       },
       onProgress: progress.show,
@@ -92,6 +94,7 @@ export function restoreCommand(command: Command, written: string): Promise<void>
       progress.clear()
       const seconds = (performance.now() - began) / 1000
       show(flags, jsonOf(outcome), () => textOf(outcome, flags, seconds, control))
+      if (hasFailed(outcome)) process.exitCode = EXIT_REFUSED
     } finally {
       if (isOpen) progress.say(`the load is still open: ${wayOn}`)
       forget()
@@ -127,15 +130,50 @@ function keysIn({ counts }: RestorePlan): number {
   return counts.restored + counts.renamed + counts.replaced + counts.merged
 }
 
-function jsonOf({ time, keys, bytes, counts, keptNames, warnings }: RestoreOutcome): object {
+/** With those that clients made after the check, and without those of an earlier attempt. */
+function leftOutOf(outcome: RestoreOutcome): number {
+  return Math.max(0, outcome.counts.kept + keysIn(outcome) - (outcome.loaded ?? keysIn(outcome)))
+}
+
+/** The last line of a restore that has not brought all that was asked for; null: it has. */
+function shortfallOf(outcome: RestoreOutcome): string | null {
+  const { keptNames, unmatched, isResumed } = outcome
+  const count = leftOutOf(outcome)
+  const texts =
+    unmatched.length === 0 ? [] : [`No key of that time matches ${unmatched.join(', ')}.`]
+  // Keys that an earlier attempt has restored exist too, so their names tell nothing.
+  const names = isResumed ? [] : keptNames.slice(0, KEPT_SHOWN_MAX)
+  const list =
+    names.length === 0 ? '' : ` (${names.join(', ')}${count > names.length ? ', ...' : ''})`
+  if (count > 0)
+    texts.push(
+      `Left out, because they exist: ${counted(count, 'key')}${list}. --rename with a free name puts the old values beside them.`,
+    )
+  if (texts.length === 0) return null
+  return [hasFailed(outcome) ? 'Nothing is restored.' : 'Not all is restored.', ...texts].join(' ')
+}
+
+function hasFailed(outcome: RestoreOutcome): boolean {
+  return (
+    (outcome.loaded ?? keysIn(outcome)) === 0 && leftOutOf(outcome) + outcome.unmatched.length > 0
+  )
+}
+
+function jsonOf(outcome: RestoreOutcome): object {
+  const { time, loaded, bytes, counts, keptNames, unmatched, warnings } = outcome
+  const shortfall = shortfallOf(outcome)
   const snake = ([name, count]: [string, number]) => [
     name.replace(/[A-Z]/g, letter => `_${letter.toLowerCase()}`),
     count,
   ]
   return {
-    ok: true,
+    ok: !hasFailed(outcome),
+    ...(hasFailed(outcome) && { error: shortfall }),
+    complete: shortfall === null,
+    left_out: leftOutOf(outcome),
+    unmatched,
     time: isoTime(time),
-    loaded: keys?.loaded ?? 0,
+    loaded: loaded ?? 0,
     bytes,
     ...Object.fromEntries(Object.entries(counts).map(snake)),
     kept_keys: keptNames,
@@ -144,8 +182,8 @@ function jsonOf({ time, keys, bytes, counts, keptNames, warnings }: RestoreOutco
 }
 
 function textOf(outcome: RestoreOutcome, flags: Flags, seconds: number, control: string): string {
-  const { counts, keys, keptNames, warnings } = outcome
-  const what = `${counted(keys?.loaded ?? keysIn(outcome), 'key')} as of ${isoTime(outcome.time)}`
+  const { counts, loaded, warnings } = outcome
+  const what = `${counted(loaded ?? keysIn(outcome), 'key')} as of ${isoTime(outcome.time)}`
   const size = `about ${spellBytes(outcome.bytes)}`
   const lines = [
     flags.dryRun
@@ -158,17 +196,6 @@ function textOf(outcome: RestoreOutcome, flags: Flags, seconds: number, control:
       ['mergedEntries', 'entries that are put back'],
     ]),
   ]
-  if (flags.keys && keysIn(outcome) + counts.kept === 0) lines.push('No key of that time matches.')
-  if (counts.kept > 0) {
-    const more = counts.kept > KEPT_SHOWN_MAX ? ', ...' : ''
-    const names = keptNames.slice(0, KEPT_SHOWN_MAX).join(', ')
-    lines.push(
-      `Left as they are, because they exist: ${counted(counts.kept, 'key')} (${names}${more})`,
-    )
-  }
-  const late = keys === null || outcome.isResumed ? 0 : keysIn(outcome) - keys.loaded
-  if (late > 0)
-    lines.push(`Left as they are, because clients wrote them meanwhile: ${counted(late, 'key')}`)
   const due = linesOf(counts, [
     ['expiringKeys', 'expired keys are removed'],
     ['endingLeases', 'leases end, and their entries are delivered again'],
@@ -178,9 +205,11 @@ function textOf(outcome: RestoreOutcome, flags: Flags, seconds: number, control:
   ])
   if (due.length > 0)
     lines.push(['Time catches up when the cluster serves them:', ...due].join('\n'))
-  if (flags.readOnly && keys !== null)
+  if (flags.readOnly && loaded !== null)
     lines.push(`Clients can read. \`${control} load end\` lets them write, and lets time go on.`)
-  return [...lines, ...warnings.map(warning => `warning: ${warning}`)].join('\n')
+  return [...lines, ...warnings.map(warning => `warning: ${warning}`), shortfallOf(outcome) ?? []]
+    .flat()
+    .join('\n')
 }
 
 function linesOf(counts: Counts, rows: readonly [keyof Counts, string][]): string[] {

@@ -8,6 +8,7 @@ import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import { loadCommand } from '../../machine/load/steps.ts'
 import { closeCommand, rewriteCommand, settledRun } from '../../machine/stream/extents/closing.ts'
+import { SHORT_PARTS } from '../../machine/stream/extents/resident.ts'
 import type { StoredRun } from '../../machine/stream/extents/stored-run.ts'
 import type { Runs } from '../../machine/stream/runs.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
@@ -17,8 +18,6 @@ import { Bursts } from './bursts.ts'
 import type { ExtentPorts } from './ports.ts'
 
 const ID_BYTES = 8
-/** While memory is short, a stream is closed in this many extents, but none below this part of a full one. */
-const SHORT_PARTS = 16
 /** Full extents that the commands in flight may make. Each takes every replica a few milliseconds. */
 const ROUND_EXTENTS_MAX = 2
 /** Streams and extents that one look visits. */

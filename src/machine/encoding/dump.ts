@@ -24,6 +24,7 @@ import { wordLength, writeWord } from '../list/element.ts'
 import { List } from '../list/list.ts'
 import type { Prng } from '../prng.ts'
 import { MemberSet } from '../set/member-set.ts'
+import { NO_LINEAGE } from '../stream/lineage.ts'
 import type { Stream } from '../stream/stream.ts'
 import { StreamBuilder } from '../stream/stream-builder.ts'
 import { MIN_ID } from '../stream/stream-id.ts'
@@ -98,7 +99,7 @@ function writeSet(writer: Writer, set: MemberSet): void {
 }
 
 function writeStream(writer: Writer, stream: Stream, end: number): void {
-  const cut = stream.cut()
+  const cut = stream.cut(NO_LINEAGE)
   cut.inline()
   try {
     for (let last = false; !last && writer.length <= end; ) {
@@ -184,6 +185,7 @@ function readSet(reader: Reader, bytes: Buffer, set: MemberSet): MemberSet | nul
 
 function readStream(reader: Reader): Stream | null {
   const builder = new StreamBuilder()
+  builder.takesLineage = false
   while (reader.left > 0) {
     const part = reader.inner(reader.u32())
     if (reader.flaw !== null || builder.read(part) !== null) return null

@@ -41,9 +41,12 @@ export function typeOfParts(kind: KeyKind): ValueType | undefined {
   return kind === 'stream' ? kind : VALUE_TYPES[(STORED_KINDS as readonly KeyKind[]).indexOf(kind)]
 }
 
-/** By their numbers in the log. */
-export const IF_EXISTS = ['fail', 'keep', 'replace', 'merge'] as const
+/** By their numbers in the log. `join` needs JOIN_LEVEL. */
+export const IF_EXISTS = ['fail', 'keep', 'replace', 'merge', 'join'] as const
 export type IfExists = (typeof IF_EXISTS)[number]
+
+/** A load whose name begins so has checked that it fits, and may go somewhat beyond `maxmemory`. */
+export const RESTORE_PREFIX = 'restore-'
 
 export const ALL_DATABASES = 255
 

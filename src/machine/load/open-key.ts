@@ -5,6 +5,7 @@
 
 import { Reader, type Writer } from '../../base/bytes.ts'
 import { type Database, isDatabase } from '../../base/database.ts'
+import { JOIN_LEVEL, type Level } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { allFrames, beginFrame, endFrame, type Frames, framesOf } from '../encoding/frames.ts'
@@ -60,14 +61,14 @@ export class OpenKey {
   }
 
   /** @param frame a KEY @returns a text: its flaw */
-  static of(frame: Buffer, seed: number): OpenKey | string {
+  static of(frame: Buffer, seed: number, level: Level = JOIN_LEVEL): OpenKey | string {
     const reader = new Reader(frame, FRAME_HEAD_BYTES, frame.length, true)
     const database = reader.u8()
     const kind = KEY_KINDS[reader.u8()]
     const ifExists = IF_EXISTS[reader.u8()]
     const expiry = reader.count()
-    if (reader.flaw !== null || kind === undefined || ifExists === undefined)
-      return 'a KEY is malformed'
+    const isKnown = ifExists !== undefined && (ifExists !== 'join' || level >= JOIN_LEVEL)
+    if (reader.flaw !== null || kind === undefined || !isKnown) return 'a KEY is malformed'
     if (!isDatabase(database)) return `there is no database ${database}`
     if (reader.left > limits.keyBytesMax) return `a key has more than ${limits.keyBytesMax} bytes`
     const key = frame.latin1Slice(reader.at)
@@ -105,8 +106,9 @@ export class OpenKey {
    * @param extents of the shard; absent: the frame comes from a client
    * @returns its flaw, or null
    */
-  add(frame: Buffer, extents?: ExtentTable): string | null {
+  add(frame: Buffer, extents?: ExtentTable, level: Level = JOIN_LEVEL): string | null {
     const builder = this.#builder
+    if (builder instanceof StreamBuilder) builder.takesLineage = level >= JOIN_LEVEL
     const reader = new Reader(frame, FRAME_HEAD_BYTES, frame.length, true)
     this.#frames.push(frame)
     if ('read' in builder) return this.#addPart(builder, frame, extents)

@@ -5,6 +5,7 @@
 import { Argv } from '../../base/argv.ts'
 import { Reader } from '../../base/bytes.ts'
 import { type Database, isDatabase, parseMarked } from '../../base/database.ts'
+import { JOIN_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { SLOT_COUNT, slotOf, slotOfKey } from '../../base/slot.ts'
 import { type Ranges, readRanges } from '../../base/slot-ownership.ts'
@@ -25,6 +26,8 @@ import type { ScriptTable } from '../scripts/script-table.ts'
 import { parseReplicatedXadd } from '../stream/commands/xadd.ts'
 import { confineDeadLetters, deadLetterKeysOf, noCompanion } from '../stream/delivery/companions.ts'
 import { stepOn } from '../stream/delivery/step.ts'
+import { groupsFit, Join } from '../stream/join.ts'
+import { isBlank, joinFactsOf, planJoin } from '../stream/join-plan.ts'
 import { merge, mergeRefusal } from '../stream/merge.ts'
 import { Stream } from '../stream/stream.ts'
 import { ALL_DATABASES, FRAME, FRAME_HEAD_BYTES, readPosition } from './frames.ts'
@@ -101,7 +104,10 @@ export class Put {
       case FRAME.PIECE:
       case FRAME.KEY_END: {
         if (open === null) return 'a part of a value has no KEY'
-        const flaw = frame[0] === FRAME.KEY_END ? this.#endKey(open, frame) : open.add(frame)
+        const flaw =
+          frame[0] === FRAME.KEY_END
+            ? this.#endKey(open, frame)
+            : open.add(frame, undefined, this.#at.level)
         return flaw === null ? null : about(open.head.key, flaw)
       }
       case FRAME.WRITE:
@@ -126,7 +132,7 @@ export class Put {
   }
 
   #beginKey(frame: Buffer): string | null {
-    const open = OpenKey.of(frame, this.#at.prng.next())
+    const open = OpenKey.of(frame, this.#at.prng.next(), this.#at.level)
     if (typeof open === 'string') return open
     const { database, key } = open.head
     const flaw = this.#misplaced(database, slotOfKey(key))
@@ -153,7 +159,7 @@ export class Put {
     if (!exists && state.phase === 'copying')
       keyspace.adopt(key, value, keyspace.nextNumber, expiry, keyspace.shared.index)
     else if (!exists || ifExists === 'replace') keyspace.place(key, value, expiry)
-    else if (ifExists !== 'merge' || !this.#merge(keyspace, key, value)) {
+    else if (!this.#combine(keyspace, open, value)) {
       state.kept += 1
       return ifExists === 'fail' ? 'it exists already' : null
     }
@@ -173,12 +179,26 @@ export class Put {
       : `its dead-letter key "${foreign.slice(0, SHOWN_LENGTH_MAX)}" is in another slot`
   }
 
-  /** @returns whether `key`, which exists, has got entries of `old` */
-  #merge(keyspace: Keyspace, key: string, old: Value): boolean {
-    const live = keyspace.stream(key)
-    if (!(live instanceof Stream && old instanceof Stream)) return false
+  /** @returns whether the key, which exists, has got `old` or a part of it */
+  #combine(keyspace: Keyspace, { head: { key, expiry, ifExists } }: OpenKey, old: Value): boolean {
     const at = this.#at
-    return mergeRefusal(live, old, at.now) === null && merge(stepOn(keyspace, key, live, at), old)
+    const hasJoins = at.level >= JOIN_LEVEL
+    const takesBlank = hasJoins && ifExists !== 'keep' && isBlank(keyspace.peek(key))
+    if (!takesBlank && ifExists !== 'merge' && ifExists !== 'join') return false
+    const live = keyspace.stream(key)
+    if (!(live instanceof Stream)) return false
+    if (!(old instanceof Stream) || (hasJoins && !groupsFit(live, old))) {
+      if (takesBlank) keyspace.place(key, old, expiry)
+      return takesBlank
+    }
+    const plan = hasJoins ? planJoin(joinFactsOf(live), old, ifExists === 'merge', at.now) : null
+    const step = stepOn(keyspace, key, live, at)
+    if (plan === null)
+      return ifExists === 'merge' && mergeRefusal(live, old, at.now) === null && merge(step, old)
+    if ('why' in plan) return false
+    new Join(step, old, plan).run()
+    if (takesBlank && keyspace.expiry(key) === 0) keyspace.setExpiry(key, expiry)
+    return true
   }
 
   #write(frame: Buffer): string | null {

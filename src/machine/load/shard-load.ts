@@ -3,9 +3,12 @@
 // A step may be applied long after it was proposed, or twice. One that is out of turn changes nothing.
 
 import { BROKEN_LOAD } from '../../base/error-texts.ts'
+import { JOIN_LEVEL, type Level } from '../../base/level.ts'
+import { NOWHERE } from '../keys/key-record.ts'
 import type { Keyspace } from '../keys/keyspace.ts'
 import { array, type ErrorReply, fail, integer, OK, type Reply } from '../replies/reply.ts'
 import { closeExtent } from '../stream/extents/closing.ts'
+import { isBlank } from '../stream/join-plan.ts'
 import type { Position } from './frames.ts'
 import type { OpenKey } from './open-key.ts'
 import type { LoadStep } from './steps.ts'
@@ -18,6 +21,8 @@ export const LOAD_PHASES = ['ended', 'refused', 'shared', 'copying', 'serving'] 
 
 /** A text of the log or a reply repeats so much of a flaw. */
 const FLAW_LENGTH_MAX = 400
+/** A shard with more keys is not searched for one with data. It decides the state. */
+const BLANK_KEYS_MAX = 100_000
 
 const beingLoaded = fail('LOADING Slotcast is loading keys: `slotcast ctl load` shows the load')
 const onlyReads = fail('READONLY A load is under way, and writes are refused until it ends')
@@ -71,15 +76,28 @@ export class ShardLoad {
     return this.#state.phase === 'serving' ? onlyReads : this.readRefusal
   }
 
+  /** Whether all keys of the shard are streams that have never had an entry. */
+  get isBlank(): boolean {
+    const { databases } = this.#keyspace
+    if (databases.reduce((sum, { stored }) => sum + stored, 0) > BLANK_KEYS_MAX) return false
+    for (const { store, states } of databases)
+      for (let at = store.order.from(0); at !== NOWHERE; ) {
+        const { value, number, slot } = store.read(at)
+        if (!isBlank(value) && !states.hides(slot)) return false
+        at = store.order.from(number + 1)
+      }
+    return true
+  }
+
   become(state: LoadState): void {
     this.#state = state
     this.#keyspace.shared.stopsTime = state.isExclusive
   }
 
-  apply(step: LoadStep, applyFrames: ApplyFrames): Reply {
+  apply(step: LoadStep, level: Level, applyFrames: ApplyFrames): Reply {
     if (step.kind === 'put') return this.#put(step, applyFrames)
     if (step.kind === 'close') return this.#close(step)
-    const isTaken = step.kind === 'begin' ? this.#begin(step) : this.#end(step)
+    const isTaken = step.kind === 'begin' ? this.#begin(step, level) : this.#end(step)
     return isTaken ? OK : fail(`ERR the step '${step.kind}' of a load is out of turn`)
   }
 
@@ -89,7 +107,10 @@ export class ShardLoad {
     return OK
   }
 
-  #begin({ load, attempt, isExclusive, hasSlots }: Extract<LoadStep, { kind: 'begin' }>): boolean {
+  #begin(
+    { load, attempt, isExclusive, hasSlots }: Extract<LoadStep, { kind: 'begin' }>,
+    level: Level,
+  ): boolean {
     const state = this.#state
     if (state.phase !== 'ended') {
       if (load !== state.id || attempt <= state.attempt) return false
@@ -102,7 +123,7 @@ export class ShardLoad {
     const next = Object.assign(new LoadState(), { id: load, attempt, hasSlots })
     const keys = this.#keyspace.databases.reduce((sum, { size }) => sum + size, 0)
     if (!isExclusive) next.phase = 'shared'
-    else if (keys === 0) next.phase = 'copying'
+    else if (keys === 0 || (level >= JOIN_LEVEL && this.isBlank)) next.phase = 'copying'
     else {
       next.phase = 'refused'
       next.flaw = `it is not empty: it has ${keys} ${keys === 1 ? 'key' : 'keys'}`

@@ -25,7 +25,7 @@ export type MergeObstacle = {
 }
 
 /** The highest ID that may be put in front; null: there is none. */
-function edgeOf(live: LiveFacts): StreamId | null {
+export function edgeOf(live: LiveFacts): StreamId | null {
   return live.length === 0 ? live.lastId : previousId(live.firstId())
 }
 
@@ -43,7 +43,7 @@ function hasEnds({ delivery }: Stream, front: Stream): boolean {
 /** `mergeRefusal` for those who do not have the live stream. */
 export function obstacleOf(
   live: LiveFacts,
-  { maxLength, maxAge, maxBytes }: StandingTrim,
+  trim: StandingTrim,
   old: Stream,
   now: Ms,
 ): MergeObstacle | null {
@@ -52,6 +52,16 @@ export function obstacleOf(
   // They may have expired or arrived already, and would do so again.
   if (hasEnds(old, front))
     return { why: 'some of the entries have a TTL, or are delayed or recurring', options: [] }
+  return trimObstacle(live, trim, front, now)
+}
+
+/** The limits that `live` would exceed with `front` before it; null: none. */
+export function trimObstacle(
+  live: Pick<Stream, 'length' | 'bytes'>,
+  { maxLength, maxAge, maxBytes }: StandingTrim,
+  front: Pick<Stream, 'length' | 'bytes' | 'firstId'>,
+  now: Ms,
+): MergeObstacle | null {
   const limits = [
     ['MAXLEN', maxLength, live.length + front.length],
     ['MAXAGE', maxAge, now - Number(front.firstId().ms)],

@@ -13,6 +13,7 @@ import type { Group } from './groups/group.ts'
 import { GroupBuilder } from './groups/group-builder.ts'
 import { COUNT_MAX } from './groups/lag.ts'
 import { type Idempotence, readIdempotence } from './idempotence.ts'
+import { NO_LINEAGE, readLineage } from './lineage.ts'
 import { Runs } from './runs.ts'
 import { Stream, type StreamFacts } from './stream.ts'
 import {
@@ -22,6 +23,7 @@ import {
   PART_GROUP_NAME,
   PART_HEAD,
   PART_IDEMPOTENCE,
+  PART_LINEAGE,
   PART_RUNS,
 } from './stream-cut.ts'
 import { compareIds, type StreamId } from './stream-id.ts'
@@ -32,6 +34,9 @@ const BLOCK_BYTES_MIN = 5
 export class StreamBuilder implements Builder<Stream> {
   /** The blocks so far. Others may move them into extents. */
   readonly runs = new Runs()
+  /** False: that part is a flaw, as it is for builds that do not know it. */
+  takesLineage = true
+  #lineage = NO_LINEAGE
   #facts: StreamFacts | null = null
   #idempotence: Idempotence | null = null
   #delivery: StreamDelivery | null = null
@@ -63,6 +68,7 @@ export class StreamBuilder implements Builder<Stream> {
     if (part === PART_HEAD && this.#facts === null) this.#readHead(reader)
     else if (part === PART_IDEMPOTENCE) flaw = this.#readIdempotence(reader)
     else if (part === PART_DELIVERY) flaw = this.#readDelivery(reader)
+    else if (part === PART_LINEAGE && this.takesLineage) flaw = this.#readLineage(reader)
     else if (part === PART_BLOCKS) flaw = this.#readBlocks(reader)
     else if (part === PART_RUNS && extents !== undefined) this.#readRuns(reader, extents)
     else if (part === PART_GROUP_NAME) flaw = this.#beginGroup(reader.latin1())
@@ -77,6 +83,13 @@ export class StreamBuilder implements Builder<Stream> {
     this.#facts = { lastId, maxDeletedId, entriesAdded: reader.varint() }
     this.#blockCount = reader.count()
     this.#groupCount = reader.count()
+  }
+
+  #readLineage(reader: Reader): string | null {
+    const lineage = readLineage(reader)
+    if (typeof lineage === 'string') return lineage
+    this.#lineage = lineage
+    return null
   }
 
   #readIdempotence(reader: Reader): string | null {
@@ -150,6 +163,7 @@ export class StreamBuilder implements Builder<Stream> {
     if (this.#limit !== null && compareIds(facts.lastId, this.#limit) < 0)
       return 'no entry comes after the last ID'
     const stream = Stream.of(facts, this.runs, this.#groups, this.#idempotence)
+    stream.lineage = this.#lineage
     stream.delivery = this.#delivery
     stream.delivery?.ends.removeAfter(facts.lastId)
     stream.delivery?.redrives.dropAfter(facts.lastId)

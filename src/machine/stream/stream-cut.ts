@@ -8,6 +8,7 @@
 //   group  := 3, a part of the group begun last
 //   idmp   := 4, a part of the idempotent producers                   (idempotence.ts; omitted without any)
 //   more   := 5, a part of stream-delivery.ts                         (omitted in a stream without it)
+//   past   := 7, lineage                                              (lineage.ts; from level 10 on, and not in dumps)
 //
 // Blocks are written as they are in memory, without the space of trimmed entries. So a restored follower has
 // the same blocks as its leader. Extents are only named, unless the cut is for a reader that has no access to them.
@@ -21,6 +22,7 @@ import { foresee } from './extents/look-ahead.ts'
 import { StoredRun } from './extents/stored-run.ts'
 import type { GroupGuard, Groups } from './groups/groups.ts'
 import type { Referring } from './groups/references.ts'
+import { type Lineage, NO_LINEAGE, writeLineage } from './lineage.ts'
 import { Runs } from './runs.ts'
 import { type Half, MIN_ID, nextId, type StreamId } from './stream-id.ts'
 
@@ -31,6 +33,7 @@ export const PART_GROUP = 3
 export const PART_IDEMPOTENCE = 4
 export const PART_DELIVERY = 5
 export const PART_RUNS = 6
+export const PART_LINEAGE = 7
 
 type Cuttable = {
   readonly lastId: StreamId
@@ -96,10 +99,10 @@ export class StreamCut implements Cut, GroupGuard {
   #inlined: { readonly runs: Runs; from: StreamId } | null = null
 
   /** @param runs must not change any more */
-  constructor(stream: Cuttable, runs: readonly Run[]) {
+  constructor(stream: Cuttable, runs: readonly Run[], lineage: Lineage) {
     this.#source = stream.groups
     this.#runs = runs
-    this.#parts = cutOf(this.#write(stream))
+    this.#parts = cutOf(this.#write(stream, lineage))
   }
 
   inline(): void {
@@ -126,7 +129,7 @@ export class StreamCut implements Cut, GroupGuard {
     return isLast
   }
 
-  *#write(stream: Cuttable): SnapshotParts {
+  *#write(stream: Cuttable, lineage: Lineage): SnapshotParts {
     const { lastId, maxDeletedId, entriesAdded } = stream
     const idempotence = stream.idempotence?.cut()
     const delivery = stream.delivery?.cut()
@@ -138,6 +141,11 @@ export class StreamCut implements Cut, GroupGuard {
     writer.varint(entriesAdded)
     writer.varint(this.#runs.reduce((sum, { count }) => sum + count, 0))
     writer.varint(groups.length)
+    if (lineage !== NO_LINEAGE) {
+      const { writer } = yield
+      writer.u8(PART_LINEAGE)
+      writeLineage(writer, lineage)
+    }
     if (idempotence !== undefined) yield* partsOfCut(PART_IDEMPOTENCE, idempotence)
     if (delivery !== undefined) yield* partsOfCut(PART_DELIVERY, delivery)
     yield* this.#inlined === null ? partsOfRuns(this.#runs) : this.#partsOfAll(this.#inlined)

@@ -28,6 +28,14 @@ export function equalIds(a: StreamId, b: StreamId): boolean {
   return a.ms === b.ms && a.seq === b.seq
 }
 
+export function earlierId(a: StreamId, b: StreamId): StreamId {
+  return compareIds(a, b) <= 0 ? a : b
+}
+
+export function laterId(a: StreamId, b: StreamId): StreamId {
+  return compareIds(a, b) >= 0 ? a : b
+}
+
 function incrementHalf(value: Half): Half {
   return typeof value === 'number' && value < Number.MAX_SAFE_INTEGER
     ? value + 1

@@ -13,11 +13,13 @@ import { GroupBuilder } from './groups/group-builder.ts'
 import type { GroupGuard } from './groups/groups.ts'
 import type { Referring } from './groups/references.ts'
 import { readIdempotence } from './idempotence.ts'
+import type { Lineage } from './lineage.ts'
 import type { Stream, StreamFacts } from './stream.ts'
 
 export class StreamSavepoint implements GroupGuard {
   readonly #stream: Stream
   readonly #facts: StreamFacts
+  readonly #lineage: Lineage
   readonly #runs: readonly Run[]
   readonly #idempotence: Cut | null
   readonly #delivery: Cut | null
@@ -28,6 +30,7 @@ export class StreamSavepoint implements GroupGuard {
     const { lastId, maxDeletedId, entriesAdded } = stream
     this.#stream = stream
     this.#facts = { lastId, maxDeletedId, entriesAdded }
+    this.#lineage = stream.lineage
     this.#runs = stream.runs.frozen()
     this.#idempotence = stream.idempotence?.cut() ?? null
     this.#delivery = stream.delivery?.cut() ?? null
@@ -45,6 +48,7 @@ export class StreamSavepoint implements GroupGuard {
   restore(): Stream {
     const stream = this.#stream
     stream.rewind(this.#facts, this.#runs)
+    stream.lineage = this.#lineage
     stream.idempotence = readBack(this.#idempotence, readIdempotence)
     stream.delivery = readBack(this.#delivery, readDelivery)
     stream.groups.replace(this.#groups.map(([name, group]) => [name, this.#restored(group)]))

@@ -35,6 +35,7 @@ import type { Group } from './groups/group.ts'
 import { Groups } from './groups/groups.ts'
 import { increment } from './groups/lag.ts'
 import type { Idempotence } from './idempotence.ts'
+import { type Lineage, NO_LINEAGE } from './lineage.ts'
 import { Runs, type VisitEntry } from './runs.ts'
 import { StreamCut } from './stream-cut.ts'
 import { compareIds, type Half, MIN_ID, nextId, type StreamId } from './stream-id.ts'
@@ -89,6 +90,7 @@ export class Stream implements Value {
   maxDeletedId: StreamId = MIN_ID
   /** Number of entries ever added, or the number from XSETID. At most 2^63 - 1. */
   entriesAdded: Half = 0
+  lineage: Lineage = NO_LINEAGE
   /** The idempotent producers; null: there were none. */
   idempotence: Idempotence | null = null
   /** Standing trim, ends and redrives; null: it has used none of them. */
@@ -399,6 +401,7 @@ export class Stream implements Value {
     const groups = Array.from(this.groups, ([name, group]) => [name, group.copy()] as const)
     const copy = Stream.of(this, Runs.of(runs), groups, this.idempotence?.copy() ?? null)
     copy.delivery = this.delivery?.copy() ?? null
+    copy.lineage = this.lineage
     return copy
   }
 
@@ -436,9 +439,9 @@ export class Stream implements Value {
     this.#length = runs.length
   }
 
-  /** The stream as of now, to be written while it changes. */
-  cut(): StreamCut {
-    return new StreamCut(this, this.runs.frozen())
+  /** The stream as of now, to be written while it changes. @param lineage NO_LINEAGE for a reader that may not know it */
+  cut(lineage: Lineage = this.lineage): StreamCut {
+    return new StreamCut(this, this.runs.frozen(), lineage)
   }
 }
 

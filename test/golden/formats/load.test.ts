@@ -42,5 +42,5 @@ test('frames, steps and snapshots keep their bytes', () => {
     `${KEY_KINDS}`,
     'stream,string,list,set,hash,zset,expiring-hash,stored stream,stored list,stored set,stored string,stored hash,stored zset',
   )
-  assert.equal(`${IF_EXISTS}`, 'fail,keep,replace,merge')
+  assert.equal(`${IF_EXISTS}`, 'fail,keep,replace,merge,join')
 })

@@ -37,7 +37,10 @@ export const MISTAKES: Cases = {
     assert.match(`${text}`, /^EVAL.* 2 log victim$/)
     assert.deepEqual(log, ['1', '2', '3'])
     const { stdout } = await command('backup', 'find', rig.store, '--key', 'elsewhere')
-    assert.match(stdout, /^(1\/\d+\+0) .*Z {2}SET elsewhere v {2}\(database 3\)\n.* --before \1\n$/)
+    assert.match(
+      stdout,
+      /^(1\/\d+\+0) .*Z {2}SET elsewhere v {2}\(database 3\)\n.*\n.* --before \1\n$/,
+    )
     const { commands, more } = await rig.find('--command', 'rpush', '--limit', '1')
     assert.deepEqual([commands.length, commands[0].command, more], [1, 'RPUSH log 5', true])
   },

@@ -125,7 +125,8 @@ export const SINGLE_KEYS: Cases = {
     assert.deepEqual(await rig.values('orders'), ['1', '2', '3', '4'])
     const [group] = listOf(await rig.lines('XINFO GROUPS orders'))
     assert.equal(fieldOf(group, 'last-delivered-id'), '3-1')
-    assert.deepEqual((await rig.restore(...flags)).kept_keys, ['orders'])
+    const again = await command('restore', rig.store, ...rig.address, ...flags, '--json')
+    assert.deepEqual([again.code, JSON.parse(again.stdout).kept_keys], [10, ['orders']])
     assert.equal(await rig.lines('XLEN orders'), 4)
   },
 }

@@ -3,6 +3,7 @@
 // One command runs at a time. Connections are kept between them, so a test of logins needs a real process.
 
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { mock } from 'node:test'
 import { Command } from 'commander'
 import { addBackupCommands } from '../../../src/cli/backup/command.ts'
@@ -47,4 +48,12 @@ function capture(stream: NodeJS.WriteStream): () => string {
       if (!listeners.includes(listener)) stream.off('error', listener as () => void)
     return text
   }
+}
+
+/** Runs a line that begins with `slotcast`, split into words by a shell. */
+export function pasted(line: string): Promise<Ended> {
+  const words = execFileSync('sh', ['-c', `printf '%s\\0' ${line}`], { encoding: 'utf8' }).split(
+    '\0',
+  )
+  return command(...words.slice(words.indexOf('slotcast') + 1, -1))
 }

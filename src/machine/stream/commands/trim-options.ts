@@ -52,6 +52,10 @@ export class Trim {
     return this.strategy !== 'none' || this.#policy !== null || this.#limitGiven
   }
 
+  get policy(): RefPolicy {
+    return this.#policy ?? 'keep'
+  }
+
   reset(): void {
     this.strategy = 'none'
     this.approximate = false
@@ -130,7 +134,7 @@ export class Trim {
   foresee(stream: Stream, blockEntries: number, added: number): void {
     if (this.strategy === 'none') return
     const minId = this.strategy === 'minid' ? this.minId : null
-    const policy = this.#policy ?? 'keep'
+    const { policy } = this
     const { approximate } = this
     const bounds = {
       max: this.maxLength - added,
@@ -149,7 +153,7 @@ export class Trim {
   apply(stream: Stream, blockEntries: number): number {
     if (this.strategy === 'none') return 0
     const limit = this.#limitOf(blockEntries)
-    const policy = this.#policy ?? 'keep'
+    const { policy } = this
     const minId = this.strategy === 'minid' ? this.minId : null
     // Without groups there are no references, and whole blocks can be removed at once.
     return policy !== 'keep' && stream.groups.size > 0

@@ -22,6 +22,7 @@ import { foreseeAck, storedAt } from '../extents/forecasts.ts'
 import { hashFields } from '../field-hash.ts'
 import { isStar, parseId, parseTimeWithStar } from '../id-text.ts'
 import { Idempotence } from '../idempotence.ts'
+import { noteOrigin } from '../lineage.ts'
 import { Stream } from '../stream.ts'
 import {
   compareIds,
@@ -233,6 +234,7 @@ function append(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
   if (equalIds(stream.lastId, MAX_ID)) return idsExhausted
   const id = idFor(stream, args, at.now)
   if (id === null) return notAboveTop
+  noteOrigin(stream, id, at)
   if (stream.append(id, argv, args.firstField, state.shared.blockEntries))
     state.table.longStreams.note(key, stream)
   state.queues?.wrote(key, stream, 1, at)

@@ -25,6 +25,7 @@ import { ROW_WORK, stepOn } from '../delivery/step.ts'
 import { forecastChange } from '../extents/forecasts.ts'
 import { Group } from '../groups/group.ts'
 import { parseId, parseOpenId } from '../id-text.ts'
+import { forgetSkips } from '../lineage.ts'
 import { Stream } from '../stream.ts'
 import type { Half } from '../stream-id.ts'
 import { badSubcommand, keyRequired, locatedGroup, spareIndex } from './group-lookup.ts'
@@ -109,6 +110,7 @@ function applySetid(state: Keyspace, { argv, entriesRead }: XgroupArgs, at: Appl
   const id = argv.is(4, '$') ? found.stream.lastId : parseOpenId(argv, 4)
   if (id === null) return invalidStreamId
   found.stream.groups.place(found.group, id)
+  forgetSkips(found.stream, argv.latin1(3))
   found.group.entriesRead = capped(entriesRead, found.stream)
   groupsChanged(stepOn(state, argv.latin1(2), found.stream, at))
   state.notify(EVENT.STREAM, 'xgroup-setid', argv.latin1(2))
@@ -120,6 +122,7 @@ function applyDestroy(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const stream = state.stream(key)
   if (!(stream instanceof Stream)) return stream ?? keyRequired
   if (!stream.groups.delete(argv.latin1(3))) return ZERO
+  forgetSkips(stream, argv.latin1(3))
   // Waiting readers run again and get an error. For WATCH this is no change.
   state.wake(key)
   groupsChanged(stepOn(state, key, stream, at))

@@ -28,6 +28,7 @@ import { NO_RETENTION } from '../delivery/stream-delivery.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { parseId } from '../id-text.ts'
+import { isSkipped } from '../lineage.ts'
 import { Stream } from '../stream.ts'
 import { compareIds, type Half, type StreamId } from '../stream-id.ts'
 import { nameReply, noSuchGroup } from './group-lookup.ts'
@@ -136,7 +137,7 @@ function deliveryStateOf(
   if (group.pending.seek(id)) return pendingStateOf(group, id, at)
   const inLane = group.management?.lanes?.stateOf(id)
   if (inLane === 'held' || inLane === 'ready') return { state: inLane }
-  if (compareIds(id, group.lastId) > 0) {
+  if (compareIds(id, group.lastId) > 0 && !isSkipped(stream.lineage, name, id)) {
     const mayCome = stream.has(id) || compareIds(id, stream.lastId) > 0
     if (mayCome && stream.delivery?.redrives.isForOther(id, name) !== true) return { state: 'new' }
   }

@@ -12,6 +12,7 @@ import {
   syntaxError,
 } from '../../replies/reply.ts'
 import { parseId } from '../id-text.ts'
+import { forgetSkips } from '../lineage.ts'
 import { Stream } from '../stream.ts'
 import { compareIds, equalIds, type Half, MIN_ID } from '../stream-id.ts'
 
@@ -61,6 +62,7 @@ export const xsetid = command('xsetid', {
     if (compareIds(args.id, stream.lastId) < 0) {
       stream.setBacks += 1
       stream.delivery?.setBack(args.id)
+      forgetSkips(stream, null)
       if (!stream.isPlain) state.alarms.advance(args.key, 0)
     }
     stream.lastId = args.id

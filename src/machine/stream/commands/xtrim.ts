@@ -1,12 +1,15 @@
 // XTRIM: removes the oldest entries.
 
+import { JOIN_LEVEL } from '../../../base/level.ts'
 import { command } from '../../commands/command-info.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import { fail, integer, syntaxError, ZERO } from '../../replies/reply.ts'
 import { entriesRemoved } from '../delivery/reschedule.ts'
 import { stepOn } from '../delivery/step.ts'
 import { storedAt } from '../extents/forecasts.ts'
+import { edgeOf } from '../merge.ts'
 import { Stream } from '../stream.ts'
+import { MIN_ID } from '../stream-id.ts'
 import { Trim } from './trim-options.ts'
 
 const trimRequired = fail('ERR syntax error, XTRIM must be called with a trimming strategy')
@@ -32,6 +35,12 @@ export const xtrim = command('xtrim', {
     if (!(stream instanceof Stream)) return stream ?? ZERO
     const removed = args.trim.apply(stream, state.shared.blockEntries)
     if (removed > 0) {
+      if (
+        at.level >= JOIN_LEVEL &&
+        stream.groups.managed.length > 0 &&
+        args.trim.policy !== 'acked'
+      )
+        stream.lineage = { ...stream.lineage, trimmedTo: edgeOf(stream) ?? MIN_ID }
       state.noteChange(args.key)
       state.notify(EVENT.STREAM, 'xtrim', args.key)
       entriesRemoved(stepOn(state, args.key, stream, at))

@@ -139,6 +139,23 @@ export class Ends {
     return this.#byName.get(name)?.id ?? null
   }
 
+  nameOf(id: StreamId): string | null {
+    return this.#recurring.get(formatId(id))?.name ?? null
+  }
+
+  /** Adds all of `newer`. @returns the recurring entries that have lost their names to those, and so their ends */
+  takeIn(newer: Ends): StreamId[] {
+    const rows = newer.#byId
+    for (rows.first(); rows.valid; rows.next()) {
+      this.remove(rows.id())
+      this.set(rows.id(), Number(rows.wide(TIME)), KINDS[rows.word(KIND)] as EndKind)
+    }
+    const outdated = [...newer.#byName.keys()].flatMap(name => this.named(name) ?? [])
+    for (const id of outdated) this.remove(id)
+    for (const recurring of newer.#byName.values()) this.name(recurring)
+    return outdated
+  }
+
   isRecurring(id: StreamId): boolean {
     return this.#recurring.size > 0 && this.#recurring.has(formatId(id))
   }

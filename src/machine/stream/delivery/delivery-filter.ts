@@ -1,4 +1,4 @@
-// Decides for each new entry whether a group receives it now: by FILTER, ORDERBY, TTL and redrives.
+// Decides for each new entry whether a group receives it now: by FILTER, ORDERBY, TTL, redrives and skips.
 
 import { UNDO_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
@@ -6,6 +6,7 @@ import { halfSip } from '../../encoding/half-sip.ts'
 import { UNLIMITED } from '../../glob-piece.ts'
 import type { BlockCursor } from '../block.ts'
 import type { Group } from '../groups/group.ts'
+import { isSkipped } from '../lineage.ts'
 import type { StreamId } from '../stream-id.ts'
 import { hasExpired } from './due-entries.ts'
 import type { Lanes } from './lanes.ts'
@@ -38,6 +39,7 @@ export class DeliveryFilter {
 
   judge(id: StreamId, entry: BlockCursor): FilterVerdict {
     const { stream, at } = this.#step
+    if (isSkipped(stream.lineage, this.#name, id)) return this.#skip(id)
     const { management } = this.#group
     const looks = management !== null && (management.lanes !== null || hasFilter(management))
     const fields = looks ? { bytes: entry.bytes, bounds: entry.bounds() } : null
@@ -90,6 +92,13 @@ export class DeliveryFilter {
     })
   }
 
+  /** The group has come to this entry before, and may still hold it. */
+  #skip(id: StreamId): FilterVerdict {
+    return this.#pass(null, () => {
+      if (!this.#group.refersTo(id)) this.#done.push(id)
+    })
+  }
+
   #deliver(id: StreamId): FilterVerdict {
     this.count += 1
     if (this.#noAck) this.#noteDone(id)
@@ -121,7 +130,7 @@ function hasFilter({ settings }: Management): boolean {
 }
 
 /** @returns null: the entry has no such field, and so no order */
-function hashOf({ secret }: Lanes, fields: EntryFields, name: string): number | null {
+export function hashOf({ secret }: Lanes, fields: EntryFields, name: string): number | null {
   const at = findValue(fields, name)
   if (at < 0) return null
   const { bytes, bounds } = fields

@@ -4,6 +4,7 @@ import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import type { Group } from '../groups/group.ts'
 import { lagOf } from '../groups/lag.ts'
+import { skipsWithin } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
 import { readyCountOf } from './allowance.ts'
@@ -17,7 +18,12 @@ export function lagCounter(stream: Stream): Lag {
   const forOthers = stream.delivery?.redrives.counter(countAfter)
   return (name, group) => {
     const lag = lagOf(stream, group, countAfter)
-    const more = group.passedCount - (forOthers?.(name, group.lastId) ?? 0)
+    let more = group.passedCount - (forOthers?.(name, group.lastId) ?? 0)
+    if (stream.lineage.skips.has(name)) {
+      const unread = { after: group.lastId, last: stream.lastId }
+      for (const { after, last } of skipsWithin(stream.lineage, name, unread))
+        more -= countAfter(after) - countAfter(last)
+    }
     if (more === 0) return lag
     return typeof lag === 'number' ? Math.max(0, lag + more) : lag + BigInt(more)
   }

@@ -4,6 +4,7 @@
 
 import { EVENT } from '../../keys/key-events.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
+import { noteOrigin } from '../lineage.ts'
 import { Stream } from '../stream.ts'
 import { idAt, type StreamId } from '../stream-id.ts'
 import { HOLDER_BYTES } from './growth.ts'
@@ -55,6 +56,7 @@ export function append(
   fields: EntryFields,
 ): StreamId {
   const id = idAt(stream.lastId, at.now) as StreamId
+  noteOrigin(stream, id, at)
   if (stream.append(id, asArgv(fields), 0, state.shared.blockEntries))
     state.table.longStreams.note(key, stream)
   state.queues?.wrote(key, stream, 1, at)

@@ -111,10 +111,15 @@ export class Groups {
     return this.#byName.delete(name)
   }
 
-  /** Sets the last ID delivered to `group`, which may be before the one it had. Held entries are forgotten. */
-  place(group: Group, id: StreamId): void {
+  /** Sets the last ID delivered to `group`, which may be before the one it had. */
+  rewind(group: Group, id: StreamId): void {
     group.lastId = id
     this.#references?.wentBack(group)
+  }
+
+  /** Like `rewind`, but held entries are forgotten. */
+  place(group: Group, id: StreamId): void {
+    this.rewind(group, id)
     const { management } = group
     if (management === null || group.passedCount === 0) return
     this.#references?.leave(group)

@@ -1,0 +1,111 @@
+// What lets a restore tell the entries that a stream has lost from those that its groups have finished (join.ts).
+//
+//   lineage := origin, u8 isTimed, ID of the trim, count, ( group, count, ( ID before, last ID ) x count ) x count
+
+import type { Reader, Writer } from '../../base/bytes.ts'
+import { JOIN_LEVEL, type Level } from '../../base/level.ts'
+import type { Ms } from '../../base/types.ts'
+import { readId, writeId } from '../encoding/tagged-parts.ts'
+import { compareIds, earlierId, type Half, laterId, MIN_ID, type StreamId } from './stream-id.ts'
+
+/** The IDs above `after` and up to `last`. */
+export type IdRange = { readonly after: StreamId; readonly last: StreamId }
+
+/** It never changes, so cuts and copies share it. */
+export type Lineage = {
+  /** The first ID ever added; 0-0: unknown. A stream that was deleted and made again has a later one. */
+  readonly origin: StreamId
+  /** Whether that ID was the time, as `*` gives it. */
+  readonly isTimed: boolean
+  /** XTRIM has removed the entries up to this ID, whether the managed groups had finished them or not. */
+  readonly trimmedTo: StreamId
+  /** By group, rising: what it had read before a join set it back. It passes over these entries. */
+  readonly skips: ReadonlyMap<string, readonly IdRange[]>
+}
+
+type Holder = { lineage: Lineage; readonly entriesAdded: Half }
+
+/** Only this object is left out of snapshots. */
+export const NO_LINEAGE: Lineage = {
+  origin: MIN_ID,
+  isTimed: false,
+  trimmedTo: MIN_ID,
+  skips: new Map(),
+}
+
+const GROUP_BYTES_MIN = 2
+const RANGE_BYTES_MIN = 4
+
+/** To be called before the entry `id` is appended. */
+export function noteOrigin(
+  stream: Holder,
+  id: StreamId,
+  { level, now }: { readonly level: Level; readonly now: Ms },
+): void {
+  if (stream.entriesAdded === 0 && level >= JOIN_LEVEL)
+    stream.lineage = { ...NO_LINEAGE, origin: id, isTimed: id.ms === now }
+}
+
+export function isSkipped({ skips }: Lineage, group: string, id: StreamId): boolean {
+  const ranges = skips.size === 0 ? undefined : skips.get(group)
+  if (ranges === undefined) return false
+  let low = 0
+  for (let high = ranges.length; low < high; ) {
+    const middle = (low + high) >>> 1
+    if (compareIds((ranges[middle] as IdRange).last, id) < 0) low = middle + 1
+    else high = middle
+  }
+  return low < ranges.length && compareIds((ranges[low] as IdRange).after, id) < 0
+}
+
+/** The parts of the group's skips that are within `bounds`. */
+export function skipsWithin({ skips }: Lineage, group: string, bounds: IdRange): IdRange[] {
+  return clipped(skips.get(group) ?? [], bounds)
+}
+
+export function clipped<T extends IdRange>(ranges: readonly T[], bounds: IdRange): T[] {
+  return ranges
+    .map(range => ({
+      ...range,
+      after: laterId(range.after, bounds.after),
+      last: earlierId(range.last, bounds.last),
+    }))
+    .filter(({ after, last }) => compareIds(after, last) < 0)
+}
+
+/** @param group null: all groups */
+export function forgetSkips(stream: Holder, group: string | null): void {
+  const { lineage } = stream
+  if (group === null ? lineage.skips.size === 0 : !lineage.skips.has(group)) return
+  const others = group === null ? [] : [...lineage.skips].filter(([name]) => name !== group)
+  stream.lineage = { ...lineage, skips: new Map(others) }
+}
+
+export function writeLineage(writer: Writer, { origin, isTimed, trimmedTo, skips }: Lineage): void {
+  writeId(writer, origin)
+  writer.u8(Number(isTimed))
+  writeId(writer, trimmedTo)
+  writer.varint(skips.size)
+  for (const [group, ranges] of skips) {
+    writer.latin1(group)
+    writer.varint(ranges.length)
+    for (const { after, last } of ranges) for (const id of [after, last]) writeId(writer, id)
+  }
+}
+
+/** @returns a text: what is wrong */
+export function readLineage(reader: Reader): Lineage | string {
+  const head = { origin: readId(reader), isTimed: reader.u8() === 1, trimmedTo: readId(reader) }
+  const skips = new Map<string, IdRange[]>()
+  for (let groups = reader.things(GROUP_BYTES_MIN); groups > 0; groups -= 1) {
+    const ranges: IdRange[] = []
+    skips.set(reader.latin1(), ranges)
+    for (let left = reader.things(RANGE_BYTES_MIN); left > 0; left -= 1) {
+      const [after, last] = [readId(reader), readId(reader)]
+      if (compareIds(after, last) >= 0 || compareIds(after, ranges.at(-1)?.last ?? MIN_ID) < 0)
+        return 'skipped entries have rising IDs'
+      ranges.push({ after, last })
+    }
+  }
+  return { ...head, skips: skips.size === 0 ? NO_LINEAGE.skips : skips }
+}

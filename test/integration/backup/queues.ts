@@ -1,0 +1,130 @@
+// Restores of queues beside their workers, and what a restore says when it leaves something out.
+
+import assert from 'node:assert/strict'
+import { type Client, connect } from '../../../src/client/client.ts'
+import { WITHIN_MS } from '../../support/backup/asking.ts'
+import { command, pasted } from '../../support/backup/command-line.ts'
+import { until } from '../../support/until.ts'
+import type { Cases, Rig } from './rig.ts'
+
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, n) => n)
+
+async function withClient(rig: Rig, work: (client: Client) => Promise<void>): Promise<void> {
+  const client = await connect({ seeds: [rig.cluster.grpcAddress(1)] })
+  await work(client).finally(() => client.close())
+}
+
+const awaitReply = (rig: Rig, line: string, reply: unknown) =>
+  until(async () => (await rig.lines(line)) === reply, `${line} is ${reply}`, WITHIN_MS)
+
+/** Runs the last line of `backup find`. */
+async function undo(rig: Rig, name: string) {
+  await rig.backUp()
+  const { stdout } = await command('backup', 'find', rig.store, ...rig.address, '--command', name)
+  return pasted(stdout.split('before these: ')[1] ?? '')
+}
+
+export const QUEUES: Cases = {
+  'a stream that a worker has made again is no obstacle to any restore': (_, rig) =>
+    withClient(rig, async client => {
+      const queue = client.queue<number>('q')
+      const done: number[] = []
+      await rig.lines('XGROUP CREATE q workers 0 MKSTREAM', 'XGROUP CFGSET q workers PAUSE -1')
+      for (const n of upTo(5)) await queue.add(n)
+      queue.work(({ data }) => void done.push(data))
+      await rig.backUp()
+      const conflicts = [[], ['--merge'], ['--replace'], ['--rename', '{%k}:old']]
+      for (const flags of [...conflicts.map(more => ['--keys', '*', ...more]), []]) {
+        await rig.lines('FLUSHALL')
+        await awaitReply(rig, 'EXISTS q', 1)
+        const { loaded, complete } = await rig.restore(...flags)
+        assert.deepEqual([loaded, complete, await rig.lines('XLEN q')], [1, true, 5], `${flags}`)
+      }
+      await rig.lines('XGROUP CFGSET q workers PAUSE 0')
+      await awaitReply(rig, 'XLEN q', 0)
+      assert.deepEqual(done, upTo(5))
+    }),
+
+  'the command that find prints brings 496 jobs back, and the next worker runs them once': async (
+    plain,
+    slotted,
+  ) => {
+    for (const [rig, ...mistake] of [
+      [slotted, 'FLUSHALL'],
+      [plain, 'DEL', "it's [live]", "{it's [live]}:id:7"],
+      [plain, 'XTRIM', "it's [live]", 'MAXLEN', '0'],
+    ] as const)
+      await withClient(rig, async client => {
+        const queue = client.queue<number>("it's [live]")
+        const done: number[] = []
+        const drain = async (): Promise<void> => {
+          const worker = queue.work(({ data }) => void done.push(data), { concurrency: 50 })
+          await until(async () => (await rig.ask('XLEN', queue.name)) === 0, 'no job', WITHIN_MS)
+          await worker.close()
+        }
+        const idOf = (n: number) => ({ id: mistake[0] === 'XTRIM' ? `t${n}` : `${n}` })
+        await rig.backUp()
+        const ids = await Promise.all(upTo(496).map(n => queue.add(n, idOf(n))))
+        await rig.ask(...mistake)
+        await queue.add(496)
+        await drain()
+        const { code, stdout, stderr } = await undo(rig, mistake[0])
+        assert.equal(code, 0, stdout + stderr)
+        assert.match(stdout, /entries that are put back: 496/)
+        assert.equal(await queue.add(7, idOf(7)), ids[7])
+        await drain()
+        assert.equal((await undo(rig, mistake[0])).code, 10)
+        await drain()
+        assert.deepEqual(done.sort(), upTo(497).sort())
+      })
+  },
+
+  'a worker waits for the end of a read-only restore': rig =>
+    withClient(rig, async client => {
+      await client.queue('q').add(1)
+      await rig.backUp()
+      await rig.empty()
+      await rig.restore('--read-only')
+      await rig.lines('CONFIG RESETSTAT')
+      const worker = client.queue('q').work(() => {})
+      const isRefused = async () => /READONLY/.test(`${await rig.lines('INFO errorstats')}`)
+      await until(isRefused, 'the worker is refused', WITHIN_MS)
+      assert.equal((await rig.slotcast(['ctl', 'load', 'end'])).code, 0)
+      await Promise.race([worker.done, awaitReply(rig, 'XLEN q', 0)])
+    }),
+
+  async 'find tells how to get what was added between two flushes'(_, rig) {
+    await rig.backUp()
+    await rig.lines('XADD s 1 n 1', 'FLUSHALL', 'XADD s 2 n 2', 'FLUSHALL', 'XADD s 3 n 3')
+    await rig.backUp()
+    const { stdout } = await command('backup', 'find', rig.store, '--command', 'FLUSHALL')
+    for (const flag of stdout.match(/--before [\d/+ ]+/g) ?? [])
+      await rig.restore('--keys', '*', ...flag.split(' '))
+    assert.deepEqual(await rig.values('s'), ['1', '2', '3'])
+  },
+
+  async 'a queue brings its ids, also if all its jobs are delayed'(rig) {
+    await rig.lines('XADD q DELAY 86400000 * data 1', 'SET {q}:id:a:id:b 1', 'SET {q}:other 1')
+    await rig.backUp()
+    await rig.empty()
+    assert.equal((await rig.restore('--keys', 'q')).complete, true)
+    assert.deepEqual(await rig.lines('KEYS *'), ['{q}:later', '{q}:id:a:id:b'])
+  },
+
+  async 'what is left out is in the last line and the JSON, and to restore nothing fails'(rig) {
+    await rig.lines('SET a 1', 'SET b 1', 'XADD s 1 n 1', 'XGROUP CREATE s g 0')
+    await rig.backUp()
+    await rig.lines('DEL a s', 'XADD s 2 n 2', 'XCFGSET s MAXLEN 1')
+    const restore = (...flags: string[]) => command('restore', rig.store, ...rig.address, ...flags)
+    assert.match((await restore()).stderr, /add --keys '\*'\n$/)
+    const some = await restore('--keys', '*', '--keys', 'typo')
+    assert.match(some.stdout, /\nNot all is restored\. .* matches typo\. .* 2 keys \(b, s\).*\n$/)
+    const none = await restore('--keys', '*', '--json')
+    const { ok, complete, left_out } = JSON.parse(none.stdout)
+    assert.deepEqual([some.code, none.code, ok, complete, left_out], [0, 10, false, false, 3])
+    assert.equal((await restore('--keys', 'typo')).code, 10)
+    await rig.lines(/`(XCFGSET .*)` lifts it/.exec(some.stdout)?.[1] ?? '')
+    await rig.restore('--keys', 's')
+    assert.deepEqual(await rig.values('s'), ['1', '2'])
+  },
+}

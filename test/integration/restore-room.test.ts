@@ -1,0 +1,125 @@
+// What a node has accepted is restored whole into an equal one, also if it was full.
+//
+// SLOTCAST_TEST_FULL=1 adds more mixes, each kind of data alone, and the full size of the 100 streams.
+
+import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
+import { statfsSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { test } from 'node:test'
+import { type ClusterOptions, LocalCluster } from '../chaos/cluster.ts'
+import { Connection, listOf, Refused } from '../chaos/connection.ts'
+import { keysOf } from '../compat/migrate/every-type.ts'
+import { Prng } from '../sim/prng.ts'
+import { WITHIN_MS } from '../support/backup/asking.ts'
+import { jsonOf } from '../support/backup/command-line.ts'
+import { contentsOf, DAY_MS, LATE } from '../support/backup/samples.ts'
+import { Rig } from './backup/rig.ts'
+
+const { SLOTCAST_TEST_FULL: IS_FULL, SLOTCAST_SEED = '1' } = process.env
+const MIB = 1024 * 1024
+const SMALL = { nodes: 1, noSlots: true, settings: { limits: { memory_bytes_max: '64MiB' } } }
+const USUAL = { nodes: 1, noSlots: true, node: { memory_bytes: '384MiB' } }
+
+/** The commands that add element `n` to `key`. */
+const KINDS: Record<string, (key: string, n: number, text: string) => string[]> = {
+  streams: (key, n, text) => [`XADD ${key}:${n >> 5} * v ${text}`],
+  groups: (key, n, text) => [
+    `XGROUP CREATE ${key} g${n % 3} 0 MKSTREAM`,
+    `XGROUP CFGSET ${key} g0 LEASE ${DAY_MS} ORDERBY order`,
+    `XADD ${key} * v ${text} order ${n % 50}`,
+    `XREADGROUP GROUP g${n % 3} c COUNT 1 STREAMS ${key} >`,
+    `XADD ${key} AT ${LATE} * v ${text}`,
+  ],
+  delayed: (key, _, text) => [`XADD ${key} AT ${LATE} * v ${text}`],
+  strings: (key, n, text) => [`APPEND ${key}:${n >> 4} ${text}`],
+  lists: (key, n, text) => [`RPUSH ${key} ${n} ${text}`, `PEXPIREAT ${key} ${LATE}`],
+  hashes: (key, n, text) => [
+    `HSET ${key} ${n} ${text}`,
+    `HPEXPIREAT ${key} ${LATE} FIELDS 1 ${n - (n % 9)}`,
+  ],
+  sets: (key, n, text) => [`SADD ${key} ${n}${text}`],
+  'sorted sets': (key, n, text) => [`ZADD ${key} ${n % 99 === 0 ? '-inf' : n / 7} ${n}${text}`],
+}
+
+async function fillUp({ cluster }: Rig, names: readonly string[], random: Prng): Promise<void> {
+  const connection = await Connection.open(cluster.respPort(1))
+  const kinds = names.map(name => ({
+    name,
+    keys: random.pick([1, 1, 4]),
+    text: 'x'.repeat(random.pick([2_000, 7_000, 20_000])),
+  }))
+  for (let n = 0, isFull = false; !isFull; ) {
+    const { name, keys, text } = random.pick(kinds)
+    const key = `${name.replace(' ', '-')}${random.below(keys)}`
+    for (const end = n + 8; n < end; n += 1)
+      for (const line of KINDS[name]?.(key, n, name === 'streams' ? text.slice(0, 7_000) : text) ??
+        []) {
+        const reply = await connection.ask(line.split(' '), WITHIN_MS)
+        isFull ||= reply instanceof Refused && reply.word === 'OOM'
+      }
+  }
+  connection.close()
+}
+
+/** A hash for each key. Streams are read in pages, since one reply holds too little. */
+async function digestsOf({ ask }: Rig): Promise<Record<string, string>> {
+  const digests: Record<string, string> = {}
+  for (const key of await keysOf(ask)) {
+    const hash = createHash('sha1')
+    if ((await ask('TYPE', key)) !== 'stream')
+      hash.update(JSON.stringify(await contentsOf(ask, [key])))
+    else {
+      hash.update(JSON.stringify(await ask('XINFO', 'GROUPS', key)))
+      for (let from = '-'; from !== ''; ) {
+        const page = listOf(await ask('XRANGE', key, from, '+', 'COUNT', 100))
+        hash.update(JSON.stringify(page))
+        from = page.length < 100 ? '' : `(${listOf(page.at(-1))[0]}`
+      }
+    }
+    digests[key] = hash.digest('hex')
+  }
+  return digests
+}
+
+function isRestoredWhole(options: ClusterOptions, fill: (rig: Rig) => Promise<void>) {
+  return LocalCluster.run(options, async first => {
+    const source = await Rig.emptied(first)
+    await fill(source)
+    await source.backUp()
+    const digests = await digestsOf(source)
+    await LocalCluster.run(options, async second => {
+      const target = await Rig.emptied(second)
+      const { loaded, complete } = await jsonOf('restore', source.store, ...target.address)
+      assert.deepEqual([loaded, complete], [Object.keys(digests).length, true])
+      assert.deepEqual(await digestsOf(target), digests)
+    })
+  })
+}
+
+test('entries that can go to disk do not count as memory', () =>
+  isRestoredWhole(IS_FULL ? USUAL : SMALL, async ({ ask }) => {
+    const add = "for i = 1, 20 do redis.call('XADD', KEYS[1], '*', 'v', ARGV[1]) end"
+    for (let round = 0; round < 30; round += 1)
+      for (let n = 0; n < (IS_FULL ? 100 : 22); n += 1)
+        await ask('EVAL', add, 1, `s${n}`, 'x'.repeat(4_000))
+  }))
+
+const NAMES = Object.keys(KINDS)
+const MIXES = IS_FULL ? [NAMES, NAMES, ...NAMES.map(name => [name])] : [NAMES]
+for (const [i, names] of MIXES.entries())
+  test(`a node that is full of ${names.length > 1 ? `mix ${i}` : names} is restored whole`, () =>
+    isRestoredWhole(SMALL, rig => fillUp(rig, names, new Prng(`${SLOTCAST_SEED}/${i}`))))
+
+test('a target with too little disk space is refused before the load', () => {
+  const { blocks, bsize } = statfsSync(tmpdir())
+  const settings = { storage: { disk_reserve_bytes: blocks * bsize } }
+  return LocalCluster.run(SMALL, first =>
+    LocalCluster.run({ ...SMALL, settings }, async second => {
+      const source = await Rig.emptied(first)
+      await source.lines(`SETRANGE large ${MIB} x`)
+      await source.backUp()
+      assert.match(await source.refusal(new Rig(second), 10), /n1 needs 2[.\d]* MiB of disk space/)
+    }),
+  )
+})
