@@ -67,6 +67,8 @@ export interface ExtentKeeper {
   ): () => void
   /** The extents of the snapshot that the log has recorded. Their files stay until `release`. */
   holdRecorded(): HeldExtents
+  /** The entries that have met damage will not be replayed, so a start need not wait for the repair. */
+  clearSuspects(): void
 }
 
 export function sizeOfAll(extents: Iterable<ExtentName>): number {

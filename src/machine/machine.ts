@@ -46,7 +46,7 @@ import type { DeliveryCounters } from './stream/delivery/counters.ts'
 import type { Election } from './stream/delivery/election.ts'
 import type { Calendar } from './stream/delivery/recurrence.ts'
 import type { Extent } from './stream/extents/extent.ts'
-import type { ExtentTable } from './stream/extents/extent-table.ts'
+import { type ExtentTable, Unreadable } from './stream/extents/extent-table.ts'
 import { Fetch } from './stream/extents/fetch.ts'
 import { extentsOf } from './stream/extents/named.ts'
 import { WriteScreen } from './stream/extents/write-screen.ts'
@@ -182,7 +182,7 @@ export class Machine implements MachineEnv, AlarmEnv {
     this.observer?.settling(requesters)
   }
 
-  /** Whether a damaged block has stopped a write halfway. Then it applies nothing and answers no query, for good. */
+  /** Whether a damaged block has stopped a write for good. Then it applies nothing and answers no query. */
   get isBroken(): boolean {
     return this.#applier.brokenBy !== null
   }
@@ -200,6 +200,14 @@ export class Machine implements MachineEnv, AlarmEnv {
     return (
       this.#applier.awaited?.lost ?? [...this.extents.suspects].find(each => each.isLost) ?? null
     )
+  }
+
+  /** See `StateMachine.discard`. */
+  discard(): void {
+    const cause = new Unreadable(this.lostExtent as Extent, null)
+    this.keeper?.clearSuspects()
+    this.#applier.brokenBy = cause
+    this.onBroken?.(cause)
   }
 
   /** See `StateMachine.wantsSnapshot`. */

@@ -114,7 +114,7 @@ export class NodeReplicas {
     const machine = new Machine()
     machine.onBroken = ({ message }) => {
       const fields = { shard: shard.id, reason: message }
-      this.#ports.logger.warn(fields, 'a write has stopped halfway: the replica is loaded again')
+      this.#ports.logger.warn(fields, 'a write cannot be finished: the replica is loaded again')
       if (this.shards.get(shard.id)?.machine === machine) this.#hosting.reload(shard.id)
     }
     this.#ports.prepare(machine, shard.id)

@@ -147,6 +147,13 @@ export class AppliedState<R> {
     requests.restored(index)
   }
 
+  /** The replica is about to be loaded again from a leader's snapshot at `index`. */
+  discard(index: Index): void {
+    this.#offer = null
+    this.#installed = index
+    this.#ports.machine.discard?.()
+  }
+
   /** Entries are applied one after the other, once, and not before they are committed and durable. */
   #begin(entry: Entry): ReturnType<ApplierHost<R>['begin']> {
     const { index, term, data } = entry

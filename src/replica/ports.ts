@@ -57,6 +57,10 @@ export interface StateMachine<R> {
   settling?(requesters: readonly unknown[]): void
   /** Neither `begin` nor `resume` should be called now, because they need the disk. A turn follows when that ends. */
   readonly isStalled?: boolean
+  /** No more can be applied without it, and no replica that is up has it. Only a later snapshot helps. */
+  readonly lostExtent?: ExtentName | null
+  /** Such a snapshot is on its way to the log. This machine is given up, and the replica is loaded again. */
+  discard?(): void
   /** Whether a restart would repeat long work that has changed nothing. */
   readonly wantsSnapshot?: boolean
   /** Absent: every batch may be proposed at once. */

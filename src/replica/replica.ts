@@ -20,7 +20,13 @@ import {
 } from '../base/types.ts'
 import { makeMessage } from '../raft/core.ts'
 import { isVoter, membersOf, votersOf } from '../raft/membership.ts'
-import { APPEND_THREAD, APPLY_THREAD, type LogStorage, type Message } from '../raft/message.ts'
+import {
+  APPEND_THREAD,
+  APPLY_THREAD,
+  type LogStorage,
+  type Message,
+  type SnapshotMeta,
+} from '../raft/message.ts'
 import { voteResult } from '../raft/quorum.ts'
 import { Raft } from '../raft/raft.ts'
 import type { Damage } from '../storage/shard-state.ts'
@@ -60,6 +66,8 @@ export class Replica<R> {
   readonly #eagerElection: EagerElection
   readonly #fastFollowers: FastFollowers
   #isStopped = false
+  /** The snapshot that was offered since the last `Ready`. */
+  #offered: SnapshotMeta | null = null
   /** Monotonic. Ticks move it on while a majority is heard, so it passes if the process is paused. */
   #cutOffAt: Ms = Infinity
   #tickedAt: Ms = Infinity
@@ -408,6 +416,7 @@ export class Replica<R> {
     }
     if (ready.snapshot !== null) this.#state.install(ready.snapshot)
     this.#persistence.persist(ready, held)
+    if (this.#offered !== null) this.#skipTo(this.#offered)
     return true
   }
 
@@ -461,11 +470,33 @@ export class Replica<R> {
     const isRepair = this.isDamaged && REPAIR_CONTEXT.equals(message.context ?? NO_CONTEXT)
     if (!isRepair && !this.repairState.admits(message)) return
     this.#state.offer(message.snapshot, finish)
+    this.#offered = message.snapshot
     this.raft.step(message)
     this.#host.schedule()
     if (!isRepair || this.raft.committed < message.snapshot.index) return
     this.repairState.repaired()
     this.#host.repaired(this.shard)
+  }
+
+  /** Whether the log is intact, but its next entry needs an extent that no running replica has. */
+  get lacksExtent(): boolean {
+    return !this.isDamaged && (this.machine.lostExtent ?? null) !== null
+  }
+
+  /**
+   * Raft ignores a snapshot whose entries the log has. If they cannot be applied, the log records it like one taken
+   * here. The log stays whole, so the replica keeps its vote.
+   */
+  #skipTo(snapshot: SnapshotMeta): void {
+    const { shard, applied, installed, raft } = this
+    const { index } = snapshot
+    this.#offered = null
+    if (!this.lacksExtent || index <= Math.max(applied, installed) || index > raft.committed) return
+    this.#host.persist({
+      write: { shard, hardState: null, entries: [], snapshot },
+      done: () => this.#host.snapshotKept(shard, index),
+    })
+    this.#state.discard(index)
   }
 
   // ── own steps ───────────────────────────────────────────────────────────────

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { until } from '../support/until.ts'
 import type { Story } from './alert-story.ts'
+import { Connection } from './connection.ts'
 import { askFor, awaitExtents, extentNames, extentPath } from './long-stream.ts'
 import { PATIENCE_MS } from './prometheus.ts'
 
@@ -22,6 +23,16 @@ export async function longStream(story: Story): Promise<void> {
   await until(isWritten, 'all nodes have an extent', PATIENCE_MS, 50)
 }
 
+/** A read after READONLY waits for all that is committed. */
+async function awaitApplied({ cluster }: Story, node: number): Promise<void> {
+  const connection = await Connection.open(cluster.respPort(node))
+  await connection.ask(['READONLY'], PATIENCE_MS)
+  const isRead = async () => (await connection.ask(['EXISTS', KEY], PATIENCE_MS)) === 1
+  await until(isRead, `n${node} has applied its log`, PATIENCE_MS, 50).finally(() =>
+    connection.close(),
+  )
+}
+
 /** After `longStream`, a script reads its history again and again. Then that is deleted on all nodes. */
 export async function troubledExtents(story: Story): Promise<void> {
   await story.begin('UnforeseenReads', 'ExtentsMissing')
@@ -32,6 +43,8 @@ export async function troubledExtents(story: Story): Promise<void> {
   }
   await until(isFiring, 'UnforeseenReads', PATIENCE_MS, 200)
   await story.fires('UnforeseenReads')
+  // A follower that still had to run the script would give up its shards, which is the cause of other alerts.
+  for (const { number } of story.cluster.nodes) await awaitApplied(story, number)
   for (const node of story.cluster.nodes)
     for (const name of extentNames(node)) rmSync(extentPath(node, name))
   const reply = await askFor(story.cluster, KEY, 'XRANGE', KEY, '-', '+')

@@ -99,3 +99,37 @@ test('a reader that hurries a waiting entry gets an error', () => {
   isCut = false
   expectReloaded(story, [LEADER])
 })
+
+/** The leader applies the write, and the block goes bad on `nodes` before they do. Then the leader's goes bad too. */
+function deleteBeforeDamage(story, nodes, ids) {
+  const extent = story.extentsAt(LEADER)[1]
+  let isCut = true
+  story.cluster.network.filters.push((_from, _to, envelope) =>
+    isCut && envelope.extents ? null : envelope,
+  )
+  deleteOverDamage(story, nodes, ids)
+  const { raft } = story.replica(LEADER, SOURCE)
+  story.until('the leader has applied it', () => raft.applied === raft.lastIndex)
+  story.damage(LEADER, extent, 'block')
+  isCut = false
+}
+
+for (const [how, ids] of [
+  ['waits for', [idOf(71), idOf(14)]],
+  ['breaks on', UNFORESEEN],
+])
+  for (const nodes of [[FOLLOWER, OTHER], [FOLLOWER]])
+    test(`each of ${nodes.length} followers that ${how} a lost block skips the entry, and can lead`, () => {
+      const story = stored(`skip ${how} ${nodes}`)
+      if (!nodes.includes(OTHER)) story.cluster.crash(OTHER, 'kill')
+      deleteBeforeDamage(story, nodes, ids)
+      story.pass(8_000)
+      for (const node of nodes) assert.equal(story.node(node).extents.obstacle, null)
+      assert.equal(story.run('INCR', COUNT), 2)
+      story.cluster.crash(FOLLOWER, 'power')
+      story.cluster.crash(LEADER, 'kill')
+      for (const node of [FOLLOWER, OTHER]) story.cluster.start(node)
+      story.pass(5_000)
+      assert.equal(story.run('INCR', COUNT), 3)
+      assert.equal(story.run('XLEN', STREAM), 70)
+    })

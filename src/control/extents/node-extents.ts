@@ -194,15 +194,12 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     const now = this.#ports.clock.monotonic()
     let isStalled = false
     let count = 0
-    for (const hosted of this.#hosted.values()) {
-      const { extents, shard, closer } = hosted
+    for (const { extents, shard, closer } of this.#hosted.values()) {
       extents.reconcile()
       if (shard.replica.isLeader && closer.isDue(now) && this.#mayClose(extents.shard))
         closer.look(now)
       count += extents.table.known.size
-      if (!shard.machine.isStalled) continue
-      isStalled = true
-      this.#giveUpIfBehind(hosted)
+      isStalled ||= shard.machine.isStalled
     }
     this.stalledMs += now - (this.#stalledAt ?? now)
     this.#stalledAt = isStalled ? now : null
@@ -302,14 +299,6 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
     const { map, storage } = this.#ports
     if (this.#options.extentBytes === 0 || map().level < EXTENTS_LEVEL) return false
     return !storage.full && !this.#hasUnwritten(UNWRITTEN_TO_CLOSE) && !this.#hasFullVoter(shard)
-  }
-
-  /** Peers that are past the entry may have removed what it needs. Only their snapshot helps then. */
-  #giveUpIfBehind({ extents, shard: { machine, replica } }: Hosted): void {
-    const lost = machine.lostExtent
-    if (lost === null || replica.isDamaged) return
-    if ((extents.droppedAt.get(lost) ?? 0) > replica.applied)
-      replica.markDamaged('lost', `extent ${lost.name} is damaged, and its peers have removed it`)
   }
 
   /** Sizes the cache, and has a snapshot taken where its sweep frees much, or the disk is nearly full. */

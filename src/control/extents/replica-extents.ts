@@ -52,8 +52,6 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
   readonly table: ExtentTable
   /** Index of the snapshot that the log has recorded. */
   recordedIndex: Index = 0
-  /** The newest snapshot for which a peer has removed an extent that this replica still lacks. */
-  readonly droppedAt = new WeakMap<Extent, Index>()
   readonly #ports: ExtentPorts
   readonly #parts: SharedParts
   readonly #store: ExtentStore
@@ -193,6 +191,13 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     return { extents, release: this.table.hold(extents) }
   }
 
+  clearSuspects(): void {
+    for (const { name } of this.table.suspects) {
+      this.#store.clearMarks(this.shard, name)
+      this.#store.mark(this.shard, name, 'partial')
+    }
+  }
+
   released(): void {
     this.#isSweepDue = this.#recorded.serial > 0
   }
@@ -294,7 +299,6 @@ export class ReplicaExtents implements ExtentFiles, ExtentKeeper, RepairClient {
     if (!extent.isLost && this.#arrival === null) this.#ports.wantSnapshot(shard)
     Object.assign(extent, { isLost: true, isLostForGood })
     this.table.damaged.add(extent)
-    this.droppedAt.set(extent, droppedAt)
     const arrival = this.#arrival
     if (arrival !== null && exhausted.includes(arrival.from) && this.#isVoter)
       arrival.excused.add(extent)

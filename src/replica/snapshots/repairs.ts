@@ -3,6 +3,9 @@
 // The damaged replica asks its leader for a snapshot at or after the last index that the leader's log has at that time.
 // Such a snapshot covers everything that the replica can ever have acknowledged. With an older one it could help to
 // elect a leader that lacks a committed entry. NATS lost data that way (nats#7549).
+//
+// A replica whose next entry needs a lost extent asks too. It keeps acknowledging entries, so its snapshot is not
+// marked as a repair.
 
 import { assert } from '../../base/assert.ts'
 import type { Clock } from '../../base/clock.ts'
@@ -25,7 +28,7 @@ import type { Replica } from '../replica.ts'
 import type { SnapshotSender } from './snapshot-sender.ts'
 import type { SnapshotTaker } from './snapshot-taker.ts'
 
-type Damaged = Pick<Replica<unknown>, 'shard' | 'damage' | 'repairState'>
+type Damaged = Pick<Replica<unknown>, 'shard' | 'damage' | 'repairState' | 'lacksExtent'>
 type Source = Pick<
   Replica<unknown>,
   'shard' | 'isLeader' | 'applied' | 'raft' | 'term' | 'memberOn'
@@ -41,6 +44,8 @@ type Request = {
   readonly beyond: Index
   /** The term in which this node was asked. In another one there may be another entry at `beyond`. */
   readonly term: Term
+  /** False: its log is intact. */
+  readonly isDamaged: boolean
 }
 
 export type RepairPorts = {
@@ -57,9 +62,9 @@ export type RepairPorts = {
 const ASK_EVERY_MS: Ms = 1_000
 const NOTHING = new Uint8Array(0)
 
-/** Whether `ack` is a damaged replica's request: no snapshot has index 0, so it cannot mean anything else. */
+/** Whether `ack` is a request: no snapshot has index 0. `failed` then says that the log is damaged. */
 export function isRepairRequest(ack: SnapshotAck): boolean {
-  return ack.failed && ack.index === 0
+  return ack.index === 0
 }
 
 export class Repairs {
@@ -81,8 +86,8 @@ export class Repairs {
     for (const request of [...this.#requests]) this.#serve(request)
   }
 
-  /** A damaged replica on `peer` asks this node for a snapshot, because it takes it for the leader. */
-  onRequest(peer: NodeId, shard: ShardId): void {
+  /** The replica on `peer` asks this node for a snapshot, because it takes it for the leader. */
+  onRequest(peer: NodeId, { shard, failed: isDamaged }: SnapshotAck): void {
     const source = this.#replicas.get(shard)
     if (source === undefined || !source.isLeader || source.damage !== null) return
     if (this.#requests.some(each => each.shard === shard && each.peer === peer)) return
@@ -92,8 +97,9 @@ export class Repairs {
     // With an empty entry more, the snapshot is also newer than everything that the peer has applied. The peer may
     // have the whole log, and Raft accepts only a newer snapshot.
     if (source.raft.propose([NOTHING]) !== null) return
-    this.#ports.logger.warn({ shard, peer }, 'a peer lost part of its log and asks for a snapshot')
-    this.#requests.push({ shard, peer, to, beyond: source.raft.lastIndex, term: source.raft.term })
+    this.#ports.logger.warn({ shard, peer }, 'a peer lost part of its data and asks for a snapshot')
+    const { lastIndex, term } = source.raft
+    this.#requests.push({ shard, peer, to, beyond: lastIndex, term, isDamaged })
   }
 
   /** Asks the leaders of damaged replicas on this node. */
@@ -101,10 +107,11 @@ export class Repairs {
     const now = this.#ports.clock.monotonic()
     if (now - this.#askedAt < ASK_EVERY_MS) return
     this.#askedAt = now
-    for (const { shard, repairState } of this.#replicas.values()) {
+    for (const { shard, repairState, lacksExtent } of this.#replicas.values()) {
+      if (!repairState.wantsRepair && !lacksExtent) continue
       const leader = this.#ports.leaders.of(shard)
-      if (!repairState.wantsRepair || leader === NO_NODE || leader === this.#ports.self) continue
-      const ack = { shard, index: 0, term: 0, offset: 0, failed: true }
+      if (leader === NO_NODE || leader === this.#ports.self) continue
+      const ack = { shard, index: 0, term: 0, offset: 0, failed: !lacksExtent }
       this.#ports.outbox.to(leader).acks.push(ack)
     }
   }
@@ -138,7 +145,7 @@ export class Repairs {
       reject: false,
       rejectHint: 0,
       snapshot: newest,
-      context: REPAIR_CONTEXT,
+      context: request.isDamaged ? REPAIR_CONTEXT : null,
       responses: [],
     }
     this.#ports.sender.send(shard, message)

@@ -85,7 +85,7 @@ export class Snapshots implements SnapshotTraffic {
   }
 
   receiveAck(from: NodeId, ack: SnapshotAck): void {
-    if (isRepairRequest(ack)) this.#repairs.onRequest(from, ack.shard)
+    if (isRepairRequest(ack)) this.#repairs.onRequest(from, ack)
     else this.#sender.receiveAck(from, ack)
   }
 

@@ -967,7 +967,7 @@ export interface SnapshotAck {
   term: bigint;
   /** The number of bytes that the receiver has. The sender continues from there. */
   offset: bigint;
-  /** Whether the receiver has aborted the transfer. */
+  /** Whether the receiver has aborted the transfer. With index 0, which asks for a snapshot: whether its log is damaged. */
   failed: boolean;
 }
 
