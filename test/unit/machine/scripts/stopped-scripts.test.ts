@@ -53,3 +53,11 @@ test('SCRIPT FLUSH and a higher limit end it', () => {
 test('entries of an earlier cluster version run as they did', () => {
   assert.match(afterStop(STOPS_LEVEL - 1).call('odd'), STOPPED)
 })
+
+test('its frame in a snapshot keeps its bytes', () => {
+  const { r } = afterStop()
+  const snapshot = Buffer.from(r.machine.snapshot().next(2 ** 20))
+  const sha = Buffer.from('9caa87efd83d899e74c9e67f3ee450f8b215b4ef').toString('hex')
+  const frame = `13 3b000000 28${sha} b8de03 d0d603 808ece1c 80808020 a87e5a8c`
+  assert.match(snapshot.toString('hex'), new RegExp(frame.replaceAll(' ', '')))
+})
