@@ -16,6 +16,7 @@ import type { JoinFlags } from './cli/dev/join.ts'
 import { addExportCommand } from './cli/export/command.ts'
 import { wholeNumber, withChoices } from './cli/flag-values.ts'
 import { addMigrateCommands } from './cli/migrate/command.ts'
+import { pointToMisplacedCommands } from './cli/misplaced-commands.ts'
 import { warnOfVariables } from './cli/variable-warnings.ts'
 import { pathOfFlag, textOfFlag } from './config/command-line.ts'
 import { configurationHelp } from './config/page.ts'
@@ -161,6 +162,7 @@ async function main(): Promise<void> {
   addBackupCommands(program)
   addBenchCommand(program)
   addCompletionCommand(program)
+  pointToMisplacedCommands(program)
   try {
     await program.parseAsync()
   } catch (error) {

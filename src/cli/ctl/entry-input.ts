@@ -130,6 +130,27 @@ function wholeCharactersIn(bytes: Buffer, encoding: Encoding): number {
   return isHalf ? end - 2 : end
 }
 
+/** Passes `input` on, and warns once of a CR that no LF follows. It may be data, so it ends no line. */
+export async function* warningOfReturns(input: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+  let hasWarned = false
+  let last = ''
+  const check = (more: string): void => {
+    const text = last + more
+    last = text.slice(-1)
+    if (!/\r[^\n]/.test(text)) return
+    hasWarned = true
+    process.stderr.write(
+      "slotcast: warning: the input has a carriage return (CR) without a line feed, which stays in the value and begins no new entry. Convert CR line ends with: tr '\\r' '\\n'\n",
+    )
+  }
+  for await (const chunk of input) {
+    if (!hasWarned) check(chunk.toString('latin1'))
+    yield chunk
+  }
+  // A CR at the very end has no LF either.
+  if (!hasWarned) check(' ')
+}
+
 /** The lines of `input` as bytes, without their ends. It reads on only when the next line is asked for. */
 export async function* linesOf(input: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
   let pieces: Buffer[] = []

@@ -7,7 +7,14 @@ import {
   StreamServiceService as streams,
 } from '../../../gen/slotcast/v1/stream_service.ts'
 import { isTransient } from '../any-node.ts'
-import { decodedInput, fieldsOfJson, fieldsOfWords, jsonTextsOf, linesOf } from '../entry-input.ts'
+import {
+  decodedInput,
+  fieldsOfJson,
+  fieldsOfWords,
+  jsonTextsOf,
+  linesOf,
+  warningOfReturns,
+} from '../entry-input.ts'
 import type { ControlCommand, ControlFlags } from '../flags.ts'
 import { requireStream, withNames } from '../keyed.ts'
 import { refuse, toJson } from '../output/output.ts'
@@ -51,7 +58,8 @@ function add(flags: ControlFlags, [stream = '', ...words]: string[]): Promise<vo
 async function eachLine(isJson: boolean, handle: (line: Buffer) => Promise<void>): Promise<void> {
   let number = 1
   try {
-    for await (const line of linesOf(decodedInput(process.stdin, isJson))) {
+    const input = decodedInput(process.stdin, isJson)
+    for await (const line of linesOf(isJson ? input : warningOfReturns(input))) {
       const texts = isJson ? jsonTextsOf(line) : [line]
       for (const text of texts) {
         if (text.length > 0) await handle(text)

@@ -10,6 +10,7 @@ import {
   fieldsOfWords,
   jsonTextsOf,
   linesOf,
+  warningOfReturns,
 } from '../../../../src/cli/ctl/entry-input.ts'
 import { idBefore, isAfter, parseId } from '../../../../src/cli/ctl/positions.ts'
 import { nameWord, parseName } from '../../../../src/cli/ctl/shell-words.ts'
@@ -118,4 +119,21 @@ test('the lines of a field stay bytes, unless a mark names their encoding', asyn
   assert.equal(`${await read(Buffer.from('\ufeff'))}`, '')
   assert.equal(warn.mock.callCount(), 1)
   assert.match(`${warn.mock.calls[0]?.arguments[0]}`, /looks like UTF-16LE/)
+})
+
+test('CR line ends get one warning and stay as they are, wherever the input is cut', async t => {
+  const { mock } = t.mock.method(process.stderr, 'write', () => true)
+  for (const [text, warnings] of [
+    ['a\r\nb\r\n', 0],
+    ['a\r', 1],
+    ['a\nb\rc\n', 1],
+    ['a\rb\rc\r', 1],
+  ] as const)
+    for (let at = 0; at <= text.length; at += 1) {
+      mock.resetCalls()
+      const pieces = Readable.from([Buffer.from(text.slice(0, at)), Buffer.from(text.slice(at))])
+      const passed = await Readable.from(warningOfReturns(pieces)).toArray()
+      assert.deepEqual([passed.join(''), mock.callCount()], [text, warnings])
+    }
+  assert.match(`${mock.calls[0]?.arguments[0]}`, /warning: .*\(CR\).*tr '\\r' '\\n'/)
 })
