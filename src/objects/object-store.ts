@@ -8,7 +8,7 @@ export type ByteRange = { readonly offset: number; readonly length: number }
 export interface ObjectStore {
   /** For messages: a path or a URL. */
   readonly location: string
-  /** Writes the object, unless it exists. */
+  /** Writes the object, unless it exists. A write that had to be repeated, and finds its own bytes, has created it. */
   create(name: string, bytes: Uint8Array): Promise<'created' | 'exists'>
   /** Has fewer bytes than `range` if the object ends before. Null: there is no such object. */
   read(name: string, range?: ByteRange): Promise<Buffer | null>
@@ -25,7 +25,14 @@ export interface ObjectStore {
 
 /** The store does not answer, is full, or refuses. */
 export class StoreError extends OperationalError {
-  constructor(message: string, cause?: unknown) {
-    super('DISK', message, cause)
+  /** @param code CONFIG: waiting does not help */
+  constructor(message: string, cause?: unknown, code: 'DISK' | 'CONFIG' = 'DISK') {
+    super(code, message, cause)
   }
+}
+
+/** For `catch`. */
+export function asStoreError(error: unknown): StoreError {
+  if (error instanceof StoreError) return error
+  throw error
 }

@@ -18,6 +18,8 @@ export const retryClock: RetryClock = {
 type RetryPolicy = {
   /** An attempt that ends this long after the start is the last one. */
   readonly deadlineMs: Ms
+  /** The time starts when the first attempt has failed, which might otherwise use it up. */
+  readonly startsAtFailure?: boolean
   readonly pauseMs: Ms | ((failures: number) => Ms)
   readonly signal?: AbortSignal | undefined
 }
@@ -30,13 +32,14 @@ type RetryPolicy = {
  */
 export async function* attempts(
   clock: RetryClock,
-  { deadlineMs, pauseMs, signal }: RetryPolicy,
+  { deadlineMs, startsAtFailure, pauseMs, signal }: RetryPolicy,
 ): AsyncGenerator<number> {
-  const end = clock.monotonic() + deadlineMs
+  let end = startsAtFailure ? null : clock.monotonic() + deadlineMs
   for (let attempt = 1; ; attempt += 1) {
     signal?.throwIfAborted()
     yield attempt
     signal?.throwIfAborted()
+    end ??= clock.monotonic() + deadlineMs
     const leftMs = end - clock.monotonic()
     if (leftMs <= 0) return
     const wantedMs = typeof pauseMs === 'number' ? pauseMs : pauseMs(attempt)

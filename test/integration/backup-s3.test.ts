@@ -1,4 +1,4 @@
-// Backups in S3: on a real SeaweedFS, and on a server that ignores If-None-Match.
+// Backups in S3: on a real SeaweedFS, through a proxy that spoils requests, and on a server that ignores If-None-Match.
 
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
@@ -26,7 +26,9 @@ import { keepsStoreContract } from '../support/backup/store-contract.ts'
 import { PROGRAM } from '../support/program.ts'
 import { Scratch } from '../support/rdb-files.ts'
 import { SEAWEEDFS } from '../support/redis-servers.ts'
-import { run } from './ctl-process.ts'
+import { FAULTY_STORES } from './backup/faulty-stores.ts'
+import { suitsRealServers, survivesFaults } from './backup/s3-faults.ts'
+import { Program, run } from './ctl-process.ts'
 
 const scratch = new Scratch()
 const loadsOf = (name: string): string => join(scratch.path, `${name}.loads`)
@@ -52,6 +54,8 @@ suite('S3Store on SeaweedFS', { skip: SEAWEEDFS.missing }, () => {
     return new S3Store({ ...place, isConditional: true })
   }
   keepsStoreContract(open)
+  suitsRealServers(() => `${seaweed?.endpoint}`)
+  survivesFaults(() => `${seaweed?.endpoint}`)
 
   test('wrong keys and a missing bucket are one line each', async () => {
     const words = (bucket: string) => [
@@ -69,14 +73,23 @@ suite('S3Store on SeaweedFS', { skip: SEAWEEDFS.missing }, () => {
   })
 })
 
-test('a dead endpoint is one line, and only such commands load the client of S3', async () => {
+test('a dead endpoint is retried until Ctrl-C, and only such commands load the client of S3', async () => {
   // Unlike a port that was free, this one cannot become that of another test.
   await using dead = createServer().on('connection', socket => socket.resetAndDestroy())
   await once(dead.listen(0, '127.0.0.1'), 'listening')
   const words = ['backup', 'list', 's3://acme', '--s3-endpoint', endpointOf(dead)]
-  const { code, stderr } = await slotcast('list', words)
-  assert.match(stderr, /^slotcast: cannot list s3:..acme.: .*(ECONNRESET|EPIPE|hang up).*\n$/)
-  assert.equal(code, 1)
+  const list = new Program(
+    [process.execPath, notingLoads(loadsOf('list')), PROGRAM, ...words],
+    AWS_VARIABLES,
+  )
+  await once(list.child.stderr, 'data')
+  list.child.kill('SIGINT')
+  const { stderr } = await list.ended
+  assert.match(
+    stderr,
+    /^slotcast: cannot list s3:..acme.: .*(ECONNRESET|EPIPE|hang up).*; retrying\n/,
+  )
+  assert.equal(list.child.signalCode, 'SIGINT')
   assert.ok(hasLoadedS3(loadsOf('list')))
 })
 
@@ -122,6 +135,11 @@ test('with a node', async t => {
         assert.deepEqual(readdirSync(workDir), [])
       },
     )
+
+    for (const [name, check] of Object.entries(FAULTY_STORES))
+      await t.test(name, { skip: SEAWEEDFS.missing }, () =>
+        check({ ask, address, server: `${seaweed?.endpoint}` }),
+      )
 
     await t.test('a server that ignores If-None-Match needs --single-agent', async () => {
       const objects = new Map<string, Buffer>()

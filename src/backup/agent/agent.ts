@@ -181,8 +181,9 @@ function nameOf({ location }: Catalog): string {
 
 /** Two agents would overwrite each other's points in a store that ignores `If-None-Match`. */
 async function probe(catalog: Catalog): Promise<void> {
-  const create = (): Promise<string> => catalog.create('probe', Buffer.from('Slotcast'))
-  if ((await create()) === 'exists' || (await create()) === 'exists') return
+  const create = (text: string): Promise<string> => catalog.create('probe', Buffer.from(text))
+  // The texts differ, since a repeated write that finds its own bytes counts as the first.
+  if ((await create('Slotcast')) === 'exists' || (await create('again')) === 'exists') return
   throw new OperationalError(
     'CONFIG',
     `${catalog.store.location} ignores If-None-Match, so two agents could damage the backup. If only one ever runs, add --single-agent`,

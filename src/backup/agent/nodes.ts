@@ -19,9 +19,11 @@ import type { AgentPorts, NodeFailure } from './ports.ts'
 const STRAGGLER_MS: Ms = 1_000
 const PAUSE_MS: Ms = 250
 /** Longer than an election. */
-const READ_RETRIES = { deadlineMs: 4_000, pauseMs: PAUSE_MS }
+const READ_RETRIES = { deadlineMs: 4_000, startsAtFailure: true, pauseMs: PAUSE_MS }
 /** Moves and repairs may take the whole rate of copies for a while. */
 const STATE_RETRIES = { deadlineMs: 10 * 60_000, pauseMs: PAUSE_MS }
+/** A node closes a snapshot that nobody has read for a minute. */
+const KEEP_OPEN_MS: Ms = 20_000
 const TERM_BYTES = 8
 
 /** No node does what is asked now. */
@@ -135,6 +137,21 @@ export class Nodes {
     throw unavailable(shard, failures)
   }
 
+  /** Reads from a snapshot now and then, so that it outlasts a wait for the store. @returns what ends that */
+  keepOpen(shard: ShardId, { address, index }: OpenBase): () => void {
+    const { ask, idle } = this.#ports
+    let isNeeded = true
+    const touch = (): void => {
+      if (!isNeeded) return
+      void ask(address, ['BASE', shard, index, 0])
+      void idle(KEEP_OPEN_MS).then(touch)
+    }
+    void idle(KEEP_OPEN_MS).then(touch)
+    return () => {
+      isNeeded = false
+    }
+  }
+
   /** Tells all nodes that are up. One that misses it keeps its last pins. */
   async pin(store: string, time: Ms, stored: ReadonlyMap<ShardId, Index>): Promise<void> {
     const words = ['PIN', store, time, ...[...stored].flat()]
@@ -205,26 +222,18 @@ export class Nodes {
   ): Promise<{ address: string; answer: Buffer } | NodeFailure[]> {
     const { ask, clock } = this.#ports
     let failures: NodeFailure[] = []
-    const askEach = async (): Promise<{ address: string; answer: Buffer } | null> => {
+    for await (const attempt of attempts(clock, READ_RETRIES)) {
+      const cluster = this.#map?.cluster
+      if (attempt > 1 && (await this.find()).cluster !== cluster) throw replaced()
       failures = []
       for (const address of this.#replicas(shard, preferred)) {
         const answer = await ask(address, words)
         if (!isFailure(answer)) return { address, answer }
         failures.push(answer)
       }
-      return null
+      if (failures.length > 0 && failures.every(isCompacted)) break
     }
-    const isHopeless = (): boolean => failures.length > 0 && failures.every(isCompacted)
-    let found = await askEach()
-    if (found !== null || isHopeless()) return found ?? failures
-    // The time counts from here, since a node that hangs would use it up in the first turn.
-    for await (const _ of attempts(clock, READ_RETRIES)) {
-      const cluster = this.#map?.cluster
-      if ((await this.find()).cluster !== cluster) throw replaced()
-      found = await askEach()
-      if (found !== null || isHopeless()) break
-    }
-    return found ?? failures
+    return failures
   }
 
   #facts<T extends { readonly cluster: string }>(answer: Buffer): T {

@@ -16,7 +16,7 @@ import {
   sha256Of,
 } from '../store/format.ts'
 
-/** Another agent has written the point, or this one has and got no answer. */
+/** Another agent has written the point. */
 export class Overtaken extends Error {}
 
 /** The newest point. Null: there is none, or its header is damaged. */

@@ -23,6 +23,7 @@ export async function uploadBase(
   const names: string[] = []
   let storedBytes = 0
   let rest: Buffer = Buffer.alloc(0)
+  const release = bytes > OBJECT_BYTES ? nodes.keepOpen(shard, open) : null
   try {
     for (let offset = 0; offset < bytes; offset += OBJECT_BYTES) {
       const part = Buffer.allocUnsafe(Math.min(OBJECT_BYTES, bytes - offset))
@@ -43,6 +44,8 @@ export async function uploadBase(
     // Retention removes what is left.
     await Promise.allSettled(names.map(name => catalog.remove(name)))
     throw error
+  } finally {
+    release?.()
   }
   return { index, term, time, tag, bytes, storedBytes, sha256: whole.digest('hex') }
 }

@@ -5,7 +5,8 @@ import { isoTime } from '../../base/clock.ts'
 import { Refused } from '../../base/errors.ts'
 import { LEVELS, versionsText } from '../../base/level.ts'
 import type { Ms, ShardId } from '../../base/types.ts'
-import type { ObjectStore } from '../../objects/object-store.ts'
+import { asStoreError, type ObjectStore } from '../../objects/object-store.ts'
+import type { Downloads } from './downloads.ts'
 import {
   type Base,
   decodeHeader,
@@ -27,6 +28,8 @@ import { inOrder, numbers } from './in-order.ts'
 const FIRST_READ_BYTES = 8 * 1024
 const HEADERS_AT_ONCE = 32
 const PARTS_AT_ONCE = 3
+/** Earlier builds ignore a note with this end. */
+const STARTED = '-started'
 
 /** An object is missing, or is not what its hash says. */
 export class Damage extends Refused {
@@ -52,8 +55,10 @@ export class Catalog {
   readonly store: ObjectStore
   readonly cluster: string
   readonly location: string
+  readonly #downloads: Downloads | undefined
 
-  constructor(store: ObjectStore, cluster: string) {
+  constructor(store: ObjectStore, cluster: string, downloads?: Downloads) {
+    this.#downloads = downloads
     this.store = store
     this.cluster = cluster
     this.location = `${store.location}/${cluster}`
@@ -171,8 +176,11 @@ export class Catalog {
   /** The entries of a section. @throws Damage */
   async entries(point: Pick<Point, 'number' | 'headerBytes'>, section: Section): Promise<Buffer> {
     const name = pointName(point.number)
-    const stored = await this.#read(name, point.headerBytes + section.offset, section.storedBytes)
-    const bytes = sha256Of(stored) === section.sha256 ? decompress(stored, section.bytes) : null
+    const bytes = await this.#fetch(
+      section.sha256,
+      () => this.#read(name, point.headerBytes + section.offset, section.storedBytes),
+      stored => (sha256Of(stored) === section.sha256 ? decompress(stored, section.bytes) : null),
+    )
     if (bytes === null) throw new Damage(this, name, 'has entries with a wrong hash')
     return bytes
   }
@@ -180,36 +188,74 @@ export class Catalog {
   /** The state of a base, part by part. The hash of all is checked before the last one. @throws Damage */
   async *state(shard: ShardId, base: Base): AsyncGenerator<Buffer> {
     const whole = createHash('sha256')
-    const read = async (name: string) => ({ name, stored: await this.#read(name) })
-    let left = base.bytes
-    for await (const { name, stored } of inOrder(partNames(shard, base), PARTS_AT_ONCE, read)) {
-      const part = decompress(stored, Math.min(left, OBJECT_BYTES))
+    const parts = partNames(shard, base).map((name, i) => ({
+      name,
+      hash: `${base.sha256}-${i}`,
+      bytes: Math.min(base.bytes - i * OBJECT_BYTES, OBJECT_BYTES),
+    }))
+    const read = async ({ name, hash, bytes }: (typeof parts)[number]) => ({
+      name,
+      part: await this.#fetch(
+        hash,
+        () => this.#read(name),
+        stored => decompress(stored, bytes),
+      ),
+    })
+    for await (const { name, part } of inOrder(parts, PARTS_AT_ONCE, read)) {
       if (part === null) throw new Damage(this, name, 'has a wrong checksum')
       whole.update(part)
-      left -= part.length
-      if (left === 0 && whole.digest('hex') !== base.sha256)
+      if (name === parts.at(-1)?.name && whole.digest('hex') !== base.sha256) {
+        for (const { hash } of parts) await this.#downloads?.forget(hash)
         throw new Damage(this, name, 'ends a base with a wrong hash')
+      }
       yield part
     }
   }
 
   async lastVerification(): Promise<Verification | null> {
-    const name = (await this.#verifications()).at(-1)
+    const name = (await this.#verifications()).findLast(name => !name.endsWith(STARTED))
     return name === undefined
       ? null
       : { time: Number.parseInt(name, 10), isOk: name.endsWith('ok') }
   }
 
-  /** Replaces the last verification. */
+  /** When verifications began that have left no result, oldest first. */
+  async verificationStarts(): Promise<Ms[]> {
+    const names = (await this.#verifications()).filter(name => name.endsWith(STARTED))
+    return names.map(name => Number.parseInt(name, 10))
+  }
+
+  async noteVerificationStart(time: Ms): Promise<void> {
+    await this.create(`verified/${timeName(time)}${STARTED}`, Buffer.from(isoTime(time)))
+  }
+
+  /** Replaces the last verification, and the notes of starts. */
   async noteVerification({ time, isOk }: Verification): Promise<void> {
     const own = `${timeName(time)}-${isOk ? 'ok' : 'failed'}`
     const older = (await this.#verifications()).filter(name => name !== own)
     await this.create(`verified/${own}`, Buffer.from(isoTime(time)))
-    for (const name of older) await this.remove(`verified/${name}`)
+    // A locked bucket may refuse this. The newest note counts anyway.
+    for (const name of older)
+      if (await this.remove(`verified/${name}`).then(() => null, asStoreError)) break
   }
 
   async #verifications(): Promise<string[]> {
-    return (await this.list('verified/')).filter(name => /^\d{15}-(ok|failed)$/.test(name))
+    return (await this.list('verified/')).filter(name => /^\d{15}-(ok|failed|started)$/.test(name))
+  }
+
+  /** Prefers a kept download. @param unpack returns null for damaged bytes, which are not kept */
+  async #fetch(
+    hash: string,
+    download: () => Promise<Buffer>,
+    unpack: (stored: Buffer) => Buffer | null,
+  ): Promise<Buffer | null> {
+    const kept = await this.#downloads?.read(hash)
+    const known = kept && unpack(kept)
+    if (known) return known
+    const stored = await download()
+    const bytes = unpack(stored)
+    if (bytes !== null) this.#downloads?.keep(hash, stored)
+    return bytes
   }
 
   async #read(name: string, offset = 0, length?: number): Promise<Buffer> {

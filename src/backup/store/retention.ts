@@ -1,6 +1,8 @@
 // Removes what no restore of the kept time needs. It counts from the newest point, so a stopped backup never ages out.
 
+import { dirname } from 'node:path/posix'
 import type { Ms } from '../../base/types.ts'
+import { asStoreError, type StoreError } from '../../objects/object-store.ts'
 import type { Catalog } from './catalog.ts'
 import { firstNeeded, numberName, pointName } from './format.ts'
 import { inOrder } from './in-order.ts'
@@ -28,6 +30,19 @@ export async function prune(catalog: Catalog, keepMs: Ms): Promise<number> {
       if (Number(/^(\d+)-.*\.zst$/.exec(name)?.[1]) < limit) names.push(`bases/${folder}${name}`)
   }
   const markers = (await below('kept/', oldest.number)).map(number => `kept/${numberName(number)}`)
-  for await (const _ of inOrder([...names, ...markers], REMOVALS_AT_ONCE, n => catalog.remove(n)));
+  await removeAll(catalog, [...names, ...markers])
   return names.length
+}
+
+/** A locked bucket may refuse the younger objects of a folder. That must not keep the old ones of the next folder. */
+async function removeAll(catalog: Catalog, names: readonly string[]): Promise<void> {
+  const failures: StoreError[] = []
+  for (const folder of Map.groupBy(names, name => dirname(name)).values()) {
+    try {
+      for await (const _ of inOrder(folder, REMOVALS_AT_ONCE, name => catalog.remove(name)));
+    } catch (error) {
+      failures.push(asStoreError(error))
+    }
+  }
+  if (failures.length > 0) throw failures[0]
 }

@@ -12,6 +12,7 @@ import { EXIT_REFUSED, OperationalError, Refused } from '../../base/errors.ts'
 import type { Counter, Metrics } from '../../base/metrics.ts'
 import { counted, spellAge } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
+import { asStoreError } from '../../objects/object-store.ts'
 
 export type Schedule = {
   /** When the round after one at `last` begins. */
@@ -27,8 +28,10 @@ const RETRY_MS: Ms = 1_000
 const RETRY_MS_MAX: Ms = 60_000
 const SLOW_MS: Ms = 30_000
 const PRUNE_MS: Ms = 60 * 60_000
-/** After a verification that could not finish, and between two looks at the last one. */
+/** Between two looks at the notes of verifications. */
 const VERIFY_RETRY_MS: Ms = 10 * 60_000
+/** After a verification that began and left no result. It doubles with each further one. */
+const UNFINISHED_MS: Ms = 60 * 60_000
 
 /** Work beside the rounds, of which one runs at a time. */
 type Duty = { isRunning: boolean; notBefore: Ms }
@@ -44,6 +47,8 @@ export class AgentLoop {
   #verification: Verification | null = null
   /** The store may refuse the note of a verification, which must not be repeated for that. */
   #verifiedAt: Ms = 0
+  /** The start of the last unfinished verification that the operator was told of. */
+  #toldStart: Ms = 0
   #needsAllBases = false
   #child: ChildProcess | null = null
 
@@ -148,9 +153,10 @@ export class AgentLoop {
   async #verify(catalog: Catalog): Promise<Ms> {
     const { verifyMs, store } = this.#schedule
     this.#verification = await catalog.lastVerification()
-    const leftMs = Math.max(this.#verification?.time ?? 0, this.#verifiedAt) + verifyMs - Date.now()
+    const leftMs = (await this.#verificationDue(catalog)) - Date.now()
     // An operator may verify meanwhile, and the metrics should show that.
     if (leftMs > 0) return Math.min(leftMs, verifyMs, VERIFY_RETRY_MS)
+    await catalog.noteVerificationStart(Date.now()).catch(asStoreError)
     const words = ['backup', 'verify', ...store, '--cluster', catalog.cluster, '--replay', '--json']
     const args = [...process.execArgv, process.argv[1] as string, ...words]
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'] })
@@ -165,6 +171,22 @@ export class AgentLoop {
     this.#needsAllBases ||= report.newest_is_restorable === false
     this.#verifiedAt = Date.now()
     return Math.min(verifyMs, VERIFY_RETRY_MS)
+  }
+
+  /** A replay that runs out of memory may take the agent's container with it, and must not do so after each restart. */
+  async #verificationDue(catalog: Catalog): Promise<Ms> {
+    const { verifyMs } = this.#schedule
+    const ended = Math.max(this.#verification?.time ?? 0, this.#verifiedAt)
+    const starts = (await catalog.verificationStarts()).filter(time => time > ended)
+    const start = starts.at(-1)
+    if (start === undefined) return ended + verifyMs
+    const due = start + Math.min(verifyMs, UNFINISHED_MS * 2 ** (starts.length - 1))
+    if (start !== this.#toldStart)
+      this.#say(
+        `the verification of ${isoTime(start)} has not finished, and the next is due at ${isoTime(due)}. If it was killed, give the agent more memory`,
+      )
+    this.#toldStart = start
+    return due
   }
 
   #failed(what: string, error: unknown): void {

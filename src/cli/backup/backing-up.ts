@@ -14,7 +14,7 @@ import type { Ms } from '../../base/types.ts'
 import { orRefuse } from '../../config/command-line.ts'
 import { readDuration } from '../../config/quantities.ts'
 import { parseAddress } from '../../config/values.ts'
-import type { ObjectStore } from '../../objects/object-store.ts'
+import { asStoreError, type ObjectStore } from '../../objects/object-store.ts'
 import { calendar } from '../../system/calendar.ts'
 import { systemRandom } from '../../system/ports.ts'
 import { refuse, show, toJson } from '../ctl/output/output.ts'
@@ -46,7 +46,12 @@ export function nowCommand(backup: Command, written: string, flags: NowFlags): P
     let time = await agent.round(true)
     if (await agent.renewBases(flags.full === true)) time = await agent.round(true)
     const catalog = agent.catalog as Catalog
-    if (keepMs !== null) await prune(catalog, keepMs)
+    if (keepMs !== null)
+      await prune(catalog, keepMs).catch((error: unknown) =>
+        refuse(
+          `the backup can restore ${isoTime(time)}, but old objects could not be removed: ${asStoreError(error).message}`,
+        ),
+      )
     const { cluster, location } = catalog
     const json = { ok: true, cluster, time: isoTime(time), uploaded_bytes: uploaded.value }
     const stored = `${spellBytes(uploaded.value)} stored in ${location}`

@@ -1,13 +1,14 @@
 // Opens the store that a command names.
 
-import { rm } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { Catalog } from '../../backup/store/catalog.ts'
+import { Downloads } from '../../backup/store/downloads.ts'
 import { pathOfFlag, textOfFlag } from '../../config/command-line.ts'
 import { tidied } from '../../config/written.ts'
-import { CachingStore } from '../../objects/caching-store.ts'
 import { DirectoryStore } from '../../objects/directory-store.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
+import type { S3Options } from '../../objects/s3-store.ts'
 import { refuse } from '../ctl/output/output.ts'
 import { shellWord } from '../ctl/shell-words.ts'
 
@@ -19,8 +20,8 @@ export type StoreFlags = {
   readonly workDir?: string
 }
 
-/** The command that waits for a store. */
-type Caller = { readonly say: (text: string) => void; readonly signal?: AbortSignal | undefined }
+/** What the command that uses a store decides. */
+type Caller = Pick<S3Options, 'say' | 'signal' | 'mayReplace'>
 
 export function workDirOf({ workDir }: StoreFlags): string | undefined {
   return workDir === undefined ? undefined : resolve(pathOfFlag('--work-dir', workDir))
@@ -30,7 +31,7 @@ export function workDirOf({ workDir }: StoreFlags): string | undefined {
 export async function openStore(
   written: string,
   flags: StoreFlags,
-  _caller: Caller,
+  caller: Caller = {},
 ): Promise<ObjectStore> {
   const [, scheme, rest = ''] = /^([a-z][a-z\d+.-]*):\/\/(.*)$/is.exec(tidied(written)) ?? []
   if (scheme === undefined) {
@@ -54,6 +55,7 @@ export async function openStore(
   if (folders.some(folder => /^\.\.?$/.test(folder))) refuse('a prefix in S3 cannot have . or ..')
   const { S3Store } = await import('../../objects/s3-store.ts')
   return new S3Store({
+    ...caller,
     bucket,
     prefix: folders.flatMap(folder => (folder === '' ? [] : `${folder}/`)).join(''),
     endpoint: flags.s3Endpoint === undefined ? undefined : endpointOf(flags.s3Endpoint),
@@ -78,16 +80,27 @@ export async function withCatalog<T>(
   caller: Caller,
   work: (catalog: Catalog) => Promise<T>,
 ): Promise<T> {
-  const catalog = await Catalog.of(await openStore(written, flags, caller), clusterOf(flags))
+  const ended = new AbortController()
+  const signal = AbortSignal.any(caller.signal ? [caller.signal, ended.signal] : [ended.signal])
+  // These commands write only the note of a verification, whose name is its own.
+  const store = await openStore(written, flags, { ...caller, signal, mayReplace: true })
+  const { cluster } = await Catalog.of(store, clusterOf(flags))
   const workDir = workDirOf(flags)
-  if (workDir === undefined) return work(catalog)
-  const folder = `slotcast-downloads-${catalog.cluster}`
-  const copies = join(workDir, folder)
-  const store = new CachingStore(catalog.store, new DirectoryStore(copies))
+  const downloads =
+    workDir === undefined
+      ? undefined
+      : new Downloads(join(workDir, `slotcast-downloads-${cluster}`))
   try {
-    return await work(new Catalog(store, catalog.cluster))
+    const result = await work(new Catalog(store, cluster, downloads))
+    await downloads?.removeAll()
+    return result
+  } catch (error) {
+    if (downloads && existsSync(downloads.folder))
+      caller.say?.(`the downloads stay in ${downloads.folder} for the next run`)
+    throw error
   } finally {
-    await rm(copies, { recursive: true, force: true }).catch(() => {})
+    // Reads ahead that are still being retried would keep the process alive.
+    ended.abort()
   }
 }
 
