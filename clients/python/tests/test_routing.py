@@ -77,6 +77,14 @@ def test_a_redirect_that_is_older_than_the_map_is_not_followed() -> None:
     assert slots.address_for(0) == "c:1"
 
 
+def test_a_new_cluster_is_followed_after_a_while(monkeypatch: pytest.MonkeyPatch) -> None:
+    slots = SlotMap(["a:1"])
+    slots.redirect(moved("b", 7), "a:1")
+    monkeypatch.setattr("slotcast._slots.EPOCH_SECONDS", 0)
+    slots.redirect(moved("c", 1), "b:1")
+    assert slots.address_for(0) == "c:1"
+
+
 def test_a_redirect_holds_for_its_range_only() -> None:
     slots = SlotMap(["a:1"])
     slots.redirect(moved("b", 1, last=5), "a:1")

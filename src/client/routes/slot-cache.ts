@@ -1,7 +1,7 @@
 // The leader of each slot, from the newest map and the redirects since.
 //
 // A map or redirect with a lower config epoch is older than this one, and ignored. Leaders change without a new epoch,
-// so of two with the same epoch the later one counts.
+// so of two with the same epoch the later one counts. A new cluster, with another id, counts from the start.
 
 import { SLOT_COUNT } from '../../base/slot.ts'
 import type { Endpoint, SlotMoved, Topology } from '../../gen/slotcast/v1/topology.ts'
@@ -13,6 +13,7 @@ const UNKNOWN: Shard = { id: 0, leader: '' }
 
 export class SlotCache {
   #epoch = 0
+  #clusterId = ''
   #shards = new Map<number, Shard>()
   #bySlot: Shard[] = new Array(SLOT_COUNT).fill(UNKNOWN)
   #addresses: readonly string[] = []
@@ -51,10 +52,13 @@ export class SlotCache {
   /** @returns false: it is older than this map */
   replace(topology: Topology): boolean {
     const epoch = Number(topology.configEpoch)
-    if (epoch < this.#epoch) return false
+    const isSame = topology.clusterId === this.#clusterId
+    if (isSame && epoch < this.#epoch) return false
+    this.#clusterId = topology.clusterId
     const addresses = new Map(topology.nodes.map(node => [node.nodeId, addressOf(node.grpc)]))
     this.#addresses = [...addresses.values()].filter(address => address !== '')
     if (
+      isSame &&
       epoch === this.#epoch &&
       topology.shards.every(({ shardId }) => this.#shards.has(shardId))
     ) {

@@ -127,3 +127,10 @@ test('writes run ahead of the oldest unsettled one by at most the window', () =>
   settle(0)
   assert.deepEqual(entered, [3, 5], 'a call that was given up while it waited does not enter')
 })
+
+test('the map of a new cluster counts, although its epoch is lower', () => {
+  const cache = new SlotCache()
+  const takes = (clusterId: string, configEpoch: bigint) =>
+    cache.replace(Topology.fromPartial({ clusterId, configEpoch }))
+  assert.deepEqual([takes('lost', 9n), takes('new', 2n), takes('new', 1n)], [true, true, false])
+})

@@ -2,11 +2,14 @@
 
 import binascii
 import re
+import time
 from collections.abc import Iterable
 
 from ._generated.topology_pb2 import Endpoint, SlotMoved, SlotRange, Topology
 
 SLOTS = 16384
+# A map outranks older ones only for a while, since a cluster that is set up anew counts from the start.
+EPOCH_SECONDS = 3.0
 HASH_TAG = re.compile(rb"[^{]*\{([^}]+)\}")
 
 
@@ -24,6 +27,7 @@ class SlotMap:
         self._shards = [0] * SLOTS
         self._leaders: dict[int, str] = {}
         self._epoch = 0
+        self._epoch_at = 0.0
 
     def shard_of(self, slot: int) -> int:
         return self._shards[slot]
@@ -36,7 +40,7 @@ class SlotMap:
     def load(self, topology: Topology, teller: str) -> None:
         nodes = {node.node_id: self._meet(node.grpc) for node in topology.nodes if node.grpc.host}
         self._addresses.sort(key=lambda address: address != teller)
-        self._epoch = topology.config_epoch
+        self._epoch, self._epoch_at = topology.config_epoch, time.monotonic()
         for shard in topology.shards:
             for slots in shard.ranges:
                 self._assign(slots, shard.shard_id)
@@ -45,12 +49,13 @@ class SlotMap:
 
     def redirect(self, moved: SlotMoved, teller: str) -> None:
         self.redirects += 1
-        if not moved.leader.host or moved.config_epoch < self._epoch:
+        is_old = moved.config_epoch < self._epoch and time.monotonic() - self._epoch_at < EPOCH_SECONDS
+        if not moved.leader.host or is_old:
             # It knows no better, so another node is asked next.
             self._leaders.pop(self._shards[moved.slot], None)
             self._ask_last(teller)
             return
-        self._epoch = moved.config_epoch
+        self._epoch, self._epoch_at = moved.config_epoch, time.monotonic()
         self._assign(
             moved.range if moved.HasField("range") else SlotRange(first=moved.slot, last=moved.slot), moved.shard_id
         )
