@@ -7,6 +7,7 @@ import { slotOfKey } from '../../base/slot.ts'
 import { type Ranges, slotsIn } from '../../base/slot-ownership.ts'
 import type { Ms, Slot } from '../../base/types.ts'
 import { isDeadAt, type KeyRecord } from '../../machine/keys/key-record.ts'
+import { packer } from '../../machine/keys/packed-value.ts'
 import type { Value } from '../../machine/keys/value.ts'
 import { deadLetterKeysOf } from '../../machine/stream/delivery/companions.ts'
 import { NO_LIMIT } from '../../machine/stream/delivery/stream-delivery.ts'
@@ -17,6 +18,8 @@ import type { Placed, Target } from './placement.ts'
 
 const KEPT_NAMED_MAX = 1_000
 const OBSTACLES_MAX = 10
+/** The row of a small key, and its place in the index (machine/keys/key-page.ts). */
+const PACKED_KEY_BYTES = 48
 
 export const NO_COUNTS = {
   /** Keys, by their fate. */
@@ -128,6 +131,8 @@ export function wholeBytesOf(value: Value, samples: number): number {
 
 /** A shard keeps a value twice while it arrives, but for the entries of a stream. */
 function sizeOf({ name, record: { value } }: Placed, terms: ForecastTerms): Size {
+  if (packer.take(value))
+    return { bytes: PACKED_KEY_BYTES + name.length + packer.size, passing: 0, stored: 0 }
   const whole = name.length + wholeBytesOf(value, Number.POSITIVE_INFINITY)
   if (!(value instanceof Stream))
     return { bytes: whole, passing: terms.isRebuilt(value) ? 0 : whole, stored: 0 }

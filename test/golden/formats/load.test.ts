@@ -2,9 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { JOIN_LEVEL } from '../../../src/base/level.ts'
 import { IF_EXISTS, KEY_KINDS } from '../../../src/machine/load/frames.ts'
 import { loadCommand } from '../../../src/machine/load/steps.ts'
-import { framesOf, LoadingShard } from '../../unit/machine/load/loading-shard.ts'
+import { framesOf, LoadingShard, storedKey } from '../../unit/machine/load/loading-shard.ts'
 import { snapshotBytes } from '../../unit/machine/run.ts'
 
 const FRAMES =
@@ -43,4 +44,14 @@ test('frames, steps and snapshots keep their bytes', () => {
     'stream,string,list,set,hash,zset,expiring-hash,stored stream,stored list,stored set,stored string,stored hash,stored zset',
   )
   assert.equal(`${IF_EXISTS}`, 'fail,keep,replace,merge,join')
+})
+
+test('the lineage of a stream keeps its bytes', () => {
+  const shard = new LoadingShard(JOIN_LEVEL)
+  shard.lines('XADD s 1-2 f v')
+  const old = shard.stored('s')
+  shard.lines('DEL s', 'XADD s 3-4 f v', 'XGROUP CREATE s g $')
+  shard.begin({ isExclusive: false })
+  shard.put(storedKey('s', old, 'join'))
+  assert.equal(shard.stored('s').parts[1]?.toString('hex'), '0701020000000101670101020304')
 })
