@@ -222,3 +222,18 @@ test('write-meets-lost-block: reads add up on a stream that is too large to rehe
   expectRepair(story, extent)
   story.end()
 })
+
+test('a peer whose disk hangs does not keep repairs waiting', () => {
+  const story = new ExtentScenario('hung peer')
+  story.append(300)
+  story.save()
+  const extents = story.extentsAt(LEADER)
+  story.disk(OTHER).faults.latency = () => Infinity
+  story.run('INCR', `${STREAM}count`)
+  story.pass(4_000)
+  for (const extent of extents)
+    for (const node of [LEADER, FOLLOWER]) story.damage(node, extent, 'block')
+  for (const [i] of extents.entries())
+    assert.match(say(story, 'XDEL', STREAM, idOf(12 * i + 2)), DAMAGED)
+  expectWrites(story)
+})

@@ -31,6 +31,8 @@ const UNWRITTEN_TO_APPLY = 8
 const USUAL_EXTENT_BYTES = 4 * MiB
 /** Parts that are being read for peers. */
 const SERVED_MAX = 16
+/** If none of them has ended for so long, peers get no answer, and ask another node. */
+const HUNG_MS: Ms = 500
 /** So many replicas hardly ever lose the same block. */
 const SAFE_COPIES = 3
 const REVIEW_MS: Ms = 2_000
@@ -62,6 +64,8 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   #capacity = CACHE_BYTES_MIN
   #loading = 0
   #serving = 0
+  /** When the last read for a peer began. Monotonic. */
+  #servedAt: Ms = 0
   /** Monotonic. Null: no entry waited at the end of the last turn. */
   #stalledAt: Ms | null = null
   #reviewAt: Ms = 0
@@ -229,7 +233,8 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
   }
 
   #serve(peer: NodeId, { shard, name, number }: ExtentMessage): void {
-    const { storage, send, admits } = this.#ports
+    const { clock, storage, send, admits } = this.#ports
+    if (this.#serving >= SERVED_MAX && clock.monotonic() - this.#servedAt > HUNG_MS) return
     const reply = (fields: Pick<ExtentMessage, 'kind'> & Partial<ExtentMessage>): void =>
       send(peer, encodeMessage({ shard, name, number, ...fields }))
     const extents = this.#hosted.get(shard)?.extents
@@ -244,6 +249,7 @@ export class NodeExtents implements PeerChannel<readonly Uint8Array[]> {
       reply({ kind: 'part', bytes: extent.image.subarray(offset, offset + length) })
     else {
       this.#serving += 1
+      this.#servedAt = clock.monotonic()
       storage.extents.read(shard, name, offset, length, bytes => {
         this.#serving -= 1
         reply({ kind: 'part', bytes })
