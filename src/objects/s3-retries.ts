@@ -35,7 +35,7 @@ export class S3Retries {
   readonly #ports: RetryPorts
   readonly #advice: string
   #hasWorked = false
-  /** Until the next success, requests are tried once. Otherwise the cleanup after a failure would wait all over again. */
+  /** Until the next success, requests are tried once. Or the cleanup after a failure would wait again. */
   #hasGivenUp = false
   #saidAt = -Infinity
 

@@ -9,7 +9,7 @@ import { BUCKET } from '../../support/backup/seaweed.ts'
 import { freePortBase } from '../../support/ports.ts'
 import { skippingClock } from '../../support/skipping-clock.ts'
 
-const BODY = randomBytes(50_000)
+const BODY = randomBytes(100)
 
 function open(endpoint: string, options: Partial<S3Options> = {}) {
   const said: string[] = []
