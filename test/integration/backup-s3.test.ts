@@ -9,6 +9,7 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { after, before, suite, test } from 'node:test'
+import { withHeap } from '../../src/cli/backup/command.ts'
 import { S3Store } from '../../src/objects/s3-store.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { asking, runLines } from '../support/backup/asking.ts'
@@ -29,6 +30,9 @@ import { SEAWEEDFS } from '../support/redis-servers.ts'
 import { FAULTY_STORES } from './backup/faulty-stores.ts'
 import { suitsRealServers, survivesFaults } from './backup/s3-faults.ts'
 import { Program, run } from './ctl-process.ts'
+
+// A replay may start this process anew. Later, that would repeat the tests and leave their servers behind.
+await withHeap(async () => {})
 
 const scratch = new Scratch()
 const loadsOf = (name: string): string => join(scratch.path, `${name}.loads`)
