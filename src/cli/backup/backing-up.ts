@@ -14,7 +14,7 @@ import type { Ms } from '../../base/types.ts'
 import { orRefuse } from '../../config/command-line.ts'
 import { readDuration } from '../../config/quantities.ts'
 import { parseAddress } from '../../config/values.ts'
-import type { ObjectStore } from '../../objects/object-store.ts'
+import { asStoreError, type ObjectStore } from '../../objects/object-store.ts'
 import { calendar } from '../../system/calendar.ts'
 import { systemRandom } from '../../system/ports.ts'
 import { refuse, show, toJson } from '../ctl/output/output.ts'
@@ -40,13 +40,18 @@ const EVERY_MS_MIN: Ms = 100
 const KEEP_MS_MIN: Ms = 1_000
 
 export function nowCommand(backup: Command, written: string, flags: NowFlags): Promise<void> {
-  return run({ json: flags.json === true }, async ({ say }) => {
+  return run(flags, async ({ say }) => {
     const keepMs = flags.keep === undefined ? null : durationOf('--keep', flags.keep, KEEP_MS_MIN)
     const { agent, uploaded } = await agentOf(backup, written, flags, keepMs, say, new Metrics())
     let time = await agent.round(true)
     if (await agent.renewBases(flags.full === true)) time = await agent.round(true)
     const catalog = agent.catalog as Catalog
-    if (keepMs !== null) await prune(catalog, keepMs)
+    if (keepMs !== null)
+      await prune(catalog, keepMs).catch((error: unknown) =>
+        refuse(
+          `the backup can restore ${isoTime(time)}, but old objects could not be removed: ${asStoreError(error).message}`,
+        ),
+      )
     const { cluster, location } = catalog
     const json = { ok: true, cluster, time: isoTime(time), uploaded_bytes: uploaded.value }
     const stored = `${spellBytes(uploaded.value)} stored in ${location}`
@@ -55,7 +60,7 @@ export function nowCommand(backup: Command, written: string, flags: NowFlags): P
 }
 
 export function runCommand(backup: Command, written: string, flags: RunFlags): Promise<void> {
-  return run({ json: flags.json === true }, async () => {
+  return run(flags, async () => {
     const say = (text: string): void => {
       const time = isoTime(Date.now())
       process.stdout.write(`${flags.json ? toJson({ time, text }, 0) : `${time} ${text}`}\n`)
@@ -103,7 +108,7 @@ async function agentOf(
   metrics: Metrics,
 ): Promise<{ agent: Agent; uploaded: Counter }> {
   const uploaded = metrics.counter('backup_uploaded_bytes_total', 'Bytes written to the store.')
-  const store = counting(await openStore(written, flags), uploaded)
+  const store = counting(await openStore(written, flags, { say }), uploaded)
   const agent = new Agent(
     { ...nodePorts(backup), store, random: systemRandom, say },
     {

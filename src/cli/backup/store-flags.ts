@@ -1,13 +1,14 @@
 // Opens the store that a command names.
 
-import { rm } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { Catalog } from '../../backup/store/catalog.ts'
+import { Downloads } from '../../backup/store/downloads.ts'
 import { pathOfFlag, textOfFlag } from '../../config/command-line.ts'
 import { tidied } from '../../config/written.ts'
-import { CachingStore } from '../../objects/caching-store.ts'
 import { DirectoryStore } from '../../objects/directory-store.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
+import type { S3Options } from '../../objects/s3-store.ts'
 import { refuse } from '../ctl/output/output.ts'
 import { shellWord } from '../ctl/shell-words.ts'
 
@@ -19,12 +20,19 @@ export type StoreFlags = {
   readonly workDir?: string
 }
 
+/** What the command that uses a store decides. */
+type Caller = Pick<S3Options, 'say' | 'signal' | 'mayReplace'>
+
 export function workDirOf({ workDir }: StoreFlags): string | undefined {
   return workDir === undefined ? undefined : resolve(pathOfFlag('--work-dir', workDir))
 }
 
 /** @throws OperationalError CONFIG */
-export async function openStore(written: string, flags: StoreFlags): Promise<ObjectStore> {
+export async function openStore(
+  written: string,
+  flags: StoreFlags,
+  caller: Caller = {},
+): Promise<ObjectStore> {
   const [, scheme, rest = ''] = /^([a-z][a-z\d+.-]*):\/\/(.*)$/is.exec(tidied(written)) ?? []
   if (scheme === undefined) {
     // An unset variable of a script must not mean the working directory.
@@ -47,6 +55,7 @@ export async function openStore(written: string, flags: StoreFlags): Promise<Obj
   if (folders.some(folder => /^\.\.?$/.test(folder))) refuse('a prefix in S3 cannot have . or ..')
   const { S3Store } = await import('../../objects/s3-store.ts')
   return new S3Store({
+    ...caller,
     bucket,
     prefix: folders.flatMap(folder => (folder === '' ? [] : `${folder}/`)).join(''),
     endpoint: flags.s3Endpoint === undefined ? undefined : endpointOf(flags.s3Endpoint),
@@ -68,18 +77,30 @@ function endpointOf(written: string): string {
 export async function withCatalog<T>(
   written: string,
   flags: StoreFlags,
+  caller: Caller,
   work: (catalog: Catalog) => Promise<T>,
 ): Promise<T> {
-  const catalog = await Catalog.of(await openStore(written, flags), clusterOf(flags))
+  const ended = new AbortController()
+  const signal = AbortSignal.any(caller.signal ? [caller.signal, ended.signal] : [ended.signal])
+  // These commands write only the note of a verification, whose name is its own.
+  const store = await openStore(written, flags, { ...caller, signal, mayReplace: true })
+  const { cluster } = await Catalog.of(store, clusterOf(flags))
   const workDir = workDirOf(flags)
-  if (workDir === undefined) return work(catalog)
-  const folder = `slotcast-downloads-${catalog.cluster}`
-  const copies = join(workDir, folder)
-  const store = new CachingStore(catalog.store, new DirectoryStore(copies))
+  const downloads =
+    workDir === undefined
+      ? undefined
+      : new Downloads(join(workDir, `slotcast-downloads-${cluster}`))
   try {
-    return await work(new Catalog(store, catalog.cluster))
+    const result = await work(new Catalog(store, cluster, downloads))
+    await downloads?.removeAll()
+    return result
+  } catch (error) {
+    if (downloads && existsSync(downloads.folder))
+      caller.say?.(`the downloads stay in ${downloads.folder} for the next run`)
+    throw error
   } finally {
-    await rm(copies, { recursive: true, force: true }).catch(() => {})
+    // Reads ahead that are still being retried would keep the process alive.
+    ended.abort()
   }
 }
 
