@@ -18,6 +18,12 @@ function program(name: string, variable: string, usual: string): ServerProgram {
   return { name, path, missing: !existsSync(path) && `${name} is not installed; set ${variable}` }
 }
 
+/** The last one whose scripts ignore `min-replicas-to-write`. */
+export const REDIS_6 = program(
+  'Redis 6.2.6',
+  'REDIS_6_SERVER',
+  `${INSTALLED}/redis6/bin/redis-server`,
+)
 export const REDIS_7 = program('Redis 7.0', 'REDIS_SERVER', '/usr/bin/redis-server')
 export const REDIS_8 = program('Redis 8.8', 'REDIS_8_SERVER', `${INSTALLED}/redis/bin/redis-server`)
 export const VALKEY = program(
