@@ -3,6 +3,7 @@
 //   listpack := u32 bytes, u16 count, ( head, content, length of both ) x count, 0xff
 //   ziplist  := u32 bytes, u32 position of the last word, u16 count, ( length before, head, content ) x count, 0xff
 //   intset   := u32 width, u32 count, integer x count
+//   zipmap   := u8 count, ( length, field, length, u8 unused, value, byte x unused ) ..., 0xff
 //
 // A count of 65,535 says nothing. The bytes come from clients, so each position is checked.
 
@@ -181,4 +182,25 @@ export const readIntset: ReadPack = (bytes, word) => {
   let at = 8
   while (at >= 0 && at < bytes.length) at = takeInteger(bytes, at, width, bytes.length, take)
   return at >= 0
+}
+
+/** In a zipmap, this byte is followed by a length of 32 bits. As a count, it says nothing. */
+const ZIPMAP_LONG = 254
+
+/** The small hashes of Redis 2.4 and older. */
+export const readZipmap: ReadPack = (bytes, take) => {
+  const end = bytes.length - 1
+  let at = 1
+  let words = 0
+  for (; at < end; words += 1) {
+    const head = bytes[at] as number
+    const isValue = words % 2 === 1
+    const from = at + (head === ZIPMAP_LONG ? 5 : 1) + Number(isValue)
+    if (head === END || from > end) return false
+    const to = from + (head === ZIPMAP_LONG ? bytes.readUInt32LE(at + 1) : head)
+    if (to > end || !take(bytes, from, to)) return false
+    at = to + (isValue ? (bytes[from - 1] as number) : 0)
+  }
+  if (at !== end || bytes[end] !== END || words % 2 === 1) return false
+  return (bytes[0] as number) >= ZIPMAP_LONG || bytes[0] === words / 2
 }

@@ -14,7 +14,14 @@ import { FIELD_EXPIRY_MAX } from '../../hash/expiring-hash.ts'
 import { PART_BYTES } from '../part.ts'
 import { readModuleName, skipArray, skipModule } from './foreign.ts'
 import type { WordsKind } from './makers.ts'
-import { type ReadPack, readIntset, readListpack, readZiplist, type TakeWord } from './packs.ts'
+import {
+  type ReadPack,
+  readIntset,
+  readListpack,
+  readZiplist,
+  readZipmap,
+  type TakeWord,
+} from './packs.ts'
 import type { RdbReader } from './reader.ts'
 import { readStream, type TakePart } from './stream-reader.ts'
 
@@ -39,6 +46,7 @@ const SCORE_NAMES: Readonly<Record<number, string>> = { 253: 'nan', 254: 'inf', 
 /** What a node of a list holds, since Redis 7. */
 const PLAIN_NODE = 1
 const PACKED_NODE = 2
+const ZIPMAP = 9
 
 const word: Layout = (reader, take) => reader.word(take)
 
@@ -141,8 +149,7 @@ const COMMON_TYPES: Types = {
   5: many('zset', word, binaryScore),
   6: impassable(readModuleName),
   7: { kind: 'foreign', skip: skipModule },
-  // Redis 2.4 was the last to write it.
-  9: impassable(() => 'zipmap'),
+  [ZIPMAP]: impassable(() => 'zipmap'),
   10: once('list', pack(readZiplist)),
   11: once('set', pack(readIntset)),
   12: once('zset', pack(readZiplist)),
@@ -182,6 +189,11 @@ const VALKEY_TYPES: Types = {
 /** The type with that number in a file or payload of that RDB version; null: it is unknown. */
 export function rdbType(version: number, number: number): RdbType | null {
   return (version >= VALKEY_VERSION ? VALKEY_TYPES : REDIS_TYPES)[number] ?? null
+}
+
+/** As `rdbType`, with zipmaps. Only files have them: Redis 2.4, the last to write them, had no DUMP. */
+export function rdbTypeInFile(version: number, number: number): RdbType | null {
+  return number === ZIPMAP ? once('hash', pack(readZipmap)) : rdbType(version, number)
 }
 
 /**
