@@ -47,6 +47,10 @@ export const REDIS_8_LEVEL: Level = 8
 export const EXTENTS_LEVEL: Level = 9
 /** From this level on leaders pause replicas whose disks are full (control/disks/pauses.ts). */
 export const PAUSE_LEVEL: Level = 10
+/** From this level on Lua knows `redis` as `server` too, as in Valkey. */
+export const SERVER_ALIAS_LEVEL: Level = 10
+/** From this level on unions and intersections of sorted sets take AGGREGATE COUNT. */
+export const AGGREGATE_COUNT_LEVEL: Level = 10
 /** From this level on the map stores named listeners. Builds that know it announce them to each other before. */
 export const LISTENERS_LEVEL: Level = 10
 /** From this level on a shard remembers the scripts that it has stopped (machine/scripts/stopped-scripts.ts). */

@@ -2,13 +2,14 @@
 
 import { limits } from '../../base/limits.ts'
 import { folded } from '../../machine/glob.ts'
-import { absentCommand } from './absent-commands.ts'
+import { absentCommand, isAbsentCategory } from './absent-commands.ts'
 import { type AclCommands, READS, WRITES } from './acl-commands.ts'
 import type { Selector } from './selector.ts'
 
 export const SYNTAX_ERROR = 'Syntax error'
 const UNKNOWN = 'Unknown command or category name in ACL'
 const FIRST_ARG_OF_SUB = 'Allowing first-arg of a subcommand is not supported'
+const NO_DATABASE_RULES = 'Slotcast cannot limit a user to some databases'
 const PATTERN_TOO_LONG = `A pattern is longer than ${limits.patternBytesMax} bytes`
 
 function afterAll(flag: string, reset: string, what: string): string {
@@ -30,6 +31,8 @@ const WORDS: ReadonlyMap<string, (selector: Selector) => void> = new Map([
   ['+@all', ({ commands }) => commands.setAll(true)],
   ['nocommands', ({ commands }) => commands.setAll(false)],
   ['-@all', ({ commands }) => commands.setAll(false)],
+  // Valkey lists it for each user who may use all databases, as all users may here.
+  ['alldbs', () => {}],
 ])
 
 /** As the C library's `isspace`, and NUL. Text with them could not be split into rules again. */
@@ -55,9 +58,12 @@ export function applyToSelector(
   }
   if (rule[0] === '~' || rule[0] === '%') return addKey(selector, rule)
   if (rule[0] === '&') return addChannel(selector, rule.slice(1))
+  if (/^(db=|resetdbs$)/i.test(rule)) return NO_DATABASE_RULES
   if (rule[0] !== '+' && rule[0] !== '-') return SYNTAX_ERROR
   const isAllowed = rule[0] === '+'
   const what = rule.slice(1)
+  // It is not kept: for an unknown `-@category`, earlier builds refuse all commands.
+  if (!isStored && isAbsentCategory(what)) return null
   const fault =
     what[0] === '@'
       ? changeCategory(selector, what, isAllowed, commands)

@@ -95,7 +95,7 @@ export class LibraryEditor {
   }
 
   #load(task: Waiting, code: Buffer): boolean {
-    const library = this.#engine.load(code)
+    const library = this.#engine.load(code, this.#ports.directory.map().level)
     if (isError(library)) {
       this.#end(task, library)
       return false

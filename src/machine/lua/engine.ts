@@ -5,6 +5,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
+import { LEVELS, type Level, SERVER_ALIAS_LEVEL } from '../../base/level.ts'
 import { type ErrorReply, fail, type Reply } from '../replies/reply.ts'
 import type { Image } from './image.ts'
 import { ImageCache } from './image-cache.ts'
@@ -116,14 +117,21 @@ export class LuaEngine {
     return 'kind' in image ? image : null
   }
 
-  /** Compiles a library and runs its top level, without the cache. */
-  load(text: Buffer): (LoadedImage & { readonly name: string }) | ErrorReply {
+  /**
+   * Compiles a library and runs its top level, without the cache.
+   *
+   * @param level decides only whether it loads. A top level cannot catch errors, so its image is the same at all levels
+   */
+  load(
+    text: Buffer,
+    level: Level = LEVELS.max,
+  ): (LoadedImage & { readonly name: string }) | ErrorReply {
     if (text.length > TEXT_BYTES_MAX)
       return fail(`ERR the library is longer than ${TEXT_BYTES_MAX} bytes`)
     const head = parseHead(text)
     if (head.kind === 'error') return head
     const interpreter = this.#fast.take()
-    const loaded = interpreter.load(text, head.bodyAt)
+    const loaded = interpreter.load(text, head.bodyAt, level >= SERVER_ALIAS_LEVEL)
     this.#fast.giveBack(interpreter)
     return 'kind' in loaded ? loaded : { ...loaded, name: head.name }
   }

@@ -49,6 +49,7 @@ export class Interpreter {
   readonly #image: Image
   readonly #loader: LibraryLoader
   #imageBytes = 0
+  #hasServerAlias = false
   #run: LuaRun | null = null
   #sha = ''
   #input: ScriptInput | null = null
@@ -59,7 +60,12 @@ export class Interpreter {
     this.#lua = lua
     this.vm = lua.vm
     lua.vm.begin(RUN_WORK_MAX)
-    openSandbox(lua, () => this.#run as LuaRun, port)
+    openSandbox(
+      lua,
+      () => this.#run as LuaRun,
+      port,
+      () => this.#hasServerAlias,
+    )
     lua.pushFunction(() => this.#task())
     lua.c.lua_insert(lua.state, 1)
     this.#loader = new LibraryLoader(lua)
@@ -86,8 +92,9 @@ export class Interpreter {
   }
 
   /** Compiles a library and runs its top level. Each call of one of its functions starts from the image. */
-  load(text: Buffer, bodyAt: number): LoadedImage | ErrorReply {
+  load(text: Buffer, bodyAt: number, hasServerAlias: boolean): LoadedImage | ErrorReply {
     const lua = this.#lua
+    this.#hasServerAlias = hasServerAlias
     this.#restore(this.#image)
     lua.vm.begin(RUN_WORK_MAX)
     try {
@@ -126,6 +133,7 @@ export class Interpreter {
   prepare(image: Image, sha: string, input: ScriptInput, host: ScriptHost): void {
     this.#restore(image)
     this.#run = new LuaRun(host)
+    this.#hasServerAlias = host.hasServerAlias === true
     this.#sha = input.callee ?? sha
     this.#imageBytes = image.size
     this.#input = input

@@ -29,6 +29,8 @@ export interface ScriptHost {
   replyBytesMax(): number
   /** Whether numbers become arguments with the fewest digits, as in Redis 7.4. Otherwise they have 17. */
   readonly hasShortNumbers?: boolean
+  /** Whether `server` is another name for `redis`. */
+  readonly hasServerAlias?: boolean
 }
 
 export interface Meter {

@@ -20,7 +20,12 @@ const REMOVED = ['dofile', 'loadfile', 'print', 'newproxy']
 const SOURCE_BYTES_MAX = 256
 
 /** Makes the state, and leaves the error handler of all runs as the only value on its stack. */
-export function openSandbox(lua: Stack, current: CurrentRun, port: LuaPort): void {
+export function openSandbox(
+  lua: Stack,
+  current: CurrentRun,
+  port: LuaPort,
+  hasServerAlias: () => boolean,
+): void {
   const { c } = lua
   c.__wasm_call_ctors()
   lua.state = c.luaL_newstate()
@@ -56,7 +61,7 @@ export function openSandbox(lua: Stack, current: CurrentRun, port: LuaPort): voi
   lua.setField(GLOBALS, 'redis')
 
   lua.pushTable()
-  lua.setFunctions({ __index: refuseGlobal })
+  lua.setFunctions({ __index: () => missingGlobal(lua, hasServerAlias()) })
   c.lua_setmetatable(lua.state, GLOBALS)
   lua.pushCopy(GLOBALS)
   popProtected(lua)
@@ -78,10 +83,14 @@ function clock(lua: Stack): number {
   return 1
 }
 
-function refuseGlobal(lua: Stack): never {
+/** `server` is no real global: one more would change the memory and work of scripts at earlier levels. */
+function missingGlobal(lua: Stack, hasServerAlias: boolean): number {
   if (!lua.isText(2))
     lua.raise('Second argument to luaProtectedTableError must be a string or number')
-  return lua.raise(`Script attempted to access nonexistent global variable '${lua.cText(2)}'`)
+  const name = lua.cText(2)
+  const isAlias = hasServerAlias && name === 'server' && lua.type(1) === TYPE.table
+  if (isAlias && lua.pushField(1, 'redis') === TYPE.table) return 1
+  return lua.raise(`Script attempted to access nonexistent global variable '${name}'`)
 }
 
 /** Makes the value on top read-only if it is a table, with all tables in it and its metatable. */

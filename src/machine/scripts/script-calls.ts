@@ -4,7 +4,7 @@
 
 import { Argv } from '../../base/argv.ts'
 import { assert } from '../../base/assert.ts'
-import { BACKLOG_LEVEL, REDIS_8_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
+import { BACKLOG_LEVEL, REDIS_8_LEVEL, SERVER_ALIAS_LEVEL, UNDO_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { fitsEntry } from '../../base/multibulk.ts'
 import { slotOf } from '../../base/slot.ts'
@@ -134,6 +134,7 @@ export class ScriptCalls implements ScriptHost {
   /** For the observer: also those that were refused. */
   #calls = 0
   readonly hasShortNumbers: boolean
+  readonly hasServerAlias: boolean
   /** Only for a run in the log at BACKLOG_LEVEL. */
   readonly #allowance: WorkAllowance | null
   /** Only for a run that is undone at a limit. */
@@ -163,6 +164,7 @@ export class ScriptCalls implements ScriptHost {
     this.#conditions = conditions
     this.#checksum = checksum
     this.hasShortNumbers = at.level >= UNDO_LEVEL
+    this.hasServerAlias = (at.clusterLevel ?? at.level) >= SERVER_ALIAS_LEVEL
     this.#allowance = at.kept && at.level === BACKLOG_LEVEL ? new WorkAllowance() : null
     this.#memory = memory
     this.#readBytes = Math.max(READ_BYTES_MAX, (memory?.bytesMax ?? 0) / 2)

@@ -3,6 +3,7 @@
 // The work is counted before it is done, from the sizes alone, so that every replica refuses the same commands.
 
 import type { Argv } from '../../../base/argv.ts'
+import { AGGREGATE_COUNT_LEVEL } from '../../../base/level.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../command.ts'
 import { scriptingLevelCommand } from '../../commands/command-info.ts'
 import { clampToSafe, parseCount, parseInteger } from '../../integers.ts'
@@ -31,8 +32,11 @@ type Aggregate = (a: number, b: number) => number
 /** Where infinities cancel each other or are multiplied by 0, Redis takes 0. */
 const orZero = (score: number): number => (Number.isNaN(score) ? 0 : score)
 const sum: Aggregate = (a, b) => orZero(a + b)
+/** A sum in which every score is taken as 1. */
+const tally: Aggregate = (a, b) => sum(a, b)
 const AGGREGATES: readonly (readonly [string, Aggregate])[] = [
   ['SUM', sum],
+  ['COUNT', tally],
   ['MIN', (a, b) => (Number.isNaN(b) ? a : Math.min(a, b))],
   ['MAX', (a, b) => (Number.isNaN(b) ? a : Math.max(a, b))],
 ]
@@ -44,6 +48,8 @@ type Options = {
   /** Empty: all are 1. */
   weights: readonly number[]
   aggregate: Aggregate
+  /** AGGREGATE COUNT came before any error, though another AGGREGATE may have replaced it. */
+  namesCount: boolean
   withScores: boolean
   /** 0: none. */
   limit: number
@@ -53,8 +59,9 @@ type AlgebraArgs = {
   /** The key of a result that is stored. */
   readonly target: string
   readonly keys: readonly string[]
-  /** As in Redis, a key of the wrong type comes before an error in the options. */
-  readonly options: Readonly<Options> | ErrorReply
+  readonly options: Readonly<Options>
+  /** Of the options. As in Redis, a key of the wrong type comes first. */
+  readonly error: ErrorReply | null
 }
 
 /** Parses WEIGHTS or AGGREGATE at word i. @returns the number of their words */
@@ -67,6 +74,7 @@ function parseScoring(argv: Argv, i: number, keys: number, options: Options): nu
   const aggregate = AGGREGATES.find(([name]) => argv.is(i + 1, name))?.[1]
   if (aggregate === undefined) return syntaxError
   options.aggregate = aggregate
+  options.namesCount ||= aggregate === tally
   return 2
 }
 
@@ -85,8 +93,14 @@ function parseOptions(
   keys: number,
   operation: ZsetOperation,
   use: Use,
-): Options | ErrorReply {
-  const options: Options = { weights: [], aggregate: sum, withScores: false, limit: 0 }
+): Pick<AlgebraArgs, 'options' | 'error'> {
+  const options: Options = {
+    weights: [],
+    aggregate: sum,
+    namesCount: false,
+    withScores: false,
+    limit: 0,
+  }
   for (let i = first; i < argv.count; ) {
     let words: number | ErrorReply = syntaxError
     if (use === '' && argv.is(i, 'WITHSCORES')) {
@@ -94,10 +108,10 @@ function parseOptions(
       words = 1
     } else if (use === 'card') words = parseLimit(argv, i, options)
     else if (operation !== 'diff') words = parseScoring(argv, i, keys, options)
-    if (typeof words !== 'number') return words
+    if (typeof words !== 'number') return { options, error: words }
     i += words
   }
-  return options
+  return { options, error: null }
 }
 
 function parser(operation: ZsetOperation, use: Use): (argv: Argv) => AlgebraArgs | ErrorReply {
@@ -110,12 +124,19 @@ function parser(operation: ZsetOperation, use: Use): (argv: Argv) => AlgebraArgs
     const count = clampToSafe(given)
     if (count > argv.count - first) return syntaxError
     const keys = Array.from({ length: count }, (_, i) => argv.latin1(first + i))
-    const options = parseOptions(argv, first + count, count, operation, use)
-    return { target: argv.latin1(1), keys, options }
+    return {
+      target: argv.latin1(1),
+      keys,
+      ...parseOptions(argv, first + count, count, operation, use),
+    }
   }
 }
 
-type Input = { readonly set: SortedSet | MemberSet; readonly weight: number }
+type Input = {
+  readonly set: SortedSet | MemberSet
+  readonly weight: number
+  readonly ignoresScores: boolean
+}
 
 const NOTHING = new SortedSet()
 
@@ -125,15 +146,16 @@ function each({ set }: Input, visit: VisitScored): void {
 }
 
 /** NaN: there is no such member. */
-function scoreIn({ set }: Input, bytes: Buffer, from: number, to: number): number {
-  if (set instanceof SortedSet) return set.score(bytes, from, to)
-  return set.has(bytes, from, to) ? 1 : Number.NaN
+function scoreIn({ set, ignoresScores }: Input, bytes: Buffer, from: number, to: number): number {
+  if (!(set instanceof SortedSet)) return set.has(bytes, from, to) ? 1 : Number.NaN
+  const score = set.score(bytes, from, to)
+  return ignoresScores && !Number.isNaN(score) ? 1 : score
 }
 
 function gather(input: Input): Gathered {
   const members = new Gathered()
   each(input, (bytes, from, to, score) =>
-    members.add(bytes, from, to, orZero(score * input.weight)),
+    members.add(bytes, from, to, orZero((input.ignoresScores ? 1 : score) * input.weight)),
   )
   return members
 }
@@ -177,7 +199,12 @@ export function isTooLarge(operation: ZsetOperation, inputs: readonly Input['set
 
 type Task = { readonly inputs: readonly Input[]; readonly options: Readonly<Options> }
 
-function taskOf(state: Keyspace, args: AlgebraArgs, operation: ZsetOperation): Task | ErrorReply {
+function taskOf(
+  state: Keyspace,
+  args: AlgebraArgs,
+  operation: ZsetOperation,
+  at: ApplyContext,
+): Task | ErrorReply {
   const sets: (SortedSet | MemberSet)[] = []
   for (const key of args.keys) {
     const value = state.value(key)
@@ -186,9 +213,12 @@ function taskOf(state: Keyspace, args: AlgebraArgs, operation: ZsetOperation): T
       return wrongType
     sets.push(value ?? NOTHING)
   }
-  const { options } = args
-  if (isError(options)) return options
-  const inputs = sets.map((set, i) => ({ set, weight: options.weights[i] ?? 1 }))
+  const { options, error } = args
+  if (options.namesCount && (at.clusterLevel ?? at.level) < AGGREGATE_COUNT_LEVEL)
+    return syntaxError
+  if (error !== null) return error
+  const ignoresScores = options.aggregate === tally
+  const inputs = sets.map((set, i) => ({ set, weight: options.weights[i] ?? 1, ignoresScores }))
   // Sums of doubles depend on their order. Redis begins with the smallest set.
   if (operation !== 'diff') inputs.sort((a, b) => a.set.size - b.set.size)
   const ordered = inputs.map(({ set }) => set)
@@ -204,13 +234,21 @@ function resultOf(
   return filter(inputs, operation === 'inter' ? options.aggregate : null).toSet(at.prng)
 }
 
+/**
+ * Whether the parsed arguments of any command need AGGREGATE_COUNT_LEVEL. The commands' `level` must not say so: below
+ * that level, scripts have to get a syntax error.
+ */
+export function namesCount(args: unknown): boolean {
+  return (args as Partial<AlgebraArgs> | null)?.options?.namesCount === true
+}
+
 function algebraCommands(operation: ZsetOperation): readonly CommandSpec[] {
   const name = `z${operation}`
   return [
     scriptingLevelCommand(name, {
       parse: parser(operation, ''),
       query(state, args, at) {
-        const task = taskOf(state, args, operation)
+        const task = taskOf(state, args, operation, at)
         if (isError(task)) return task
         const set = resultOf(task, operation, at)
         const members = new ScoredReply(set, set.size, task.options.withScores, at.room)
@@ -221,7 +259,7 @@ function algebraCommands(operation: ZsetOperation): readonly CommandSpec[] {
     scriptingLevelCommand(`${name}store`, {
       parse: parser(operation, 'store'),
       apply(state, args, at) {
-        const task = taskOf(state, args, operation)
+        const task = taskOf(state, args, operation, at)
         if (isError(task)) return task
         return store(state, args.target, resultOf(task, operation, at), `${name}store`)
       },
@@ -235,8 +273,8 @@ export const zsetAlgebraCommands: readonly CommandSpec[] = [
   ...algebraCommands('diff'),
   scriptingLevelCommand('zintercard', {
     parse: parser('inter', 'card'),
-    query(state, args) {
-      const task = taskOf(state, args, 'inter')
+    query(state, args, at) {
+      const task = taskOf(state, args, 'inter', at)
       if (isError(task)) return task
       return integer(filter(task.inputs, sum).count(task.options.limit))
     },

@@ -70,6 +70,16 @@ test('rules on commands that only Redis has are kept, and change no right', () =
   assert.match(faultOf(...words), /more than 512 patterns/)
 })
 
+test('rules of Valkey and of modules change no right, and limits on databases are refused', () => {
+  const rules = '~* &* alldbs +@all -commandlog -client|capa -@json +@array -JSON.SET (alldbs +get)'
+  const user = userWith(...rules.split(' '))
+  assert.ok(user.isUnrestricted)
+  assert.equal(user.root.commands.text, '+@all -commandlog -client|capa -json.set')
+  for (const rule of ['db=1,2', 'resetdbs', '(db=0)'])
+    assert.match(faultOf(rule), /cannot limit a user to some databases/)
+  for (const rule of ['-@jsno', '-config.set']) assert.match(faultOf(rule), /Unknown command/)
+})
+
 test('a user has a bounded size and a bounded number of patterns', () => {
   const many = (count: number, rule: (i: number) => string) =>
     Array.from({ length: count }, (_, i) => rule(i))

@@ -2,8 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SCRIPTING_LEVEL } from '../../../../../src/base/level.ts'
+import { AGGREGATE_COUNT_LEVEL, SCRIPTING_LEVEL } from '../../../../../src/base/level.ts'
 import { limits } from '../../../../../src/base/limits.ts'
+import { CALL, runOf, withScripts } from '../../../../support/scripts.ts'
 import { sealed } from '../../encoding/rdb/payloads.ts'
 import { Runner } from '../../run.ts'
 
@@ -107,4 +108,29 @@ test('a forged dump is refused: no members, one twice, or a score that is none',
     ['03 01', '01 61 01 78'],
   ])
     assert.equal(r.run('RESTORE', 'z', 0, sealed(parts)), '!ERR Bad data format', parts.join(' '))
+})
+
+test('AGGREGATE COUNT adds up the weights of the sets that have a member', () => {
+  const r = new Runner(AGGREGATE_COUNT_LEVEL)
+  r.run('ZADD', 'a', 5, 'x', 'inf', 'y')
+  r.run('ZADD', 'b', 7, 'x', 0, 'z')
+  const stored = (name, ...weights) => {
+    r.run(name, 'out', 2, 'a', 'b', ...weights, 'AGGREGATE', 'COUNT')
+    return `${r.run('ZRANGE', 'out', 0, -1, 'WITHSCORES')}`
+  }
+  assert.equal(stored('ZUNIONSTORE'), 'y,1,z,1,x,2')
+  assert.equal(stored('ZUNIONSTORE', 'WEIGHTS', 2, 3), 'y,2,z,3,x,5')
+  assert.equal(stored('ZINTERSTORE', 'WEIGHTS', 2, 3), 'x,5')
+  assert.equal(stored('ZINTERSTORE', 'WEIGHTS', 'inf', '-inf'), 'x,0')
+})
+
+test('below its cluster version, AGGREGATE COUNT is a syntax error, also for a read in a script', () => {
+  const r = new Runner(AGGREGATE_COUNT_LEVEL - 1)
+  withScripts(r.machine)
+  for (const start of ['ZUNIONSTORE a', 'ZINTER'])
+    for (const end of ['', ' AGGREGATE SUM', ' WEIGHTS x']) {
+      const run = runOf(CALL, `1 a ${start} 1 a AGGREGATE COUNT${end}`.split(' '))
+      const reply = r.run(...Array.from({ length: run.count }, (_, i) => run.bytes(i)))
+      assert.equal(reply, '!ERR syntax error')
+    }
 })
