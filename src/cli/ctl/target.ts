@@ -29,6 +29,8 @@ type Target = {
   /** host:port, at least one. */
   readonly addresses: readonly string[]
   readonly access: Access
+  /** What `access` was made of. They have no password. */
+  readonly accessFlags: AccessFlags
   /** What a user types before a command to reach the same cluster, such as `slotcast ctl --context prod`. */
   readonly invocation: string
 }
@@ -71,6 +73,7 @@ export function targetOf(ctl: Command): Target {
   return {
     addresses: parseAddresses(hasAddress ? given.address : (context?.address ?? DEFAULT_ADDRESS)),
     access: { ...accessOf({ ...flags, passwordFile }), ...databaseOf(given) },
+    accessFlags: { ...flags, passwordFile },
     invocation: invocationOf(ctl),
   }
 }
